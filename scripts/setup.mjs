@@ -10,8 +10,12 @@ export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 /** What the tests of the kernel, the database and clusters call, by the Debian package that brings it. */
 const systemPackages = [
   'bind9-dnsutils',
+  'buildah',
+  'chromium',
   'conntrack',
+  'fonts-liberation',
   'gcc',
+  'iperf3',
   'iproute2',
   'ipset',
   'iptables',

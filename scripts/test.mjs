@@ -52,7 +52,7 @@ function chosenRuns() {
     }
     return [{ project: 'kernel', filters: filters.length > 0 ? filters : fuzzFilters[fuzzed], env }]
   }
-  return ['pure', 'store', 'kernel'].map((project) => ({ project, filters, env: {} }))
+  return ['pure', 'store', 'kernel', 'lab', 'browser'].map((project) => ({ project, filters, env: {} }))
 }
 
 function runProject({ project, filters, env }) {

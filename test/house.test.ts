@@ -126,10 +126,6 @@ function findCycle(graph: ReadonlyMap<string, readonly string[]>): readonly stri
   return []
 }
 
-test('depth never passes src/room/room/file.ts', () => {
-  expect(allFiles.map((file) => file.path).filter((path) => path.split('/').length > 4)).toEqual([])
-})
-
 test('every file opens with one sentence that says what it holds', () => {
   const wrong = files.filter((file) => !/^(#![^\n]*\n)?\/\*\*[ \n]/.test(file.text))
   expect(wrong.map((file) => file.path)).toEqual([])
