@@ -4,8 +4,8 @@ import { Failure } from '#base/failure'
 import { explainBadIp, type Family, familyOf, type Ip, parseIp } from '#base/ip'
 import { parsePrefix, printPrefix } from '#base/prefix'
 import type { ProxySettings } from '#compile/services/proxy-settings'
+import type { ObjectFlags } from './input/read-inputs-objects'
 import { explainBadNamespace, isNamespace } from './namespace-name'
-import type { ObjectFlags } from './read-inputs-objects'
 
 export function collect<T>(
   parse: (text: string) => T,

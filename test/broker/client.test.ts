@@ -3,9 +3,9 @@ import { createServer as createHttpServer, type RequestListener } from 'node:htt
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import Type from 'typebox'
 import { afterEach, describe, expect, test } from 'vitest'
-import { openClient } from '../../src/cli/broker-client'
-import { readBrokerDirectory } from '../../src/cli/broker-directory'
-import { swapped, troubleOf } from '../../src/cli/broker-trouble'
+import { openClient } from '../../src/cli/broker/broker-client'
+import { readBrokerDirectory } from '../../src/cli/broker/broker-directory'
+import { swapped, troubleOf } from '../../src/cli/broker/broker-trouble'
 
 const servers: Server[] = []
 afterEach(() => {

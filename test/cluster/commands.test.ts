@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { commandKinds } from '../../src/cli/read-inputs-kinds'
+import { commandKinds } from '../../src/cli/input/read-inputs-kinds'
 import { type ApiServer, readSamples, startApiServer } from './api-server'
 import { run, writeConfig } from './kubeconfig'
 
