@@ -2,7 +2,7 @@
 import type { Finding } from '#base/finding'
 import { type Family, familyOf } from '#base/ip'
 import { compareText, listOf } from '#base/text'
-import type { Layout } from '#compile/nftables/layout'
+import type { Layout } from '#compile/nftables/render/layout'
 import { nodePortAddresses } from '#compile/services/node-port-addresses'
 import { planServices, proxyNodeOf } from '#compile/services/plan-services'
 import type { ServicePlan } from '#compile/services/service-plan'

@@ -1,6 +1,6 @@
 /** Shares of connections: whether a node's rules spread them evenly, and the cascade that only looks as if it did not. */
 import { countOf, listOf } from '#base/text'
-import { printShare } from '#trace/print-trace'
+import { printShare } from '#trace/print/print-trace'
 import type { NodeAnswers } from './answer-nodes'
 import { addressesOf } from './compare-rules'
 import type { ExplainFinding } from './explanation'

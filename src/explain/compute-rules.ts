@@ -1,6 +1,6 @@
 /** The rules that kube-proxy would write on a node now, with the engine and layout that the node uses. */
 import type { Family } from '#base/ip'
-import type { Layout } from '#compile/nftables/layout'
+import type { Layout } from '#compile/nftables/render/layout'
 import { nodeRules } from '#compile/node/node-rules'
 import type { ServicePlan } from '#compile/services/service-plan'
 import { makersOf } from '#verify/recognise-node'

@@ -2,7 +2,7 @@
 import { printEndpoint } from '#base/ip'
 import { compareText, countOf, listOf } from '#base/text'
 import type { ServicePortPlan } from '#compile/services/service-plan'
-import type { ConntrackEntry } from '#trace/conntrack-entry'
+import type { ConntrackEntry } from '#trace/netfilter/conntrack-entry'
 import { adoptFinding } from './adopt-finding'
 import { type ExplainFinding, type Layer, type LayerTable, layerOf } from './explanation'
 import { explainFinding, type FindingCode } from './findings'

@@ -1,7 +1,7 @@
 /** The rules of nodes: where they send packets to the Service, and how that differs from what its slices ask for. */
 import { compareText, countOf, listOf } from '#base/text'
 import type { Service } from '#model/service'
-import { printShare } from '#trace/print-trace'
+import { printShare } from '#trace/print/print-trace'
 import { adoptFinding } from './adopt-finding'
 import { answersShown, type NodeAnswers } from './answer-nodes'
 import { compareAffinity } from './compare-affinity'

@@ -1,7 +1,7 @@
 /** The text of `conntrack -L` (also `-o extended`, `-E` and /proc/net/nf_conntrack) into tracked connections. */
 import type { Finding } from '#base/finding'
 import { countOf } from '#base/text'
-import { type ConntrackEntry, parseConntrackLines } from '#trace/conntrack-entry'
+import { type ConntrackEntry, parseConntrackLines } from '#trace/netfilter/conntrack-entry'
 import { findingCodes } from './findings'
 
 export type ConntrackTable = {

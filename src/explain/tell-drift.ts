@@ -1,6 +1,6 @@
 /** Drift of a node's rules as findings: what differs in one sentence, what shows it, and what to do on that node. */
 import { listOf } from '#base/text'
-import { printShare } from '#trace/print-trace'
+import { printShare } from '#trace/print/print-trace'
 import type { NodeAnswers } from './answer-nodes'
 import type { Drift } from './compare-rules'
 import type { ExplainFinding } from './explanation'

@@ -8,9 +8,9 @@ import { ciliumSemantics } from '#trace/policy/cilium-semantics'
 import { kubernetesSemantics } from '#trace/policy/k8s-semantics'
 import { preparePolicies } from '#trace/policy/world'
 import { type Audit, type AuditVerdict, judgeFlow, startAudit } from '#verify/policy/audit'
+import { both, generate } from '../../test/support/observed'
+import { anyFlow, flowBetween, type Member, members, podFlow, smallCluster } from '../../test/support/random-flows'
 import type { PolicyKind } from './generate-policies'
-import { both, generate } from './support/observed'
-import { anyFlow, flowBetween, type Member, members, podFlow, smallCluster } from './support/random-flows'
 
 const seed = Number(process.env.PORTOLAN_SEED ?? 62)
 const runs = { seed, numRuns: 40, verbose: 0 } as const

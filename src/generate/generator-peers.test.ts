@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
+import { both, directory, generate, knownPod, knownService, observed, policyOf } from '../../test/support/observed'
 import { gatherFlows, observedIndex, startGathering } from './gather-flows'
 import { provePolicies } from './prove-policies'
 import { surroundingsOf } from './select-pods'
-import { both, directory, generate, knownPod, knownService, observed, policyOf } from './support/observed'
 
 const block = (cidr: string): object => ({ ipBlock: { cidr } })
 const tcp = (port: number): object => ({ protocol: 'TCP', port })

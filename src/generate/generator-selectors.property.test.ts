@@ -8,7 +8,7 @@ import { ciliumSemantics } from '#trace/policy/cilium-semantics'
 import { kubernetesSemantics } from '#trace/policy/k8s-semantics'
 import { preparePolicies } from '#trace/policy/world'
 import { judgeFlow, startAudit } from '#verify/policy/audit'
-import { both, directory, generate, knownPod, observed } from './support/observed'
+import { both, directory, generate, knownPod, observed } from '../../test/support/observed'
 
 const seed = Number(process.env.PORTOLAN_SEED ?? 66)
 

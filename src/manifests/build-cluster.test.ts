@@ -1,6 +1,4 @@
 import { describe, expect, test } from 'vitest'
-import { openBuilder } from './build-cluster'
-import { manifestFindings } from './findings'
 import {
   buildFrom,
   buildFromText,
@@ -10,7 +8,9 @@ import {
   rawRunningPod,
   rawService,
   rawWorkload,
-} from './support/raw-objects'
+} from '../../test/support/raw-objects'
+import { openBuilder } from './build-cluster'
+import { manifestFindings } from './findings'
 
 describe('the same object twice', () => {
   test('the later one is used, and a finding names both places', () => {

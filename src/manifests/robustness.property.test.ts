@@ -3,10 +3,10 @@ import { dump } from 'js-yaml'
 import { describe, expect, test } from 'vitest'
 import type { Finding } from '#base/finding'
 import type { Cluster } from '#model/cluster'
+import { type Raw, rawNode, rawPod, rawRunningPod, rawService, rawWorkload } from '../../test/support/raw-objects'
 import { manifestFindings } from './findings'
 import { parseCluster } from './parse-cluster'
 import { parseManifestText } from './parse-text'
-import { type Raw, rawNode, rawPod, rawRunningPod, rawService, rawWorkload } from './support/raw-objects'
 
 /** One object of every kind that is read, with most of its fields. */
 const objects: readonly Raw[] = [

@@ -1,5 +1,5 @@
 /** From one message to its reply, in CoreDNS's order: the message, its class, its EDNS version, then the plugins (core/dnsserver). */
-import type { Handler } from '#compile/dns/plugin'
+import type { Handler } from '#compile/dns/plugins/plugin'
 import type { Client, Reply } from '#compile/dns/record'
 import { badVersion, classIn, rcodes, typeName } from './codes'
 import { type Query, readQuery } from './read-query'

@@ -2,12 +2,12 @@
 import { type Ip, parseIp } from '#base/ip'
 import type { PortRange } from '#base/port-range'
 import { hasPort, printPortRange } from '#base/port-range'
-import type { MaskedAddress } from './masked-address'
-import { hasAddress, printMasked } from './masked-address'
-import { addressesOf, parseNatRange } from './nat-range'
+import type { MaskedAddress } from './netfilter/masked-address'
+import { hasAddress, printMasked } from './netfilter/masked-address'
+import { addressesOf, parseNatRange } from './netfilter/nat-range'
+import type { View } from './netfilter/view'
 import { answerOf, coversPattern, type Path } from './path'
 import { ask, known, type Question, type Test } from './question'
-import type { View } from './view'
 import { isLocal } from './world'
 
 /** Answers from the path where it can: what an earlier answer settled is `known`, with the text of what it rests on. */

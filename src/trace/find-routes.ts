@@ -1,6 +1,6 @@
 /** Address ranges whose interface a ruleset gives away, such as Docker's `-s 172.17.0.0/16 ! -o docker0 -j MASQUERADE`. */
 import type { Rule, Ruleset } from '#compile/iptables/rule'
-import { parseMaskedAddress } from './masked-address'
+import { parseMaskedAddress } from './netfilter/masked-address'
 import type { Route } from './world'
 
 const found = new WeakMap<Ruleset, readonly Route[]>()

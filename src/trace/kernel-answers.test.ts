@@ -4,8 +4,8 @@ import { parseIp } from '#base/ip'
 import { parseIpset } from '#compile/iptables/parse-ipset'
 import { parseSave } from '#compile/iptables/parse-save'
 import type { Packet } from '#model/packet'
+import type { Outcome } from './netfilter/walk-hooks'
 import { type RulesetTraceInput, walkEveryPath } from './trace-ruleset'
-import type { Outcome } from './walk-hooks'
 
 type Sent = Partial<Omit<Packet, 'source' | 'destination'>> & Partial<Pick<RulesetTraceInput, 'nodeIps' | 'sets'>>
 

@@ -2,7 +2,7 @@
 import type { Ip } from '#base/ip'
 import { containsPrefix, overlaps, type Prefix } from '#base/prefix'
 import type { ConnectionState, PacketProtocol } from '#model/packet'
-import type { HopRule } from './hop-rule'
+import type { HopRule } from './netfilter/hop-rule'
 import type { Answered, Question } from './question'
 
 /** How the packet came: from the wire (PREROUTING) or from a process of the node (OUTPUT). */

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { parseSave } from '#compile/iptables/parse-save'
-import { parseNftList } from '#compile/nftables/parse-list'
+import { parseNftList } from '#compile/nftables/parse/parse-list'
 import type { EndpointSlice } from '#model/endpoint-slice'
 import { findStaleEndpoints } from './find-stale-endpoints'
 

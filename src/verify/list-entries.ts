@@ -3,7 +3,7 @@ import { printIp } from '#base/ip'
 import { parsePort } from '#base/port-range'
 import { commentOf, type Rule, type Ruleset, type Table } from '#compile/iptables/rule'
 import { targetOf } from '#compile/iptables/saved-rule'
-import { parseMaskedAddress } from '#trace/masked-address'
+import { parseMaskedAddress } from '#trace/netfilter/masked-address'
 import { type Entries, type Entry, type HiddenRule, nameOfRule } from './survey-entry'
 import { type Jump, type Reach, reachOf } from './survey-reach'
 

@@ -1,7 +1,7 @@
 /** What `trace --all` shows, and what it counts because there is no one destination to show. */
 import { expect, test } from 'vitest'
 import { parseSave } from '#compile/iptables/parse-save'
-import { parseNftList } from '#compile/nftables/parse-list'
+import { parseNftList } from '#compile/nftables/parse/parse-list'
 import { summarizeHidden } from './survey-entry'
 import { type Survey, surveyRules } from './survey-services'
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { parseIpset } from '#compile/iptables/parse-ipset'
 import { parseSave } from '#compile/iptables/parse-save'
-import { parseNftList } from '#compile/nftables/parse-list'
+import { parseNftList } from '#compile/nftables/parse/parse-list'
 import { makersOf, recogniseNode } from './recognise-node'
 import { surveyServices } from './survey-services'
 

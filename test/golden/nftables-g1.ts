@@ -1,7 +1,7 @@
 /** kube-proxy's nftables table of node-a in scenario G1. */
 import { selectSlices } from '#compile/endpointslices/select-slices'
-import type { Layout } from '#compile/nftables/layout'
-import { renderNftables } from '#compile/nftables/render-nftables'
+import type { Layout } from '#compile/nftables/render/layout'
+import { renderNftables } from '#compile/nftables/render/render-nftables'
 import type { Table } from '#compile/nftables/ruleset'
 import { planServices, proxyNodeOf } from '#compile/services/plan-services'
 import type { ServicePlan } from '#compile/services/service-plan'

@@ -1,6 +1,6 @@
 /** The table around the gallery's statements: a set, a map or an object of every kind. */
 import { constant, type Element } from '#compile/nftables/expression'
-import { concat, meta, payload } from '#compile/nftables/rule-parts'
+import { concat, meta, payload } from '#compile/nftables/render/rule-parts'
 import type { DataType, NamedObject, NamedSet, Table } from '#compile/nftables/ruleset'
 import type { Statement } from '#compile/nftables/statement'
 import type { Wing } from './nftables-gallery'

@@ -1,6 +1,6 @@
 /** Statements of every kind beside the text that nft 1.0.6 lists for them: what the printers must write. */
 import { constant, type Element, type Expression, type Selector, type Verdict } from '#compile/nftables/expression'
-import { concat, meta, payload, reference } from '#compile/nftables/rule-parts'
+import { concat, meta, payload, reference } from '#compile/nftables/render/rule-parts'
 import type { Hook, TableFamily } from '#compile/nftables/ruleset'
 import type { Match, Nat, Statement } from '#compile/nftables/statement'
 

@@ -1,9 +1,9 @@
 /** The kernel's walk through nftables rules against the paths that Portolan finds: the same rules, verdicts and fate. */
 import type { Ruleset } from '#compile/nftables/ruleset'
-import { isIptablesRule } from '#trace/hop-rule'
+import { isIptablesRule } from '#trace/netfilter/hop-rule'
+import type { Outcome } from '#trace/netfilter/walk-hooks'
 import type { HopEvent } from '#trace/path'
 import { type RulesetTraceInput, walkEveryPath } from '#trace/trace-ruleset'
-import type { Outcome } from '#trace/walk-hooks'
 import { agreesWithPacket } from './known-answers'
 import type { PacketOutcome } from './trace-packets'
 import { fateDifference, fateOfKernel, fateOfPath } from './walk-lines'

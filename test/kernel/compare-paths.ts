@@ -1,8 +1,8 @@
 /** Compares what the kernel did to packets with the paths that Portolan finds for them. */
 import type { Ruleset } from '#compile/iptables/rule'
 import type { ConnectionState } from '#model/packet'
+import type { Outcome } from '#trace/netfilter/walk-hooks'
 import { type RulesetTraceInput, walkEveryPath } from '#trace/trace-ruleset'
-import type { Outcome } from '#trace/walk-hooks'
 import { traceInputOf } from '../random/random-packets'
 import { agreesWithPacket } from './known-answers'
 import type { SentPacket } from './sent-packet'

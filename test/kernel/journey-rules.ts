@@ -1,7 +1,7 @@
 /** The rules of kube-proxy that the project computes, in the nodes of a laboratory. */
 import { printSave } from '#compile/iptables/print-save'
 import { savedRuleset } from '#compile/iptables/render-iptables'
-import { printList } from '#compile/nftables/print-list'
+import { printList } from '#compile/nftables/print/print-list'
 import { rulesetOf } from '#compile/nftables/ruleset'
 import { nodeIptables } from '#compile/node/node-iptables'
 import { nodeNftables } from '#compile/node/node-nftables'

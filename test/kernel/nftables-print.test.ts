@@ -1,6 +1,6 @@
 /** The gallery of statements in a kernel: nft lists each of them in the words that the printers use. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { printScript } from '#compile/nftables/print-script'
+import { printScript } from '#compile/nftables/print/print-script'
 import { rulesetOf } from '#compile/nftables/ruleset'
 import { type Exhibit, gallery, type Wing } from '../golden/nftables-gallery'
 import { galleryTable } from '../golden/nftables-gallery-table'

@@ -1,9 +1,9 @@
 /** kube-proxy's nftables tables in a kernel: packets walk them as traced, in every layout and family. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Family } from '#base/ip'
-import type { Layout } from '#compile/nftables/layout'
-import { parseNftList } from '#compile/nftables/parse-list'
-import { printScript } from '#compile/nftables/print-script'
+import { parseNftList } from '#compile/nftables/parse/parse-list'
+import { printScript } from '#compile/nftables/print/print-script'
+import type { Layout } from '#compile/nftables/render/layout'
 import { type Ruleset, rulesetOf } from '#compile/nftables/ruleset'
 import type { RulesetTraceInput } from '#trace/trace-ruleset'
 import { rulesOfSketch } from '../random/cluster-objects'

@@ -1,7 +1,7 @@
 /** kube-proxy's nftables tables in a kernel: what is computed loads, and the kernel lists it back word for word. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { Layout } from '#compile/nftables/layout'
-import { printScript } from '#compile/nftables/print-script'
+import { printScript } from '#compile/nftables/print/print-script'
+import type { Layout } from '#compile/nftables/render/layout'
 import { rulesetOf, type Table } from '#compile/nftables/ruleset'
 import { g1Table } from '../golden/nftables-g1'
 import { ipv6Table } from '../golden/nftables-ipv6'

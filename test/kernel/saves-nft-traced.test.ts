@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Family } from '#base/ip'
-import { parseNftList } from '#compile/nftables/parse-list'
+import { parseNftList } from '#compile/nftables/parse/parse-list'
 import { rulesetOf } from '#compile/nftables/ruleset'
 import { layoutSpec, nodeAddresses } from '../random/node-layout'
 import { randomOf, seedOfRun } from '../random/random'

@@ -1,9 +1,9 @@
 /** The kernel's walk and Portolan's path as the same lines, so that they can be compared and read side by side. */
 import { printEndpoint, printIp } from '#base/ip'
 import type { Action, Ruleset } from '#compile/iptables/rule'
-import { isIptablesRule } from '#trace/hop-rule'
+import { isIptablesRule } from '#trace/netfilter/hop-rule'
+import type { Outcome } from '#trace/netfilter/walk-hooks'
 import type { HopEvent, Log } from '#trace/path'
-import type { Outcome } from '#trace/walk-hooks'
 import type { PacketOutcome } from './trace-packets'
 import type { Step, Walk } from './walk'
 

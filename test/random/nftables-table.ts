@@ -1,7 +1,7 @@
 /** kube-proxy's nftables table for a sketched cluster. */
 import { selectSlices } from '#compile/endpointslices/select-slices'
-import type { Layout } from '#compile/nftables/layout'
-import { renderNftables } from '#compile/nftables/render-nftables'
+import type { Layout } from '#compile/nftables/render/layout'
+import { renderNftables } from '#compile/nftables/render/render-nftables'
 import type { Table } from '#compile/nftables/ruleset'
 import { planServices, proxyNodeOf } from '#compile/services/plan-services'
 import { clusterOfSketch } from './cluster-objects'

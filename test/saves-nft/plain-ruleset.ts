@@ -1,6 +1,6 @@
 /** A ruleset without what differs from one listing of it to the next: lines, handles, moments; and without what JSON lacks. */
 import type { Expression, Verdict } from '#compile/nftables/expression'
-import { defaultReject } from '#compile/nftables/print-statement'
+import { defaultReject } from '#compile/nftables/print/print-statement'
 import type {
   Chain,
   DataType,

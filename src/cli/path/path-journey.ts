@@ -5,10 +5,10 @@ import type { Finding } from '#base/finding'
 import { countOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
 import type { StateRow, Walk } from '#model/walk'
-import { type ConntrackEntry, parseConntrackLines } from '#trace/conntrack-entry'
 import { journeyFinding } from '#trace/journey/findings'
 import { type JourneyWorld, journeyWorld } from '#trace/journey/journey-world'
 import { walkJourney } from '#trace/journey/walk-journey'
+import { type ConntrackEntry, parseConntrackLines } from '#trace/netfilter/conntrack-entry'
 import type { GivenState, PathAsked } from './path-asked'
 
 /** A world serves many packets. */

@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
-import type { Layout } from '#compile/nftables/layout'
+import type { Layout } from '#compile/nftables/render/layout'
 import type { ProxySettings } from '#compile/services/proxy-settings'
 import type { Cluster } from '#model/cluster'
 import type { GivenRules } from '#trace/journey/journey-world'

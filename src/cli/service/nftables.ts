@@ -1,9 +1,9 @@
 /** `portolan nftables`: the table kube-proxy writes on a node in nftables mode. */
 import { type Command, Option } from 'commander'
-import type { Layout } from '#compile/nftables/layout'
-import { printJson } from '#compile/nftables/print-json'
-import { printList } from '#compile/nftables/print-list'
-import { printScript } from '#compile/nftables/print-script'
+import { printJson } from '#compile/nftables/json/print-json'
+import { printList } from '#compile/nftables/print/print-list'
+import { printScript } from '#compile/nftables/print/print-script'
+import type { Layout } from '#compile/nftables/render/layout'
 import { type Ruleset, rulesetOf } from '#compile/nftables/ruleset'
 import { printAssumption } from '#compile/node/assumptions'
 import { nodeNftables } from '#compile/node/node-nftables'

@@ -1,7 +1,7 @@
 /** The table of `trace --all`: one row a target, with shares, source translation and what is odd. */
 import { dump } from 'js-yaml'
 import { countOf, printTable } from '#base/text'
-import { printShare } from '#trace/print-trace'
+import { printShare } from '#trace/print/print-trace'
 import { type HiddenRule, summarizeHidden } from '#verify/survey-entry'
 import { type SurveyRow, summarizeSurvey } from '#verify/survey-services'
 import type { ExitCode } from '../command'

@@ -1,9 +1,9 @@
 /** How a lookup could cost fewer questions: each suggestion is tried and counted before it is made. */
 import { countOf } from '#base/text'
-import { type Ask, countQueries, type Resolution } from './attempt'
 import { foldName } from './domain-name'
-import { type Lookup, resolveName } from './resolve-name'
-import type { ResolverSettings } from './resolver-settings'
+import { type Ask, countQueries, type Resolution } from './resolver/attempt'
+import { type Lookup, resolveName } from './resolver/resolve-name'
+import type { ResolverSettings } from './resolver/resolver-settings'
 
 export type Advice = { readonly change: string; readonly queries: number; readonly sentence: string }
 

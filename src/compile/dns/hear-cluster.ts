@@ -1,9 +1,9 @@
 /** What a resolver hears in a cluster: CoreDNS's answers, and what is assumed of names outside its zone. */
 import { countOf, listOf } from '#base/text'
-import type { Ask, Heard } from './attempt'
 import type { DnsServer } from './build-dns-server'
 import { foldName, isWithin, labelsOf } from './domain-name'
 import { type Client, type DnsRecord, printRecordData, type Reply } from './record'
+import type { Ask, Heard } from './resolver/attempt'
 
 export type Asking = {
   readonly typed: string

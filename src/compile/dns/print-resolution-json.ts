@@ -1,7 +1,8 @@
 /** A lookup as JSON and YAML show it. */
-import type { Attempt } from './attempt'
+
 import { type DnsRecord, printRecordData } from './record'
 import type { ClusterResolution } from './resolve-in-cluster'
+import type { Attempt } from './resolver/attempt'
 
 export type RecordJson = { readonly name: string; readonly type: string; readonly ttl: number; readonly data: string }
 

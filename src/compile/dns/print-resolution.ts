@@ -1,10 +1,10 @@
 /** A lookup as text for people: every question in order with its result and why, the answers, the cost, and how to lower it. */
 import { countOf, listOf, printTable } from '#base/text'
-import type { Attempt } from './attempt'
 import { describeHeard } from './hear-cluster'
 import { printRecord, printRecordData } from './record'
-import { printResolvConf } from './resolv-conf'
 import type { ClusterResolution } from './resolve-in-cluster'
+import type { Attempt } from './resolver/attempt'
+import { printResolvConf } from './resolver/resolv-conf'
 
 export type Asker = { readonly who: string; readonly policy: string; readonly hints: readonly string[] }
 

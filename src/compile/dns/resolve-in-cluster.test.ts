@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest'
-import { buildFrom, type Raw, rawService } from '#manifests/support/raw-objects'
+import { buildFrom, type Raw, rawService } from '../../../test/support/raw-objects'
 import { selectSlices } from '../endpointslices/select-slices'
 import { buildDnsServer } from './build-dns-server'
-import { noteResolver } from './note-resolver'
+import { standIn } from './plugins/stand-in'
 import { resolutionJson } from './print-resolution-json'
 import { type ClusterLookup, resolveInCluster } from './resolve-in-cluster'
-import { standIn } from './stand-in'
-import { isServiceName, suggestNames } from './suggest-names'
+import { noteResolver } from './resolver/note-resolver'
+import { isServiceName, suggestNames } from './zone/suggest-names'
 
 const crowd: Raw = {
   apiVersion: 'discovery.k8s.io/v1',

@@ -1,16 +1,16 @@
 /** A pod's lookup from the name it types to the answer: its resolv.conf, its C library, and the DNS of its cluster. */
 import { canonicalIp } from '#base/ip'
 import { type Advice, adviseLookup } from './advise-lookup'
-import { type Ask, type Attempt, countQueries, type Resolution } from './attempt'
 import type { DnsServer } from './build-dns-server'
 import { fqdn } from './domain-name'
-import type { DnsSource } from './form-resolv-conf'
 import { askBoth, askCluster, askNobody, askOutside } from './hear-cluster'
-import { type HostsEntry, lookUpHosts } from './pod-hosts'
 import type { Client, DnsRecord } from './record'
-import { printResolvConf, type ResolvConf } from './resolv-conf'
-import { resolveName } from './resolve-name'
-import { type Libc, type ResolverSettings, readResolverSettings } from './resolver-settings'
+import { type Ask, type Attempt, countQueries, type Resolution } from './resolver/attempt'
+import type { DnsSource } from './resolver/form-resolv-conf'
+import { type HostsEntry, lookUpHosts } from './resolver/pod-hosts'
+import { printResolvConf, type ResolvConf } from './resolver/resolv-conf'
+import { resolveName } from './resolver/resolve-name'
+import { type Libc, type ResolverSettings, readResolverSettings } from './resolver/resolver-settings'
 
 export type ClusterLookup = {
   readonly name: string

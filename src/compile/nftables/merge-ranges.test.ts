@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { Family } from '#base/ip'
 import { rangesExpression } from './merge-ranges'
-import { printExpression } from './print-expression'
+import { printExpression } from './print/print-expression'
 
 function listed(ranges: readonly string[], family: Family = 'ipv4'): string {
   return printExpression(rangesExpression(ranges, family), [])

@@ -1,7 +1,7 @@
 /** The order in which nft 1.0.6 lists elements. */
 import { expect, test } from 'vitest'
 import { constant, type Element, type Expression } from './expression'
-import { concat } from './rule-parts'
+import { concat } from './render/rule-parts'
 import { sortElements } from './sort-elements'
 
 function keysOf(elements: readonly Element[]): readonly string[] {

@@ -1,8 +1,8 @@
 /** What kube-proxy in nftables mode holds on one node: settings found in the input, the plan, and the table. */
 import type { Parsed } from '#base/finding'
 import type { Family } from '#base/ip'
-import type { Layout } from '#compile/nftables/layout'
-import { renderNftables } from '#compile/nftables/render-nftables'
+import type { Layout } from '#compile/nftables/render/layout'
+import { renderNftables } from '#compile/nftables/render/render-nftables'
 import type { Table } from '#compile/nftables/ruleset'
 import { planServices, proxyNodeOf } from '#compile/services/plan-services'
 import type { ProxySettings } from '#compile/services/proxy-settings'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { buildFrom, type Raw, rawNode, rawPod, rawRunningPod, rawService } from '../support/raw-objects'
+import { buildFrom, type Raw, rawNode, rawPod, rawRunningPod, rawService } from '../../../test/support/raw-objects'
 
 /** A bare pod gets an address of each family of the cluster, in order. */
 function familiesOf(...objects: readonly Raw[]): string {

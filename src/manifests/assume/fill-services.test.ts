@@ -2,7 +2,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
-import { buildFrom, type Raw, rawNode, rawService } from '../support/raw-objects'
+import { buildFrom, type Raw, rawNode, rawService } from '../../../test/support/raw-objects'
 
 const range = (text: string) => {
   const prefix = parsePrefix(text)?.prefix

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { buildFrom, type Raw, rawPod, rawRunningPod, rawWorkload } from '../support/raw-objects'
+import { buildFrom, type Raw, rawPod, rawRunningPod, rawWorkload } from '../../../test/support/raw-objects'
 
 /** True when the workload got implied pods beside the ones that stand there. */
 const implies = (workload: Raw, ...pods: readonly Raw[]): boolean =>

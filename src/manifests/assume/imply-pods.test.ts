@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { buildFrom, type Raw, rawNode, rawRunningPod, rawWorkload } from '../support/raw-objects'
+import { buildFrom, type Raw, rawNode, rawRunningPod, rawWorkload } from '../../../test/support/raw-objects'
 
 const nodes = [rawNode('node-a', '172.18.0.2'), rawNode('node-b', '172.18.0.3'), rawNode('node-c', '172.18.0.4')]
 const imply = (...objects: readonly Raw[]) => buildFrom([...nodes, ...objects])

@@ -1,6 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import { parsePrefix } from '#base/prefix'
-import { buildFrom, type Raw, rawNode, rawPod, rawRunningPod, rawService, rawWorkload } from '../support/raw-objects'
+import {
+  buildFrom,
+  type Raw,
+  rawNode,
+  rawPod,
+  rawRunningPod,
+  rawService,
+  rawWorkload,
+} from '../../../test/support/raw-objects'
 
 const nodeA = rawNode('node-a', '172.18.0.2', { podCIDR: '10.244.1.0/24' })
 const nodeB = rawNode('node-b', '172.18.0.3', { podCIDR: '10.244.2.0/24' })

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { buildFrom, type Raw } from '../support/raw-objects'
+import { buildFrom, type Raw } from '../../../test/support/raw-objects'
 
 const slice = (rest: Raw): Raw => ({
   apiVersion: 'discovery.k8s.io/v1',

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { buildFrom, buildFromText, type Raw, rawPod, rawService } from '../support/raw-objects'
+import { buildFrom, buildFromText, type Raw, rawPod, rawService } from '../../../test/support/raw-objects'
 import { explainBadName, explainBadPortName } from './names'
 
 const configMap = (metadata: unknown, rest: Raw = {}): Raw => ({

@@ -1,6 +1,6 @@
 /** NetworkPolicy as it is read: defaults, and every way in which the API server refuses one. */
 import { describe, expect, test } from 'vitest'
-import { buildFrom, type Raw } from '../support/raw-objects'
+import { buildFrom, type Raw } from '../../../test/support/raw-objects'
 
 function read(spec: unknown, apiVersion = 'networking.k8s.io/v1') {
   const { cluster, findings } = buildFrom([

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { buildFrom, type Raw } from '../support/raw-objects'
+import { buildFrom, type Raw } from '../../../test/support/raw-objects'
 
 function one(rest: Raw) {
   const { node, problems, findings } = buildFrom([

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { buildFrom, type Raw, rawNode, rawPod } from '../support/raw-objects'
+import { buildFrom, type Raw, rawNode, rawPod } from '../../../test/support/raw-objects'
 
 const node = rawNode('node-a', '172.18.0.2', { podCIDR: '10.244.1.0/24' })
 const one = (rest: Raw) => buildFrom([node, rawPod('web-0', rest)])

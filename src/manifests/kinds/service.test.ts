@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { buildFrom, type Raw, rawService } from '../support/raw-objects'
+import { buildFrom, type Raw, rawService } from '../../../test/support/raw-objects'
 
 const one = (spec: Raw, rest: Raw = {}) => buildFrom([rawService('web', spec, rest)])
 

@@ -2,7 +2,7 @@
 import { type Ip, isSameIp, printIp } from '#base/ip'
 import { identityNumbers } from '#compile/identities/numbers'
 import type { WalkPlace } from '#model/walk'
-import { isLoopbackOrUnspecified } from '../own-address'
+import { isLoopbackOrUnspecified } from '../netfilter/own-address'
 import { isBroadcast, isMulticast } from '../world'
 import { askPolicy } from './ask-policy'
 import { addressText, destinationText, type FlowPacket } from './flow-packet'

@@ -2,7 +2,7 @@
 import { printIp } from '#base/ip'
 import { identityNumbers } from '#compile/identities/numbers'
 import type { WalkPlace } from '#model/walk'
-import { isLoopbackOrUnspecified } from '../own-address'
+import { isLoopbackOrUnspecified } from '../netfilter/own-address'
 import { whoTakes } from './deliver'
 import { destinationText, sourceText } from './flow-packet'
 import { end, type Next } from './next'

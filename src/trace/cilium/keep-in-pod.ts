@@ -1,6 +1,6 @@
 /** What a pod sends to itself without a translation on the way: no program but those at its socket sees it. */
 import { printIp } from '#base/ip'
-import { staysWithSender } from '../own-address'
+import { staysWithSender } from '../netfilter/own-address'
 import { destinationText } from './flow-packet'
 import { end, type Next } from './next'
 import { backAtSocket } from './socket-lb'

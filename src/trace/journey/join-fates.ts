@@ -1,7 +1,7 @@
 /** All that may become of a packet as one answer: how each part of the connections fares, and one of each kind in full. */
 import type { Reason, Verdict, VerdictKind } from '#model/trace'
 import type { Leg, WalkStep } from '#model/walk'
-import { roundShare } from '../flatten-hops'
+import { roundShare } from '../outcomes/flatten-hops'
 import type { Fate } from './fate'
 
 export type Joined = {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { parseEndpoint } from '#base/ip'
 import type { WalkInner } from '#model/walk'
 import { type AskWalk, walk, world } from '../../../test/journey/ask-journey'
-import { parseConntrackLines } from '../conntrack-entry'
+import { parseConntrackLines } from '../netfilter/conntrack-entry'
 
 function inner(text: string, protocol: WalkInner['protocol'] = 'TCP'): WalkInner {
   const [source, destination] = text.split(' ').map((end) => parseEndpoint(end))

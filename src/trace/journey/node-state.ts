@@ -1,7 +1,7 @@
 /** What nodes remember of connections, from given tables and from the walk itself: conntrack's tuples, both ways. */
 import { isSameIp, parseIp, printIp } from '#base/ip'
 import type { StateRow } from '#model/walk'
-import { type ConntrackEntry, type ConntrackTuple, printConntrackEntry } from '../conntrack-entry'
+import { type ConntrackEntry, type ConntrackTuple, printConntrackEntry } from '../netfilter/conntrack-entry'
 import { answerOf, type Flight, isError, isIcmp, isSameSource, packetProtocol } from './flight'
 
 export type NodeEntry = {

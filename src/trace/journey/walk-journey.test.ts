@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { Pod } from '#model/pod'
 import { rows, steps, walk, web, world } from '../../../test/journey/ask-journey'
 import { networkPolicy, node, pod } from '../../../test/policy/policy-objects'
-import { parseConntrackLines } from '../conntrack-entry'
+import { parseConntrackLines } from '../netfilter/conntrack-entry'
 
 const sentence = (of: ReturnType<typeof walk>) => of.request.verdict.because[0].sentence
 

@@ -2,8 +2,8 @@
 import { compareIp, type Ip, parseIp, printIp } from '#base/ip'
 import type { Option } from '#compile/iptables/rule'
 import { askOnPath, destinationFits, sourceIsLocal } from '../ask-source'
+import type { Decide, View } from '../netfilter/view'
 import { known, negateIf, type Test, undecidable } from '../question'
-import type { Decide, View } from '../view'
 import { isBroadcast, isLocal, isMulticast } from '../world'
 
 export function compileAddrtype(options: readonly Option[]): Decide {

@@ -1,7 +1,7 @@
 /** statistic: a share of the packets, at random or every nth. */
 import type { Option } from '#compile/iptables/rule'
+import type { Decide } from '../netfilter/view'
 import { known, negateIf, type Test, undecidable } from '../question'
-import type { Decide } from '../view'
 
 export function compileStatistic(options: readonly Option[]): Decide {
   const value = (flag: string): string | undefined => options.find((option) => option.flag === flag)?.values[0]

@@ -3,12 +3,12 @@ import { isSameIp } from '#base/ip'
 import { parsePortRange } from '#base/port-range'
 import type { Option } from '#compile/iptables/rule'
 import { destinationFits, sourceIn } from '../ask-source'
-import { cameBack, hasConnection, stateAt } from '../connection'
-import { hasAddress, type MaskedAddress, parseMaskedAddress, printMasked } from '../masked-address'
+import { cameBack, hasConnection, stateAt } from '../netfilter/connection'
+import { hasAddress, type MaskedAddress, parseMaskedAddress, printMasked } from '../netfilter/masked-address'
+import { protocolNumber } from '../netfilter/protocols'
+import type { Decide, View } from '../netfilter/view'
 import type { Fields } from '../path'
-import { protocolNumber } from '../protocols'
 import { known, negateIf, type Test, undecidable } from '../question'
-import type { Decide, View } from '../view'
 
 /** Without a connection (xt_conntrack.c) the state alone counts; a rule that does not ask for it never matches. */
 export function compileConntrack(options: readonly Option[]): Decide {

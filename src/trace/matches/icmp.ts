@@ -1,7 +1,7 @@
 /** icmp and icmp6: type and code. */
 import type { Option } from '#compile/iptables/rule'
+import type { Decide, View } from '../netfilter/view'
 import { known, negateIf, type Test, undecidable } from '../question'
-import type { Decide, View } from '../view'
 
 /** Names that `iptables-save` never prints but scripts write, as type or type and code. */
 const names: Readonly<Record<string, { readonly icmp?: string; readonly icmp6?: string }>> = {

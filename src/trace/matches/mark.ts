@@ -1,8 +1,8 @@
 /** mark and connmark: the packet's and the connection's mark, under a mask; without a connection connmark never matches. */
 import type { Option } from '#compile/iptables/rule'
-import { hasConnection } from '../connection'
+import { hasConnection } from '../netfilter/connection'
+import type { Decide, View } from '../netfilter/view'
 import { known, negateIf, type Test, undecidable } from '../question'
-import type { Decide, View } from '../view'
 
 export type MaskedMark = { readonly value: number; readonly mask: number }
 

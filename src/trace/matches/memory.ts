@@ -1,8 +1,8 @@
 /** recent, limit, hashlimit, quota and their like: matches whose answer depends on the packets before this one. */
 import type { Option } from '#compile/iptables/rule'
 import { askOnPath } from '../ask-source'
+import type { Decide, View } from '../netfilter/view'
 import { known, negateIf, type Test, undecidable } from '../question'
-import type { Decide, View } from '../view'
 
 /** `--set` always holds; `--rcheck` and `--update` ask whether the client is in the list. The usual client is new. */
 export function compileRecent(options: readonly Option[]): Decide {

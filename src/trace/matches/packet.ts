@@ -2,8 +2,8 @@
 import { parsePortRange } from '#base/port-range'
 import type { Option } from '#compile/iptables/rule'
 import { askOnPath } from '../ask-source'
+import type { Decide, View } from '../netfilter/view'
 import { known, negateIf, type Test } from '../question'
-import type { Decide, View } from '../view'
 import { isBroadcast, isLocal, isMulticast } from '../world'
 
 /** A SYN is 60 bytes long (52 without timestamps): the usual answer is for 60. */

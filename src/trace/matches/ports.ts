@@ -2,8 +2,8 @@
 import { hasPort, type PortRange, parsePortRange, printPortRange } from '#base/port-range'
 import type { Option } from '#compile/iptables/rule'
 import { sourcePortIn } from '../ask-source'
+import type { Decide, View } from '../netfilter/view'
 import { known, negateIf, type Test, undecidable } from '../question'
-import type { Decide, View } from '../view'
 
 const withPorts = new Set(['tcp', 'udp', 'sctp', 'dccp', 'udplite'])
 

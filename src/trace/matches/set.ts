@@ -5,10 +5,10 @@ import { hasPort } from '#base/port-range'
 import { type IpSet, partHasIp, type SetMember, type SetPart } from '#compile/iptables/parse-ipset'
 import type { Option } from '#compile/iptables/rule'
 import { askOnPath } from '../ask-source'
+import { protocolNumber } from '../netfilter/protocols'
+import type { Decide, View } from '../netfilter/view'
 import type { Fields } from '../path'
-import { protocolNumber } from '../protocols'
 import { known, negateIf, type Test, undecidable } from '../question'
-import type { Decide, View } from '../view'
 
 export function compileSet(options: readonly Option[]): Decide {
   const rest = options.filter((option) => option.flag !== '--match-set')

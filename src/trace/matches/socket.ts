@@ -1,8 +1,8 @@
 /** owner, cgroup, socket: matches on the local process behind a packet. */
 import type { Option } from '#compile/iptables/rule'
 import { askOnPath } from '../ask-source'
+import type { Decide, View } from '../netfilter/view'
 import { known, negateIf, type Test } from '../question'
-import type { Decide, View } from '../view'
 
 /** A forwarded packet has no socket: then a negated option alone can hold (xt_owner.c). */
 export function compileOwner(options: readonly Option[]): Decide {

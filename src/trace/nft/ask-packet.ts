@@ -1,7 +1,7 @@
 /** A question about a part of the packet, or a fact of the node, that the trace was not told. */
 import { askOnPath } from '../ask-source'
+import type { View } from '../netfilter/view'
 import type { Test } from '../question'
-import type { View } from '../view'
 
 export type PacketQuestion = {
   /** What is asked, as a statement that may hold: `ip ttl 64`. */

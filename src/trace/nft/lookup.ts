@@ -1,8 +1,8 @@
 /** Finds a packet's element in a set or map: one where the packet tells, each possible one where it does not. */
 import type { Element, Expression } from '#compile/nftables/expression'
+import type { View } from '../netfilter/view'
 import type { Path } from '../path'
 import type { Test } from '../question'
-import type { View } from '../view'
 import { operandsOf } from './operand'
 import { fits, type Pattern, parsePattern, printScalar, type ScalarKind } from './scalar'
 import { type MakeTest, type Part, split } from './split'

@@ -1,8 +1,8 @@
 /** Where a statement stands, and what had to be true on the way to it. */
 import type { Rule } from '#compile/nftables/statement'
+import type { Hook, View } from '../netfilter/view'
 import type { HopEvent, Path } from '../path'
 import type { Answered } from '../question'
-import type { Hook, View } from '../view'
 import type { World } from '../world'
 import type { Sets } from './match-statement'
 

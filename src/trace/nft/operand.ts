@@ -1,6 +1,6 @@
 /** An expression that a statement compares, looks up or writes: a selector, or arithmetic on what one tells. */
 import type { BinaryOperator, Expression } from '#compile/nftables/expression'
-import type { View } from '../view'
+import type { View } from '../netfilter/view'
 import { askPacket } from './ask-packet'
 import { parseScalar, printPattern, type ScalarKind } from './scalar'
 import { select, textOfSelector } from './select'

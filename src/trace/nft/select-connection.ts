@@ -1,8 +1,8 @@
 /** Selectors of connection tracking: a connection's first packet is new, and its original direction is its own. */
 import type { Selector } from '#compile/nftables/expression'
-import { protocolNumber } from '../protocols'
+import { protocolNumber } from '../netfilter/protocols'
+import type { View } from '../netfilter/view'
 import { undecidable } from '../question'
-import type { View } from '../view'
 import { askPacket } from './ask-packet'
 import { printPattern } from './scalar'
 import { address, number, type Subject, text } from './subject'

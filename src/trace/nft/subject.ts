@@ -1,6 +1,7 @@
 /** What a selector of a rule looks at in a packet: a value, a chance, a question, or nothing at all. */
+
+import type { View } from '../netfilter/view'
 import type { Test } from '../question'
-import type { View } from '../view'
 import type { Pattern, Scalar, ScalarKind } from './scalar'
 
 export type Subject =

@@ -1,10 +1,10 @@
 /** Walks one nftables chain: each rule's statements in order, into other chains and back, splitting where the packet does not decide. */
 import type { Chain, Table } from '#compile/nftables/ruleset'
 import type { Rule, Statement } from '#compile/nftables/statement'
-import { isSamePacket, mergeParts } from '../merge-paths'
+import type { Hook } from '../netfilter/view'
+import { isSamePacket, mergeParts } from '../outcomes/merge-paths'
 import { type HopEvent, type Path, withHop } from '../path'
 import type { Answered } from '../question'
-import type { Hook } from '../view'
 import type { World } from '../world'
 import { applyStatement } from './apply-statement'
 import { type NftPlace, nftHop } from './nft-place'
