@@ -1,0 +1,74 @@
+/** Finds the Kubernetes binaries on PATH, or installs pinned conda-forge packages into the user's cache directory. */
+import { execFile } from 'node:child_process'
+import { existsSync, mkdirSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { runCommand, toolEnvironment } from '../kernel/run-command'
+
+export const currentRelease = '1.34.3'
+export const oldestRelease = '1.31.4'
+export type Release = typeof currentRelease | typeof oldestRelease
+
+const packages: Record<Release, readonly string[]> = {
+  [currentRelease]: [
+    ...['server', 'node', 'client'].map((part) => `kubernetes-${part}=${currentRelease}`),
+    'kubernetes-helm=4.2.0',
+    'etcd=3.4.16',
+    'cni=1.0.1',
+    'cni-plugins=1.3.0',
+  ],
+  [oldestRelease]: [`kubernetes-server=${oldestRelease}`],
+}
+const programs = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-proxy', 'kubectl', 'helm', 'cnitool']
+const systemTools = ['ip', 'openssl', 'iptables', 'nft', 'conntrack', 'setpriv', 'flock']
+const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'portolan')
+
+export type Binaries = { readonly path: string; readonly cniPath: string }
+
+/** The PATH and the CNI plugin directory for a lab whose control plane runs `release`. */
+export async function installBinaries(release: Release): Promise<Binaries> {
+  const older = release === currentRelease ? '' : `${await install(release)}/bin:`
+  const cniPath = systemCniPath()
+  if (cniPath !== undefined) return { path: `${older}${toolEnvironment.PATH}`, cniPath }
+  const prefix = await install(currentRelease)
+  return { path: `${older}${prefix}/bin:${toolEnvironment.PATH}`, cniPath: `${prefix}/lib/cni` }
+}
+
+export function whyUnavailable(release: Release = currentRelease): string | undefined {
+  if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'the lab needs root on Linux'
+  const missing = systemTools.filter((tool) => !isOnPath(tool))
+  if (missing.length > 0) return `these tools are not installed: ${missing.join(', ')}`
+  if (!runCommand(['unshare', '--net', 'true']).ok) return 'network namespaces cannot be created'
+  if (isOnPath('micromamba')) return undefined
+  if (!isInstalled(currentRelease) && systemCniPath() === undefined) {
+    return `install micromamba, or put ${programs.join(', ')} on PATH and the CNI plugins in CNI_PATH`
+  }
+  return release === currentRelease || isInstalled(release) ? undefined : `Kubernetes ${release} needs micromamba`
+}
+
+/** Undefined unless the system has every program as well as the plugins. */
+function systemCniPath(): string | undefined {
+  if (!programs.every(isOnPath)) return undefined
+  const directories = [...(process.env.CNI_PATH?.split(':') ?? []), '/opt/cni/bin', '/usr/lib/cni']
+  return directories.find((directory) => existsSync(join(directory, 'ptp')))
+}
+
+export function isOnPath(program: string): boolean {
+  return toolEnvironment.PATH.split(':').some((directory) => existsSync(join(directory, program)))
+}
+
+const prefixOf = (release: Release): string => join(cache, `lab-${release}`)
+const isInstalled = (release: Release): boolean => existsSync(join(prefixOf(release), '.complete'))
+
+/** The lock serializes concurrent test runs, and the marker file exposes an interrupted install. */
+async function install(release: Release): Promise<string> {
+  const prefix = prefixOf(release)
+  if (isInstalled(release)) return prefix
+  mkdirSync(cache, { recursive: true })
+  console.warn(`Installing Kubernetes ${release} from conda-forge into ${prefix}`)
+  const script =
+    '[ -e "$0/.complete" ] || { rm -rf "$0" && micromamba create -y -q -p "$0" -c conda-forge "$@" && touch "$0/.complete"; }'
+  await promisify(execFile)('flock', [`${prefix}.lock`, 'sh', '-c', script, prefix, ...packages[release]])
+  return prefix
+}

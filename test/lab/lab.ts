@@ -1,0 +1,88 @@
+/** A dual-stack cluster of real Kubernetes binaries in network namespaces, without a kubelet or a container runtime. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { type Binaries, currentRelease, installBinaries, type Release } from './binaries'
+import { type ControlPlane, startControlPlane } from './control-plane'
+import { createHost, type Host } from './host'
+import { createNodes, joinNode, type LabNode, type NodeOptions, waitForRules } from './nodes'
+import { openPods, type Pods } from './pods'
+
+export const checkout = fileURLToPath(new URL('../..', import.meta.url))
+
+export type LabOptions = {
+  readonly nodes?: readonly NodeOptions[]
+  readonly release?: Release
+  /** Whether kube-controller-manager runs. Default: true. */
+  readonly controllers?: boolean
+}
+
+export type Lab = ControlPlane &
+  Pods & {
+    /** Temporary; removed when the lab stops. */
+    readonly directory: string
+    readonly binaries: Binaries
+    /** Holds the control plane and acts as the outside world. It has no default route, so nothing leaves the lab. */
+    readonly hub: Host
+    readonly nodes: readonly LabNode[]
+    readonly node: (name?: string) => LabNode
+    readonly kubectl: (args: readonly string[], input?: string) => Promise<string>
+    /** Runs `kubectl apply` on YAML text or objects. */
+    readonly apply: (manifests: string | readonly object[]) => Promise<string>
+    readonly installCrds: () => Promise<void>
+    /** Waits until every kube-proxy has rules that mention these ClusterIPs or endpoint IPs. */
+    readonly waitForProxies: (...ips: readonly string[]) => Promise<void>
+    readonly stop: () => Promise<void>
+  }
+
+/** Processes in the lab get the Kubernetes binaries on PATH and an admin KUBECONFIG. */
+export async function startLab(options: LabOptions = {}): Promise<Lab> {
+  const binaries = await installBinaries(options.release ?? currentRelease)
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-lab-'))
+  const env = { PATH: binaries.path, HOME: directory, LC_ALL: 'C', KUBECONFIG: join(directory, 'admin.conf') }
+  const hub = createHost('hub', env)
+  const nodes = createNodes(hub, options.nodes ?? [], env)
+  const hosts = new Set([hub, ...nodes])
+
+  async function stop(): Promise<void> {
+    await Promise.all([...hosts].map((host) => host.destroy()))
+    rmSync(directory, { recursive: true, force: true })
+  }
+  function node(name?: string): LabNode {
+    const found = nodes.find((one) => name === undefined || one.name === name)
+    if (found === undefined) throw new Error(`the lab has no node ${name ?? ''}`)
+    return found
+  }
+  const kubectl: Lab['kubectl'] = (args, input = '') => hub.run(['kubectl', ...args], { input })
+
+  try {
+    const controlPlane = await startControlPlane(hub, directory, options.controllers ?? true)
+    const { api } = controlPlane
+    await Promise.all(nodes.map((one) => joinNode(one, api, env.KUBECONFIG)))
+    return {
+      ...controlPlane,
+      ...openPods({ api, env, node, hosts, cniPath: binaries.cniPath }),
+      directory,
+      binaries,
+      hub,
+      nodes,
+      node,
+      kubectl,
+      apply: (items) =>
+        kubectl(
+          ['apply', '-f', '-'],
+          typeof items === 'string' ? items : JSON.stringify({ apiVersion: 'v1', kind: 'List', items }),
+        ),
+      async installCrds() {
+        await kubectl(['apply', '--server-side', '-f', join(checkout, 'crds')])
+        await kubectl(['wait', '--for=condition=Established', 'crd', '--all'])
+      },
+      waitForProxies: async (...ips) => void (await Promise.all(nodes.map((one) => waitForRules(one, ips)))),
+      stop,
+    }
+  } catch (error) {
+    await stop()
+    throw error
+  }
+}
