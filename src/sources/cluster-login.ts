@@ -60,7 +60,7 @@ const leastMilliseconds = 5_000
 
 export function openLogin(chosen: ChosenCluster, options: LoginOptions): Login {
   const server = serverOf(chosen)
-  const agents: HttpAgent[] = []
+  const agents = new Set<HttpAgent>()
   const closing = new AbortController()
   setMaxListeners(0, closing.signal)
   let current: Promise<LoggedIn> | undefined
@@ -73,9 +73,16 @@ export function openLogin(chosen: ChosenCluster, options: LoginOptions): Login {
       until = Number.MAX_VALUE
       isPending = true
       current = logIn(chosen, server, { ...options, earlierToken: last?.token ?? '' })
-      last = await current
-      isPending = false
-      agents.push(last.authorised.agent)
+      const previous = last?.authorised.agent
+      try {
+        last = await current
+      } finally {
+        isPending = false
+        // A failed login must not be permanent in a long-running process.
+        until = options.now() + leastMilliseconds
+      }
+      releaseIdle(agents, previous)
+      agents.add(last.authorised.agent)
       since = options.now()
       until = Math.max(last.expires, since + leastMilliseconds)
     }
@@ -98,6 +105,15 @@ export function openLogin(chosen: ChosenCluster, options: LoginOptions): Login {
       closing.abort()
       for (const agent of agents) agent.destroy()
     },
+  }
+}
+
+/** Each login has its own connection pool, and a service account logs in every minute. */
+function releaseIdle(agents: Set<HttpAgent>, keep: HttpAgent | undefined): void {
+  for (const agent of agents) {
+    if (agent === keep || Object.keys(agent.sockets).length > 0) continue
+    agent.destroy()
+    agents.delete(agent)
   }
 }
 

@@ -1,4 +1,4 @@
-/** One question to an API server: only ever GET, with limits of time and size, asked again where that may help. */
+/** Sends requests to an API server, with time and size limits and retries for transient errors. */
 import { type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import type { Readable } from 'node:stream'
@@ -39,6 +39,15 @@ export type ApiClient = {
 /** `pause` is a clause; empty while nothing is waited for but answers. */
 export type Waiting = { readonly questions: number; readonly pause: string }
 
+export type ApiRequest = {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH'
+  readonly path: string
+  readonly body?: { readonly type: string; readonly text: string }
+  readonly signal?: AbortSignal
+  /** Consumes a successful response as a stream, for watches. The result is then an empty object. */
+  readonly stream?: (body: Readable) => Promise<void>
+}
+
 /** Thrown inside this room alone; `trouble` says what a sentence needs. */
 export class ApiTrouble extends Error {
   readonly trouble: Trouble
@@ -64,25 +73,32 @@ export function openApiClient(login: Login, options: ApiClientOptions): ApiClien
   return {
     context: login.context,
     server: login.server,
-    get: (path) => getPatiently(login, path, { ...options, state }),
+    get: (path) => sendWithRetries(login, { method: 'GET', path }, { ...options, state }),
     waiting: () => ({ questions: state.questions, pause: [...state.pauses][0] ?? '' }),
   }
+}
+
+/** Returns the body of a successful response, and throws `ApiTrouble` otherwise. */
+export function sendRequest(login: Login, request: ApiRequest, options: ApiClientOptions): Promise<RawRecord> {
+  return sendWithRetries(login, request, { ...options, state: { questions: 0, pauses: new Set() } })
 }
 
 type State = { questions: number; readonly pauses: Set<string> }
 type Patience = ApiClientOptions & { readonly state: State }
 
-async function getPatiently(login: Login, path: string, options: Patience): Promise<RawRecord> {
+async function sendWithRetries(login: Login, request: ApiRequest, options: Patience): Promise<RawRecord> {
+  // A write or a watch is out of date after a pause, so its caller builds a new one.
+  const tries = request.method === 'GET' && request.stream === undefined ? mostTries : 1
   let isRenewed = false
   for (let attempt = 1; ; ) {
     const authorised = await login.authorise()
     try {
-      return await getOnce(login, path, { ...options, authorised })
+      return await sendOnce(login, request, { ...options, authorised })
     } catch (error) {
       if (!(error instanceof ApiTrouble)) throw error
       const { trouble } = error
       if (trouble.status === 401 && !isRenewed && login.renew(authorised)) isRenewed = true
-      else if (!trouble.isPassing || attempt === mostTries) throw error
+      else if (!trouble.isPassing || attempt === tries) throw error
       else await pauseFor(trouble, attempt++, { login, options, error })
     }
   }
@@ -109,14 +125,15 @@ type Asking = {
   readonly state: State
 }
 
-async function getOnce(login: Login, path: string, asking: Asking): Promise<RawRecord> {
+async function sendOnce(login: Login, request: ApiRequest, asking: Asking): Promise<RawRecord> {
   const { authorised, state } = asking
   state.questions++
-  const answer = await ask(login, path, asking).finally(() => {
+  const answer = await ask(login, request, asking).finally(() => {
     state.questions--
   })
   const value = parseJson(answer.text)
-  if (answer.status !== 200) throw new ApiTrouble(explainStatus(answer, value, authorised))
+  const isCreated = answer.status === 201 && request.method !== 'GET'
+  if (answer.status !== 200 && !isCreated) throw new ApiTrouble(explainStatus(answer, value, authorised))
   if (isRecord(value)) return value
   const isJson = answer.type.includes('json')
   const type = plainText(answer.type.slice(0, 60))
@@ -128,7 +145,7 @@ async function getOnce(login: Login, path: string, asking: Asking): Promise<RawR
 }
 
 /** The parser's own message quotes the text. */
-function parseJson(text: string): unknown {
+export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch {
@@ -148,19 +165,22 @@ function urlOf({ server }: Login, path: string): URL {
   return new URL(`${server.origin}${server.pathname.replace(/\/+$/, '')}${path}`)
 }
 
-function ask(login: Login, path: string, { authorised, limits }: Asking): Promise<Answer> {
-  const { server, signal } = login
+function ask(login: Login, request: ApiRequest, { authorised, limits }: Asking): Promise<Answer> {
+  const { server } = login
+  const { method, path, body, stream, signal = login.signal } = request
   const send = server.protocol === 'https:' ? httpsRequest : httpRequest
   return new Promise((resolve, reject) => {
     const { agent, headers, isUnpacked, proxy } = authorised
     const asked = send(urlOf(login, path), {
-      method: 'GET',
+      method,
       agent,
       signal,
       headers: {
         ...headers,
         Accept: 'application/json',
-        ...(!isUnpacked && { 'Accept-Encoding': 'gzip' }),
+        ...(body !== undefined && { 'Content-Type': body.type }),
+        ...(!isUnpacked && stream === undefined && { 'Accept-Encoding': 'gzip' }),
+        ...(stream !== undefined && { Connection: 'close' }),
         'User-Agent': 'portolan',
       },
     })
@@ -172,7 +192,9 @@ function ask(login: Login, path: string, { authorised, limits }: Asking): Promis
     const forget = limitTime(asked, { limits, isProxied: proxy !== '', late: (fact) => give(timedOut(fact)) })
     asked.on('error', (error) => give(explainNetwork(error, server, authorised)))
     asked.on('response', (message) => {
-      readBody(message, limits.mostBytes).then(
+      const isStream = stream !== undefined && message.statusCode === 200
+      const reading = isStream ? streamBody(message, stream) : readBody(message, limits.mostBytes)
+      reading.then(
         (text) => {
           forget()
           resolve({
@@ -185,7 +207,7 @@ function ask(login: Login, path: string, { authorised, limits }: Asking): Promis
         (error) => give(error instanceof ApiTrouble ? error.trouble : cut),
       )
     })
-    asked.end()
+    asked.end(body?.text)
   })
 }
 
@@ -224,6 +246,15 @@ function limitTime(asked: ClientRequest, { limits, isProxied, late }: TimeLimits
 }
 
 const cut: Trouble = { kind: 'cut', fact: 'the answer broke off', isPassing: true }
+
+const keepAliveMilliseconds = 15_000
+
+/** The socket leaves the connection pool, which a few watches would otherwise exhaust. */
+async function streamBody(message: IncomingMessage, consume: (body: Readable) => Promise<void>): Promise<string> {
+  message.socket.setKeepAlive(true, keepAliveMilliseconds).emit('agentRemove')
+  await consume(message)
+  return '{}'
+}
 
 async function readBody(message: IncomingMessage, mostBytes: number): Promise<string> {
   const isPacked = message.headers['content-encoding'] === 'gzip'

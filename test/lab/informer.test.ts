@@ -1,0 +1,91 @@
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { type ClusterClient, connectCluster, statusOf } from '#sources/cluster-client'
+import { startInformer } from '#sources/cluster-informer'
+import { oldestRelease } from './binaries'
+import { describeLab } from './describe-lab'
+import { eventually } from './eventually'
+import { type Lab, startLab } from './lab'
+
+const configMaps = '/api/v1/namespaces/default/configmaps'
+let lab: Lab
+const clients: ClusterClient[] = []
+
+async function connect(kubeconfig = lab.kubeconfig) {
+  const client = (await connectCluster({ kubeconfig, environment: {}, say: () => {} })) as ClusterClient
+  clients.push(client)
+  return client
+}
+
+async function record(client: ClusterClient, path: string, fieldSelector?: string) {
+  const events: string[] = []
+  const informer = startInformer(client, {
+    path,
+    ...(fieldSelector && { fieldSelector }),
+    upsert: ({ kind, metadata }) => events.push(`+${kind}/${metadata.name}`),
+    delete: ({ kind, metadata }) => events.push(`-${kind}/${metadata.name}`),
+    error: () => {},
+  })
+  await eventually('the first list', informer.hasSynced)
+  const sees = async (...expected: string[]) => {
+    await eventually('events', () => expect(events).toEqual(expected))
+    events.length = 0
+  }
+  return { informer, sees }
+}
+
+function suite() {
+  beforeAll(async () => {
+    lab = await startLab({ release: oldestRelease, controllers: false })
+  })
+  afterEach(() => {
+    for (const client of clients.splice(0)) client.close()
+  })
+  afterAll(() => lab?.stop())
+
+  test('writes succeed and reach watchers while more watches are open than the pool has sockets', async () => {
+    const client = await connect()
+    const watchers = await Promise.all(Array.from({ length: 12 }, () => record(client, configMaps, 'metadata.name=a')))
+    const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' } }
+    const created = await client.apply(`${configMaps}/a`, object, 'test')
+    await client.patch(`${configMaps}/a`, { data: { key: 'value' } })
+    expect(await client.update(`${configMaps}/a`, created).catch(statusOf)).toBe(409)
+    await lab.api('DELETE', `${configMaps}/a`)
+    for (const { sees } of watchers) await sees('+ConfigMap/a', '+ConfigMap/a', '-ConfigMap/a')
+    expect(await client.get(`${configMaps}/a`)).toBeUndefined()
+  })
+
+  test('a relist after 410 reports only what changed while the watch was down', async () => {
+    const client = await connect()
+    for (const name of ['gone', 'kept', 'replaced']) await client.create(configMaps, { metadata: { name } })
+    let resume = () => {}
+    const paused = new Promise<void>((resolve) => {
+      resume = resolve
+    })
+    const late = await record({ ...client, watch: (...args) => paused.then(() => client.watch(...args)) }, configMaps)
+    await late.sees('+ConfigMap/gone', '+ConfigMap/kept', '+ConfigMap/replaced')
+    const live = await record(client, configMaps, 'metadata.name=later')
+    // A replay of the watch would report this object; a relist cannot.
+    await client.create(configMaps, { metadata: { name: 'brief' } })
+    for (const name of ['brief', 'gone', 'replaced']) await lab.api('DELETE', `${configMaps}/${name}`)
+    await client.create(configMaps, { metadata: { name: 'replaced' } })
+    await lab.restartApiServer()
+    resume()
+    await late.sees('-ConfigMap/gone', '-ConfigMap/replaced', '+ConfigMap/replaced')
+    await client.create(configMaps, { metadata: { name: 'later' } })
+    await live.sees('+ConfigMap/later')
+  })
+
+  test('a rotated token file is read again', async () => {
+    await lab.addNamespace('default')
+    const tokenFile = join(lab.directory, 'token')
+    writeFileSync(tokenFile, 'expired')
+    const client = await connect(lab.kubeconfigFor({ tokenFile }))
+    expect(await client.get('/apis').catch(statusOf)).toBe(401)
+    writeFileSync(tokenFile, await lab.kubectl(['create', 'token', 'default']))
+    expect(await eventually('the new token', () => client.get('/apis'))).toMatchObject({ kind: 'APIGroupList' })
+  })
+}
+
+describeLab(`the client and the CRDs on Kubernetes ${oldestRelease}`, suite, oldestRelease)
