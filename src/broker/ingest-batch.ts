@@ -1,9 +1,10 @@
 /** A posted batch, stored: rows that are wrong are named, the rest is kept. */
 import type { IncomingFlow } from '#flows/flow'
+import type { IngestLimits } from '#store/store'
 import type { BatchAnswer } from '#wire/batch-answer'
 import { parseTrafficRow } from '#wire/traffic-row'
 import type { Broker } from './broker'
-import { numberSettings } from './settings'
+import { numberSettings, type Settings } from './settings'
 
 const secondsPerDay = 86_400
 
@@ -27,10 +28,7 @@ export async function ingestBatch(
     rows: flows,
     now: clock.now(),
     ...(idempotencyKey !== undefined && { idempotencyKey }),
-    limits: {
-      futureSeconds: settings.futureToleranceSeconds,
-      pastSeconds: (settings.flowRetentionDays || numberSettings.flowRetentionDays.most) * secondsPerDay,
-    },
+    limits: ingestLimits(settings),
   })
   for (const { index, field, message } of answer.bad) bad.push({ index: places[index] ?? index, field, message })
   bad.sort((left, right) => left.index - right.index)
@@ -41,4 +39,11 @@ export async function ingestBatch(
     metrics.flowRows.inc({ outcome: 'refused' }, bad.length)
   }
   return { stored: answer.stored, merged: answer.merged, refused: bad.length, bad, replay: answer.isReplay }
+}
+
+export function ingestLimits(settings: Settings): IngestLimits {
+  return {
+    futureSeconds: settings.futureToleranceSeconds,
+    pastSeconds: (settings.flowRetentionDays || numberSettings.flowRetentionDays.most) * secondsPerDay,
+  }
 }

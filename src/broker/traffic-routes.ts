@@ -5,6 +5,7 @@ import { everyFlow } from '#flows/filter'
 import { BatchAnswer, batchHeaders } from '#wire/batch-answer'
 import { Problem } from '#wire/problem'
 import { blankAsNull, PostedTrafficRow, printTrafficRow, TrafficRow } from '#wire/traffic-row'
+import { addAgentRoutes } from './agent-routes'
 import { refuseFields, sendProblem } from './answer-problem'
 import type { App } from './app'
 import type { Broker } from './broker'
@@ -83,6 +84,7 @@ export function addTrafficRoutes(app: App, broker: Broker): void {
     async (request, reply) => (await takeBatch(broker, request, reply)) ?? reply,
   )
   addTrafficReads(app, broker)
+  addAgentRoutes(app, broker)
 }
 
 /** Undefined when the request was refused. */

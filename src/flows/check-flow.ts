@@ -61,6 +61,8 @@ function checkNumbers(flow: IncomingFlow): Complaint | undefined {
   if (!isPort(flow.ownPort)) return { field: 'pod_port', message: 'not a port: 0 to 65535' }
   if (!isPort(flow.peerPort)) return { field: 'traffic_in_out_port', message: 'not a port: 0 to 65535' }
   const hits = flow.hits ?? 1
+  // Further packets on a connection that is already counted.
+  if (hits === 0 && flow.packets !== undefined) return undefined
   if (Number.isInteger(hits) && hits >= 1 && hits <= mostHits) return undefined
   return { field: 'hits', message: `not a whole number from 1 to ${mostHits}` }
 }

@@ -1,4 +1,5 @@
 /** Flows: connections as a node saw them, with each end's identity as it was when they were seen. */
+import type { CapturedFields } from './flow-detail'
 import type { Labels, PeerKind, RejectionReason, Workload } from './holder'
 import type { Instant } from './instant'
 
@@ -6,7 +7,7 @@ import type { Instant } from './instant'
 export type Direction = 'INGRESS' | 'EGRESS'
 
 /** One flow as it arrives. Nothing about the peer but its address is taken from the sender. */
-export type IncomingFlow = {
+export type IncomingFlow = CapturedFields & {
   /** A UUID of the sender's; another is made when it is absent or not one. */
   readonly id?: string
   readonly pod: {
@@ -54,7 +55,7 @@ export type PeerOutcome =
 export type AddressRange = 'internet' | 'private' | 'not-an-address'
 
 /** One row: every sighting of one flow key on one UTC day. */
-export type StoredFlow = {
+export type StoredFlow = CapturedFields & {
   readonly id: string
   /** `2026-07-23`, UTC. */
   readonly day: string

@@ -107,7 +107,8 @@ function identifyApiServer(index: DirectoryIndex, flow: Asked, address: string):
   if (peer?.entity === 'kube-apiserver') return { kind: 'api-server', address, isService: false }
   const ports = index.apiServers.get(address)
   if (ports === undefined || peer?.kind === 'pod' || peer?.kind === 'service') return undefined
-  if (peer !== null && !/^kube-apiserver(-|$)/.test(peer.name)) return undefined
+  const isNodeItself = peer?.namespace === '' && peer.name !== '' && direction === 'EGRESS'
+  if (peer !== null && !isNodeItself && !/^kube-apiserver(-|$)/.test(peer.name)) return undefined
   if (direction === 'EGRESS' && ports.length > 0 && !ports.some(({ port }) => port === peerPort)) return undefined
   return { kind: 'api-server', address, isService: false }
 }
@@ -137,6 +138,9 @@ function identifyHost(index: DirectoryIndex, { peer, address, pod }: HostFacts):
   const node = index.nodesByAddress.get(address)?.name ?? pod?.nodeName ?? null
   if (peer.name === '' && peer.entity === undefined) return plainAddress(index, address)
   const { namespace, name, workload } = peer
+  // An agent reports the node itself, under the node's name and without a namespace.
+  if (namespace === '' && name !== '')
+    return { kind: 'host', address, namespace, name: '', workload, node: node ?? name }
   return { kind: 'host', address, namespace, name, workload, node }
 }
 

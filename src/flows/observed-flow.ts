@@ -24,6 +24,7 @@ export type ObservedFlow = Pick<
   | 'peerPort'
   | 'decision'
   | 'outcome'
+  | 'detail'
 > & {
   readonly pod: ObservedPod
   readonly peer: ObservedPeer | null

@@ -3,6 +3,7 @@ import type { Direction, PeerOutcome } from './flow'
 import type { PeerKind, RejectionReason } from './holder'
 import type { ObservedFlow, ObservedPeer } from './observed-flow'
 import {
+  dnsDetail,
   instantIn,
   labelsIn,
   portIn,
@@ -66,6 +67,7 @@ function readRecord(row: Row, reading: RowReading): ObservedFlow | undefined {
         labels: labelsIn(peer, 'labels'),
       }),
       outcome: outcomeOf(rowIn(peer, 'outcome')),
+      ...dnsDetail(peer.dnsName),
     },
     reading,
   )

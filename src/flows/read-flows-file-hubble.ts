@@ -3,6 +3,7 @@ import type { PeerOutcome } from './flow'
 import type { Labels, Workload } from './holder'
 import type { ObservedFlow, ObservedPeer, PeerEntity } from './observed-flow'
 import {
+  dnsDetail,
   instantIn,
   lacks,
   passOver,
@@ -66,6 +67,7 @@ export function readHubbleRow(entry: Row, reading: RowReading): ObservedFlow | u
     peerPort: peer.port,
     decision,
     ...peerOf(peer),
+    ...(direction === 'EGRESS' && Array.isArray(flow.destination_names) && dnsDetail(flow.destination_names[0])),
   }
   tellMissingPort(direction === 'INGRESS' ? own.port : peer.port, observed.protocol, reading)
   return observed

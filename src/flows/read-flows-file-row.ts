@@ -1,5 +1,6 @@
 /** What the readers of both makers' rows share: fields of objects that may hold anything, protocols, ports and times. */
 import type { FlowFindingCode } from './findings'
+import { type CapturedFields, isHostName } from './flow-detail'
 import type { Labels, Workload } from './holder'
 import { type Instant, parseInstant } from './instant'
 
@@ -28,6 +29,10 @@ export function labelsIn(row: Row | undefined, field: string): Labels | null {
   return Object.fromEntries(
     Object.entries(value).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
   )
+}
+
+export function dnsDetail(name: unknown): Pick<CapturedFields, 'detail'> {
+  return typeof name === 'string' && isHostName(name) ? { detail: { dnsName: name } } : {}
 }
 
 export function workloadOf(kind: string | null, name: string | null): Workload | null {

@@ -26,7 +26,13 @@ export async function* streamConnections(
   else yield added
 }
 
-type AddedRow = FlowRow & { readonly all_hits: number; readonly first: Instant; readonly last: Instant }
+type AddedRow = FlowRow & {
+  readonly all_hits: number
+  readonly all_packets: number | null
+  readonly all_bytes: number | null
+  readonly first: Instant
+  readonly last: Instant
+}
 
 /** Undefined where there are too many, or where the statement's time ran out. */
 async function addUp(engine: Engine, filter: FlowFilter): Promise<readonly StoredFlow[] | undefined> {
@@ -36,19 +42,28 @@ async function addUp(engine: Engine, filter: FlowFilter): Promise<readonly Store
     const { rows } = await engine.query<AddedRow>({
       text: `with added as (
           select max(f.day::text || f.flow_key::text) as one, sum(f.hits)::int8 as hits, min(f.first_seen) as first,
-            max(f.last_seen) as last
+            max(f.last_seen) as last, sum(f.packets)::int8 as packets, sum(f.bytes)::int8 as bytes
           from (
             select f.*, ${isOwnOfMany} as is_own_of_many, ${isPeerOfMany} as is_peer_of_many
             from flows f left join edge_ends own on own.end_id = f.pod_end ${conditions.where} offset 0
           ) f
           group by ${groupColumns.join(', ')} limit ${mostConnections + 1}
         )
-        select ${flowColumns}, a.hits as all_hits, a.first, a.last
+        select ${flowColumns}, a.hits as all_hits, a.first, a.last, a.packets as all_packets, a.bytes as all_bytes
         from added a join flows f on f.day = left(a.one, 10)::date and f.flow_key = substr(a.one, 11)::uuid`,
       values: conditions.values,
     })
     if (rows.length > mostConnections) return undefined
-    return rows.map((row) => readFlow({ ...row, hits: row.all_hits, first_seen: row.first, last_seen: row.last }))
+    return rows.map((row) =>
+      readFlow({
+        ...row,
+        hits: row.all_hits,
+        packets: row.all_packets,
+        bytes: row.all_bytes,
+        first_seen: row.first,
+        last_seen: row.last,
+      }),
+    )
   } catch (error) {
     if (error instanceof Failure && errorCode(error.cause) === '57014') return undefined
     throw error
@@ -80,4 +95,5 @@ const groupColumns = [
   'f.protocol',
   `case f.direction when 'INGRESS' then f.own_port else f.peer_port end`,
   'f.decision',
+  ...['dnsName', 'failure', 'rule'].map((field) => `f.detail ->> '${field}'`),
 ]

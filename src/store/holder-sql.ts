@@ -136,8 +136,9 @@ export function flowKeySql(row: string): string {
   const peer = `case when ${row}.peer_kind is null then E'\\x1f\\x1f\\x1f'
     when ${row}.peer_uid is not null then ${row}.peer_kind || E'\\x1f' || ${row}.peer_uid || E'\\x1f\\x1f'
     else ${row}.peer_kind || E'\\x1f\\x1f' || ${[`${row}.peer_namespace`, `${row}.peer_name`].map(orEmpty).join(between)} end`
+  const detail = `coalesce(E'\\x1f' || ${row}.detail::text, '')`
   // SHA-256 rather than md5, which a PostgreSQL under FIPS rules does not have.
-  return `left(encode(sha256(convert_to(${[own, flowKeyMiddleSql(row), peer].join(between)}, 'UTF8')), 'hex'), 32)::uuid`
+  return `left(encode(sha256(convert_to(${[own, flowKeyMiddleSql(row), peer].join(between)} || ${detail}, 'UTF8')), 'hex'), 32)::uuid`
 }
 
 const between = ` || E'\\x1f' || `

@@ -7,7 +7,8 @@ import { flowKeySql, fullNameSql, livingHolders, stampedRows } from './holder-sq
  * not walked.
  */
 const reportedColumns = `l.place, l.seen, l.day, l.hits, l.flow_id, l.own_port, l.peer_port, l.pod_labels_id, l.pod_end, l.pod_namespace,
-  l.pod_name, l.pod_uid, l.pod_ip, l.pod_workload_kind, l.pod_workload_name, l.direction, l.protocol, l.peer_ip, l.decision, l.peer_range`
+  l.pod_name, l.pod_uid, l.pod_ip, l.pod_workload_kind, l.pod_workload_name, l.direction, l.protocol, l.peer_ip, l.decision, l.peer_range,
+  l.packets, l.bytes, l.detail`
 
 const sentColumns = {
   flow_id: 'uuid',
@@ -32,11 +33,21 @@ const sentRows = `select generate_series(1, cardinality($1::uuid[])) as place, $
     const one = `unnest($${index + 1}::${type}[])`
     return column === 'time' ? `timestamptz 'epoch' + ${one} * interval '1 microsecond' as seen` : `${one} as ${column}`
   })
-  .join(', ')}`
+  .join(', ')}, unnest($20::int8[]) as packets, unnest($21::int8[]) as bytes, unnest($22::text[])::jsonb as detail`
+
+/** For an upsert into `flows`: adds up the counters, which stay null if neither row has them. */
+export function addVolumeSql(row: string): string {
+  return ['packets', 'bytes']
+    .map(
+      (column) => `${column} = coalesce(${row}.${column} + excluded.${column}, ${row}.${column}, excluded.${column})`,
+    )
+    .join(', ')
+}
 
 /**
  * Parameters: fourteen lists of equal length, one element a row, then the batch's key or null, the time of now in microseconds,
  * the bad rows as JSON, whether the keys of the rows written are wanted, and the digest of the batch that the key stands for.
+ * The last three lists hold packets, bytes and details, and are empty if no row has them.
  *
  * Rows are written in the order of their keys, so that two batches that share rows wait for each other and do not deadlock.
  * A row learns the end of the pod that observed it as soon as that is reported: the late pass moves its hits from there.
@@ -62,20 +73,22 @@ with replay as (
 ), firsts as (
   select distinct on (flow_key, day) * from keyed order by flow_key, day, seen, place
 ), repeats as (
-  select day as repeated_day, flow_key as repeated_key, sum(hits) as all_hits, max(seen) as last_seen
+  select day as repeated_day, flow_key as repeated_key, sum(hits) as all_hits, max(seen) as last_seen,
+    sum(packets) as all_packets, sum(bytes) as all_bytes
   from keyed group by flow_key, day having count(*) > 1
 ), written as (
   insert into flows as f (day, flow_key, flow_id, first_seen, last_seen, hits, pod_namespace, pod_name, pod_uid, pod_ip,
     pod_workload_kind, pod_workload_name, pod_labels_id, direction, protocol, own_port, peer_ip, peer_port, decision, peer_range,
     peer_kind, peer_namespace, peer_name, peer_uid, peer_workload_kind, peer_workload_name, peer_resolved_at, peer_labels_id,
-    peer_outcome, rejected_reason, rejected_kind, rejected_namespace, rejected_name, pod_end, peer_end)
+    peer_outcome, rejected_reason, rejected_kind, rejected_namespace, rejected_name, pod_end, peer_end, packets, bytes, detail)
   select day, flow_key, flow_id, seen, coalesce(last_seen, seen), coalesce(all_hits, hits), pod_namespace, pod_name, pod_uid, pod_ip,
     pod_workload_kind, pod_workload_name, pod_labels_id, direction, protocol, own_port, peer_ip, peer_port, decision, peer_range,
     peer_kind, peer_namespace, peer_name, peer_uid, peer_workload_kind, peer_workload_name,
     case when peer_kind is not null then timestamptz 'epoch' + $16::int8 * interval '1 microsecond' end, peer_labels_id,
-    peer_outcome, rejected_reason, rejected_kind, rejected_namespace, rejected_name, pod_end, peer_end
+    peer_outcome, rejected_reason, rejected_kind, rejected_namespace, rejected_name, pod_end, peer_end,
+    coalesce(all_packets, packets), coalesce(all_bytes, bytes), detail
   from firsts left join repeats on repeated_key = flow_key and repeated_day = day order by flow_key, day
-  on conflict (day, flow_key) do update set hits = f.hits + excluded.hits, is_repeated = true,
+  on conflict (day, flow_key) do update set hits = f.hits + excluded.hits, is_repeated = true, ${addVolumeSql('f')},
     pod_end = coalesce(f.pod_end, excluded.pod_end),
     first_seen = least(f.first_seen, excluded.first_seen), last_seen = greatest(f.last_seen, excluded.last_seen)
   returning f.day, f.flow_key, f.is_repeated

@@ -9,7 +9,7 @@ import { type Instant, printDay } from '#flows/instant'
 import { errorCode, isBadValue, isWorthRetrying } from './database-failure'
 import { arrayText, type Engine, type Session, type Statement } from './engine'
 import { ingestText } from './ingest-sql'
-import { hashUuid } from './name-sets'
+import { hashUuid, jsonOrNull } from './name-sets'
 import { ensureDays } from './partitions'
 import type { FlowBatch, IngestAnswer, IngestLimits } from './store'
 
@@ -44,14 +44,39 @@ export async function ingest(engine: Engine, batch: FlowBatch, wantsKeys: boolea
   const key = batch.idempotencyKey ?? null
   const settings: Settings = { key, digest: key === null ? null : digestOf(batch.rows), now: batch.now, wantsKeys }
   const connections = good.length < bulkRows ? engine : engine.bulk
-  return retried(engine, good, async () => {
-    try {
-      return await storeAll(connections, good, settings, bad)
-    } catch (error) {
-      if (!isBadValue(error) || isOurs(error)) throw error
-      return await storeOneByOne(connections, good, settings, bad)
-    }
-  })
+  return retried(
+    engine,
+    () => good,
+    async () => {
+      try {
+        return await storeAll(connections, good, settings, bad)
+      } catch (error) {
+        if (!isBadValue(error) || isOurs(error)) throw error
+        return await storeOneByOne(connections, good, settings, bad)
+      }
+    },
+  )
+}
+
+/** Stores the rows that `prepare` returns, in one transaction with its own writes. A retry runs `prepare` again. */
+export function ingestPrepared(
+  engine: Engine,
+  { now, limits, wantsKeys }: { readonly now: Instant; readonly limits: IngestLimits; readonly wantsKeys: boolean },
+  prepare: (session: Session) => Promise<readonly IncomingFlow[]>,
+): Promise<Written> {
+  let attempted: readonly Placed[] = []
+  const store = async (session: Session): Promise<Written> => {
+    const { good, bad } = sort({ rows: await prepare(session), now, limits })
+    attempted = good
+    if (good.length === 0) return { stored: 0, merged: 0, bad, isReplay: false, keys: [] }
+    const written = await storeHalves(session, good, { key: null, digest: null, now, wantsKeys })
+    return { ...written, bad: [...bad, ...written.bad] }
+  }
+  return retried(
+    engine,
+    () => attempted,
+    () => engine.transaction(store),
+  )
 }
 
 /** What makes two batches the same: an id that a client makes anew for each try does not tell them apart. */
@@ -72,13 +97,18 @@ function sort(batch: FlowBatch): { readonly good: readonly Placed[]; readonly ba
 }
 
 /** Deadlocks, a day without a partition yet, and a batch of the same key that was quicker: all are better the next time. */
-async function retried<Result>(engine: Engine, good: readonly Placed[], work: () => Promise<Result>): Promise<Result> {
+async function retried<Result>(
+  engine: Engine,
+  good: () => readonly Placed[],
+  work: () => Promise<Result>,
+): Promise<Result> {
   for (let tries = 1; ; tries++) {
     try {
       return await work()
     } catch (error) {
       if (tries === mostTries) throw error
-      if (isMissingPartition(error)) await ensureDays(engine, [...new Set(good.map(({ flow }) => printDay(flow.time)))])
+      if (isMissingPartition(error))
+        await ensureDays(engine, [...new Set(good().map(({ flow }) => printDay(flow.time)))])
       else if (isWorthRetrying(error)) await wait(2 ** tries * Math.random() * 5)
       else if (!isKeyTaken(error)) throw error
     }
@@ -160,6 +190,8 @@ function refuse({ index }: Placed, error: unknown): Written {
 function statementFor(placed: readonly Placed[], settings: Settings, bad: readonly BadRow[]): Statement {
   const list = (pick: (flow: IncomingFlow) => string | number | null): string =>
     arrayText(placed.map(({ flow }) => pick(flow)))
+  const isCaptured = placed.some(({ flow }) => (flow.detail ?? flow.packets ?? flow.bytes) !== undefined)
+  const captured: typeof list = isCaptured ? list : () => '{}'
   const peers = placed.map(({ flow }) => addressOrNull(flow.peerAddress))
   return {
     name: 'ingest',
@@ -184,6 +216,9 @@ function statementFor(placed: readonly Placed[], settings: Settings, bad: readon
       JSON.stringify(bad),
       settings.wantsKeys,
       settings.digest,
+      captured((flow) => flow.packets ?? null),
+      captured((flow) => flow.bytes ?? null),
+      captured((flow) => jsonOrNull(flow.detail)),
     ],
   }
 }

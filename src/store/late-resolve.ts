@@ -3,6 +3,7 @@ import { type Instant, microsPerSecond, printDay } from '#flows/instant'
 import { edgeBatchSql } from './edge-batch-sql'
 import type { Engine } from './engine'
 import { chosenHolder, flowKeySql, stampColumns } from './holder-sql'
+import { addVolumeSql } from './ingest-sql'
 import { type PassSession, runOnce } from './pass-lock'
 import { instantSql } from './pod-rows'
 import type { PassAnswer, StorePasses } from './store'
@@ -61,7 +62,7 @@ async function resolveChunk(
 const looked = `peer_kind, peer_namespace, peer_name, peer_uid, peer_workload_kind, peer_workload_name, peer_labels_id, peer_outcome,
   rejected_reason, rejected_kind, rejected_namespace, rejected_name, peer_end`
 const kept = `day, flow_id, first_seen, last_seen, hits, pod_namespace, pod_name, pod_uid, pod_ip, pod_workload_kind, pod_workload_name,
-  pod_labels_id, pod_end, direction, protocol, own_port, peer_ip, peer_port, decision, peer_range`
+  pod_labels_id, pod_end, direction, protocol, own_port, peer_ip, peer_port, decision, peer_range, packets, bytes, detail`
 
 /** The rows of the chunk lie in one stretch of the index of those that wait. */
 const waiting = `f.peer_kind is null and f.day >= $1::date
@@ -98,7 +99,7 @@ with chunk as (
 ), stamped as (
   insert into flows as e (${kept}, flow_key, peer_resolved_at, ${looked})
   select ${kept}, new_key, ${instantSql(6)}, ${looked} from keyed order by new_key, day
-  on conflict (day, flow_key) do update set hits = e.hits + excluded.hits, is_repeated = true,
+  on conflict (day, flow_key) do update set hits = e.hits + excluded.hits, is_repeated = true, ${addVolumeSql('e')},
     first_seen = least(e.first_seen, excluded.first_seen), last_seen = greatest(e.last_seen, excluded.last_seen)
   returning is_repeated, day, flow_key
 ), unqueued as (

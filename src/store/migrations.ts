@@ -1,5 +1,6 @@
 /** The schema, as the steps that lead to it. A released step never changes; there is no way back. */
 import { type Kysely, type Migration, sql } from 'kysely'
+import { agentSchema } from './agents/schema'
 
 /** In the order of their names. */
 export const migrations: Readonly<Record<string, Migration>> = {
@@ -12,6 +13,7 @@ export const migrations: Readonly<Record<string, Migration>> = {
   '07-quick-look-ups': { up: (database) => runAll(database, quickLookUps) },
   '08-long-offenders': { up: (database) => runAll(database, longOffenders) },
   '09-edges-by-batch': { up: (database) => runAll(database, edgesByBatch) },
+  '10-agents': { up: (database) => runAll(database, agentSchema) },
 }
 
 async function runAll(database: Kysely<unknown>, statements: readonly string[]): Promise<void> {

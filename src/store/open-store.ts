@@ -1,6 +1,7 @@
 /** Opens the store: a directory of its own, in memory, or a PostgreSQL by its URL. */
 import { Failure } from '#base/failure'
 import type { Instant } from '#flows/instant'
+import { listAgents, storeReport } from './agents/store-report'
 import { hasAuditPolicies, putAuditObjects, readAuditObjects, removeAuditObjects } from './audit-objects'
 import { auditPass } from './audit-pass'
 import { readAuditSummary } from './audit-summary'
@@ -126,6 +127,14 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
       remove: (keys) => removeAuditObjects(engine, keys),
       summary: () => readAuditSummary(engine),
       hasPolicies: () => hasAuditPolicies(engine),
+    },
+    agents: {
+      report: async (post) => {
+        const { keys, ...result } = await storeReport(engine, post, events.isWanted())
+        if (keys.length > 0) events.publish(keys)
+        return result
+      },
+      list: () => listAgents(engine),
     },
     passes: passesOf(engine),
     listen: events.listen,

@@ -1,6 +1,7 @@
 /** Reads flows: pages by filter, and rows by their keys. */
 import type { FlowFilter } from '#flows/filter'
 import type { Direction, Peer, PeerOutcome, StoredFlow } from '#flows/flow'
+import type { FlowDetail } from '#flows/flow-detail'
 import type { Labels, PeerKind, RejectionReason } from '#flows/holder'
 import type { Instant } from '#flows/instant'
 import { Conditions } from './conditions'
@@ -43,12 +44,15 @@ export type FlowRow = {
   readonly rejected_kind: PeerKind | null
   readonly rejected_namespace: string | null
   readonly rejected_name: string | null
+  readonly packets: number | null
+  readonly bytes: number | null
+  readonly detail: FlowDetail | null
 }
 
 export const flowColumns = `f.day, f.flow_key, f.flow_id, f.first_seen, f.last_seen, f.hits, f.pod_namespace, f.pod_name, f.pod_uid, f.pod_ip,
   f.pod_workload_kind, f.pod_workload_name, f.direction, f.protocol, f.own_port, f.peer_ip, f.peer_port, f.decision, f.peer_kind,
   f.peer_namespace, f.peer_name, f.peer_uid, f.peer_workload_kind, f.peer_workload_name, f.peer_resolved_at, f.peer_outcome,
-  f.rejected_reason, f.rejected_kind, f.rejected_namespace, f.rejected_name,
+  f.rejected_reason, f.rejected_kind, f.rejected_namespace, f.rejected_name, f.packets, f.bytes, f.detail,
   (select l.labels from label_sets l where l.labels_id = f.pod_labels_id) as pod_labels,
   (select l.labels from label_sets l where l.labels_id = f.peer_labels_id) as peer_labels`
 
@@ -104,6 +108,9 @@ export function readFlow(row: FlowRow): StoredFlow {
     decision: row.decision,
     peer: readPeer(row),
     outcome: readOutcome(row),
+    ...(row.packets !== null && { packets: row.packets }),
+    ...(row.bytes !== null && { bytes: row.bytes }),
+    ...(row.detail !== null && { detail: row.detail }),
   }
 }
 

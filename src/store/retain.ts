@@ -2,6 +2,7 @@
 import { type Instant, microsPerSecond, printDay } from '#flows/instant'
 import { errorCode } from './database-failure'
 import type { Engine, Session } from './engine'
+import { addVolumeSql } from './ingest-sql'
 import { dropDay, ensureDays, listDays, lockForPartitions, microsPerDay } from './partitions'
 import { type PassSession, runOnce } from './pass-lock'
 import { instantSql } from './pod-rows'
@@ -21,6 +22,7 @@ export function retain(engine: Engine, now: Instant, settings: RetentionSettings
       values: [now - replaySeconds * microsPerSecond],
       batchRows,
     })
+    await deleteSome(session, 'agents', `last_report < ${instantSql(1)}`, { values: [now - microsPerDay], batchRows })
     if (settings.flowDays > 0) {
       const values = [printDay(now - settings.flowDays * microsPerDay)]
       await deleteSome(session, 'edges', 'day < $1::date', { values, batchRows })
@@ -100,7 +102,7 @@ async function carry(session: Session, day: string, today: string): Promise<numb
             and coalesce(n.peer_workload_name, n.peer_name) = coalesce(o.peer_workload_name, o.peer_name)
             and n.first_seen > o.first_seen))
       order by flow_key
-      on conflict (day, flow_key) do update set hits = f.hits + excluded.hits, is_repeated = true,
+      on conflict (day, flow_key) do update set hits = f.hits + excluded.hits, is_repeated = true, ${addVolumeSql('f')},
         first_seen = least(f.first_seen, excluded.first_seen), last_seen = greatest(f.last_seen, excluded.last_seen)`,
     values: [day, `{${newer.join(',')}}`, today],
   })
@@ -110,7 +112,7 @@ async function carry(session: Session, day: string, today: string): Promise<numb
 const carriedColumns = `flow_key, flow_id, first_seen, last_seen, hits, pod_namespace, pod_name, pod_uid, pod_ip, direction, protocol,
   own_port, peer_ip, peer_port, decision, peer_range, is_repeated, pod_workload_kind, pod_workload_name, pod_labels_id, peer_kind,
   peer_namespace, peer_name, peer_uid, peer_workload_kind, peer_workload_name, peer_resolved_at, peer_labels_id, peer_outcome,
-  rejected_reason, rejected_kind, rejected_namespace, rejected_name, pod_end, peer_end`
+  rejected_reason, rejected_kind, rejected_namespace, rejected_name, pod_end, peer_end, packets, bytes, detail`
 
 /** Dead pods, deleted Services, and node addresses that no pod has shown for as long. */
 async function retainPods(
@@ -128,7 +130,7 @@ async function retainPods(
 /** In batches, so that no lock is held for long. */
 async function deleteSome(
   session: Session,
-  table: 'pods' | 'services' | 'node_addresses' | 'ingest_batches' | 'edges' | 'audit_verdicts',
+  table: 'pods' | 'services' | 'node_addresses' | 'ingest_batches' | 'edges' | 'agents' | 'audit_verdicts',
   condition: string,
   { values, batchRows }: { readonly values: readonly (string | number)[]; readonly batchRows: number },
 ): Promise<number> {

@@ -12,6 +12,7 @@ import type {
   Workload,
 } from '#flows/holder'
 import type { Instant } from '#flows/instant'
+import type { AgentStore } from './agents/agent-store'
 import type { AuditPassDone, AuditPassSettings, AuditStore, StoredVerdict } from './audit-store'
 
 export type { StoredVerdict } from './audit-store'
@@ -58,6 +59,7 @@ export type Store = {
   /** Newest first. */
   readonly verdicts: (query: VerdictQuery, limit: number) => Promise<readonly StoredVerdict[]>
   readonly audit: AuditStore
+  readonly agents: AgentStore
   readonly passes: StorePasses
   /** Live events, of this broker and of others on the same database, one after the other; the answer ends it. */
   readonly listen: (onEvent: (event: StoreEvent) => void | Promise<void>) => Promise<() => Promise<void>>

@@ -1,6 +1,7 @@
 /** A flow under /api/v1: everything that is known of it, with both ends and why the peer is who it is. */
 import Type, { type Static } from 'typebox'
 import type { PeerOutcome, StoredFlow } from '#flows/flow'
+import { type CalledService, type FlowBackend, flowFailures } from '#flows/flow-detail'
 import { printInstant } from '#flows/instant'
 import { nullableObject, nullableText, nullableWord, word } from './schema-parts'
 
@@ -36,6 +37,37 @@ const Outcome = Type.Object(
   { description: 'why the peer is who it is, or nobody' },
 )
 
+const counter = (description: string): Type.TUnsafe<number | null> =>
+  Type.Unsafe<number | null>({ type: ['integer', 'null'], description })
+
+const place = {
+  namespace: nullableText('Namespace; null if the address had no known owner'),
+  name: nullableText('Name; null if the address had no known owner'),
+  address: nullableText('IP address'),
+  port: portNumber,
+}
+
+/** Optional in the schema, so that the CLI also accepts the responses of a broker without flow capture. */
+const Captured = Type.Partial(
+  Type.Object({
+    node: nullableText('The node that observed the flow'),
+    packets: counter('Packets in both directions; null if the sender does not count them'),
+    bytes: counter('IP bytes in both directions; null if the sender does not count them'),
+    failure: nullableWord(flowFailures, 'Why the connection failed'),
+    rule: nullableText('The recorded policy rule that denied the flow, or would have denied it in audit mode'),
+    service: Type.Unsafe<CalledService | null>({
+      type: ['object', 'null'],
+      properties: place,
+      description: 'The Service that the client called',
+    }),
+    backend: Type.Unsafe<FlowBackend | null>({
+      type: ['object', 'null'],
+      properties: { ...place, workload: WorkloadRecord },
+      description: 'The destination after DNAT, if the observing node translated it',
+    }),
+  }),
+)
+
 export const FlowRecord = Type.Object(
   {
     id: Type.String(),
@@ -65,7 +97,9 @@ export const FlowRecord = Type.Object(
       labels: nullableObject('labels that outlive a roll-out, as they were'),
       resolvedAt: nullableText('when this was decided'),
       outcome: Type.Union([Outcome, Type.Null()], { description: 'null on rows of older versions' }),
+      dnsName: Type.Optional(nullableText('The name that the pod resolved to this address')),
     }),
+    ...Captured.properties,
   },
   { description: 'Every sighting of one flow on one UTC day.' },
 )
@@ -73,7 +107,7 @@ export const FlowRecord = Type.Object(
 export type FlowRecord = Static<typeof FlowRecord>
 
 export function printFlowRecord(flow: StoredFlow): FlowRecord {
-  const { pod, peer } = flow
+  const { pod, peer, detail } = flow
   return {
     id: flow.id,
     firstSeen: printInstant(flow.firstSeen),
@@ -102,8 +136,21 @@ export function printFlowRecord(flow: StoredFlow): FlowRecord {
       labels: peer?.labels ?? null,
       resolvedAt: peer === null ? null : printInstant(peer.resolvedAt),
       outcome: flow.outcome === null ? null : printOutcome(flow.outcome),
+      dnsName: detail?.dnsName ?? null,
     },
+    node: detail?.node ?? null,
+    packets: flow.packets ?? null,
+    bytes: flow.bytes ?? null,
+    failure: detail?.failure ?? null,
+    rule: detail?.rule ?? null,
+    service: calledService(flow),
+    backend: detail?.backend ?? null,
   }
+}
+
+function calledService({ direction, peer, peerAddress, peerPort, detail }: StoredFlow): CalledService | null {
+  if (direction !== 'EGRESS' || peer?.kind !== 'service') return detail?.service ?? null
+  return { namespace: peer.namespace, name: peer.name, address: peerAddress, port: peerPort }
 }
 
 function printOutcome(outcome: PeerOutcome): Static<typeof Outcome> {

@@ -127,6 +127,7 @@ describe('with tokens', () => {
       found[least]?.push(`${method} ${path}`)
     }
     expect(found.ingest?.sort()).toEqual([
+      'post /api/v1/agents/{node}/reports',
       'post /api/v1/flows',
       'post /api/v1/services/delete',
       'post /pod/mark_dead',

@@ -29,7 +29,7 @@ async function upgrade(engine: Opened): Promise<void> {
       values ('2026-07-23', 9, null, 'shop', 'web', 1, false, 'TCP', 443, 'ALLOW', 4, '2026-07-23 09:10Z', '2026-07-23 09:50Z'),
         ('2026-07-23', 9, 2, null, null, 1, true, 'TCP', 443, 'ALLOW', 1, '2026-07-23 09:20Z', '2026-07-23 09:20Z')`,
   })
-  expect(await migrate(engine)).toEqual(['09-edges-by-batch'])
+  expect(await migrate(engine)).toContain('09-edges-by-batch')
   expect(await migrate(engine)).toEqual([])
   const store = storeOf(engine, [], undefined)
   await store.passes.foldEdges(noon)

@@ -1,0 +1,58 @@
+/** Routes for agents: one receives their reports, one lists their status. */
+import { type Instant, microsPerSecond, printInstant } from '#flows/instant'
+import type { StoredAgent } from '#store/agents/agent-store'
+import { AgentList, AgentParams, type AgentRecord, AgentReport, ReportReceipt } from '#wire/agent-report'
+import type { App } from './app'
+import type { Broker } from './broker'
+import { ingestLimits } from './ingest-batch'
+
+const silentAfterSeconds = 30
+
+export function addAgentRoutes(app: App, { store, clock, settings, metrics }: Broker): void {
+  app.post(
+    '/api/v1/agents/:node/reports',
+    {
+      // Each agent sends one request at a time, and all agents of a cluster can share one token.
+      config: { access: 'ingest', rateLimit: false },
+      schema: {
+        tags: ['v1'],
+        summary: "Store a node's pods, flows and agent status; without a report, only return the time",
+        params: AgentParams,
+        body: AgentReport,
+        response: { 200: ReportReceipt },
+      },
+    },
+    async ({ params: { node }, body: { report, state, clockOffset } }) => {
+      const now = clock.now()
+      if (report === undefined) return { time: now, rejected: 0 }
+      const limits = ingestLimits(settings)
+      const { stored, merged, bad } = await store.agents.report({ node, report, state, clockOffset, now, limits })
+      metrics.flowRows.inc({ outcome: 'stored' }, stored)
+      metrics.flowRows.inc({ outcome: 'merged' }, merged)
+      metrics.flowRows.inc({ outcome: 'refused' }, bad.length)
+      const [first] = bad
+      return { time: now, rejected: bad.length, ...(first && { reason: `${first.field}: ${first.message}` }) }
+    },
+  )
+  app.get(
+    '/api/v1/agents',
+    {
+      config: { access: 'read' },
+      schema: { tags: ['v1'], summary: 'List agents with their last reported status', response: { 200: AgentList } },
+    },
+    async () => ({ items: (await store.agents.list()).map((agent) => printAgent(agent, clock.now())) }),
+  )
+}
+
+function printAgent({ node, lastReport, clockOffset, state }: StoredAgent, now: Instant): AgentRecord {
+  const secondsSinceReport = Math.max(0, Math.round((now - lastReport) / microsPerSecond))
+  const reported = state.problems.length > 0 ? 'degraded' : 'ok'
+  return {
+    ...state,
+    node,
+    health: secondsSinceReport > silentAfterSeconds ? 'silent' : reported,
+    lastReport: printInstant(lastReport),
+    secondsSinceReport,
+    clockOffsetSeconds: Math.round(clockOffset / 1000) / 1000,
+  }
+}

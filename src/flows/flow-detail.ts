@@ -1,0 +1,46 @@
+/** The facts that an agent records about a flow beyond its addresses. Flows that differ in them are separate rows. */
+import type { Workload } from './holder'
+
+export const flowFailures = ['refused', 'unanswered', 'denied'] as const
+export type FlowFailure = (typeof flowFailures)[number]
+
+/** The name is null if no known Service has the address. The address is null if the source gave only a name. */
+export type CalledService = {
+  readonly namespace: string | null
+  readonly name: string | null
+  readonly address: string | null
+  readonly port: number | null
+}
+
+/** The destination after DNAT. The name is null if no known pod owned the address at the time of the flow. */
+export type FlowBackend = {
+  readonly address: string
+  readonly port: number
+  readonly namespace: string | null
+  readonly name: string | null
+  readonly workload: Workload | null
+}
+
+export type FlowDetail = {
+  /** The node that observed the flow. */
+  readonly node?: string
+  readonly service?: CalledService
+  readonly backend?: FlowBackend
+  /** The name that the pod resolved to the peer's address. */
+  readonly dnsName?: string
+  readonly failure?: FlowFailure
+  /** The policy rule that denied the flow, or would have denied it in audit mode. */
+  readonly rule?: string
+}
+
+/** Absent on flows from senders that do not measure them. */
+export type CapturedFields = {
+  readonly packets?: number
+  readonly bytes?: number
+  readonly detail?: FlowDetail
+}
+
+/** A lowercase host name without wildcards. Pods choose the names they resolve, so other strings are not recorded. */
+export function isHostName(name: string): boolean {
+  return name.length <= 253 && /^[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$/.test(name)
+}

@@ -1,0 +1,118 @@
+/**
+ * Holds a flow until the peer's node has reported past the flow's time. Reports of different nodes arrive in any
+ * order, so without this wait a reused IP address would be attributed to its previous owner.
+ */
+import { addressRange } from '#flows/address'
+import { type Instant, microsPerSecond } from '#flows/instant'
+import type { ReportedFlow } from '#wire/agent-report'
+import { arrayText, type Session } from '../engine'
+import { instantSql } from '../pod-rows'
+
+export type NodeFlow = ReportedFlow & { readonly node: string; readonly receivedAt: Instant }
+
+type Arrival = {
+  readonly node: string
+  readonly through: Instant
+  readonly now: Instant
+  readonly flows: readonly NodeFlow[]
+}
+
+type AddressSource = {
+  readonly address: string
+  readonly node: string
+  readonly reported_through: Instant
+  readonly last_report: Instant
+  readonly is_pending: boolean
+}
+
+/** How long a flow waits for a silent agent, or for the pod behind a pending address. */
+const waitMicros = 60 * microsPerSecond
+/** How long a flow waits for an agent that is still sending its backlog. */
+const backlogWaitMicros = 900 * microsPerSecond
+const maxReleasedGroups = 500
+
+/** Returns the new and previously held flows that can be stored now, and holds the others. */
+export async function takeReadyFlows(session: Session, arrival: Arrival): Promise<readonly NodeFlow[]> {
+  const { now } = arrival
+  const flows = [...(await release(session, arrival)), ...arrival.flows]
+  if (flows.length === 0) return []
+  const sources = await readSources(session, flows)
+  const ready: NodeFlow[] = []
+  const held = new Map<string, NodeFlow[]>()
+  for (const flow of flows) {
+    const awaited = sources.get(remoteAddress(flow))?.find((source) => mustWait(flow, source, now))?.node
+    if (awaited === undefined) ready.push(flow)
+    else if (held.has(awaited)) held.get(awaited)?.push(flow)
+    else held.set(awaited, [flow])
+  }
+  if (held.size === 0) return ready
+  const groups = [...held.values()]
+  await session.query({
+    text: `insert into held_flows (awaited_node, latest, held_at, flows)
+      select node, timestamptz 'epoch' + latest * interval '1 microsecond', ${instantSql(4)}, flows
+      from unnest($1::text[], $2::int8[], $3::text[]) held(node, latest, flows)`,
+    values: [
+      arrayText([...held.keys()]),
+      arrayText(groups.map((group) => group.reduce((first, flow) => Math.min(first, latestTime(flow)), now))),
+      arrayText(groups.map((group) => JSON.stringify(group))),
+      now,
+    ],
+  })
+  return ready
+}
+
+/** The address that can belong to another pod. */
+export function remoteAddress(flow: ReportedFlow): string {
+  return flow.direction === 'EGRESS' ? (flow.backend?.address ?? flow.peer) : flow.peer
+}
+
+function latestTime({ time, starts }: ReportedFlow): Instant {
+  return time + starts.reduce((latest, start) => Math.max(latest, start), 0)
+}
+
+function mustWait(flow: NodeFlow, source: AddressSource, now: Instant): boolean {
+  const waited = now - flow.receivedAt
+  if (source.is_pending && waited < waitMicros) return true
+  if (source.reported_through >= latestTime(flow)) return false
+  return waited < (now - source.last_report < waitMicros ? backlogWaitMicros : waitMicros)
+}
+
+async function release(session: Session, { node, through, now }: Arrival): Promise<readonly NodeFlow[]> {
+  const { rows } = await session.query<{ flows: string }>({
+    text: `delete from held_flows where held_id = any(array(
+        select held_id from held_flows where (awaited_node = $1 and latest <= ${instantSql(2)}) or held_at <= ${instantSql(3)}
+        limit ${maxReleasedGroups} for update skip locked
+      )) returning flows`,
+    values: [node, through, now - waitMicros],
+  })
+  return rows.flatMap(({ flows }) => JSON.parse(flows) as readonly NodeFlow[])
+}
+
+/** For each address, the agents that can report a new owner: by its last owner, by pod CIDR, or as pending. */
+async function readSources(
+  session: Session,
+  flows: readonly NodeFlow[],
+): Promise<ReadonlyMap<string, readonly AddressSource[]>> {
+  const addresses = [...new Set(flows.map(remoteAddress))].filter((one) => addressRange(one) !== 'not-an-address')
+  const { rows } = await session.query<AddressSource>({
+    text: `with asked as materialized (
+        select given.address, last.node_name, last.is_host_network
+        from unnest($1::text[]) given(address) left join lateral (
+          select p.node_name, a.is_host_network from pod_addresses a join pods p using (pod_id)
+          where a.address = given.address order by a.allowed_until desc limit 1
+        ) last on true
+      )
+      select k.address, g.node, g.reported_through, g.last_report, false as is_pending
+      from asked k join agents g on g.node = k.node_name where not k.is_host_network
+      union all
+      select k.address, g.node, g.reported_through, g.last_report, false
+      from asked k join agents g on k.address::inet <<= any(g.pod_cidrs) where k.node_name is null
+      union all
+      select pending.address, g.node, g.reported_through, g.last_report, true
+      from agents g, unnest(g.pending_addresses) pending(address) where pending.address = any($1::text[])`,
+    values: [arrayText(addresses)],
+  })
+  const sources = new Map<string, AddressSource[]>()
+  for (const row of rows) sources.set(row.address, [...(sources.get(row.address) ?? []), row])
+  return sources
+}

@@ -1,0 +1,81 @@
+/** Stores an agent's report exactly once: first its pods, then its status and flows in one transaction. */
+import { parsePrefix, printPrefix } from '#base/prefix'
+import { canonicalAddress, canonicalAddresses } from '#flows/address'
+import type { Instant } from '#flows/instant'
+import { arrayText, type Engine, type Session } from '../engine'
+import { ingestPrepared } from '../ingest'
+import { jsonText } from '../name-sets'
+import { instantSql } from '../pod-rows'
+import type { AgentPost, ReportResult, StoredAgent } from './agent-store'
+import { type NodeFlow, takeReadyFlows } from './hold-flows'
+import { resolveFlows } from './resolve-flows'
+import { storePods } from './store-pods'
+
+export async function storeReport(
+  engine: Engine,
+  post: AgentPost,
+  wantsKeys: boolean,
+): Promise<ReportResult & { readonly keys: readonly string[] }> {
+  const { node, report, now, limits } = post
+  if (report.pods.length > 0 || report.hasAllPods || report.node !== undefined) {
+    const { rows } = await engine.query<{ is_repeat: boolean; reported_through: Instant }>({
+      text: 'select stream = $2 and sequence >= $3::int8 as is_repeat, reported_through from agents where node = $1',
+      values: [node, report.stream, report.sequence],
+    })
+    if (rows[0]?.is_repeat !== true) await storePods(engine, post, rows[0]?.reported_through)
+  }
+  return ingestPrepared(engine, { now, limits, wantsKeys }, async (session) => {
+    if (!(await advanceAgent(session, post))) return []
+    const through = report.through + post.clockOffset
+    return resolveFlows(session, await takeReadyFlows(session, { node, through, now, flows: normalizeFlows(post) }))
+  })
+}
+
+export async function listAgents(session: Session): Promise<readonly StoredAgent[]> {
+  const { rows } = await session.query<StoredAgent>({
+    text: 'select node, last_report as "lastReport", clock_offset as "clockOffset", state from agents order by node',
+  })
+  return rows
+}
+
+/** Returns false for a report that is already stored. The row lock serializes concurrent retries. */
+async function advanceAgent(session: Session, { node, report, now, clockOffset, state }: AgentPost): Promise<boolean> {
+  const cidrs = report.node?.podCidrs.flatMap((cidr) => parsePrefix(cidr)?.prefix ?? []).map(printPrefix)
+  const { rows } = await session.query({
+    text: `insert into agents as a (node, stream, sequence, reported_through, last_report, clock_offset, pending_addresses,
+        pod_cidrs, state)
+      values ($1, $2, $3::int8, ${instantSql(4)}, ${instantSql(5)}, $6::int8, $7::text[], coalesce($8::text::inet[], '{}'), $9::jsonb)
+      on conflict (node) do update set stream = excluded.stream, sequence = excluded.sequence,
+        reported_through = greatest(a.reported_through, excluded.reported_through),
+        last_report = excluded.last_report, clock_offset = excluded.clock_offset,
+        pending_addresses = excluded.pending_addresses, state = excluded.state,
+        pod_cidrs = case when $8::text is null then a.pod_cidrs else excluded.pod_cidrs end
+      where a.stream <> excluded.stream or a.sequence < excluded.sequence
+      returning node`,
+    values: [
+      node,
+      report.stream,
+      report.sequence,
+      Math.min(report.through + clockOffset, now),
+      now,
+      clockOffset,
+      arrayText(canonicalAddresses(report.pendingAddresses)),
+      cidrs === undefined ? null : arrayText(cidrs),
+      jsonText(state),
+    ],
+  })
+  return rows.length > 0
+}
+
+/** Moves times to the broker's clock and makes addresses canonical. */
+function normalizeFlows({ node, report, clockOffset, now }: AgentPost): readonly NodeFlow[] {
+  return report.flows.map((flow) => ({
+    ...flow,
+    node,
+    receivedAt: now,
+    time: flow.time + clockOffset,
+    peer: canonicalAddress(flow.peer),
+    ...(flow.backend && { backend: { address: canonicalAddress(flow.backend.address), port: flow.backend.port } }),
+    ...(flow.openedAt !== undefined && { openedAt: flow.openedAt + clockOffset }),
+  }))
+}

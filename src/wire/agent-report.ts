@@ -1,0 +1,117 @@
+/** The report that an agent posts every second, and the agent status that the broker serves. */
+import Type, { type Static } from 'typebox'
+import { flowFailures } from '#flows/flow-detail'
+import { word } from './schema-parts'
+
+const text = (description: string): Type.TString =>
+  Type.String({ maxLength: 1024, pattern: '^[^\\u0000-\\u001f]*$', description })
+const name = (description: string): Type.TString =>
+  Type.String({ minLength: 1, maxLength: 253, pattern: '^[!-~]*$', description })
+const count = (description: string): Type.TInteger =>
+  Type.Integer({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description })
+const time = (description: string): Type.TInteger =>
+  Type.Integer({ minimum: 0, maximum: 4e15, description: `${description}, in Unix microseconds on the agent's clock` })
+const port = Type.Integer({ minimum: 0, maximum: 65_535 })
+const address = name('An IP address')
+
+const ReportedPod = Type.Object({
+  namespace: name('Namespace'),
+  name: name('Pod name'),
+  uid: name('Pod UID'),
+  addresses: Type.Array(address, { description: 'Empty for a host-network pod: its addresses belong to the node' }),
+  hostNetwork: Type.Boolean(),
+  labels: Type.Record(Type.String(), Type.String()),
+  workload: Type.Optional(Type.Object({ kind: name('Kind'), name: name('Name') })),
+  startedAt: time('When the pod started, and never before the previous owner released its address'),
+  endedAt: Type.Optional(time('When the pod released its addresses')),
+})
+
+const ReportedFlow = Type.Object({
+  pod: Type.Object({
+    namespace: name('Namespace'),
+    name: name('Pod name'),
+    uid: Type.Optional(name('Pod UID')),
+    address,
+  }),
+  direction: word(['INGRESS', 'EGRESS'], 'EGRESS if the pod opened the connection'),
+  protocol: name('TCP, UDP, SCTP, ICMP or ICMPV6'),
+  peer: address,
+  port: Type.Optional(port),
+  decision: word(['ALLOW', 'DROP', 'AUDIT'], 'DROP for every failed connection'),
+  failure: Type.Optional(word(flowFailures, 'Why the connection failed')),
+  rule: Type.Optional(text('The policy rule that denied the connection')),
+  service: Type.Optional(
+    Type.Partial(Type.Object({ address, port, namespace: name('Namespace'), name: name('Service name') })),
+  ),
+  backend: Type.Optional(Type.Object({ address, port })),
+  dnsName: Type.Optional(name('The name that the pod resolved to the peer')),
+  time: time('When the flow was observed'),
+  starts: Type.Array(Type.Integer({ minimum: -1e11, maximum: 1e11 }), {
+    description: 'One entry per connection to count: its start in microseconds after `time`',
+  }),
+  openedAt: Type.Optional(time('For further traffic on reported connections, when the newest of them started')),
+  packets: Type.Optional(count('Packets in both directions')),
+  bytes: Type.Optional(count('IP bytes in both directions')),
+})
+
+const AgentState = Type.Object({
+  version: name('Agent version'),
+  source: word(['bpf', 'hubble', 'none'], 'Where flows come from; none if capture could not start'),
+  mode: name('TrafficPolicy mode: enforce, audit, off, or disabled if the agent only observes'),
+  pods: count('Running pods on the node'),
+  interfaces: count('Pod interfaces under capture'),
+  queuedReports: count('Reports waiting to be sent'),
+  lost: Type.Record(Type.String(), count('Events'), { description: 'Events lost since the agent started, by reason' }),
+  problems: Type.Array(text('A condition that makes capture incomplete'), { maxItems: 20 }),
+})
+
+const NodeReport = Type.Object({
+  stream: name('Identifies one run of the agent'),
+  sequence: count('Increases within a stream. A repeated report is acknowledged and not stored again'),
+  through: time('The report includes every change of IP ownership up to this time'),
+  pendingAddresses: Type.Array(address, { description: 'Addresses in use whose pod is not known yet' }),
+  node: Type.Optional(
+    Type.Object({
+      uid: name('Node UID'),
+      createdAt: time('When the node was created'),
+      addresses: Type.Array(address),
+      podCidrs: Type.Array(name('A CIDR')),
+    }),
+  ),
+  pods: Type.Array(ReportedPod),
+  hasAllPods: Type.Boolean({ description: 'If true, pods of this node that are not listed have terminated' }),
+  flows: Type.Array(ReportedFlow, { maxItems: 5000 }),
+})
+
+export const AgentReport = Type.Object({
+  clockOffset: Type.Integer({ minimum: -4e15, maximum: 4e15, description: 'Broker minus agent time in microseconds' }),
+  state: AgentState,
+  report: Type.Optional(NodeReport),
+})
+
+export const AgentParams = Type.Object({ node: name('Node name') })
+
+export const ReportReceipt = Type.Object({
+  time: count("The broker's clock in Unix microseconds"),
+  rejected: count('Flows that were not stored'),
+  reason: Type.Optional(Type.String({ description: 'Why the first of them was rejected' })),
+})
+
+const AgentRecord = Type.Object({
+  node: Type.String(),
+  health: word(['ok', 'degraded', 'silent'], 'degraded: it reports a problem; silent: no report for 30 seconds'),
+  lastReport: Type.String({ format: 'date-time' }),
+  secondsSinceReport: Type.Number(),
+  clockOffsetSeconds: Type.Number({ description: 'The correction applied to the times that the agent reports' }),
+  ...AgentState.properties,
+})
+
+export const AgentList = Type.Object({ items: Type.Array(AgentRecord) })
+
+export type ReportedPod = Static<typeof ReportedPod>
+export type ReportedFlow = Static<typeof ReportedFlow>
+export type AgentState = Static<typeof AgentState>
+export type NodeReport = Static<typeof NodeReport>
+export type AgentReport = Static<typeof AgentReport>
+export type ReportReceipt = Static<typeof ReportReceipt>
+export type AgentRecord = Static<typeof AgentRecord>

@@ -1,0 +1,144 @@
+/** Agent reports on both databases: exactly-once storage, and the right owner whatever order nodes report in. */
+import { expect, test } from 'vitest'
+import type { AgentRecord } from '../../src/wire/agent-report'
+import type { FlowRecord } from '../../src/wire/flow-record'
+import { describeBroker } from './engines'
+import { instantOf } from './manual-clock'
+
+const at = (seconds: number) => instantOf('2026-09-10T11:00:00') + Math.round(seconds * 1e6)
+const state = {
+  version: '1',
+  source: 'bpf',
+  mode: 'disabled',
+  pods: 1,
+  interfaces: 1,
+  queuedReports: 0,
+  lost: {},
+  problems: [],
+}
+const pod = (name: string, address: string, started: number, ended?: number) => ({
+  namespace: 'shop',
+  name,
+  uid: `uid-${name}`,
+  addresses: [address],
+  hostNetwork: false,
+  labels: { app: name },
+  workload: { kind: 'Deployment', name },
+  startedAt: at(started),
+  ...(ended !== undefined && { endedAt: at(ended) }),
+})
+const flow = (port: number, peer: string, time: number, more = {}) => ({
+  pod: { namespace: 'shop', name: 'db', uid: 'uid-db', address: '10.1.0.1' },
+  direction: 'INGRESS',
+  protocol: 'TCP',
+  decision: 'ALLOW',
+  port,
+  peer,
+  time: at(time),
+  starts: [0],
+  packets: 9,
+  bytes: 900,
+  ...more,
+})
+
+describeBroker({}, (broker) => {
+  let sequence = 0
+  const report = (node: string, through: number, more = {}, clockOffset = 0) =>
+    broker().send(`/api/v1/agents/${node}/reports`, {
+      clockOffset,
+      state,
+      report: {
+        stream: 's',
+        sequence: ++sequence,
+        through: at(through),
+        pendingAddresses: [],
+        pods: [],
+        hasAllPods: false,
+        flows: [],
+        ...more,
+      },
+    })
+  const flows = async (port: number) =>
+    (await broker().read<{ items: FlowRecord[] }>(`/api/v1/flows?port=${port}`)).items
+  const peers = async (port: number) =>
+    (await flows(port)).map((one) => `${one.peer.name} ${one.hits} ${one.packets}`).sort()
+
+  test('a retried report is stored once, also when the retries overlap', async () => {
+    await report('a', 0, { pods: [pod('db', '10.1.0.1', 0)] })
+    const same = { sequence: sequence + 1, flows: [flow(1, '203.0.113.1', 1)] }
+    await Promise.all([report('a', 2, same), report('a', 2, same)])
+    await report('a', 2, same)
+    expect(await flows(1)).toMatchObject([{ hits: 1, packets: 9, bytes: 900, node: 'a' }])
+  })
+
+  test('further traffic adds packets and bytes but no connection', async () => {
+    await report('a', 9, { flows: [flow(1, '203.0.113.1', 8, { starts: [], openedAt: at(1) })] })
+    expect(await flows(1)).toMatchObject([{ hits: 1, packets: 18, bytes: 1800 }])
+  })
+
+  test('connections from an IP reused within a second go to both owners, although their node reports last', async () => {
+    await report('b', 9, { pods: [pod('old', '10.2.0.1', 0)] })
+    await report('a', 11, { flows: [flow(2, '10.2.0.1', 10, { starts: [0, 100_000, 700_000] })] })
+    expect(await peers(2)).toEqual([])
+    await report('b', 11, { pods: [pod('old', '10.2.0.1', 0, 10.4)], pendingAddresses: ['10.2.0.1'] })
+    expect(await peers(2)).toEqual([])
+    await report('b', 12, { pods: [pod('new', '10.2.0.1', 10.5)] })
+    expect(await peers(2)).toEqual(['new 1 3', 'old 2 6'])
+  })
+
+  test('retransmissions to a terminated pod stay with that pod', async () => {
+    await report('a', 12, { flows: [flow(2, '10.2.0.1', 11.5, { starts: [], openedAt: at(10.1) })] })
+    expect(await peers(2)).toEqual(['new 1 3', 'old 2 15'])
+  })
+
+  test('a flow names the Service and the backend, and the first use of an IP waits for its node', async () => {
+    await broker().send('/svc/spec', { svc_name: 'api', svc_namespace: 'shop', svc_ip: '10.96.0.5' })
+    await report('c', 12, {
+      node: { uid: 'c', createdAt: at(0), addresses: ['192.168.0.3'], podCidrs: ['10.3.0.0/24'] },
+    })
+    const called = {
+      direction: 'EGRESS',
+      service: { address: '10.96.0.5', port: 3 },
+      backend: { address: '10.3.0.1', port: 80 },
+    }
+    await report('a', 14, { flows: [flow(3, '10.96.0.5', 13, called)] })
+    await report('c', 14, { pods: [pod('api', '10.3.0.1', 12.5)] })
+    expect(await flows(3)).toMatchObject([
+      { service: { name: 'api', port: 3 }, backend: { name: 'api', port: 80, workload: { kind: 'Deployment' } } },
+    ])
+  })
+
+  test('traffic from a node address goes to the node, not to a host-network pod', async () => {
+    await report('c', 15, { pods: [{ ...pod('exporter', '', 14), addresses: [], hostNetwork: true }] })
+    await report('a', 17, { flows: [flow(4, '192.168.0.3', 16)] })
+    expect(await flows(4)).toMatchObject([{ peer: { kind: 'node', namespace: '', name: 'c' } }])
+  })
+
+  test('the clock offset applies to pods and flows', async () => {
+    await report('d', 82, { pods: [pod('first', '10.4.0.1', 70, 80), pod('second', '10.4.0.1', 80.1)] }, -60e6)
+    await report('a', -38, { flows: [flow(5, '10.4.0.1', -39)] }, 60e6)
+    expect(await peers(5)).toEqual(['second 1 9'])
+  })
+
+  test('a pod missing from a full report ended at the previous report', async () => {
+    await report('d', 40, { hasAllPods: true })
+    await report('a', 40, { flows: [flow(6, '10.4.0.1', 30)] })
+    expect(await flows(6)).toMatchObject([{ peer: { kind: null, outcome: { reason: 'ended-before' } } }])
+  })
+
+  test('a silent agent delays flows by one minute and is listed as silent', async () => {
+    await report('a', 51, { flows: [flow(7, '10.2.0.1', 50)] })
+    expect(await peers(7)).toEqual([])
+    broker().clock.set('2026-09-10T12:01:00')
+    await report('a', 111)
+    expect(await peers(7)).toEqual(['new 1 9'])
+    const { items } = await broker().read<{ items: AgentRecord[] }>('/api/v1/agents')
+    expect(items.slice(0, 2).map(({ node, health }) => `${node} ${health}`)).toEqual(['a ok', 'b silent'])
+  })
+
+  test('an invalid flow is rejected with the reason and the others are stored', async () => {
+    const receipt = await report('a', 112, { flows: [flow(8, '203.0.113.1', 9000), flow(8, '203.0.113.2', 100)] })
+    expect(receipt).toMatchObject({ rejected: 1, reason: expect.stringContaining('time_stamp') })
+    expect(await flows(8)).toHaveLength(1)
+  })
+})
