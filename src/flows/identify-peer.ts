@@ -74,7 +74,7 @@ export function identifyPeer(index: DirectoryIndex, flow: Asked): PeerIdentity {
   if (flow.peer !== null) return identifyStamped(index, { flow, peer: flow.peer, address })
   if (flow.outcome === null) return lookUp(index, flow, address)
   // Somebody held it: nobody who can be named, or somebody of a kind that is not known yet.
-  if (flow.outcome.kind !== 'never-held') return { kind: 'unattributed', address }
+  if (flow.outcome.kind !== 'never-held') return unattributed(index, address)
   return plainAddress(index, address)
 }
 
@@ -170,13 +170,18 @@ function isEmpty(labels: Labels): boolean {
 /** Of rows that an older version wrote: as the broker would decide at the flow's time, with the same guard. */
 function lookUp(index: DirectoryIndex, flow: Asked, address: string): PeerIdentity {
   const answer = chooseHolder(index.holdersByAddress.get(address) ?? [], flow.lastSeen)
-  if (answer.kind === 'rejected') return { kind: 'unattributed', address }
+  if (answer.kind === 'rejected') return unattributed(index, address)
   if (answer.kind === 'never-held') return plainAddress(index, address)
   const { holder, peerKind: kind } = answer
   const { namespace, name, uid } = holder
   const workload = holder.kind === 'pod' ? holder.workload : null
   const peer: ObservedPeer = { kind, namespace, name, uid, workload, labels: null }
   return identifyStamped(index, { flow, peer, address })
+}
+
+/** A node keeps its IP whichever host-network pod used it. */
+function unattributed(index: DirectoryIndex, address: string): PeerIdentity {
+  return index.nodesByAddress.has(address) ? plainAddress(index, address) : { kind: 'unattributed', address }
 }
 
 /** Nobody held it, and still it may be a node's. */
