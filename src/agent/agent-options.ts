@@ -18,6 +18,8 @@ export type AgentOptions = {
   readonly modeWithout: () => NodeMode
   /** Set at the start; without it the node's mode stays what it is. */
   readonly mode?: EnforcedMode
+  /** How often to check whether another process changed the mode. A BPF map sends no notification. */
+  readonly modePollMs?: number
   /** Which bits of a packet's mark hold its path class; without it what was set before stays. */
   readonly pathMark?: PathMark
   /** The networks that give packets a path class; without it those that were set before stay. */

@@ -3,7 +3,7 @@ import { type FSWatcher, statSync, watch } from 'node:fs'
 import { Failure } from '#base/failure'
 import type { NodeMode } from '#enforce/node-view'
 import { openBpf } from '#kernel/bpf-sys'
-import { openDatapath } from '#kernel/datapath'
+import { type Datapath, openDatapath } from '#kernel/datapath'
 import { foldersOf } from '#kernel/datapath-tables'
 import type { Native } from '#kernel/native'
 import { namespaceInode, ownNamespace } from '#kernel/network-namespace'
@@ -22,14 +22,22 @@ export type KernelPlace = {
   readonly native: () => Native
 }
 
+export type KernelDatapath = Datapath & AgentDatapath & { readonly isOpen: () => boolean }
+
 /** All that can be known to be missing is told at once, and before anything is made. */
-export function openKernelDatapath({ folder, native }: KernelPlace): AgentDatapath {
+export function openKernelDatapath({ folder, native }: KernelPlace): KernelDatapath {
   const { hooks } = checkPreflight({ folder, native: native() })
   const strangers = { bpf: openBpf(native()), folders: foldersOf(folder) }
   const datapath = openDatapath({ folder, native: native() })
   const own = namespaceInode(ownNamespace)
+  let isOpen = true
   return {
     ...datapath,
+    isOpen: () => isOpen,
+    close() {
+      isOpen = false
+      datapath.close()
+    },
     isHere: ({ namespace }) => namespace === own,
     whyStrange: (name) => findStrangers(strangers, name, hooks),
   }

@@ -5,13 +5,14 @@ import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import { Failure } from '#base/failure'
 import { printEndpoint } from '#base/ip'
-import { buildMetricsRegistry, type MetricsRegistry, type ReadView } from './metrics-registry'
+import { buildMetricsRegistry, type MetricsRegistry, type ReadView, type RegisterMetrics } from './metrics-registry'
 
 export const metricsPort = 9179
 
 export type MetricsOptions = {
   readonly view: ReadView
   readonly version: string
+  readonly register?: RegisterMetrics
   /** By default port 9179 of 127.0.0.1; port 0 is any free one. */
   readonly listen?: { readonly address: string; readonly port: number }
   /** Why the agent is not well; undefined when it is. */
@@ -26,9 +27,15 @@ export type RunningMetrics = {
 
 export async function startMetrics(options: MetricsOptions): Promise<RunningMetrics> {
   const { view, version, listen = { address: '127.0.0.1', port: metricsPort }, trouble = () => undefined } = options
-  const registry = buildMetricsRegistry(view, version)
+  return serveRegistry({ registry: buildMetricsRegistry(view, version, options.register), trouble }, listen)
+}
+
+export async function serveRegistry(
+  served: Served,
+  listen: NonNullable<MetricsOptions['listen']>,
+): Promise<RunningMetrics> {
   const server = createServer((request, response) => {
-    void answer(request, { registry, trouble }).then((said) => send(request, response, said))
+    void answer(request, served).then((said) => send(request, response, said))
   })
   const port = await openPort(server, listen)
   return {
@@ -42,12 +49,14 @@ export async function startMetrics(options: MetricsOptions): Promise<RunningMetr
   }
 }
 
-type Served = { readonly registry: MetricsRegistry; readonly trouble: () => string | undefined }
+type Served = { readonly registry: Omit<MetricsRegistry, 'names'>; readonly trouble: () => string | undefined }
 type Answer = { readonly status: number; readonly type: string; readonly body: string }
 
 async function answer({ method = '', url = '' }: IncomingMessage, { registry, trouble }: Served): Promise<Answer> {
   if (method !== 'GET' && method !== 'HEAD') return say(405, `${method} is not answered here; use GET`)
   const [path] = url.split('?')
+  // Liveness ignores the conditions behind /healthz, because a restart fixes none of them.
+  if (path === '/livez') return say(200, 'ok')
   if (path === '/healthz') {
     const why = trouble()
     return why === undefined ? say(200, 'ok') : say(503, why)

@@ -1,4 +1,5 @@
 /** What the node says of its bindings: written when it says something else, as a sign of life, and taken back. */
+import { isDeepStrictEqual } from 'node:util'
 import { Failure } from '#base/failure'
 import { describeProblems } from '#compile/traffic-policy/compile-policy'
 import type { NodeMode } from '#enforce/node-view'
@@ -66,7 +67,7 @@ export async function openReporter({ node, status, log }: Options): Promise<Repo
     })
     reading.finish()
     for (const [name, { entry }] of written) {
-      if (!isRead || JSON.stringify(found.get(name)?.entry) !== JSON.stringify(entry)) strayed.add(name)
+      if (!isRead || !isDeepStrictEqual(found.get(name)?.entry, entry)) strayed.add(name)
     }
     // What this agent never wrote goes, as what it says no more.
     const foreign = [...found].filter(([name]) => !written.has(name))
@@ -78,7 +79,7 @@ export async function openReporter({ node, status, log }: Options): Promise<Repo
     trouble: writing.trouble,
     modeBefore: (['Enforce', 'Audit'] as const).find((mode) => modes.includes(mode)),
     async report({ cluster, isPartial, states, mode, now }) {
-      const said = [...states.flatMap(ofBinding), ...refusedBindings(cluster, states, written)]
+      const said = [...byBinding(states), ...refusedBindings(cluster, states, written)]
       let isWritten = true
       const beats: number[] = []
       for (const { object, generation, directions } of said) {
@@ -150,11 +151,21 @@ function nameOf({ namespace, name }: StatusObject): string {
   return `${namespace}/${name}`
 }
 
-function ofBinding({ wanted, directions }: InterfaceState): readonly Said[] {
-  const { binding } = wanted
-  if (binding === undefined) return []
-  const { generation, ...object } = binding
-  return [{ object, generation, directions }]
+const severity = { Applied: 0, Pending: 1, Failed: 2 } as const
+
+/** Several pods on a node can share a binding. Its entry shows the worst state of each direction. */
+function byBinding(states: readonly InterfaceState[]): Iterable<Said> {
+  const merged = new Map<string, Said>()
+  const worse = (one: DirectionState, other: DirectionState): DirectionState =>
+    severity[other.state] > severity[one.state] ? other : one
+  for (const { wanted, directions: own } of states) {
+    if (wanted.binding === undefined) continue
+    const { generation, ...object } = wanted.binding
+    const { ingress, egress } = merged.get(nameOf(object))?.directions ?? own
+    const directions = { ingress: worse(ingress, own.ingress), egress: worse(egress, own.egress) }
+    merged.set(nameOf(object), { object, generation, directions })
+  }
+  return merged.values()
 }
 
 /** A binding that was acted on and is now one that the API server would refuse: its attachment has the built-in policy. */

@@ -112,11 +112,12 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
     plan = done.plan
     mayBeGone = false
     passesWithFailures = memory.failures.size > 0 ? passesWithFailures + 1 : 0
+    reportedMode = holder.mode()
     const report = await reporter.report({
       cluster: read.cluster,
       isPartial: read.isPartial,
       states: done.states,
-      mode: holder.mode(),
+      mode: reportedMode,
       now,
     })
     statuses.refresh()
@@ -166,6 +167,14 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
     return `a step keeps failing at ${held?.wanted.interface ?? `slot ${slot}`} ${direction}: ${failure}`
   }
 
+  let reportedMode = holder.mode()
+  let cancelModePoll = (): void => {}
+  function pollMode(intervalMs: number): void {
+    if (read !== undefined && holder.mode() !== reportedMode) loop.wake()
+    cancelModePoll = clock.after(intervalMs, () => pollMode(intervalMs))
+  }
+  if (options.modePollMs !== undefined) pollMode(options.modePollMs)
+
   loop.wake()
   return {
     trouble: () =>
@@ -190,6 +199,7 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
     },
     settled: loop.settled,
     stop: async () => {
+      cancelModePoll()
       objects.close()
       interfaces.close()
       pathPrefixes.close()

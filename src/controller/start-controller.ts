@@ -74,6 +74,7 @@ export function startController({ store, clock, log }: ControllerOptions): Contr
   async function writeAll(changed: readonly JudgedObject[]): Promise<boolean> {
     let failed = false
     for (const one of changed) {
+      if (isStopped) break
       const patch = patchOf(one)
       try {
         await store.apply(patch)

@@ -119,7 +119,19 @@ function factsOf(
   const held = vpcAttachments.get(attachment)
   const node = held?.status?.node
   const unread = { ...told('attachment', held?.unreadStatus), ...told('binding', unreadStatus) }
-  return { generation, attachment, node, unread, entry: entryOf(status?.nodes ?? [], node), now }
+  const facts = { generation, attachment, node, unread, entry: entryOf(status?.nodes ?? [], node), now }
+  return held?.status?.podUid === undefined ? facts : worstNode(facts, status?.nodes ?? [])
+}
+
+/** Pods on several nodes can name one attachment. The binding is enforcing only if every reporting node is. */
+function worstNode(facts: InstalledFacts, entries: readonly NodeEntry[]): InstalledFacts {
+  const fresh = entries.filter((entry) => (momentOfStaleness(entry) ?? 0) > facts.now)
+  const all = [facts, ...fresh.map((entry) => ({ ...facts, node: entry.node, entry }))]
+  return (
+    all.find((one) => judgeInstalled(one).status !== 'True') ??
+    all.find((one) => one.entry?.mode !== 'Enforce') ??
+    facts
+  )
 }
 
 function told(whose: 'attachment' | 'binding', problems: readonly Problem[] | undefined) {

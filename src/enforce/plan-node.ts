@@ -76,7 +76,7 @@ function planInterface(wanted: WantedInterface, facts: NodeFacts): PlannedInterf
   const found = findRow(wanted.interface, facts.rows)
   if (typeof found === 'string') {
     const { interface: name } = wanted
-    const message = (name === undefined ? undefined : facts.whyStrange(name)) ?? found
+    const message = (name === undefined ? wanted.whyUnattached : facts.whyStrange(name)) ?? found
     const state: DirectionState = { state: 'Pending', message }
     return { wanted, directions: bothDirections.map((direction) => idle(direction, state)) }
   }

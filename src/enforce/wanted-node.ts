@@ -63,6 +63,8 @@ export type WantedInterface = {
   readonly vpc: string
   /** The device's name, once the attachment tells it. */
   readonly interface?: string
+  /** Why there is no interface, from the attachment's Attached condition. */
+  readonly whyUnattached?: string
   /** The attachment that has the interface instead, as `Kind namespace/name`. */
   readonly takenBy?: string
   /** Absent without a binding, and for edge links, which have no status. */
@@ -163,7 +165,9 @@ type WorkloadContext = { readonly wanted: Resolver; readonly binding: TrafficPol
 function workloadOf({ meta, spec, status }: VpcAttachment, { wanted, binding }: WorkloadContext): Draft {
   const directionOf = (reference: { readonly name: string } | undefined): Wanted =>
     binding === undefined ? withoutBinding : wanted(meta.namespace, reference)
+  const unattached = status?.conditions?.find((one) => one.type === 'Attached' && one.status === 'False')
   return {
+    ...(unattached !== undefined && { whyUnattached: unattached.message }),
     ...identityOf(meta, status?.hostInterface),
     kind: 'VPCAttachment',
     vpc: spec?.vpc?.name ?? status?.vpc ?? '',

@@ -213,7 +213,11 @@ export function attachDirection(tools: InterfaceTools, held: HeldInterface, want
 }
 
 /** A device of another kind would have its headers read as what they are not. */
-export function readLinkLayer({ name, linkLayer, hardwareType }: NetworkInterface): 'ethernet' | 'ip' {
+export function readLinkLayer({
+  name,
+  linkLayer,
+  hardwareType,
+}: Pick<NetworkInterface, 'name' | 'linkLayer' | 'hardwareType'>): 'ethernet' | 'ip' {
   if (linkLayer !== 'other') return linkLayer
   throw new Failure(
     'kernel.unsupported',

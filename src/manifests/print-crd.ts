@@ -39,6 +39,7 @@ function crdOf(kind: ApiKind): Json {
           served: true,
           storage: true,
           subresources: { status: {} },
+          ...(kind.selectableFields && { selectableFields: kind.selectableFields.map((jsonPath) => ({ jsonPath })) }),
           additionalPrinterColumns: kind.columns.map(({ name, path, type, description, isWide }) => ({
             name,
             type,

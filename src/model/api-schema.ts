@@ -106,6 +106,8 @@ export type ApiKind = {
   /** Rules about the object whole: they see `metadata.name` beside its own fields. */
   readonly rules: readonly ValidationRule[]
   readonly columns: readonly PrintedColumn[]
+  /** JSON paths that a field selector may use. */
+  readonly selectableFields?: readonly string[]
 }
 
 export type PrintedColumn = {

@@ -33,16 +33,20 @@ export const vpcAttachmentKind = {
     fields: {
       node: optional({ ...node, description: 'The node that the interface is on; it selects the agent.' }),
       hostInterface: optional({ ...hostInterface, description: 'The device on the node’s side.' }),
+      podName: optional({ ...nameOfObject, description: 'The annotated pod that has the interface.' }),
+      podUid: optional({ ...uid, description: 'The UID of that pod.' }),
       vpc: optional({ ...base62, description: 'The VPC’s 48-bit number in base62.' }),
       vpcAttachment: optional({ ...base62, maxLength: 3, description: 'The attachment’s 16-bit number in base62.' }),
       conditions: optional(conditionsSchema),
     },
   },
   rules: [],
+  selectableFields: ['.status.node'],
   columns: [
     { name: 'VPC', path: '.spec.vpc.name', type: 'string' },
     { name: 'Node', path: '.status.node', type: 'string' },
     { name: 'Interface', path: '.status.hostInterface', type: 'string' },
+    { name: 'Pod', path: '.status.podName', type: 'string', isWide: true },
     { name: 'Age', path: '.metadata.creationTimestamp', type: 'date' },
   ],
 } as const satisfies ApiKind
@@ -112,6 +116,7 @@ export const edgeAttachmentKind = {
     },
   },
   rules: [],
+  selectableFields: ['.status.node'],
   columns: [
     { name: 'Service', path: '.spec.serviceRef.name', type: 'string' },
     { name: 'Node', path: '.status.node', type: 'string' },

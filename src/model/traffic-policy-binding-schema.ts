@@ -58,7 +58,7 @@ export const trafficPolicyBindingKind = {
   status: {
     kind: 'map',
     fields: {
-      nodes: optional({ kind: 'list', item: nodeSchema, maxItems: 64, merge: { keys: ['node'] } }),
+      nodes: optional({ kind: 'list', item: nodeSchema, maxItems: 1024, merge: { keys: ['node'] } }),
       conditions: optional(conditionsSchema),
     },
   },

@@ -22,7 +22,8 @@ const nameSchema = {
 } as const
 
 export const cidrRule: ValidationRule = {
-  cel: 'isCIDR(self) && cidr(self) == cidr(self).masked()',
+  // Kubernetes 1.31 has no cost estimate for == on CIDRs and rejects the CRD; `in` is equivalent.
+  cel: 'isCIDR(self) && cidr(self) in [cidr(self).masked()]',
   message: 'must be a network as ADDRESS/LENGTH without host bits; IPv4-mapped IPv6 is refused',
   hint: 'write the network address, such as 10.0.0.0/8',
   fault: (text: string) => {

@@ -2,33 +2,44 @@
 import { resolve, sep } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { PathMark } from '#agent/agent-options'
+import type { KernelDatapath } from '#agent/kernel-datapath'
 import type { RunningAgent } from '#agent/start-agent'
 import { Failure } from '#base/failure'
-import { parseEndpoint, printIp } from '#base/ip'
 import { type EnforcedMode, modeNumbers } from '#compile/traffic-policy/datapath-maps'
+import type { ClusterClient } from '#sources/cluster-client'
+import type { ClusterOptions } from '#sources/cluster-config'
 import type { CommandContext, ExitCode } from '../command'
 import type { Io } from '../io'
-import { addFromOption, asBoolean } from '../options'
+import { addObjectOptions, asBoolean } from '../options'
 import { version } from '../version'
 import { addBpffsOption, type BpffsOption } from './bpffs-option'
+import {
+  addCniOptions,
+  asListen,
+  type CniFlags,
+  cniDirectories,
+  interruption,
+  type Listen,
+  requireCluster,
+} from './cluster-options'
 
-type Listen = { readonly address: string; readonly port: number } | 'none'
-
-export type AgentFlags = BpffsOption & {
-  readonly node?: string
-  readonly from?: readonly string[]
-  readonly status?: string
-  readonly mode?: EnforcedMode
-  readonly trafficPolicy?: boolean
-  readonly role: 'node' | 'route-reflector'
-  readonly pathMark?: PathMark
-  readonly pathPrefixes?: string
-  readonly metricsListen: Listen
-  readonly logLevel: 'debug' | 'info' | 'warn' | 'error' | 'silent'
-}
+export type AgentFlags = BpffsOption &
+  ClusterOptions &
+  CniFlags & {
+    readonly node?: string
+    readonly from?: readonly string[]
+    readonly status?: string
+    readonly mode?: EnforcedMode
+    readonly trafficPolicy?: boolean
+    readonly role: 'node' | 'route-reflector'
+    readonly pathMark?: PathMark
+    readonly pathPrefixes?: string
+    readonly metricsListen: Listen
+    readonly logLevel: 'debug' | 'info' | 'warn' | 'error' | 'silent'
+  }
 
 export function addAgentRun(agent: Command, { io, end }: CommandContext): void {
-  addFromOption(agent.option('--node <name>', 'the node that this is; the loop starts with it', asNode))
+  addObjectOptions(agent.option('--node <name>', 'the node that this is; the loop starts with it', asNode))
   agent
     .option('--status <dir>', 'where to write what this node says of its bindings, a file each')
     .addOption(
@@ -47,7 +58,7 @@ export function addAgentRun(agent: Command, { io, end }: CommandContext): void {
         .choices(['node', 'route-reflector'])
         .default('node'),
     )
-  addBpffsOption(agent)
+  addCniOptions(addBpffsOption(agent))
     .option('--path-mark <mask>', 'the bits of a packet’s mark that hold its path class, such as 0x7000000', asMask)
     .option(
       '--path-prefixes <file>',
@@ -68,15 +79,6 @@ export function addAgentRun(agent: Command, { io, end }: CommandContext): void {
 function asNode(text: string): string {
   if (text.length <= 253 && /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/.test(text)) return text
   throw new InvalidArgumentError(`"${text}" is no node's name: a-z, 0-9, "-" and ".".`)
-}
-
-function asListen(text: string): Listen {
-  if (text === 'none') return 'none'
-  const parsed = parseEndpoint(text.replace(/^localhost:/, '127.0.0.1:'))
-  if (parsed?.port !== undefined) return { address: printIp(parsed.ip), port: parsed.port }
-  throw new InvalidArgumentError(
-    `"${text}" is no address: write IP:PORT such as 127.0.0.1:9179, [IP]:PORT for IPv6, or none.`,
-  )
 }
 
 /** Bits that stand side by side; 0 takes the setting back. */
@@ -100,10 +102,15 @@ async function runAgent(io: Io, flags: AgentFlags): Promise<ExitCode> {
       'a route reflector forwards no packets, so that there is nothing to enforce; leave out --traffic-policy (or GALACTIC_ROUTER_TRAFFIC_POLICY), or --role route-reflector',
     )
   }
+  if (trafficPolicy) checkSource(flags)
+  const needsCluster = trafficPolicy && flags.from === undefined
+  const client = needsCluster
+    ? await requireCluster(io, flags, '--from with a file or directory of policies')
+    : undefined
   const { openLog } = await import('#broker/log')
   const log = openLog(io.err, flags.logLevel)
   const interrupted = interruption()
-  const agent = trafficPolicy ? await startPolicy(io, { ...flags, node }, log) : idleAgent(node)
+  const agent = trafficPolicy ? await startPolicy(io, { ...flags, node }, log, client) : idleAgent(node)
   try {
     const metrics = await serveMetrics(flags.metricsListen, agent)
     const work = trafficPolicy ? `traffic policy in mode ${agent.view().mode}` : 'traffic policy is off'
@@ -115,15 +122,17 @@ async function runAgent(io: Io, flags: AgentFlags): Promise<ExitCode> {
     return 0
   } finally {
     await agent.stop()
+    client?.close()
   }
 }
 
-type Agent = Pick<RunningAgent, 'view' | 'trouble' | 'stop'>
+type Agent = Pick<RunningAgent, 'view' | 'trouble' | 'stop'> & { readonly datapath: () => KernelDatapath | undefined }
 
 function idleAgent(node: string): Agent {
   return {
     view: () => ({ node, mode: 'unknown', interfaces: [], counterReadErrors: 0 }),
     trouble: () => undefined,
+    datapath: () => undefined,
     stop: async () => {},
   }
 }
@@ -133,7 +142,12 @@ const mostObjectBytes = 32e6
 
 type Log = ReturnType<typeof import('#broker/log').openLog>
 
-async function startPolicy(io: Io, flags: AgentFlags & { readonly node: string }, log: Log): Promise<Agent> {
+async function startPolicy(
+  io: Io,
+  flags: AgentFlags & { readonly node: string },
+  log: Log,
+  client: ClusterClient | undefined,
+): Promise<Agent> {
   const { node, from = [], status, bpffs: folder, mode, pathMark, pathPrefixes } = flags
   await checkPaths(from, status)
   if (pathPrefixes !== undefined) await checkPrefixes(pathPrefixes)
@@ -142,31 +156,52 @@ async function startPolicy(io: Io, flags: AgentFlags & { readonly node: string }
   const { noStatus, statusFiles } = await import('#agent/status-sink')
   const { modeOfKernel, openKernelDatapath, watchInterfaces } = await import('#agent/kernel-datapath')
   const { pathPrefixFile } = await import('#agent/path-prefix-keeper')
-  const { watchFiles } = await import('#sources/watch-files')
   const { nativeOf } = await import('#kernel/faults')
   const faults = process.env.PORTOLAN_FAULTS ?? ''
   if (faults !== '') log.warn({ faults }, 'faults are injected by PORTOLAN_FAULTS')
   const place = { folder, native: () => nativeOf(faults) }
-  return startAgent({
+  let opened: KernelDatapath | undefined
+  const datapath = (): KernelDatapath | undefined => (opened?.isOpen() === true ? opened : undefined)
+  const options = {
     node,
-    objects: watchFiles(from, { stdin: io.stdin, mostBytes: mostObjectBytes }),
-    status: status === undefined ? noStatus : statusFiles(status, node),
-    open: () => openKernelDatapath(place),
+    open: (): KernelDatapath => {
+      opened = openKernelDatapath(place)
+      return opened
+    },
     modeWithout: () => modeOfKernel(place),
+    modePollMs: 1000,
     ...(mode !== undefined && { mode }),
     ...(pathMark !== undefined && { pathMark }),
     ...(pathPrefixes !== undefined && { pathPrefixes: pathPrefixFile(pathPrefixes) }),
     interfaces: watchInterfaces(place, log),
     clock: systemClock,
     log,
+  }
+  if (client !== undefined && from.length === 0) {
+    const { startClusterAgent } = await import('#agent/cluster/start-cluster-agent')
+    const cni = cniDirectories(flags)
+    return { ...(await startClusterAgent({ ...options, client, place, datapath, ...(cni && { cni }) })), datapath }
+  }
+  const { watchFiles } = await import('#sources/watch-files')
+  const agent = await startAgent({
+    ...options,
+    objects: watchFiles(from, { stdin: io.stdin, mostBytes: mostObjectBytes }),
+    status: status === undefined ? noStatus : statusFiles(status, node),
   })
+  return { ...agent, datapath }
+}
+
+function checkSource({ from, status, cniConfDir }: AgentFlags): void {
+  if (from === undefined && status !== undefined) {
+    throw new Failure('usage.bad-argument', '--status requires --from; in a cluster, status is written to the API')
+  }
+  if (from !== undefined && cniConfDir !== undefined) {
+    throw new Failure('usage.bad-argument', '--cni-conf-dir needs the pods of a cluster; omit --from')
+  }
 }
 
 /** A path that is not there at the start is a slip; one that goes later is waited for. */
 async function checkPaths(from: readonly string[], status: string | undefined): Promise<void> {
-  if (from.length === 0) {
-    throw new Failure('usage.bad-argument', 'no objects are named; add --from with a file or folder of policies')
-  }
   const { kindOfPath } = await import('#sources/read-text')
   for (const path of from) {
     if (path === '-') continue
@@ -198,10 +233,4 @@ async function serveMetrics(listen: Listen | undefined, { view, trouble }: Agent
   if (listen === 'none') return undefined
   const { startMetrics } = await import('#agent/metrics-server')
   return startMetrics({ view, trouble, version, ...(listen !== undefined && { listen }) })
-}
-
-function interruption(): Promise<string> {
-  return new Promise((done) => {
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => done(signal))
-  })
 }

@@ -2,16 +2,13 @@
 import type { Command } from 'commander'
 import type { AddCommand, CommandContext } from '../command'
 import { addAgentAttach } from './agent-attach'
+import { addAgentCleanup } from './agent-cleanup'
 import { addAgentMode } from './agent-mode'
 import { addAgentRun } from './agent-run'
 
-const commands: readonly AddCommand[] = [addAgentRun, addAgentAttach, addAgentMode]
+const commands: readonly AddCommand[] = [addAgentRun, addAgentAttach, addAgentMode, addAgentCleanup]
 
 export function addAgent(program: Command, context: CommandContext): void {
-  const agent = program
-    .command('agent')
-    .description(
-      'traffic policy in the kernel of this node: install what its interfaces are to have, and say what became of it',
-    )
+  const agent = program.command('agent').description('Capture flows and enforce TrafficPolicy on this node')
   for (const add of commands) add(agent, context)
 }

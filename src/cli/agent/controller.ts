@@ -4,27 +4,29 @@ import { type Command, Option } from 'commander'
 import { dump } from 'js-yaml'
 import { Failure } from '#base/failure'
 import type { ObjectStore } from '#controller/object-store'
+import type { ClusterOptions } from '#sources/cluster-config'
 import type { CommandContext, ExitCode } from '../command'
 import type { Io } from '../io'
-import { addFromOption } from '../options'
+import { addObjectOptions } from '../options'
 import { printFindings } from '../print-findings'
 import { version } from '../version'
+import { asListen, interruption, requireCluster } from './cluster-options'
+import type { LeaderFlags } from './controller-cluster'
 
-type ControllerFlags = {
-  readonly from?: readonly string[]
-  readonly status?: string
-  readonly once?: true
-  readonly output?: 'text' | 'wide' | 'json' | 'yaml'
-  readonly logLevel: 'debug' | 'info' | 'warn' | 'error' | 'silent'
-}
+type ControllerFlags = ClusterOptions &
+  LeaderFlags & {
+    readonly from?: readonly string[]
+    readonly status?: string
+    readonly once?: true
+    readonly output?: 'text' | 'wide' | 'json' | 'yaml'
+  }
 
 export function addController(program: Command, { io, end }: CommandContext): void {
-  const command = program
-    .command('controller')
-    .description(
-      'judge traffic policies, bindings and edge services by what their nodes say: is it installed, is it enforced',
-    )
-  addFromOption(command)
+  const command = program.command('controller').description('Maintain TrafficPolicy conditions and report Services')
+  addObjectOptions(command)
+    .option('--broker <url>', 'Report the cluster’s Services to this broker')
+    .option('--token-file <file>', 'File with the broker’s ingest token (or PORTOLAN_TOKEN)')
+    .option('--metrics-listen <ip:port>', 'Serve metrics and health checks (default: none)', asListen)
     .option('--status <dir>', 'the folder that agents write their status into; conditions are written beside them')
     .option('--once', 'print the conditions and end; without it, keep them until interrupted')
     .addOption(
@@ -43,6 +45,7 @@ export function addController(program: Command, { io, end }: CommandContext): vo
 async function runController(io: Io, flags: ControllerFlags): Promise<ExitCode> {
   const { from = [], status, once, output } = flags
   checkPlaces(flags)
+  if (from.length === 0) return runOnCluster(io, flags)
   const { openFileStore } = await import('#controller/file-store')
   const store = openFileStore({
     from,
@@ -57,10 +60,26 @@ async function runController(io: Io, flags: ControllerFlags): Promise<ExitCode> 
   return runUntilInterrupted(io, store, flags)
 }
 
-function checkPlaces({ from = [], status, once, output }: ControllerFlags): void {
+async function runOnCluster(io: Io, flags: ControllerFlags): Promise<ExitCode> {
+  const client = await requireCluster(io, flags, '--from with a file or directory of policies and bindings')
+  try {
+    if (flags.once !== true) return await (await import('./controller-cluster')).runInCluster(io, client, flags)
+    const { openClusterStore } = await import('#controller/cluster-store')
+    return await runOnce(io, openClusterStore(client), flags.output ?? 'text')
+  } finally {
+    client.close()
+  }
+}
+
+function checkPlaces({ from = [], status, once, output, broker, metricsListen }: ControllerFlags): void {
   const usage = (sentence: string): Failure => new Failure('usage.bad-argument', sentence)
-  if (from.length === 0) throw usage('no objects are named; add --from with a file or folder of policies and bindings')
-  if (status === undefined && once !== true) {
+  if (from.length === 0 && status !== undefined) {
+    throw usage('--status requires --from; in a cluster, status is written to the API')
+  }
+  if ((from.length > 0 || once === true) && (broker ?? metricsListen) !== undefined) {
+    throw usage('--broker and --metrics-listen cannot be combined with --from or --once')
+  }
+  if (from.length > 0 && status === undefined && once !== true) {
     throw usage('there is nowhere to write conditions to; add --status with the folder of the agents, or --once')
   }
   if (output !== undefined && once !== true) throw usage('-o is of --once: conditions that are kept go to --status')
@@ -104,9 +123,7 @@ async function runUntilInterrupted(
   const { systemClock } = await import('#agent/agent-clock')
   const { openLog } = await import('#broker/log')
   const log = openLog(io.err, logLevel)
-  const interrupted = new Promise<string>((done) => {
-    for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => done(signal))
-  })
+  const interrupted = interruption()
   const controller = startController({ store, clock: systemClock, log })
   io.out(`portolan controller ${version} keeps conditions in ${status}\n`)
   log.info({ signal: await interrupted }, 'the controller ends; conditions stay as they are')

@@ -1,0 +1,92 @@
+/** Writes the node, interface and pod into the status of VPCAttachments that local pods name. */
+import { Failure } from '#base/failure'
+import type { VpcAttachmentSpec, VpcAttachmentStatus } from '#model/attachment-schema'
+import { type ClusterClient, statusOf } from '#sources/cluster-client'
+import type { ApiObject } from '#sources/cluster-informer'
+import { reasonOf } from '#sources/system-error'
+import { applyStatus, trafficPath } from '#sources/watch-cluster'
+import { agentFieldManager } from './field-manager'
+import { parseLocalPod } from './local-pod'
+import type { Placement } from './pod-attacher'
+
+type Attachment = ApiObject & { readonly spec?: VpcAttachmentSpec; readonly status?: VpcAttachmentStatus }
+type Writer = { readonly client: ClusterClient; readonly node: string }
+
+export type AttachmentSync = {
+  /** By attachment key, including attachments whose status names another node. */
+  readonly specs: ReadonlyMap<string, VpcAttachmentSpec>
+  readonly problems: readonly string[]
+}
+
+export function attachmentKey({ pod }: Placement): string {
+  return `${pod.namespace}/${pod.attachment}`
+}
+
+/** `local` holds the attachments whose status names this node. Of several pods, the first stays in the status. */
+export async function syncAttachments(
+  writer: Writer,
+  placements: readonly Placement[],
+  local: ReadonlyMap<string, Attachment>,
+): Promise<AttachmentSync> {
+  const specs = new Map<string, VpcAttachmentSpec>()
+  const problems: string[] = []
+
+  async function sync(key: string): Promise<void> {
+    const candidates = placements.filter((one) => attachmentKey(one) === key)
+    const known = local.get(key)
+    const chosen = candidates.find(({ pod }) => pod.uid === known?.status?.podUid) ?? candidates[0]
+    if (chosen === undefined) return known && releaseAttachment(writer, known)
+    const attachment = known ?? (await fetchAttachment(writer.client, chosen))
+    specs.set(key, attachment.spec ?? {})
+    await claim(writer, attachment, chosen)
+  }
+
+  for (const key of new Set([...placements.map(attachmentKey), ...local.keys()])) {
+    await sync(key).catch((error: unknown) => {
+      // After a conflict, the next round sees the other writer's status.
+      if (statusOf(error) !== 409) problems.push(reasonOf(error))
+    })
+  }
+  return { specs, problems }
+}
+
+async function fetchAttachment(client: ClusterClient, { pod }: Placement): Promise<Attachment> {
+  const { namespace, attachment: name = '' } = pod
+  const isName = /^[a-z0-9][a-z0-9.-]{0,252}$/.test(name)
+  const found = isName ? await client.get(trafficPath('VPCAttachment', { namespace, name })) : undefined
+  if (found !== undefined) return found as Attachment
+  throw new Failure(
+    'usage.not-found',
+    `pod ${namespace}/${pod.name} names VPCAttachment ${JSON.stringify(name.slice(0, 253))}, which does not exist; create it or correct the annotation`,
+  )
+}
+
+async function claim(writer: Writer, attachment: Attachment, { pod, hostInterface }: Placement): Promise<void> {
+  const { status = {} } = attachment
+  if (status.podUid === pod.uid && status.node === writer.node && status.hostInterface === hostInterface) return
+  if (await isTaken(writer, attachment)) return
+  await write(writer, attachment, { node: writer.node, hostInterface, podName: pod.name, podUid: pod.uid })
+}
+
+/** A status without a pod was written by another system, such as a CNI plugin that creates its own interfaces. */
+async function isTaken({ client, node }: Writer, { metadata, status = {} }: Attachment): Promise<boolean> {
+  if (status.podUid === undefined) return status.node !== undefined
+  if (status.node === node) return false
+  const name = encodeURIComponent(status.podName ?? '-')
+  const object = await client.get(`/api/v1/namespaces/${metadata.namespace}/pods/${name}`)
+  const holder = object && parseLocalPod(object as ApiObject)
+  return holder?.uid === status.podUid && holder.attachment === metadata.name
+}
+
+/** Clears a status that an agent wrote. */
+export async function releaseAttachment(writer: Writer, attachment: Attachment): Promise<void> {
+  // Removing the last field would leave `status: null`, which the schema rejects.
+  if (attachment.status?.podUid !== undefined) await write(writer, attachment, { conditions: [] })
+}
+
+/** The resourceVersion makes one of two competing nodes fail. */
+function write({ client, node }: Writer, { kind, metadata }: Attachment, status: object): Promise<void> {
+  const { namespace = '', name, uid, resourceVersion } = metadata
+  const patch = { kind, metadata: { namespace, name, uid, resourceVersion }, status }
+  return applyStatus(client, patch, agentFieldManager(node))
+}

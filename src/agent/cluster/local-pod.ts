@@ -1,0 +1,49 @@
+/** The facts about a pod that enforcement needs. */
+import type { ApiObject } from '#sources/cluster-informer'
+
+export const attachmentAnnotation = 'portolan.dev/attachment'
+
+export type LocalPod = {
+  readonly namespace: string
+  readonly name: string
+  readonly uid: string
+  /** The VPCAttachment that the pod's annotation names. */
+  readonly attachment: string | undefined
+  readonly ips: readonly string[]
+  /** Changes when a container restarts, as all do in a new sandbox. */
+  readonly containerIds: string
+  readonly startTime: string
+  readonly isTerminating: boolean
+}
+
+type PodJson = ApiObject & {
+  readonly spec?: { readonly hostNetwork?: boolean }
+  readonly status?: {
+    readonly phase?: string
+    readonly startTime?: string
+    readonly podIPs?: readonly { readonly ip: string }[]
+    readonly containerStatuses?: readonly { readonly containerID?: string }[]
+  }
+}
+
+/** Undefined for a pod without a network of its own: a finished or hostNetwork pod. */
+export function parseLocalPod(object: ApiObject): LocalPod | undefined {
+  const { metadata, spec, status = {} } = object as PodJson
+  if (spec?.hostNetwork === true || status.phase === 'Succeeded' || status.phase === 'Failed') return undefined
+  return {
+    namespace: metadata.namespace ?? '',
+    name: metadata.name,
+    uid: metadata.uid,
+    attachment: metadata.annotations?.[attachmentAnnotation],
+    ips: (status.podIPs ?? []).map(({ ip }) => ip),
+    containerIds: (status.containerStatuses ?? []).map(({ containerID }) => containerID).join(),
+    startTime: status.startTime ?? '',
+    isTerminating: metadata.deletionTimestamp !== undefined,
+  }
+}
+
+/** The kubelet reports status late, so a terminated pod can still list an IP that a newer pod now has. */
+export function ownedIps(pod: LocalPod, all: readonly LocalPod[]): readonly string[] {
+  const newer = all.filter((other) => other !== pod && !other.isTerminating && other.startTime >= pod.startTime)
+  return pod.isTerminating ? [] : pod.ips.filter((ip) => !newer.some((other) => other.ips.includes(ip)))
+}

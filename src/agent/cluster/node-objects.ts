@@ -1,0 +1,175 @@
+/** A node's desired state from the Kubernetes API: the traffic policy objects, plus an attachment per annotated pod. */
+import { isDeepStrictEqual } from 'node:util'
+import { clusterOrigin } from '#base/finding'
+import type { VpcAttachment } from '#model/traffic-policy'
+import type { ClusterClient } from '#sources/cluster-client'
+import { type Informer, startInformer } from '#sources/cluster-informer'
+import { reasonOf } from '#sources/system-error'
+import { allTrafficKinds, watchTrafficObjects } from '#sources/watch-cluster'
+import type { WatchHandlers, WatchObjects } from '#sources/watch-source'
+import type { AgentLog } from '../agent-log'
+import type { StatusSink } from '../status-sink'
+import { type AttachmentSync, attachmentKey, syncAttachments } from './attachment-status'
+import { openBindingStatus } from './binding-status'
+import { parseLocalPod } from './local-pod'
+import type { Placement, PodAttacher } from './pod-attacher'
+
+type Options = {
+  readonly client: ClusterClient
+  readonly node: string
+  /** Undefined while the datapath cannot be opened. */
+  readonly attacher: () => PodAttacher | undefined
+  readonly log: AgentLog
+}
+
+export type NodeObjects = {
+  readonly objects: WatchObjects
+  readonly status: StatusSink
+  readonly pods: Informer
+  readonly hasSynced: () => boolean
+  readonly error: () => string | undefined
+  /** Looks at the pods' interfaces again. */
+  readonly refresh: () => void
+  readonly close: () => void
+}
+
+/** After an event, checks repeat at growing intervals: a neighbor entry or an attachment may appear unannounced. */
+const firstCheckMs = 100
+const checkIntervalMs = 5000
+
+export function watchNodeObjects({ client, node, attacher, log }: Options): NodeObjects {
+  let handlers: WatchHandlers | undefined
+  let placements: readonly Placement[] | undefined
+  let synced: AttachmentSync = { specs: new Map(), problems: [] }
+  let attachError: string | undefined
+  let isSyncing = false
+  let timer: NodeJS.Timeout | undefined
+
+  const error = (message: string): void => log.warn(message)
+  const traffic = watchTrafficObjects(client, {
+    kinds: allTrafficKinds,
+    node,
+    error,
+    changed({ isStatusOnly }) {
+      status.noteChange()
+      if (isStatusOnly) return
+      if (placements === undefined) refresh()
+      publish()
+      void syncStatus()
+    },
+  })
+  const status = openBindingStatus(client, node, () => traffic.objects('TrafficPolicyBinding').values())
+  const pods = startInformer(client, {
+    path: '/api/v1/pods',
+    fieldSelector: `spec.nodeName=${node}`,
+    upsert: refresh,
+    delete: refresh,
+    synced: refresh,
+    error,
+  })
+  const hasSynced = (): boolean => traffic.hasSynced() && pods.hasSynced()
+
+  function refresh(): void {
+    schedule(0)
+  }
+
+  function schedule(delayMs: number): void {
+    clearTimeout(timer)
+    if (handlers === undefined || !hasSynced()) return
+    timer = setTimeout(() => {
+      const hasChanged = placePods()
+      if (hasChanged) publish()
+      if (hasChanged || delayMs === 0 || delayMs === checkIntervalMs) void syncStatus()
+      const isSettled = placements?.every(({ problem }) => problem === undefined) && !hasChanged
+      schedule(isSettled ? checkIntervalMs : Math.min(Math.max(firstCheckMs, 2 * delayMs), checkIntervalMs))
+    }, delayMs)
+  }
+
+  /** Returns whether anything changed. */
+  function placePods(): boolean {
+    const before = placements
+    const local = [...pods.objects.values()].flatMap((object) => parseLocalPod(object) ?? [])
+    try {
+      placements =
+        attacher()?.reconcile(local) ?? local.filter((pod) => pod.attachment !== undefined).map((pod) => ({ pod }))
+      attachError = undefined
+    } catch (cause) {
+      const message = `cannot attach pod interfaces: ${reasonOf(cause)}`
+      if (message !== attachError) log.error(message)
+      attachError = message
+    }
+    return !isDeepStrictEqual(before, placements)
+  }
+
+  /** Publishes nothing before the pods are placed, because the agent unbinds interfaces that nothing claims. */
+  function publish(): void {
+    if (placements === undefined) return
+    const read = traffic.read()
+    // A status that names a pod is this agent's own output, and the pods themselves are more current.
+    const vpcAttachments = new Map([...read.cluster.vpcAttachments].filter(([, one]) => !one.status?.podUid))
+    for (const placement of placements) vpcAttachments.set(placement.pod.uid, attachmentOf(placement))
+    handlers?.take({ ...read, cluster: { ...read.cluster, vpcAttachments } })
+  }
+
+  /** It has no creation time, so it wins over any API object that names the same interface. */
+  function attachmentOf(placement: Placement): VpcAttachment {
+    const { pod, hostInterface, problem } = placement
+    const identity = { kind: 'VPCAttachment', namespace: pod.namespace, name: pod.attachment ?? '' }
+    const message = `pod ${pod.name} is not under policy: ${problem}`
+    const condition = { type: 'Attached', status: 'False', reason: 'NoInterface', message } as const
+    return {
+      meta: {
+        ...identity,
+        labels: {},
+        annotations: {},
+        ownerReferences: [],
+        assumed: [],
+        origin: clusterOrigin(client.context, identity),
+      },
+      generation: 1,
+      problems: [],
+      spec: synced.specs.get(attachmentKey(placement)) ?? {},
+      status: {
+        node,
+        ...(hostInterface !== undefined && { hostInterface }),
+        ...(problem !== undefined && { conditions: [{ ...condition, lastTransitionTime: pod.startTime }] }),
+      },
+    }
+  }
+
+  async function syncStatus(): Promise<void> {
+    if (isSyncing || placements === undefined || handlers === undefined) return
+    const [before, written] = [synced, placements]
+    isSyncing = true
+    const next = await syncAttachments({ client, node }, written, traffic.objects('VPCAttachment'))
+    isSyncing = false
+    // A failed request must not drop a known VPC name from the metric labels.
+    const kept = [...before.specs].filter(([key]) => written.some((one) => attachmentKey(one) === key))
+    synced = { ...next, specs: new Map([...kept, ...next.specs]) }
+    for (const problem of next.problems) if (!before.problems.includes(problem)) handlers?.tell(problem)
+    if (!isDeepStrictEqual(before.specs, synced.specs)) publish()
+    if (!isDeepStrictEqual(written, placements)) await syncStatus()
+  }
+
+  function close(): void {
+    handlers = undefined
+    clearTimeout(timer)
+    traffic.close()
+    pods.close()
+  }
+
+  return {
+    objects(given) {
+      handlers = given
+      refresh()
+      return { refresh, close }
+    },
+    status,
+    pods,
+    hasSynced,
+    error: () =>
+      traffic.error() ?? pods.error() ?? (hasSynced() ? attachError : 'the Kubernetes API has not been read yet'),
+    refresh,
+    close,
+  }
+}

@@ -1,0 +1,114 @@
+/** Attaches the datapath to the interfaces of annotated pods, and detaches it when a pod opts out. */
+import { Failure } from '#base/failure'
+import type { HeldInterface } from '#kernel/datapath'
+import { type PodNetwork, readPodNetwork } from '#kernel/pod-interface'
+import { listInterfaces, type NetworkInterface } from '#kernel/rtnetlink'
+import { reasonOf } from '#sources/system-error'
+import type { AgentLog } from '../agent-log'
+import type { KernelDatapath, KernelPlace } from '../kernel-datapath'
+import { openInterfaceOwners } from './interface-owners'
+import { type LocalPod, ownedIps } from './local-pod'
+
+/** An annotated pod with its attached interface, or the reason why it has none. */
+export type Placement = { readonly pod: LocalPod; readonly hostInterface?: string; readonly problem?: string }
+
+/** The network that the CNI chain has set up for a pod. */
+export type Sandbox = { readonly hostInterfaces: readonly string[]; readonly ips: readonly string[] }
+
+export type PodAttacher = {
+  readonly reconcile: (pods: readonly LocalPod[]) => readonly Placement[]
+  readonly attachSandbox: (pod: LocalPod, sandbox: Sandbox) => void
+}
+
+type Pass = {
+  readonly pods: readonly LocalPod[]
+  readonly links: ReadonlyMap<number, NetworkInterface>
+  readonly held: ReadonlyMap<number, HeldInterface>
+  readonly findLink: (pod: LocalPod) => NetworkInterface | undefined
+}
+
+export function openPodAttacher(datapath: KernelDatapath, place: KernelPlace, log: AgentLog): PodAttacher {
+  const native = place.native()
+  const owners = openInterfaceOwners(place.folder)
+  /** Each pod's status while its interface existed. */
+  const attachedAs = new Map<string, LocalPod>()
+
+  function attach(pod: LocalPod, { name, index }: NetworkInterface): void {
+    owners.set(pod.uid, index)
+    datapath.attach({ name, side: 'host' })
+    attachedAs.set(pod.uid, pod)
+    log.info({ pod: `${pod.namespace}/${pod.name}`, interface: name }, 'attached a pod interface')
+  }
+
+  /** An interface stays attached after its pod is deleted, because the containers may still be running. */
+  function release(uid: string, index: number, { pods, links, held, findLink }: Pass): void {
+    const owner = pods.find((pod) => pod.uid === uid)
+    if (links.has(index)) {
+      const user = owner ?? pods.find((pod) => findLink(pod)?.index === index)
+      if (user === undefined || user.attachment !== undefined) return
+      const row = held.get(index)
+      if (row !== undefined) datapath.detach(row)
+      log.info({ pod: `${user.namespace}/${user.name}` }, 'detached the interface of a pod without the annotation')
+    }
+    owners.delete(uid)
+  }
+
+  function discover(pod: LocalPod, { pods, findLink }: Pass): NetworkInterface | undefined {
+    const before = attachedAs.get(pod.uid)
+    // The interface is gone and the status has not caught up: the IP may belong to another pod by now.
+    if (before !== undefined && hasSameIps(before, pod) && before.containerIds === pod.containerIds) return undefined
+    const link = findLink(pod)
+    return pods.some(({ uid }) => owners.indexes.get(uid) === link?.index) ? undefined : link
+  }
+
+  function placePod(pod: LocalPod, pass: Pass): Placement {
+    const known = pass.links.get(owners.indexes.get(pod.uid) ?? 0)
+    const link = known ?? discover(pod, pass)
+    if (link === undefined) return { pod, problem: `no pod interface on the node leads to ${pod.ips.join(' or ')}` }
+    try {
+      if (known === undefined || !pass.held.has(link.index)) attach(pod, link)
+    } catch (error) {
+      return { pod, problem: reasonOf(error) }
+    }
+    const before = attachedAs.get(pod.uid)
+    if (before === undefined || before.ips.length === 0 || hasSameIps(before, pod)) attachedAs.set(pod.uid, pod)
+    return { pod, hostInterface: link.name }
+  }
+
+  function beginPass(pods: readonly LocalPod[]): Pass {
+    let network: PodNetwork | undefined
+    const rows = datapath.interfaces().filter(datapath.isHere)
+    return {
+      pods,
+      links: new Map(listInterfaces(native).map((link) => [link.index, link])),
+      held: new Map(rows.map((row) => [row.index, row])),
+      findLink(pod) {
+        network ??= readPodNetwork(native)
+        return ownedIps(pod, pods).map(network.byIp).find(Boolean)
+      },
+    }
+  }
+
+  return {
+    reconcile(pods) {
+      const annotated = pods.filter(({ attachment }) => attachment !== undefined)
+      for (const uid of attachedAs.keys()) if (!annotated.some((pod) => pod.uid === uid)) attachedAs.delete(uid)
+      if (annotated.length === 0 && owners.indexes.size === 0) return []
+      const pass = beginPass(pods)
+      for (const [uid, index] of owners.indexes) release(uid, index, pass)
+      return annotated
+        .filter(({ uid, ips, isTerminating }) => owners.indexes.has(uid) || (ips.length > 0 && !isTerminating))
+        .map((pod) => placePod(pod, pass))
+    },
+    attachSandbox(pod, { hostInterfaces, ips }) {
+      const network = readPodNetwork(native)
+      const link = hostInterfaces.map(network.byName).find(Boolean) ?? ips.map(network.byIp).find(Boolean)
+      if (link === undefined) throw new Failure('usage.not-found', 'the CNI result has no veth or netkit interface')
+      attach(pod, link)
+    },
+  }
+}
+
+function hasSameIps(one: LocalPod, other: LocalPod): boolean {
+  return one.ips.join() === other.ips.join()
+}

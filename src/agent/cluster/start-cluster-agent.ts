@@ -1,0 +1,72 @@
+/** Runs the enforcement loop on objects from the Kubernetes API. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Failure } from '#base/failure'
+import type { ClusterClient } from '#sources/cluster-client'
+import type { ApiObject } from '#sources/cluster-informer'
+import type { AgentOptions } from '../agent-options'
+import type { CniDirectories } from '../cni/install-plugin'
+import { type CniRequest, serveCni } from '../cni/serve-cni'
+import type { KernelDatapath, KernelPlace } from '../kernel-datapath'
+import { type RunningAgent, startAgent } from '../start-agent'
+import { parseLocalPod } from './local-pod'
+import { watchNodeObjects } from './node-objects'
+import { openPodAttacher, type PodAttacher } from './pod-attacher'
+
+export type ClusterAgentOptions = Omit<AgentOptions, 'objects' | 'status'> & {
+  readonly client: ClusterClient
+  readonly place: KernelPlace
+  /** The datapath that `open` returned. */
+  readonly datapath: () => KernelDatapath | undefined
+  readonly cni?: CniDirectories
+}
+
+export async function startClusterAgent(options: ClusterAgentOptions): Promise<RunningAgent> {
+  const { client, node, place, log } = options
+  let opened: PodAttacher | undefined
+
+  function attacher(): PodAttacher | undefined {
+    const datapath = options.datapath()
+    opened ??= datapath && openPodAttacher(datapath, place, log)
+    return opened
+  }
+
+  const source = watchNodeObjects({ client, node, attacher, log })
+  // The previous status reveals a lost datapath. An API outage must not block the start, though.
+  await poll(source.hasSynced, 3000)
+  const agent = await startAgent({ ...options, objects: source.objects, status: source.status }).catch((error) => {
+    source.close()
+    throw error
+  })
+
+  async function addSandbox({ pod: key, uid, sandbox }: CniRequest): Promise<'done' | 'unknown'> {
+    const find = (): ApiObject | undefined => {
+      const object = source.pods.objects.get(key)
+      return uid === undefined || uid === object?.metadata.uid ? object : undefined
+    }
+    const object = await poll(find, 1500)
+    if (object === undefined) return 'unknown'
+    const pod = parseLocalPod(object)
+    if (pod?.attachment === undefined) return 'done'
+    const ready = attacher()
+    if (ready === undefined) throw new Failure('kernel.refused', agent.trouble() ?? 'the datapath is not open')
+    ready.attachSandbox(pod, sandbox)
+    source.refresh()
+    return 'done'
+  }
+
+  const cni = options.cni && serveCni(options.cni, addSandbox, log)
+  return {
+    ...agent,
+    trouble: () => source.error() ?? agent.trouble() ?? cni?.error(),
+    async stop() {
+      await cni?.close()
+      await agent.stop()
+    },
+  }
+}
+
+async function poll<T>(read: () => T, timeoutMs: number): Promise<T> {
+  const deadline = performance.now() + timeoutMs
+  while (!read() && performance.now() < deadline) await sleep(20)
+  return read()
+}

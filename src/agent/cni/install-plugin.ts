@@ -1,0 +1,62 @@
+/** Adds the chained plugin to the node's CNI configuration, and removes it. */
+import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { Failure } from '#base/failure'
+import { isRecord, type RawRecord } from '#manifests/text/raw-object'
+import { parseJson } from '#sources/cluster-request'
+import { annotationsCapability, printPluginScript } from './plugin-script'
+
+/** `runDir` must have the same path on the host and in the agent's container. */
+export type CniDirectories = { readonly confDir: string; readonly binDir: string; readonly runDir: string }
+
+type ConfigList = RawRecord & { readonly plugins: readonly unknown[] }
+
+const pluginName = 'portolan'
+const isOurs = (plugin: unknown): boolean => isRecord(plugin) && plugin.type === pluginName
+
+/** Idempotent. Returns the configuration file if it was changed. */
+export function installPlugin({ confDir, binDir, runDir }: CniDirectories): string | undefined {
+  const binary = join(binDir, pluginName)
+  const script = printPluginScript(resolve(runDir))
+  if (!existsSync(binary) || readFileSync(binary, 'utf8') !== script) replaceFile(binary, script, 0o755)
+  // Container runtimes use the first file by name.
+  const [path] = configFiles(confDir)
+  if (path === undefined) throw new Failure('usage.not-found', `${confDir} has no network configuration yet`)
+  const config = readConfigList(path)
+  if (config === undefined) {
+    throw new Failure('input.unreadable', `${path} is not a valid plugin list (.conflist), which chaining requires`)
+  }
+  if (config.plugins.some(isOurs)) return undefined
+  const entry = { type: pluginName, capabilities: { [annotationsCapability]: true } }
+  writeConfigList(path, { ...config, plugins: [...config.plugins, entry] })
+  return path
+}
+
+export function removePlugin({ confDir, binDir }: CniDirectories): void {
+  for (const path of configFiles(confDir)) {
+    const config = readConfigList(path)
+    if (config?.plugins.some(isOurs) !== true) continue
+    writeConfigList(path, { ...config, plugins: config.plugins.filter((plugin) => !isOurs(plugin)) })
+  }
+  rmSync(join(binDir, pluginName), { force: true })
+}
+
+function configFiles(directory: string): readonly string[] {
+  const names = readdirSync(directory).filter((name) => /\.(conf|conflist|json)$/.test(name))
+  return names.sort().map((name) => join(directory, name))
+}
+
+function readConfigList(path: string): ConfigList | undefined {
+  const config = parseJson(readFileSync(path, 'utf8'))
+  return isRecord(config) && Array.isArray(config.plugins) ? (config as ConfigList) : undefined
+}
+
+function writeConfigList(path: string, config: ConfigList): void {
+  replaceFile(path, `${JSON.stringify(config, undefined, 2)}\n`, statSync(path).mode)
+}
+
+/** Atomic, so a reader never sees a partial file, even on a full disk. */
+export function replaceFile(path: string, text: string, mode: number): void {
+  writeFileSync(`${path}.tmp`, text, { mode })
+  renameSync(`${path}.tmp`, path)
+}

@@ -1,0 +1,43 @@
+/** `portolan agent cleanup`: removes everything that enforcement leaves on a node. */
+import type { Command } from 'commander'
+import { Failure } from '#base/failure'
+import { countOf } from '#base/text'
+import type { ClusterOptions } from '#sources/cluster-config'
+import { reasonOf } from '#sources/system-error'
+import type { CommandContext, ExitCode } from '../command'
+import type { Io } from '../io'
+import { addBpffsOption, type BpffsOption, openNative } from './bpffs-option'
+import { addCniOptions, type CniFlags, cniDirectories, requireCluster } from './cluster-options'
+
+type CleanupFlags = BpffsOption & CniFlags & ClusterOptions & { readonly node?: string }
+
+export function addAgentCleanup(agent: Command, { io, end }: CommandContext): void {
+  const command = agent
+    .command('cleanup')
+    .description('Detach every interface and remove the BPF pins and the CNI plugin')
+    .option('--node <name>', 'Also remove this node’s status from the cluster')
+  addCniOptions(addBpffsOption(command)).action(async () => {
+    end(await runCleanup(io, command.optsWithGlobals<CleanupFlags>()))
+  })
+}
+
+async function runCleanup(io: Io, flags: CleanupFlags): Promise<ExitCode> {
+  const { removeDatapath } = await import('#kernel/remove-datapath')
+  const { removePlugin } = await import('#agent/cni/install-plugin')
+  const { withdrawStatus } = await import('#agent/cluster/withdraw-status')
+  const native = await openNative(io)
+  const cni = cniDirectories(flags)
+  try {
+    io.out(`Detached ${countOf(removeDatapath(flags.bpffs, native).length, 'interface')}.\n`)
+    if (cni !== undefined) removePlugin(cni)
+  } catch (error) {
+    if (error instanceof Failure) throw error
+    throw new Failure('system.command-failed', `cleanup failed: ${reasonOf(error)}`, error)
+  }
+  if (cni !== undefined) io.out('Removed the CNI plugin.\n')
+  if (flags.node === undefined) return 0
+  const client = await requireCluster(io, flags, 'omit --node')
+  await withdrawStatus(client, flags.node).finally(client.close)
+  io.out(`Removed the status of ${flags.node} from the cluster.\n`)
+  return 0
+}

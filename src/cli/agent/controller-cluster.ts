@@ -1,0 +1,77 @@
+/** Runs the controller in a cluster: the elected leader writes conditions and reports Services. */
+import { randomUUID } from 'node:crypto'
+import { hostname } from 'node:os'
+import { collectDefaultMetrics, Gauge, Registry } from 'prom-client'
+import { systemClock } from '#agent/agent-clock'
+import { serveRegistry } from '#agent/metrics-server'
+import { type LogLevel, openLog } from '#broker/log'
+import { openClusterStore } from '#controller/cluster-store'
+import { type Election, electLeader } from '#controller/elect-leader'
+import { type BrokerTarget, reportServices } from '#controller/report-services'
+import { startController } from '#controller/start-controller'
+import type { ClusterClient } from '#sources/cluster-client'
+import { openClient } from '../broker/broker-client'
+import { readToken } from '../broker/read-token'
+import type { ExitCode } from '../command'
+import type { Io } from '../io'
+import { version } from '../version'
+import { interruption, type Listen } from './cluster-options'
+
+export type LeaderFlags = {
+  readonly broker?: string
+  readonly tokenFile?: string
+  readonly metricsListen?: Listen
+  readonly logLevel: LogLevel
+}
+
+export async function runInCluster(io: Io, client: ClusterClient, flags: LeaderFlags): Promise<ExitCode> {
+  const log = openLog(io.err, flags.logLevel)
+  const broker = brokerOf(flags)
+  const interrupted = interruption()
+  const election = electLeader({
+    client,
+    namespace: client.namespace,
+    identity: `${hostname()}_${randomUUID()}`,
+    log,
+    lead() {
+      const controller = startController({ store: openClusterStore(client), clock: systemClock, log })
+      const services = broker && reportServices({ client, broker, log })
+      return () => {
+        services?.stop()
+        return controller.stop()
+      }
+    },
+  })
+  try {
+    const stopMetrics = await serveMetrics(flags.metricsListen ?? 'none', election)
+    io.out(`portolan controller ${version}: context ${client.context}, Lease in namespace ${client.namespace}\n`)
+    log.info({ signal: await interrupted }, 'shutting down')
+    await stopMetrics?.()
+    return 0
+  } finally {
+    await election.stop()
+  }
+}
+
+/** The token file is read for each request, so it can be rotated. */
+function brokerOf({ broker, tokenFile }: LeaderFlags): BrokerTarget | undefined {
+  if (broker === undefined) return undefined
+  return {
+    url: openClient({ broker, ...(tokenFile !== undefined && { tokenFile }) }).url,
+    token: () => (tokenFile === undefined ? process.env.PORTOLAN_TOKEN?.trim() : readToken('token-file', tokenFile)),
+  }
+}
+
+async function serveMetrics(listen: Listen, election: Election): Promise<(() => Promise<void>) | undefined> {
+  if (listen === 'none') return undefined
+  const register = new Registry()
+  collectDefaultMetrics({ register, eventLoopMonitoringPrecision: 200 })
+  const help = '1 while this controller holds the Lease, otherwise 0.'
+  const leader = new Gauge({ name: 'portolan_controller_leader', help, registers: [register] })
+  const scrape = (): Promise<string> => {
+    leader.set(Number(election.isLeader()))
+    return register.metrics()
+  }
+  const registry = { contentType: register.contentType, scrape }
+  return (await serveRegistry({ registry, trouble: election.error }, listen)).stop
+}
