@@ -19,6 +19,8 @@ spec:
       storage: true
       subresources:
         status: {}
+      selectableFields:
+        - jsonPath: .status.node
       additionalPrinterColumns:
         - name: Service
           type: string

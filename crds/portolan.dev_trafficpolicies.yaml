@@ -104,7 +104,7 @@ spec:
                               minLength: 1
                               maxLength: 49
                               x-kubernetes-validations:
-                                - rule: isCIDR(self) && cidr(self) == cidr(self).masked()
+                                - rule: isCIDR(self) && cidr(self) in [cidr(self).masked()]
                                   message: must be a network as ADDRESS/LENGTH without host bits; IPv4-mapped IPv6 is refused
                           destinations:
                             type: array
@@ -115,7 +115,7 @@ spec:
                               minLength: 1
                               maxLength: 49
                               x-kubernetes-validations:
-                                - rule: isCIDR(self) && cidr(self) == cidr(self).masked()
+                                - rule: isCIDR(self) && cidr(self) in [cidr(self).masked()]
                                   message: must be a network as ADDRESS/LENGTH without host bits; IPv4-mapped IPv6 is refused
                           protocols:
                             description: Without it, every protocol; with ports, TCP, UDP and SCTP.

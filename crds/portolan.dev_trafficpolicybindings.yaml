@@ -96,7 +96,7 @@ spec:
               properties:
                 nodes:
                   type: array
-                  maxItems: 64
+                  maxItems: 1024
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - node

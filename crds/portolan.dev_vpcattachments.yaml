@@ -19,6 +19,8 @@ spec:
       storage: true
       subresources:
         status: {}
+      selectableFields:
+        - jsonPath: .status.node
       additionalPrinterColumns:
         - name: VPC
           type: string
@@ -29,6 +31,10 @@ spec:
         - name: Interface
           type: string
           jsonPath: .status.hostInterface
+        - name: Pod
+          type: string
+          jsonPath: .status.podName
+          priority: 1
         - name: Age
           type: date
           jsonPath: .metadata.creationTimestamp
@@ -72,6 +78,16 @@ spec:
                   minLength: 1
                   maxLength: 15
                   pattern: ^[^\s/:]+$
+                podName:
+                  description: The annotated pod that has the interface.
+                  type: string
+                  minLength: 1
+                  maxLength: 253
+                podUid:
+                  description: The UID of that pod.
+                  type: string
+                  minLength: 1
+                  maxLength: 64
                 vpc:
                   description: The VPC’s 48-bit number in base62.
                   type: string

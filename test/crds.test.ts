@@ -13,8 +13,10 @@ test.each(trafficKinds.map((kind) => [crdFileName(kind), kind] as const))(
   'crds/%s is made of the schema',
   (name, kind) => {
     const text = printCrd(kind)
-    if (process.env.PORTOLAN_UPDATE_CASES === '1') writeFileSync(join(folder, name), text)
-    expect(readFileSync(join(folder, name), 'utf8')).toBe(text)
+    for (const path of [join(folder, name), join(folder, '../charts/portolan/crds', name)]) {
+      if (process.env.PORTOLAN_UPDATE_CASES === '1') writeFileSync(path, text)
+      expect(readFileSync(path, 'utf8')).toBe(text)
+    }
   },
 )
 

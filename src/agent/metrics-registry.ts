@@ -6,9 +6,6 @@ import type { NodeView } from '#enforce/node-view'
 
 export type ReadView = () => NodeView | Promise<NodeView>
 
-/** Adds the metrics of another part of the process. */
-export type RegisterMetrics = (registry: Registry) => void
-
 export type MetricsRegistry = {
   readonly contentType: string
   /** The text of one scrape; scrapes at the same time are one. */
@@ -16,9 +13,8 @@ export type MetricsRegistry = {
   readonly names: () => readonly string[]
 }
 
-export function buildMetricsRegistry(readView: ReadView, version: string, register?: RegisterMetrics): MetricsRegistry {
+export function buildMetricsRegistry(readView: ReadView, version: string): MetricsRegistry {
   const registry = new Registry()
-  register?.(registry)
   // Every 10 ms, as it is by itself, measuring how late the event loop is would be all that an idle agent does.
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 200 })
   const info = new Gauge({

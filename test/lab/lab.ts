@@ -1,8 +1,9 @@
 /** A dual-stack cluster of real Kubernetes binaries in network namespaces, without a kubelet or a container runtime. */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { type BpffsFolder, createBpffsFolder } from '../kernel/bpffs-folder'
 import { type Binaries, currentRelease, installBinaries, type Release } from './binaries'
 import { type ControlPlane, startControlPlane } from './control-plane'
 import { createHost, type Host } from './host'
@@ -27,6 +28,8 @@ export type Lab = ControlPlane &
     readonly hub: Host
     readonly nodes: readonly LabNode[]
     readonly node: (name?: string) => LabNode
+    /** The local directory that stands for a directory on a node. `/sys/fs/bpf` is a real BPF filesystem. */
+    readonly hostPath: (node: string, path: string) => string
     readonly kubectl: (args: readonly string[], input?: string) => Promise<string>
     /** Runs `kubectl apply` on YAML text or objects. */
     readonly apply: (manifests: string | readonly object[]) => Promise<string>
@@ -44,9 +47,21 @@ export async function startLab(options: LabOptions = {}): Promise<Lab> {
   const hub = createHost('hub', env)
   const nodes = createNodes(hub, options.nodes ?? [], env)
   const hosts = new Set([hub, ...nodes])
+  const bpffs = new Map<string, BpffsFolder>()
 
+  function hostPath(name: string, path: string): string {
+    if (path === '/sys/fs/bpf') {
+      const mounted = bpffs.get(name) ?? createBpffsFolder()
+      bpffs.set(name, mounted)
+      return mounted.path
+    }
+    const local = join(directory, 'nodes', name, path)
+    mkdirSync(local, { recursive: true })
+    return local
+  }
   async function stop(): Promise<void> {
     await Promise.all([...hosts].map((host) => host.destroy()))
+    for (const mounted of bpffs.values()) mounted.remove()
     rmSync(directory, { recursive: true, force: true })
   }
   function node(name?: string): LabNode {
@@ -68,6 +83,7 @@ export async function startLab(options: LabOptions = {}): Promise<Lab> {
       hub,
       nodes,
       node,
+      hostPath,
       kubectl,
       apply: (items) =>
         kubectl(

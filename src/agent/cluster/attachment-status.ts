@@ -5,7 +5,7 @@ import { type ClusterClient, statusOf } from '#sources/cluster-client'
 import type { ApiObject } from '#sources/cluster-informer'
 import { reasonOf } from '#sources/system-error'
 import { applyStatus, trafficPath } from '#sources/watch-cluster'
-import { agentFieldManager } from './field-manager'
+import { agentFieldManager } from './field-owner'
 import { parseLocalPod } from './local-pod'
 import type { Placement } from './pod-attacher'
 

@@ -5,7 +5,7 @@ import type { ApiObject } from '#sources/cluster-informer'
 import { applyStatus } from '#sources/watch-cluster'
 import { printStatusPatch, type StatusPatch } from '#wire/status-file'
 import type { StatusSink } from '../status-sink'
-import { agentFieldManager } from './field-manager'
+import { agentFieldManager } from './field-owner'
 
 export type BindingStatus = StatusSink & {
   /** Signals that a binding has changed in the cluster. */

@@ -16,6 +16,7 @@ export function addAgentCleanup(agent: Command, { io, end }: CommandContext): vo
     .command('cleanup')
     .description('Detach every interface and remove the BPF pins and the CNI plugin')
     .option('--node <name>', 'Also remove this node’s status from the cluster')
+    .addHelpText('after', '\nExamples:\n  portolan agent cleanup --node node-a --cni-conf-dir /etc/cni/net.d')
   addCniOptions(addBpffsOption(command)).action(async () => {
     end(await runCleanup(io, command.optsWithGlobals<CleanupFlags>()))
   })

@@ -1,0 +1,19 @@
+# One image for the agent, the controller and the broker.
+ARG BASE_IMAGE=docker.io/library/node:22-bookworm-slim
+
+FROM ${BASE_IMAGE} AS build
+WORKDIR /src
+COPY package.json package-lock.json ./
+RUN npm ci --no-audit --no-fund
+COPY . .
+RUN npm run build && npm prune --omit=dev --no-audit --no-fund && rm -rf node_modules/.cache \
+ && mkdir /app && mv bin dist samples node_modules package.json LICENSE /app/
+
+FROM ${BASE_IMAGE}
+# Enforcement uses tc on kernels without TCX (before 6.6).
+RUN command -v tc || { apt-get update && apt-get install -y --no-install-recommends iproute2 && rm -rf /var/lib/apt/lists/*; }
+COPY --from=build /app /app
+RUN ln -s /app/bin/portolan.js /usr/local/bin/portolan
+LABEL org.opencontainers.image.title=portolan org.opencontainers.image.licenses=Apache-2.0
+USER 65532:65532
+ENTRYPOINT ["node", "/app/bin/portolan.js"]

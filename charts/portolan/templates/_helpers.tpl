@@ -1,0 +1,126 @@
+{{- define "portolan.name" -}}
+{{- ternary .Release.Name (printf "%s-portolan" .Release.Name) (contains "portolan" .Release.Name) | trunc 52 | trimSuffix "-" -}}
+{{- end -}}
+
+{{- define "portolan.tokenSecret" -}}
+{{- .Values.tokens.existingSecret | default (printf "%s-tokens" (include "portolan.name" .)) -}}
+{{- end -}}
+
+{{- define "portolan.brokerUrl" -}}
+http://{{ include "portolan.name" . }}-broker.{{ .Release.Namespace }}.svc:{{ int .Values.broker.service.port }}
+{{- end -}}
+
+{{- define "portolan.image" -}}
+image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- end -}}
+
+{{/* Takes (list $ VARIABLE KEY). */}}
+{{- define "portolan.tokenEnv" -}}
+- name: {{ index . 1 }}
+  valueFrom:
+    secretKeyRef: {name: {{ include "portolan.tokenSecret" (first .) | quote }}, key: {{ last . }}}
+{{- end -}}
+
+{{/* The next four templates take (list $ COMPONENT). */}}
+{{- define "portolan.selector" -}}
+app.kubernetes.io/name: portolan
+app.kubernetes.io/instance: {{ (first .).Release.Name | quote }}
+app.kubernetes.io/component: {{ last . }}
+{{- end -}}
+
+{{- define "portolan.clusterMetadata" -}}
+name: {{ include "portolan.name" (first .) }}-{{ last . }}
+labels:
+  {{- include "portolan.selector" . | nindent 2 }}
+  app.kubernetes.io/version: {{ (first .).Chart.AppVersion | quote }}
+  app.kubernetes.io/managed-by: {{ (first .).Release.Service }}
+{{- end -}}
+
+{{- define "portolan.metadata" -}}
+namespace: {{ (first .).Release.Namespace | quote }}
+{{ include "portolan.clusterMetadata" . }}
+{{- end -}}
+
+{{/* A workload's selector and the start of its pod template. The caller continues the pod spec. */}}
+{{- define "portolan.podTemplate" -}}
+{{- $root := first . -}}
+{{- $values := index $root.Values (last .) -}}
+selector:
+  matchLabels:
+    {{- include "portolan.selector" . | nindent 4 }}
+template:
+  metadata:
+    labels:
+      {{- include "portolan.selector" . | nindent 6 }}
+    {{- with $values.podAnnotations }}
+    annotations: {{ toJson . }}
+    {{- end }}
+  spec:
+    serviceAccountName: {{ include "portolan.name" $root }}-{{ last . }}
+    enableServiceLinks: false
+    {{- with $root.Values.imagePullSecrets }}
+    imagePullSecrets: {{ toJson . }}
+    {{- end }}
+    {{- range $field := list "priorityClassName" "nodeSelector" "tolerations" "affinity" }}
+    {{- with index $values $field }}
+    {{ $field }}: {{ toJson . }}
+    {{- end }}
+    {{- end }}
+{{- end -}}
+
+{{- define "portolan.restrictedContext" -}}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  seccompProfile: {type: RuntimeDefault}
+  capabilities: {drop: [ALL]}
+{{- end -}}
+
+{{/* Kubernetes grants added capabilities only to uid 0. */}}
+{{- define "portolan.agentContext" -}}
+securityContext:
+  runAsUser: 0
+  runAsGroup: 0
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  seccompProfile: {type: RuntimeDefault}
+  # The default SELinux type for containers denies bpf(2) and host directories.
+  seLinuxOptions: {type: spc_t}
+  capabilities: {drop: [ALL], add: [BPF, NET_ADMIN, PERFMON]}
+{{- end -}}
+
+{{- define "portolan.probes" -}}
+startupProbe:
+  httpGet: {path: /livez, port: http}
+  periodSeconds: 2
+  failureThreshold: 60
+livenessProbe:
+  httpGet: {path: /livez, port: http}
+  timeoutSeconds: 5
+  failureThreshold: 6
+readinessProbe:
+  httpGet: {path: /healthz, port: http}
+  timeoutSeconds: 5
+{{- end -}}
+
+{{/* The bpffs is mounted outside /sys, where the default AppArmor profile denies writes. */}}
+{{- define "portolan.enforcementArgs" -}}
+- --bpffs=/host/bpf/portolan
+{{- if .Values.enforcement.cni.enabled }}
+- --cni-conf-dir=/host/cni/conf
+- --cni-bin-dir=/host/cni/bin
+{{- end }}
+{{- end -}}
+
+{{- define "portolan.enforcementMounts" -}}
+- {name: bpffs, mountPath: /host/bpf, mountPropagation: HostToContainer}
+{{- if .Values.enforcement.cni.enabled }}
+- {name: cni-conf, mountPath: /host/cni/conf}
+- {name: cni-bin, mountPath: /host/cni/bin}
+- {name: cni-run, mountPath: /run/portolan/cni}
+{{- end }}
+{{- end -}}

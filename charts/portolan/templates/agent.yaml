@@ -1,0 +1,89 @@
+{{- $capture := .Values.agent.capture }}
+{{- $enforcement := .Values.enforcement }}
+{{- $enforces := and $enforcement.enabled (not $enforcement.cleanup) }}
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  {{- include "portolan.metadata" (list . "agent") | nindent 2 }}
+spec:
+  updateStrategy:
+    rollingUpdate: {maxUnavailable: 10%}
+  {{- include "portolan.podTemplate" (list . "agent") | nindent 2 }}
+      hostNetwork: true
+      dnsPolicy: ClusterFirstWithHostNet
+      {{- if $enforcement.cleanup }}
+      initContainers:
+        - name: cleanup
+          {{- include "portolan.image" . | nindent 10 }}
+          args:
+            - agent
+            - cleanup
+            - --node=$(NODE_NAME)
+            {{- include "portolan.enforcementArgs" . | nindent 12 }}
+          env:
+            - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+          resources: {{ toJson .Values.agent.resources }}
+          {{- include "portolan.agentContext" . | nindent 10 }}
+          volumeMounts:
+            {{- include "portolan.enforcementMounts" . | nindent 12 }}
+      {{- end }}
+      containers:
+        - name: agent
+          {{- include "portolan.image" . | nindent 10 }}
+          args:
+            - agent
+            - --node=$(NODE_NAME)
+            - --metrics-listen=[$(NODE_IP)]:{{ int .Values.agent.port }}
+            - --log-level={{ .Values.logLevel }}
+            {{- if $capture.enabled }}
+            - --broker={{ include "portolan.brokerUrl" . }}
+            - --spool=/host/spool
+            {{- with $capture.hubbleFile }}
+            - {{ printf "--hubble-file=/host/hubble/%s" (base .) | quote }}
+            {{- end }}
+            {{- end }}
+            - --traffic-policy={{ $enforces }}
+            {{- if $enforces }}
+            - --mode={{ $enforcement.mode }}
+            {{- include "portolan.enforcementArgs" . | nindent 12 }}
+            {{- end }}
+            {{- range .Values.agent.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            - {name: NODE_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
+            {{- include "portolan.tokenEnv" (list . "PORTOLAN_TOKEN" "ingest") | nindent 12 }}
+            {{- range .Values.agent.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
+          ports:
+            - {name: http, containerPort: {{ int .Values.agent.port }}}
+          resources: {{ toJson .Values.agent.resources }}
+          {{- include "portolan.probes" . | nindent 10 }}
+          {{- include "portolan.agentContext" . | nindent 10 }}
+          volumeMounts:
+            {{- if $capture.enabled }}
+            - {name: spool, mountPath: /host/spool}
+            {{- if $capture.hubbleFile }}
+            - {name: hubble, mountPath: /host/hubble, readOnly: true}
+            {{- end }}
+            {{- end }}
+            {{- if $enforces }}
+            {{- include "portolan.enforcementMounts" . | nindent 12 }}
+            {{- end }}
+      volumes:
+        {{- if $capture.enabled }}
+        - {name: spool, hostPath: {path: {{ quote $capture.spoolDir }}, type: DirectoryOrCreate}}
+        {{- with $capture.hubbleFile }}
+        - {name: hubble, hostPath: {path: {{ dir . | quote }}, type: DirectoryOrCreate}}
+        {{- end }}
+        {{- end }}
+        {{- if or $enforcement.enabled $enforcement.cleanup }}
+        - {name: bpffs, hostPath: {path: {{ quote $enforcement.bpffs }}, type: Directory}}
+        {{- if $enforcement.cni.enabled }}
+        - {name: cni-conf, hostPath: {path: {{ quote $enforcement.cni.confDir }}, type: Directory}}
+        - {name: cni-bin, hostPath: {path: {{ quote $enforcement.cni.binDir }}, type: Directory}}
+        - {name: cni-run, hostPath: {path: /run/portolan/cni, type: DirectoryOrCreate}}
+        {{- end }}
+        {{- end }}

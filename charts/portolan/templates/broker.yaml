@@ -1,0 +1,103 @@
+{{- $broker := .Values.broker }}
+{{- $embedded := not $broker.database.existingSecret }}
+{{- if and $embedded (gt (int $broker.replicas) 1) }}
+{{- fail "broker.replicas above 1 requires PostgreSQL: set broker.database.existingSecret" }}
+{{- end }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  {{- include "portolan.metadata" (list . "broker") | nindent 2 }}
+spec:
+  replicas: {{ int $broker.replicas }}
+  # Only one process can open the embedded database.
+  strategy: {type: {{ ternary "Recreate" "RollingUpdate" $embedded }}}
+  {{- include "portolan.podTemplate" (list . "broker") | nindent 2 }}
+      automountServiceAccountToken: {{ $broker.readCluster }}
+      securityContext: {fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch}
+      containers:
+        - name: broker
+          {{- include "portolan.image" . | nindent 10 }}
+          args:
+            - broker
+            - --listen={{ $broker.listenAddress }}:8090
+            - --log-level={{ .Values.logLevel }}
+            {{- if $embedded }}
+            - --data=/data/database
+            {{- end }}
+            {{- range $broker.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            {{- range list "read" "ingest" "admin" }}
+            {{- include "portolan.tokenEnv" (list $ (printf "BROKER_TOKEN_%s" (upper .)) .) | nindent 12 }}
+            {{- end }}
+            {{- if not $embedded }}
+            - name: DATABASE_URL
+              valueFrom:
+                secretKeyRef: {name: {{ quote $broker.database.existingSecret }}, key: {{ quote $broker.database.key }}}
+            {{- end }}
+            - name: PEER_LATE_RESOLVE_INTERVAL_SECS
+              value: {{ int $broker.peerResolution.lateResolveIntervalSeconds | quote }}
+            - name: PEER_LATE_RESOLVE_WINDOW_SECS
+              value: {{ int $broker.peerResolution.lateResolveWindowSeconds | quote }}
+            - name: PEER_STALE_ALIVE_SECS
+              value: {{ int $broker.peerResolution.staleAliveSeconds | quote }}
+            - name: POD_TRAFFIC_RETENTION_DAYS
+              value: {{ int $broker.flowRetentionDays | quote }}
+            {{- range $broker.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
+          ports:
+            - {name: http, containerPort: 8090}
+          resources: {{ toJson $broker.resources }}
+          # A schema migration can take minutes.
+          startupProbe:
+            tcpSocket: {port: http}
+            periodSeconds: 5
+            failureThreshold: 360
+          livenessProbe:
+            tcpSocket: {port: http}
+          readinessProbe:
+            httpGet: {path: /health, port: http}
+            timeoutSeconds: 5
+          {{- include "portolan.restrictedContext" . | nindent 10 }}
+          volumeMounts:
+            - {name: tmp, mountPath: /tmp}
+            {{- if $embedded }}
+            - {name: data, mountPath: /data}
+            {{- end }}
+      volumes:
+        - {name: tmp, emptyDir: {}}
+        {{- if and $embedded $broker.persistence.enabled }}
+        - name: data
+          persistentVolumeClaim:
+            claimName: {{ $broker.persistence.existingClaim | default (printf "%s-broker" (include "portolan.name" .)) | quote }}
+        {{- else if $embedded }}
+        - {name: data, emptyDir: {}}
+        {{- end }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "portolan.metadata" (list . "broker") | nindent 2 }}
+spec:
+  type: {{ $broker.service.type }}
+  selector:
+    {{- include "portolan.selector" (list . "broker") | nindent 4 }}
+  ports:
+    - {name: http, port: {{ int $broker.service.port }}, targetPort: http}
+{{- if and $embedded $broker.persistence.enabled (not $broker.persistence.existingClaim) }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  {{- include "portolan.metadata" (list . "broker") | nindent 2 }}
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  accessModes: [ReadWriteOnce]
+  {{- with $broker.persistence.storageClass }}
+  storageClassName: {{ quote . }}
+  {{- end }}
+  resources:
+    requests: {storage: {{ quote $broker.persistence.size }}}
+{{- end }}

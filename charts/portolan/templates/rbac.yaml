@@ -1,0 +1,110 @@
+{{- $name := include "portolan.name" . }}
+{{- range list "agent" "controller" "broker" }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- include "portolan.metadata" (list $ .) | nindent 2 }}
+{{- if or (ne . "broker") $.Values.broker.readCluster }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  {{- include "portolan.clusterMetadata" (list $ .) | nindent 2 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ $name }}-{{ . }}}
+subjects:
+  - {kind: ServiceAccount, name: {{ $name }}-{{ . }}, namespace: {{ quote $.Release.Namespace }}}
+{{- end }}
+{{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  {{- include "portolan.clusterMetadata" (list . "agent") | nindent 2 }}
+rules:
+  - {apiGroups: [""], resources: [pods], verbs: [get, list, watch]}
+  {{- if .Values.agent.capture.enabled }}
+  - {apiGroups: [""], resources: [nodes], verbs: [get]}
+  - {apiGroups: [apps], resources: [replicasets], verbs: [get]}
+  - {apiGroups: [batch], resources: [jobs], verbs: [get]}
+  {{- end }}
+  {{- if or .Values.enforcement.enabled .Values.enforcement.cleanup }}
+  - apiGroups: [portolan.dev]
+    resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices, edgeattachments]
+    verbs: [get, list, watch]
+  - {apiGroups: [portolan.dev], resources: [trafficpolicybindings/status, vpcattachments/status], verbs: [patch]}
+  {{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  {{- include "portolan.clusterMetadata" (list . "controller") | nindent 2 }}
+rules:
+  - {apiGroups: [""], resources: [services], verbs: [list, watch]}
+  - apiGroups: [portolan.dev]
+    resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices]
+    verbs: [get, list, watch]
+  - apiGroups: [portolan.dev]
+    resources: [trafficpolicies/status, trafficpolicybindings/status, edgeservices/status]
+    verbs: [patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  {{- include "portolan.metadata" (list . "controller") | nindent 2 }}
+rules:
+  - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
+  - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [portolan-controller], verbs: [get, update]}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  {{- include "portolan.metadata" (list . "controller") | nindent 2 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}-controller}
+subjects:
+  - {kind: ServiceAccount, name: {{ $name }}-controller, namespace: {{ quote .Release.Namespace }}}
+---
+# Bound to nobody. Grant it in a namespace with a RoleBinding.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  {{- include "portolan.clusterMetadata" (list . "policy-editor") | nindent 2 }}
+rules:
+  - apiGroups: [portolan.dev]
+    resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices]
+    verbs: [get, list, watch, create, update, patch, delete]
+{{- if .Values.broker.readCluster }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  {{- include "portolan.clusterMetadata" (list . "broker") | nindent 2 }}
+rules:
+  - {apiGroups: [""], resources: [services, pods, endpoints, nodes, namespaces], verbs: [list, watch]}
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, ip-masq-agent]
+    verbs: [list, watch]
+  - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
+  - {apiGroups: [apps], resources: [deployments, replicasets, daemonsets, statefulsets], verbs: [list, watch]}
+  - {apiGroups: [batch], resources: [jobs, cronjobs], verbs: [list, watch]}
+  - {apiGroups: [networking.k8s.io], resources: [networkpolicies], verbs: [list, watch]}
+  - apiGroups: [policy.networking.k8s.io]
+    resources: [adminnetworkpolicies, baselineadminnetworkpolicies, clusternetworkpolicies]
+    verbs: [list, watch]
+  - apiGroups: [cilium.io]
+    resources:
+      - ciliumnetworkpolicies
+      - ciliumclusterwidenetworkpolicies
+      - ciliumcidrgroups
+      - ciliumidentities
+      - ciliumendpoints
+      - ciliumnodes
+      - ciliumendpointslices
+      - ciliumegressgatewaypolicies
+      - ciliumlocalredirectpolicies
+    verbs: [list, watch]
+  - apiGroups: [portolan.dev, galactic.datumapis.com]
+    resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices, edgeattachments]
+    verbs: [list, watch]
+{{- end }}

@@ -1,0 +1,106 @@
+image:
+  # Build the image from the Containerfile and push it to a registry that your nodes can reach.
+  repository: localhost/portolan
+  # Default: the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+logLevel: info
+
+tokens:
+  # A Secret with the keys read, ingest and admin. By default the chart generates one and keeps it across upgrades.
+  # Set this if you render the chart without cluster access (helm template, Argo CD).
+  existingSecret: ""
+
+agent:
+  capture:
+    enabled: true
+    # Host directory that buffers flows while the broker is unavailable.
+    spoolDir: /var/lib/portolan/spool
+    # On Cilium nodes: Hubble's export file, such as /var/run/cilium/hubble/events.log.
+    hubbleFile: ""
+  # Metrics and health checks, on the node's IP.
+  port: 9179
+  resources:
+    requests: { cpu: 50m, memory: 160Mi }
+    limits: { memory: 512Mi }
+  extraArgs: []
+  extraEnv: []
+  podAnnotations: {}
+  priorityClassName: ""
+  nodeSelector: { kubernetes.io/os: linux }
+  tolerations: [{ operator: Exists }]
+  affinity: {}
+
+enforcement:
+  # Apply TrafficPolicy to pods that have the portolan.dev/attachment annotation.
+  enabled: false
+  # enforce drops denied packets, audit only counts them, and "off" evaluates nothing.
+  mode: enforce
+  # Detach everything and remove the CNI plugin from each node. Overrides enabled. Use it before helm uninstall.
+  cleanup: false
+  # A mounted BPF filesystem on the host.
+  bpffs: /sys/fs/bpf
+  cni:
+    # Add a chained CNI plugin, so an annotated pod is under policy from its first packet.
+    enabled: false
+    confDir: /etc/cni/net.d
+    binDir: /opt/cni/bin
+
+controller:
+  replicas: 1
+  resources:
+    requests: { cpu: 20m, memory: 128Mi }
+    limits: { memory: 512Mi }
+  extraArgs: []
+  extraEnv: []
+  podAnnotations: {}
+  priorityClassName: ""
+  nodeSelector: { kubernetes.io/os: linux }
+  tolerations: []
+  affinity: {}
+
+broker:
+  # More than one replica requires PostgreSQL.
+  replicas: 1
+  # Accepts IPv4 and IPv6. Use 0.0.0.0 on nodes that boot with ipv6.disable=1.
+  listenAddress: "[::]"
+  # Let the web UI read Services, workloads and policies from the Kubernetes API.
+  readCluster: true
+  service:
+    type: ClusterIP
+    port: 8090
+  database:
+    # A Secret that holds a postgres:// URL. By default the broker uses its embedded database.
+    existingSecret: ""
+    key: url
+  # The volume of the embedded database. helm uninstall keeps it.
+  persistence:
+    enabled: true
+    size: 10Gi
+    storageClass: ""
+    existingClaim: ""
+  peerResolution:
+    lateResolveIntervalSeconds: 60
+    # How long a flow with an unknown peer is looked up again. 0 disables late resolution.
+    lateResolveWindowSeconds: 600
+    # A pod that no agent has reported for this long is considered terminated. 0 disables the check.
+    staleAliveSeconds: 900
+  # 0 keeps flows forever.
+  flowRetentionDays: 14
+  resources:
+    requests: { cpu: 250m, memory: 768Mi }
+    limits: { memory: 2Gi }
+  extraArgs: []
+  extraEnv: []
+  podAnnotations: {}
+  priorityClassName: ""
+  nodeSelector: { kubernetes.io/os: linux }
+  tolerations: []
+  affinity: {}
+
+podMonitor:
+  # Requires the Prometheus Operator.
+  enabled: false
+  interval: 30s
+  labels: {}

@@ -1,0 +1,241 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { openBpf } from '#kernel/bpf-sys'
+import { queryHook } from '#kernel/links'
+import { insideNamespace } from '#kernel/network-namespace'
+import { listInterfaces } from '#kernel/rtnetlink'
+import { type Installation, installChart, portolan } from './chart'
+import { chainedPlugins, cniAdd, writeCniConfig } from './cnitool'
+import { hubIps, type Json } from './control-plane'
+import { describeLab } from './describe-lab'
+import { eventually } from './eventually'
+import { type Lab, startLab } from './lab'
+import type { LabPod } from './pods'
+import { allowPort, boundPolicy, optIn, trafficApi, waitForEnforcing } from './policy-objects'
+import { connects, serve } from './traffic'
+import type { Sandbox } from './wire-pod'
+
+let lab: Lab
+let release: Installation
+let web: LabPod
+let client: LabPod
+
+const statusOf = async (path: string) => (await lab.api('GET', `${trafficApi}/${path}`)).status
+const bpffsOf = (node: string) => `${lab.hostPath(node, '/sys/fs/bpf')}/portolan`
+const onNode = (node: string, ...args: string[]) => lab.node(node).run([...portolan, ...args, '--bpffs', bpffsOf(node)])
+const podPath = (name: string) => `/api/v1/namespaces/default/pods/${name}`
+
+async function addServer(options: Parameters<Lab['addPod']>[0]) {
+  const pod = await lab.addPod(options)
+  await serve(pod, 80, 81)
+  return pod
+}
+
+async function expectOpenPorts(ip: string, expected: number[]) {
+  await eventually(`ports ${expected} of ${ip} to be the open ones`, async () => {
+    const results = await Promise.all([80, 81].map((port) => connects(client, ip, port, 0.7)))
+    expect([80, 81].filter((_, index) => results[index])).toEqual(expected)
+  })
+}
+
+/** The node's interfaces that have a BPF program, according to the kernel. */
+function attachedInterfaces(node: string) {
+  const bpf = openBpf()
+  return insideNamespace(bpf.native, `/run/netns/${lab.node(node).netns}`, () =>
+    listInterfaces(bpf.native)
+      .filter(({ index }) => queryHook(bpf, 'ingress', index).length + queryHook(bpf, 'egress', index).length > 0)
+      .map(({ name }) => name),
+  )
+}
+
+async function brokerServices() {
+  const headers = { authorization: `Bearer ${await release.token('read')}` }
+  const page: Json = await (await fetch(`${release.brokerUrl}/api/v1/services?namespace=default`, { headers })).json()
+  return page.items.map(({ name }: Json) => name)
+}
+
+// The tests share one installation and run in order.
+describeLab('enforcement, installed from the chart', () => {
+  beforeAll(async () => {
+    lab = await startLab({ nodes: [{ name: 'a' }, { name: 'b', proxy: 'nftables', wiring: 'bridge' }] })
+    for (const { name } of lab.nodes) writeCniConfig(lab, name)
+    // Node a's clock is a minute ahead of the controller's, and node b's is a minute behind.
+    const skew = `const now=Date.now,skew=process.env.NODE_NAME=='a'?6e4:-6e4;Date.now=()=>now()+skew`
+    const extraEnv = [{ name: 'NODE_OPTIONS', value: `--import=data:text/javascript,${encodeURIComponent(skew)}` }]
+    release = await installChart(lab, {
+      agent: { capture: { enabled: false }, extraEnv },
+      enforcement: { enabled: true, cni: { enabled: true } },
+    })
+    client = await addServer({ name: 'client', node: 'a' })
+    await serve(lab.hub, 80)
+  })
+  beforeEach(({ onTestFailed }) => onTestFailed(() => console.log(release.logs())))
+  afterAll(() => lab?.stop())
+
+  test('the agent has three capabilities, and the other components have none', () => {
+    const effective = [release.agent('a'), release.controller, release.broker].map(
+      ({ process }) => /CapEff:\s*(\w+)/.exec(readFileSync(`/proc/${process().child.pid}/status`, 'utf8'))?.[1],
+    )
+    const [netAdmin, perfmon, bpf] = [1n << 12n, 1n << 38n, 1n << 39n]
+    expect(effective.map((hex) => BigInt(`0x${hex}`))).toEqual([netAdmin | perfmon | bpf, 0n, 0n])
+  })
+
+  test('an annotated pod denies everything until a policy is bound, and no other pod is attached', async () => {
+    web = await addServer({ name: 'web', node: 'b', annotations: optIn('web') })
+    await eventually('the idle pod to be found behind the bridge', () => attachedInterfaces('b').length > 0)
+    await expectOpenPorts(web.ip, [])
+    await lab.apply(boundPolicy('web', 80))
+    await Promise.all([web.ip, web.ipv6].map((ip) => expectOpenPorts(ip, [80])))
+    expect([attachedInterfaces('a'), attachedInterfaces('b')]).toEqual([[], [web.hostInterface]])
+  })
+
+  test('kubectl, policy show and controller --once report the binding as enforcing', async () => {
+    await waitForEnforcing(lab, 'web')
+    const { hostInterface, uid } = web
+    expect(await statusOf('vpcattachments/web')).toEqual({ node: 'b', hostInterface, podName: 'web', podUid: uid })
+    expect(await lab.kubectl(['get', 'trafficpolicybindings'])).toMatch(/ENFORCING.*\nweb .*True/)
+    expect(await onNode('b', 'policy', 'show', 'default/web', '--node', 'b')).toMatch(/open \(#0\) +allow +[1-9]/)
+    expect(await release.cli(['controller', '--once', '-o', 'yaml'])).toContain('reason: Enforcing')
+  })
+
+  test('a status entry that another writer removes is restored', async () => {
+    await lab.api('PATCH', `${trafficApi}/trafficpolicybindings/web/status`, { status: { nodes: [] } })
+    await eventually('the entry', async () =>
+      expect((await statusOf('trafficpolicybindings/web')).nodes).toHaveLength(1),
+    )
+  })
+
+  test('replicas share a binding, which follows the mode of each node and survives the first pod', async () => {
+    const replica = await addServer({ name: 'replica', node: 'a', annotations: optIn('web') })
+    await expectOpenPorts(replica.ip, [80])
+    await onNode('a', 'agent', 'mode', 'off')
+    expect(await waitForEnforcing(lab, 'web', 'Off')).toMatchObject({ status: 'False' })
+    await onNode('a', 'agent', 'mode', 'enforce')
+    await waitForEnforcing(lab, 'web')
+    const { metadata } = await lab.api('GET', `${trafficApi}/trafficpolicybindings/web`)
+    const managers = metadata.managedFields
+      .filter((one: Json) => one.operation === 'Apply')
+      .map((one: Json) => one.manager)
+    expect(managers.sort()).toEqual(['portolan-agent/a', 'portolan-agent/b', 'portolan-controller'])
+    expect(await statusOf('vpcattachments/web')).toMatchObject({ podName: 'web' })
+    await web.delete()
+    web = replica
+    await eventually('the status to move', async () => {
+      expect(await statusOf('vpcattachments/web')).toMatchObject({ node: 'a', podName: 'replica' })
+      expect((await statusOf('trafficpolicybindings/web')).nodes).toMatchObject([{ node: 'a' }])
+    })
+  })
+
+  test('no attachment, hostNetwork pod or wrong pod IP puts the uplink or another pod under policy', async () => {
+    await lab.apply(['uplink', 'neighbor', 'wrong-ip'].flatMap((name) => boundPolicy(name, 1)))
+    for (const [name, hostInterface] of Object.entries({ uplink: 'eth0', neighbor: client.hostInterface })) {
+      await lab.api('PATCH', `${trafficApi}/vpcattachments/${name}/status`, { status: { node: 'a', hostInterface } })
+    }
+    await lab.addPod({ name: 'host', node: 'a', annotations: optIn('uplink'), spec: { hostNetwork: true } })
+    // DHCP clients add such a host route to the gateway, which makes the uplink look like a pod's veth.
+    lab.node('a').configure([`route add ${hubIps[0]}/32 dev eth0`])
+    await lab.addPod({
+      name: 'wrong-ip',
+      node: 'a',
+      ip: hubIps[0],
+      annotations: optIn('wrong-ip'),
+      wire: async () => '',
+    })
+    await eventually('the reason', async () => {
+      expect((await waitForEnforcing(lab, 'wrong-ip', 'Pending')).message).toContain('pod wrong-ip is not under policy')
+      expect((await waitForEnforcing(lab, 'uplink', 'Pending')).message).toContain('eth0 is not attached')
+    })
+    expect(attachedInterfaces('a')).toEqual([web.hostInterface])
+  })
+
+  test('a pod that reuses the IP of an annotated pod with a stale status is not attached', async () => {
+    await lab.apply(boundPolicy('old', 80))
+    const old = await lab.addPod({ name: 'old', node: 'a', annotations: optIn('old') })
+    await waitForEnforcing(lab, 'old')
+    old.node.configure([`link del ${old.hostInterface}`])
+    const next = await addServer({ name: 'next', node: 'a', ip: old.ip })
+    await waitForEnforcing(lab, 'old', 'Pending')
+    await expectOpenPorts(next.ip, [80, 81])
+    expect(attachedInterfaces('a')).toEqual([web.hostInterface])
+  })
+
+  test.each([
+    ['a', true],
+    ['b', false],
+  ])('the CNI plugin denies the first packet on node %s (runtime passes annotations: %s)', async (node, passes) => {
+    expect(chainedPlugins(lab, node).at(-1)).toBe('portolan')
+    const reached: boolean[] = []
+    const wire = async (sandbox: Sandbox, pod: Json) => {
+      const name = await cniAdd(lab, sandbox, pod, passes)
+      reached.push(await connects(sandbox, hubIps[0], 80, pod.metadata.annotations ? 1 : 20))
+      return name
+    }
+    const guarded = await addServer({ name: `guarded-${node}`, node, annotations: optIn('web'), wire })
+    await lab.addPod({ name: `plain-${node}`, node, wire })
+    expect(reached).toEqual([false, true])
+    await expectOpenPorts(guarded.ip, [80])
+  })
+
+  test('after kill -9 policy stays, only annotated pods wait, and the next agent catches up', async () => {
+    const leaver = await addServer({ name: 'leaver', node: 'a', annotations: optIn('web') })
+    await expectOpenPorts(leaver.ip, [80])
+    await release.agent('a').stop('SIGKILL')
+    await lab.apply([allowPort('web', 81)])
+    await lab.api('PATCH', podPath('leaver'), { metadata: { annotations: null } })
+    await expectOpenPorts(web.ip, [80])
+    const wire = (sandbox: Sandbox, pod: Json) => cniAdd(lab, sandbox, pod)
+    await lab.addPod({ name: 'unaffected', node: 'a', wire })
+    const waiting = lab.addPod({ name: 'waiting', node: 'a', annotations: optIn('web'), wire })
+    await expect(waiting).rejects.toThrow('check that the agent is ready')
+    await release.agent('a').start()
+    await expectOpenPorts(web.ip, [81])
+    await expectOpenPorts(leaver.ip, [80, 81])
+  })
+
+  test('Services reach the broker, including changes during a controller or broker outage', async () => {
+    const create = (name: string) => lab.kubectl(['create', 'service', 'clusterip', name, '--tcp=80'])
+    const expectServices = (...names: string[]) =>
+      eventually('Services', async () => expect(await brokerServices()).toEqual(['kubernetes', ...names]))
+    await Promise.all(['one', 'two'].map(create))
+    await expectServices('one', 'two')
+    await lab.kubectl(['delete', 'service', 'one'])
+    await expectServices('two')
+    expect(await release.controller.stop()).toBe(0)
+    expect(await release.broker.stop()).toBe(0)
+    await lab.kubectl(['delete', 'service', 'two'])
+    await release.controller.start()
+    await create('three')
+    await release.broker.start()
+    await expectServices('three')
+  })
+
+  test('policy stays through an API server outage and an agent restart during it', async () => {
+    await release.agent('a').stop('SIGKILL')
+    await lab.stopApiServer()
+    const flags = ['--node=a', '--metrics-listen=none', `--bpffs=${bpffsOf('a')}`]
+    const agent = lab.node('a').spawn([...portolan, 'agent', ...flags])
+    await eventually('the agent to start', () => agent.stdout() !== '')
+    await expectOpenPorts(web.ip, [81])
+    await lab.startApiServer()
+    await lab.apply([allowPort('web', 80)])
+    await expectOpenPorts(web.ip, [80])
+    await expectOpenPorts((await lab.api('GET', podPath('guarded-b'))).status.podIP, [80])
+    await expect(onNode('a', 'agent', 'cleanup')).rejects.toThrow('another agent')
+    expect(await agent.stop()).toBe(0)
+  })
+
+  test('cleanup and uninstall leave no program, pin, CNI plugin or Enforcing condition', async () => {
+    const token = await release.token('ingest')
+    await release.upgradeAgents({ enforcement: { cleanup: true } })
+    expect(await release.token('ingest')).toBe(token)
+    await waitForEnforcing(lab, 'web', 'NoNodes')
+    await release.uninstall()
+    for (const { name } of lab.nodes) {
+      expect(attachedInterfaces(name)).toEqual([])
+      expect(readdirSync(bpffsOf(name))).toEqual([])
+      expect(readdirSync(lab.hostPath(name, '/opt/cni/bin'))).toEqual([])
+      expect(chainedPlugins(lab, name)).toHaveLength(1)
+    }
+    await expectOpenPorts(web.ip, [80, 81])
+  })
+})
