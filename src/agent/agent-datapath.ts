@@ -19,9 +19,10 @@ export type AgentDatapath = Pick<
   | 'readRule'
   | 'readFallbacks'
   | 'close'
-> & {
-  /** Whether an interface is one of the agent's own network namespace. */
-  readonly isHere: (held: HeldInterface) => boolean
-  /** Why one that this datapath does not hold is under policy all the same; undefined where it is not. */
-  readonly whyStrange: (interfaceName: string) => string | undefined
-}
+> &
+  Partial<Pick<Datapath, 'readDenials' | 'lostDenials'>> & {
+    /** Whether an interface is one of the agent's own network namespace. */
+    readonly isHere: (held: HeldInterface) => boolean
+    /** Why one that this datapath does not hold is under policy all the same; undefined where it is not. */
+    readonly whyStrange: (interfaceName: string) => string | undefined
+  }

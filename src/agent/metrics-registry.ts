@@ -13,7 +13,7 @@ export type MetricsRegistry = {
   readonly names: () => readonly string[]
 }
 
-export function buildMetricsRegistry(readView: ReadView, version: string): MetricsRegistry {
+export function buildMetricsRegistry(readView: ReadView, version: string, extra?: () => string): MetricsRegistry {
   const registry = new Registry()
   // Every 10 ms, as it is by itself, measuring how late the event loop is would be all that an idle agent does.
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 200 })
@@ -27,7 +27,7 @@ export function buildMetricsRegistry(readView: ReadView, version: string): Metri
     const view = await readView()
     info.reset()
     info.set({ node: view.node, version }, 1)
-    return `${printFamilies(metricFamilies, view)}\n${await registry.metrics()}`
+    return `${printFamilies(metricFamilies, view)}\n${await registry.metrics()}${extra?.() ?? ''}`
   }
   let running: Promise<string> | undefined
   return {

@@ -5,14 +5,15 @@ import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import { Failure } from '#base/failure'
 import { printEndpoint } from '#base/ip'
-import { buildMetricsRegistry, type MetricsRegistry, type ReadView, type RegisterMetrics } from './metrics-registry'
+import { buildMetricsRegistry, type MetricsRegistry, type ReadView } from './metrics-registry'
 
 export const metricsPort = 9179
 
 export type MetricsOptions = {
   readonly view: ReadView
   readonly version: string
-  readonly register?: RegisterMetrics
+  /** More series, in the text exposition format. */
+  readonly extra?: () => string
   /** By default port 9179 of 127.0.0.1; port 0 is any free one. */
   readonly listen?: { readonly address: string; readonly port: number }
   /** Why the agent is not well; undefined when it is. */
@@ -27,7 +28,7 @@ export type RunningMetrics = {
 
 export async function startMetrics(options: MetricsOptions): Promise<RunningMetrics> {
   const { view, version, listen = { address: '127.0.0.1', port: metricsPort }, trouble = () => undefined } = options
-  return serveRegistry({ registry: buildMetricsRegistry(view, version, options.register), trouble }, listen)
+  return serveRegistry({ registry: buildMetricsRegistry(view, version, options.extra), trouble }, listen)
 }
 
 export async function serveRegistry(

@@ -9,6 +9,7 @@ import type { AgentLog } from './agent-log'
 import type { AgentOptions } from './agent-options'
 import { viewInterface } from './build-view'
 import { openHolder } from './datapath-holder'
+import { type DenialReader, openDenialReader } from './denial-reader'
 import { keepPathPrefixes } from './path-prefix-keeper'
 import { newMemory, reconcile } from './reconcile'
 import { openReporter } from './report-status'
@@ -19,6 +20,9 @@ export type RunningAgent = {
   readonly view: () => NodeView
   /** Why the agent cannot do its work; undefined where it can, and of what failed once and is only tried again. */
   readonly trouble: () => string | undefined
+  /** Denied packets since the last call. In audit mode (`denial.mode`) the packet was not dropped. */
+  readonly readDenials: DenialReader['read']
+  readonly lostDenials: () => number
   /** Waits until there is nothing to do before the next event or timer. */
   readonly settled: () => Promise<void>
   /** Everything stays as it is bound: a dead agent leaves enforcement standing. */
@@ -43,6 +47,7 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
   const holder = openHolder(options)
   const memory = newMemory()
   const { book } = memory
+  const denials = openDenialReader(holder.datapath, book)
   const loop = openLoop(clock, log, pass)
   let read: ObjectsRead | undefined
   let wanted: readonly WantedInterface[] = []
@@ -98,6 +103,7 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
       await reporter.isAsWritten()
     }
     const hasPaths = pathPrefixes.settle(holder.datapath(), isResync)
+    denials.beforePublish()
     const done = reconcile({
       wanted,
       datapath: holder.datapath(),
@@ -197,6 +203,8 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
           : (plan?.interfaces ?? []).flatMap((one) => viewInterface(one, { datapath, book, missed }) ?? [])
       return { node, mode: holder.mode(), interfaces: views, counterReadErrors }
     },
+    readDenials: denials.read,
+    lostDenials: denials.lost,
     settled: loop.settled,
     stop: async () => {
       cancelModePoll()

@@ -126,13 +126,14 @@ async function runAgent(io: Io, flags: AgentFlags): Promise<ExitCode> {
   }
 }
 
-type Agent = Pick<RunningAgent, 'view' | 'trouble' | 'stop'> & { readonly datapath: () => KernelDatapath | undefined }
+type Agent = Pick<RunningAgent, 'view' | 'trouble' | 'stop' | 'readDenials' | 'lostDenials'>
 
 function idleAgent(node: string): Agent {
   return {
     view: () => ({ node, mode: 'unknown', interfaces: [], counterReadErrors: 0 }),
     trouble: () => undefined,
-    datapath: () => undefined,
+    readDenials: () => {},
+    lostDenials: () => 0,
     stop: async () => {},
   }
 }
@@ -180,15 +181,14 @@ async function startPolicy(
   if (client !== undefined && from.length === 0) {
     const { startClusterAgent } = await import('#agent/cluster/start-cluster-agent')
     const cni = cniDirectories(flags)
-    return { ...(await startClusterAgent({ ...options, client, place, datapath, ...(cni && { cni }) })), datapath }
+    return startClusterAgent({ ...options, client, place, datapath, ...(cni && { cni }) })
   }
   const { watchFiles } = await import('#sources/watch-files')
-  const agent = await startAgent({
+  return startAgent({
     ...options,
     objects: watchFiles(from, { stdin: io.stdin, mostBytes: mostObjectBytes }),
     status: status === undefined ? noStatus : statusFiles(status, node),
   })
-  return { ...agent, datapath }
 }
 
 function checkSource({ from, status, cniConfDir }: AgentFlags): void {

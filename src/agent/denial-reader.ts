@@ -1,0 +1,54 @@
+/** Reads denied packets from the datapath and names the policy and rule behind each. */
+import type { Denial } from '#compile/traffic-policy/parse-event'
+import type { Snapshot } from '#compile/traffic-policy/snapshot'
+import type { AgentDatapath } from './agent-datapath'
+import type { NameBook } from './build-view'
+
+export type DenialReader = {
+  /** An event has only a rule index, so pending events must be named before a policy is replaced. */
+  readonly beforePublish: () => void
+  readonly read: (take: (denial: Denial, rule: string) => void) => void
+  readonly lost: () => number
+}
+
+const maxPending = 10_000
+
+export function openDenialReader(datapath: () => AgentDatapath | undefined, book: NameBook): DenialReader {
+  const pending: (readonly [Denial, string])[] = []
+  let hasConsumer = false
+  let dropped = 0
+
+  function drain(take: (denial: Denial, rule: string) => void): void {
+    const snapshots = new Map<string, Snapshot | undefined>()
+    datapath()?.readDenials?.((denial) => {
+      const key = `${denial.slot} ${denial.direction}`
+      if (!snapshots.has(key)) snapshots.set(key, datapath()?.published(denial)?.snapshot)
+      take(denial, describeRule(denial, snapshots.get(key), book))
+    })
+  }
+
+  return {
+    beforePublish() {
+      if (!hasConsumer) return
+      drain((denial, rule) => {
+        if (pending.length < maxPending) pending.push([denial, rule])
+        else dropped += 1
+      })
+    },
+    read(take) {
+      hasConsumer = true
+      for (const [denial, rule] of pending.splice(0)) take(denial, rule)
+      drain(take)
+    },
+    lost: () => dropped + Number(datapath()?.lostDenials?.() ?? 0),
+  }
+}
+
+function describeRule({ token, reason, rule }: Denial, snapshot: Snapshot | undefined, book: NameBook): string {
+  const policy = snapshot?.token === token && reason !== 'policy_unavailable' ? book.get(snapshot.policyUid) : undefined
+  if (policy === undefined) return `TrafficPolicy (${reason})`
+  const name = policy.namespace === undefined ? policy.name : `${policy.namespace}/${policy.name}`
+  const matched = rule === undefined ? undefined : snapshot?.rules[rule]
+  if (matched?.action !== 'deny') return `TrafficPolicy ${name} (${reason})`
+  return `TrafficPolicy ${name} rule ${policy.rules.get(matched.nameHash) ?? `#${rule}`}`
+}
