@@ -47,6 +47,8 @@ export async function startLab(options: LabOptions = {}): Promise<Lab> {
   const hub = createHost('hub', env)
   const nodes = createNodes(hub, options.nodes ?? [], env)
   const hosts = new Set([hub, ...nodes])
+  const removeDirectory = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 3 })
+  process.on('exit', removeDirectory)
   const bpffs = new Map<string, BpffsFolder>()
 
   function hostPath(name: string, path: string): string {
@@ -62,7 +64,8 @@ export async function startLab(options: LabOptions = {}): Promise<Lab> {
   async function stop(): Promise<void> {
     await Promise.all([...hosts].map((host) => host.destroy()))
     for (const mounted of bpffs.values()) mounted.remove()
-    rmSync(directory, { recursive: true, force: true })
+    process.off('exit', removeDirectory)
+    removeDirectory()
   }
   function node(name?: string): LabNode {
     const found = nodes.find((one) => name === undefined || one.name === name)
