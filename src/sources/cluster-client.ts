@@ -11,6 +11,7 @@ import type { Trouble } from './cluster-trouble'
 /** Every method rejects with a `Failure`; `statusOf` gives its HTTP status. */
 export type ClusterClient = {
   readonly context: string
+  readonly server: URL
   /** The namespace of the kubeconfig context, or of the pod. */
   readonly namespace: string
   /** Undefined if the object or its resource type does not exist. */
@@ -70,6 +71,7 @@ export async function connectCluster(options: ClientOptions): Promise<ClusterCli
 
   return {
     context: chosen.context,
+    server: login.server,
     namespace: chosen.namespace,
     get: (path) =>
       send({ method: 'GET', path }, usualLimits).catch((error: unknown) => {
