@@ -20,7 +20,7 @@ export async function prepareWalker(asked: Omit<PathAsked, 'question'>): Promise
     const net = prepareCilium(cluster, { slices, cilium: { version: cilium }, devices })
     return { walk: (question) => walkCilium(net, question), describe: ciliumNames(net), findings: [] }
   }
-  const { journeyOf } = await import('./path-journey')
+  const { journeyOf } = await import('#query/path/kube-proxy-state')
   const { walkJourney } = await import('#trace/journey/walk-journey')
   const world = journeyOf(asked)
   return {

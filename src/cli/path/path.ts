@@ -5,6 +5,7 @@ import { parseEndpoint, printEndpoint, printIp } from '#base/ip'
 import { type CiliumVersion, ciliumVersions, defaultCiliumVersion } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 import type { Leg, Walk, WalkInner, WalkProtocol } from '#model/walk'
+import { type PathEnds, readEnds } from '#query/targets/packet-ends'
 import { readText } from '#sources/read-text'
 import { tellUnmetBackend } from '#trace/journey/unmet-backend'
 import { drawWalk } from '#trace/print/draw-walk'
@@ -18,7 +19,6 @@ import { asDevices } from '../maps/maps-options'
 import { addObjectOptions, addSlicesOption, asNamespace, asNumber, asText, collect, type FromOptions } from '../options'
 import { printFindings } from '../print-findings'
 import { type Datapath, datapaths, type GivenState, type PathAsked, type Walker } from './path-asked'
-import { type PathEnds, readEnds } from './path-ends'
 import { addJourneyOptions, type JourneyOptions, readKubeProxy } from './path-kube-proxy'
 
 type PathOptions = FromOptions &
@@ -48,7 +48,7 @@ const walkers: Readonly<Record<Datapath, () => Promise<Walker>>> = {
 }
 
 async function loadJourney(): Promise<Walker> {
-  const { walkKubeProxy } = await import('./path-journey')
+  const { walkKubeProxy } = await import('#query/path/kube-proxy-state')
   return walkKubeProxy
 }
 

@@ -1,8 +1,8 @@
 /** Answers of `policy eval` as text: the verdict, then each direction with its reasons, rules, tiers and what would change it. */
 import { printOrigin, printRef } from '#base/finding'
 import { countOf, listOf, plainText } from '#base/text'
+import { type AnswerGroup, groupAnswers, type RouteAnswer, summaryOf } from '#query/policy/group-answers'
 import type { DirectionAnswer, OtherPolicy, PolicyReason, RuleReport } from '#trace/policy/answer'
-import { type AnswerGroup, groupAnswers, type RouteAnswer, summaryOf } from './policy-answers'
 
 export type AnswerPrinting = {
   /** What was found out on the way to the question. */

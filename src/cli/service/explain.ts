@@ -7,6 +7,7 @@ import { explainService } from '#explain/explain-service'
 import type { Explanation } from '#explain/explanation'
 import { type ConntrackTable, parseConntrack } from '#explain/parse-conntrack'
 import type { Cluster } from '#model/cluster'
+import { qualify, requireService } from '#query/targets/service-name'
 import { readText } from '#sources/read-text'
 import { isPartOfRuleset } from '#verify/withhold-verdict'
 import type { CommandContext, ExitCode } from '../command'
@@ -18,7 +19,6 @@ import type { Io } from '../io'
 import { addObjectOptions, addProxyOptions, asText, collect, type ProxyOptions, settingsOf } from '../options'
 import { printFindings } from '../print-findings'
 import { printExplanation } from './print-explanation'
-import { qualify, requireService } from './service-name'
 
 type ExplainOptions = ObjectFlags &
   ProxyOptions & {

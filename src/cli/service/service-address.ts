@@ -3,9 +3,9 @@ import { Failure } from '#base/failure'
 import { familyOf, printEndpoint } from '#base/ip'
 import { listOf } from '#base/text'
 import { isHeadless, type Service, type ServicePort } from '#model/service'
+import { qualify, requireService } from '#query/targets/service-name'
 import type { ClusterInput } from '../input/read-inputs'
 import type { TraceOptions } from '../trace/trace-usage'
-import { qualify, requireService } from './service-name'
 
 type Known = { readonly options: TraceOptions; readonly input: ClusterInput | undefined }
 

@@ -10,7 +10,7 @@ import { isHeadless, type Service } from '#model/service'
 import type { Party, PartyConnection } from '#trace/policy/party'
 import { commonFamilies, familiesOf, namedPorts } from '#trace/policy/party-facts'
 import { type Backend, routesOf, type ServiceRoute } from '#verify/policy/service-rows'
-import type { NamedParty, PolicyEnd } from './policy-parties'
+import type { NamedParty, PolicyEnd } from './resolve-target'
 
 /** `TCP 8080` is what is asked of the target, after translation. */
 export type Route = {

@@ -1,6 +1,6 @@
 /** Answers about several pods at once: which are alike, and what they come to together. */
 import type { DirectionAnswer, PolicyAnswer } from '#trace/policy/answer'
-import type { Route } from './policy-routes'
+import type { Route } from '../targets/connections'
 
 export type RouteAnswer = { readonly route: Route; readonly answer: PolicyAnswer }
 

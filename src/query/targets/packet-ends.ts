@@ -9,7 +9,7 @@ import { namedPorts, type Pod } from '#model/pod'
 import { isHeadless, type Service } from '#model/service'
 import type { WalkEnd, WalkInner, WalkProtocol, WalkQuestion } from '#model/walk'
 import { hasEnded } from '#trace/policy/party-facts'
-import { parseEnd } from '../policy/policy-parties'
+import { parseEnd } from './resolve-target'
 
 export type PathWords = {
   readonly source: string

@@ -3,13 +3,13 @@ import { basename } from 'node:path'
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { countOf } from '#base/text'
+import type { GivenState, PathAsked } from '#cli/path/path-asked'
 import type { Cluster } from '#model/cluster'
 import type { StateRow, Walk } from '#model/walk'
 import { journeyFinding } from '#trace/journey/findings'
 import { type JourneyWorld, journeyWorld } from '#trace/journey/journey-world'
 import { walkJourney } from '#trace/journey/walk-journey'
 import { type ConntrackEntry, parseConntrackLines } from '#trace/netfilter/conntrack-entry'
-import type { GivenState, PathAsked } from './path-asked'
 
 /** A world serves many packets. */
 export function journeyOf(asked: Omit<PathAsked, 'question'>): JourneyWorld {

@@ -12,7 +12,7 @@ import { workloadKey } from '#model/workload'
 import type { Party } from '#trace/policy/party'
 import { hasEnded } from '#trace/policy/party-facts'
 import { ownerOf } from '#verify/policy/pod-owner'
-import { kindOf } from '../kind-words'
+import { kindOf } from './kind-words'
 
 /** `family` is that of the address by which it is named, if it is. */
 export type NamedParty = { readonly name: string; readonly party: Party; readonly family?: Family }
