@@ -1,9 +1,12 @@
 /** Options that several commands share, and the checks of their values. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { explainBadIp, type Family, familyOf, type Ip, parseIp } from '#base/ip'
 import { parsePrefix, printPrefix } from '#base/prefix'
 import type { ProxySettings } from '#compile/services/proxy-settings'
+import type { WalkProtocol } from '#model/walk'
+import { parseProtocol } from '#query/targets/target-syntax'
 import type { ObjectFlags } from './input/read-inputs-objects'
 import { explainBadNamespace, isNamespace } from './namespace-name'
 
@@ -60,7 +63,7 @@ export function asBoolean(text: string): boolean {
   throw new InvalidArgumentError(`"${text}" is neither true nor false.`)
 }
 
-export type FromOptions = ObjectFlags & { readonly slices: 'computed' | 'input' }
+export type FromOptions = ObjectFlags & { readonly slices?: 'computed' | 'input' }
 
 export function addFromOption(command: Command): Command {
   return command.addOption(
@@ -81,10 +84,24 @@ export function addObjectOptions(command: Command): Command {
 }
 
 export function addSlicesOption(command: Command): Command {
-  const option = new Option('--slices <which>', 'EndpointSlices to work with')
-    .choices(['computed', 'input'])
-    .default('computed')
+  const option = new Option(
+    '--slices <which>',
+    'EndpointSlices to use (default: the real ones of a cluster or its export, else computed)',
+  ).choices(['computed', 'input'])
+
   return command.addOption(option)
+}
+
+export function addCoverageOption(command: Command): Command {
+  return command.option('--ignore-unsupported', 'answer as if unread and unsupported input did not exist')
+}
+
+export function asProtocol(text: string): WalkProtocol {
+  try {
+    return parseProtocol(text)
+  } catch {
+    throw new InvalidArgumentError(`"${text}" is none of tcp, udp, sctp, icmp, icmpv6.`)
+  }
 }
 
 export type ProxyOptions = {
@@ -202,7 +219,7 @@ function asAddresses(text: string): readonly string[] {
 type Draft = { -readonly [Key in keyof ProxySettings]?: ProxySettings[Key] }
 
 /** Only what the user set: the rest comes from a ConfigMap or kube-proxy's defaults. */
-export function settingsOf(options: ProxyOptions): Partial<ProxySettings> {
+export function settingsOf(options: Partial<ProxyOptions>): Partial<ProxySettings> {
   const draft: Draft = {}
   if (options.masqueradeAll === true) draft.masqueradeAll = true
   if (options.iptablesMasqueradeBit !== undefined) draft.masqueradeBit = options.iptablesMasqueradeBit
@@ -217,7 +234,7 @@ export function settingsOf(options: ProxyOptions): Partial<ProxySettings> {
   return draft
 }
 
-function detectLocalOf(options: ProxyOptions): ProxySettings['detectLocal'] | undefined {
+function detectLocalOf(options: Partial<ProxyOptions>): ProxySettings['detectLocal'] | undefined {
   const { detectLocalMode, clusterCidr, podBridgeInterface, podInterfaceNamePrefix } = options
   if (detectLocalMode === 'NodeCIDR') return { kind: 'NodeCIDR' }
   if (detectLocalMode === 'BridgeInterface' || (detectLocalMode === undefined && podBridgeInterface !== undefined)) {

@@ -17,7 +17,10 @@ export type ComputeOptions = {
 
 export type ComputedRules = { readonly plan: ServicePlan; readonly rules: Pick<TracedRules, 'rulesets' | 'nft'> }
 
-export function computeRules(view: ServiceView, { family, node, layout }: ComputeOptions): ComputedRules {
+export function computeRules(
+  view: ServiceView,
+  { family, node, layout = view.input.layout }: ComputeOptions,
+): ComputedRules {
   const { plan, rulesets, nft } = nodeRules(view.focus, view.slices.used, {
     family,
     settings: view.settings,

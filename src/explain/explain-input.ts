@@ -1,11 +1,14 @@
 /** What `explain` is given: the cluster, one Service, the rules of nodes, and a connection tracking table. */
+
 import type { Finding } from '#base/finding'
 import type { Family } from '#base/ip'
 import type { SliceMode } from '#compile/endpointslices/select-slices'
 import type { RulesetParse } from '#compile/iptables/parse-save'
+import type { Layout } from '#compile/nftables/render/layout'
 import type { ProxySettings } from '#compile/services/proxy-settings'
 import type { Cluster } from '#model/cluster'
 import type { Service } from '#model/service'
+import type { PolicyWorld } from '#trace/policy/policy-world'
 import type { RulesetTraceInput } from '#trace/trace-ruleset'
 import type { ConntrackTable } from './parse-conntrack'
 
@@ -39,4 +42,8 @@ export type ExplainInput = {
   readonly clusterDomain?: string
   readonly nodeRulesets: readonly NodeRuleset[]
   readonly conntrack?: ConntrackTable
+  /** Set if kube-proxy runs in nftables mode. */
+  readonly layout?: Layout
+  /** Defaults to the policies of the cluster under Kubernetes semantics. */
+  readonly policies?: { readonly world: PolicyWorld; readonly findings: readonly Finding[]; readonly hasGaps: boolean }
 }

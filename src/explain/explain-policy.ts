@@ -2,7 +2,6 @@
 import { printRef } from '#base/finding'
 import { countOf, listOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
-import { ciliumSemantics } from '#trace/policy/cilium-semantics'
 import { kubernetesSemantics } from '#trace/policy/k8s-semantics'
 import { policiesFor } from '#trace/policy/lane'
 import { classOf, type PolicyWorld, preparePolicies } from '#trace/policy/world'
@@ -12,24 +11,19 @@ import { explainFinding } from './findings'
 import { askClient, type Client, type ClientAnswer, findClients, type Reach } from './policy-clients'
 import type { ServiceView } from './service-view'
 
-/** Kinds of other projects, whose policies are not evaluated. */
-const foreignKinds = ['GlobalNetworkPolicy', 'StagedNetworkPolicy', 'NetworkPolicy (']
-
 export function explainPolicy(view: ServiceView): Layer {
-  const { cluster } = view.input
-  const foreign = foreignCounts(cluster)
+  const { cluster, policies } = view.input
   const counts = countPolicies(cluster)
-  if (counts === '') {
-    const fact =
-      foreign === ''
-        ? 'not evaluated; the input holds none'
-        : `not evaluated, and the input holds ${foreign}: one of them may drop what the layers above let through`
-    return { layer: 'policy', status: 'skipped', facts: [fact], findings: [] }
+  if (counts === '' && policies?.hasGaps !== true) {
+    return { layer: 'policy', status: 'skipped', facts: ['not evaluated; the input holds none'], findings: [] }
   }
-  const { world, silent } = prepare(cluster)
+  const world = policies?.world ?? preparePolicies(cluster, { semantics: kubernetesSemantics })
+  const silent = (policies?.findings ?? []).map(
+    ({ object, message }) => `${object === undefined ? '' : `${printRef(object)}: `}${message}`,
+  )
   const routes = routesOf(cluster, view.service, view.slices.used).filter(({ backends }) => backends.length > 0)
   const reader = world.semantics.name === 'cilium' ? 'Cilium enforces them' : 'Kubernetes defines them'
-  const read = `${counts}, as ${reader}${foreign === '' ? '' : `; ${foreign} are of another project and not evaluated`}`
+  const read = counts === '' ? 'the input has no policy that Portolan can evaluate' : `${counts}, as ${reader}`
   if (routes.length === 0) {
     return {
       layer: 'policy',
@@ -49,34 +43,11 @@ export function explainPolicy(view: ServiceView): Layer {
   })
 }
 
-function foreignCounts({ skippedKinds }: Cluster): string {
-  const found = [...skippedKinds].filter(([kind]) => foreignKinds.some((known) => kind.startsWith(known)))
-  return listOf(found.map(([kind, count]) => `${count} ${kind}`))
-}
-
 function countPolicies({ networkPolicies, tierPolicies, ciliumPolicies }: Cluster): string {
   const all = [...networkPolicies.values(), ...tierPolicies.values(), ...ciliumPolicies.values()]
   const counts = new Map<string, number>()
   for (const { meta } of all) counts.set(meta.kind, (counts.get(meta.kind) ?? 0) + 1)
   return listOf([...counts].map(([kind, count]) => countOf(count, kind, kind.replace(/y$/, 'ies'))))
-}
-
-type Prepared = {
-  readonly world: PolicyWorld
-  /** Policies of which nothing is enforced, and why. */
-  readonly silent: readonly string[]
-}
-
-/** Policies of Cilium are there where Cilium is. */
-function prepare(cluster: Cluster): Prepared {
-  if (cluster.ciliumPolicies.size === 0) {
-    return { world: preparePolicies(cluster, { semantics: kubernetesSemantics }), silent: [] }
-  }
-  const semantics = ciliumSemantics(cluster)
-  const silent = semantics.findings.map(
-    ({ object, message }) => `${object === undefined ? '' : `${printRef(object)}: `}${message}`,
-  )
-  return { world: preparePolicies(cluster, { semantics }), silent }
 }
 
 /** Backends with the same policies in one sentence. */

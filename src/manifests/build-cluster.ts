@@ -1,8 +1,10 @@
 /** From objects as they stand in texts to a cluster: each kind read, doubles settled, and what is missing assumed. */
+
 import type { Finding, Parsed } from '#base/finding'
 import type { Prefix } from '#base/prefix'
 import { compareText, listOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
+import type { Gap } from '#model/gap'
 import type { Workload } from '#model/workload'
 import { assumeNamespaces } from './assume/assume-namespaces'
 import { assumeNodes } from './assume/assume-nodes'
@@ -13,6 +15,9 @@ import { placePods } from './assume/place-pods'
 import { tellMissingNamespaces } from './assume/tell-missing-namespaces'
 import { type Draft, markDraft, newDraft } from './draft'
 import { manifestFinding } from './findings'
+import { isSupplied } from './gaps/dump-format'
+import { foreignPolicyGap } from './gaps/foreign-policy'
+import { invalidObjectGap, losesContent } from './gaps/invalid-object'
 import { type KindRow, kinds } from './kinds'
 import { type Reading, rootFields } from './kinds/fields'
 import { parseMeta } from './kinds/meta'
@@ -26,6 +31,8 @@ export type BuildOptions = {
   readonly serviceCidrs?: readonly Prefix[]
   readonly podCidrs?: readonly Prefix[]
   readonly isLive?: boolean
+  /** Gaps found while the objects were read. */
+  readonly gaps?: readonly Gap[]
 }
 
 /** Takes objects one by one, so that the texts they stood in need not be held. */
@@ -33,7 +40,7 @@ export type ClusterBuilder = {
   readonly add: (object: RawObject) => void
   /** Remembers what there is; calling what is returned takes out all that was added since. */
   readonly mark: () => () => void
-  readonly build: () => Parsed<Cluster>
+  readonly build: (gaps?: readonly Gap[]) => Parsed<Cluster>
 }
 
 /** Of two objects with one name the later wins. */
@@ -48,11 +55,12 @@ export function openBuilder(options: BuildOptions = {}): ClusterBuilder {
   return {
     add: (object) => addObject(object, draft),
     mark: () => markDraft(draft),
-    build: () => finish(draft, options),
+    build: (gaps = options.gaps ?? []) => finish(draft, { ...options, gaps }),
   }
 }
 
 function finish(draft: Draft, options: BuildOptions): Parsed<Cluster> {
+  for (const gap of options.gaps ?? []) if (!isSupplied(gap, draft)) addGap(draft, gap)
   const families = clusterFamilies(draft)
   assumeNodes(draft, families)
   implyPods(draft, options.isLive === true)
@@ -68,15 +76,30 @@ function addObject(object: RawObject, draft: Draft): void {
   const { kind, apiVersion, value, origin } = object
   const row = kinds.get(kind)
   if (row === undefined || (apiVersion !== '' && !row.groups.includes(groupOf(apiVersion)))) {
+    addGap(draft, foreignPolicyGap(object))
     skipObject(object, row, draft)
     return
   }
   const reading: Reading = { kind, origin, findings: draft.findings, namespace: '', name: '' }
   const root = rootFields(reading, value)
+  const start = draft.findings.length
   const meta = parseMeta(root, row.isNamespaced)
-  if (meta === undefined) return
+  if (meta === undefined) {
+    addGap(draft, invalidObjectGap(object, meta))
+    return
+  }
   if (apiVersion === '') draft.findings.push(noApiVersion(object, reading))
   row.add(root, meta, draft)
+  if (
+    draft.findings.length > start &&
+    (reading.hasLostField === true || draft.findings.slice(start).some(losesContent))
+  ) {
+    addGap(draft, invalidObjectGap(object, meta))
+  }
+}
+
+function addGap(draft: Draft, gap: Gap | undefined): void {
+  if (gap !== undefined) draft.gaps.set(gap.message, gap)
 }
 
 function groupOf(apiVersion: string): string {
@@ -85,12 +108,13 @@ function groupOf(apiVersion: string): string {
 }
 
 /** A kind of another project may share the name of one that is read; a slip of the pen is told. */
-function skipObject({ kind, apiVersion, origin }: RawObject, row: KindRow | undefined, draft: Draft): void {
+function skipObject({ kind, apiVersion, origin, value }: RawObject, row: KindRow | undefined, draft: Draft): void {
   const name = row === undefined ? kind : `${kind} (${apiVersion})`
   draft.skippedKinds.set(name, (draft.skippedKinds.get(name) ?? 0) + 1)
   const meant = row === undefined ? [...kinds.keys()].find((known) => known.toLowerCase() === kind.toLowerCase()) : kind
   const isKnownGroup = [...kinds.values()].some(({ groups }) => groups.includes(groupOf(apiVersion)))
   if (meant === undefined || !isKnownGroup) return
+  addGap(draft, invalidObjectGap({ kind: meant, apiVersion, origin, value }, undefined))
   const [group = ''] = kinds.get(meant)?.groups ?? []
   draft.findings.push(
     manifestFinding('manifest.bad-value', {

@@ -1,9 +1,11 @@
 /** The kinds that are read, in one table: to add a kind, write its parser and add a row. */
+
 import type { Meta } from '#model/meta'
 import type { TierPolicyKind } from '#model/tier-policy'
 import { trafficGroup, trafficGroupAlias } from '#model/traffic-policy'
 import type { WorkloadKind } from '#model/workload'
 import { assume, type Draft, keep, keepAs, keepWorkload } from './draft'
+import { cidrsAt } from './kinds/addresses'
 import { parseCidrGroup, parseCiliumEndpoint, parseCiliumIdentity, parseCiliumNode } from './kinds/cilium-identities'
 import { parseCiliumEndpointSlice, parseEgressGatewayPolicy, parseLocalRedirectPolicy } from './kinds/cilium-network'
 import { parseCiliumPolicy } from './kinds/cilium-policy'
@@ -41,6 +43,7 @@ export const kinds: ReadonlyMap<string, KindRow> = new Map<string, KindRow>([
   ['Node', { groups: [''], isNamespaced: false, add: addNode }],
   ['Namespace', { groups: [''], isNamespaced: false, add: addNamespace }],
   ['ConfigMap', { groups: [''], isNamespaced: true, add: addConfigMap }],
+  ['ServiceCIDR', { groups: ['networking.k8s.io'], isNamespaced: false, add: addServiceCidr }],
   ['NetworkPolicy', { groups: ['networking.k8s.io', 'extensions'], isNamespaced: true, add: addNetworkPolicy }],
   ['AdminNetworkPolicy', tierRow('AdminNetworkPolicy')],
   ['BaselineAdminNetworkPolicy', tierRow('BaselineAdminNetworkPolicy')],
@@ -186,4 +189,8 @@ function addEgressGatewayPolicy(root: Fields, meta: Meta, draft: Draft): void {
 function addLocalRedirectPolicy(root: Fields, meta: Meta, draft: Draft): void {
   const policy = parseLocalRedirectPolicy(root, placedMeta(root, meta))
   if (policy !== undefined) keep(draft, draft.localRedirectPolicies, policy)
+}
+
+function addServiceCidr(root: Fields, meta: Meta, draft: Draft): void {
+  keep(draft, draft.serviceCidrs, { meta, cidrs: cidrsAt(mapAt(root, 'spec'), 'cidrs') })
 }

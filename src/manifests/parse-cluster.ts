@@ -15,6 +15,6 @@ export function parseCluster(text: string, file = 'input', options: BuildOptions
       findings: [manifestFinding('manifest.unreadable-text', { message, origin: { file } })],
     }
   }
-  const cluster = buildCluster(parsed.value, options)
+  const cluster = buildCluster(parsed.value, { ...options, gaps: [...(options.gaps ?? []), ...(parsed.gaps ?? [])] })
   return { value: cluster.value, findings: [...parsed.findings, ...cluster.findings] }
 }

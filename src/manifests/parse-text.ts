@@ -1,6 +1,10 @@
 /** From the text of one file to the objects in it, whether it is JSON or YAML, one or many. */
+
 import type { Finding, Parsed } from '#base/finding'
+import type { Gap } from '#model/gap'
 import { manifestFinding } from './findings'
+import { dumpGaps } from './gaps/dump-format'
+import { unparsableGap } from './gaps/unparsable-text'
 import { type Gathered, gatherObjects } from './text/flatten-lists'
 import { parseDocument } from './text/parse-document'
 import { type JsonRefusal, parseJson } from './text/parse-json'
@@ -12,17 +16,31 @@ import { splitYaml, type YamlDocument } from './text/split-yaml'
 /** Why nothing of a text is used: `foreign` is readable but no Kubernetes object, `cut-short` would give half an answer. */
 export type Refusal = { readonly reason: 'empty' | 'foreign' | 'broken' | 'cut-short'; readonly message: string }
 
-export type ParsedText = Parsed<readonly RawObject[]> & { readonly refusal?: Refusal }
+export type ParsedText = Parsed<readonly RawObject[]> & { readonly refusal?: Refusal; readonly gaps?: readonly Gap[] }
 
 const remedy = 'write the objects into it, for example with kubectl get pods,services -A -o yaml'
 
 /** `file` is the name that findings give. */
 export function parseManifestText(marked: string, file: string): ParsedText {
   const text = marked.startsWith('\ufeff') ? marked.slice(1) : marked
-  const gathered: Gathered = { objects: [], findings: [], seenLists: new Set(), hasList: false }
+  const gathered: Gathered = {
+    objects: [],
+    findings: [],
+    seenLists: new Set(),
+    hasList: false,
+    listKinds: new Set(),
+    gaps: [],
+  }
+  const result = parseInto(text, file, gathered)
+  const gaps = [...gathered.gaps, ...dumpGaps(gathered.objects, gathered.listKinds)]
+  return gaps.length === 0 ? result : { ...result, gaps }
+}
+
+function parseInto(text: string, file: string, gathered: Gathered): ParsedText {
   const first = firstCharacter(text)
   if (first === '') return refuse('empty', `it is empty; ${remedy}`)
   const known = recogniseText(text)
+  if (known?.isError === true) gathered.gaps.push(unparsableGap('', { file }))
   if (known !== undefined) return refuse(known.isError ? 'broken' : 'foreign', known.message)
   const json = first === '{' || first === '[' ? parseJson(text) : undefined
   if (json !== undefined && 'length' in json) {
@@ -46,7 +64,10 @@ function parseDocuments(documents: readonly YamlDocument[], { file, json, gather
   let used = 0
   for (const document of documents) {
     const { value, itemLines, problems } = parseDocument(document)
-    for (const problem of problems) broken.push(brokenPart(problem, file))
+    for (const problem of problems) {
+      broken.push(brokenPart(problem, file))
+      gathered.gaps.push(unparsableGap(problem.text, { file, line: problem.line }))
+    }
     if (value === undefined) continue
     used++
     gatherObjects({ value, origin: { file, line: document.contentLine }, ...(itemLines && { itemLines }) }, gathered)

@@ -281,7 +281,12 @@ describe('whatever stands in the input', () => {
         const yaml = isList ? dump(value) : changed.map((item) => `---\n${dump(item, { indent: 4 })}`).join('')
         const fromJson = parseCluster(JSON.stringify(value), 'f')
         const fromYaml = parseCluster(yaml, 'f')
-        expect(essence(fromYaml)).toEqual(essence(fromJson))
+        // The message of a gap includes its position in the file.
+        const [ofYaml, ofJson] = [fromYaml, fromJson].map(({ value }) => [
+          essence({ value: { ...value, gaps: new Map() } }),
+          [...value.gaps.values()].map(({ reason, kind, name }) => [reason, kind, name]),
+        ])
+        expect(ofYaml).toEqual(ofJson)
       }),
       { seed: 9, numRuns: 60, verbose: true },
     )

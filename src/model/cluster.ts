@@ -1,4 +1,5 @@
 /** A cluster: a parsed, immutable set of objects, each kind keyed by `namespace/name`. */
+
 import type { CiliumEgressGatewayPolicy, CiliumLocalRedirectPolicy } from './cilium-network'
 import type {
   CiliumCidrGroup,
@@ -8,6 +9,7 @@ import type {
   CiliumPolicy,
 } from './cilium-policy'
 import type { EndpointSlice, Endpoints } from './endpoint-slice'
+import type { Gap } from './gap'
 import type { Meta } from './meta'
 import type { NetworkPolicy } from './network-policy'
 import type { ClusterNode } from './node'
@@ -47,6 +49,9 @@ export type Cluster = {
   readonly edgeAttachments: ReadonlyMap<string, EdgeAttachment>
   /** Objects of kinds that Portolan does not read, counted by kind. */
   readonly skippedKinds: ReadonlyMap<string, number>
+  readonly serviceCidrs: ReadonlyMap<string, { readonly meta: Meta; readonly cidrs: readonly string[] }>
+  /** Input that could not be read or is not modeled, by message. */
+  readonly gaps: ReadonlyMap<string, Gap>
 }
 
 type Objects = Omit<Cluster, 'workloads'>
@@ -80,6 +85,8 @@ export function openObjects(): OpenObjects {
     edgeServices: new Map(),
     edgeAttachments: new Map(),
     skippedKinds: new Map(),
+    serviceCidrs: new Map(),
+    gaps: new Map(),
   }
 }
 

@@ -9,11 +9,15 @@ export type ContainerPort = {
   readonly hostPort?: number
 }
 
+export type NetworkComponent = 'kube-proxy' | 'cilium' | 'node-local-dns'
+
 export type Container = {
   readonly name: string
   readonly ports: readonly ContainerPort[]
   /** Only `Always` on an init container makes it a sidecar. */
   readonly restartPolicy?: string
+  /** Kept only for the network components that environment detection looks for. */
+  readonly component?: { readonly name: NetworkComponent; readonly image: string; readonly args: readonly string[] }
 }
 
 /** An option of resolv.conf, such as `ndots` with its value, or `edns0` without one. */

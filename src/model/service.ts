@@ -48,3 +48,12 @@ export type Service = {
 export function isHeadless(service: Service): boolean {
   return service.clusterIPs[0] === 'None'
 }
+
+/** The addresses that nodes translate. A load balancer with ipMode Proxy receives the packet itself. */
+export function serviceAddresses({ clusterIPs, externalIPs, loadBalancerIngress }: Service): readonly string[] {
+  return [
+    ...clusterIPs,
+    ...externalIPs,
+    ...loadBalancerIngress.flatMap(({ ip, ipMode }) => (ipMode === 'VIP' ? (ip ?? []) : [])),
+  ]
+}

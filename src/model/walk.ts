@@ -84,7 +84,20 @@ export type WalkPacket = {
   readonly wrappedIn?: string
 }
 
+/** Where Hubble observes a packet. */
+export type ObservationPoint = `${'to' | 'from'}-${'endpoint' | 'proxy' | 'host' | 'stack' | 'overlay' | 'network'}`
+
+/** `audit` means that policy would deny the packet but audit mode forwards it. */
+export type PolicyCheck = {
+  readonly direction: 'ingress' | 'egress'
+  readonly decision: 'allowed' | 'denied' | 'unknown' | 'audit'
+}
+
+/** `did` and `because` are display text. Programs read the typed fields. */
 export type WalkStep = {
+  readonly point?: ObservationPoint
+  readonly policy?: PolicyCheck
+  readonly proxyPort?: number
   readonly at: WalkPlace
   readonly did: string
   readonly because: string

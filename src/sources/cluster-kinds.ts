@@ -1,4 +1,5 @@
 /** The kinds that are read from a live cluster, as its API names them: groups, resource, and which objects of the kind. */
+import { foreignKinds } from '#manifests/gaps/foreign-policy'
 import { kinds } from '#manifests/kinds'
 import { trafficGroup } from '#model/traffic-policy'
 
@@ -11,6 +12,7 @@ export type ClusterKind = {
   readonly isNamespaced: boolean
   /** Each group has objects of its own; else they are the same objects under two names. */
   readonly hasOwnObjects: boolean
+  readonly isForeign?: boolean
   /** Only objects with these names, where others are no matter of ours. */
   readonly names?: readonly ObjectName[]
 }
@@ -41,11 +43,19 @@ export const clusterKinds: ReadonlyMap<string, ClusterKind> = new Map(
   ]),
 )
 
+/** Policies of other projects, by `Kind.group`. They are listed only to learn which verdicts they could change. */
+export const foreignClusterKinds: ReadonlyMap<string, ClusterKind> = new Map(
+  foreignKinds.map(({ kind, groups, isNamespaced }) => [
+    `${kind}.${groups[0]}`,
+    { kind, groups, resource: resourceOf(kind), isNamespaced, hasOwnObjects: false, isForeign: true },
+  ]),
+)
+
 /** By kind, or `Kind/name` for those objects of it alone. Nothing for a kind that is not read. */
 export function kindsNamed(wanted: readonly string[]): readonly ClusterKind[] {
   const names = [...new Set(wanted.map((one) => one.split('/')[0] ?? ''))]
   return names.flatMap((name): readonly ClusterKind[] => {
-    const kind = clusterKinds.get(name)
+    const kind = clusterKinds.get(name) ?? foreignClusterKinds.get(name)
     if (kind?.names === undefined) return kind === undefined ? [] : [kind]
     return [{ ...kind, names: kind.names.filter((one) => wanted.includes(`${name}/${one.name}`)) }]
   })

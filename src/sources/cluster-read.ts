@@ -1,10 +1,13 @@
 /** A cluster as its API server has it: the kinds asked for, given to the parser that reads files, and what cannot be read. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Finding, Parsed } from '#base/finding'
+import type { Finding } from '#base/finding'
 import { countOf, listOf } from '#base/text'
 import { type ClusterBuilder, openBuilder } from '#manifests/build-cluster'
-import type { RawObject } from '#manifests/text/raw-object'
+import { istioScope } from '#manifests/gaps/foreign-policy'
+import type { ParsedText } from '#manifests/parse-text'
 import type { Cluster } from '#model/cluster'
+import type { Gap } from '#model/gap'
 import type { ChosenCluster, Environment } from './cluster-config'
 import { type Discovery, discoverKinds } from './cluster-discovery'
 import { type ClusterKind, kindsNamed, pluralOf, printResource } from './cluster-kinds'
@@ -20,6 +23,7 @@ import { progressOf } from './read-text'
 
 export type ClusterReading = {
   readonly cluster: Cluster
+  readonly serverVersion?: string
   readonly findings: readonly Finding[]
   /** What is not known of the cluster, each with the finding that says why. */
   readonly unread: readonly { readonly kind: string; readonly finding: Finding }[]
@@ -28,6 +32,9 @@ export type ClusterReading = {
 export type ClusterWanted = ListScope & {
   /** By name; of ConfigMaps `ConfigMap/NAME`. */
   readonly kinds: readonly string[]
+  /** Namespaces to list one by one if a cluster-wide list is forbidden. */
+  readonly fallbackNamespaces?: readonly string[]
+  readonly wantsVersion?: boolean
 }
 
 export type ClusterReadOptions = {
@@ -85,20 +92,39 @@ async function readKinds(
   { progress, beside }: Beside,
 ): Promise<ClusterReading> {
   // Files that are not there are found before a minute of reading.
-  const files: Parsed<readonly RawObject[]>[] = []
+  const files: ParsedText[] = []
   for (const source of beside) files.push(await source(progress))
   const builder = openBuilder({ isLive: true })
-  const { absent, unread } = await telling(client, progress, (count) =>
+  const { absent, unread, partial } = await telling(client, progress, (count) =>
     readLists(client, wanted, { builder, progress, count }),
   )
   for (const object of files.flatMap(({ value }) => value)) builder.add(object)
-  const { value: cluster, findings } = builder.build()
+  const { value: cluster, findings } = builder.build([
+    ...files.flatMap(({ gaps = [] }) => gaps),
+    ...unread.map((one) => unreadGap(one.wanted, [])),
+    ...partial.map((one) => unreadGap(one.wanted, one.namespaces)),
+  ])
+  const version = wanted.wantsVersion === true ? await attempt(() => client.get('/version')) : {}
+  const serverVersion = 'gitVersion' in version ? String(version.gitVersion) : undefined
   const told = unread.map(({ wanted: kind, trouble }) => ({
-    kind: kind.kind,
+    kind: qualifiedKind(kind),
     finding: unreadKind(client, kind, trouble),
   }))
   const ofFiles = files.flatMap((file) => file.findings)
-  return { cluster, findings: [...notServed(client, absent), ...ofFiles, ...findings], unread: told }
+  return {
+    cluster,
+    findings: [
+      ...notServed(
+        client,
+        absent.filter(({ kind, isForeign }) => isForeign !== true && kind !== 'ServiceCIDR'),
+      ),
+      ...notePartial(partial),
+      ...ofFiles,
+      ...findings,
+    ],
+    unread: told,
+    ...(serverVersion !== undefined && { serverVersion }),
+  }
 }
 
 type Lists = { readonly builder: ClusterBuilder; readonly progress: Progress; readonly count: Count }
@@ -108,9 +134,10 @@ async function readLists(
   client: ApiClient,
   wanted: ClusterWanted,
   { builder, progress, count }: Lists,
-): Promise<Pick<Discovery, 'absent' | 'unread'>> {
+): Promise<Pick<Discovery, 'absent' | 'unread'> & { readonly partial: readonly PartialList[] }> {
   const { served, absent, unread } = await discoverKinds(client, kindsNamed(wanted.kinds))
-  const found = { absent: [...absent], unread: [...unread] }
+  const partial: PartialList[] = []
+  const found = { absent: [...absent], partial, unread: [...unread] }
   const lists = served.map((one) => ({ one, pages: openPages(client, one, wanted) }))
   for (const { pages } of lists) pages.start()
   for (const { one, pages } of lists) {
@@ -132,7 +159,17 @@ async function readLists(
     const isElsewhere = served.some((other) => other !== one && other.wanted === one.wanted)
     if (end === 'absent' && !isElsewhere) found.absent.push(one.wanted)
     else if (end === 'absent') continue
-    else if (end !== 'read') found.unread.push({ wanted: one.wanted, trouble: end })
+    else if (end !== 'read') {
+      const canFallBack = end.status === 403 && one.isNamespaced && one.wanted.names === undefined
+      const namespaces: string[] = []
+      for (const namespace of canFallBack ? (wanted.fallbackNamespaces ?? []) : []) {
+        const list = openPages(client, one, { namespace })
+        if ((await attempt(() => list.read({ take: taking.take, restart: builder.mark() }))) === 'read')
+          namespaces.push(namespace)
+      }
+      if (namespaces.length > 0) partial.push({ wanted: one.wanted, namespaces })
+      else found.unread.push({ wanted: one.wanted, trouble: end })
+    }
   }
   return found
 }
@@ -160,7 +197,11 @@ function unreadKind({ context }: ApiClient, kind: ClusterKind, { status, fact, r
       ? `allow this user the verb list on ${printResource(kind)}, as docs/cluster.md shows`
       : 'try again, or give the objects with --from'
   const message = `${pluralOf(kind)} of cluster ${context} cannot be read, and are not known: ${fact}`
-  return sourceFinding('cluster.unread-kind', { message, hint: remedy ?? usual })
+  // ServiceCIDRs only add one nftables rule, so a role without them is not an error.
+  return sourceFinding(kind.kind === 'ServiceCIDR' ? 'cluster.optional-kind' : 'cluster.unread-kind', {
+    message,
+    hint: remedy ?? usual,
+  })
 }
 
 /** A cluster without Cilium has none of its policies: that is known. */
@@ -171,4 +212,34 @@ function notServed({ context }: ApiClient, absent: readonly ClusterKind[]): read
     absent.length <= 3 ? listOf(absent.map(pluralOf)) : `the ${absent.length} kinds asked for of ${listOf(groups)}`
   const message = `cluster ${context} does not serve ${names}: it has no such objects`
   return [sourceFinding('cluster.kind-not-served', { message })]
+}
+
+type PartialList = { readonly wanted: ClusterKind; readonly namespaces: readonly string[] }
+
+function qualifiedKind({ kind, groups, isForeign }: ClusterKind): string {
+  return isForeign === true ? `${kind}.${groups[0]}` : kind
+}
+
+function unreadGap(kind: ClusterKind, exceptNamespaces: readonly string[]): Gap {
+  const where = exceptNamespaces.length === 0 ? '' : ` outside namespace ${listOf(exceptNamespaces)}`
+  return {
+    reason: 'unreadable',
+    kind: qualifiedKind(kind),
+    exceptNamespaces,
+    ...(kind.isForeign === true && {
+      policy: kind.groups.includes('security.istio.io') ? istioScope({}, 'istio-system') : {},
+    }),
+    message: `${printResource(kind)} cannot be listed${where}`,
+    hint: `check that this user can list ${printResource(kind)} across the cluster`,
+  }
+}
+
+function notePartial(lists: readonly PartialList[]): readonly Finding[] {
+  if (lists.length === 0) return []
+  const namespaces = listOf([...new Set(lists.flatMap((list) => list.namespaces))])
+  const message = `${listOf(
+    lists.map(({ wanted }) => pluralOf(wanted)),
+    4,
+  )} were read only in namespace ${namespaces}, because listing all namespaces is forbidden`
+  return [sourceFinding('cluster.namespace-only', { message })]
 }

@@ -20,6 +20,14 @@ export const sourceFindings = {
     meaning:
       'Objects of a kind cannot be read from a live cluster: they may be there. What rests on them is not answered, or is told as unknown.',
   },
+  'cluster.namespace-only': {
+    severity: 'info',
+    meaning: 'The user cannot list a kind across the cluster, so Portolan read it in the namespaces of the query.',
+  },
+  'cluster.optional-kind': {
+    severity: 'info',
+    meaning: 'ServiceCIDRs cannot be listed, so computed nftables rules do not drop packets to unallocated ClusterIPs.',
+  },
   'cluster.kind-not-served': {
     severity: 'info',
     meaning: 'A live cluster does not serve kinds that the command asks for, so that it has no such objects.',

@@ -1,4 +1,5 @@
 /** Reading a cluster from files, folders and standard input, as `--from` names them. */
+
 import { basename } from 'node:path'
 import { Failure } from '#base/failure'
 import type { Finding, Parsed } from '#base/finding'
@@ -7,13 +8,14 @@ import { type BuildOptions, buildCluster } from '#manifests/build-cluster'
 import { type ParsedText, parseManifestText, type Refusal } from '#manifests/parse-text'
 import type { RawObject } from '#manifests/text/raw-object'
 import type { Cluster } from '#model/cluster'
+import type { Gap } from '#model/gap'
 import { sourceFinding } from './findings'
 import { listFolder } from './list-folder'
 import type { Progress } from './progress'
 import { kindOfPath, megabytes, progressOf, type ReadOptions, readPath } from './read-text'
 
 /** Where objects come from. Files and folders are such sources; a live API can be one. */
-export type ObjectSource = (progress: Progress) => Promise<Parsed<readonly RawObject[]>>
+export type ObjectSource = (progress: Progress) => Promise<ParsedText>
 
 /** Throws `Failure` when a path cannot be read, or when nothing of it can be used. */
 export async function readFrom(
@@ -43,13 +45,15 @@ export async function readCluster(
   const progress = progressOf(options)
   const objects: RawObject[] = []
   const findings: Finding[] = []
+  const gaps: Gap[] = []
   for (const source of sources) {
     const read = await source(progress)
+    for (const gap of read.gaps ?? []) gaps.push(gap)
     for (const object of read.value) objects.push(object)
     for (const finding of read.findings) findings.push(finding)
   }
   progress.tell(() => `putting together ${countOf(objects.length, 'object')}`)
-  const cluster = buildCluster(objects, options)
+  const cluster = buildCluster(objects, { ...options, gaps })
   for (const finding of cluster.findings) findings.push(finding)
   return { value: cluster.value, findings }
 }
@@ -61,11 +65,7 @@ export function sourceAt(path: string, options: ReadOptions): ObjectSource {
   }
 }
 
-async function readSingle(
-  path: string,
-  options: ReadOptions,
-  progress: Progress,
-): Promise<Parsed<readonly RawObject[]>> {
+async function readSingle(path: string, options: ReadOptions, progress: Progress): Promise<ParsedText> {
   const read = await readPath(path, options, progress)
   if (read.decoded.kind === 'foreign') throw new Failure('input.unreadable', `${read.name} ${read.decoded.message}`)
   const parsed = parse(read.decoded.text, { ...read, file: path }, progress)
@@ -74,19 +74,17 @@ async function readSingle(
 }
 
 /** One bad file does not spoil a folder, but a file that is cut short does: half of it would give a wrong answer. */
-async function readFolder(
-  folder: string,
-  options: ReadOptions,
-  progress: Progress,
-): Promise<Parsed<readonly RawObject[]>> {
+async function readFolder(folder: string, options: ReadOptions, progress: Progress): Promise<ParsedText> {
   const { files, ignored } = await listFolder(folder)
   const objects: RawObject[] = []
   const findings: Finding[] = []
   const emptyLists: Finding[] = []
+  const gaps: Gap[] = []
   let used = 0
   for (const file of files) {
     const read = await readMember(file, options, progress)
     if (read.refusal === undefined) used++
+    for (const gap of read.gaps ?? []) gaps.push(gap)
     for (const object of read.value) objects.push(object)
     for (const finding of read.findings) (isEmptyList(finding) ? emptyLists : findings).push(finding)
   }
@@ -97,7 +95,7 @@ async function readFolder(
     const message = `${countOf(ignored.length, 'file')} in ${folder} left aside, being hidden or no files of .yaml, .yml, .json or .gz: ${names}`
     findings.push(sourceFinding('source.ignored-files', { message }))
   }
-  return { value: objects, findings }
+  return { value: objects, findings, gaps }
 }
 
 /** A cluster-info dump has a List for each kind in each namespace, most of them without items, which is nothing to tell. */
@@ -112,7 +110,7 @@ async function readMember(file: string, options: ReadOptions, progress: Progress
   const parsed = parse(read.decoded.text, { ...read, file }, progress)
   const { refusal } = parsed
   if (refusal?.reason === 'cut-short') throw refusalOf(refusal, file)
-  return refusal === undefined ? parsed : leaveOut(file, refusal)
+  return refusal === undefined ? parsed : { ...parsed, ...leaveOut(file, refusal) }
 }
 
 function leaveOut(file: string, refusal: Refusal): ParsedText {

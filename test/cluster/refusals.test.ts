@@ -144,13 +144,11 @@ describe('what may not be read', () => {
     await serving({ objects: await readSamples('samples/policies'), forbidden }, async (server) => {
       const kubeconfig = writeConfig(folder, { server: server.url })
       const ran = await run(['policy', 'matrix', '--kubeconfig', kubeconfig])
-      expect(ran).toMatchObject({ code: 3, out: '' })
+      expect(ran).toMatchObject({ code: 3, out: expect.stringContaining(': unknown ') })
       expect(ran.err).toMatch(
         /^error: NetworkPolicies of cluster test cannot be read, and are not known: the server forbids it \(403\): networkpolicies is forbidden: User "jane" cannot list .*; allow this user the verb list on networkpolicies\.networking\.k8s\.io, as docs\/cluster\.md shows \[cluster\.unread-kind\]$/m,
       )
-      expect(ran.err).toMatch(
-        /^portolan: the answer is unknown: it rests on NetworkPolicy of cluster test, which cannot be read, for what is told above$/m,
-      )
+      expect(ran.err).toMatch(/networkpolicies\.networking\.k8s\.io cannot be listed.*\[coverage\.gap\]$/m)
     })
   })
 
@@ -162,7 +160,9 @@ describe('what may not be read', () => {
       expect(ran.out).toMatch(/shop\/web/)
       expect(ran.err).toMatch(/^error: Nodes of cluster test cannot be read.*verb list on nodes, as docs\/cluster\.md/m)
       const said = await run(['explain', 'shop/web', '--kubeconfig', kubeconfig])
-      expect(said).toMatchObject({ code: 3, out: '' })
+      expect(said).toMatchObject({ code: 0, out: expect.stringContaining('Nodes cannot be listed') })
+      const local = await run(['explain', 'shop/checkout', '--kubeconfig', kubeconfig])
+      expect(local).toMatchObject({ code: 3, out: expect.stringContaining('unknown, because nodes cannot be listed') })
     })
   })
 
@@ -173,7 +173,7 @@ describe('what may not be read', () => {
       const ran = await run(['policy', 'matrix', '--kubeconfig', kubeconfig])
       expect(ran.code).toBe(0)
       expect(ran.err).toMatch(
-        /^info: cluster test does not serve the 6 kinds asked for of cilium\.io and policy\.networking\.k8s\.io: it has no such objects \[cluster\.kind-not-served\]$/m,
+        /^info: cluster test does not serve the 10 kinds asked for of cilium\.io and policy\.networking\.k8s\.io: it has no such objects \[cluster\.kind-not-served\]$/m,
       )
     })
   })
@@ -204,7 +204,10 @@ describe('what may not be read', () => {
     await serving({ objects: await readSamples('samples/shop'), forbidden }, async (server) => {
       const words = ['path', 'shop/client', 'shop/svc/web', '--kubeconfig', writeConfig(folder, { server: server.url })]
       expect((await run([...words, '--datapath', 'iptables'])).err).not.toMatch(/the answer is unknown/)
-      expect(await run(words)).toMatchObject({ code: 3, out: '' })
+      expect(await run(words)).toMatchObject({
+        code: 3,
+        out: expect.stringContaining('ciliumnetworkpolicies.cilium.io cannot be listed'),
+      })
     })
   })
 

@@ -1,17 +1,19 @@
 /** `portolan resolv-conf`: the resolv.conf that the kubelet writes for a pod. */
+
 import { type Command, Option } from 'commander'
 import { dump } from 'js-yaml'
 import { Failure } from '#base/failure'
 import { usualClusterDomain } from '#compile/dns/cluster-domain'
 import { printResolvConf } from '#compile/dns/resolver/resolv-conf'
 import { emptyCluster } from '#model/cluster'
+import { formAsker, nodeResolvConfOf } from '#query/service/pod-resolver'
 import type { CommandContext } from '../command'
 import { type ClusterInput, readClusterInput } from '../input/read-inputs'
 import { findCluster, meansCluster } from '../input/read-inputs-objects'
 import type { Io } from '../io'
 import { addObjectOptions, type FromOptions } from '../options'
 import { printFindings } from '../print-findings'
-import { addPodDnsOptions, asDomain, formAsker, type PodDnsOptions, readNodeResolvConf } from './pod-dns'
+import { addPodDnsOptions, asDomain, type PodDnsOptions, readResolverRequest } from './pod-dns'
 
 type ResolvConfOptions = Partial<FromOptions> &
   PodDnsOptions & { readonly zone?: string; readonly output: 'text' | 'wide' | 'json' | 'yaml' }
@@ -32,7 +34,11 @@ export function addResolvConf(program: Command, { io, end }: CommandContext): vo
 /** Objects tell the pod and the Service kube-dns: who names neither pod nor objects, and a nameserver, needs none. */
 async function readInput(io: Io, options: ResolvConfOptions): Promise<ClusterInput | undefined> {
   const flags = { ...options, slices: 'input' } as const
-  const wanted = { command: 'resolv-conf', without: options.pod === undefined ? ['Pod'] : [] } as const
+  const wanted = {
+    command: 'resolv-conf',
+    targets: [options.pod, options.namespace && `${options.namespace}/`],
+    without: options.pod === undefined ? ['Pod'] : [],
+  } as const
   if (options.from !== undefined || meansCluster(options)) return readClusterInput(io, flags, wanted)
   const needsNone =
     options.pod === undefined && (options.nameserver !== undefined || options.nodeResolvConf !== undefined)
@@ -47,12 +53,13 @@ async function readInput(io: Io, options: ResolvConfOptions): Promise<ClusterInp
 
 async function runResolvConf(io: Io, options: ResolvConfOptions): Promise<void> {
   const input = await readInput(io, options)
+  const request = await readResolverRequest(io, options)
   const asker = formAsker(
-    { ...options, ...(input !== undefined && { namespace: options.namespace ?? input.namespace }) },
+    { ...request, ...(input !== undefined && { namespace: options.namespace ?? input.namespace }) },
     {
       cluster: input?.cluster ?? emptyCluster,
       clusterDomain: options.clusterDomain ?? options.zone ?? usualClusterDomain,
-      node: await readNodeResolvConf(io, options),
+      node: nodeResolvConfOf(request),
       assumesDns: false,
     },
   )

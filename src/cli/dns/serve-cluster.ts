@@ -1,4 +1,5 @@
 /** `portolan dns --serve`: the computed zone over UDP and TCP, with a line for every question, until interrupted. */
+
 import { Failure } from '#base/failure'
 import { parseEndpoint, printEndpoint, printIp } from '#base/ip'
 import type { DnsServer } from '#compile/dns/build-dns-server'
@@ -8,9 +9,9 @@ import { isServiceName } from '#compile/dns/zone/suggest-names'
 import type { Cluster } from '#model/cluster'
 import type { Answered } from '#nameserver/answer-message'
 import { type ListenAddress, serveDns } from '#nameserver/serve-dns'
+import type { Asker } from '#query/service/pod-resolver'
 import type { ExitCode } from '../command'
 import type { Io } from '../io'
-import type { Asker } from './pod-dns'
 
 export type Served = {
   readonly server: DnsServer

@@ -1,8 +1,9 @@
 /** Files that are each of one node: `NODE=FILE`, or a file that is named after a node. */
+
 import { basename } from 'node:path'
 import { Failure } from '#base/failure'
 import type { Cluster } from '#model/cluster'
-import { requireNode } from './read-inputs'
+import { requireNode } from '#query/targets/require-node'
 
 /** `flag` is the option that names them; under the empty name stand those of no node that is told. */
 export function filesByNode(

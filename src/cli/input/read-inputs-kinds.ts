@@ -1,4 +1,5 @@
 /** Which kinds each command reads from a live cluster: no more than its answer rests on. */
+import { foreignKinds } from '#manifests/gaps/foreign-policy'
 
 /**
  * `ConfigMap/NAME` is one object of a kind that may hold anything. Without what is needed the answer is unknown; what
@@ -35,12 +36,14 @@ export const ciliumAgents = ['CiliumIdentity', 'CiliumEndpoint', 'CiliumEndpoint
 export const ciliumRoutes = ['CiliumEgressGatewayPolicy', 'CiliumLocalRedirectPolicy']
 const traffic = ['TrafficPolicy', 'TrafficPolicyBinding', 'VPCAttachment', 'EdgeService', 'EdgeAttachment']
 
+const foreignPolicies = foreignKinds.map(({ kind, groups }) => `${kind}.${groups[0]}`)
+
 const dnsSettings = ['ConfigMap/coredns', 'ConfigMap/coredns-custom']
 
 const nodeRules: KindNeeds = { needed: [...slices, 'Node'], helpful: ['ConfigMap/kube-proxy'] }
 const policies: KindNeeds = {
   needed: ['Namespace', 'Node', ...slices, 'NetworkPolicy', ...tiers, ...ciliumPolicies],
-  helpful: [...workloads, ...ciliumAgents, 'ConfigMap/cilium-config'],
+  helpful: [...workloads, ...ciliumAgents, ...foreignPolicies, 'ConfigMap/cilium-config'],
 }
 const everyNode: KindNeeds = {
   needed: [
@@ -60,8 +63,8 @@ const everyNode: KindNeeds = {
 export const commandKinds: Readonly<Record<ClusterCommand, KindNeeds>> = {
   endpoints: { needed: slices, helpful: ['Node'] },
   iptables: nodeRules,
-  nftables: nodeRules,
-  trace: nodeRules,
+  nftables: { ...nodeRules, helpful: [...nodeRules.helpful, 'ServiceCIDR'] },
+  trace: { ...nodeRules, helpful: [...nodeRules.helpful, 'ServiceCIDR'] },
   explain: {
     needed: [...slices, 'Node'],
     helpful: [
@@ -74,6 +77,7 @@ export const commandKinds: Readonly<Record<ClusterCommand, KindNeeds>> = {
       'ConfigMap/cilium-config',
       ...dnsSettings,
       ...traffic,
+      ...foreignPolicies,
     ],
   },
   dns: { needed: ['Namespace', ...slices], helpful: ['Node', ...dnsSettings] },
@@ -87,6 +91,6 @@ export const commandKinds: Readonly<Record<ClusterCommand, KindNeeds>> = {
   'policy show': { needed: traffic, helpful: [] },
   maps: everyNode,
   'maps diff': everyNode,
-  path: everyNode,
+  path: { ...everyNode, helpful: [...everyNode.helpful, 'ServiceCIDR', ...foreignPolicies] },
   generate: { needed: [...slices, 'Namespace', 'Node'], helpful: workloads },
 }

@@ -1,8 +1,10 @@
 /** Where a command's objects come from: what `--from` names, else the cluster that the kubeconfig means, as for kubectl. */
+
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { countOf, listOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
+import { kindOf } from '#query/targets/kind-words'
 import type { ChosenCluster, ClusterOptions } from '#sources/cluster-config'
 import { readFrom, sourceAt } from '#sources/read-from'
 import type { Io } from '../io'
@@ -16,8 +18,11 @@ export type ObjectsWanted = {
   readonly command: ClusterCommand
   /** Of a cluster: objects of one namespace alone, where no other matters. `usual` is where a bare NAME is. */
   readonly onlyNamespace?: (usual: string) => string | undefined
-  /** What this call of the command can do without, of what the command needs. */
-  readonly spared?: readonly string[]
+  /**
+   * The targets of a query that tracks coverage. An unreadable kind then becomes a gap, and a forbidden cluster-wide list
+   * falls back to the namespaces of the targets.
+   */
+  readonly targets?: readonly (string | undefined)[]
   /** What it does not ask for at all. */
   readonly without?: readonly string[]
   /** Files whose objects count beside those of the cluster. */
@@ -29,8 +34,7 @@ export type Objects = {
   readonly findings: readonly Finding[]
   /** Where a bare NAME is, when nobody says: the namespace of the context, or `default`. */
   readonly namespace: string
-  /** Some of it could not be read, and is told in the findings. */
-  readonly isPartial: boolean
+  readonly serverVersion?: string | undefined
 }
 
 /** True when the command line itself means a cluster, for commands that need none. */
@@ -43,7 +47,7 @@ export async function readObjects(io: Io, flags: ObjectFlags, wanted: ObjectsWan
   refuseBoth(flags)
   if (from !== undefined) {
     const { value: cluster, findings } = await readFrom(from, { stdin: io.stdin, say: (text) => io.err(`${text}\n`) })
-    return { cluster, findings, namespace: 'default', isPartial: false }
+    return { cluster, findings, namespace: 'default' }
   }
   const chosen = await findCluster(flags)
   if (chosen === undefined) throw noObjects()
@@ -71,7 +75,7 @@ export function noObjects(): Failure {
 
 async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectsWanted): Promise<Objects> {
   const { needed, helpful } = commandKinds[wanted.command]
-  const { spared = [], without = [], beside = [] } = wanted
+  const { targets, without = [], beside = [] } = wanted
   const say = (text: string): void => io.err(`${text}\n`)
   const namespace = wanted.onlyNamespace?.(chosen.namespace)
   // It becomes part of a path, where `..` would be another question.
@@ -79,17 +83,21 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectsWanted)
     throw new Failure('usage.bad-argument', `${explainBadNamespace(namespace)}; name another with -n`)
   }
   const { readLiveCluster } = await import('#sources/cluster-read')
-  const { cluster, findings, unread } = await readLiveCluster(
+  const { cluster, findings, unread, serverVersion } = await readLiveCluster(
     chosen,
     {
       kinds: [...needed, ...helpful].filter((kind) => !without.includes(kind)),
       ...(namespace !== undefined && { namespace }),
+      ...(targets !== undefined && { fallbackNamespaces: namespacesOf(targets, chosen.namespace) }),
+      wantsVersion: helpful.includes('ServiceCIDR'),
     },
     { environment: process.env, say, beside: beside.map((path) => sourceAt(path, { stdin: io.stdin, say })) },
   )
   const told = unread.map(({ finding }) => finding)
+  const essential = ['Pod', 'Service', ...(wanted.command === 'path' ? ['Node'] : [])]
   const missing = unread.filter(
-    ({ kind }) => needed.some((one) => one.split('/')[0] === kind) && !spared.includes(kind),
+    ({ kind }) =>
+      needed.some((one) => one.split('/')[0] === kind) && (targets === undefined || essential.includes(kind)),
   )
   if (missing.length > 0) {
     printFindings(io, told)
@@ -100,5 +108,12 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectsWanted)
       `the answer is unknown: it rests on ${what} of cluster ${chosen.context}, which cannot be read, for what is told above`,
     )
   }
-  return { cluster, findings: [...told, ...findings], namespace: chosen.namespace, isPartial: unread.length > 0 }
+  return { cluster, findings: [...told, ...findings], namespace: chosen.namespace, serverVersion }
+}
+
+function namespacesOf(targets: readonly (string | undefined)[], usual: string): readonly string[] {
+  const named = targets.flatMap((target) => /^([^/]+)\//.exec(target ?? '')?.[1] ?? [])
+  return [...new Set([...named.filter((word) => word !== 'node' && kindOf(word) === undefined), usual])].filter(
+    isNamespace,
+  )
 }

@@ -1,4 +1,5 @@
 /** `portolan maps diff`: what a real node's maps hold, against what the objects imply. */
+
 import { basename } from 'node:path'
 import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
@@ -6,12 +7,14 @@ import { type Finding, printFinding, printOrigin, type Severity } from '#base/fi
 import { countOf, listOf } from '#base/text'
 import { type DumpFile, parseDump } from '#compile/cilium/parse-dump'
 import type { Cluster } from '#model/cluster'
+import { ciliumOptions } from '#query/environment/engine-settings'
+import { requireNode } from '#query/targets/require-node'
 import { listFolder } from '#sources/list-folder'
 import { kindOfPath, readText } from '#sources/read-text'
 import { diffMaps } from '#verify/cilium/diff-maps'
 import { isStateDump } from '#verify/cilium/diff-state'
 import type { CommandContext, ExitCode } from '../command'
-import { readClusterInput, requireNode } from '../input/read-inputs'
+import { readClusterInput } from '../input/read-inputs'
 import type { Io } from '../io'
 import { asText, collect } from '../options'
 import { printFindings } from '../print-findings'
@@ -57,7 +60,7 @@ async function runDiff(io: Io, options: DiffOptions): Promise<ExitCode> {
     node,
     slices: input.slices,
     states,
-    cilium: { version: options.cilium },
+    cilium: ciliumOptions(input.context),
     ...(options.device !== undefined && { devices: options.device }),
   })
   printFindings(io, [...input.findings, ...maps.findings, ...dump.findings])

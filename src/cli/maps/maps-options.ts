@@ -2,12 +2,12 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { canonicalIp, explainBadIp } from '#base/ip'
-import { type CiliumVersion, ciliumVersions, defaultCiliumVersion } from '#model/cilium-version'
+import { type CiliumVersion, ciliumVersions } from '#model/cilium-version'
 import { addObjectOptions, addSlicesOption, type FromOptions } from '../options'
 
 export type MapsInputOptions = FromOptions & {
   readonly node?: string
-  readonly cilium: CiliumVersion
+  readonly cilium?: CiliumVersion
   readonly device?: ReadonlyMap<string, readonly string[]>
 }
 
@@ -15,9 +15,10 @@ export function addMapsInputOptions(command: Command): Command {
   return addSlicesOption(addObjectOptions(command))
     .option('--node <name>', 'the node whose maps they are')
     .addOption(
-      new Option('--cilium <version>', 'names, layouts and semantics of this version')
-        .choices([...ciliumVersions])
-        .default(defaultCiliumVersion),
+      new Option(
+        '--cilium <version>',
+        'names, layouts and semantics of this version (default: detected, else 1.18)',
+      ).choices([...ciliumVersions]),
     )
     .option(
       '--device <name=ip[,ip]>',

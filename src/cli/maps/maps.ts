@@ -1,4 +1,5 @@
 /** `portolan maps`: the BPF maps that Cilium keeps on a node for these objects. */
+
 import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { printIp } from '#base/ip'
@@ -11,8 +12,10 @@ import { drawMaps, explainedRows, explainMap } from '#compile/cilium/explain-map
 import { type NodeMaps, nodeMaps } from '#compile/cilium/node-maps'
 import { mapJson, mapRawJson, printColumns, printMapRaw, printMapText } from '#compile/cilium/print-maps'
 import { loadMaps } from '#kernel/cilium-maps'
+import { ciliumOptions } from '#query/environment/engine-settings'
+import { requireNode } from '#query/targets/require-node'
 import type { CommandContext } from '../command'
-import { readClusterInput, requireNode } from '../input/read-inputs'
+import { readClusterInput } from '../input/read-inputs'
 import { requireFolder } from '../input/require-folder'
 import type { Io } from '../io'
 import { printFindings } from '../print-findings'
@@ -52,7 +55,7 @@ async function runMaps(io: Io, name: string | undefined, options: MapsOptions): 
   const maps = nodeMaps(input.cluster, {
     node,
     slices: input.slices,
-    cilium: { version: options.cilium },
+    cilium: ciliumOptions(input.context),
     ...(options.device !== undefined && { devices: options.device }),
   })
   printFindings(io, [...input.findings, ...maps.findings])

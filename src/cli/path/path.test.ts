@@ -51,11 +51,9 @@ test.each([
   ])
 })
 
-test('a cluster without settings of Cilium: which datapath was taken, and how to choose another', async () => {
-  const words = ['path', '--from', 'samples/shop', 'shop/web', 'shop/svc/checkout']
-  const { err } = await runWords(words)
-  expect(err).toMatch(/where the nodes run kube-proxy, add --datapath iptables or nftables \[maps\.no-config\]/)
-  expect((await runWords([...words, '--datapath', 'iptables'])).err).not.toContain('maps.no-config')
+test('a cluster with a kube-proxy DaemonSet uses the iptables datapath', async () => {
+  const { out } = await runWords(['path', '--from', 'samples/shop', 'shop/web', 'shop/svc/checkout', '-o', 'json'])
+  expect(JSON.parse(out).datapath).toBe('iptables')
 })
 
 test.each([
@@ -76,7 +74,6 @@ test('SOURCE’s namespace comes before that of --namespace, which is asked next
 })
 
 test.each([
-  ['business/a', 'server:80', 'TARGET business/server is no pod but a Service; write business/svc/server'],
   ['business/a', 'nobody:80', 'TARGET business/nobody: no Pod has that name: there are business/a, business/b and'],
   ['business/a', 'B:80', 'TARGET business/B: no Pod has that name: there is business/b'],
   ['business/a', 'node-a:22', 'no Pod has that name; of a node write node/node-a'],

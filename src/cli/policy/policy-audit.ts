@@ -1,22 +1,24 @@
 /** `portolan policy audit`: recorded flows against policies, proposed or there, and which of them these would deny. */
+
 import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
-import { joinDirectories } from '#flows/directory'
-import { directoryOfCluster } from '#flows/directory-of-cluster'
-import { auditFlows, reportAudit, startAudit } from '#verify/policy/audit'
-import { printAuditReport } from '#wire/audit-record'
+import type { Context } from '#query/context'
+import { hidesPolicy } from '#query/coverage/policy-gaps'
+import { queryAudit } from '#query/policy/audit'
+import { policiesOf } from '#query/policy/policies'
 import type { CommandContext, ExitCode } from '../command'
 import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../input/flow-source'
-import { findCluster, meansCluster, type ObjectFlags, refuseBoth } from '../input/read-inputs-objects'
+import type { ContextFlags } from '../input/read-context'
+import { readContext } from '../input/read-context'
+import { findCluster, meansCluster, refuseBoth } from '../input/read-inputs-objects'
 import type { Io } from '../io'
 import { addObjectOptions, asNamespace, asText, collect } from '../options'
-import { printFindings } from '../print-findings'
-import { addPolicyWorldOptions, type PolicyWorldOptions, readPolicyWorld, type WorldInput } from './policy-world'
+import { printReport, withCoverage } from '../print-report'
+import { addPolicyWorldOptions } from './policy-world'
 import { printAudit } from './print-audit'
 
 type AuditFlags = FlowSourceFlags &
-  PolicyWorldOptions &
-  ObjectFlags & {
+  ContextFlags & {
     readonly policies?: readonly string[]
     readonly namespace?: string
     readonly output: 'text' | 'json'
@@ -41,7 +43,7 @@ export function addPolicyAudit(policy: Command, { io, end }: CommandContext): vo
 }
 
 /** Policies of files alone need no cluster; a cluster is asked where it is named, or where nothing else is. */
-async function readWorld(io: Io, flags: AuditFlags): Promise<WorldInput> {
+async function readWorld(io: Io, flags: AuditFlags): Promise<Context> {
   refuseBoth(flags)
   const { from = [], policies = [] } = flags
   const paths = [...from, ...policies]
@@ -53,9 +55,13 @@ async function readWorld(io: Io, flags: AuditFlags): Promise<WorldInput> {
     )
   }
   const input = isFiles
-    ? await readPolicyWorld(io, { ...flags, from: paths }, { command: 'policy audit' })
-    : await readPolicyWorld(io, flags, { command: 'policy audit', beside: policies })
-  if (input.world.policies.length > 0) return input
+    ? await readContext(io, { ...flags, from: paths }, { command: 'policy audit' })
+    : await readContext(io, flags, { command: 'policy audit', beside: policies })
+  if (
+    policiesOf(input).base.policies.length > 0 ||
+    [...input.cluster.gaps.values()].some((gap) => hidesPolicy(input, gap))
+  )
+    return input
   const place = isFiles ? paths.join(', ') : ['the cluster', ...policies].join(', ')
   throw new Failure('usage.not-found', `there is no policy in ${place}; name a file that has one with --policies`)
 }
@@ -64,18 +70,13 @@ async function runAudit(io: Io, flags: AuditFlags): Promise<ExitCode> {
   if (flags.namespace !== undefined && flags.flows !== undefined) {
     throw new Failure('usage.bad-argument', '--namespace is asked of a broker; leave it out with --flows')
   }
-  const { world, cluster, findings } = await readWorld(io, flags)
+  const context = await readWorld(io, flags)
   const { namespace, from = [], policies = [] } = flags
   const source = await openFlowSource(io, flags, {
     objects: [...from, ...policies],
     ...(namespace !== undefined && { namespace }),
   })
-  const audit = startAudit(world, joinDirectories(directoryOfCluster(cluster), source.directory))
-  const found = await source.read((flows) => auditFlows(audit, flows))
-  const report = reportAudit(audit)
-  // Which pods there may be today says nothing of the flows.
-  printFindings(io, [...findings.filter(({ code }) => code !== 'workload.implied-pods'), ...found])
-  io.out(flags.output === 'json' ? `${JSON.stringify(printAuditReport(report), undefined, 2)}\n` : printAudit(report))
-  if (report.denied.flows > 0) return 1
-  return report.all.flows > 0 && report.unknown.flows === report.all.flows ? 3 : 0
+  const query = queryAudit(context, source.directory)
+  const report = query.finish(await source.read(query.add))
+  return printReport(io, report, flags.output, () => withCoverage(printAudit(report.audit), report.result.coverage))
 }

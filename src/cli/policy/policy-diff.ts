@@ -1,26 +1,26 @@
 /** `portolan policy diff`: the connections that two inputs allow differently. */
+
 import { type Command, Option } from 'commander'
 import { dump } from 'js-yaml'
 import { Failure } from '#base/failure'
-import { type Finding, printFinding } from '#base/finding'
-import type { ClusterOptions } from '#sources/cluster-config'
-import { buildMatrix } from '#verify/policy/build-matrix'
-import { diffMatrices, type MatrixChange } from '#verify/policy/diff-matrices'
-import type { Matrix } from '#verify/policy/matrix'
-import { noteEmptySide } from '#verify/policy/note-empty-side'
+import type { DiffSide } from '#query/policy/diff'
+import { queryDiff } from '#query/policy/diff'
+import type { MatrixChange } from '#verify/policy/diff-matrices'
 import { printDiffCsv, printDiffMarkdown, printDiffText } from '#verify/policy/print-matrix'
 import type { CommandContext, ExitCode } from '../command'
-import { meansCluster, type ObjectFlags } from '../input/read-inputs-objects'
+import type { ContextFlags } from '../input/read-context'
+import { readContext } from '../input/read-context'
+import { meansCluster } from '../input/read-inputs-objects'
 import type { Io } from '../io'
 import { printFindings } from '../print-findings'
-import { addPolicyWorldOptions, type PolicyWorldOptions, readPolicyWorld } from './policy-world'
+import { exitCodes } from '../print-report'
+import { addPolicyWorldOptions } from './policy-world'
 
-type DiffOptions = PolicyWorldOptions &
-  ClusterOptions & {
-    readonly services?: boolean
-    readonly ipv6?: boolean
-    readonly output: 'text' | 'json' | 'yaml' | 'csv' | 'md'
-  }
+type DiffOptions = ContextFlags & {
+  readonly services?: boolean
+  readonly ipv6?: boolean
+  readonly output: 'text' | 'json' | 'yaml' | 'csv' | 'md'
+}
 
 export function addPolicyDiff(policy: Command, { io, end }: CommandContext): void {
   const command = policy
@@ -51,30 +51,18 @@ async function runDiff(io: Io, [before, after]: readonly [string, string], optio
       '--kubeconfig and --context are of a live cluster; name it as F1 or F2: cluster',
     )
   }
-  const findings: Finding[] = []
-  const read = async (path: string): Promise<Matrix> => {
-    const input = await readPolicyWorld(io, sideOf(path, options), { command: 'policy diff' })
-    findings.push(...input.findings)
-    return buildMatrix(input.world, {
-      ipv6: options.ipv6 === true,
-      ...(options.services === true && { slices: input.slices }),
-    })
-  }
-  const sides = { before: await read(before), after: await read(after) }
-  findings.push(...noteEmptySide({ file: before, matrix: sides.before }, { file: after, matrix: sides.after }))
-  const changes = diffMatrices(sides.before, sides.after)
-  printFindings(io, withoutTwins(findings))
-  io.out(print(changes, options.output))
-  return changes.length === 0 ? 0 : 1
-}
-
-/** What both inputs lack is told once. */
-function withoutTwins(findings: readonly Finding[]): readonly Finding[] {
-  return [...new Map(findings.map((finding) => [printFinding(finding), finding])).values()]
+  const read = async (name: string): Promise<DiffSide> => ({
+    name,
+    context: await readContext(io, sideOf(name, options), { command: 'policy diff' }),
+  })
+  const { result, findings, status } = queryDiff(await read(before), await read(after), options)
+  printFindings(io, findings)
+  io.out(print(result, options.output))
+  return exitCodes[status]
 }
 
 /** A file of that name is written `./cluster`. */
-function sideOf(path: string, { kubeconfig, context, ...options }: DiffOptions): PolicyWorldOptions & ObjectFlags {
+function sideOf(path: string, { kubeconfig, context, ...options }: DiffOptions): ContextFlags {
   const [, own] = /^cluster(?::(.+))?$/.exec(path) ?? []
   if (path !== 'cluster' && own === undefined) return { ...options, from: [path] }
   const chosen = own ?? context

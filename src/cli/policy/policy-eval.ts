@@ -1,37 +1,34 @@
 /** `portolan policy eval`: may one connection pass, both directions apart, with every rule that bears on it. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { dump } from 'js-yaml'
 import { Failure } from '#base/failure'
-import type { PolicyProtocol } from '#compile/policy/policy-rule'
-import { answersJson, type RouteAnswer, summaryOf } from '#query/policy/group-answers'
-import { routesBetween } from '#query/targets/connections'
-import { namespaceOfEnd, parseEnd } from '#query/targets/resolve-target'
-import { evaluate } from '#trace/policy/evaluate'
+import { queryEvaluate } from '#query/policy/evaluate'
+import type { ProtocolName } from '#query/targets/target-syntax'
 import type { CommandContext, ExitCode } from '../command'
-import type { ObjectFlags } from '../input/read-inputs-objects'
+import type { ContextFlags } from '../input/read-context'
+import { readContext } from '../input/read-context'
 import type { Io } from '../io'
-import { addObjectOptions, asNamespace } from '../options'
-import { printFindings } from '../print-findings'
-import { addPolicyWorldOptions, type PolicyWorldOptions, readPolicyWorld } from './policy-world'
+import { addObjectOptions, asNamespace, asProtocol } from '../options'
+import { printReport, withCoverage } from '../print-report'
+import { addPolicyWorldOptions } from './policy-world'
 import { printAnswers } from './print-policy-answer'
 
-type EvalOptions = PolicyWorldOptions &
-  ObjectFlags & {
-    readonly source?: string
-    readonly to?: string
-    readonly port?: string
-    readonly proto: PolicyProtocol
-    readonly namespace?: string
-    readonly output: 'text' | 'wide' | 'json' | 'yaml'
-  }
+type EvalOptions = ContextFlags & {
+  readonly source?: string
+  readonly to?: string
+  readonly port?: string
+  readonly proto: ProtocolName
+  readonly namespace?: string
+  readonly output: 'text' | 'wide' | 'json' | 'yaml'
+}
 
 export function addPolicyEval(policy: Command, { io, end }: CommandContext): void {
   const command = policy
     .command('eval')
     .description('say whether a connection may pass: each direction, the rules that decide, what would have to change')
   addPolicyWorldOptions(addObjectOptions(command))
-    .option('--source <who>', 'NS/POD, NS/KIND/NAME, node/NAME, an address; an entity of Cilium')
-    .option('--to <whom>', 'the same, or a Service as NS/svc/NAME')
+    .option('--source <who>', 'NS/POD, NS/KIND/NAME, node/NAME, an IP address, internet, or a Cilium entity')
+    .option('--to <whom>', 'the same, or a Service as NS/svc/NAME; :PORT can follow')
     .option('--port <port>', 'the number or name of the port; of ICMP the type', asPort)
     .addOption(
       new Option('--proto <protocol>', 'tcp, udp, sctp, icmp or icmpv6').argParser(asProtocol).default('TCP', 'tcp'),
@@ -54,44 +51,15 @@ function asPort(text: string): string {
   throw new InvalidArgumentError(`"${text}" is neither a port from 0 to 65535 nor the name of one.`)
 }
 
-const protocols: Readonly<Record<string, PolicyProtocol>> = {
-  tcp: 'TCP',
-  udp: 'UDP',
-  sctp: 'SCTP',
-  icmp: 'ICMP',
-  icmpv6: 'ICMPv6',
-}
-
-function asProtocol(text: string): PolicyProtocol {
-  const protocol = Object.hasOwn(protocols, text.toLowerCase()) ? protocols[text.toLowerCase()] : undefined
-  if (protocol !== undefined) return protocol
-  throw new InvalidArgumentError(`"${text}" is none of ${Object.keys(protocols).join(', ')}.`)
-}
-
 async function runEval(io: Io, options: EvalOptions): Promise<ExitCode> {
-  const { source, to, port, proto: protocol, semantics } = options
+  const { source, to, port, proto: protocol } = options
   if (source === undefined || to === undefined) {
     throw new Failure('usage.bad-argument', 'say who connects to whom: --source NS/POD --to NS/POD --port N')
   }
-  const { world, cluster, slices, findings, ...read } = await readPolicyWorld(io, options, { command: 'policy eval' })
-  const setting = { cluster, semantics, namespace: options.namespace ?? read.namespace }
-  const from = parseEnd(source, { ...setting, flag: '--source', isTarget: false })
-  const home = namespaceOfEnd(from)
-  const { routes, notes } = routesBetween(
-    { cluster, slices },
-    {
-      source: from,
-      target: parseEnd(to, { ...setting, flag: '--to', isTarget: true, ...(home !== undefined && { home }) }),
-      protocol,
-      port,
-    },
+  const context = await readContext(io, options, { command: 'policy eval', targets: [source, to] })
+  const report = queryEvaluate(context, { source, to, port, protocol })
+  const style = { notes: report.notes, isWide: options.output === 'wide', hasColour: io.isTerminal }
+  return printReport(io, report, options.output, () =>
+    withCoverage(printAnswers(report.answers, style), report.result.coverage),
   )
-  const answers = routes.map((route): RouteAnswer => ({ route, answer: evaluate(world, route.connection) }))
-  printFindings(io, findings)
-  if (options.output === 'json') io.out(`${JSON.stringify(answersJson(answers), undefined, 2)}\n`)
-  else if (options.output === 'yaml') io.out(dump(answersJson(answers), { noRefs: true, lineWidth: 120 }))
-  else io.out(printAnswers(answers, { notes, isWide: options.output === 'wide', hasColour: io.isTerminal }))
-  return codes[String(summaryOf(answers).allowed)] ?? 4
 }
-
-const codes: Readonly<Record<string, ExitCode>> = { true: 0, false: 1, null: 3 }

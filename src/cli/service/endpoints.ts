@@ -237,7 +237,7 @@ function sentenceOf(difference: SliceDifference): string {
     case 'extra':
       return `only in the input (ports ${difference.ports})`
     case 'changed':
-      return `${difference.field} is ${difference.input} in the input, computed ${difference.computed}`
+      return `${difference.field} is ${difference.input || 'none'} in the input, computed ${difference.computed || 'none'}`
     default:
       return difference satisfies never
   }

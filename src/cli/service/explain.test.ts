@@ -50,7 +50,7 @@ test('a file that nobody claims is the node of that file', async () => {
 
 test('JSON has the service, the sentence, the layers and all findings', async () => {
   const explanation = await explainJson('shop/checkout --from samples/shop')
-  expect(Object.keys(explanation)).toEqual(['service', 'sentence', 'layers', 'findings'])
+  expect(Object.keys(explanation)).toEqual(['service', 'sentence', 'layers', 'findings', 'coverage'])
   expect(explanation.layers.map(({ layer }) => layer)).toEqual([
     'name',
     'service',

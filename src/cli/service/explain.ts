@@ -1,26 +1,20 @@
 /** `portolan explain`: one Service layer by layer, and the sentence that says what is wrong. */
+
 import { type Command, Option } from 'commander'
-import { dump } from 'js-yaml'
-import { Failure } from '#base/failure'
-import type { NodeRuleset } from '#explain/explain-input'
-import { explainService } from '#explain/explain-service'
-import type { Explanation } from '#explain/explanation'
-import { type ConntrackTable, parseConntrack } from '#explain/parse-conntrack'
-import type { Cluster } from '#model/cluster'
-import { qualify, requireService } from '#query/targets/service-name'
-import { readText } from '#sources/read-text'
-import { isPartOfRuleset } from '#verify/withhold-verdict'
+import { queryExplain } from '#query/service/explain'
+import { qualify } from '#query/targets/service-name'
 import type { CommandContext, ExitCode } from '../command'
 import { asDomain } from '../dns/pod-dns'
-import { filesByNode } from '../input/files-by-node'
-import { readRulesets, requireNode } from '../input/read-inputs'
-import { type ObjectFlags, readObjects } from '../input/read-inputs-objects'
+import type { ContextFlags } from '../input/read-context'
+import { contextOf, readInputText, readQueryObjects } from '../input/read-context'
+import { readNodeDumps } from '../input/read-inputs'
 import type { Io } from '../io'
-import { addObjectOptions, addProxyOptions, asText, collect, type ProxyOptions, settingsOf } from '../options'
-import { printFindings } from '../print-findings'
+import { addObjectOptions, addProxyOptions, asText, collect, type ProxyOptions } from '../options'
+import { addPolicyWorldOptions } from '../policy/policy-world'
+import { printCoverage, printReport } from '../print-report'
 import { printExplanation } from './print-explanation'
 
-type ExplainOptions = ObjectFlags &
+type ExplainOptions = ContextFlags &
   ProxyOptions & {
     readonly slices?: 'computed' | 'input'
     readonly ruleset?: readonly string[]
@@ -36,8 +30,8 @@ export function addExplain(program: Command, { io, end }: CommandContext): void 
     .description(
       'say what is wrong with a Service: name, slices, pods, node rules, connection tracking, traffic policy',
     )
-    .argument('<NS/NAME>', 'the Service')
-  addProxyOptions(addObjectOptions(command))
+    .argument('<NS/NAME>', 'the Service: NS/NAME, NS/svc/NAME or one of its addresses')
+  addProxyOptions(addPolicyWorldOptions(addObjectOptions(command)))
     .addOption(
       new Option(
         '--slices <which>',
@@ -77,89 +71,21 @@ type Asked = { readonly name: string; readonly options: ExplainOptions; readonly
 
 async function runExplain(io: Io, { name, options, isFamilyGiven }: Asked): Promise<ExitCode> {
   qualify(name)
-  const { cluster, findings, namespace, isPartial } = await readObjects(io, options, { command: 'explain' })
-  const key = qualify(name, options.namespace ?? namespace)
-  requireService(cluster, key)
-  requireNode(cluster, options.node)
-  const service = cluster.services.get(key)
-  if (service === undefined) return 2
-  const { rulesets, told } = await readNodeRulesets(io, cluster, options)
-  const conntrack = options.conntrack === undefined ? undefined : await readConntrack(io, options.conntrack)
-  const explanation = explainService({
-    cluster,
-    service,
-    findings,
-    settings: settingsOf(options),
-    nodeRulesets: rulesets,
-    ...(options.slices !== undefined && { slices: options.slices }),
-    ...(isFamilyGiven && { families: [options.family] }),
-    ...(options.clusterDomain !== undefined && { clusterDomain: options.clusterDomain }),
-    ...(options.node !== undefined && { node: options.node }),
-    ...(conntrack !== undefined && { conntrack }),
+  const objects = await readQueryObjects(io, options, { command: 'explain', targets: [name] })
+  const context = await contextOf(io, options, { objects, rules: await readNodeDumps(io, objects.cluster, options) })
+  const { node, clusterDomain, conntrack, output } = options
+  const report = queryExplain(context, {
+    service: name,
+    node,
+    clusterDomain,
+    family: isFamilyGiven ? options.family : undefined,
+    conntrack: conntrack === undefined ? undefined : await readInputText(io, conntrack),
   })
-  const repeated = new Set(explanation.findings.map(({ code, message }) => `${code} ${message}`))
-  printFindings(
+  const style = { isWide: output === 'wide', hasColour: io.isTerminal }
+  return printReport(
     io,
-    [...findings, ...told].filter(({ code, message }) => !repeated.has(`${code} ${message}`)),
-  )
-  print(io, explanation, options.output)
-  const code = codeOf(explanation)
-  return code === 0 && isPartial ? 3 : code
-}
-
-function readingOf(io: Io): { readonly stdin: Io['stdin']; readonly say: (sentence: string) => void } {
-  return { stdin: io.stdin, say: (sentence) => io.err(`${sentence}\n`) }
-}
-
-function print(io: Io, explanation: Explanation, output: ExplainOptions['output']): void {
-  const { service, sentence, layers, findings } = explanation
-  const shape = { service, sentence, layers, findings }
-  if (output === 'json') io.out(`${JSON.stringify(shape, undefined, 2)}\n`)
-  else if (output === 'yaml') io.out(dump(shape, { noRefs: true }))
-  else io.out(printExplanation(explanation, { isWide: output === 'wide', hasColour: io.isTerminal }))
-}
-
-/** An error found is bad news; an open question without one is `unknown`. */
-function codeOf({ findings, isUndecided }: Explanation): ExitCode {
-  if (findings.some(({ severity }) => severity === 'error')) return 1
-  return isUndecided ? 3 : 0
-}
-
-type Read = {
-  readonly rulesets: readonly NodeRuleset[]
-  readonly told: Awaited<ReturnType<typeof readRulesets>>['findings']
-}
-
-/** Rules after a cut are missing, and so are the elements that `nft -t` leaves out. */
-const lacking: ReadonlySet<string> = new Set(['ruleset.cut', 'nft.cut', 'nft.cut-json', 'nft.terse'])
-
-/** Files of one node go together: its iptables variants, its families, its sets. */
-async function readNodeRulesets(io: Io, cluster: Cluster, options: ExplainOptions): Promise<Read> {
-  const byNode = filesByNode(cluster, options.ruleset ?? [], {
-    flag: '--ruleset',
-    ...(options.node !== undefined && { node: options.node }),
-  })
-  const rulesets: NodeRuleset[] = []
-  const told: Read['told'][number][] = []
-  for (const [node, files] of byNode) {
-    if (options.node !== undefined && node !== options.node) continue
-    const read = await readRulesets(io, files)
-    told.push(...read.findings)
-    const { findings, ...rules } = read
-    const isPart = rules.nft !== undefined && rules.rulesets.length === 0 && isPartOfRuleset(rules.nft)
-    const isIncomplete = isPart || findings.some(({ code }) => lacking.has(code))
-    rulesets.push({ ...rules, ...(node !== '' && { node }), files, ...(isIncomplete && { isIncomplete }) })
-  }
-  return { rulesets, told }
-}
-
-async function readConntrack(io: Io, path: string): Promise<ConntrackTable> {
-  const text = await readText(path, readingOf(io))
-  const table = parseConntrack(text, path === '-' ? 'standard input' : path)
-  if (table.entries.length > 0 || table.findings.length === 0) return table
-  const name = path === '-' ? 'standard input' : path
-  throw new Failure(
-    'input.unreadable',
-    `${name} holds no tracked connection; it should be the output of conntrack -L (not -o xml)`,
+    report,
+    output,
+    () => printExplanation(report.result, style) + printCoverage(report.result.coverage),
   )
 }

@@ -1,4 +1,5 @@
 /** `portolan iptables`: the rules kube-proxy writes on a node. */
+
 import { type Command, Option } from 'commander'
 import type { ChainNaming } from '#compile/iptables/chain-names'
 import { printRestore } from '#compile/iptables/print-restore'
@@ -7,8 +8,10 @@ import { fullTables, savedRuleset } from '#compile/iptables/render-iptables'
 import type { Variant } from '#compile/iptables/rule'
 import { printAssumption } from '#compile/node/assumptions'
 import { nodeIptables } from '#compile/node/node-iptables'
+import { proxySettings } from '#query/environment/engine-settings'
+import { requireNode } from '#query/targets/require-node'
 import type { CommandContext } from '../command'
-import { readClusterInput, readRulesets, requireNode } from '../input/read-inputs'
+import { readClusterInput, readRulesets } from '../input/read-inputs'
 import type { Io } from '../io'
 import {
   addObjectOptions,
@@ -17,7 +20,6 @@ import {
   checkProxyOptions,
   type FromOptions,
   type ProxyOptions,
-  settingsOf,
 } from '../options'
 import { printFindings } from '../print-findings'
 
@@ -70,7 +72,7 @@ async function runIptables(io: Io, options: IptablesOptions): Promise<void> {
     .flatMap((ruleset) => [...(ruleset.tables.get('nat')?.chains.keys() ?? [])])
   const { value, findings } = nodeIptables(input.cluster, input.slices, {
     family: options.family,
-    settings: settingsOf(options),
+    settings: proxySettings(input.context),
     chainNames: options.chainNames,
     ...(options.node === undefined ? {} : { node: options.node }),
     ...(previousChains === undefined ? {} : { previousChains }),

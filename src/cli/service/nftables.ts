@@ -1,4 +1,5 @@
 /** `portolan nftables`: the table kube-proxy writes on a node in nftables mode. */
+
 import { type Command, Option } from 'commander'
 import { printJson } from '#compile/nftables/json/print-json'
 import { printList } from '#compile/nftables/print/print-list'
@@ -7,8 +8,10 @@ import type { Layout } from '#compile/nftables/render/layout'
 import { type Ruleset, rulesetOf } from '#compile/nftables/ruleset'
 import { printAssumption } from '#compile/node/assumptions'
 import { nodeNftables } from '#compile/node/node-nftables'
+import { proxySettings } from '#query/environment/engine-settings'
+import { requireNode } from '#query/targets/require-node'
 import type { CommandContext } from '../command'
-import { readClusterInput, requireNode } from '../input/read-inputs'
+import { readClusterInput } from '../input/read-inputs'
 import type { Io } from '../io'
 import {
   addObjectOptions,
@@ -18,13 +21,12 @@ import {
   checkProxyOptions,
   type FromOptions,
   type ProxyOptions,
-  settingsOf,
 } from '../options'
 import { printFindings } from '../print-findings'
 
 type NftablesOptions = FromOptions &
   ProxyOptions & {
-    readonly layout: Layout
+    readonly layout?: Layout
     readonly format: 'list' | 'json' | 'script'
     readonly serviceCidr?: readonly string[]
   }
@@ -34,9 +36,10 @@ export function addNftables(program: Command, { io, end }: CommandContext): void
   addSharedProxyOptions(addSlicesOption(addObjectOptions(command)))
     .option('--service-cidr <cidr[,cidr]>', 'the ranges of the ServiceCIDR objects', asCidrs)
     .addOption(
-      new Option('--layout <version>', 'as kube-proxy writes it since this version')
-        .choices(['1.31', '1.34', '1.36'])
-        .default('1.34'),
+      new Option(
+        '--layout <version>',
+        'as kube-proxy writes it since this version (default: detected, else 1.34)',
+      ).choices(['1.31', '1.34', '1.36']),
     )
     .addOption(
       new Option(
@@ -58,10 +61,10 @@ async function runNftables(io: Io, options: NftablesOptions): Promise<void> {
   requireNode(input.cluster, options.node)
   const { value, findings } = nodeNftables(input.cluster, input.slices, {
     family: options.family,
-    settings: settingsOf(options),
-    layout: options.layout,
+    settings: proxySettings(input.context),
+    layout: input.context.environment.nftablesLayout.value,
     ...(options.node === undefined ? {} : { node: options.node }),
-    ...(options.serviceCidr === undefined ? {} : { serviceCidrs: options.serviceCidr }),
+    serviceCidrs: input.context.environment.serviceCidrs.value,
   })
   printFindings(io, [...input.findings, ...findings])
   const tell = options.format === 'json' ? io.err : io.out

@@ -1,7 +1,9 @@
 /** An explanation as text: each layer with its mark, facts, table and findings, and last the sentence. */
+
 import { printOrigin, printRef, type Severity } from '#base/finding'
 import { plainText, printTable } from '#base/text'
-import type { ExplainFinding, Explanation, Layer, LayerName, LayerStatus, LayerTable } from '#explain/explanation'
+import type { ExplainFinding, Layer, LayerName, LayerStatus, LayerTable } from '#explain/explanation'
+import type { ExplainResult } from '#query/service/explain'
 
 export type ExplanationPrinting = {
   /** Whole tables. */
@@ -30,13 +32,13 @@ const colours: Readonly<Record<LayerStatus | Severity, number>> = {
   skipped: 90,
 }
 
-export function printExplanation(explanation: Explanation, printing: ExplanationPrinting): string {
+export function printExplanation(explanation: ExplainResult, printing: ExplanationPrinting): string {
   const layers = explanation.layers.map((layer) => printLayer(layer, printing))
   const paint = painter(printing)
   const { findings } = explanation
   const worst = findings.some(({ severity }) => severity === 'error')
     ? 'error'
-    : findings.some(({ severity }) => severity === 'warning')
+    : !explanation.coverage.complete || findings.some(({ severity }) => severity === 'warning')
       ? 'warning'
       : 'ok'
   return `${layers.join('')}\n${paint(worst, plainText(explanation.sentence))}\n`

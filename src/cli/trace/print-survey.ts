@@ -1,64 +1,27 @@
 /** The table of `trace --all`: one row a target, with shares, source translation and what is odd. */
-import { dump } from 'js-yaml'
+
 import { countOf, printTable } from '#base/text'
+import type { TraceAllReport } from '#query/trace/trace'
 import { printShare } from '#trace/print/print-trace'
-import { type HiddenRule, summarizeHidden } from '#verify/survey-entry'
+import { summarizeHidden } from '#verify/survey-entry'
 import { type SurveyRow, summarizeSurvey } from '#verify/survey-services'
-import type { ExitCode } from '../command'
-import type { Io } from '../io'
 
-export type SurveyPrinting = {
-  readonly rows: readonly SurveyRow[]
-  readonly hidden: readonly HiddenRule[]
-  /** Sentences about the whole. */
-  readonly notes: readonly string[]
-}
-
-export function printSurvey(
-  io: Io,
-  { rows, hidden, notes }: SurveyPrinting,
-  output: 'text' | 'wide' | 'json' | 'yaml',
-): void {
-  if (output === 'json') io.out(`${JSON.stringify(rows.map(surveyObject), undefined, 2)}\n`)
-  else if (output === 'yaml') io.out(dump(rows.map(surveyObject)))
-  else {
-    const isWide = output === 'wide'
-    const lines = rows.flatMap((row) => tableRows(row, isWide))
-    const table = printTable(
-      ['SERVICE', 'DESTINATION', 'VERDICT', 'TARGET', 'SHARE', 'SOURCE TRANSLATED', 'NOTE'],
-      isWide ? lines : lines.map((line) => line.map(cut)),
-    )
-    const left = summarizeHidden(hidden)
-    const parts = [...(rows.length === 0 ? [] : [table]), `${summarizeSurvey(rows)}\n`]
-    for (const line of [...(left === undefined ? [] : [left]), ...notes]) parts.push(`${line}\n`)
-    io.out(parts.join('\n'))
-  }
+export function printSurvey({ rows, hidden, notes }: TraceAllReport, isWide: boolean): string {
+  const lines = rows.flatMap((row) => tableRows(row, isWide))
+  const table = printTable(
+    ['SERVICE', 'DESTINATION', 'VERDICT', 'TARGET', 'SHARE', 'SOURCE TRANSLATED', 'NOTE'],
+    isWide ? lines : lines.map((line) => line.map(cut)),
+  )
+  const left = summarizeHidden(hidden)
+  const parts = [...(rows.length === 0 ? [] : [table]), `${summarizeSurvey(rows)}\n`]
+  for (const line of [...(left === undefined ? [] : [left]), ...notes]) parts.push(`${line}\n`)
+  return parts.join('\n')
 }
 
 const widestCell = 60
 
 function cut(cell: string): string {
   return cell.length > widestCell ? `${cell.slice(0, widestCell - 1)}…` : cell
-}
-
-/** Bad news of a survey is a rule that does not do what it is for; a Service without endpoints is not. */
-export function surveyCode(rows: readonly SurveyRow[]): ExitCode {
-  if (rows.some((row) => row.trace.verdict.kind === 'unknown')) return 3
-  return rows.some((row) => row.anomalies.length > 0) ? 1 : 0
-}
-
-function surveyObject({ name, destination, protocol, trace, anomalies }: SurveyRow): object {
-  const { verdict, targets, masquerade, branches } = trace
-  return {
-    name,
-    destination,
-    protocol,
-    verdict,
-    targets,
-    masquerade,
-    anomalies,
-    ...(branches === undefined ? {} : { branches }),
-  }
 }
 
 /** Long lists of targets are cut unless all are asked for. */

@@ -1,12 +1,14 @@
 /** What the options of `portolan trace` say of a packet, and which of them do not go together. */
+
 import { Failure } from '#base/failure'
-import { explainBadIp, type Ip, parseEndpoint, printEndpoint, printIp } from '#base/ip'
-import type { ConnectionState, Packet, PacketProtocol } from '#model/packet'
+import type { Ip } from '#base/ip'
+import type { ConnectionState } from '#model/packet'
+import type { ContextFlags } from '../input/read-context'
 import { meansCluster } from '../input/read-inputs-objects'
-import type { FromOptions, ProxyOptions } from '../options'
+import type { ProxyOptions } from '../options'
 import { checkProxyOptions, proxyFlags, settingFlags } from '../options'
 
-export type TraceOptions = FromOptions &
+export type TraceOptions = ContextFlags &
   ProxyOptions & {
     readonly ruleset?: readonly string[]
     readonly to?: string
@@ -52,7 +54,9 @@ export function checkUsage(options: TraceOptions, isGiven: IsGiven): void {
 function checkIdle(options: TraceOptions, isGiven: IsGiven): void {
   if (options.ruleset === undefined) return
   const hasObjects = options.from !== undefined || meansCluster(options)
-  const idle = (hasObjects ? settingFlags : proxyFlags).find(({ name }) => isGiven(name))
+  const idle = [...(hasObjects ? settingFlags : proxyFlags), { name: 'datapath', flag: '--datapath' }].find(
+    ({ name }) => isGiven(name),
+  )
   if (idle === undefined) return
   const need = hasObjects ? 'computed rules, without --ruleset' : 'objects, with --from or --kubeconfig'
   throw usage(`${idle.flag} is for ${need}; the rules of --ruleset are as they are: leave ${idle.flag} out`)
@@ -82,57 +86,4 @@ export function checkFamily(options: TraceOptions, family: 'ipv4' | 'ipv6', isGi
     throw usage(`--family ${options.family} and --to ${options.to} contradict each other; leave --family out`)
   }
   if (options.ruleset === undefined) checkProxyOptions(options, family)
-}
-
-export function packetOf(options: TraceOptions, to: string): Packet {
-  const destination = parsePlace('--to', to)
-  const source = options.source === undefined ? undefined : parsePlace('--source', options.source)
-  const isIcmp = options.proto === 'icmp' || options.proto === 'icmpv6'
-  checkPorts(options, destination, source)
-  if (source !== undefined && source.ip.family !== destination.ip.family) {
-    throw usage(`--source ${options.source} and --to ${to} are of different address families`)
-  }
-  if (options.proto === 'icmpv6' && destination.ip.family === 'ipv4') {
-    throw usage(`--proto icmpv6 and --to ${to} do not go together: ICMPv6 is of IPv6; write --proto icmp`)
-  }
-  const protocol: PacketProtocol = isIcmp ? (destination.ip.family === 'ipv4' ? 'icmp' : 'icmpv6') : options.proto
-  return {
-    destination: destination.ip,
-    protocol,
-    ...(isIcmp || destination.port === undefined ? {} : { destinationPort: destination.port }),
-    ...(source === undefined ? {} : { source: source.ip }),
-    ...(source?.port === undefined ? {} : { sourcePort: source.port }),
-    ...(options.inInterface === undefined ? {} : { inInterface: options.inInterface }),
-    ...(options.outInterface === undefined ? {} : { outInterface: options.outInterface }),
-    ...(options.mark === undefined ? {} : { mark: options.mark }),
-    ...(options.state === undefined ? {} : { state: options.state }),
-    ...(isIcmp ? { icmp: { type: protocol === 'icmp' ? 8 : 128, code: 0 } } : {}),
-  }
-}
-
-type Place = { readonly ip: Ip; readonly port?: number }
-
-function checkPorts({ proto, to, source: from }: TraceOptions, destination: Place, source: Place | undefined): void {
-  const isIcmp = proto === 'icmp' || proto === 'icmpv6'
-  if (!isIcmp && destination.port === undefined) {
-    throw usage(
-      `--to ${to} names no port; write ${printEndpoint(printIp(destination.ip), 80)}, or --proto icmp for a ping`,
-    )
-  }
-  if (isIcmp && destination.port !== undefined) {
-    throw usage(`--to ${to} names a port, and a ping has none; write --to ${printIp(destination.ip)}`)
-  }
-  if (isIcmp && source?.port !== undefined) {
-    throw usage(`--source ${from} names a port, and a ping has none; write --source ${printIp(source.ip)}`)
-  }
-}
-
-function parsePlace(flag: string, text: string): Place {
-  const parsed = parseEndpoint(text)
-  if (parsed !== undefined) return parsed
-  const address = /^\[([^\]]*)\]/.exec(text)?.[1] ?? (text.split(':').length === 2 ? (text.split(':')[0] ?? '') : text)
-  const port = /^(?:\[[^\]]*\]|[^:]*):(.*)$/.exec(text)?.[1]
-  const isPortBad = port !== undefined && !(/^\d+$/.test(port) && Number(port) <= 65535) && !text.includes('::')
-  const why = isPortBad ? `"${port}" is not a port from 0 to 65535` : explainBadIp(address)
-  throw usage(`${flag} ${text}: ${why}; write IP:PORT, or [IP]:PORT for IPv6`)
 }

@@ -1,33 +1,33 @@
 /** `portolan trace`: where a packet goes in a node's rules, and why. */
+
 import { type Command, Option } from 'commander'
-import { dump } from 'js-yaml'
 import { Failure } from '#base/failure'
-import { type Ip, printEndpoint, printIp } from '#base/ip'
+import { familyOf, type Ip, printEndpoint, printIp } from '#base/ip'
 import type { Packet } from '#model/packet'
-import type { VerdictKind } from '#model/trace'
+import { queryTrace, queryTraceAll } from '#query/trace/trace'
+import { tracePacket } from '#query/trace/trace-packet'
 import { printTrace } from '#trace/print/print-trace'
-import { traceRuleset } from '#trace/trace-ruleset'
-import { recogniseNode } from '#verify/recognise-node'
-import { withholdVerdict } from '#verify/withhold-verdict'
 import type { CommandContext, ExitCode } from '../command'
-import { type ClusterInput, readClusterInput } from '../input/read-inputs'
+import { contextOf, readQueryObjects } from '../input/read-context'
+import { readRulesets, refuseTooLarge } from '../input/read-inputs'
+import type { Objects } from '../input/read-inputs-objects'
 import { findCluster, meansCluster } from '../input/read-inputs-objects'
 import type { Io } from '../io'
 import {
+  addCoverageOption,
   addObjectOptions,
   addProxyOptions,
   addSlicesOption,
   asInterface,
   asIp,
+  asNamespace,
   asNumber,
   asText,
   collect,
 } from '../options'
-import { printFindings } from '../print-findings'
-import { addressOf } from '../service/service-address'
-import { knownOf, markAssumed, traceAll } from './trace-all'
-import { readTraceRules, type TraceRules } from './trace-rules'
-import { checkFamily, checkUsage, type IsGiven, packetOf, type TraceOptions } from './trace-usage'
+import { printReport, withCoverage } from '../print-report'
+import { printSurvey } from './print-survey'
+import { checkFamily, checkUsage, type IsGiven, type TraceOptions } from './trace-usage'
 
 export function addTrace(program: Command, { io, end }: CommandContext): void {
   const command = program
@@ -44,7 +44,7 @@ export function addTrace(program: Command, { io, end }: CommandContext): void {
     )
     .option(
       '--to <ip[:port]>',
-      'the destination; [ip]:port for IPv6; with --from also NAMESPACE/NAME[:PORT] of a Service',
+      'the destination; [ip]:port for IPv6; with objects also a Service, pod, workload or node',
     )
     .option('--all', 'every destination that the rules translate or refuse, as a table')
     .addOption(
@@ -69,7 +69,14 @@ export function addTrace(program: Command, { io, end }: CommandContext): void {
     .option('--simulate <count>', 'draw that many connections', asNumber(1, 100_000_000))
     .option('--seed <seed>', 'seed of the draws', asNumber(0, 4294967295), 1)
     .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'wide', 'json', 'yaml']).default('text'))
-  addProxyOptions(addSlicesOption(addObjectOptions(command)))
+    .addOption(
+      new Option(
+        '--datapath <which>',
+        'the kube-proxy mode of computed rules (default: detected, else iptables)',
+      ).choices(['iptables', 'nftables']),
+    )
+    .option('-n, --namespace <name>', 'the namespace of a target that names none', asNamespace)
+  addCoverageOption(addProxyOptions(addSlicesOption(addObjectOptions(command))))
   command.action(async (options: TraceOptions) => {
     end(await runTrace(io, options, (name) => command.getOptionValueSource(name) === 'cli'))
   })
@@ -83,21 +90,37 @@ function asMark(text: string): number {
 
 async function runTrace(io: Io, options: TraceOptions, isGiven: IsGiven): Promise<ExitCode> {
   checkUsage(options, isGiven)
-  const input = await readInput(io, options)
-  if (options.to === undefined) return traceAll(io, { options, input, isGiven })
-  const packet = packetOf(options, addressOf(options.to, { options, input }))
-  const { family } = packet.destination
-  checkFamily(options, family, isGiven)
-  return traceOne(io, options, { packet, rules: await readTraceRules(io, options, { input, families: [family] }) })
+  const { to, ruleset, node, output } = options
+  const objects = await readInput(io, options)
+  const rules = ruleset === undefined ? [] : [await readRulesets(io, ruleset, options)]
+  const context = await contextOf(io, options, { objects, rules })
+  const nodeIps = options.nodeIp?.map(printIp)
+  if (to === undefined) {
+    const family = isGiven('family') ? options.family : undefined
+    const [cidr] = options.clusterCidr ?? []
+    checkFamily(options, family ?? (cidr === undefined ? options.family : familyOf(cidr)), isGiven)
+    // Measured: the results for 150,000 destinations (107 MB of rules) take 2.5 GB.
+    refuseTooLarge('--all', { size: rules[0]?.size ?? 0, heapPerCharacter: 25 })
+    const report = queryTraceAll(context, { node, nodeIps, family })
+    return printReport(io, report, output, () => printSurvey(report, output === 'wide'))
+  }
+  const request = { ...options, to, nodeIps, protocol: options.proto }
+  checkFamily(options, tracePacket(context, request).destination.family, isGiven)
+  const report = queryTrace(context, request)
+  const { result, packet, computed } = report
+  const title = `${titleOf(packet)}${computed === undefined ? '' : `, in ${computed}`}`
+  return printReport(io, report, output, () =>
+    withCoverage(printTrace(result, { title, isWide: output === 'wide' }), result.coverage, 1),
+  )
 }
 
 /** Rules of a file need no objects; computed ones rest on them. */
-async function readInput(io: Io, options: TraceOptions): Promise<ClusterInput | undefined> {
+async function readInput(io: Io, options: TraceOptions): Promise<Objects | undefined> {
   if (options.from === undefined && !meansCluster(options)) {
     if (options.ruleset !== undefined) return undefined
     if ((await findCluster(options)) === undefined) throw noRules()
   }
-  return readClusterInput(io, options, { command: 'trace' })
+  return readQueryObjects(io, options, { command: 'trace', targets: [options.to, options.source] })
 }
 
 function noRules(): Failure {
@@ -105,34 +128,6 @@ function noRules(): Failure {
     'usage.bad-argument',
     'no rules are named; add --ruleset with the output of iptables-save, or objects to compute them from: --from FILE, or their cluster with --kubeconfig',
   )
-}
-
-type One = { readonly packet: Packet; readonly rules: TraceRules }
-
-function traceOne(io: Io, options: TraceOptions, { packet, rules }: One): ExitCode {
-  const known = knownOf(rules)
-  const { value: traced, findings } = traceRuleset({
-    ...known,
-    packet,
-    ...(options.nodeLocal === true ? { isNodeLocal: true } : {}),
-    ...(options.localSource === true ? { isLocalSource: true } : {}),
-    ...(options.simulate === undefined ? {} : { simulate: { count: options.simulate, seed: options.seed } }),
-  })
-  const told = [...rules.findings, ...recogniseNode(rules)]
-  const codes = new Set(told.map((finding) => finding.code))
-  const family = packet.destination.family
-  const value = withholdVerdict(markAssumed(traced, rules.assumed), { ...known, family, codes })
-  printFindings(io, [...told, ...findings])
-  const title = `${titleOf(packet)}${rules.computed === undefined ? '' : `, in ${rules.computed}`}`
-  if (options.output === 'json') io.out(`${JSON.stringify(value, undefined, 2)}\n`)
-  else if (options.output === 'yaml') io.out(dump(value))
-  else io.out(printTrace(value, { title, isWide: options.output === 'wide' }))
-  return codeOf(value.verdict.kind)
-}
-
-function codeOf(kind: VerdictKind): ExitCode {
-  if (kind === 'allowed') return 0
-  return kind === 'unknown' ? 3 : 1
 }
 
 function titleOf(packet: Packet): string {

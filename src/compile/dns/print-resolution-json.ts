@@ -19,7 +19,7 @@ export type AttemptJson = {
   readonly unsure?: readonly string[]
 }
 
-export function resolutionJson(resolution: ClusterResolution, hints: readonly string[]): object {
+export function resolutionJson(resolution: ClusterResolution, hints: readonly string[]) {
   const { lookup, outcome, attempts, queries, answers, found, seconds, advice, unsure, hostsEntry, passes } = resolution
   return {
     name: lookup.name,

@@ -103,3 +103,14 @@ export type SetUpdate = {
 export type Dumped = { readonly line?: number; readonly text?: string; readonly handle?: number }
 
 export type Rule = Dumped & { readonly statements: readonly Statement[]; readonly comment?: string }
+
+export const unreadTarget = '(unreadable)'
+
+/** Takes the place of a rule that is missing or cannot be parsed. The verdict of a packet that reaches it is unknown. */
+export function unreadNftRule(line: number | undefined): Rule {
+  return {
+    statements: [{ kind: 'xt', type: 'target', name: unreadTarget }],
+    text: unreadTarget,
+    ...(line !== undefined && { line }),
+  }
+}

@@ -1,9 +1,11 @@
 /** Tells which namespaces the input lacks where policies select namespaces by labels: then answers rest on those labels. */
+
 import { countOf, listOf } from '#base/text'
 import type { Draft } from '#manifests/draft'
 import { manifestFinding } from '#manifests/findings'
 import { namespaceNameLabel } from '#manifests/kinds/namespace'
 import { type CiliumPolicy, ciliumSections, namespaceLabelPrefix } from '#model/cilium-policy'
+import type { Cluster } from '#model/cluster'
 import { type Meta, refOf } from '#model/meta'
 import type { NetworkPolicy } from '#model/network-policy'
 import type { LabelSelector } from '#model/selector'
@@ -71,4 +73,10 @@ function findCiliumAsker({ meta, specs }: CiliumPolicy): Asker | undefined {
 function isNamespaceLabel(key: string): boolean {
   const plain = key.replace(/^(?:k8s|any):/, '')
   return plain.startsWith(namespaceLabelPrefix) && plain !== `${namespaceLabelPrefix}${namespaceNameLabel}`
+}
+
+/** Policies that select namespaces by a label other than the name. */
+export function policiesUsingNamespaceLabels(cluster: Cluster): readonly Meta[] {
+  const kubernetes = [...cluster.networkPolicies.values(), ...cluster.tierPolicies.values()].map(findAsker)
+  return [...kubernetes, ...[...cluster.ciliumPolicies.values()].map(findCiliumAsker)].flatMap((one) => one?.meta ?? [])
 }

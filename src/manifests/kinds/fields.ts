@@ -11,6 +11,8 @@ export type Reading = {
   readonly findings: Finding[]
   /** What was said of it: a field may be read twice, but is told once. */
   told?: Set<string>
+  /** A field had the wrong shape and was dropped. */
+  hasLostField?: boolean
   namespace: string
   name: string
 }
@@ -58,7 +60,10 @@ export function mapsAt(fields: Fields, key: string): readonly Fields[] {
   for (let index = 0; index < items.length; index++) {
     const values = items[index]
     if (isRecord(values)) entries.push({ reading: fields.reading, values, parent: fields, key, index })
-    else report(fields, `${key}[${index}]`, { message: wrongType(values, 'a map') })
+    else {
+      fields.reading.hasLostField = true
+      report(fields, `${key}[${index}]`, { message: wrongType(values, 'a map') })
+    }
   }
   return entries
 }
@@ -234,6 +239,7 @@ export function report(fields: Fields, key: string, told: Report): void {
 }
 
 function reportType(fields: Fields, key: string, wanted: string): void {
+  fields.reading.hasLostField = true
   report(fields, key, { message: wrongType(fields.values[key], wanted) })
 }
 

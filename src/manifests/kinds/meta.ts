@@ -84,6 +84,7 @@ function mendLabels(map: Fields): Labels {
       const message = `${value} stands where text is wanted; it is read as "${value}"`
       report(map, label, { code: 'manifest.bad-label', message, hint: `put it in quotes: "${value}"` })
     } else {
+      map.reading.hasLostField = true
       report(map, label, { code: 'manifest.bad-label', message: wrongType(value, 'text') })
     }
   }

@@ -1,8 +1,10 @@
 /** Pods, and the pod specs inside workloads: containers and their ports, placement, addresses, readiness. */
+
 import type { Meta } from '#model/meta'
 import type { Container, ContainerPort, DnsOption, Pod, PodDnsConfig, PodPhase } from '#model/pod'
 import type { Protocol } from '#model/service'
 import { addressAt, addressesAt, addressesIn } from './addresses'
+import { parseComponent } from './component'
 import {
   conditionAt,
   type Fields,
@@ -111,6 +113,8 @@ function parseContainers(spec: Fields, key: string): readonly Container[] {
     const container: Writable<Container> = { name: nameAt(entry, 'name') ?? '', ports: parseContainerPorts(entry) }
     const restartPolicy = nameAt(entry, 'restartPolicy')
     if (restartPolicy !== undefined) container.restartPolicy = restartPolicy
+    const component = parseComponent(entry.values)
+    if (component !== undefined) container.component = component
     containers.push(container)
   }
   return containers

@@ -1,6 +1,10 @@
 /** From the value of one document to the objects in it: a single object, an array, a List, or Lists inside Lists. */
+
 import type { Finding, Origin } from '#base/finding'
+import { printOrigin } from '#base/finding'
 import { manifestFinding } from '#manifests/findings'
+import type { Gap } from '#model/gap'
+import { unparsableGap } from '../gaps/unparsable-text'
 import { describeValue, isRecord, type RawObject, type RawRecord } from './raw-object'
 
 /** What is gathered from a text; `seenLists` keeps a List that YAML aliases repeat from being walked again. */
@@ -10,6 +14,8 @@ export type Gathered = {
   readonly seenLists: Set<unknown>
   /** There was a List: without items it still answers that there are none. */
   hasList: boolean
+  readonly listKinds: Set<string>
+  readonly gaps: Gap[]
 }
 
 /** What an item of a List inherits from it; a plain List tells no kind. */
@@ -80,6 +86,7 @@ function isList(kind: string, value: RawRecord): boolean {
 function tellOtherCase(kind: string, value: RawRecord, { origin }: Place, into: Gathered): void {
   const key = Object.keys(value).find((name) => name.toLowerCase() === 'items')
   if (key === undefined) return
+  into.gaps.push(unparsableGap('', origin))
   const message = `a ${kind} has ${describeValue(key)} where items is wanted; it is left out, as the API server leaves it out`
   into.findings.push(manifestFinding('manifest.wrong-type', { message, path: key, origin, hint: 'write items' }))
 }
@@ -101,10 +108,12 @@ function gatherList(list: List, place: Place, into: Gathered): void {
   if (!Array.isArray(items)) {
     const message = `${describeValue(items)} stands where the items of a ${list.kind} are wanted; it is left out`
     const hint = 'write the items as a list'
+    into.gaps.push(unparsableGap('', place.origin))
     into.findings.push(manifestFinding('manifest.wrong-type', { message, path: 'items', origin: place.origin, hint }))
     return
   }
   into.hasList = true
+  into.listKinds.add(list.kind)
   gatherItems({ items, name: 'items' }, { ...place, list: inherited }, into)
 }
 
@@ -136,6 +145,7 @@ function gatherItems({ items, name }: Items, place: Place, into: Gathered): void
 }
 
 function reportNoKind(value: RawRecord, place: Place, into: Gathered): void {
+  if ('metadata' in value || 'spec' in value) into.gaps.push(unparsableGap('', place.origin))
   const isHalfObject = 'apiVersion' in value || 'metadata' in value || 'kind' in value
   const message = isHalfObject
     ? `the object has no readable kind (${describeValue(value.kind)}), and is left out`
@@ -150,6 +160,12 @@ function reportNoKind(value: RawRecord, place: Place, into: Gathered): void {
 }
 
 function reportStatus(value: RawRecord, place: Place, into: Gathered): void {
+  into.gaps.push({
+    reason: 'unreadable',
+    origin: place.origin,
+    message: `${printOrigin(place.origin)} contains an API error instead of objects`,
+    hint: 'run the kubectl command again',
+  })
   into.findings.push(
     manifestFinding('manifest.api-error', {
       message: `this is an error that the API server answered (${describeValue(value.message)}), not the objects`,

@@ -29,7 +29,7 @@ describe('reading one YAML document', () => {
     ['a: 1\na: 2\n', 2, 'a key stands twice in one map', 'delete one'],
     [`a: ${'['.repeat(200)}`, 1, 'it is nested more than 100 levels deep', 'check how the file was made'],
   ])('%j is refused at line %d: %s', (text, line, reason, hint) => {
-    expect(parse(text)).toEqual({ line, reason, hint })
+    expect(parse(text)).toMatchObject({ line, reason, hint })
   })
 
   test('a template is told as one, with the tool that renders it', () => {

@@ -2,7 +2,12 @@
 import { CORE_SCHEMA, defineScalarTag, intCoreTag, load, mergeTag, YAMLException } from 'js-yaml'
 import type { YamlDocument } from './split-yaml'
 
-export type YamlProblem = { readonly line: number; readonly reason: string; readonly hint: string }
+export type YamlProblem = {
+  readonly line: number
+  readonly reason: string
+  readonly hint: string
+  readonly text: string
+}
 
 /** kubectl reads a number with a leading zero as octal, where YAML 1.2 would not: `010` is 8. */
 const intTag = defineScalarTag<number>('tag:yaml.org,2002:int', {
@@ -25,7 +30,12 @@ const mostCharacters = 64 * 1024 * 1024
 export function parseYaml(document: YamlDocument): { readonly value: unknown } | YamlProblem {
   if (document.text.length > mostCharacters) {
     const reason = 'it is larger than 64 MB, the most that one YAML document may have'
-    return { line: document.contentLine, reason, hint: 'take it as JSON (kubectl get -o json), or split it' }
+    return {
+      line: document.contentLine,
+      reason,
+      text: document.text,
+      hint: 'take it as JSON (kubectl get -o json), or split it',
+    }
   }
   try {
     return { value: load(document.text, { schema, ...limits }) }
@@ -39,7 +49,7 @@ function explain(document: YamlDocument, error: unknown): YamlProblem {
   const line = mark === undefined ? document.contentLine : document.line + mark.line
   const text = mark === undefined ? '' : lineAt(document.text, mark.position)
   const reason = error instanceof YAMLException ? error.reason : 'it is nested too deeply'
-  return { line, ...reword(reason, text, document.text) }
+  return { line, text: document.text, ...reword(reason, text, document.text) }
 }
 
 /** js-yaml's reasons in our words, with what to do; others are passed on. */

@@ -1,39 +1,15 @@
-/** The walker of `portolan path` between nodes that run kube-proxy, and the state that it is given. */
-import { basename } from 'node:path'
-import { Failure } from '#base/failure'
+/** Parses the conntrack entries and session affinity lists given for kube-proxy nodes. */
+
 import type { Finding } from '#base/finding'
 import { countOf } from '#base/text'
-import type { GivenState, PathAsked } from '#cli/path/path-asked'
 import type { Cluster } from '#model/cluster'
-import type { StateRow, Walk } from '#model/walk'
+import type { StateRow } from '#model/walk'
 import { journeyFinding } from '#trace/journey/findings'
-import { type JourneyWorld, journeyWorld } from '#trace/journey/journey-world'
-import { walkJourney } from '#trace/journey/walk-journey'
 import { type ConntrackEntry, parseConntrackLines } from '#trace/netfilter/conntrack-entry'
+import { QueryError } from '../query-error'
 
-/** A world serves many packets. */
-export function journeyOf(asked: Omit<PathAsked, 'question'>): JourneyWorld {
-  const { cluster, slices, datapath, kubeProxy } = asked
-  const { conntrack, remembered } = readState(asked)
-  return journeyWorld({
-    cluster,
-    slices,
-    datapath: datapath === 'nftables' ? 'nftables' : 'iptables',
-    settings: kubeProxy?.settings ?? {},
-    ...(kubeProxy?.layout !== undefined && { layout: kubeProxy.layout }),
-    ...(kubeProxy?.serviceCidrs !== undefined && { serviceCidrs: kubeProxy.serviceCidrs }),
-    rulesets: kubeProxy?.rulesets ?? new Map(),
-    conntrack,
-    remembered,
-    seed: 1,
-  })
-}
-
-export function walkKubeProxy(asked: PathAsked): Walk {
-  const walked = walkJourney(journeyOf(asked), asked.question)
-  const { findings } = readState(asked)
-  return { ...walked, findings: [...(asked.kubeProxy?.findings ?? []), ...findings, ...walked.findings] }
-}
+/** One text of `--state`, and the node whose rows they are where it is named. */
+export type GivenState = { readonly node?: string; readonly file: string; readonly text: string }
 
 type State = {
   readonly conntrack: ReadonlyMap<string, readonly ConntrackEntry[]>
@@ -41,7 +17,7 @@ type State = {
   readonly findings: readonly Finding[]
 }
 
-function readState({ state, cluster }: Pick<PathAsked, 'state' | 'cluster'>): State {
+export function parseKubeProxyState(cluster: Cluster, state: readonly GivenState[]): State {
   const conntrack = new Map<string, readonly ConntrackEntry[]>()
   const remembered: StateRow[] = []
   const findings: Finding[] = []
@@ -68,10 +44,10 @@ function nodeOf({ node, file }: GivenState, { nodes }: Cluster): string {
   const [only, second] = nodes.keys()
   if (node !== undefined) return node
   if (only !== undefined && second === undefined) return only
-  throw new Failure('usage.bad-argument', `--state ${file} is of no node; write NODE=FILE`)
+  throw new QueryError('usage.bad-argument', `--state ${file} is of no node; write NODE=FILE`)
 }
 
 /** Lists are files under /proc/net/xt_recent that are named after them. */
 function recentList({ file, text }: GivenState): string | undefined {
-  return /^src=\S+ ttl: \d+ last_seen:/.test(text.trimStart()) ? basename(file) : undefined
+  return /^src=\S+ ttl: \d+ last_seen:/.test(text.trimStart()) ? file.split(/[\\/]/).at(-1) : undefined
 }

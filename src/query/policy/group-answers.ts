@@ -41,7 +41,9 @@ export type AnswerJson = {
 }
 
 /** `pairs` is there where several pods differ. */
-export function answersJson(answers: readonly RouteAnswer[]): AnswerJson & { readonly pairs?: readonly unknown[] } {
+export function answersJson(
+  answers: readonly RouteAnswer[],
+): AnswerJson & { readonly pairs?: readonly (AnswerJson & { readonly source: string; readonly target: string })[] } {
   const whole = jsonOf(summaryOf(answers))
   if (groupAnswers(answers).length === 1) return whole
   const pairs = answers.map(({ route, answer }) => ({

@@ -1,5 +1,5 @@
 /** The connections that a source, a target and a port stand for: every pod with every pod, and a Service's port with its backends. */
-import { Failure } from '#base/failure'
+
 import { type Family, printIp } from '#base/ip'
 import { countOf, listOf } from '#base/text'
 import type { PolicyProtocol } from '#compile/policy/policy-rule'
@@ -10,6 +10,7 @@ import { isHeadless, type Service } from '#model/service'
 import type { Party, PartyConnection } from '#trace/policy/party'
 import { commonFamilies, familiesOf, namedPorts } from '#trace/policy/party-facts'
 import { type Backend, routesOf, type ServiceRoute } from '#verify/policy/service-rows'
+import { badRequest, QueryError } from '../query-error'
 import type { NamedParty, PolicyEnd } from './resolve-target'
 
 /** `TCP 8080` is what is asked of the target, after translation. */
@@ -34,7 +35,7 @@ type Input = { readonly cluster: Cluster; readonly slices: readonly EndpointSlic
 
 export function routesBetween(input: Input, request: RouteRequest): Routes {
   const { source, target } = request
-  if (source.kind === 'service') throw usage(`--source: ${source.name} sends nothing; name its pods`)
+  if (source.kind === 'service') throw badRequest(`--source: ${source.name} sends nothing; name its pods`)
   const notes = [source.note, target.note].filter((note) => note !== undefined)
   const reached =
     target.kind === 'service' ? throughService(input, target.service, request) : directly(target.parties, request)
@@ -57,7 +58,7 @@ export function routesBetween(input: Input, request: RouteRequest): Routes {
   // family that it has not, where there is another.
   const others = preferring(pairs, ({ isSamePod }) => !isSamePod)
   const [first, ...rest] = preferring(others, (route) => canBe(input.cluster, route))
-  if (first === undefined) throw usage('there is nothing to connect')
+  if (first === undefined) throw badRequest('there is nothing to connect')
   return { routes: [first, ...rest], notes: [...notes, ...reached.notes] }
 }
 
@@ -88,11 +89,9 @@ function canBe(cluster: Cluster, { source, connection: { family } }: Route): boo
 function checkFamilies([source]: readonly NamedParty[], ends: Reached['ends']): void {
   const told = ends.flatMap(({ target }) => target.family ?? [])
   if (source?.family === undefined || told.length === 0 || told.includes(source.family)) return
-  throw usage('--source and --to are addresses of two families, so that no packet goes between them; name two of one')
-}
-
-function usage(sentence: string): Failure {
-  return new Failure('usage.bad-argument', sentence)
+  throw badRequest(
+    '--source and --to are addresses of two families, so that no packet goes between them; name two of one',
+  )
 }
 
 function isSame(a: Party, b: Party): boolean {
@@ -108,10 +107,10 @@ function directly(parties: readonly NamedParty[], { protocol, port }: RouteReque
   if (protocol === 'ICMP' || protocol === 'ICMPv6') {
     const usual = protocol === 'ICMP' ? 8 : 128
     const type = port === undefined ? usual : numberOf(port)
-    if (type === undefined || type > 255) throw usage(`--port ${port}: of ICMP the port is the type, 0 to 255`)
+    if (type === undefined || type > 255) throw badRequest(`--port ${port}: of ICMP the port is the type, 0 to 255`)
     return { ends: parties.map((target) => ({ target, port: type })), notes: [] }
   }
-  if (port === undefined) throw usage('no port is named; add --port with the port of the pod')
+  if (port === undefined) throw badRequest('no port is named; add --port with the port of the pod')
   const number = numberOf(port)
   return { ends: parties.map((target) => ({ target, port: number ?? portNamed(target, port, protocol) })), notes: [] }
 }
@@ -129,13 +128,15 @@ function portNamed({ name, party }: NamedParty, wanted: string, protocol: Policy
     own.length === 0
       ? 'it has none with a name'
       : `it has ${listOf(own.map((one) => `${one.name} (${one.protocol} ${one.port})`))}`
-  throw usage(`--port ${wanted}: ${name} has no such port over ${protocol}: ${known}`)
+  throw badRequest(`--port ${wanted}: ${name} has no such port over ${protocol}: ${known}`)
 }
 
 function throughService({ cluster, slices }: Input, service: Service, request: RouteRequest): Reached {
   const key = keyOf(service.meta)
   if (service.type === 'ExternalName') {
-    throw usage(`--to ${key}: the Service is a name for ${service.externalName ?? 'another host'}; name its address`)
+    throw badRequest(
+      `--to ${key}: the Service is a name for ${service.externalName ?? 'another host'}; name its address`,
+    )
   }
   const own = slices.filter(
     ({ meta }) => meta.namespace === service.meta.namespace && meta.labels[serviceNameLabel] === service.meta.name,
@@ -145,7 +146,7 @@ function throughService({ cluster, slices }: Input, service: Service, request: R
   const route = { ...whole, backends: whole.backends.filter((one) => family === undefined || one.family === family) }
   const [first, ...rest] = route.backends
   if (first === undefined) {
-    throw new Failure(
+    throw new QueryError(
       'usage.not-found',
       `Service ${key} has no backends for port ${route.port}, so that no policy is asked: the connection is refused; see portolan explain ${key}`,
     )
@@ -176,7 +177,7 @@ function routeOf(service: Service, routes: readonly ServiceRoute[], { port, prot
     routes.map(({ name, port: number, protocol: over }) => `${name === '' ? '' : `${name} `}${number}/${over}`),
   )
   const key = keyOf(service.meta)
-  throw usage(
+  throw badRequest(
     route === undefined
       ? `Service ${key} has no such port over ${protocol}; it has ${shown}`
       : `Service ${key} has several ports: ${shown}; add --port`,

@@ -1,5 +1,5 @@
 /** SOURCE and TARGET of `portolan path` as the two ends of a packet: names, addresses, ports. */
-import { Failure } from '#base/failure'
+
 import { explainBadIp, type Family, type Ip, isSameIp, parseEndpoint, parseIp, printIp } from '#base/ip'
 import { compareText, listOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
@@ -9,7 +9,9 @@ import { namedPorts, type Pod } from '#model/pod'
 import { isHeadless, type Service } from '#model/service'
 import type { WalkEnd, WalkInner, WalkProtocol, WalkQuestion } from '#model/walk'
 import { hasEnded } from '#trace/policy/party-facts'
+import { badRequest } from '../query-error'
 import { parseEnd } from './resolve-target'
+import { internetAddresses, isInternet, splitPort } from './target-syntax'
 
 export type PathWords = {
   readonly source: string
@@ -37,12 +39,6 @@ type Named = {
   readonly isByName: boolean
 }
 
-/** Addresses of the internet where none is named: a public resolver's as a server, documentation's (RFC 5737, 3849) as a client. */
-const outside = {
-  server: ['8.8.8.8', '2001:4860:4860::8888'],
-  client: ['198.51.100.7', '2001:db8::7'],
-} as const
-
 export function readEnds(cluster: Cluster, words: PathWords): PathEnds {
   const notes: string[] = []
   const { text, port } = splitPort(words.target)
@@ -65,7 +61,7 @@ export function readEnds(cluster: Cluster, words: PathWords): PathEnds {
   }
   notes.push(...checkAbout(question), ...noteUnanswered(question))
   if (question.entryNode !== undefined && (source.pod !== undefined || source.node !== undefined)) {
-    throw usage(`--node is where a packet from outside comes in, and ${source.name} is inside; leave it out`)
+    throw badRequest(`--node is where a packet from outside comes in, and ${source.name} is inside; leave it out`)
   }
   return { question, notes }
 }
@@ -82,27 +78,14 @@ function checkAbout({ about, protocol, port, destination: { ip } }: WalkQuestion
   const isError = protocol === 'ICMP' ? [3, 11, 12].includes(port) : protocol === 'ICMPv6' && port < 128
   if (!isError) {
     const of = ip.family === 'ipv4' ? '--proto icmp --port 3' : '--proto icmpv6 --port 2'
-    throw usage(`--about is what an error of ICMP is about; add ${of} for one that says that a packet is too big`)
+    throw badRequest(`--about is what an error of ICMP is about; add ${of} for one that says that a packet is too big`)
   }
   if (about.source.family !== ip.family || about.destination.family !== ip.family) {
-    throw usage('--about tells a packet of another family than the error’s')
+    throw badRequest('--about tells a packet of another family than the error’s')
   }
   if (isSameIp(about.source, ip)) return []
   const [sender, receiver] = [printIp(about.source), printIp(ip)]
   return [`an error goes to whoever sent what it is about, which is ${sender} here, and not ${receiver}`]
-}
-
-function usage(sentence: string): Failure {
-  return new Failure('usage.bad-argument', sentence)
-}
-
-/** An address of IPv6 has its port behind brackets. */
-function splitPort(text: string): { readonly text: string; readonly port?: string } {
-  if (parseIp(text) !== undefined) return { text }
-  const [, inner = '', behind] = /^\[([^\]]*)\](?::(.*))?$/.exec(text) ?? []
-  if (inner !== '') return behind === undefined ? { text: inner } : { text: inner, port: behind }
-  const at = text.lastIndexOf(':')
-  return at < 0 || text.indexOf(':') !== at ? { text } : { text: text.slice(0, at), port: text.slice(at + 1) }
 }
 
 type EndSetting = {
@@ -115,12 +98,12 @@ type EndSetting = {
 
 function endOf(cluster: Cluster, text: string, { words, isTarget, notes, home }: EndSetting): Named {
   const flag = isTarget ? 'TARGET' : 'SOURCE'
-  if (/^(?:internet|outside|world)$/i.test(text)) return internet(isTarget)
+  if (isInternet(text)) return internet(isTarget)
   const endpoint = isTarget ? undefined : parseEndpoint(text)
-  if (endpoint?.port !== undefined) throw usage(`SOURCE ${text} has a port; name it with --sport ${endpoint.port}`)
+  if (endpoint?.port !== undefined) throw badRequest(`SOURCE ${text} has a port; name it with --sport ${endpoint.port}`)
   const ip = parseIp(text)
   if (ip !== undefined) return holderOf(cluster, ip)
-  if (/^[\d.]+$/.test(text) || text.includes(':')) throw usage(`${flag}: ${explainEnd(text, isTarget)}`)
+  if (/^[\d.]+$/.test(text) || text.includes(':')) throw badRequest(`${flag}: ${explainEnd(text, isTarget)}`)
   const setting = { cluster, semantics: 'k8s', namespace: words.namespace, flag, isTarget } as const
   const end = parseEnd(text, { ...setting, ...(home !== undefined && { home }) })
   if (end.kind === 'service') return serviceEnd(end.service)
@@ -132,7 +115,7 @@ function endOf(cluster: Cluster, text: string, { words, isTarget, notes, home }:
     const name = party.node.meta.name
     return { name: `node ${name}`, ips: ipsOf(nodeIps(party.node)), node: name, isByName: true }
   }
-  throw usage(`${flag} ${text} is no pod, workload, Service, node or address`)
+  throw badRequest(`${flag} ${text} is no pod, workload, Service, node or address`)
 }
 
 /** Why what has a colon, or nothing but digits, is no end. */
@@ -147,7 +130,11 @@ function explainEnd(text: string, isTarget: boolean): string {
 }
 
 function internet(isTarget: boolean): Named {
-  return { name: 'the internet', ips: ipsOf(isTarget ? outside.server : outside.client), isByName: false }
+  return {
+    name: 'the internet',
+    ips: ipsOf(isTarget ? internetAddresses.server : internetAddresses.client),
+    isByName: false,
+  }
 }
 
 function ipsOf(texts: readonly string[]): readonly Ip[] {
@@ -158,7 +145,7 @@ function podEnd(cluster: Cluster, pod: Pod): Named {
   const name = keyOf(pod.meta)
   const node = pod.nodeName === undefined ? undefined : cluster.nodes.get(pod.nodeName)
   const own = pod.podIPs.length > 0 || !pod.hostNetwork || node === undefined ? pod.podIPs : nodeIps(node)
-  if (own.length === 0) throw usage(`pod ${name} has no address, so that no packet comes from it or reaches it`)
+  if (own.length === 0) throw badRequest(`pod ${name} has no address, so that no packet comes from it or reaches it`)
   return { name, ips: ipsOf(own), pod, isByName: true, ...(pod.nodeName !== undefined && { node: pod.nodeName }) }
 }
 
@@ -177,10 +164,10 @@ function holderOf(cluster: Cluster, ip: Ip): Named {
 
 function serviceEnd(service: Service): Named {
   const name = `Service ${keyOf(service.meta)}`
-  if (service.type === 'ExternalName') throw usage(`${name} is of type ExternalName: it is a name alone`)
-  if (isHeadless(service)) throw usage(`${name} is headless: it has no address; name one of its pods`)
+  if (service.type === 'ExternalName') throw badRequest(`${name} is of type ExternalName: it is a name alone`)
+  if (isHeadless(service)) throw badRequest(`${name} is headless: it has no address; name one of its pods`)
   const ips = ipsOf(service.clusterIPs)
-  if (ips.length === 0) throw usage(`${name} has no cluster IP in the input`)
+  if (ips.length === 0) throw badRequest(`${name} has no cluster IP in the input`)
   return { name, ips, service, isByName: false }
 }
 
@@ -197,7 +184,9 @@ function familyBetween(source: Named, target: Named, words: PathWords): Family {
   const other = protocol === 'ICMP' ? 'ipv6' : 'ipv4'
   const isOther = asked !== undefined && [source, target].every(({ ips }) => ips.some((one) => one.family === other))
   const hint = isOther ? `; add --proto ${other === 'ipv6' ? 'icmpv6' : 'icmp'}` : hintBrackets(words.target)
-  throw usage(`${source.name} and ${target.name} have no addresses ${what}, so that no packet goes between them${hint}`)
+  throw badRequest(
+    `${source.name} and ${target.name} have no addresses ${what}, so that no packet goes between them${hint}`,
+  )
 }
 
 /** `fd00::1:80` is an address, too. */
@@ -209,7 +198,7 @@ function hintBrackets(target: string): string {
 
 function atFamily({ ips, pod, node, isByName }: Named, family: Family): WalkEnd {
   const ip = ips.find((one) => one.family === family) ?? ips[0]
-  if (ip === undefined) throw usage('an end has no address')
+  if (ip === undefined) throw badRequest('an end has no address')
   return {
     ip,
     isByName,
@@ -224,23 +213,23 @@ type Asked = { readonly port: number; readonly code?: number }
 function portOf(target: Named, words: PathWords, behind: string | undefined): Asked {
   const { protocol, port: flag } = words
   if (behind !== undefined && flag !== undefined && behind !== flag) {
-    throw usage(`TARGET names port ${behind} and --port ${flag}; leave one of them out`)
+    throw badRequest(`TARGET names port ${behind} and --port ${flag}; leave one of them out`)
   }
   const text = behind ?? flag
   if (protocol === 'ICMP' || protocol === 'ICMPv6') return icmpType(text, protocol)
   if (text === undefined) return { port: onlyPort(target, words) }
   if (/^\d+$/.test(text)) {
     if (Number(text) >= 1 && Number(text) <= 65535) return { port: Number(text) }
-    throw usage(`"${text}" is not a port from 1 to 65535`)
+    throw badRequest(`"${text}" is not a port from 1 to 65535`)
   }
-  if (text === '') throw usage(`TARGET ${words.target} ends in a colon; write the port behind it, or leave it out`)
+  if (text === '') throw badRequest(`TARGET ${words.target} ends in a colon; write the port behind it, or leave it out`)
   const [, number, proto] = /^([^/]+)\/(tcp|udp|sctp)$/i.exec(text) ?? []
   if (proto !== undefined)
-    throw usage(`port ${text} tells the protocol; write ${number}, and --proto ${proto.toLowerCase()}`)
+    throw badRequest(`port ${text} tells the protocol; write ${number}, and --proto ${proto.toLowerCase()}`)
   const named = namedPortsOf(target).find((one) => one.name === text && one.protocol === protocol)
   if (named !== undefined) return { port: named.port }
   const known = namedPortsOf(target).filter(({ name }) => name !== '')
-  throw usage(
+  throw badRequest(
     `${target.name} has no port "${text}" over ${protocol}: ${known.length === 0 ? 'its ports have no names' : `it has ${listOf(known.map(({ name, port, protocol: own }) => `${name} ${port}/${own}`).sort(compareText))}`}`,
   )
 }
@@ -252,7 +241,7 @@ function icmpType(text: string | undefined, protocol: WalkProtocol): Asked {
   if (isCode(type) && /^\d+(?:\/\d+)?$/.test(text) && (code === undefined || isCode(code))) {
     return { port: Number(type), ...(code !== undefined && { code: Number(code) }) }
   }
-  throw usage(`port ${text}: of ICMP the port is the type, 0 to 255, and may have a code, as in 3/4`)
+  throw badRequest(`port ${text}: of ICMP the port is the type, 0 to 255, and may have a code, as in 3/4`)
 }
 
 type KnownPort = { readonly name: string; readonly protocol: string; readonly port: number }
@@ -267,7 +256,7 @@ function onlyPort({ name, service }: Named, { protocol, target }: PathWords): nu
   const [first, second] = (service?.ports ?? []).filter((one) => one.protocol === protocol)
   if (first !== undefined && second === undefined) return first.port
   const ports = (service?.ports ?? []).map(({ port, protocol: own }) => `${port}/${own}`)
-  throw usage(
+  throw badRequest(
     ports.length === 0
       ? `no port is named; write TARGET:PORT, or --proto icmp for a ping${hintBrackets(target)}`
       : `${name} has ${listOf(ports)}; write which: TARGET:PORT`,

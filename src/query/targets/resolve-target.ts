@@ -1,5 +1,6 @@
-/** The two ends of a connection as the command line names them: pods, workloads, Services, nodes, addresses, entities. */
-import { Failure } from '#base/failure'
+/** Resolves a target (pod, workload, Service, node, address, `internet` or Cilium entity) for every query. */
+
+import { invariant } from '#base/invariant'
 import { canonicalIp, explainBadIp, type Family, type Ip, parseIp, printIp } from '#base/ip'
 import { compareText, listOf } from '#base/text'
 import { isEntity } from '#compile/identities/entities'
@@ -8,11 +9,14 @@ import { nodeIps } from '#model/node'
 import type { Pod } from '#model/pod'
 import { matchesSelector } from '#model/selector'
 import type { Service } from '#model/service'
+import { serviceAddresses } from '#model/service'
 import { workloadKey } from '#model/workload'
 import type { Party } from '#trace/policy/party'
-import { hasEnded } from '#trace/policy/party-facts'
+import { familiesOf, hasEnded } from '#trace/policy/party-facts'
 import { ownerOf } from '#verify/policy/pod-owner'
+import { badRequest, QueryError } from '../query-error'
 import { kindOf } from './kind-words'
+import { internetAddresses, isInternet } from './target-syntax'
 
 /** `family` is that of the address by which it is named, if it is. */
 export type NamedParty = { readonly name: string; readonly party: Party; readonly family?: Family }
@@ -23,6 +27,8 @@ export type PolicyEnd =
       readonly kind: 'parties'
       readonly name: string
       readonly parties: readonly [NamedParty, ...NamedParty[]]
+      /** The name of the workload, if the target is one. */
+      readonly workload?: string
       readonly note?: string
     }
   | {
@@ -44,15 +50,17 @@ export type EndSetting = {
   readonly isTarget: boolean
 }
 
-const forms = 'NS/POD, NS/KIND/NAME, NS/svc/NAME, node/NAME or an IP address'
+const forms = 'NS/POD, NS/KIND/NAME, NS/svc/NAME, node/NAME, an IP address or internet'
 
 export function parseEnd(text: string, setting: EndSetting): PolicyEnd {
   const parts = text.split('/')
   if (parts.some((part) => part === '') || parts.length > 3) {
-    throw usage(`${setting.flag} ${text === '' ? 'is empty; write one' : `${text} is none`} of ${forms}`)
+    throw badRequest(`${setting.flag} ${text === '' ? 'is empty; write one' : `${text} is none`} of ${forms}`)
   }
   const [first = '', second = '', third = ''] = parts
   if (parts.length === 1) return parseWord(text, setting)
+  const isKindFirst = parts.length === 3 && kindOf(first) === 'Service' && kindOf(second) === undefined
+  if (isKindFirst) return endOfKind(setting, { namespace: second, kind: first, name: third })
   if (parts.length === 3) return endOfKind(setting, { namespace: first, kind: second, name: third })
   if (isNodeWord(first)) return nodeEnd(setting, second)
   const isKind = kindOf(first) !== undefined && !setting.cluster.pods.has(text)
@@ -75,10 +83,6 @@ function namespaceFor({ cluster, namespace, home = namespace }: EndSetting, name
   return [home, namespace].find(holds) ?? home
 }
 
-function usage(sentence: string): Failure {
-  return new Failure('usage.bad-argument', sentence)
-}
-
 function isNodeWord(word: string): boolean {
   return /^(?:node|nodes|no)$/i.test(word)
 }
@@ -87,10 +91,11 @@ function parseWord(text: string, setting: EndSetting): PolicyEnd {
   const looksLikeIp = /^[\d.]+$|:/.test(text)
   const ip = canonicalIp(text)
   if (ip !== undefined) return addressEnd(setting, ip)
-  if (looksLikeIp) throw usage(`${setting.flag}: ${explainBadIp(text)}`)
+  if (looksLikeIp) throw badRequest(`${setting.flag}: ${explainBadIp(text)}`)
+  if (isInternet(text) && !(isEntity(text) && setting.semantics === 'cilium')) return internetEnd(setting)
   if (!isEntity(text)) return podEnd(setting, `${namespaceFor(setting, text)}/${text}`)
   if (setting.semantics === 'cilium') return single(text, { kind: 'entity', name: text })
-  throw usage(`${setting.flag} ${text} is an entity of Cilium; add --semantics cilium, or name ${forms}`)
+  throw badRequest(`${setting.flag} ${text} is an entity of Cilium; add --semantics cilium, or name ${forms}`)
 }
 
 function single(name: string, party: Party): PolicyEnd {
@@ -107,7 +112,7 @@ function byAddress(name: string, party: Party, ip: Ip): PolicyEnd {
 function addressEnd(setting: EndSetting, text: string): PolicyEnd {
   const { cluster, flag, isTarget } = setting
   const ip = parseIp(text)
-  if (ip === undefined) throw usage(explainBadIp(text))
+  if (ip === undefined) throw badRequest(explainBadIp(text))
   const node = [...cluster.nodes.values()].find((one) => nodeIps(one).includes(text))
   if (node !== undefined) {
     return byAddress(`node/${node.meta.name}`, { kind: 'node', node }, ip)
@@ -116,16 +121,11 @@ function addressEnd(setting: EndSetting, text: string): PolicyEnd {
   if (pod !== undefined) {
     return byAddress(nameOf(pod), { kind: 'pod', pod }, ip)
   }
-  const service = [...cluster.services.values()].find((one) => addressesOf(one).includes(text))
+  const service = [...cluster.services.values()].find((one) => serviceAddresses(one).includes(text))
   if (service === undefined) return single(text, { kind: 'address', ip })
   const end = serviceEnd(setting, `${service.meta.namespace}/${service.meta.name}`)
-  if (!isTarget) throw usage(`${flag} ${text} is the address of ${end.name}, which sends nothing; name its pods`)
+  if (!isTarget) throw badRequest(`${flag} ${text} is the address of ${end.name}, which sends nothing; name its pods`)
   return { ...end, family: ip.family, note: `${text} is an address of ${end.name}` }
-}
-
-function addressesOf(service: Service): readonly string[] {
-  const ingress = service.loadBalancerIngress.flatMap(({ ip }) => ip ?? [])
-  return [...service.clusterIPs, ...service.externalIPs, ...ingress]
 }
 
 function nodeEnd({ cluster, flag }: EndSetting, name: string): PolicyEnd {
@@ -135,13 +135,13 @@ function nodeEnd({ cluster, flag }: EndSetting, name: string): PolicyEnd {
 }
 
 /** Of names that differ in case alone the one that is meant is told. */
-function notFound(sentence: string, names: readonly string[], { noun, name }: Missing): Failure {
+function notFound(sentence: string, names: readonly string[], { noun, name }: Missing): QueryError {
   const sorted = [...names].sort(compareText)
   const meant = sorted.filter((one) => one.toLowerCase() === name.toLowerCase())
   const told = meant.length > 0 ? meant : sorted
   const verb = told.length === 1 ? 'there is' : 'there are'
   const known = told.length === 0 ? `the input has no ${noun}` : `${verb} ${listOf(told, mostNames)}`
-  return new Failure('usage.not-found', `${sentence}: ${known}`)
+  return new QueryError('usage.not-found', `${sentence}: ${known}`)
 }
 
 type Missing = { readonly noun: string; readonly name: string }
@@ -175,14 +175,15 @@ function podEnd(setting: EndSetting, key: string): PolicyEnd {
     if (workload !== undefined) {
       const words = [workload, second].flatMap((one) => (one === undefined ? [] : [one.kind.toLowerCase()]))
       const ways = [...words, ...(isService ? ['svc'] : [])].map((word) => `${namespace}/${word}/${name}`)
-      throw usage(`${flag} ${key} is no pod, and may mean others; write ${listOf(ways).replace(' and ', ' or ')}`)
+      throw badRequest(`${flag} ${key} is no pod, and may mean others; write ${listOf(ways).replace(' and ', ' or ')}`)
     }
-    if (isService) throw usage(`${flag} ${key} is no pod but a Service; write ${namespace}/svc/${name}`)
+    if (isService && isTarget) return serviceEnd(setting, key)
+    if (isService) throw badRequest(`${flag} ${key} is no pod but a Service; write ${namespace}/svc/${name}`)
     const near = [...cluster.pods.keys()].filter((other) => other.startsWith(`${namespace}/`))
     const sentence = `${flag} ${key}: no Pod has that name${otherMeaning(cluster, name)}`
     throw notFound(sentence, near.length > 0 ? near : [...cluster.pods.keys()], { noun: 'Pod', name: key })
   }
-  if (hasEnded(pod)) throw usage(`${flag} ${key}: the pod has ended (${pod.phase}) and holds no address`)
+  if (hasEnded(pod)) throw badRequest(`${flag} ${key}: the pod has ended (${pod.phase}) and holds no address`)
   return single(key, { kind: 'pod', pod })
 }
 
@@ -194,7 +195,7 @@ function endOfKind(setting: EndSetting, { namespace, kind: word, name }: Named):
   if (kind === 'Service') {
     const end = serviceEnd(setting, `${namespace}/${name}`)
     if (setting.isTarget) return end
-    throw usage(`${setting.flag} ${namespace}/${word}/${name} is a Service, which sends nothing; name its pods`)
+    throw badRequest(`${setting.flag} ${namespace}/${word}/${name} is a Service, which sends nothing; name its pods`)
   }
   return workloadEnd(setting, { namespace, kind: kind ?? word, name })
 }
@@ -217,9 +218,9 @@ function workloadEnd({ cluster, flag }: EndSetting, { namespace, kind, name }: N
     }))
   const [first, ...rest] = parties
   const shown = `${kind} ${namespace}/${name}`
-  if (first !== undefined) return { kind: 'parties', name: shown, parties: [first, ...rest] }
+  if (first !== undefined) return { kind: 'parties', name: shown, workload: name, parties: [first, ...rest] }
   if (cluster.workloads.has(workloadKey(kind, { namespace, name }))) {
-    throw new Failure('usage.not-found', `${flag}: ${shown} has no pods, in the input or implied`)
+    throw new QueryError('usage.not-found', `${flag}: ${shown} has no pods, in the input or implied`)
   }
   const known = [...cluster.workloads.values()].map(
     ({ kind: own, meta }) => `${meta.namespace}/${own.toLowerCase()}/${meta.name}`,
@@ -238,4 +239,27 @@ function belongsTo(cluster: Cluster, pod: Pod, { namespace, kind, name }: Named)
   const workload = cluster.workloads.get(workloadKey(kind, { namespace, name }))
   if (workload?.selector === undefined || pod.meta.ownerReferences.length > 0) return false
   return pod.meta.name.startsWith(`${name}-`) && matchesSelector(workload.selector, pod.meta.labels)
+}
+
+function internetEnd({ isTarget }: EndSetting): PolicyEnd {
+  const [first, ...rest] = internetAddresses[isTarget ? 'server' : 'client']
+    .flatMap((text) => parseIp(text) ?? [])
+    .map((ip): NamedParty => ({ name: `internet (${printIp(ip)})`, party: { kind: 'address', ip } }))
+  invariant(first !== undefined, 'the internet has an example address')
+  return { kind: 'parties', name: 'internet', parties: [first, ...rest] }
+}
+
+/** Narrows `internet` to its address in the first IP family of the other target. */
+export function inFamilyOf(cluster: Cluster, end: PolicyEnd, other: PolicyEnd): PolicyEnd {
+  if (end.kind === 'service' || end.parties[0].party.kind !== 'address') return end
+  const family =
+    other.kind === 'service'
+      ? (other.family ?? other.service.ipFamilies[0])
+      : (other.parties[0].family ?? familiesOf(cluster, other.parties[0].party)[0])
+  return {
+    ...end,
+    parties: [
+      end.parties.find(({ party }) => party.kind === 'address' && party.ip.family === family) ?? end.parties[0],
+    ],
+  }
 }

@@ -41,7 +41,7 @@ export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, questio
   }
   if (isFragmentationNeeded(draft, settings.policy.allowsFragmentationNeeded)) {
     const why = 'fragmentation needed always passes, and no entry is looked up (allow-icmp-frag-needed)'
-    tell(draft, at, [`asked ${direction} policy: allowed`, why])
+    tell(draft, at, [`asked ${direction} policy: allowed`, why], { policy: { direction, decision: 'allowed' } })
     return { proxyPort: 0 }
   }
   const port = packet.icmpType ?? packet.port
@@ -58,7 +58,10 @@ export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, questio
   const fate = judge(lookup, settings.policy.isAuthenticated)
   const doubt = settings.policy.isAudit ? undefined : doubtOf(node, question, { table, key, fate })
   if (doubt !== undefined) {
-    tell(draft, at, [`asked ${direction} policy`, whatWasFound(lookup, version)], { lookups })
+    tell(draft, at, [`asked ${direction} policy`, whatWasFound(lookup, version)], {
+      lookups,
+      policy: { direction, decision: 'unknown' },
+    })
     return { ending: unknown(draft, at, 'cilium.open-rule', doubt) }
   }
   if (fate === 'allow' && lookup !== undefined) {
@@ -66,15 +69,19 @@ export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, questio
     const parser = lookup.chosen.redirect?.parser
     tell(draft, at, [`asked ${direction} policy: allowed`, whyAllowed(lookup, { who, direction, version })], {
       lookups,
+      policy: { direction, decision: 'allowed' },
     })
     return { proxyPort: row?.proxyPort ?? 0, ...(parser !== undefined && { parser }) }
   }
   if (settings.policy.isAudit) {
     const what = `policy would drop it; policy-audit-mode lets it pass with verdict AUDIT`
-    tell(draft, at, [`asked ${direction} policy: audit`, what], { lookups })
+    tell(draft, at, [`asked ${direction} policy: audit`, what], { lookups, policy: { direction, decision: 'audit' } })
     return { proxyPort: 0 }
   }
-  tell(draft, at, [`asked ${direction} policy`, whatWasFound(lookup, version)], { lookups })
+  tell(draft, at, [`asked ${direction} policy`, whatWasFound(lookup, version)], {
+    lookups,
+    policy: { direction, decision: fate === 'perhaps' ? 'unknown' : 'denied' },
+  })
   return { ending: refuse(draft, at, { fate, lookup, table, question, who }) }
 }
 

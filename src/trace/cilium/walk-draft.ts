@@ -36,7 +36,7 @@ export type Draft = {
   hops: number
 }
 
-export type Told = {
+export type Told = Pick<WalkStep, 'point' | 'policy' | 'proxyPort'> & {
   readonly lookups?: readonly MapLookup[]
   readonly changes?: readonly HeaderChange[]
   readonly source?: RowSource
@@ -45,13 +45,16 @@ export type Told = {
 }
 
 export function tell(draft: Draft, at: WalkPlace, [did, because]: readonly [string, string], told: Told = {}): void {
-  const { lookups = [], changes = [], source, object, origin } = told
+  const { lookups = [], changes = [], source, object, origin, point, policy, proxyPort } = told
   const place = source === undefined ? {} : placeOf(source)
   draft.steps.push({
     at,
     did,
-    because,
+    because: point === undefined ? because : `${because} (${point})`,
     packet: walkPacket(draft.packet),
+    ...(point !== undefined && { point }),
+    ...(policy !== undefined && { policy }),
+    ...(proxyPort !== undefined && { proxyPort }),
     ...(lookups.length > 0 && { lookups }),
     ...(changes.length > 0 && { changes }),
     ...(place.object !== undefined && { object: place.object }),

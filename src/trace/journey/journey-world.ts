@@ -40,6 +40,8 @@ export type JourneySetting = {
   readonly remembered?: readonly StateRow[]
   /** For what the kernel draws at random: translated ports. */
   readonly seed: number
+  /** Defaults to the policies of the cluster under Kubernetes semantics. */
+  readonly policies?: PolicyWorld
 }
 
 export type StandingRules = GivenRules & {
@@ -71,7 +73,7 @@ export function journeyWorld(setting: JourneySetting): JourneyWorld {
   return {
     setting,
     places,
-    policies: preparePolicies(cluster, { semantics: kubernetesSemantics }),
+    policies: setting.policies ?? preparePolicies(cluster, { semantics: kubernetesSemantics }),
     unmasked: rangesWithoutMasquerade(cluster),
     isPlain: (node, to) => setting.rulesets?.has(node) !== true && focus(to).text === '',
     rulesOf: (node, to) => {

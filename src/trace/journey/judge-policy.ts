@@ -35,6 +35,7 @@ export function judgePolicy({ policies }: JourneyWorld, ask: PolicyAsk): PolicyS
   const step: WalkStep = {
     at: { node, device, hook: `policy ${direction}` },
     did: words[own.decision],
+    policy: { direction, decision: own.decision },
     because: because.sentence,
     packet: walkPacket(flight),
     ...(because.object !== undefined && { object: because.object }),

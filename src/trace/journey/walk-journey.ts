@@ -264,7 +264,7 @@ function afterRows({ remembered }: FlightWalk, { given, fresh, followed }: After
   ]
 }
 
-function findingsOf({ setting: { cluster } }: JourneyWorld, followed: Fate | undefined): readonly Finding[] {
+function findingsOf({ setting: { cluster }, policies }: JourneyWorld, followed: Fate | undefined): readonly Finding[] {
   const nodes = new Set((followed?.steps ?? []).flatMap(({ at }) => at.node ?? []))
   const unknown = [...nodes].filter((node) => !cluster.nodes.has(node))
   return [
@@ -277,12 +277,12 @@ function findingsOf({ setting: { cluster } }: JourneyWorld, followed: Fate | und
           ),
         ]
       : []),
-    ...(cluster.ciliumPolicies.size > 0
+    ...(cluster.ciliumPolicies.size > 0 && policies.semantics.name !== 'cilium'
       ? [
           journeyFinding(
             'path.cilium-policies',
             `${countOf(cluster.ciliumPolicies.size, 'policy', 'policies')} of Cilium’s in the input ${cluster.ciliumPolicies.size === 1 ? 'is' : 'are'} not asked here, as kube-proxy’s nodes know NetworkPolicies alone`,
-            'where Cilium runs, leave --datapath out',
+            'where Cilium runs, remove --semantics k8s',
           ),
         ]
       : []),

@@ -1,6 +1,8 @@
 /** What one statement does with the packets that came to it. */
+
 import type { Expression, Verdict } from '#compile/nftables/expression'
 import type { Statement } from '#compile/nftables/statement'
+import { unreadTarget } from '#compile/nftables/statement'
 import { type Path, untrack, withHop } from '../path'
 import { type Question, undecidable } from '../question'
 import { applyNatStatement, applyTproxyStatement } from './apply-nat-statement'
@@ -262,6 +264,11 @@ const passingTargets = new Set([
 ])
 
 function applyXtTarget(name: string, part: Part, place: NftPlace): StatementEffect {
+  if (name === unreadTarget)
+    return {
+      ...nothing,
+      ended: [endUnknown(part, place, 'the packet reaches a rule that is missing or cannot be parsed')],
+    }
   if (passingTargets.has(name)) return { ...nothing, goesOn: [part] }
   if (name === 'REJECT') return { ...nothing, ended: [finish(part, place, 'reject')] }
   if (name === 'MASQUERADE') {

@@ -170,7 +170,18 @@ export function changesOf({ lane, at, one, fate }: CaseView): readonly string[] 
       ? [deny]
       : [deny, `and so would any policy that closes ${who} for ${lane.direction} and does not allow it`]
   }
-  if (fate.drop === 133) return [`an ${lane.direction} rule ${side} in a policy that selects ${who} would let it pass`]
+  if (fate.drop === 133) {
+    const isolating = lane.policies.filter(({ isolates }) => isolates)
+    const hasOnlyDenyRules =
+      isolating.length > 0 &&
+      isolating.every(({ rules }) => rules.length > 0 && rules.every(({ action }) => action === 'deny'))
+    return [
+      ...(hasOnlyDenyRules
+        ? [`set enableDefaultDeny.${lane.direction} to false: a policy with only deny rules also turns on default deny`]
+        : []),
+      `an ${lane.direction} rule ${side} in a policy that selects ${who} would let it pass`,
+    ]
+  }
   if (fate.drop === 181 && fate.lookup !== undefined)
     return [`take it out of ${namesOf(fate.lookup.chosen)}: no allow rule can outweigh a deny`]
   if (fate.drop === 189) return ['authenticate both ends, or take authentication out of the rule']

@@ -223,6 +223,6 @@ function printState({ before, after }: Walk, { paint, printing }: Style): string
 }
 
 /** The walk as JSON prints it: what is absent is left out. */
-export function walkJson({ datapath, request, reply, before, after }: Walk): unknown {
+export function walkJson({ datapath, request, reply, before, after }: Walk): Omit<Walk, 'findings'> {
   return { datapath, request, ...(reply !== undefined && { reply }), before, after }
 }

@@ -351,9 +351,13 @@ describe('what stands around a listing', () => {
 })
 
 describe('what is wrong with a listing', () => {
-  test('a rule that cannot be read is left out, the rest stays', () => {
+  test('a rule that cannot be parsed becomes a placeholder, and the others remain', () => {
     const text = simple.replace('tcp dport 22 accept', 'tcp dport { 22, accept')
-    expect(chainOf(text).rules).toHaveLength(1)
+    expect(
+      chainOf(text)
+        .rules.map((rule) => rule.text === '(unreadable)')
+        .sort(),
+    ).toEqual([false, true])
     expect(read(text).findings[0]).toMatchObject({
       code: 'nft.bad-rule',
       severity: 'error',

@@ -70,7 +70,7 @@ export function skipBadStatement(reader: Reader, from: Place, code: FindingCode)
   if (end < cursor.text.length || cursor.text.endsWith('\n')) {
     const what = code === 'nft.bad-rule' ? 'rule' : 'line'
     const message = `${what} left out, because ${why}: ${excerpt(cursor.text.slice(from.at, cursor.endOfLine(from.at)).trim())}`
-    const hint = 'take the listing again; answers that would meet it may be wrong'
+    const hint = 'take the listing again; a verdict that depends on it is unknown'
     noteFinding(notes, code, { message, line: reader.lineAt(from.at), hint })
   }
   cursor.reset({ ...from, at: end })

@@ -1,6 +1,7 @@
 /** The blocks of a listing: a table with its objects, sets, flowtables and chains. */
 
 import type { Rule, Statement } from '../statement'
+import { unreadNftRule } from '../statement'
 import { parseBaseChain, parsePriority } from './parse-base-chain'
 import { chainOf, type DraftChain, type DraftTable, noteFinding } from './parse-draft'
 import { parseFlowtable, parseObject, takeObjectKind, takeWords } from './parse-object'
@@ -92,7 +93,7 @@ function skipBadElement(reader: Reader, from: number): void {
   const at = found?.index ?? cursor.text.length
   if (found !== null) {
     const message = `element left out, because ${why}: \`${cursor.text.slice(from, at).trim().slice(0, 80)}\``
-    const hint = 'take the listing again; packets that this element is for are judged as if it were not there'
+    const hint = 'take the listing again; a verdict that can depend on it is unknown'
     noteFinding(notes, 'nft.bad-element', { message, line: reader.lineAt(from), hint })
   }
   cursor.reset({ at, depth })
@@ -226,8 +227,10 @@ export function parseListedRule(reader: Reader, table: DraftTable, chain: string
   cursor.lookups = undefined
   const isWhole = cursor.word !== '' || cursor.text.endsWith('\n') || notes.signs.has('nft-script')
   if (cursor.failure !== undefined) {
+    const line = reader.lineAt(start.at)
     skipBadStatement(reader, start, 'nft.bad-rule')
-    return undefined
+    // The last line of a truncated listing is reported as truncation instead.
+    return cursor.word !== '' || cursor.text.endsWith('\n') ? unreadNftRule(line) : undefined
   }
   // Half a rule could say anything.
   if (!isWhole) return undefined

@@ -1,0 +1,83 @@
+/** Turns the flags of a command into the context of a query. */
+
+import { Failure } from '#base/failure'
+import { parseDnsCache } from '#compile/policy/cilium-dns-cache'
+import type { CiliumOptions } from '#compile/policy/cilium-options'
+import type { Context, QueryOptions, TextInput } from '#query/context'
+import { createContext } from '#query/context'
+import type { NodeDump } from '#query/trace/node-dump'
+import { readText } from '#sources/read-text'
+import type { Io } from '../io'
+import type { ProxyOptions } from '../options'
+import { settingsOf } from '../options'
+import { ciliumAgents, ciliumRoutes } from './read-inputs-kinds'
+import type { ObjectFlags, Objects, ObjectsWanted } from './read-inputs-objects'
+import { readObjects } from './read-inputs-objects'
+
+export type ContextFlags = ObjectFlags &
+  Partial<ProxyOptions> &
+  Pick<
+    QueryOptions,
+    'namespace' | 'ignoreUnsupported' | 'slices' | 'datapath' | 'semantics' | 'cilium' | 'enforcement' | 'layout'
+  > & {
+    readonly serviceCidr?: readonly string[]
+    readonly dnsCache?: string
+  }
+
+export async function readContext(io: Io, flags: ContextFlags, wanted: ObjectsWanted): Promise<Context> {
+  return contextOf(io, flags, { objects: await readQueryObjects(io, flags, wanted) })
+}
+
+export function readQueryObjects(io: Io, flags: ContextFlags, wanted: ObjectsWanted): Promise<Objects> {
+  const unneeded = flags.semantics === 'k8s' ? [...ciliumAgents, ...ciliumRoutes, 'ConfigMap/cilium-config'] : []
+  const targets = [...(wanted.targets ?? []), flags.namespace && `${flags.namespace}/`]
+  return readObjects(io, flags, { ...wanted, targets, without: [...(wanted.without ?? []), ...unneeded] })
+}
+
+type Loaded = { readonly objects?: Objects | undefined; readonly rules?: readonly NodeDump[] }
+
+export async function contextOf(io: Io, flags: ContextFlags, { objects, rules }: Loaded): Promise<Context> {
+  const { ignoreUnsupported, slices, datapath, semantics, cilium, enforcement, layout } = flags
+  return createContext(
+    { cluster: objects?.cluster, findings: objects?.findings, rules },
+    {
+      ignoreUnsupported,
+      slices,
+      datapath,
+      semantics,
+      cilium,
+      enforcement,
+      layout,
+      namespace: flags.namespace ?? objects?.namespace,
+      serverVersion: objects?.serverVersion,
+      serviceCidrs: flags.serviceCidr,
+      kubeProxy: settingsOf(flags),
+      dnsCache: flags.dnsCache === undefined ? undefined : await readDnsCache(io, flags.dnsCache),
+    },
+  )
+}
+
+export async function readInputText(io: Io, path: string): Promise<TextInput> {
+  const text = await readText(path, { stdin: io.stdin, say: (message) => io.err(`${message}\n`) })
+  return { name: path === '-' ? 'standard input' : path, text }
+}
+
+async function readDnsCache(io: Io, path: string): Promise<NonNullable<CiliumOptions['dnsCache']>> {
+  const { name, text } = await readInputText(io, path)
+  const parsed = parseDnsCache(parseJson(text, name))
+  const [problem] = parsed.problems
+  if (problem !== undefined) throw new Failure('input.unreadable', `${name}: ${problem}`)
+  return parsed.cache
+}
+
+function parseJson(text: string, name: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch (error) {
+    throw new Failure(
+      'input.unreadable',
+      `${name} is no JSON; it should be the output of cilium-dbg fqdn cache list -o json`,
+      error,
+    )
+  }
+}

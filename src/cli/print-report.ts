@@ -1,0 +1,48 @@
+/** Prints the report of a query and maps its status to an exit code. */
+
+import { dump } from 'js-yaml'
+import { plainText } from '#base/text'
+import type { Coverage } from '#query/coverage/coverage'
+import type { Report, Status } from '#query/report'
+import type { ExitCode } from './command'
+import type { Io } from './io'
+import { printFindings } from './print-findings'
+
+export const exitCodes: Readonly<Record<Status, ExitCode>> = { ok: 0, failed: 1, unknown: 3 }
+
+/** `printText` handles every format other than JSON and YAML. */
+export function printReport(
+  io: Io,
+  { result, status, findings }: Report<unknown>,
+  output: string,
+  printText: () => string,
+): ExitCode {
+  printFindings(io, findings)
+  if (output === 'json') io.out(`${JSON.stringify(result, undefined, 2)}\n`)
+  else io.out(output === 'yaml' ? dump(result, { noRefs: true, lineWidth: 120 }) : printText())
+  return exitCodes[status]
+}
+
+const maxGaps = 5
+const indent = ' '.repeat(13)
+
+export function printCoverage({ gaps, assumptions }: Coverage): string {
+  const lines = [
+    ...gaps.slice(0, maxGaps).flatMap(({ message, hint }) => [`Not covered  ${message}`, `${indent}Fix: ${hint}`]),
+    ...(gaps.length > maxGaps ? [`Not covered  ${gaps.length - maxGaps} more (see -o json)`] : []),
+    ...(gaps.length > 0 ? [`${indent}Add --ignore-unsupported for the result without this input.`] : []),
+    ...assumptions.flatMap((text) => wrap(text).map((line, at) => `${at === 0 ? 'Assumed      ' : indent}${line}`)),
+  ]
+  return lines.map((line) => `${plainText(line)}\n`).join('')
+}
+
+/** Inserts the coverage after the paragraph that has the verdict. */
+export function withCoverage(text: string, coverage: Coverage, paragraph = 0): string {
+  const parts = text.split(/(?<=\n)(?=\n)/)
+  parts.splice(paragraph + 1, 0, printCoverage(coverage))
+  return parts.join('')
+}
+
+function wrap(line: string): readonly string[] {
+  return line.match(/\S.{0,66}(?= |$)|\S+/g) ?? []
+}

@@ -1,0 +1,166 @@
+/** Policies of other projects. Portolan does not evaluate them, but reads which traffic they can affect. */
+
+import { printRef } from '#base/finding'
+import type { Gap, PolicyScope } from '#model/gap'
+import type { Expression, LabelSelector } from '#model/selector'
+import type { RawObject, RawRecord } from '../text/raw-object'
+import { isRecord } from '../text/raw-object'
+
+type ForeignKind = {
+  readonly project: string
+  readonly kind: string
+  readonly groups: readonly [string, ...string[]]
+  readonly isNamespaced: boolean
+  readonly scope: (spec: RawRecord, namespace: string | undefined) => PolicyScope | undefined
+}
+
+const calico = {
+  project: 'Calico',
+  groups: ['crd.projectcalico.org', 'projectcalico.org'],
+  scope: calicoScope,
+} as const
+const antrea = { project: 'Antrea', groups: ['crd.antrea.io'], scope: antreaScope } as const
+const istio = { project: 'Istio', groups: ['security.istio.io'], isNamespaced: true } as const
+
+/** Calico's staged policies are absent because Calico does not enforce them. */
+export const foreignKinds: readonly ForeignKind[] = [
+  { ...calico, kind: 'NetworkPolicy', isNamespaced: true },
+  { ...calico, kind: 'GlobalNetworkPolicy', isNamespaced: false },
+  { ...antrea, kind: 'NetworkPolicy', isNamespaced: true },
+  { ...antrea, kind: 'ClusterNetworkPolicy', isNamespaced: false },
+  {
+    ...istio,
+    kind: 'AuthorizationPolicy',
+    scope: (spec, namespace) => (spec.action === 'AUDIT' ? undefined : istioScope(spec, namespace)),
+  },
+  {
+    ...istio,
+    kind: 'PeerAuthentication',
+    scope: (spec, namespace) => (requiresMtls(spec) ? istioScope(spec, namespace) : undefined),
+  },
+]
+
+export function findForeignKind(kind: string, apiVersion: string): ForeignKind | undefined {
+  return foreignKinds.find((one) => one.kind === kind && one.groups.includes(apiVersion.split('/')[0] ?? ''))
+}
+
+/** Undefined if the object is not a foreign policy or cannot affect traffic. */
+export function foreignPolicyGap({ kind, apiVersion, value, origin }: RawObject): Gap | undefined {
+  const foreign = findForeignKind(kind, apiVersion)
+  if (foreign === undefined) return undefined
+  const metadata = recordOf(value.metadata)
+  const name = typeof metadata.name === 'string' ? metadata.name : '(unnamed)'
+  const namespace = typeof metadata.namespace === 'string' && metadata.namespace !== '' ? metadata.namespace : 'default'
+  const ref = { kind, ...(foreign.isNamespaced && { namespace }), name }
+  const policy = isRecord(value.spec ?? {}) ? foreign.scope(recordOf(value.spec), ref.namespace) : {}
+  if (policy === undefined) return undefined
+  return {
+    reason: 'unsupported',
+    ...ref,
+    kind: `${kind}.${apiVersion.split('/')[0]}`,
+    policy,
+    origin,
+    message: `${foreign.project} ${printRef(ref)} is not evaluated`,
+    hint: `check the policy with ${foreign.project}'s own tools`,
+  }
+}
+
+function recordOf(value: unknown): RawRecord {
+  return isRecord(value) ? value : {}
+}
+
+function recordsOf(value: unknown): readonly RawRecord[] {
+  return Array.isArray(value) ? value.map(recordOf) : []
+}
+
+const directions = ['ingress', 'egress'] as const
+
+function directionsWithRules(spec: RawRecord): NonNullable<PolicyScope['directions']> {
+  return directions.filter((one) => (Array.isArray(spec[one]) ? spec[one].length > 0 : (spec[one] ?? null) !== null))
+}
+
+function rulesOf(spec: RawRecord): readonly RawRecord[] {
+  return directions.flatMap((direction) => recordsOf(spec[direction]))
+}
+
+function hasOnlyActions(spec: RawRecord, actions: readonly unknown[]): boolean {
+  return (
+    directions.every((one) => Array.isArray(spec[one] ?? [])) &&
+    rulesOf(spec).every(({ action }) => actions.includes(action))
+  )
+}
+
+function calicoScope(spec: RawRecord): PolicyScope {
+  const types = [spec.types].flat().flatMap((type) => (typeof type === 'string' ? [type.toLowerCase()] : []))
+  const declared = directions.filter((direction) => types.includes(direction))
+  const used = declared.length > 0 ? declared : directionsWithRules(spec)
+  return {
+    directions: used.length > 0 ? used : ['ingress'],
+    subjects: [{ pods: calicoSelector(spec.selector), namespaces: calicoSelector(spec.namespaceSelector) }],
+    isDenyOnly: hasOnlyActions(spec, ['Deny', 'Log']),
+  }
+}
+
+/** Reads a conjunction of simple terms. Skipping any other term or expression only widens the scope. */
+function calicoSelector(text: unknown): LabelSelector {
+  const isConjunction = typeof text === 'string' && !/\|\||[()]/.test(text.replaceAll(/(?:has|all)\([^()]*\)/g, ''))
+  const terms = isConjunction ? text.split('&&').flatMap((term) => calicoTerm(term.trim()) ?? []) : []
+  // Calico adds these labels itself, so the Kubernetes objects do not have them.
+  return {
+    matchLabels: {},
+    matchExpressions: terms.filter(({ key }) => !/^(?:projectcalico\.org\/|pcns\.|pcsa\.)/.test(key)),
+  }
+}
+
+function calicoTerm(term: string): Expression | undefined {
+  const [, not, label] = /^(!?)has\(([\w./-]+)\)$/.exec(term) ?? []
+  if (label !== undefined) return { key: label, operator: not === '' ? 'Exists' : 'DoesNotExist', values: [] }
+  const [, key, operator, operand = ''] =
+    /^([\w./-]+)\s*(==|!=|\bnot in|\bin)\s*('[^']*'|"[^"]*"|\{[^{}]*\})$/.exec(term) ?? []
+  if (key === undefined) return undefined
+  const values = [...operand.matchAll(/['"]([^'"]*)['"]/g)].map(([, value = '']) => value)
+  return { key, operator: operator === '==' || operator === 'in' ? 'In' : 'NotIn', values }
+}
+
+function antreaScope(spec: RawRecord): PolicyScope {
+  const subjects = [spec, ...rulesOf(spec)]
+    .flatMap(({ appliedTo }) => recordsOf(appliedTo))
+    .map((one) => ({ pods: lenientSelector(one.podSelector), namespaces: lenientSelector(one.namespaceSelector) }))
+  return {
+    directions: directionsWithRules(spec),
+    ...(subjects.length > 0 && { subjects }),
+    isDenyOnly: hasOnlyActions(spec, ['Drop', 'Reject']),
+  }
+}
+
+/** A policy in Istio's default root namespace applies to the whole mesh. */
+export function istioScope(spec: RawRecord, namespace: string | undefined): PolicyScope {
+  return {
+    directions: ['ingress'],
+    subjects: [{ pods: lenientSelector(spec.selector) }],
+    isClusterWide: namespace === 'istio-system',
+    isDenyOnly: true,
+    isTcpOnly: true,
+  }
+}
+
+function requiresMtls({ mtls, portLevelMtls }: RawRecord): boolean {
+  return [mtls, ...Object.values(recordOf(portLevelMtls))].some((one) => recordOf(one).mode === 'STRICT')
+}
+
+/** Keeps the well-formed requirements of a label selector, so the result selects at least the intended objects. */
+export function lenientSelector(value: unknown): LabelSelector {
+  const { matchLabels, matchExpressions } = recordOf(value)
+  const labels = Object.entries(recordOf(matchLabels)).filter(
+    (entry): entry is [string, string] => typeof entry[1] === 'string',
+  )
+  return {
+    matchLabels: Object.fromEntries(labels),
+    matchExpressions: recordsOf(matchExpressions).flatMap(({ key, operator: word, values = [] }) => {
+      const operator = (['In', 'NotIn', 'Exists', 'DoesNotExist'] as const).find((one) => one === word)
+      const isList = Array.isArray(values) && values.every((one) => typeof one === 'string')
+      if (typeof key !== 'string' || operator === undefined || !isList) return []
+      return operator === 'In' && values.length === 0 ? [] : [{ key, operator, values }]
+    }),
+  }
+}

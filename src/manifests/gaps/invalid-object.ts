@@ -1,0 +1,31 @@
+/** The gap for an object that parses as YAML but was dropped, or lost a field, during validation. */
+
+import type { Finding } from '#base/finding'
+import { printOrigin, printRef } from '#base/finding'
+import type { Gap } from '#model/gap'
+import type { Meta } from '#model/meta'
+import { refOf } from '#model/meta'
+import type { RawObject } from '../text/raw-object'
+import { isRecord } from '../text/raw-object'
+import { lenientSelector } from './foreign-policy'
+
+export function invalidObjectGap({ kind, value, origin }: RawObject, meta: Meta | undefined): Gap {
+  const selector = kind === 'NetworkPolicy' && isRecord(value.spec) ? value.spec.podSelector : undefined
+  // A mis-indented namespace field ends up outside metadata, so the default namespace is not a safe scope.
+  const namespace = isRecord(value.metadata) ? value.metadata.namespace : undefined
+  return {
+    reason: 'invalid',
+    kind,
+    ...(typeof namespace === 'string' && namespace !== '' && meta?.namespace !== '' && { namespace }),
+    ...(meta !== undefined && { name: meta.name }),
+    ...(selector !== undefined && { policy: { subjects: [{ pods: lenientSelector(selector) }] } }),
+    origin,
+    message: `${meta === undefined ? `a ${kind}` : printRef(refOf(meta))} at ${printOrigin(origin)} is invalid`,
+    hint: 'correct the reported fields',
+  }
+}
+
+/** Findings after which the parsed object no longer says what its author wrote. */
+export function losesContent({ code }: Finding): boolean {
+  return ['policy.refused', 'policy.unknown-field', 'manifest.bad-address', 'workload.no-template'].includes(code)
+}

@@ -1,0 +1,160 @@
+/** The application API: parses the inputs once and answers queries with the JSON that the CLI prints. */
+
+import type { Finding, Parsed } from '#base/finding'
+import type { Directory } from '#flows/directory'
+import type { ObservedFlow } from '#flows/observed-flow'
+import { readFlowsFile } from '#flows/read-flows-file'
+import { buildCluster } from '#manifests/build-cluster'
+import { manifestFinding } from '#manifests/findings'
+import { parseManifestText } from '#manifests/parse-text'
+import { ciliumVersions } from '#model/cilium-version'
+import type { Cluster } from '#model/cluster'
+import type { Context, QueryOptions, TextInput } from './context'
+import { createContext } from './context'
+import type { ReportedGap } from './coverage/coverage'
+import { reportGaps } from './coverage/coverage'
+import type { Environment } from './environment/detect-environment'
+import { datapaths } from './environment/detect-environment'
+import type { PathRequest, PathResult } from './path/path'
+import { queryPath } from './path/path'
+import type { AuditResult } from './policy/audit'
+import { queryAudit } from './policy/audit'
+import type { EvaluateRequest, EvaluateResult } from './policy/evaluate'
+import { queryEvaluate } from './policy/evaluate'
+import type { FlowQuery } from './policy/flow-query'
+import type { GenerateRequest, GenerateResult } from './policy/generate'
+import { choiceOf, queryGenerate, refuseNone } from './policy/generate'
+import { queryLint } from './policy/lint'
+import type { MatrixRequest, MatrixResult } from './policy/matrix'
+import { queryMatrix } from './policy/matrix'
+import { badRequest, QueryError } from './query-error'
+import type { DnsRequest, DnsResult } from './service/dns'
+import { queryDns } from './service/dns'
+import type { ExplainRequest, ExplainResult } from './service/explain'
+import { queryExplain } from './service/explain'
+import { parseNodeDump } from './trace/node-dump'
+import type { TraceAllRequest, TraceAllResult, TraceRequest, TraceResult } from './trace/trace'
+import { queryTrace, queryTraceAll } from './trace/trace'
+
+export type Inputs = QueryOptions & {
+  /** Kubernetes objects as YAML or JSON. Of two objects with the same name, the later one is used. */
+  readonly manifests?: readonly TextInput[] | undefined
+  /** An already built cluster, instead of `manifests`. */
+  readonly cluster?: Cluster | undefined
+  /** The output of iptables-save, nft list ruleset or ipset save. */
+  readonly rulesets?: readonly (TextInput & { readonly node?: string | undefined })[] | undefined
+}
+
+export type FlowInputs = {
+  /** Files of broker or Hubble flows, or parsed flows. */
+  readonly flows: readonly (TextInput | ObservedFlow)[]
+  /** Pods and Services that a broker knows. */
+  readonly directory?: Directory | undefined
+}
+
+/** Each method throws `QueryError` for a request that it cannot answer. */
+export type Analysis = {
+  readonly environment: Environment
+  /** Problems found while parsing the inputs. */
+  readonly findings: readonly Finding[]
+  /** Everything that could not be read or is not modeled. A result lists only the gaps that could change it. */
+  readonly gaps: readonly ReportedGap[]
+  readonly evaluate: (request: EvaluateRequest) => EvaluateResult
+  readonly matrix: (request?: MatrixRequest) => MatrixResult
+  readonly lint: () => readonly Finding[]
+  readonly path: (request: PathRequest) => PathResult
+  readonly trace: (request: TraceRequest) => TraceResult
+  readonly traceAll: (request?: TraceAllRequest) => TraceAllResult
+  readonly explain: (request: ExplainRequest) => ExplainResult
+  readonly dns: (request: DnsRequest) => DnsResult
+  readonly audit: (request: FlowInputs) => AuditResult
+  readonly generate: (request: GenerateRequest & FlowInputs) => GenerateResult
+}
+
+export function analyze(inputs: Inputs): Analysis {
+  const context = parseInputs(inputs)
+  return {
+    environment: context.environment,
+    findings: [context, ...context.rules].flatMap((part) => part.findings),
+    gaps: reportGaps([...context.cluster.gaps.values(), ...context.rules.flatMap((dump) => dump.gaps)]),
+    evaluate: (request) => queryEvaluate(context, withStrings(request, 'source', 'to')).result,
+    matrix: (request) => queryMatrix(context, request).result,
+    lint: () => queryLint(context).result,
+    path: (request) => queryPath(context, withStrings(request, 'source', 'to')).result,
+    trace: (request) => queryTrace(context, withStrings(request, 'to')).result,
+    traceAll: (request) => queryTraceAll(context, request).result,
+    explain: (request) => queryExplain(context, withStrings(request, 'service')).result,
+    dns: (request) => queryDns(context, withStrings(request, 'name')).result,
+    audit: (request) => runOnFlows(queryAudit(context, request.directory), request).result,
+    generate: (request) => {
+      checkChoice('kind', withStrings(request, 'kind').kind, ['networkpolicy', 'ciliumnetworkpolicy'])
+      const { result, generated } = runOnFlows(queryGenerate(context, request, request.directory), request)
+      refuseNone(choiceOf(request), generated)
+      return result
+    },
+  }
+}
+
+/** For front ends that call the queries directly to get their status and diagnostics. */
+export function parseInputs({ manifests, cluster, rulesets = [], ...options }: Inputs): Context {
+  if (manifests !== undefined && cluster !== undefined)
+    throw badRequest('specify either manifests or cluster, not both')
+  checkChoice('datapath', options.datapath, datapaths)
+  checkChoice('semantics', options.semantics, ['k8s', 'cilium'])
+  checkChoice('cilium', options.cilium, ciliumVersions)
+  checkChoice('slices', options.slices, ['computed', 'input'])
+  checkChoice('layout', options.layout, ['1.31', '1.34', '1.36'])
+  checkChoice('enforcement', options.enforcement, ['default', 'always', 'never'])
+  for (const [field, texts = []] of Object.entries({ manifests, rulesets })) {
+    if (!Array.isArray(texts)) throw badRequest(`${field} must be an array of { name, text }`)
+    for (const text of texts) withStrings(text, 'name', 'text')
+  }
+  const parsed = manifests && parseManifests(manifests)
+  const rules = [...new Set(rulesets.map(({ node }) => node))].map((node) =>
+    parseNodeDump(
+      rulesets.filter((one) => one.node === node),
+      { node, ignoreUnsupported: options.ignoreUnsupported },
+    ),
+  )
+  return createContext({ cluster: parsed?.value ?? cluster, findings: parsed?.findings, rules }, options)
+}
+
+/** Like the files of a directory: an unusable text is a finding, unless it is truncated or no text is usable. */
+function parseManifests(manifests: readonly TextInput[]): Parsed<Cluster> {
+  const texts = manifests.map(({ name, text }) => ({ name, ...parseManifestText(text, name) }))
+  const fatal = texts.every(({ refusal }) => refusal !== undefined)
+    ? texts[0]
+    : texts.find(({ refusal }) => refusal?.reason === 'cut-short')
+  if (fatal !== undefined)
+    throw new QueryError('input.not-objects', `${fatal.name} cannot be used: ${fatal.refusal?.message}`)
+  const built = buildCluster(
+    texts.flatMap(({ value }) => value),
+    { gaps: texts.flatMap(({ gaps = [] }) => gaps) },
+  )
+  const findings = texts.flatMap(({ name, refusal, findings: own }) =>
+    refusal === undefined
+      ? own
+      : [manifestFinding('manifest.unreadable-text', { message: refusal.message, origin: { file: name } })],
+  )
+  return { value: built.value, findings: [...findings, ...built.findings] }
+}
+
+function runOnFlows<Outcome>(query: FlowQuery<Outcome>, { flows }: FlowInputs): Outcome {
+  if (flows === undefined) throw badRequest('flows is required')
+  const files = flows.filter((one) => 'text' in one).map(({ name, text }) => readFlowsFile(text, name))
+  for (const { value } of files) query.add(value)
+  query.add(flows.filter((one): one is ObservedFlow => !('text' in one)))
+  return query.finish(files.flatMap(({ findings }) => findings))
+}
+
+/** JavaScript callers have no type checker. */
+function withStrings<T>(value: T, ...fields: readonly (keyof T & string)[]): T {
+  const missing = fields.find((field) => typeof value?.[field] !== 'string')
+  if (missing !== undefined) throw badRequest(`${missing} is required and must be a string`)
+  return value
+}
+
+function checkChoice(field: string, value: string | undefined, choices: readonly string[]): void {
+  if (value !== undefined && !choices.includes(value))
+    throw badRequest(`${field} must be one of ${choices.join(', ')}, not "${value}"`)
+}

@@ -1,0 +1,69 @@
+/** The state that all queries share: objects, node rules, the detected environment and the coverage gaps. */
+
+import type { Finding } from '#base/finding'
+import type { SliceMode } from '#compile/endpointslices/select-slices'
+import type { DnsCache } from '#compile/policy/cilium-dns-cache'
+import type { EnforcementMode } from '#compile/policy/cilium-options'
+import type { Cluster } from '#model/cluster'
+import { emptyCluster } from '#model/cluster'
+import type { Gap } from '#model/gap'
+import type { Environment, EnvironmentOverrides } from './environment/detect-environment'
+import { detectEnvironment } from './environment/detect-environment'
+import type { NodeDump } from './trace/node-dump'
+
+/** The content of a file. `name` appears in messages. */
+export type TextInput = { readonly name: string; readonly text: string }
+
+export type QueryOptions = EnvironmentOverrides & {
+  /** The namespace of a target that names none. */
+  readonly namespace?: string | undefined
+  /** Answer as if unread and unsupported input did not exist. */
+  readonly ignoreUnsupported?: boolean | undefined
+  /** By default, a Service exported from a cluster uses its real slices and any other uses computed ones. */
+  readonly slices?: SliceMode | undefined
+  readonly enforcement?: EnforcementMode | undefined
+  readonly dnsCache?: DnsCache | undefined
+}
+
+export type ContextInputs = {
+  readonly cluster?: Cluster | undefined
+  readonly findings?: readonly Finding[] | undefined
+  readonly rules?: readonly NodeDump[] | undefined
+}
+
+export type Context = {
+  readonly cluster: Cluster
+  /** False if the input consists of node rules only. */
+  readonly hasObjects: boolean
+  readonly findings: readonly Finding[]
+  readonly rules: readonly NodeDump[]
+  readonly options: QueryOptions
+  readonly namespace: string
+  readonly environment: Environment
+  /** Empty with `ignoreUnsupported`. */
+  readonly gaps: readonly Gap[]
+}
+
+export function createContext(inputs: ContextInputs, options: QueryOptions = {}): Context {
+  const { cluster = emptyCluster, findings = [], rules = [] } = inputs
+  return {
+    cluster,
+    hasObjects: inputs.cluster !== undefined,
+    findings,
+    rules,
+    options,
+    namespace: options.namespace ?? 'default',
+    environment: detectEnvironment(cluster, rules, options),
+    gaps: options.ignoreUnsupported === true ? [] : [...cluster.gaps.values()],
+  }
+}
+
+/** Computes a value on first use and keeps it as long as the context lives. */
+export function perContext<T extends object>(compute: (context: Context) => T): (context: Context) => T {
+  const cache = new WeakMap<Context, T>()
+  return (context) => {
+    const value = cache.get(context) ?? compute(context)
+    cache.set(context, value)
+    return value
+  }
+}

@@ -1,0 +1,126 @@
+/** Which gaps could change who owns an address, which pods a workload has, or where a Service routes. */
+
+import type { Ip } from '#base/ip'
+import { printIp } from '#base/ip'
+import { containsIp, parsePrefix } from '#base/prefix'
+import { serviceNameLabel } from '#model/endpoint-slice'
+import type { Gap } from '#model/gap'
+import { canHide, coversNamespace } from '#model/gap'
+import { nodeIps } from '#model/node'
+import type { Pod } from '#model/pod'
+import type { Service } from '#model/service'
+import { serviceAddresses } from '#model/service'
+import type { Context } from '../context'
+import { isNodeLocalDns } from '../environment/engine-settings'
+import { QueryError } from '../query-error'
+import { kindOf } from '../targets/kind-words'
+import { splitPort } from '../targets/target-syntax'
+
+export const podKinds = ['Pod', 'Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet', 'Job', 'CronJob']
+
+/** A live cluster lists its pods, so workloads that RBAC hides cannot hide any. */
+export function hidesPods(gap: Gap, namespace?: string): boolean {
+  return canHide(gap, gap.reason === 'unreadable' ? ['Pod'] : podKinds, namespace)
+}
+
+/** Whether the gap is the pod itself or the workload that implies it. */
+export function isGapOfPod(gap: Gap, { meta }: Pod): boolean {
+  if (gap.reason !== 'invalid' || !hidesPods(gap, meta.namespace)) return false
+  return gap.kind === 'Pod' ? gap.name === meta.name : meta.assumed[0] === '*' && meta.name.startsWith(`${gap.name}-`)
+}
+
+export function backendGaps({ gaps, cluster }: Context, { meta, selector, type }: Service): readonly Gap[] {
+  if (gaps.length === 0) return []
+  const { namespace, name } = meta
+  const hasSlices = [...cluster.slices.values()].some(
+    (slice) => slice.meta.namespace === namespace && slice.meta.labels[serviceNameLabel] === name,
+  )
+  return gaps.filter((gap) => {
+    if (gap.kind === 'Service') return gap.name === name && coversNamespace(gap, namespace)
+    if (type === 'ExternalName') return false
+    if (selector !== undefined && hidesPods(gap, namespace)) return true
+    if (gap.kind === 'Endpoints')
+      return selector === undefined && !hasSlices && (gap.name ?? name) === name && coversNamespace(gap, namespace)
+    return canHide(gap, ['EndpointSlice'], namespace) && (selector === undefined || gap.name?.startsWith(name) === true)
+  })
+}
+
+/** Gaps that affect which of the backends a node uses. */
+export function routingGaps({ gaps }: Context, service: Service): readonly Gap[] {
+  const usesNodes =
+    service.trafficDistribution !== undefined ||
+    [service.externalTrafficPolicy, service.internalTrafficPolicy].includes('Local') ||
+    Object.keys(service.meta.annotations).some((key) => key.startsWith('service.kubernetes.io/topology-'))
+  return gaps.filter((gap) => (usesNodes && canHide(gap, ['Node'])) || isBrokenConfig(gap, 'kube-proxy'))
+}
+
+/** If RBAC hides the kube-proxy or CoreDNS ConfigMap, the result states that it assumes their defaults. */
+export function isBrokenConfig(gap: Gap, name: string): boolean {
+  return (
+    (gap.reason !== 'unreadable' || name === 'cilium-config') &&
+    canHide(gap, ['ConfigMap']) &&
+    (gap.name ?? name).startsWith(name)
+  )
+}
+
+const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10', 'fc00::/7'].flatMap(
+  (cidr) => parsePrefix(cidr)?.prefix ?? [],
+)
+
+/** For an address that no parsed object owns. An unread object is assumed to have a private address unless its text shows another. */
+export function ownerGaps(gaps: readonly Gap[], ip: Ip): readonly Gap[] {
+  return gaps.filter(
+    (gap) =>
+      canHide(gap, ['Pod', 'Node', 'Service']) &&
+      (gap.addresses?.includes(printIp(ip)) ?? privateRanges.some((range) => containsIp(range, ip))),
+  )
+}
+
+/** Gaps that could change where a node sends a packet for this address and port. */
+export function destinationGaps(context: Context, ip: Ip, port: number | undefined): readonly Gap[] {
+  const { cluster, gaps } = context
+  const address = printIp(ip)
+  if (port === 53 && isNodeLocalDns(context, address) && context.options.ignoreUnsupported !== true) {
+    return [
+      {
+        reason: 'unsupported',
+        message: `NodeLocal DNSCache answers ${address} on the node, and its rules are not modeled`,
+        hint: 'use portolan policy eval, or trace the rules of the node with --ruleset',
+      },
+    ]
+  }
+  if (gaps.length === 0) return []
+  const isNode = [...cluster.nodes.values()].some((node) => nodeIps(node).includes(address))
+  const services = [...cluster.services.values()].filter(
+    (one) => serviceAddresses(one).includes(address) || (isNode && one.ports.some(({ nodePort }) => nodePort === port)),
+  )
+  if (services.length > 0)
+    return services.flatMap((one) => [...backendGaps(context, one), ...routingGaps(context, one)])
+  if (isNode)
+    return port !== undefined && port >= 30000 && port <= 32767 ? gaps.filter((gap) => canHide(gap, ['Service'])) : []
+  return [...cluster.pods.values()].some(({ podIPs }) => podIPs.includes(address)) ? [] : ownerGaps(gaps, ip)
+}
+
+/** Runs a lookup. An object that is not found is unknown, not absent, if a gap could hide it. */
+export function lookUp<T>({ gaps, namespace }: Context, targets: readonly string[], find: () => T): T {
+  try {
+    return find()
+  } catch (error) {
+    if (!(error instanceof QueryError) || error.code !== 'usage.not-found') throw error
+    const gap = gaps.find((one) => targets.some((target) => canHideTarget(one, target, namespace)))
+    if (gap === undefined) throw error
+    throw new QueryError('cluster.unread', `the result is unknown because ${gap.message}: ${error.message}`)
+  }
+}
+
+function canHideTarget(gap: Gap, target: string, defaultNamespace: string): boolean {
+  const parts = splitPort(target).text.split('/')
+  const [first = ''] = parts
+  if (gap.name !== undefined && parts.at(-1)?.startsWith(gap.name) !== true) return false
+  if (first === 'node') return canHide(gap, ['Node'])
+  return canHide(
+    gap,
+    [...podKinds, 'Service'],
+    parts.length === 1 || kindOf(first) !== undefined ? defaultNamespace : first,
+  )
+}

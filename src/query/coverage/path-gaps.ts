@@ -1,0 +1,86 @@
+/** Makes a path unknown if a gap could change its verdict. */
+
+import type { Ip } from '#base/ip'
+import { isSameIp, parseEndpoint } from '#base/ip'
+import type { Gap } from '#model/gap'
+import { canHide } from '#model/gap'
+import type { Leg, Walk, WalkEnd, WalkQuestion } from '#model/walk'
+import { partyOfIp } from '#trace/policy/classify'
+import type { Party } from '#trace/policy/party'
+import type { Context } from '../context'
+import { evaluateConnection, policiesOf } from '../policy/policies'
+import { statusOf } from '../report'
+import { withGaps } from './coverage'
+import { destinationGaps, isBrokenConfig } from './object-gaps'
+import { decisiveRuleGaps } from './rule-gaps'
+
+export function coverWalk(
+  context: Context,
+  question: WalkQuestion,
+  walk: Walk,
+): { readonly walk: Walk; readonly gaps: readonly Gap[] } {
+  const { request, reply, ...rest } = walk
+  const gaps = [
+    ...destinationGaps(context, question.destination.ip, question.port),
+    ...(walk.datapath === 'cilium' ? ciliumGaps(context, question) : []),
+    ...policyGaps(context, question, request),
+    ...ruleGaps(context, request),
+  ]
+  if (gaps.length > 0) return { walk: { ...rest, request: unknownLeg(request, gaps) }, gaps }
+  const back = reply === undefined ? [] : ruleGaps(context, reply)
+  return {
+    walk: reply === undefined || back.length === 0 ? walk : { ...walk, reply: unknownLeg(reply, back) },
+    gaps: back,
+  }
+}
+
+function unknownLeg({ drop, ...leg }: Leg, gaps: readonly Gap[]): Leg {
+  return { ...leg, verdict: withGaps(leg.verdict, gaps) }
+}
+
+function ciliumGaps({ gaps }: Context, { source, destination }: WalkQuestion): readonly Gap[] {
+  const kinds =
+    destination.pod === undefined && destination.node === undefined
+      ? ['CiliumEgressGatewayPolicy', 'CiliumLocalRedirectPolicy']
+      : []
+  return gaps.filter(
+    (gap) =>
+      isBrokenConfig(gap, 'cilium-config') ||
+      canHide(gap, kinds) ||
+      (canHide(gap, ['Node', 'CiliumNode']) &&
+        gap.name !== undefined &&
+        [source.node, destination.node].includes(gap.name)),
+  )
+}
+
+function ruleGaps({ rules, options }: Context, leg: Leg): readonly Gap[] {
+  if (options.ignoreUnsupported === true) return []
+  return rules
+    .filter(({ node }) => leg.steps.some(({ at }) => at.node === node))
+    .flatMap(({ gaps }) => decisiveRuleGaps(gaps, { verdict: leg.verdict, targets: [] }))
+}
+
+/** Evaluates the connection as each policy check saw it. A drop that no policy caused stays a drop. */
+function policyGaps(context: Context, question: WalkQuestion, { steps, verdict, targets }: Leg): readonly Gap[] {
+  if (context.gaps.length === 0) return []
+  const checks = steps.filter(({ policy }) => policy !== undefined)
+  const denial = checks.find(({ policy }) => policy?.decision === 'denied')
+  if (statusOf([verdict]) === 'failed' && denial === undefined) return []
+  const { world } = policiesOf(context)
+  const partyAt = (ip: Ip, end: WalkEnd): Party =>
+    end.pod !== undefined && isSameIp(ip, end.ip) ? { kind: 'pod', pod: end.pod } : partyOfIp(world, ip)
+  const backends = denial === undefined ? targets.map(({ address }) => address) : []
+  return (denial === undefined ? checks : [denial]).flatMap(({ packet }) =>
+    [...new Set([packet.destination, ...backends])].flatMap((destination) => {
+      const [from, to] = [parseEndpoint(packet.source), parseEndpoint(destination)]
+      if (from === undefined || to === undefined) return []
+      return evaluateConnection(context, {
+        source: partyAt(from.ip, question.source),
+        target: partyAt(to.ip, question.destination),
+        protocol: question.protocol,
+        port: to.port ?? question.port,
+        family: to.ip.family,
+      }).gaps
+    }),
+  )
+}

@@ -1,0 +1,155 @@
+/** Makes a policy decision unknown exactly where a gap could change it. Every policy query evaluates through this. */
+
+import { settingsOf } from '#compile/policy/cilium-options'
+import { policiesUsingNamespaceLabels } from '#manifests/assume/tell-missing-namespaces'
+import type { Cluster } from '#model/cluster'
+import type { Gap } from '#model/gap'
+import { canHide, coversNamespace } from '#model/gap'
+import type { LabelSelector } from '#model/selector'
+import { matchesSelector } from '#model/selector'
+import type { Decision } from '#trace/policy/answer'
+import type { Party, PartyClass } from '#trace/policy/party'
+import type { Lane, LanePoint, RuleAtPort, Semantics } from '#trace/policy/semantics'
+import { walkTiers } from '#trace/policy/walk-tiers'
+import type { Context } from '../context'
+import { gapReason } from './coverage'
+import { isBrokenConfig, isGapOfPod, ownerGaps } from './object-gaps'
+
+const tierKinds = ['AdminNetworkPolicy', 'BaselineAdminNetworkPolicy', 'ClusterNetworkPolicy']
+const ciliumKinds = ['CiliumNetworkPolicy', 'CiliumClusterwideNetworkPolicy']
+
+/** Whether the gap could hide a policy that the engine of the cluster enforces. */
+export function hidesPolicy({ environment: { policyEngine } }: Context, gap: Gap): boolean {
+  if (gap.policy !== undefined || canHide(gap, ['NetworkPolicy'])) return true
+  if (policyEngine.value === 'cilium') return canHide(gap, ciliumKinds)
+  return canHide(gap, tierKinds) || (policyEngine.source !== 'option' && canHide(gap, ciliumKinds))
+}
+
+/** `onGap` receives each gap that makes an explained decision unknown. */
+export function coverSemantics(context: Context, base: Semantics, onGap: (gap: Gap) => void): Semantics {
+  const { gaps } = context
+  const gapsOf = laneGaps(context)
+  const ids = new Map(gaps.map((gap, id) => [gap, id]))
+  const decisive = (lane: Lane, rules: readonly RuleAtPort[], at: LanePoint, decision: Decision): readonly Gap[] =>
+    gapsOf(lane).filter((gap) => canChange(gap, { lane, rules, at, decision }, base))
+  return {
+    ...base,
+    distinguish: (party, ip) => `${base.distinguish(party, ip)} ${partyGaps(gaps, party).map((gap) => ids.get(gap))}`,
+    laneText: (lane) => `${base.laneText?.(lane)} ${gapsOf(lane).map((gap) => ids.get(gap))}`,
+    decide: (lane, rules, at) => {
+      const decision = base.decide(lane, rules, at)
+      return decisive(lane, rules, at, decision).length > 0 ? 'unknown' : decision
+    },
+    judge: (lane, rules, at) => {
+      const judgement = base.judge(lane, rules, at)
+      const [first, ...rest] = decisive(lane, rules, at, judgement.decision)
+      if (first === undefined) return judgement
+      for (const gap of [first, ...rest]) onGap(gap)
+      return {
+        ...judgement,
+        decision: 'unknown',
+        because: [gapReason(first), ...rest.map(gapReason)],
+        tiers: '',
+        changes: [],
+      }
+    },
+  }
+}
+
+function partyGaps(gaps: readonly Gap[], party: Party): readonly Gap[] {
+  if (party.kind === 'address') return ownerGaps(gaps, party.ip)
+  return party.kind === 'pod' ? gaps.filter((gap) => isGapOfPod(gap, party.pod)) : []
+}
+
+function laneGaps(context: Context): (lane: Lane) => readonly Gap[] {
+  const { cluster, gaps, environment } = context
+  const isCilium = environment.policyEngine.value === 'cilium'
+  const hasHostPolicies = isCilium && settingsOf(cluster).hasHostFirewall
+  const policyGaps = gaps.filter((gap) => hidesPolicy(context, gap))
+  const labelUsers = policiesUsingNamespaceLabels(cluster)
+  const hasPolicies =
+    cluster.networkPolicies.size + cluster.tierPolicies.size + cluster.ciliumPolicies.size + policyGaps.length > 0
+  const find = ({ subject, peer, policies, direction, nearness }: Lane): readonly Gap[] => {
+    if (nearness === 'same-pod') return []
+    const found = hasPolicies ? [...partyGaps(gaps, subject.party)] : []
+    if (subject.kind !== 'pod' && !(subject.kind === 'node' && hasHostPolicies)) return found
+    found.push(
+      ...policyGaps.filter(
+        (gap) => (gap.policy?.directions ?? [direction]).includes(direction) && selectsSubject(cluster, gap, subject),
+      ),
+    )
+    if (labelUsers.some(({ namespace }) => namespace === '')) found.push(...namespaceGaps(context, subject))
+    if (isCilium) found.push(...gaps.filter((gap) => isBrokenConfig(gap, 'cilium-config')))
+    if (policies.length === 0) return found
+    found.push(...partyGaps(gaps, peer.party))
+    const usesLabels = policies.some(({ source: { object } }) =>
+      labelUsers.some(({ name, namespace }) => name === object.name && namespace === (object.namespace ?? '')),
+    )
+    if (usesLabels) found.push(...namespaceGaps(context, peer))
+    if (isCilium && peer.kind === 'address') found.push(...gaps.filter((gap) => canHide(gap, ['CiliumCIDRGroup'])))
+    return found
+  }
+  const cache = new WeakMap<Lane, readonly Gap[]>()
+  return (lane) => {
+    const found = cache.get(lane) ?? [...new Set(find(lane))]
+    cache.set(lane, found)
+    return found
+  }
+}
+
+function hasKnownLabels({ namespaces }: Cluster, namespace: string): boolean {
+  return namespaces.get(namespace)?.meta.assumed.includes('*') === false
+}
+
+function namespaceGaps({ gaps, cluster }: Context, { namespace }: PartyClass): readonly Gap[] {
+  if (namespace === undefined) return []
+  return gaps.filter(
+    (gap) =>
+      canHide(gap, ['Namespace']) &&
+      (gap.name === undefined ? !hasKnownLabels(cluster, namespace) : gap.name === namespace),
+  )
+}
+
+function selectsSubject(cluster: Cluster, gap: Gap, { namespace, labels, namespaceLabels }: PartyClass): boolean {
+  if (namespace === undefined) return canHide(gap, ['CiliumClusterwideNetworkPolicy'])
+  const isClusterWide =
+    gap.policy?.isClusterWide === true || canHide(gap, [...tierKinds, 'CiliumClusterwideNetworkPolicy'])
+  if (!isClusterWide && !coversNamespace(gap, namespace)) return false
+  const mayMatchNamespace = (selector: LabelSelector): boolean => {
+    const keys = [...Object.keys(selector.matchLabels), ...selector.matchExpressions.map(({ key }) => key)]
+    const isDecidable = hasKnownLabels(cluster, namespace) || keys.every((key) => key === 'kubernetes.io/metadata.name')
+    return !isDecidable || matchesSelector(selector, namespaceLabels)
+  }
+  return (gap.policy?.subjects ?? [{}]).some(
+    ({ pods, namespaces }) =>
+      (pods === undefined || matchesSelector(pods, labels)) &&
+      (namespaces === undefined || mayMatchNamespace(namespaces)),
+  )
+}
+
+type Decided = {
+  readonly lane: Lane
+  readonly rules: readonly RuleAtPort[]
+  readonly at: LanePoint
+  readonly decision: Decision
+}
+
+/** NetworkPolicies are additive: one more cannot revoke an explicit allow or override a higher tier. */
+function canChange(gap: Gap, { lane, rules, at, decision }: Decided, { name }: Semantics): boolean {
+  if (gap.policy?.isTcpOnly === true && at.protocol !== 'TCP') return false
+  if (gap.policy?.isDenyOnly === true) return decision !== 'denied'
+  // A policy with an unknown field is still evaluated, so the rule that decided can be its own.
+  const isEvaluated = lane.policies.some(
+    ({ source: { object } }) => object.kind === gap.kind && object.name === gap.name,
+  )
+  if (isEvaluated || decision === 'unknown') return true
+  if (name === 'cilium') {
+    if (gap.kind !== 'NetworkPolicy' && !ciliumKinds.includes(gap.kind ?? '')) return true
+    if (decision === 'denied') return !rules.some(({ rule, isCertain }) => isCertain && rule.action === 'deny')
+    return gap.kind !== 'NetworkPolicy' || !lane.policies.some(({ isolates }) => isolates)
+  }
+  if (gap.kind !== 'NetworkPolicy' && gap.kind !== 'BaselineAdminNetworkPolicy') return true
+  const { normal, baseline, isDefault } = walkTiers(lane, rules, at)
+  if (normal !== undefined) return gap.kind === 'NetworkPolicy' && decision === 'denied'
+  return baseline !== undefined || isDefault
+}

@@ -1,0 +1,215 @@
+/** Detects what a cluster runs, once for all queries. Every fact carries its evidence. */
+
+import { printRef } from '#base/finding'
+import { canonicalIp } from '#base/ip'
+import { parsePrefix } from '#base/prefix'
+import type { Layout } from '#compile/nftables/render/layout'
+import { proxySettingsOf } from '#compile/node/node-iptables'
+import type { ProxyMode, ProxySettings } from '#compile/services/proxy-settings'
+import type { CiliumVersion } from '#model/cilium-version'
+import { ciliumVersions, defaultCiliumVersion } from '#model/cilium-version'
+import type { Cluster } from '#model/cluster'
+import type { Meta } from '#model/meta'
+import { refOf } from '#model/meta'
+import type { Container, NetworkComponent } from '#model/pod'
+import type { NodeDump } from '../trace/node-dump'
+
+export const datapaths = ['cilium', 'iptables', 'nftables'] as const
+export type Datapath = (typeof datapaths)[number]
+export type PolicyEngine = 'k8s' | 'cilium'
+
+export type Detected<T> = {
+  readonly value: T
+  readonly source: 'option' | 'input' | 'default'
+  readonly evidence?: string
+}
+
+export type Environment = {
+  readonly datapath: Detected<Datapath>
+  readonly policyEngine: Detected<PolicyEngine>
+  readonly kubeProxyMode: Detected<ProxyMode>
+  /** `MAJOR.MINOR`. */
+  readonly kubeProxyVersion: Detected<string>
+  readonly nftablesLayout: Detected<Layout>
+  /** The modeled release that is nearest to the one in the evidence. */
+  readonly ciliumVersion: Detected<CiliumVersion>
+  readonly podCidrs: Detected<readonly string[]>
+  readonly serviceCidrs: Detected<readonly string[]>
+  /** The addresses that NodeLocal DNSCache listens on. */
+  readonly nodeLocalDns: Detected<readonly string[]>
+}
+
+export type EnvironmentOverrides = {
+  readonly datapath?: Datapath | undefined
+  readonly semantics?: PolicyEngine | undefined
+  readonly cilium?: CiliumVersion | undefined
+  readonly kubeProxy?: Partial<ProxySettings> | undefined
+  readonly layout?: Layout | undefined
+  readonly serviceCidrs?: readonly string[] | undefined
+  /** The version of the API server, used if no image gives the version of kube-proxy. */
+  readonly serverVersion?: string | undefined
+}
+
+export function detectEnvironment(
+  cluster: Cluster,
+  rules: readonly NodeDump[],
+  overrides: EnvironmentOverrides,
+): Environment {
+  const components = findComponents(cluster)
+  const [proxy, agent, dnsCache] = (['kube-proxy', 'cilium', 'node-local-dns'] as const).map((name) =>
+    components.get(name),
+  )
+  const config = proxySettingsOf(cluster).value
+  const configMap = 'ConfigMap kube-system/kube-proxy'
+  const { datapath, semantics, kubeProxy } = overrides
+  const mode =
+    option(datapath === 'cilium' ? undefined : datapath) ??
+    option(kubeProxy?.mode) ??
+    found(config.mode, configMap) ??
+    found(
+      proxyModes.find((one) => one === flagValue(proxy, 'proxy-mode')),
+      proxy?.evidence,
+    ) ??
+    modeOfRules(rules) ??
+    found('iptables', proxy?.evidence)
+  const cilium = found('cilium', agent?.evidence ?? ciliumEvidence(cluster))
+  const other = mode ?? found('iptables', otherEngineEvidence(cluster))
+  const version =
+    found(releaseOf(proxy?.image), proxy?.evidence) ??
+    found(releaseOf(overrides.serverVersion), 'the API server version') ??
+    fallback('1.34')
+  const serviceCidrs = [...cluster.serviceCidrs.values()].flatMap(({ cidrs }) => cidrs)
+  return {
+    datapath:
+      option(datapath) ??
+      (semantics === 'k8s' ? undefined : (option(semantics) ?? cilium)) ??
+      (other && { ...other, value: other.value === 'nftables' ? 'nftables' : 'iptables' }) ??
+      option(semantics && 'iptables') ??
+      fallback('cilium'),
+    policyEngine:
+      option(semantics) ??
+      option(datapath === 'cilium' ? datapath : undefined) ??
+      cilium ??
+      (other && { ...other, value: 'k8s' }) ??
+      fallback('k8s'),
+    kubeProxyMode: mode ?? fallback('iptables'),
+    kubeProxyVersion: version,
+    nftablesLayout: option(overrides.layout) ?? { ...version, value: nearest(['1.31', '1.34', '1.36'], version.value) },
+    ciliumVersion: option(overrides.cilium) ?? ciliumVersionOf(agent) ?? fallback(defaultCiliumVersion),
+    podCidrs:
+      option(podCidrsOf(kubeProxy)) ??
+      found(podCidrsOf(config), configMap) ??
+      found(
+        flagValue(proxy, 'cluster-cidr')
+          ?.split(',')
+          .filter((one) => parsePrefix(one) !== undefined),
+        proxy?.evidence,
+      ) ??
+      fallback([]),
+    serviceCidrs:
+      option(overrides.serviceCidrs) ??
+      found(serviceCidrs.length > 0 ? serviceCidrs : undefined, 'ServiceCIDR objects') ??
+      fallback([]),
+    nodeLocalDns:
+      found(
+        flagValue(dnsCache, 'localip')
+          ?.split(',')
+          .flatMap((one) => canonicalIp(one) ?? []),
+        dnsCache?.evidence,
+      ) ?? fallback([]),
+  }
+}
+
+const proxyModes = ['iptables', 'nftables', 'ipvs'] as const
+
+function option<const T>(value: T | undefined): Detected<T> | undefined {
+  return value === undefined ? undefined : { value, source: 'option' }
+}
+
+function found<const T>(value: T | undefined, evidence: string | undefined): Detected<T> | undefined {
+  return value === undefined || evidence === undefined ? undefined : { value, source: 'input', evidence }
+}
+
+function fallback<const T>(value: T): Detected<T> {
+  return { value, source: 'default' }
+}
+
+type Component = NonNullable<Container['component']> & { readonly evidence: string }
+
+function findComponents({ workloads, pods }: Cluster): ReadonlyMap<NetworkComponent, Component> {
+  const components = new Map<NetworkComponent, Component>()
+  const add = (meta: Meta, containers: readonly Container[]): void => {
+    for (const { component } of containers) {
+      if (component === undefined || components.has(component.name)) continue
+      components.set(component.name, { ...component, evidence: printRef(refOf(meta)) })
+    }
+  }
+  for (const { meta, containers } of pods.values()) if (meta.assumed[0] !== '*') add(meta, containers)
+  for (const { meta, template } of workloads.values()) add(meta, template.spec.containers)
+  return components
+}
+
+function flagValue(component: Component | undefined, flag: string): string | undefined {
+  return new RegExp(`(?:^| )--?${flag}[= ](\\S+)`).exec(component?.args.join(' ') ?? '')?.[1]
+}
+
+/** An unparsable Cilium object is still evidence. A kind that RBAC hides is not: its CRD can be a leftover. */
+function ciliumEvidence(cluster: Cluster): string | undefined {
+  const config = [...cluster.configMaps.values()].find(({ meta }) => meta.name === 'cilium-config')
+  if (config !== undefined) return printRef(refOf(config.meta))
+  const {
+    ciliumPolicies,
+    ciliumNodes,
+    ciliumEndpoints,
+    ciliumIdentities,
+    egressGatewayPolicies,
+    localRedirectPolicies,
+  } = cluster
+  for (const objects of [
+    ciliumPolicies,
+    ciliumNodes,
+    ciliumEndpoints,
+    ciliumIdentities,
+    egressGatewayPolicies,
+    localRedirectPolicies,
+  ]) {
+    for (const { meta } of objects.values()) return printRef(refOf(meta))
+  }
+  return [...cluster.gaps.values()].find(
+    ({ reason, kind, name }) =>
+      reason !== 'unreadable' && (kind?.startsWith('Cilium') === true || name === 'cilium-config'),
+  )?.message
+}
+
+/** Policies that the modeled Cilium releases do not enforce imply another network plugin. */
+function otherEngineEvidence({ tierPolicies, gaps }: Cluster): string | undefined {
+  for (const { meta } of tierPolicies.values()) return printRef(refOf(meta))
+  return [...gaps.values()].find(({ kind = '' }) => /(?:projectcalico\.org|antrea\.io)$/.test(kind))?.kind
+}
+
+function modeOfRules(rules: readonly NodeDump[]): Detected<ProxyMode> | undefined {
+  const nft = rules.find((one) => [...(one.nft?.tables.values() ?? [])].some(({ name }) => name === 'kube-proxy'))
+  return found('nftables', nft?.files[0]) ?? found('iptables', rules[0]?.files[0])
+}
+
+/** Of an image reference or a version string. */
+function releaseOf(text: string | undefined): string | undefined {
+  return /(?:^|:)v?(1\.\d+)(?:[.+@-][^/]*)?$/.exec(text ?? '')?.[1]
+}
+
+function nearest<const T extends string>(releases: readonly [T, ...T[]], release: string): T {
+  const minor = (text: string): number => Number(text.split('.')[1])
+  return releases.findLast((one) => minor(one) <= minor(release)) ?? releases[0]
+}
+
+function ciliumVersionOf(agent: Component | undefined): Detected<CiliumVersion> | undefined {
+  const release = releaseOf(agent?.image)
+  return release === undefined
+    ? undefined
+    : found(nearest(ciliumVersions, release), `${agent?.evidence} runs ${release}`)
+}
+
+function podCidrsOf(settings: Partial<ProxySettings> | undefined): readonly string[] | undefined {
+  const local = settings?.detectLocal
+  return local?.kind === 'ClusterCIDR' && local.cidrs.length > 0 ? local.cidrs : undefined
+}

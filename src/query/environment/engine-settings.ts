@@ -1,0 +1,46 @@
+/** The settings that the detected environment gives to the kube-proxy and Cilium models. */
+import type { Finding } from '#base/finding'
+import { proxySettingsOf } from '#compile/node/node-iptables'
+import type { CiliumOptions } from '#compile/policy/cilium-options'
+import type { ProxySettings } from '#compile/services/proxy-settings'
+import type { Context } from '../context'
+import { queryFinding } from '../findings'
+
+/** The renderers apply these on top of the kube-proxy ConfigMap. */
+export function proxySettings({ cluster, environment, options }: Context): Partial<ProxySettings> {
+  const { podCidrs, kubeProxyMode } = environment
+  const isFromArgs = podCidrs.source === 'input' && proxySettingsOf(cluster).value.detectLocal === undefined
+  return {
+    ...(kubeProxyMode.source === 'option' && { mode: kubeProxyMode.value }),
+    ...(isFromArgs && { detectLocal: { kind: 'ClusterCIDR', cidrs: podCidrs.value } }),
+    ...options.kubeProxy,
+  }
+}
+
+export function ciliumOptions({ environment, options: { enforcement, dnsCache } }: Context): CiliumOptions {
+  return {
+    version: environment.ciliumVersion.value,
+    ...(enforcement !== undefined && { enforcement }),
+    ...(dnsCache !== undefined && { dnsCache }),
+  }
+}
+
+/** One warning for each flag that has a value. */
+export function unusedOptions(flags: Readonly<Record<string, unknown>>, condition: string): readonly Finding[] {
+  return Object.keys(flags)
+    .filter((flag) => flags[flag] !== undefined)
+    .map((flag) => queryFinding('environment.option-unused', { message: `${flag} has no effect ${condition}` }))
+}
+
+/** Whether NodeLocal DNSCache answers on the node. Cilium translates a ClusterIP before the cache can see it. */
+export function isNodeLocalDns({ environment }: Context, address: string): boolean {
+  return environment.policyEngine.value !== 'cilium' && environment.nodeLocalDns.value.includes(address)
+}
+
+export function unusedCiliumOptions({ environment, options }: Context): readonly Finding[] {
+  if (environment.policyEngine.value === 'cilium') return []
+  return unusedOptions(
+    { '--cilium': options.cilium, '--enforcement': options.enforcement, '--dns-cache': options.dnsCache },
+    'under Kubernetes policy semantics',
+  )
+}

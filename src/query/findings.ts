@@ -1,0 +1,26 @@
+/** Finding codes of the query layer. */
+import type { Finding, FindingTable } from '#base/finding'
+
+export const queryFindings = {
+  'coverage.gap': {
+    severity: 'warning',
+    meaning: 'Input that Portolan could not read or does not model could change the result.',
+  },
+  'environment.option-unused': {
+    severity: 'warning',
+    meaning: 'An option has no effect with the detected or selected datapath.',
+  },
+  'environment.slices-differ': {
+    severity: 'warning',
+    meaning:
+      'The EndpointSlices of a cluster differ from those that its pods imply. Portolan uses those of the cluster.',
+  },
+  'environment.generated-policy-denies': {
+    severity: 'error',
+    meaning: 'The policy engine of the cluster would deny recorded connections under the generated policies.',
+  },
+} as const satisfies FindingTable
+
+export function queryFinding(code: keyof typeof queryFindings, rest: Omit<Finding, 'code' | 'severity'>): Finding {
+  return { code, severity: queryFindings[code].severity, ...rest }
+}

@@ -1,0 +1,83 @@
+/** The `path` query: one packet across the cluster, node by node, and optionally its reply. */
+
+import type { Walk, WalkInner, WalkQuestion } from '#model/walk'
+import { tellUnmetBackend } from '#trace/journey/unmet-backend'
+import { walkJson } from '#trace/print/print-walk'
+import type { Context } from '../context'
+import type { Coverage } from '../coverage/coverage'
+import { coverageOf } from '../coverage/coverage'
+import { lookUp } from '../coverage/object-gaps'
+import { coverWalk } from '../coverage/path-gaps'
+import type { Report } from '../report'
+import { statusOf } from '../report'
+import { readEnds } from '../targets/packet-ends'
+import { requireNode } from '../targets/require-node'
+import type { ProtocolName } from '../targets/target-syntax'
+import { parseProtocol } from '../targets/target-syntax'
+import type { Walker, WalkerRequest } from './walker'
+import { createWalker, kubeProxyWalker } from './walker'
+
+export type PathRequest = WalkerRequest & {
+  readonly source: string
+  readonly to: string
+  /** A number or a port name. For ICMP, the type or `type/code`. */
+  readonly port?: number | string | undefined
+  readonly protocol?: ProtocolName | undefined
+  readonly sourcePort?: number | undefined
+  /** The node at which an external packet enters. */
+  readonly node?: string | undefined
+  /** The `IP:PORT` of the backend to follow. */
+  readonly backend?: string | undefined
+  readonly reply?: boolean | undefined
+  /** The packet that an ICMP error quotes. */
+  readonly about?: WalkInner | undefined
+}
+
+export type PathResult = Omit<Walk, 'findings'> & { readonly coverage: Coverage }
+
+export type PathReport = Report<PathResult> &
+  Pick<Walker, 'names'> & { readonly walk: Walk; readonly notes: readonly string[] }
+
+export const defaultSourcePort = 43210
+
+export function queryPath(context: Context, request: PathRequest): PathReport {
+  const { source, to, port, node, backend, about } = request
+  requireNode(context.cluster, node)
+  const walker = createWalker(context, request)
+  const { question, notes } = lookUp(context, [source, to], () =>
+    readEnds(context.cluster, {
+      source,
+      target: to,
+      protocol: parseProtocol(request.protocol),
+      sourcePort: request.sourcePort ?? defaultSourcePort,
+      namespace: context.namespace,
+      isReplyWanted: request.reply === true,
+      ...(port !== undefined && { port: String(port) }),
+      ...(node !== undefined && { entryNode: node }),
+      ...(backend !== undefined && { backend }),
+      ...(about !== undefined && { about }),
+    }),
+  )
+  const walked = walker.walk(question)
+  const { walk, gaps } = coverWalk(context, question, walked)
+  return {
+    result: { ...walkJson(walk), coverage: coverageOf(context, gaps, noteDatapath(context, question, walked)) },
+    status: statusOf([walk.request, walk.reply].flatMap((leg) => leg?.verdict ?? [])),
+    findings: [...walker.findings, ...walk.findings, ...tellUnmetBackend(walk, backend)],
+    walk,
+    notes,
+    names: walker.names,
+  }
+}
+
+function noteDatapath(context: Context, question: WalkQuestion, { request }: Walk): readonly string[] {
+  const { datapath, kubeProxyMode } = context.environment
+  if (datapath.value !== 'cilium' && kubeProxyMode.value === 'ipvs') {
+    return [`kube-proxy in IPVS mode (${kubeProxyMode.evidence}) routes as in iptables mode. IPVS is not modeled`]
+  }
+  if (datapath.source !== 'default') return []
+  const assumption = 'the Cilium datapath, because the input shows neither Cilium nor kube-proxy'
+  const { verdict } = kubeProxyWalker(context, {}, 'iptables').walk({ ...question, isReplyWanted: false }).request
+  if (statusOf([verdict]) === statusOf([request.verdict])) return [`${assumption} (see --datapath)`]
+  return [`${assumption}. With --datapath iptables the verdict is ${verdict.kind}`]
+}

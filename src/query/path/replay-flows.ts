@@ -1,0 +1,76 @@
+/** Follows packets that Hubble recorded and compares each verdict with the recorded one. */
+
+import { printIp } from '#base/ip'
+import type { HubbleRow } from '#flows/print-hubble'
+import { hubbleRows } from '#flows/print-hubble'
+import { readHubbleFile } from '#flows/read-flows-file'
+import type { RecordedFlow } from '#flows/recorded-flow-hubble'
+import type { Walk, WalkQuestion } from '#model/walk'
+import { askOfFlow } from '#verify/flows/ask-of-flow'
+import type { FlowCheck } from '#verify/flows/check-flow'
+import { checkFlow } from '#verify/flows/check-flow'
+import type { Context, TextInput } from '../context'
+import { coverWalk } from '../coverage/path-gaps'
+import { QueryError } from '../query-error'
+import type { Report, Status } from '../report'
+import type { WalkerRequest } from './walker'
+import { createWalker } from './walker'
+
+export type ReplayRequest = WalkerRequest & { readonly flows: TextInput; readonly time: string }
+
+export function replayFlows(context: Context, request: ReplayRequest): Report<readonly Checked[]> {
+  const {
+    flows: { name: file, text },
+    time,
+  } = request
+  const read = readHubbleFile(text, file)
+  if (read.value.length === 0) {
+    throw new QueryError(
+      'input.unreadable',
+      `${file} holds no packet that Hubble saw; it should be the output of hubble observe -o json`,
+    )
+  }
+  const walker = createWalker(context, request)
+  const describe = walker.names()
+  const follow = (question: WalkQuestion): Pick<Checked, 'walk' | 'rows'> => {
+    const { walk } = coverWalk(context, question, walker.walk(question))
+    return { walk, rows: hubbleRows(walk, { describe, time }) }
+  }
+  const walks = new Map<string, Pick<Checked, 'walk' | 'rows'>>()
+  const result = read.value.flatMap((flow) => {
+    const question = askOfFlow(context.cluster, flow)
+    if (question === undefined) return []
+    const key = keyOf(question)
+    const known = walks.get(key) ?? follow(question)
+    walks.set(key, known)
+    return [{ flow, ...known, check: checkFlow(flow, { ...known, file }) }]
+  })
+  return {
+    result,
+    status: statusOfChecks(result),
+    findings: [...walker.findings, ...read.findings, ...result.flatMap(({ check }) => check.findings)],
+  }
+}
+
+export type Checked = {
+  readonly flow: RecordedFlow
+  readonly walk: Walk
+  readonly rows: readonly HubbleRow[]
+  readonly check: FlowCheck
+}
+
+function keyOf({ source, destination, protocol, port, entryNode, isReplyWanted }: WalkQuestion): string {
+  const ends = [source, destination].map(({ ip, pod }) => `${printIp(ip)} ${pod?.meta.namespace}/${pod?.meta.name}`)
+  return [...ends, protocol, port, entryNode, isReplyWanted].join(' ')
+}
+
+/** Bad news is a packet that is stopped, or one of which record and objects disagree. */
+function statusOfChecks(checked: readonly Checked[]): Status {
+  const isBad = checked.some(
+    ({ walk, check }) =>
+      (!check.agrees && check.computed !== 'unknown') ||
+      [walk.request, walk.reply].some((leg) => leg !== undefined && !['allowed', 'unknown'].includes(leg.verdict.kind)),
+  )
+  if (isBad) return 'failed'
+  return checked.some(({ check }) => check.computed === 'unknown') ? 'unknown' : 'ok'
+}

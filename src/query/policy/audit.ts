@@ -1,0 +1,60 @@
+/** The `audit` query: which recorded flows the policies would deny. */
+
+import type { Directory } from '#flows/directory'
+import { emptyDirectory, joinDirectories } from '#flows/directory'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { printInstant } from '#flows/instant'
+import type { Gap } from '#model/gap'
+import type { AuditReport } from '#verify/policy/audit'
+import { auditFlows, reportAudit, startAudit } from '#verify/policy/audit'
+import type { AuditExample } from '#verify/policy/audit-examples'
+import type { Context } from '../context'
+import type { Coverage } from '../coverage/coverage'
+import { coverageOf } from '../coverage/coverage'
+import type { Report } from '../report'
+import type { FlowQuery } from './flow-query'
+import { flowGaps } from './flow-query'
+import { policiesOf, policyFindings } from './policies'
+
+type WithTimes<Group> = Omit<Group, 'examples'> & {
+  readonly examples: readonly (Omit<AuditExample, 'time'> & { readonly time: string })[]
+}
+
+export type AuditResult = Omit<AuditReport, 'groups' | 'unknowns'> & {
+  readonly groups: readonly WithTimes<AuditReport['groups'][number]>[]
+  readonly unknowns: readonly WithTimes<AuditReport['unknowns'][number]>[]
+  readonly coverage: Coverage
+}
+
+/** `directory` adds the pods and Services that a broker knows. */
+export function queryAudit(
+  context: Context,
+  directory: Directory = emptyDirectory,
+): FlowQuery<Report<AuditResult> & { readonly audit: AuditReport }> {
+  // Flows name their own pods, so implied pods are irrelevant.
+  const findings = policyFindings(context).filter(({ code }) => code !== 'workload.implied-pods')
+  const { world, track } = policiesOf(context)
+  const state = startAudit(world, joinDirectories(directoryOfCluster(context.cluster), directory))
+  const gaps = new Set<Gap>()
+  return {
+    add: (flows) => {
+      for (const gap of track(() => auditFlows(state, flows)).gaps) gaps.add(gap)
+    },
+    finish: (parseFindings) => {
+      const audit = reportAudit(state)
+      const { all, denied, unknown, groups, unknowns } = audit
+      const coverage = coverageOf(context, [...(unknown.flows > 0 ? gaps : []), ...flowGaps(context, parseFindings)])
+      const isUnknown = !coverage.complete || (all.flows > 0 && unknown.flows === all.flows)
+      return {
+        result: { ...audit, groups: groups.map(withTimes), unknowns: unknowns.map(withTimes), coverage },
+        status: denied.flows > 0 ? 'failed' : isUnknown ? 'unknown' : 'ok',
+        findings: [...findings, ...parseFindings],
+        audit,
+      }
+    },
+  }
+}
+
+function withTimes<Group extends { readonly examples: readonly AuditExample[] }>(group: Group): WithTimes<Group> {
+  return { ...group, examples: group.examples.map((example) => ({ ...example, time: printInstant(example.time) })) }
+}

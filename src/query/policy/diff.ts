@@ -1,0 +1,36 @@
+/** The connections that two inputs allow differently. */
+
+import type { Finding } from '#base/finding'
+import { printFinding } from '#base/finding'
+import type { MatrixChange } from '#verify/policy/diff-matrices'
+import { diffMatrices } from '#verify/policy/diff-matrices'
+import { noteEmptySide } from '#verify/policy/note-empty-side'
+import type { Context } from '../context'
+import type { Report } from '../report'
+import type { MatrixRequest } from './matrix'
+import { queryMatrix } from './matrix'
+
+export type DiffSide = { readonly name: string; readonly context: Context }
+
+export function queryDiff(before: DiffSide, after: DiffSide, request: MatrixRequest): Report<readonly MatrixChange[]> {
+  const old = queryMatrix(withEngineOf(before.context, after.context), request)
+  const next = queryMatrix(withEngineOf(after.context, before.context), request)
+  const result = diffMatrices(old.matrix, next.matrix)
+  const empty = noteEmptySide({ file: before.name, matrix: old.matrix }, { file: after.name, matrix: next.matrix })
+  return {
+    result,
+    status: [old.status, next.status].includes('unknown') ? 'unknown' : result.length > 0 ? 'failed' : 'ok',
+    findings: withoutTwins([...old.findings, ...next.findings, ...empty]),
+  }
+}
+
+/** Adding the first Cilium policy reveals the engine of the cluster and does not change it. */
+function withEngineOf(context: Context, { environment: { policyEngine, ciliumVersion } }: Context): Context {
+  if (context.environment.policyEngine.source !== 'default') return context
+  return { ...context, environment: { ...context.environment, policyEngine, ciliumVersion } }
+}
+
+/** What both inputs lack is told once. */
+function withoutTwins(findings: readonly Finding[]): readonly Finding[] {
+  return [...new Map(findings.map((finding) => [printFinding(finding), finding])).values()]
+}

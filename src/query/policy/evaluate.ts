@@ -1,0 +1,187 @@
+/** The `evaluate` query: whether network policies allow one connection. */
+
+import type { Ip } from '#base/ip'
+import { ipToBigint, parseIp, printIp } from '#base/ip'
+import { containsIp, parsePrefix } from '#base/prefix'
+import type { Gap } from '#model/gap'
+import { canHide } from '#model/gap'
+import { keyOf } from '#model/meta'
+import type { PolicyAnswer } from '#trace/policy/answer'
+import { ciliumSemantics } from '#trace/policy/cilium-semantics'
+import { evaluate } from '#trace/policy/evaluate'
+import { preparePolicies } from '#trace/policy/world'
+import type { Context } from '../context'
+import type { Coverage } from '../coverage/coverage'
+import { coverageOf, gapReason } from '../coverage/coverage'
+import { backendGaps, lookUp } from '../coverage/object-gaps'
+import { slicesOf } from '../environment/endpoint-slices'
+import { isNodeLocalDns } from '../environment/engine-settings'
+import { QueryError } from '../query-error'
+import type { Report } from '../report'
+import type { RouteRequest, Routes } from '../targets/connections'
+import { routesBetween } from '../targets/connections'
+import type { PolicyEnd } from '../targets/resolve-target'
+import { inFamilyOf, namespaceOfEnd, parseEnd } from '../targets/resolve-target'
+import type { ProtocolName } from '../targets/target-syntax'
+import { parseProtocol, targetAndPort } from '../targets/target-syntax'
+import type { RouteAnswer } from './group-answers'
+import { answersJson, groupAnswers, summaryOf } from './group-answers'
+import { evaluateConnection, policyFindings } from './policies'
+
+export type EvaluateRequest = {
+  readonly source: string
+  readonly to: string
+  /** A number or a port name. For ICMP, the type. */
+  readonly port?: number | string | undefined
+  readonly protocol?: ProtocolName | undefined
+}
+
+export type EvaluateResult = ReturnType<typeof answersJson> & { readonly coverage: Coverage }
+
+export type EvaluateReport = Report<EvaluateResult> & {
+  readonly answers: readonly RouteAnswer[]
+  readonly notes: readonly string[]
+}
+
+export function queryEvaluate(context: Context, request: EvaluateRequest): EvaluateReport {
+  const findings = policyFindings(context)
+  const asked = lookUp(context, [request.source, request.to], () => resolveRequest(context, request))
+  const { source, target } = asked
+  const hidden = [...memberGaps(context, source), ...memberGaps(context, target)]
+  const { routes, notes } = connectionsOf(context, asked, hidden)
+  const evaluated = routes.map((route) => ({ route, ...evaluateConnection(context, route.connection) }))
+  // One denied pair denies the whole, whatever pods are missing.
+  const isDenied =
+    evaluated.some(({ answer }) => answer.allowed === false) && !hidden.some(({ kind }) => kind === 'Service')
+  const answers = evaluated.map(({ route, answer }) => ({
+    route,
+    answer: isDenied ? answer : withHiddenPods(answer, hidden),
+  }))
+  const gaps = isDenied ? [] : [...hidden, ...evaluated.flatMap((one) => one.gaps)]
+  const assumptions = [
+    ...noteOverlayAddress(context, source),
+    ...noteProxy(context, target),
+    ...noteOtherEngine(context, answers),
+  ]
+  const result = { ...answersJson(answers), coverage: coverageOf(context, gaps, assumptions) }
+  return {
+    result,
+    status: result.allowed === null ? 'unknown' : result.allowed ? 'ok' : 'failed',
+    findings,
+    answers,
+    notes,
+  }
+}
+
+function resolveRequest(context: Context, request: EvaluateRequest): RouteRequest {
+  const { cluster, namespace, environment } = context
+  const setting = { cluster, namespace, semantics: environment.policyEngine.value }
+  const { text, port } = targetAndPort(request.to, request.port)
+  const source = parseEnd(request.source, { ...setting, flag: '--source', isTarget: false })
+  const home = namespaceOfEnd(source)
+  const target = parseEnd(text, { ...setting, flag: '--to', isTarget: true, ...(home !== undefined && { home }) })
+  const protocol = parseProtocol(request.protocol)
+  const ip = target.kind === 'service' ? (parseIp(text) ?? parseIp(target.service.clusterIPs[0] ?? '')) : undefined
+  if (
+    ip === undefined ||
+    !isNodeLocalDns(context, printIp(ip)) ||
+    !['53', 'dns', 'dns-tcp', undefined].includes(port)
+  ) {
+    return { source: inFamilyOf(cluster, source, target), target: inFamilyOf(cluster, target, source), protocol, port }
+  }
+  const name = printIp(ip)
+  const note = `NodeLocal DNSCache answers ${name} on the node, so an ipBlock matches it and a pod selector does not`
+  return {
+    source,
+    target: { kind: 'parties', name, parties: [{ name, party: { kind: 'address', ip } }], note },
+    protocol,
+    port: '53',
+  }
+}
+
+function connectionsOf(context: Context, request: RouteRequest, [gap]: readonly Gap[]): Routes {
+  try {
+    return routesBetween(
+      { cluster: context.cluster, slices: request.target.kind === 'service' ? slicesOf(context).value : [] },
+      request,
+    )
+  } catch (error) {
+    if (gap === undefined || !(error instanceof QueryError) || error.code !== 'usage.not-found') throw error
+    throw new QueryError(
+      'cluster.unread',
+      `the backends of ${request.target.name} are unknown because ${gap.message}; ${gap.hint}`,
+    )
+  }
+}
+
+function memberGaps(context: Context, end: PolicyEnd): readonly Gap[] {
+  if (end.kind === 'service') return backendGaps(context, end.service)
+  const { workload } = end
+  if (workload === undefined) return []
+  return context.gaps.filter(
+    (gap) => canHide(gap, ['Pod'], namespaceOfEnd(end)) && (gap.name ?? workload).startsWith(workload),
+  )
+}
+
+function withHiddenPods(answer: PolicyAnswer, gaps: readonly Gap[]): PolicyAnswer {
+  const [first, ...rest] = [...new Set(gaps)].map(gapReason)
+  if (first === undefined || answer.allowed === null) return answer
+  return {
+    ...answer,
+    allowed: null,
+    ingress: { ...answer.ingress, decision: 'unknown', because: [first, ...rest], tiers: '', changes: [] },
+  }
+}
+
+function addressOfEnd(end: PolicyEnd): Ip | undefined {
+  const party = end.kind === 'parties' ? end.parties[0].party : undefined
+  return party?.kind === 'address' ? party.ip : undefined
+}
+
+function noteOverlayAddress({ cluster }: Context, source: PolicyEnd): readonly string[] {
+  const ip = addressOfEnd(source)
+  if (ip === undefined) return []
+  for (const { meta, podCIDRs } of cluster.nodes.values()) {
+    const range = podCIDRs.flatMap((cidr) => parsePrefix(cidr)?.prefix ?? []).find((one) => containsIp(one, ip))
+    const place = range === undefined ? undefined : ['first', 'second'][Number(ipToBigint(ip) - ipToBigint(range.ip))]
+    if (place === undefined) continue
+    return [
+      `${printIp(ip)} is treated as an external address, but is the ${place} address of the pod CIDR of ${meta.name}. With Flannel, that node and its host-network pods send from it. An ipBlock matches it and a selector does not`,
+    ]
+  }
+  return []
+}
+
+function noteProxy({ cluster }: Context, target: PolicyEnd): readonly string[] {
+  const ip = addressOfEnd(target)
+  const address = ip && printIp(ip)
+  const service =
+    address &&
+    [...cluster.services.values()].find((one) => one.loadBalancerIngress.some((entry) => entry.ip === address))
+  if (!service) return []
+  return [
+    `${address} is the load balancer of Service ${keyOf(service.meta)} with ipMode Proxy, so nodes do not translate it. Its own connection to the backends is not evaluated`,
+  ]
+}
+
+/** The engines agree on a connection that no policy applies to, so only the policies of its namespaces are compiled. */
+function noteOtherEngine({ cluster, environment }: Context, answers: readonly RouteAnswer[]): readonly string[] {
+  const { allowed } = summaryOf(answers)
+  if (environment.policyEngine.source !== 'default' || allowed === null) return []
+  const parties = answers.flatMap(({ route }) => [route.source.party, route.target.party])
+  const pods = new Map(
+    parties.flatMap((party) => (party.kind === 'pod' ? [[keyOf(party.pod.meta), party.pod] as const] : [])),
+  )
+  const namespaces = new Set([...pods.values()].map(({ meta }) => meta.namespace))
+  const networkPolicies = new Map([...cluster.networkPolicies].filter(([, { meta }]) => namespaces.has(meta.namespace)))
+  if (networkPolicies.size === 0) return []
+  const part = { ...cluster, pods, networkPolicies }
+  const world = preparePolicies(part, { semantics: ciliumSemantics(part) })
+  const other = summaryOf(
+    groupAnswers(answers).map(({ first: { route } }) => ({ route, answer: evaluate(world, route.connection) })),
+  )
+  if (other.allowed !== !allowed) return []
+  return [
+    `Kubernetes policy semantics, because the input shows no network plugin. Cilium would ${allowed ? 'deny' : 'allow'} this connection (--semantics cilium)`,
+  ]
+}

@@ -1,0 +1,161 @@
+/** The `generate` query: least-privilege policies from recorded flows, checked against those flows. */
+
+import type { Finding } from '#base/finding'
+import { countOf, listOf } from '#base/text'
+import type { Directory } from '#flows/directory'
+import { emptyDirectory, joinDirectories } from '#flows/directory'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import type { TargetChoice } from '#generate/choose-targets'
+import type { Gathering } from '#generate/gather-flows'
+import { factsOf, gatherFlows, observedIndex, startGathering } from '#generate/gather-flows'
+import type { Generated, GeneratedPolicy } from '#generate/generate-policies'
+import { generatePolicies } from '#generate/generate-policies'
+import type { PolicyKind } from '#generate/policy-name'
+import type { Proof } from '#generate/prove-policies'
+import { parseCluster } from '#manifests/parse-cluster'
+import { canHide } from '#model/gap'
+import type { Decision } from '#trace/policy/answer'
+import { ciliumSemantics } from '#trace/policy/cilium-semantics'
+import { preparePolicies } from '#trace/policy/world'
+import { judgeEnds, newJudge } from '#verify/policy/audit-judge'
+import type { Context } from '../context'
+import type { Coverage } from '../coverage/coverage'
+import { coverageOf, gapFinding } from '../coverage/coverage'
+import { hidesPods } from '../coverage/object-gaps'
+import { ciliumOptions } from '../environment/engine-settings'
+import { queryFinding } from '../findings'
+import { badRequest, QueryError } from '../query-error'
+import type { Report } from '../report'
+import { kindOf } from '../targets/kind-words'
+import type { FlowQuery } from './flow-query'
+
+export type GenerateRequest = {
+  readonly kind: PolicyKind
+  /** `NS/NAME`, `NS/KIND/NAME`, or `NAME` with `namespace`. The workload only has to appear in the flows. */
+  readonly workload?: string | undefined
+  readonly namespace?: string | undefined
+  readonly allNamespaces?: boolean | undefined
+  readonly allowDns?: boolean | undefined
+}
+
+export type GenerateResult = {
+  /** Empty if the proof has faults. */
+  readonly policies: readonly GeneratedPolicy[]
+  readonly proof: Omit<Proof, 'held'> & { readonly denied: number }
+  readonly findings: readonly Finding[]
+  readonly coverage: Coverage
+}
+
+export function queryGenerate(
+  context: Context,
+  request: GenerateRequest,
+  directory: Directory = emptyDirectory,
+): FlowQuery<Report<GenerateResult> & { readonly generated: Generated }> {
+  const choice = choiceOf(request)
+  const known = joinDirectories(directoryOfCluster(context.cluster), directory)
+  const gathering = startGathering(known)
+  return {
+    add: (flows) => {
+      gatherFlows(gathering, flows)
+    },
+    finish: (parseFindings) => {
+      const generated = generatePolicies(gathering, {
+        kind: request.kind,
+        choice,
+        allowsDns: request.allowDns === true,
+      })
+      const { held, ...proof } = generated.proof
+      const isOtherEngine = request.kind === 'networkpolicy' && context.environment.policyEngine.value === 'cilium'
+      const counts = isOtherEngine ? proveUnderCilium(context, gathering, generated) : { denied: 0 }
+      const findings = [
+        ...parseFindings,
+        ...generated.findings,
+        ...(counts.denied === 0
+          ? []
+          : [
+              queryFinding('environment.generated-policy-denies', {
+                message: `Cilium would deny ${countOf(counts.denied, 'recorded connection')}, because its ipBlock rules match neither nodes nor pods`,
+                hint: 'generate a ciliumnetworkpolicy instead',
+              }),
+            ]),
+      ]
+      const policies =
+        proof.faults.length > 0
+          ? []
+          : generated.policies.map(({ target: { kind, name }, ...policy }) => ({ ...policy, target: { kind, name } }))
+      // The proof covers the generated policies alone, so other policies cannot change it. Unread pods and Services can.
+      const gaps = context.gaps.filter((gap) =>
+        policies.some(({ namespace }) => hidesPods(gap, namespace) || canHide(gap, ['Service'], namespace)),
+      )
+      return {
+        result: { policies, proof: { ...proof, ...counts }, findings, coverage: coverageOf(context, gaps) },
+        status: counts.denied > 0 || proof.faults.length > 0 ? 'failed' : gaps.length > 0 ? 'unknown' : 'ok',
+        findings: [...context.findings.filter(({ severity }) => severity === 'error'), ...gaps.map(gapFinding)],
+        generated,
+      }
+    },
+  }
+}
+
+/** The generator proves NetworkPolicies under Kubernetes semantics. `evaluate` uses Cilium's for this cluster. */
+function proveUnderCilium(context: Context, gathering: Gathering, { policies }: Generated): Record<Decision, number> {
+  const { networkPolicies } = parseCluster(policies.map(({ text }) => text).join('---\n')).value
+  const cluster = { ...context.cluster, networkPolicies, ciliumPolicies: new Map() }
+  const world = preparePolicies(cluster, { semantics: ciliumSemantics(cluster, ciliumOptions(context)) })
+  const judge = newJudge(world, observedIndex(gathering), gathering.ends)
+  const counts = { allowed: 0, denied: 0, unknown: 0 }
+  for (const fact of factsOf(gathering)) if (fact.isAllowed) counts[judgeEnds(judge, fact).kind]++
+  return counts
+}
+
+export function choiceOf({ workload, namespace, allNamespaces }: GenerateRequest): TargetChoice {
+  if (allNamespaces === true && (workload !== undefined || namespace !== undefined)) {
+    throw badRequest('--all-namespaces is every workload; leave it out, or NS/WORKLOAD and --namespace')
+  }
+  if (workload === undefined) {
+    if (namespace === undefined && allNamespaces !== true) throw badRequest('say of what: NS/WORKLOAD, -n NS or -A')
+    return namespace === undefined ? {} : { namespace }
+  }
+  const parts = workload.split('/')
+  if (parts.length > 3 || parts.includes('')) throw badRequest(`"${workload}" is not NS/NAME, NS/KIND/NAME or NAME`)
+  const [name = '', kind, own] = orderOf(parts, namespace)
+  if (own !== undefined && namespace !== undefined && own !== namespace) {
+    throw badRequest(`${workload} is in namespace ${own} and --namespace says ${namespace}; leave one of them out`)
+  }
+  if (kind === 'Service')
+    throw badRequest(`${workload} is a Service, and policies are of pods; name the workload behind it`)
+  const place = own ?? namespace
+  if (place === undefined) throw badRequest(`say in which namespace ${workload} is: NS/${workload}, or --namespace NS`)
+  return { namespace: place, name, ...(kind !== undefined && { kind }) }
+}
+
+/** Name, kind and namespace. With a namespace of its own, `deploy/web` is a kind and a name, as for kubectl. */
+function orderOf(parts: readonly string[], namespace: string | undefined): readonly (string | undefined)[] {
+  const [first = '', second, third] = parts
+  // A kind that is not known here may be one of an operator, such as Rollout.
+  if (third !== undefined) return [third, kindOf(second ?? '') ?? second, first]
+  if (second === undefined) return [first]
+  const kind = namespace === undefined || namespace === first ? undefined : kindOf(first)
+  return kind === undefined ? [second, undefined, first] : [second, kind]
+}
+
+export function refuseNone({ namespace, kind, name }: TargetChoice, { policies, known, findings }: Generated): void {
+  if (policies.length > 0) return
+  const asked = [namespace, kind, name].filter((part) => part !== undefined).join('/')
+  const told = findings.filter(({ code }) => code === 'generate.no-labels' || code === 'generate.bad-name')
+  if (told.length > 0) {
+    const next = told.find(({ hint }) => hint !== undefined)?.hint ?? 'give the pods a label that stays'
+    throw new QueryError('usage.not-found', `no policy can be made, for what is told above; ${next}`)
+  }
+  const near = known.filter((one) => namespace === undefined || one.startsWith(`${namespace}/`))
+  const names = near.length > 0 ? near : known
+  const heard =
+    names.length === 0
+      ? 'the flows name no workload; give others, or a longer time'
+      : `there are ${listOf(names)}; name one of them`
+  const whom =
+    name === undefined
+      ? `at no workload${asked === '' ? '' : ` of namespace ${asked}`} was a flow recorded`
+      : `nobody has heard of ${asked}`
+  throw new QueryError('usage.not-found', `${whom}: ${heard}`)
+}

@@ -1,0 +1,50 @@
+/** The `lint` query: mistakes in policies, most severe first. */
+
+import type { Finding, Severity } from '#base/finding'
+import { lintTrafficPolicies } from '#compile/traffic-policy/lint-traffic-policies'
+import type { Cluster } from '#model/cluster'
+import { lintPolicies } from '#verify/policy/lint-policies'
+import type { Context } from '../context'
+import { gapFinding } from '../coverage/coverage'
+import { hidesPods } from '../coverage/object-gaps'
+import { hidesPolicy } from '../coverage/policy-gaps'
+import type { PolicyEngine } from '../environment/detect-environment'
+import type { Report } from '../report'
+import { policiesOf, policyFindings } from './policies'
+
+export function queryLint(context: Context): Report<readonly Finding[]> & { readonly policyCount: number } {
+  const { cluster, environment } = context
+  const findings = policyFindings(context)
+  const problems = [
+    ...findings.filter(isAboutPolicies),
+    ...lintPolicies(policiesOf(context).base),
+    ...lintTrafficPolicies(cluster),
+  ]
+  // An invalid policy is already among the problems.
+  const gaps = context.gaps.filter(
+    (gap) =>
+      hidesPods(gap) ||
+      (hidesPolicy(context, gap) && !problems.some(({ origin }) => origin !== undefined && origin === gap.origin)),
+  )
+  return {
+    result: [...problems, ...gaps.map(gapFinding)].sort((a, b) => rank[a.severity] - rank[b.severity]),
+    status: problems.some(({ severity }) => severity !== 'info') ? 'failed' : gaps.length > 0 ? 'unknown' : 'ok',
+    findings: findings.filter((finding) => !isAboutPolicies(finding)),
+    policyCount: countPolicies(cluster, environment.policyEngine.value),
+  }
+}
+
+const rank: Readonly<Record<Severity, number>> = { error: 0, warning: 1, info: 2 }
+
+const policyKinds = /Policy$|^CiliumCIDRGroup$|^TrafficPolicyBinding$|^Edge|^VPCAttachment$/
+
+function isAboutPolicies({ code, object }: Finding): boolean {
+  return code.startsWith('policy.') || (object !== undefined && policyKinds.test(object.kind))
+}
+
+/** Those that the semantics know; traffic policies are no matter of theirs. */
+function countPolicies(cluster: Cluster, semantics: PolicyEngine): number {
+  const { networkPolicies, tierPolicies, ciliumPolicies, trafficPolicies } = cluster
+  const others = semantics === 'k8s' ? tierPolicies : ciliumPolicies
+  return networkPolicies.size + others.size + trafficPolicies.size
+}

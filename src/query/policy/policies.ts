@@ -1,0 +1,74 @@
+/** The compiled policies of a context, under the detected policy engine. */
+
+import type { Finding } from '#base/finding'
+import type { Gap } from '#model/gap'
+import type { PolicyAnswer } from '#trace/policy/answer'
+import { ciliumSemantics } from '#trace/policy/cilium-semantics'
+import { evaluate } from '#trace/policy/evaluate'
+import { kubernetesSemantics } from '#trace/policy/k8s-semantics'
+import type { PartyConnection } from '#trace/policy/party'
+import type { PolicyWorld } from '#trace/policy/policy-world'
+import { preparePolicies } from '#trace/policy/world'
+import { noteSemantics } from '#verify/policy/note-semantics'
+import type { Context } from '../context'
+import { perContext } from '../context'
+import { coverSemantics } from '../coverage/policy-gaps'
+import { ciliumOptions } from '../environment/engine-settings'
+import { badRequest } from '../query-error'
+
+export type Policies = {
+  /** Decides as if there were no gaps. */
+  readonly base: PolicyWorld
+  /** Decides unknown where a gap could change the decision. */
+  readonly world: PolicyWorld
+  /** Findings of the policy compiler. */
+  readonly findings: readonly Finding[]
+  /** Runs an evaluation on `world` and also returns the gaps that made a decision unknown. */
+  readonly track: <T>(run: () => T) => { readonly value: T; readonly gaps: readonly Gap[] }
+}
+
+export const policiesOf = perContext((context): Policies => {
+  const { cluster, environment, gaps } = context
+  const cilium =
+    environment.policyEngine.value === 'cilium' ? ciliumSemantics(cluster, ciliumOptions(context)) : undefined
+  const semantics = cilium ?? kubernetesSemantics
+  const base = preparePolicies(cluster, { semantics })
+  const used = new Set<Gap>()
+  return {
+    base,
+    world:
+      gaps.length === 0
+        ? base
+        : preparePolicies(cluster, { semantics: coverSemantics(context, semantics, (gap) => used.add(gap)) }),
+    findings: cilium?.findings ?? [],
+    track: (run) => {
+      used.clear()
+      return { value: run(), gaps: [...used] }
+    },
+  }
+})
+
+/** The diagnostics of a policy query. Findings about Services and pod readiness do not affect policies. */
+export function policyFindings(context: Context): readonly Finding[] {
+  const { cluster, environment, options, findings } = context
+  const engine = environment.policyEngine.value
+  const given = { '--cilium': options.cilium, '--enforcement': options.enforcement, '--dns-cache': options.dnsCache }
+  const [flag] = Object.entries(given).find(([, value]) => value !== undefined) ?? []
+  if (engine !== 'cilium' && flag !== undefined)
+    throw badRequest(`${flag} is about Cilium; add --semantics cilium, or leave it out`)
+  return [
+    ...findings.filter(({ code }) => !/^service\.|^pod\.no-ready-condition$/.test(code)),
+    ...noteSemantics(cluster, engine),
+    ...policiesOf(context).findings,
+  ]
+}
+
+/** A certain denial in one direction makes the gaps of the other irrelevant. */
+export function evaluateConnection(
+  context: Context,
+  connection: PartyConnection,
+): { readonly answer: PolicyAnswer; readonly gaps: readonly Gap[] } {
+  const { world, track } = policiesOf(context)
+  const { value: answer, gaps } = track(() => evaluate(world, connection))
+  return { answer, gaps: answer.allowed === null ? gaps : [] }
+}

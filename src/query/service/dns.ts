@@ -1,0 +1,159 @@
+/** The `dns` query: how a pod resolves a name. */
+
+import type { Finding } from '#base/finding'
+import { canonicalIp, explainBadIp } from '#base/ip'
+import type { DnsServer } from '#compile/dns/build-dns-server'
+import { buildDnsServer } from '#compile/dns/build-dns-server'
+import { chooseClusterDomain, usualClusterDomain } from '#compile/dns/cluster-domain'
+import { explainBadName, reverseName } from '#compile/dns/domain-name'
+import { resolutionJson } from '#compile/dns/print-resolution-json'
+import type { ClusterResolution, Outcome } from '#compile/dns/resolve-in-cluster'
+import { resolveInCluster } from '#compile/dns/resolve-in-cluster'
+import { noteResolver } from '#compile/dns/resolver/note-resolver'
+import type { Libc } from '#compile/dns/resolver/resolver-settings'
+import { isServiceName, suggestNames } from '#compile/dns/zone/suggest-names'
+import type { Gap } from '#model/gap'
+import { canHide } from '#model/gap'
+import { isHeadless } from '#model/service'
+import type { Context } from '../context'
+import type { Coverage } from '../coverage/coverage'
+import { coverageOf } from '../coverage/coverage'
+import { backendGaps, isBrokenConfig, lookUp } from '../coverage/object-gaps'
+import { slicesOf } from '../environment/endpoint-slices'
+import { badRequest } from '../query-error'
+import type { Report, Status } from '../report'
+import type { Asker, ResolverRequest } from './pod-resolver'
+import { formAsker, nodeResolvConfOf } from './pod-resolver'
+
+export type DnsRequest = ResolverRequest & {
+  readonly name: string
+  /** One record type, such as SRV. Defaults to A and AAAA. */
+  readonly type?: string | undefined
+  readonly libc?: Libc | undefined
+}
+
+export type DnsResult = ReturnType<typeof resolutionJson> & { readonly coverage: Coverage }
+
+export type DnsReport = Report<DnsResult> & {
+  readonly resolution: ClusterResolution
+  readonly asker: Asker
+  readonly hints: readonly string[]
+}
+
+const statuses: Readonly<Record<Outcome, Status>> = {
+  resolved: 'ok',
+  forwarded: 'ok',
+  'not-found': 'failed',
+  failed: 'failed',
+  unknown: 'unknown',
+}
+
+export function queryDns(context: Context, request: DnsRequest): DnsReport {
+  const { cluster, environment } = context
+  const type = request.type?.toUpperCase()
+  const name = nameOf(request.name, type)
+  const { server, asker, clusterDomain, findings } = prepareDns(context, request)
+  const resolved = resolveInCluster(server, {
+    name,
+    libc: request.libc ?? 'glibc',
+    conf: asker.formed.conf,
+    source: asker.formed.source,
+    client: asker.client,
+    hosts: asker.hosts,
+    clusterDns: asker.clusterDns,
+    clusterDomain,
+    isService: (other) => isServiceName(other, cluster),
+    ...(type !== undefined && { type }),
+  })
+  const gaps = dnsGaps(context, resolved, clusterDomain)
+  const { hints, findings: typos } = gaps.length > 0 ? { hints: [], findings: [] } : suggestNames(resolved, cluster)
+  const resolution: ClusterResolution = {
+    ...resolved,
+    // Advice on saving queries is useless for a misspelled name.
+    ...(typos.length > 0 && { advice: [] }),
+    ...(gaps.length > 0 && {
+      outcome: 'unknown',
+      advice: [],
+      unsure: [...resolved.unsure, ...gaps.map(({ message }) => message)],
+    }),
+  }
+  const { evidence } = environment.nodeLocalDns
+  const assumptions =
+    evidence === undefined ? [] : [`NodeLocal DNSCache (${evidence}) gives the same responses as CoreDNS`]
+  return {
+    result: { ...resolutionJson(resolution, hints), coverage: coverageOf(context, gaps, assumptions) },
+    status: statuses[resolution.outcome],
+    findings: [...findings, ...noteResolver(resolved), ...typos],
+    resolution,
+    asker,
+    hints,
+  }
+}
+
+export type PreparedDns = {
+  readonly server: DnsServer
+  readonly asker: Asker
+  readonly clusterDomain: string
+  readonly findings: readonly Finding[]
+}
+
+export function prepareDns(context: Context, request: ResolverRequest): PreparedDns {
+  const { cluster } = context
+  const slices = slicesOf(context)
+  const node = nodeResolvConfOf(request)
+  const server = buildDnsServer({
+    cluster,
+    slices: slices.value,
+    clusterDomain: request.clusterDomain ?? usualClusterDomain,
+    nodeSearch: node.conf.searches,
+  })
+  const domain = chooseClusterDomain(request.clusterDomain, server.value.clusterZones)
+  const asker = lookUp(context, [request.pod ?? ''], () =>
+    formAsker(
+      { ...request, namespace: request.namespace ?? context.namespace },
+      { cluster, clusterDomain: domain.value, node, assumesDns: true },
+    ),
+  )
+  return {
+    server: server.value,
+    asker,
+    clusterDomain: domain.value,
+    findings: [context, slices, server, domain, asker].flatMap((part) => part.findings),
+  }
+}
+
+/** The Corefile, and the Services that the queried names could belong to. */
+function dnsGaps(context: Context, { attempts }: ClusterResolution, clusterDomain: string): readonly Gap[] {
+  const { gaps, cluster } = context
+  const suffix = `.svc.${clusterDomain}.`
+  const found = attempts.flatMap((attempt) => {
+    const queried = attempt.name.toLowerCase()
+    const config = gaps.filter((gap) => isBrokenConfig(gap, 'coredns'))
+    if (attempt.type === 'PTR' && attempt.answers.length === 0)
+      return [...config, ...gaps.filter((gap) => canHide(gap, ['Service', 'Pod']))]
+    const [namespace, name] = queried.slice(0, -suffix.length).split('.').reverse()
+    if (!queried.endsWith(suffix) || name === undefined) return config
+    const service = cluster.services.get(`${namespace}/${name}`)
+    const own = gaps.filter(
+      (gap) =>
+        canHide(gap, ['Service'], namespace) && (gap.name === undefined ? service === undefined : gap.name === name),
+    )
+    return [...config, ...own, ...(service !== undefined && isHeadless(service) ? backendGaps(context, service) : [])]
+  })
+  return [...new Set(found)]
+}
+
+/** An address stands for its reverse name when PTR is asked, and for nothing else. */
+function nameOf(name: string, type: string | undefined): string {
+  const address = canonicalIp(name)
+  if (address !== undefined && type === 'PTR') return reverseName(address)
+  if (address !== undefined)
+    throw badRequest(`${name} is an address, which needs no question; its name is asked with --type PTR`)
+  const looksLikeAddress = /^[\d.]+$|^[\da-f]*:[\da-f.]*:[\da-f.:]*(?:[%/].*)?$/i.test(name)
+  if (looksLikeAddress) throw badRequest(explainBadIp(name))
+  const host = /^(?:[a-z][a-z0-9+.-]*:\/\/)?([^/:]+)(?::\d*)?(?:\/.*)?$/i.exec(name)?.[1]
+  if (/[:/]/.test(name)) throw badRequest(`"${name}" is more than a name${host === undefined ? '' : `; write ${host}`}`)
+  const problem = explainBadName(name)
+  if (problem !== undefined) throw badRequest(`${problem}; write a name such as web.shop`)
+  return name
+}

@@ -1,0 +1,150 @@
+/** The `explain` query: what is wrong with one Service, layer by layer. */
+
+import type { Family } from '#base/ip'
+import { canonicalIp } from '#base/ip'
+import { listOf } from '#base/text'
+import { explainService } from '#explain/explain-service'
+import type { Explanation, Layer, LayerName } from '#explain/explanation'
+import type { ConntrackTable } from '#explain/parse-conntrack'
+import { parseConntrack } from '#explain/parse-conntrack'
+import { writeSentence } from '#explain/write-sentence'
+import type { Gap } from '#model/gap'
+import { keyOf } from '#model/meta'
+import type { Service } from '#model/service'
+import { isHeadless, serviceAddresses } from '#model/service'
+import type { Context, TextInput } from '../context'
+import type { Coverage } from '../coverage/coverage'
+import { coverageOf } from '../coverage/coverage'
+import { backendGaps, isBrokenConfig, lookUp, routingGaps } from '../coverage/object-gaps'
+import { hidesPolicy } from '../coverage/policy-gaps'
+import { proxySettings, unusedCiliumOptions, unusedOptions } from '../environment/engine-settings'
+import { policiesOf } from '../policy/policies'
+import { badRequest, QueryError } from '../query-error'
+import type { Report } from '../report'
+import { requireNode } from '../targets/require-node'
+import { qualify, requireService } from '../targets/service-name'
+import { splitPort } from '../targets/target-syntax'
+
+export type ExplainRequest = {
+  /** A Service by name or by address. A `:PORT` must exist; all ports are checked. */
+  readonly service: string
+  readonly node?: string | undefined
+  readonly family?: Family | undefined
+  readonly clusterDomain?: string | undefined
+  /** The output of `conntrack -L`. */
+  readonly conntrack?: TextInput | undefined
+}
+
+export type ExplainResult = Omit<Explanation, 'isUndecided'> & { readonly coverage: Coverage }
+
+export function queryExplain(context: Context, request: ExplainRequest): Report<ExplainResult> {
+  const { cluster, options, environment } = context
+  const { node, family, clusterDomain, conntrack } = request
+  const service = lookUp(context, [request.service], () => findService(context, request.service))
+  requireNode(cluster, node)
+  const rules = context.rules.filter((dump) => node === undefined || (dump.node ?? node) === node)
+  const skipped = Object.fromEntries(
+    context.rules.filter((dump) => !rules.includes(dump)).map((dump) => [`--ruleset ${dump.files[0]}`, dump]),
+  )
+  const { world, track, findings: compiled } = policiesOf(context)
+  const { value: explanation, gaps: policyGaps } = track(() =>
+    explainService({
+      cluster,
+      service,
+      findings: context.findings,
+      settings: proxySettings(context),
+      nodeRulesets: rules,
+      policies: { world, findings: compiled, hasGaps: context.gaps.some((gap) => hidesPolicy(context, gap)) },
+      ...(environment.kubeProxyMode.value === 'nftables' &&
+        rules.length === 0 && { layout: environment.nftablesLayout.value }),
+      ...(options.slices !== undefined && { slices: options.slices }),
+      ...(family !== undefined && { families: [family] }),
+      ...(clusterDomain !== undefined && { clusterDomain }),
+      ...(node !== undefined && { node }),
+      ...(conntrack !== undefined && { conntrack: parseTable(conntrack) }),
+    }),
+  )
+  const has = (code: string): boolean => explanation.findings.some((finding) => finding.code === code)
+  const ruleGaps = options.ignoreUnsupported === true ? [] : rules.flatMap((dump) => dump.gaps)
+  const layerGaps = gapsByLayer(
+    context,
+    service,
+    ruleGaps.filter(({ affects }) => affects === 'any'),
+  )
+  const layers = explanation.layers.map((layer) => withhold(layer, layerGaps[layer.layer]))
+  const findings = layers.flatMap((layer) => layer.findings)
+  const coverage = coverageOf(context, [
+    ...Object.values(layerGaps).flat(),
+    ...(has('explain.policy-undecided') ? policyGaps : []),
+    ...(has('explain.undecided') || has('explain.rules-incomplete') ? ruleGaps : []),
+  ])
+  const [gap] = coverage.gaps
+  const isBroken = findings.some(({ severity }) => severity === 'error')
+  const key = explanation.service
+  const sentence =
+    gap === undefined || isBroken ? writeSentence({ key }, layers) : `${key}: unknown, because ${gap.message}.`
+  const repeated = new Set(findings.map(({ code, message }) => `${code} ${message}`))
+  return {
+    result: { service: key, sentence, layers, findings, coverage },
+    status: isBroken ? 'failed' : explanation.isUndecided || gap !== undefined ? 'unknown' : 'ok',
+    findings: [
+      ...context.findings,
+      ...rules.flatMap((dump) => dump.findings),
+      ...unusedCiliumOptions(context),
+      ...unusedOptions(skipped, `with --node ${node}`),
+    ].filter(({ code, message }) => !repeated.has(`${code} ${message}`)),
+  }
+}
+
+function findService({ cluster, namespace }: Context, target: string): Service {
+  const { text, port } = splitPort(target)
+  const address = canonicalIp(text)
+  const service =
+    address === undefined
+      ? requireService(cluster, qualify(text, namespace))
+      : [...cluster.services.values()].find((one) => serviceAddresses(one).includes(address))
+  if (service === undefined) throw new QueryError('usage.not-found', `no Service has the address ${address}`)
+  if (port === undefined || service.ports.some((one) => one.name === port || String(one.port) === port)) return service
+  throw badRequest(
+    `Service ${keyOf(service.meta)} has no port ${port}; it has ${listOf(service.ports.map((one) => String(one.port)))}`,
+  )
+}
+
+function parseTable({ name, text }: TextInput): ConntrackTable {
+  const table = parseConntrack(text, name)
+  if (table.entries.length > 0 || table.findings.length === 0) return table
+  throw new QueryError(
+    'input.unreadable',
+    `${name} holds no tracked connection; it should be the output of conntrack -L (not -o xml)`,
+  )
+}
+
+function gapsByLayer(
+  context: Context,
+  service: Service,
+  ruleGaps: readonly Gap[],
+): Readonly<Record<LayerName, readonly Gap[]>> {
+  const backends = backendGaps(context, service)
+  const routing = [...backends, ...routingGaps(context, service), ...ruleGaps]
+  return {
+    name: [...(isHeadless(service) ? backends : []), ...context.gaps.filter((gap) => isBrokenConfig(gap, 'coredns'))],
+    service: [],
+    slices: backends,
+    pods: backends,
+    rules: routing,
+    conntrack: backends,
+    policy: [],
+    'traffic-policy': routing,
+  }
+}
+
+/** A diagnosis from incomplete input would blame the cluster for what the input lacks. */
+function withhold(layer: Layer, gaps: readonly Gap[]): Layer {
+  if (gaps.length === 0 || layer.status === 'skipped') return layer
+  return {
+    layer: layer.layer,
+    status: 'skipped',
+    facts: [...new Set(gaps)].map(({ message }) => `not checked: ${message}`),
+    findings: [],
+  }
+}

@@ -1,0 +1,100 @@
+/** The resolver configuration that the kubelet gives to a pod. */
+
+import type { Finding } from '#base/finding'
+import { clusterNameservers } from '#compile/dns/cluster-nameservers'
+import { dnsFinding } from '#compile/dns/findings'
+import type { Client } from '#compile/dns/record'
+import type { FormedResolvConf, PodDns } from '#compile/dns/resolver/form-resolv-conf'
+import { formResolvConf } from '#compile/dns/resolver/form-resolv-conf'
+import type { HostsEntry } from '#compile/dns/resolver/pod-hosts'
+import { podHosts, usualEntries } from '#compile/dns/resolver/pod-hosts'
+import type { ResolvConf } from '#compile/dns/resolver/resolv-conf'
+import { emptyResolvConf, mergeOptions, parseNodeResolvConf } from '#compile/dns/resolver/resolv-conf'
+import type { Cluster } from '#model/cluster'
+import type { Pod } from '#model/pod'
+import type { TextInput } from '../context'
+import { badRequest } from '../query-error'
+import { parseEnd } from '../targets/resolve-target'
+
+export type ResolverRequest = {
+  /** The client: a pod, a workload or a pod IP. Defaults to any pod of `namespace`. */
+  readonly pod?: string | undefined
+  readonly namespace?: string | undefined
+  readonly nameservers?: readonly string[] | undefined
+  /** Replaces the search list of the node's resolv.conf. */
+  readonly search?: readonly string[] | undefined
+  readonly ndots?: number | undefined
+  readonly nodeResolvConf?: TextInput | undefined
+  readonly clusterDomain?: string | undefined
+}
+
+export type Asker = {
+  readonly who: string
+  readonly policy: string
+  readonly client: Client
+  readonly hosts: readonly HostsEntry[]
+  readonly formed: FormedResolvConf
+  readonly clusterDns: readonly string[]
+  readonly findings: readonly Finding[]
+}
+
+/** With `assumesDns` a cluster whose DNS address nothing tells has the usual one. */
+type Input = {
+  readonly cluster: Cluster
+  readonly clusterDomain: string
+  readonly node: NodeResolvConf
+  readonly assumesDns: boolean
+}
+
+export type NodeResolvConf = { readonly conf: ResolvConf; readonly findings: readonly Finding[] }
+
+const usualDns = '10.96.0.10'
+
+export function formAsker(options: ResolverRequest, { cluster, clusterDomain, node, assumesDns }: Input): Asker {
+  const pod = options.pod === undefined ? undefined : requirePod(cluster, options.pod, options.namespace)
+  const dns = dnsOf(pod, options.namespace)
+  const told = options.nameservers ?? clusterNameservers(cluster).service?.addresses ?? []
+  const isAssumed = told.length === 0 && assumesDns
+  const clusterDns = isAssumed ? [usualDns] : told
+  const kubelet = { clusterDns, clusterDomain, nodeResolvConf: node.conf }
+  const { value, findings } = formResolvConf(dns, kubelet)
+  const ndots = options.ndots === undefined ? [] : [`ndots:${options.ndots}`]
+  const conf = { ...value.conf, options: mergeOptions(value.conf.options, ndots) }
+  const address = pod?.podIPs[0]
+  return {
+    who: pod === undefined ? `a pod of namespace ${dns.namespace}` : `pod ${dns.namespace}/${pod.meta.name}`,
+    policy: `dnsPolicy ${dns.dnsPolicy}${dns.hostNetwork ? ', on the host’s network' : ''}`,
+    client: { namespace: dns.namespace, ...(address !== undefined && { address }) },
+    hosts: pod === undefined ? usualEntries : podHosts(pod, clusterDomain),
+    formed: { ...value, conf },
+    clusterDns,
+    findings: [...node.findings, ...findings, ...(isAssumed ? [assumedDns] : [])],
+  }
+}
+
+const assumedDns = dnsFinding('dns.cluster-dns-assumed', {
+  message: `nothing tells the address of the cluster's DNS; pods are taken to ask ${usualDns}`,
+  hint: 'add the Service kube-system/kube-dns, or say --nameserver',
+})
+
+function dnsOf(pod: Pod | undefined, namespace = 'default'): PodDns {
+  if (pod === undefined) return { namespace, dnsPolicy: 'ClusterFirst', hostNetwork: false }
+  const { meta, dnsPolicy, hostNetwork, dnsConfig } = pod
+  return { namespace: meta.namespace, dnsPolicy, hostNetwork, ...(dnsConfig !== undefined && { dnsConfig }) }
+}
+
+export function nodeResolvConfOf({ nodeResolvConf: file, search = [] }: ResolverRequest): NodeResolvConf {
+  if (file === undefined) return { conf: { ...emptyResolvConf, searches: search }, findings: [] }
+  const { value, findings } = parseNodeResolvConf(file.text, file.name)
+  return { conf: search.length === 0 ? value : { ...value, searches: search }, findings }
+}
+
+function requirePod(cluster: Cluster, text: string, namespace = 'default'): Pod {
+  // A terminated pod is not a valid packet source, but it still has a resolv.conf.
+  const exact = cluster.pods.get(text) ?? cluster.pods.get(`${namespace}/${text}`)
+  if (exact !== undefined) return exact
+  const end = parseEnd(text, { cluster, namespace, semantics: 'k8s', flag: '--pod', isTarget: false })
+  const party = end.kind === 'parties' ? end.parties[0].party : undefined
+  if (party?.kind === 'pod') return party.pod
+  throw badRequest(`--pod ${text} is not a pod or a workload; use NS/POD or NS/KIND/NAME`)
+}

@@ -1,0 +1,13 @@
+/** Checks that a node name is in the input. */
+
+import { compareText, listOf } from '#base/text'
+import type { Cluster } from '#model/cluster'
+import { QueryError } from '../query-error'
+
+/** Throws when the node is not in the input, naming those that are. */
+export function requireNode(cluster: Cluster, name: string | undefined, flag = '--node'): void {
+  if (name === undefined || cluster.nodes.has(name)) return
+  const names = [...cluster.nodes.keys()].sort(compareText)
+  const known = names.length === 0 ? 'the input has no Node' : `the input has ${listOf(names)}`
+  throw new QueryError('usage.not-found', `no Node is named "${name}": ${known}; name one of them with ${flag}`)
+}

@@ -1,0 +1,46 @@
+/** The parts of the target syntax that need no cluster: ports, protocols and `internet`. */
+import { parseIp } from '#base/ip'
+import type { WalkProtocol } from '#model/walk'
+import { badRequest } from '../query-error'
+
+export type ProtocolName = WalkProtocol | Lowercase<WalkProtocol>
+
+const protocols = ['TCP', 'UDP', 'SCTP', 'ICMP', 'ICMPv6'] as const
+
+export function parseProtocol(text = 'TCP'): WalkProtocol {
+  const protocol = protocols.find((one) => one.toLowerCase() === String(text).toLowerCase())
+  if (protocol !== undefined) return protocol
+  throw badRequest(`"${text}" is not a protocol; use tcp, udp, sctp, icmp or icmpv6`)
+}
+
+/** The port can follow the target or come separately. */
+export function targetAndPort(
+  target: string,
+  separate: number | string | undefined,
+): { readonly text: string; readonly port: string | undefined } {
+  const { text, port = separate?.toString() } = splitPort(target)
+  if (separate !== undefined && port !== String(separate))
+    throw badRequest(`${target} has port ${port} but --port is ${separate}; remove one of them`)
+  const isValid = port === undefined || (/^\d+$/.test(port) ? Number(port) <= 65535 : /^[a-z0-9][-a-z0-9]*$/.test(port))
+  if (!isValid) throw badRequest(`"${port}" is not a port number from 0 to 65535 or a port name`)
+  return { text, port }
+}
+
+/** An address of IPv6 has its port behind brackets. */
+export function splitPort(text: string): { readonly text: string; readonly port?: string } {
+  if (parseIp(text) !== undefined) return { text }
+  const [, inner = '', behind] = /^\[([^\]]*)\](?::(.*))?$/.exec(text) ?? []
+  if (inner !== '') return behind === undefined ? { text: inner } : { text: inner, port: behind }
+  const at = text.lastIndexOf(':')
+  return at < 0 || text.indexOf(':') !== at ? { text } : { text: text.slice(0, at), port: text.slice(at + 1) }
+}
+
+/** Addresses of the internet where none is named: a public resolver's as a server, documentation's (RFC 5737, 3849) as a client. */
+export const internetAddresses = {
+  server: ['8.8.8.8', '2001:4860:4860::8888'],
+  client: ['198.51.100.7', '2001:db8::7'],
+} as const
+
+export function isInternet(text: string): boolean {
+  return /^(?:internet|outside|world)$/i.test(text)
+}

@@ -1,0 +1,129 @@
+/** Parses the rules of one node from any mix of iptables-save, nft list ruleset and ipset save output. */
+
+import type { Finding } from '#base/finding'
+import { listOf } from '#base/text'
+import { joinRulesets } from '#compile/iptables/join-rulesets'
+import type { IpSet } from '#compile/iptables/parse-ipset'
+import { isIpsetText, parseIpset, setTwice, withoutIpset } from '#compile/iptables/parse-ipset'
+import type { RulesetParse } from '#compile/iptables/parse-save'
+import { parseSave } from '#compile/iptables/parse-save'
+import type { Ruleset } from '#compile/iptables/rule'
+import { parseNftJson } from '#compile/nftables/json/parse-json'
+import type { NftParse } from '#compile/nftables/parse/parse-draft'
+import { parseNftList } from '#compile/nftables/parse/parse-list'
+import type { Table } from '#compile/nftables/ruleset'
+import type { NodeRuleset } from '#explain/explain-input'
+import type { RuleGap } from '../coverage/rule-gaps'
+import { findRuleGaps, markMissingRules, withoutUnreadRules } from '../coverage/rule-gaps'
+import { QueryError } from '../query-error'
+
+export type NodeDump = NodeRuleset & {
+  readonly findings: readonly Finding[]
+  readonly gaps: readonly RuleGap[]
+  /** The number of characters read. */
+  readonly size: number
+}
+
+export type DumpOptions = { readonly node?: string | undefined; readonly ignoreUnsupported?: boolean | undefined }
+
+export function parseNodeDump(
+  texts: readonly { readonly name: string; readonly text: string }[],
+  { node, ignoreUnsupported }: DumpOptions = {},
+): NodeDump {
+  const draft: Draft = { rulesets: [], nftTables: new Map(), signs: new Set(), sets: new Map(), findings: [] }
+  // Text copied from a web page has no-break spaces.
+  for (const { name, text } of texts) addText(draft, text.replaceAll('\u00a0', ' '), name)
+  const { nftTables, findings, ...rest } = draft
+  const files = texts.map(({ name }) => name)
+  if (rest.sets.size > 0 && rest.rulesets.length + nftTables.size + rest.signs.size === 0) {
+    throw new QueryError(
+      'input.not-a-ruleset',
+      `${listOf(files, 3)} holds sets and no rules; add the output of iptables-save as another --ruleset`,
+    )
+  }
+  const rules = {
+    ...rest,
+    files,
+    ...(node !== undefined && { node }),
+    ...(nftTables.size > 0 && { nft: { tables: nftTables } }),
+  }
+  const gaps = findRuleGaps(rules, findings)
+  return {
+    ...(ignoreUnsupported === true ? withoutUnreadRules(rules) : markMissingRules(rules, gaps)),
+    findings,
+    gaps,
+    size: texts.reduce((sum, { text }) => sum + text.length, 0),
+  }
+}
+
+function addText(draft: Draft, text: string, path: string): void {
+  if (isNftJson(text)) addNft(draft, parseNftJson(text, path))
+  else if (!isIpsetText(text)) addRules(draft, text, path)
+  else {
+    addSets(draft, text, path)
+    const rest = withoutIpset(text)
+    if (/^[ \t]*[*:]\S|^(?:\[\d+:\d+\] )?-[A-Z] |^\s*table |^\s*add /m.test(rest)) addRules(draft, rest, path)
+  }
+}
+
+type Draft = {
+  readonly rulesets: Ruleset[]
+  readonly nftTables: Map<string, Table>
+  readonly signs: Set<'list-output' | 'nft-text' | 'legacy-present' | 'nft-present'>
+  readonly sets: Map<string, IpSet>
+  readonly findings: Finding[]
+}
+
+function addSets(draft: Draft, text: string, path: string): void {
+  const parsed = parseIpset(text, path)
+  for (const [name, set] of parsed.sets) {
+    if (draft.sets.has(name)) draft.findings.push(setTwice(name, path, 1))
+    draft.sets.set(name, set)
+  }
+  draft.findings.push(...parsed.findings)
+}
+
+function isNftJson(text: string): boolean {
+  return /^\s*\{\s*"nftables"/.test(text.slice(0, 1000))
+}
+
+function addNft(draft: Draft, parsed: NftParse): void {
+  for (const [key, table] of parsed.ruleset.tables) draft.nftTables.set(key, table)
+  draft.findings.push(...parsed.findings)
+}
+
+/** A node's file may hold both; what one parser passes over as foreign is the other's. */
+function addRules(draft: Draft, text: string, path: string): void {
+  const saved = parseSave(text, path)
+  const isNft = saved.signs.has('nft-text') || /^\s*(add|create) table /m.test(text)
+  const listed = isNft ? parseNftList(text, path) : undefined
+  const hasTables = (listed?.ruleset.tables.size ?? 0) > 0
+  if (!hasTables) refuseOther(path, text, saved)
+  draft.findings.push(...joinRulesets(draft.rulesets, saved.rulesets, path))
+  for (const sign of saved.signs) draft.signs.add(sign)
+  const own = hasTables ? saved.findings.filter((finding) => finding.code !== 'ruleset.foreign-lines') : saved.findings
+  draft.findings.push(...own)
+  if (listed === undefined || !hasTables) return
+  const isMixed = saved.rulesets.length > 0
+  addNft(draft, {
+    ...listed,
+    findings: listed.findings.filter((finding) => !(isMixed && finding.code === 'nft.foreign-lines')),
+  })
+}
+
+/** Text that holds no rule is refused with what it is, unless it only warns that the rules are elsewhere. */
+function refuseOther(path: string, text: string, parsed: RulesetParse): void {
+  if (parsed.rulesets.length > 0 || parsed.signs.has('legacy-present')) return
+  const name = path === '-' ? 'standard input' : path
+  if (parsed.signs.has('list-output')) {
+    throw new QueryError(
+      'input.not-a-ruleset',
+      `${name} is the output of iptables -L, which leaves out parts of the rules; run iptables-save instead`,
+    )
+  }
+  const what = text.trim() === '' ? 'is empty' : 'holds no rules of iptables or nftables'
+  throw new QueryError(
+    'input.not-a-ruleset',
+    `${name} ${what}; it should be the output of iptables-save, nft list ruleset or ipset save`,
+  )
+}

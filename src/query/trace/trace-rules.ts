@@ -1,0 +1,140 @@
+/** The rules that a trace follows: the given rules of a node, or those that kube-proxy would write for the objects. */
+
+import type { Finding } from '#base/finding'
+import type { Family } from '#base/ip'
+import { familyOf } from '#base/ip'
+import { parseSave } from '#compile/iptables/parse-save'
+import { printSave } from '#compile/iptables/print-save'
+import { savedRuleset } from '#compile/iptables/render-iptables'
+import { parseNftList } from '#compile/nftables/parse/parse-list'
+import { printList } from '#compile/nftables/print/print-list'
+import { rulesetOf } from '#compile/nftables/ruleset'
+import { printAssumption } from '#compile/node/assumptions'
+import { nodeIptables } from '#compile/node/node-iptables'
+import { nodeNftables } from '#compile/node/node-nftables'
+import type { ProxySettings } from '#compile/services/proxy-settings'
+import type { Cluster } from '#model/cluster'
+import { nodeIps } from '#model/node'
+import type { RulesetTraceInput } from '#trace/trace-ruleset'
+import { findStaleEndpoints } from '#verify/find-stale-endpoints'
+import { verifyFinding } from '#verify/findings'
+import { recogniseNode } from '#verify/recognise-node'
+import type { Context } from '../context'
+import { lookUp } from '../coverage/object-gaps'
+import { slicesOf } from '../environment/endpoint-slices'
+import { proxySettings } from '../environment/engine-settings'
+import { badRequest } from '../query-error'
+import { requireNode } from '../targets/require-node'
+import type { NodeDump } from './node-dump'
+
+export type TraceRules = {
+  readonly input: Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'nodeIps'>
+  readonly dump?: NodeDump
+  readonly findings: readonly Finding[]
+  readonly assumed: readonly string[]
+  /** Describes the rules if they are computed. */
+  readonly computed?: string
+}
+
+export type NodeRequest = {
+  readonly node?: string | undefined
+  /** Addresses of the node, in addition to those of its Node object. */
+  readonly nodeIps?: readonly string[] | undefined
+}
+
+export function traceRules(context: Context, request: NodeRequest, families: readonly Family[]): TraceRules {
+  const { cluster, hasObjects, rules } = context
+  const dump =
+    rules.find(({ node }) => node === request.node) ??
+    rules.find(({ node }) => node === undefined || (request.node === undefined && rules.length === 1))
+  if (dump === undefined && (!hasObjects || (rules.length > 1 && request.node === undefined))) {
+    throw badRequest('a trace needs manifests, or the rules of one node; specify which node to trace')
+  }
+  if (hasObjects) lookUp(context, [`node/${request.node}`], () => requireNode(cluster, request.node))
+  const node = takeNode(cluster, request.node ?? dump?.node)
+  const ips = [...(request.nodeIps ?? []), ...ipsOf(cluster, node.name)]
+  const own = ips.length === 0 ? {} : { nodeIps: ips }
+  const slices = slicesOf(context)
+  const findings = [...context.findings, ...slices.findings, ...node.findings]
+  if (dump !== undefined) {
+    const { rulesets, nft, sets } = dump
+    const stale = hasObjects ? findStaleEndpoints(dump, slices.value) : []
+    return {
+      input: { rulesets, sets, ...(nft && { nft }), ...own },
+      dump,
+      findings: [...findings, ...dump.findings, ...stale, ...recogniseNode(dump)],
+      assumed: [],
+    }
+  }
+  const mode = context.environment.kubeProxyMode.value === 'nftables' ? 'nftables' : 'iptables'
+  const parts = families.map((family) =>
+    computeFamily(context, { mode, family, ...(node.name !== undefined && { node: node.name }) }),
+  )
+  const rulesets = parts.flatMap((part) => part.rulesets)
+  const tables = new Map(parts.flatMap((part) => [...(part.nft?.tables ?? [])]))
+  const all = [...findings, ...parts.flatMap((part) => part.findings), ...recogniseNode({ rulesets, signs: new Set() })]
+  return {
+    input: { rulesets, sets: new Map(), ...(tables.size > 0 && { nft: { tables } }), ...own },
+    findings: [...new Map(all.map((finding) => [JSON.stringify(finding), finding])).values()],
+    assumed: [...new Set(parts.flatMap((part) => part.assumed))],
+    computed: `rules computed for ${node.name === undefined ? 'a node without endpoints of its own' : `node ${node.name}`}; lines are those of \`portolan ${mode}\``,
+  }
+}
+
+type FamilyRequest = { readonly mode: 'iptables' | 'nftables'; readonly family: Family; readonly node?: string }
+type FamilyRules = Pick<RulesetTraceInput, 'rulesets' | 'nft'> & Pick<TraceRules, 'findings' | 'assumed'>
+
+function computeFamily(context: Context, { mode, ...request }: FamilyRequest): FamilyRules {
+  const { cluster, environment } = context
+  const slices = slicesOf(context).value
+  const options = { ...request, settings: proxySettings(context) }
+  const { value, findings } =
+    mode === 'iptables'
+      ? nodeIptables(cluster, slices, options)
+      : nodeNftables(cluster, slices, {
+          ...options,
+          layout: environment.nftablesLayout.value,
+          serviceCidrs: environment.serviceCidrs.value,
+        })
+  const assumed = value.assumptions.map(printAssumption)
+  const all = [
+    ...findings,
+    ...(value.plan.ports.length === 0 ? [] : noteDetection(value.plan.settings, request.family)),
+  ]
+  // The iptables and nftables commands print one line per assumption before the rules.
+  const header = '#\n'.repeat(assumed.length)
+  if ('table' in value) {
+    return {
+      rulesets: [],
+      nft: parseNftList(header + printList(rulesetOf([value.table])), 'computed rules').ruleset,
+      assumed,
+      findings: all,
+    }
+  }
+  const parsed = parseSave(header + printSave(savedRuleset(value.sync), { date: 'x' }), 'computed rules')
+  return { rulesets: parsed.rulesets, assumed, findings: [...all, ...parsed.findings] }
+}
+
+type Taken = { readonly name: string | undefined; readonly findings: readonly Finding[] }
+
+/** The only node of an input is the one that is meant. */
+function takeNode(cluster: Cluster, name: string | undefined): Taken {
+  const [only, second] = cluster.nodes.keys()
+  if (name !== undefined || only === undefined || second !== undefined) return { name, findings: [] }
+  const message = `no node was named: taken for ${only}, the only one of the input`
+  return { name: only, findings: [verifyFinding('trace.only-node', message)] }
+}
+
+/** kube-proxy masquerades what comes from outside the pod range: without one it cannot tell, and masquerades nothing. */
+function noteDetection({ detectLocal, masqueradeAll }: ProxySettings, family: Family): readonly Finding[] {
+  if (masqueradeAll || detectLocal.kind !== 'ClusterCIDR') return []
+  if (detectLocal.cidrs.some((cidr) => familyOf(cidr) === family)) return []
+  const message =
+    'the range of pod addresses is not known: whether traffic to ClusterIPs from outside of it is masqueraded cannot be told'
+  return [verifyFinding('trace.no-cluster-cidr', message, 'say --cluster-cidr, as kube-proxy has it')]
+}
+
+function ipsOf(cluster: Cluster, name: string | undefined): readonly string[] {
+  const node = name === undefined ? undefined : cluster.nodes.get(name)
+  return node === undefined ? [] : nodeIps(node)
+}

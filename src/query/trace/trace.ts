@@ -1,0 +1,173 @@
+/** The `trace` query: one packet, or every Service destination, through the rules of one node. */
+
+import type { Family } from '#base/ip'
+import { parseEndpoint } from '#base/ip'
+import { listOf, plainText } from '#base/text'
+import type { Gap } from '#model/gap'
+import { canHide } from '#model/gap'
+import type { Packet } from '#model/packet'
+import type { Trace } from '#model/trace'
+import { traceRuleset } from '#trace/trace-ruleset'
+import type { HiddenRule } from '#verify/survey-entry'
+import type { SurveyRow } from '#verify/survey-services'
+import { surveyRules } from '#verify/survey-services'
+import type { Ground } from '#verify/withhold-verdict'
+import { reasonToDoubt, withholdVerdict } from '#verify/withhold-verdict'
+import type { Context } from '../context'
+import type { Coverage } from '../coverage/coverage'
+import { coverageOf, withGaps } from '../coverage/coverage'
+import { destinationGaps } from '../coverage/object-gaps'
+import { decisiveRuleGaps } from '../coverage/rule-gaps'
+import type { Report } from '../report'
+import { statusOf } from '../report'
+import type { PacketRequest } from './trace-packet'
+import { tracePacket } from './trace-packet'
+import type { NodeRequest, TraceRules } from './trace-rules'
+import { traceRules } from './trace-rules'
+
+export type TraceRequest = PacketRequest &
+  NodeRequest & {
+    /** The destination is an address of the node. */
+    readonly nodeLocal?: boolean | undefined
+    /** A process on the node sends the packet. */
+    readonly localSource?: boolean | undefined
+    /** The number of connections to sample. */
+    readonly simulate?: number | undefined
+    readonly seed?: number | undefined
+  }
+
+export type TraceResult = Trace & { readonly coverage: Coverage }
+
+export function queryTrace(
+  context: Context,
+  request: TraceRequest,
+): Report<TraceResult> & { readonly packet: Packet; readonly computed: string | undefined } {
+  const packet = tracePacket(context, request)
+  const { destination, destinationPort } = packet
+  const rules = traceRules(context, request, [destination.family])
+  const { value, findings } = traceRuleset({
+    ...rules.input,
+    packet,
+    ...(request.nodeLocal === true && { isNodeLocal: true }),
+    ...(request.localSource === true && { isLocalSource: true }),
+    ...(request.simulate !== undefined && { simulate: { count: request.simulate, seed: request.seed ?? 1 } }),
+  })
+  const objectGaps = rules.dump === undefined ? destinationGaps(context, destination, destinationPort) : []
+  const result = coverTrace(context, rules, {
+    trace: value,
+    ground: groundOf(context, rules, destination.family),
+    objectGaps,
+  })
+  return {
+    result,
+    status: statusOf([result.verdict]),
+    findings: [...rules.findings, ...findings],
+    packet,
+    computed: rules.computed,
+  }
+}
+
+export type TraceAllRequest = NodeRequest & { readonly family?: Family | undefined }
+
+export type TraceAllResult = readonly (Pick<SurveyRow, 'name' | 'destination' | 'protocol' | 'anomalies'> &
+  Pick<Trace, 'verdict' | 'targets' | 'masquerade' | 'branches'>)[]
+
+export type TraceAllReport = Report<TraceAllResult> & {
+  readonly rows: readonly SurveyRow[]
+  readonly hidden: readonly HiddenRule[]
+  readonly notes: readonly string[]
+}
+
+export function queryTraceAll(context: Context, request: TraceAllRequest = {}): TraceAllReport {
+  const families: readonly Family[] = request.family === undefined ? ['ipv4', 'ipv6'] : [request.family]
+  const rules = traceRules(context, request, families)
+  const { input, dump, computed, assumed } = rules
+  const survey = surveyRules({ ...input, rulesets: input.rulesets.filter(({ family }) => families.includes(family)) })
+  const grounds = { ipv4: groundOf(context, rules, 'ipv4'), ipv6: groundOf(context, rules, 'ipv6') }
+  const rows = survey.rows.map((row) => {
+    const to = dump === undefined && context.gaps.length > 0 ? parseEndpoint(row.destination) : undefined
+    const objectGaps = to === undefined ? [] : destinationGaps(context, to.ip, to.port)
+    return { ...row, trace: coverTrace(context, rules, { trace: row.trace, ground: grounds[row.family], objectGaps }) }
+  })
+  const doubts = families.map((family) => reasonToDoubt(grounds[family]))
+  // These gaps can hide whole rows.
+  const gaps =
+    context.options.ignoreUnsupported === true
+      ? []
+      : (dump?.gaps ?? context.gaps.filter((gap) => canHide(gap, ['Service'])))
+  const unknowns =
+    rows.length === 0 && doubts.every((one) => one !== undefined)
+      ? doubts.slice(0, 1).map(({ sentence }) => sentence)
+      : gaps.map(({ message, hint }) => `${message}; ${hint}`)
+  const isUnknown = unknowns.length > 0 || rows.some(({ trace }) => trace.verdict.kind === 'unknown')
+  return {
+    result: rows.map(
+      ({ name, destination, protocol, anomalies, trace: { verdict, targets, masquerade, branches } }) => ({
+        name,
+        destination,
+        protocol,
+        verdict,
+        targets,
+        masquerade,
+        anomalies,
+        ...(branches && { branches }),
+      }),
+    ),
+    status: isUnknown ? 'unknown' : rows.some(({ anomalies }) => anomalies.length > 0) ? 'failed' : 'ok',
+    findings: [...rules.findings, ...survey.findings],
+    rows,
+    hidden: survey.hidden,
+    notes: [
+      ...(computed === undefined ? [] : [computed]),
+      ...(assumed.length === 0 ? [] : [`the rules rest on assumed values: ${listOf(assumed, 5)}`]),
+      ...unknowns.map((text) => `unknown: ${plainText(text)}`),
+    ],
+  }
+}
+
+function groundOf({ options }: Context, { input, findings }: TraceRules, family: Family): Ground {
+  return {
+    ...input,
+    family,
+    codes: new Set(options.ignoreUnsupported === true ? [] : findings.map(({ code }) => code)),
+  }
+}
+
+type Traced = { readonly trace: Trace; readonly ground: Ground; readonly objectGaps: readonly Gap[] }
+
+function coverTrace(
+  context: Context,
+  { dump, assumed }: TraceRules,
+  { trace: traced, ground, objectGaps }: Traced,
+): TraceResult {
+  const trace = withholdVerdict(markAssumed(traced, assumed), ground)
+  const ruleGaps =
+    dump === undefined || context.options.ignoreUnsupported === true ? [] : decisiveRuleGaps(dump.gaps, trace)
+  const gaps = [...objectGaps, ...ruleGaps]
+  const { datapath, kubeProxyMode } = context.environment
+  const isCilium =
+    dump === undefined &&
+    datapath.value === 'cilium' &&
+    datapath.source === 'input' &&
+    kubeProxyMode.source === 'default'
+  const coverage = coverageOf(
+    context,
+    gaps,
+    isCilium
+      ? [
+          `the node runs kube-proxy, although the input shows only Cilium (${datapath.evidence}). Use portolan path for Cilium`,
+        ]
+      : [],
+  )
+  if (gaps.length === 0 || trace.verdict.kind === 'unknown') return { ...trace, coverage }
+  const { branches, ...rest } = trace
+  return { ...rest, verdict: withGaps(trace.verdict, gaps), coverage }
+}
+
+/** An answer from computed rules says which of their Services rest on assumed values. */
+function markAssumed(trace: Trace, assumed: readonly string[]): Trace {
+  if (assumed.length === 0) return trace
+  const reason = { code: 'trace.assumed', sentence: `the rules rest on assumed values: ${listOf(assumed, 5)}` }
+  const [first, ...rest] = trace.verdict.because
+  return { ...trace, verdict: { ...trace.verdict, because: [first, ...rest, reason] } }
+}
