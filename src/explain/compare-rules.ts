@@ -1,7 +1,9 @@
 /** What a node's rules do against what they should do: targets missing, dead or foreign, packets stopped or let go. */
+
 import { parseEndpoint, printIp } from '#base/ip'
 import { compareText, listOf } from '#base/text'
 import type { PlannedEndpoint, ServicePortPlan } from '#compile/services/service-plan'
+import type { Reason } from '#model/trace'
 import type { NodeAnswers } from './answer-nodes'
 import { sourceWords } from './choose-sources'
 import type { FindingCode } from './findings'
@@ -99,8 +101,12 @@ export function addressesOf({ trace }: Answer): ReadonlySet<string> {
 
 /** In iptables kube-proxy names the Service in the rule that refuses for want of endpoints; in nftables the table is its own. */
 function isOwnRefusal({ trace, destination }: Answer): boolean {
-  const [{ sentence, rule = '' }] = trace.verdict.because
-  return `${sentence} ${rule}`.includes(destination.name) || / kube-proxy, chain /.test(sentence)
+  const [reason] = trace.verdict.because
+  return reason.rule?.includes(destination.name) === true || isInProxyTable(reason)
+}
+
+function isInProxyTable({ at }: Reason): boolean {
+  return at?.table === 'ip kube-proxy' || at?.table === 'ip6 kube-proxy'
 }
 
 /**
@@ -111,7 +117,7 @@ export function isEarlyDrop({ plan }: NodeAnswers, { trace, destination, from }:
   if (from !== 'node' || trace.verdict.kind !== 'dropped' || !isExternal(destination)) return false
   const own = plan.ports.find(({ servicePort }) => servicePort === destination.servicePort)
   const isEmptyHere = own?.isExternalLocal === true && !own.hasExternal && own.chosen.hasAny
-  return isEmptyHere && / kube-proxy, chain /.test(trace.verdict.because[0].sentence)
+  return isEmptyHere && isInProxyTable(trace.verdict.because[0])
 }
 
 function compareRefusal({ actual, wanted, answers }: Pair, at: (code: FindingCode) => Drift): readonly Drift[] {
@@ -195,8 +201,8 @@ function judgeStranger({ view, answers, actual }: Pair, address: string): Wrong 
 /** The lines of the rules that send to each target, from the hops of the trace. */
 function linesByTarget({ trace }: Answer): ReadonlyMap<string, number> {
   const lines = new Map<string, number>()
-  for (const { at, after, did } of trace.hops) {
-    if (at.line !== undefined && after !== undefined && did.startsWith('sent to')) lines.set(after, at.line)
+  for (const { at, after, action } of trace.hops) {
+    if (at.line !== undefined && after !== undefined && action === 'dnat') lines.set(after, at.line)
   }
   return lines
 }

@@ -70,7 +70,7 @@ export function masqueradeOf({ trace, source }: Answer): 'always' | 'never' | 's
   if (trace.masquerade.length === 0) return 'never'
   const isItself = ({ address }: Target): boolean => source !== undefined && hostOf(address) === source
   if (trace.targets.some(isItself)) return 'some'
-  return trace.masquerade.some(({ condition }) => condition === 'always') ? 'always' : 'some'
+  return trace.masquerade.some(({ applies }) => applies === 'always') ? 'always' : 'some'
 }
 
 function hostOf(address: string): string | undefined {
@@ -89,13 +89,13 @@ export function memoryOf({ trace }: Answer): {
 } {
   const rule = trace.hops.find((hop) => hop.rule !== undefined && notesClient.test(hop.rule))?.rule
   if (rule === undefined) return { remembers: false }
-  const seconds = (trace.branches ?? []).map(({ when }) => /of the last (\d+) s/.exec(when)?.[1]).find((one) => one)
-  return { remembers: true, rule, ...(seconds !== undefined && { seconds: Number(seconds) }) }
+  const seconds = (trace.branches ?? []).map(({ affinity }) => affinity?.seconds).find((one) => one)
+  return { remembers: true, rule, ...(seconds !== undefined && { seconds }) }
 }
 
 /** kube-proxy in nftables mode stops what goes to cluster IPs or ports of no Service; in iptables mode nothing does. */
 export function isStoppedAsUnknown({ trace }: Answer): boolean {
-  return / chain cluster-ips-check/.test(trace.verdict.because[0].sentence)
+  return trace.verdict.because[0].at?.chain === 'cluster-ips-check'
 }
 
 /** What happened and why, with the rule's line where the rules were given. */

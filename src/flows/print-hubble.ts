@@ -1,6 +1,7 @@
 /** A walk as the flows that Hubble would print of it: one for each verdict of policy, each point that traces it, and its drop. */
+
 import { parseEndpoint, printIp } from '#base/ip'
-import type { Leg, Walk, WalkStep } from '#model/walk'
+import type { Leg, Walk, WalkPacket, WalkStep } from '#model/walk'
 import { icmpSummary } from './icmp-summary'
 import { hubbleDropName } from './recorded-flow-hubble'
 
@@ -99,14 +100,6 @@ function traceSeen(step: WalkStep, isReply: boolean): readonly Seen[] {
   ]
 }
 
-/** Steps say where Hubble sees them: `(to-endpoint)`. Between kube-proxy nodes, pods alone are seen. */
-function pointOf({ at, did, because }: WalkStep): string | undefined {
-  const told = /\(((?:to|from)-(?:endpoint|proxy|host|stack|overlay|network))\)/.exec(`${did} ${because}`)?.[1]
-  if (told !== undefined) return told.replace('-', '_').toUpperCase()
-  if (at.hook !== 'pod') return undefined
-  return did === 'delivered' ? 'TO_ENDPOINT' : 'FROM_ENDPOINT'
-}
-
 /**
  * Mirrors decodeTrafficDirection of pkg/hubble/parser/threefour: where the datapath tells the endpoint and what connection
  * tracking said, which it does on the way out of a program; answers are of the other direction.
@@ -126,12 +119,18 @@ function isReasonKnown(point: string | undefined): boolean {
 function policySeen(leg: Leg, step: WalkStep, next: WalkStep | undefined): readonly Seen[] {
   const direction = policyDirection(step)
   if (direction === undefined) return []
-  const isRefused = leg.verdict.kind !== 'allowed' && (next === undefined || /^dropped|^cannot/.test(next.did))
+  const isRefused = step.policy?.decision === 'denied' || step.policy?.decision === 'unknown'
   const drop = isRefused ? leg.drop : undefined
   const isDenied = drop !== undefined || (isRefused && leg.verdict.kind === 'denied')
   if (isRefused && !isDenied) return []
   const isRedirected = next !== undefined && pointOf(next) === 'TO_PROXY'
-  const verdict = isDenied ? 'DROPPED' : isRedirected ? 'REDIRECTED' : /: audit$/.test(step.did) ? 'AUDIT' : 'FORWARDED'
+  const verdict = isDenied
+    ? 'DROPPED'
+    : isRedirected
+      ? 'REDIRECTED'
+      : step.policy?.decision === 'audit'
+        ? 'AUDIT'
+        : 'FORWARDED'
   const number = drop?.number ?? 133
   return [
     {
@@ -147,11 +146,6 @@ function policySeen(leg: Leg, step: WalkStep, next: WalkStep | undefined): reado
   ]
 }
 
-function policyDirection({ at, did }: WalkStep): 'INGRESS' | 'EGRESS' | undefined {
-  const told = /^asked (ingress|egress) policy/.exec(did)?.[1] ?? /^policy (ingress|egress)$/.exec(at.hook)?.[1]
-  return told === undefined ? undefined : told === 'ingress' ? 'INGRESS' : 'EGRESS'
-}
-
 /** Of the row that decided, as bpf/lib/policy.h numbers it: of two that were found the longer one, then the identity's own. */
 function matchType({ lookups = [] }: WalkStep): number | undefined {
   const rows = lookups.flatMap(({ map, value }) => {
@@ -164,11 +158,6 @@ function matchType({ lookups = [] }: WalkStep): number | undefined {
   if (row === undefined) return undefined
   const [any = 0, protocol = 0, exact = 0] = row.hasIdentity ? [1, 5, 2] : [4, 6, 3]
   return row.length === 2 ? exact : row.length === 1 ? protocol : any
-}
-
-function proxyPort({ because }: WalkStep): Readonly<Record<string, unknown>> {
-  const port = Number(/proxy at port (\d+)/.exec(because)?.[1] ?? Number.NaN)
-  return Number.isNaN(port) ? {} : { proxy_port: port }
 }
 
 /** Hubble calls a rejection a drop as well; a policy of kube-proxy’s nodes has no number of its own. */
@@ -212,7 +201,7 @@ function rowOf(step: WalkStep, seen: Seen, { naming, isReply }: Setting): Hubble
     // Of drops, and where connection tracking was not asked yet, it is not known.
     ...((seen.event.type === 5 || isReasonKnown(seen.point)) && { is_reply: isReply }),
     ...seen.more,
-    Summary: summaryOf(packet.protocol, isReply),
+    Summary: summaryOf(packet, isReply),
   }
   return { flow: withoutAbsent(flow), ...(at.node !== undefined && { node_name: at.node }), time }
 }
@@ -228,18 +217,18 @@ function endOf(text: string): { readonly ip: string; readonly port?: number } | 
 
 type Icmp = { readonly name: 'ICMPv4' | 'ICMPv6'; readonly type: number; readonly code: number }
 
-/** Of `ICMP type 3 code 3`; without a code type 3 says that fragmentation is needed. */
-function icmpOf(text: string, isReply: boolean): Icmp {
+/** Without a code, type 3 means that fragmentation is needed. */
+function icmpOf({ protocol: text, icmp }: WalkPacket, isReply: boolean): Icmp {
   const [protocol = ''] = text.split(' ')
-  const type = Number(/type (\d+)/.exec(text)?.[1] ?? echoType(protocol, isReply))
-  const code = Number(/ code (\d+)/.exec(text)?.[1] ?? (protocol === 'ICMP' && type === 3 ? 4 : 0))
+  const type = icmp?.type ?? echoType(protocol, isReply)
+  const code = icmp?.code ?? (protocol === 'ICMP' && type === 3 ? 4 : 0)
   return { name: protocol === 'ICMP' ? 'ICMPv4' : 'ICMPv6', type, code }
 }
 
 function layer4({ packet }: WalkStep, isReply: boolean): Readonly<Record<string, unknown>> {
   const [protocol = ''] = packet.protocol.split(' ')
   if (protocol.startsWith('ICMP')) {
-    const { name, type, code } = icmpOf(packet.protocol, isReply)
+    const { name, type, code } = icmpOf(packet, isReply)
     return { [name]: { ...(type !== 0 && { type }), ...(code !== 0 && { code }) } }
   }
   const ports = {
@@ -255,9 +244,22 @@ function echoType(protocol: string, isReply: boolean): number {
   return isReply ? 129 : 128
 }
 
-function summaryOf(protocol: string, isReply: boolean): string {
+function summaryOf(packet: WalkPacket, isReply: boolean): string {
+  const { protocol } = packet
   if (protocol === 'TCP') return isReply ? 'TCP Flags: SYN, ACK' : 'TCP Flags: SYN'
   if (!protocol.startsWith('ICMP')) return protocol
-  const { name, ...kind } = icmpOf(protocol, isReply)
+  const { name, ...kind } = icmpOf(packet, isReply)
   return icmpSummary(name, kind)
+}
+
+function pointOf({ point }: WalkStep): string | undefined {
+  return point?.replace('-', '_').toUpperCase()
+}
+
+function policyDirection({ policy }: WalkStep): 'INGRESS' | 'EGRESS' | undefined {
+  return policy && (policy.direction === 'ingress' ? 'INGRESS' : 'EGRESS')
+}
+
+function proxyPort(step: WalkStep): Readonly<Record<string, unknown>> {
+  return step.proxyPort === undefined ? {} : { proxy_port: step.proxyPort }
 }

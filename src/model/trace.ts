@@ -7,6 +7,8 @@ export type VerdictKind = 'allowed' | 'denied' | 'dropped' | 'rejected' | 'unkno
 export type Reason = {
   readonly code: string
   readonly sentence: string
+  /** The chain that stopped the packet. */
+  readonly at?: { readonly table: string; readonly chain: string }
   readonly object?: ObjectRef
   /** A rule as saved, with its line in the ruleset. */
   readonly rule?: string
@@ -25,10 +27,14 @@ export type HopPlace = {
   readonly line?: number
 }
 
+export type HopAction = 'dnat' | 'snat' | 'end-of-chain' | 'routing-drop'
+
 /** `share` is the part of connections that take this hop, absent when all do; `when` is a condition on unknown fields. */
 export type Hop = {
   readonly at: HopPlace
   readonly rule?: string
+  /** Set for the hops that programs need to recognize. `did` is display text. */
+  readonly action?: HopAction
   readonly did: string
   readonly because: string
   readonly share?: number
@@ -40,11 +46,18 @@ export type Hop = {
 /** `address` is `ip:port` (or `ip` where there is no port); shares of one answer add up to 1 unless part of it is dropped. */
 export type Target = { readonly address: string; readonly share: number }
 
-export type Masquerade = { readonly condition: string; readonly rule: string }
+/** `hairpin` means that the source is translated only if a pod reaches itself. */
+export type Masquerade = {
+  readonly applies: 'always' | 'hairpin' | 'conditional'
+  readonly condition: string
+  readonly rule: string
+}
 
 /** An answer that differs from the main one, and when it holds. */
 export type Branch = {
   readonly when: string
+  /** Set if the branch is for a client that an iptables `recent` list remembers. */
+  readonly affinity?: { readonly seconds?: number }
   readonly verdict: Verdict
   readonly targets: readonly Target[]
   readonly masquerade: readonly Masquerade[]

@@ -75,6 +75,8 @@ export type HeaderChange = {
 /** The packet after a step: `10.244.1.10:43210`, the mark in hex, and what it is wrapped in, outermost last. */
 export type WalkPacket = {
   readonly protocol: string
+  /** Set where `protocol` displays an ICMP type. */
+  readonly icmp?: { readonly type: number; readonly code?: number }
   readonly source: string
   readonly destination: string
   /** Of an error of ICMP. */

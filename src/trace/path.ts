@@ -1,7 +1,9 @@
 /** One way a packet may take through the rules: its fields now, the answers assumed so far, and the hops behind it. */
+
 import type { Ip } from '#base/ip'
 import { containsPrefix, overlaps, type Prefix } from '#base/prefix'
 import type { ConnectionState, PacketProtocol } from '#model/packet'
+import type { HopAction } from '#model/trace'
 import type { HopRule } from './netfilter/hop-rule'
 import type { Answered, Question } from './question'
 
@@ -47,6 +49,7 @@ export type HopEvent = {
   readonly chain?: string
   readonly rule?: HopRule
   readonly kind: 'rule' | 'return' | 'policy' | 'note'
+  readonly action?: HopAction
   readonly did: string
   readonly because?: string
   readonly when?: readonly Answered[]

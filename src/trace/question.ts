@@ -21,6 +21,8 @@ export type Question = {
   readonly yes: string
   readonly no: string
   readonly usual: boolean
+  /** Set if the question is whether a `recent` list remembers the client. */
+  readonly affinity?: { readonly seconds?: number }
 }
 
 /** A question with the answer a path assumes. */

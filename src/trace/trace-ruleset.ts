@@ -228,7 +228,13 @@ function whenOf(group: Group, prefix = ''): string {
 
 function branchOf(group: Group, notes: Notes, when: string): Branch {
   const given = group.whens.length === 1 ? (group.whens[0] ?? []) : []
-  return { when, ...judge(group.leaves, notes), masquerade: sourceTranslations(group.own, given) }
+  const affinity = group.whens.flat().find(({ question, answer }) => answer && question.affinity)?.question.affinity
+  return {
+    when,
+    ...(affinity && { affinity }),
+    ...judge(group.leaves, notes),
+    masquerade: sourceTranslations(group.own, given),
+  }
 }
 
 const byProcess = 'a process on the node sends it'

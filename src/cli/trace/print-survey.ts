@@ -51,7 +51,7 @@ function tableRows(row: SurveyRow, isWide: boolean): readonly (readonly string[]
 function notesOf({ trace }: SurveyRow): readonly string[] {
   const stopped =
     trace.verdict.kind === 'rejected' || trace.verdict.kind === 'dropped' ? [trace.verdict.because[0].sentence] : []
-  const remembered = (trace.branches ?? []).filter((branch) => branch.when.includes('the client is in list')).length
+  const remembered = (trace.branches ?? []).filter((branch) => branch.affinity !== undefined).length
   const others = (trace.branches ?? []).length - remembered
   return [
     ...stopped,
@@ -62,13 +62,8 @@ function notesOf({ trace }: SurveyRow): readonly string[] {
 
 /** A pod that reaches itself is the rule everywhere: it is not repeated in each row. */
 function sourceOf({ trace }: SurveyRow): string {
-  if (trace.masquerade.some((entry) => entry.condition === 'always')) return 'always'
-  const own = trace.targets.flatMap(({ address }) => {
-    const source = `the source is ${address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '')}`
-    return [source, `${source} and it is sent to ${address}`]
-  })
-  const isOwn = (condition: string): boolean => own.includes(condition)
-  const rest = trace.masquerade.map((entry) => entry.condition).filter((condition) => !isOwn(condition))
+  if (trace.masquerade.some((entry) => entry.applies === 'always')) return 'always'
+  const rest = trace.masquerade.filter(({ applies }) => applies !== 'hairpin').map(({ condition }) => condition)
   const hairpin = rest.length < trace.masquerade.length ? ['a pod reaches itself'] : []
   return [...rest, ...hairpin].join('; or ')
 }

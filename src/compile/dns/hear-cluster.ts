@@ -27,7 +27,15 @@ export function askCluster(server: DnsServer, { typed, client, isService }: Aski
     const absence = explainAbsence(reply.forwarded.name, isService)
     if (absence === undefined) return hearReply(reply)
     const because = `${reply.because}; assumed absent there: ${absence}`
-    return { rcode: 'NOERROR', answers: [], isPositive: false, because, isAssumed: true, ...doubts }
+    return {
+      rcode: 'NOERROR',
+      answers: [],
+      isPositive: false,
+      because,
+      isAssumed: true,
+      ...doubts,
+      ...(reply.isServiceName === true && { isServiceName: true }),
+    }
   }
 }
 
@@ -61,7 +69,7 @@ export function askBoth(cluster: Ask, outside: Ask): Ask {
   }
 }
 
-function hearReply({ rcode, answers, because, forwarded, unsure, by }: Reply): Heard {
+function hearReply({ rcode, answers, because, forwarded, unsure, by, isServiceName }: Reply): Heard {
   const kept = by === 'kubernetes' || by === 'server' ? because : `${because} (plugin ${by})`
   const fitting = countFitting(answers)
   return {
@@ -69,6 +77,7 @@ function hearReply({ rcode, answers, because, forwarded, unsure, by }: Reply): H
     answers,
     isPositive: rcode === 'NOERROR' && answers.length > 0,
     because: fitting < answers.length ? `${kept}; over UDP ${fitting} of them fit into 512 bytes` : kept,
+    ...(isServiceName === true && { isServiceName }),
     ...(forwarded !== undefined && { isForwarded: true }),
     ...(fitting < answers.length && { fitting }),
     ...(unsure !== undefined && { unsure }),

@@ -86,7 +86,7 @@ function forwardedTypes({ attempts, found }: ClusterResolution): readonly string
 /** Of several names the one of a Service that is there tells most. */
 function explainNotFound({ attempts, lookup }: ClusterResolution): string {
   const names = new Set(attempts.map(({ name }) => name))
-  const telling = attempts.find(({ because }) => because.startsWith('Service ') || because.startsWith('endpoint '))
+  const telling = attempts.find(({ isServiceName }) => isServiceName === true)
   const shown = names.size === 1 ? attempts[0] : telling
   if (shown === undefined) return `none of the ${names.size} names that ${lookup.libc} makes of ${lookup.name} exists`
   const { name, rcode, type, because } = shown

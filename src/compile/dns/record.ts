@@ -50,6 +50,8 @@ export type Reply = {
   /** The plugin that decided. */
   readonly by: string
   readonly because: string
+  /** The name belongs to an existing Service, whether or not it has records. */
+  readonly isServiceName?: boolean
   readonly forwarded?: Forwarded
   /** What Portolan does not know but would have to, such as plugins that may answer first. */
   readonly unsure?: readonly string[]

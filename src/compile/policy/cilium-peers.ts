@@ -85,7 +85,7 @@ function cidrRulePeers(rule: CidrRule, context: PeerContext): readonly PeerMatch
   })
   if (groups.length === 0 && rule.groupRef !== undefined) {
     const why = `the input has no CiliumCIDRGroup ${rule.groupRef}`
-    return [{ kind: 'unknown', path: rule.path, why, isOutside: true }]
+    return [{ kind: 'unknown', path: rule.path, why, isOutside: true, isMissingObject: true }]
   }
   const peers = groups.flatMap(({ cidrs }) =>
     cidrs.flatMap(({ text }) => rangePeers(rule.path, parsePrefixOrIp(text), except, context)),
@@ -151,7 +151,14 @@ function servicePeers(ref: ServiceRef, context: PeerContext): readonly PeerMatch
   if (services.length > 0) return services.flatMap((service) => peersOfService(ref.path, service, context))
   if (ref.name === undefined)
     return [{ kind: 'nobody', path: ref.path, why: 'no Service of the input has these labels' }]
-  return [{ kind: 'unknown', path: ref.path, why: `the input has no Service ${namespace ?? ''}/${ref.name}` }]
+  return [
+    {
+      kind: 'unknown',
+      path: ref.path,
+      why: `the input has no Service ${namespace ?? ''}/${ref.name}`,
+      isMissingObject: true,
+    },
+  ]
 }
 
 /** Its selector is copied, or where it has none the addresses of its endpoints are. */

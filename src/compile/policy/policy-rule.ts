@@ -103,7 +103,13 @@ export type PeerMatch =
   /** Matches nobody, or everybody, for the reason given. */
   | { readonly kind: 'nobody' | 'everybody'; readonly path: string; readonly why: string }
   /** The input cannot tell whom it matches; `isOutside` if that is no pod in any case. */
-  | { readonly kind: 'unknown'; readonly path: string; readonly why: string; readonly isOutside?: boolean }
+  | {
+      readonly kind: 'unknown'
+      readonly path: string
+      readonly why: string
+      readonly isOutside?: boolean
+      readonly isMissingObject?: boolean
+    }
 
 /** `protocol` is absent where every protocol with ports is meant. */
 export type PortMatch =

@@ -29,7 +29,7 @@ export function deliver(draft: Draft, delivery: Delivery): Next {
     return arrived(draft, delivery)
   }
   if (isFromProxy) {
-    tell(draft, at, ['skipped policy', 'the proxy has judged it already (from-proxy)'])
+    tell(draft, at, ['skipped policy', 'the proxy has judged it already'], { point: 'from-proxy' })
     return arrived(draft, delivery)
   }
   const fate = askPolicy(draft, node, at, { endpoint, direction: 'ingress', identity })
@@ -98,7 +98,7 @@ function arrived(draft: Draft, { node, endpoint }: Delivery): Next {
   }
   if (draft.packet.mark !== undefined) draft.packet = withoutMark(draft.packet)
   const how = draft.net.path.hasEndpointRoutes ? 'cil_to_container at its veth' : 'redirected to its device'
-  tell(draft, at, ['delivered', `${name} receives it, ${how} (to-endpoint)`])
+  tell(draft, at, ['delivered', `${name} receives it, ${how}`], { point: 'to-endpoint' })
   backAtSocket(draft, node, { title: endpoint.title, isHost: false })
   finishTargets(draft)
   return end(
@@ -186,10 +186,9 @@ export function toHost(draft: Draft, node: NodeTables, identity: number): Next {
     const sentence = `the kernel of ${node.name} drops what comes from ${printIp(source)} as a martian`
     return martian(draft, at, sentence)
   }
-  tell(draft, at, [
-    'handed it to the host',
-    'the address is one of the node itself: its stack looks for a socket (to-host)',
-  ])
+  tell(draft, at, ['handed it to the host', 'the address is one of the node itself: its stack looks for a socket'], {
+    point: 'to-host',
+  })
   backAtSocket(draft, node, { title: node.name, isHost: true })
   finishTargets(draft)
   const what = addressText(draft.packet, draft.packet.destination, draft.packet.port)

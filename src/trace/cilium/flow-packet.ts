@@ -95,6 +95,9 @@ export function walkPacket(packet: FlowPacket): WalkPacket {
   const carried = [...option, ...outer]
   return {
     protocol: icmpText(packet, sourcePort + port),
+    ...(packet.icmpType !== undefined && {
+      icmp: { type: packet.icmpType, ...(packet.icmpCode !== undefined && { code: packet.icmpCode }) },
+    }),
     source: sourceText(packet),
     destination: destinationText(packet),
     ...(packet.about !== undefined && { about: innerText(packet.about) }),

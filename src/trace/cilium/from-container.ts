@@ -37,7 +37,7 @@ export function fromContainer(draft: Draft, node: NodeTables, endpoint: LocalEnd
     const sentence = `${printIp(packet.source)} is no address of ${endpointName(endpoint)}`
     return end(drop(draft, at, 132, { sentence, ...endpointObject(endpoint) }))
   }
-  tell(draft, at, ['took the packet', `${sourceText(packet)} is the pod’s own address (from-endpoint)`])
+  tell(draft, at, ['took the packet', `${sourceText(packet)} is the pod’s own address`], { point: 'from-endpoint' })
   const balanced = balance(draft, node, at, endpoint)
   if ('verdict' in balanced) return end(balanced)
   return track(draft, node, at, { endpoint, balanced })
@@ -201,12 +201,13 @@ function route(
     tell(draft, at, ['handed it to the host', why], { lookups: [local.lookup] })
     return { kind: 'from-host', node, identity: endpoint.identity }
   }
-  const way = net.path.isLegacyRouting ? 'by the host’s stack (to-stack)' : 'by a fib lookup (to-network)'
+  const way = net.path.isLegacyRouting ? 'by the host’s stack' : 'by a fib lookup'
   return {
     kind: 'leave',
     node,
     identity: endpoint.identity,
     why: `no endpoint of this node and no tunnel: routed ${way}`,
+    point: net.path.isLegacyRouting ? 'to-stack' : 'to-network',
   }
 }
 
@@ -215,7 +216,8 @@ type Local = { readonly endpoint: LocalEndpoint; readonly lookup: MapLookup; rea
 function toLocal(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, lookup, isHairpin }: Local): Next {
   const row = node.lxc(draft.packet.destination).row
   if (row === undefined || (row.flags & 3) !== 0) {
-    tell(draft, at, ['handed it to the host', 'the address is one of the node itself (to-stack)'], {
+    tell(draft, at, ['handed it to the host', 'the address is one of the node itself'], {
+      point: 'to-stack',
       lookups: [lookup],
     })
     return { kind: 'to-host', node, identity: endpoint.identity }

@@ -61,7 +61,9 @@ export function fromHost(draft: Draft, { node, identity, isProxy = false }: From
     : identity === identityNumbers.host
       ? 'the host’s mark means'
       : 'the packet carries'
-  tell(draft, at, ['took the packet', `${who} identity ${identity} (${draft.net.identityName(identity)}) (from-host)`])
+  tell(draft, at, ['took the packet', `${who} identity ${identity} (${draft.net.identityName(identity)})`], {
+    point: 'from-host',
+  })
   const { destination } = draft.packet
   const local = node.lxc(destination)
   if (local.row !== undefined && (local.row.flags & 3) !== 0) return { kind: 'to-host', node, identity }

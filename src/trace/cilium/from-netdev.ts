@@ -46,8 +46,8 @@ function identityFromWire(draft: Draft, node: NodeTables, at: WalkPlace): number
   const { row, lookup } = node.ipcache(source)
   const found = row?.identity ?? world
   const identity = found === identityNumbers.host ? world : found
-  const why = `identity ${identity} (${draft.net.identityName(identity)}), by the source’s address (from-network)`
-  tell(draft, at, ['took the packet', why], { lookups: [lookup] })
+  const why = `identity ${identity} (${draft.net.identityName(identity)}), by the source’s address`
+  tell(draft, at, ['took the packet', why], { lookups: [lookup], point: 'from-network' })
   return identity
 }
 
@@ -147,7 +147,7 @@ function believed(draft: Draft, node: NodeTables, at: WalkPlace, carried: number
     isReplaced && identity !== carried
       ? `the header carries ${carried}, and the source’s row says ${identity} (${name})`
       : `the header carries identity ${identity} (${name})`
-  tell(draft, at, ['took it out of the tunnel', `${why} (from-overlay)`], isReplaced ? { lookups: [lookup] } : {})
+  tell(draft, at, ['took it out of the tunnel', why], { lookups: isReplaced ? [lookup] : [], point: 'from-overlay' })
   return identity
 }
 

@@ -53,9 +53,9 @@ export function encapsulate(draft: Draft, { node, at, to, identity, why, lookups
     place,
     [
       'encapsulated',
-      `${why}; the header carries identity ${carried} (${name}) by ${isXdp ? 'bpf_xdp_adjust_head' : 'bpf_skb_set_tunnel_key'} (to-overlay)`,
+      `${why}; the header carries identity ${carried} (${name}) by ${isXdp ? 'bpf_xdp_adjust_head' : 'bpf_skb_set_tunnel_key'}`,
     ],
-    { lookups },
+    { point: 'to-overlay', lookups },
   )
   if (isXdp) return { kind: 'leave', node, identity: carried, isTranslated: true, isXdp, why: reached }
   const device = isGeneve ? 'cilium_geneve' : 'cilium_vxlan'
@@ -68,14 +68,17 @@ export function encapsulate(draft: Draft, { node, at, to, identity, why, lookups
 
 type Leaving = Extract<Next, { readonly kind: 'leave' }>
 
-export function leave(draft: Draft, { node, why, isTranslated = false, isXdp = false, identity }: Leaving): Next {
+export function leave(
+  draft: Draft,
+  { node, why, point, isTranslated = false, isXdp = false, identity }: Leaving,
+): Next {
   if (isXdp) {
     const driver = onDevice(node.name, 'NIC', 'xdp', 'cil_xdp_entry')
     tell(draft, driver, ['sent back out by XDP_TX', `${why}; neither tc nor the stack sees it`])
     return { kind: 'wire', from: node }
   }
   const at = onDevice(node.name, 'NIC', 'tc egress', 'cil_to_netdev')
-  tell(draft, at, ['leaves through the NIC', why])
+  tell(draft, at, ['leaves through the NIC', why], point === undefined ? {} : { point })
   const fire = isTranslated ? undefined : hostFirewall(draft, node, at, identity)
   if (fire !== undefined) return fire
   const refused = encrypt(draft, node, at)

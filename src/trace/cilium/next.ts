@@ -1,7 +1,8 @@
 /** What happens to a packet after a program: each names the program that runs next, or the end of the leg. */
+
 import type { Ip } from '#base/ip'
 import type { LocalEndpoint } from '#compile/cilium/node-world'
-import type { MapLookup } from '#model/walk'
+import type { MapLookup, ObservationPoint } from '#model/walk'
 import type { NodeTables } from './node-tables'
 import type { Ending } from './walk-draft'
 
@@ -24,6 +25,7 @@ export type Next =
       readonly kind: 'leave'
       readonly node: NodeTables
       readonly why: string
+      readonly point?: ObservationPoint
       readonly isTranslated?: boolean
       /** Sent back out by the driver's program, which neither tc nor the stack sees. */
       readonly isXdp?: boolean

@@ -18,7 +18,10 @@ export function redirectToProxy(
 ): void {
   const swapped = ((proxyPort & 0xff) << 8) | (proxyPort >>> 8)
   draft.packet = { ...draft.packet, mark: ((swapped << 16) | 0x200) >>> 0 }
-  tell(draft, at, ['redirected to the proxy', `the entry asks for the ${parser} proxy at port ${proxyPort} (to-proxy)`])
+  tell(draft, at, ['redirected to the proxy', `the entry asks for the ${parser} proxy at port ${proxyPort}`], {
+    point: 'to-proxy',
+    proxyPort,
+  })
   const stack = { node: node.name, device: 'cilium_net', hook: 'tc ingress', program: 'cil_to_host' }
   tell(draft, stack, ['handed it to the proxy', `the mark asks the stack for TPROXY to port ${proxyPort}`])
   const mark = direction === 'ingress' ? 0xa00 : 0xb00
@@ -29,10 +32,9 @@ export function redirectToProxy(
     hook: 'user space',
     program: parser === 'dns' ? 'DNS proxy' : 'Envoy',
   }
-  tell(draft, proxy, [
-    'judged the request',
-    `rules of ${parser} decide request by request; what they allow goes on (from-proxy)`,
-  ])
+  tell(draft, proxy, ['judged the request', `rules of ${parser} decide request by request; what they allow goes on`], {
+    point: 'from-proxy',
+  })
   draft.doubts.push({
     code: 'cilium.redirected',
     sentence: `the ${parser} proxy of ${node.name} may still refuse single requests by its rules`,
@@ -42,10 +44,11 @@ export function redirectToProxy(
 /** An answer to what the proxy sent on is the proxy's, which writes it to its own client. */
 export function answerThroughProxy(draft: Draft, node: NodeTables, at: WalkPlace, flags: number): void {
   if ((flags & ctFlags.proxyRedirect) === 0) return
-  tell(draft, at, ['redirected to the proxy', 'the connection’s row says that it goes through the proxy (to-proxy)'])
+  tell(draft, at, ['redirected to the proxy', 'the connection’s row says that it goes through the proxy'], {
+    point: 'to-proxy',
+  })
   const proxy = { node: node.name, device: 'proxy', hook: 'user space' }
-  tell(draft, proxy, [
-    'passed the answer on',
-    'the proxy answers its own client, from the address that was asked (from-proxy)',
-  ])
+  tell(draft, proxy, ['passed the answer on', 'the proxy answers its own client, from the address that was asked'], {
+    point: 'from-proxy',
+  })
 }

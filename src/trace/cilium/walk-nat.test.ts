@@ -153,7 +153,7 @@ test.each(['1.16', '1.17', '1.18', '1.19'] as const)(
     walk('A', '8.8.8.8:443', { sourcePort: 34567 }, state)
     const error = { protocol: 'ICMP', icmpType: 3, about: aboutA, isReplyWanted: false } as const
     const found = walk('203.0.113.1', '192.168.1.10', error, state)
-    expect([found.fate, found.walk.request.steps.at(-1)?.did, found.walk.request.steps.at(-1)?.packet]).toEqual([
+    expect([found.fate, found.walk.request.steps.at(-1)?.did, found.walk.request.steps.at(-1)?.packet]).toMatchObject([
       'allowed',
       'delivered',
       {

@@ -24,11 +24,10 @@ export function applyDnat(place: Place, path: Path): Effect {
     const proxy = ports !== undefined && port === undefined ? printTarget(ip, ports) : undefined
     const sent = { ...fields, destination: ip, destinationPort: port, isDnat: true, proxy }
     const did = `sent to ${proxy ?? printTarget(ip, port)}`
-    return end(
-      { ...path, share: path.share / choices.length, fields: sent },
-      'accept',
-      translated(place, fields, { did, after: sent }),
-    ).paths
+    return end({ ...path, share: path.share / choices.length, fields: sent }, 'accept', {
+      ...translated(place, fields, { did, after: sent }),
+      action: 'dnat',
+    }).paths
   })
   return { kind: 'end', paths }
 }
@@ -71,11 +70,10 @@ export function applyNetmap(place: Place, path: Path): Effect {
   if (place.hook === 'POSTROUTING' || place.hook === 'INPUT') {
     const source = fields.source === undefined ? undefined : map(fields.source)
     const sourceNat = { conditions: place.conditions, rule: place.rule, to: text }
-    return end(
-      { ...path, fields: { ...fields, source, isSnat: true }, sourceNat },
-      'accept',
-      hopAt(place, `source mapped to ${text}`),
-    )
+    return end({ ...path, fields: { ...fields, source, isSnat: true }, sourceNat }, 'accept', {
+      ...hopAt(place, `source mapped to ${text}`),
+      action: 'snat',
+    })
   }
   const sent = { ...fields, destination: map(fields.destination), isDnat: true }
   return end(
@@ -116,11 +114,10 @@ export function applySourceNat(place: Place, path: Path): Effect {
   const sourcePort = keepsPort ? path.fields.sourcePort : undefined
   const fields = { ...path.fields, source, sourcePort, isSnat: true }
   const did = to === undefined ? 'source replaced by the address of the outgoing interface' : `source replaced by ${to}`
-  return end(
-    { ...path, fields, sourceNat, sourceInside: undefined, sourceOutside: undefined },
-    'accept',
-    hopAt(place, did),
-  )
+  return end({ ...path, fields, sourceNat, sourceInside: undefined, sourceOutside: undefined }, 'accept', {
+    ...hopAt(place, did),
+    action: 'snat',
+  })
 }
 
 /** Otherwise the port stays, unless another connection has it. */

@@ -160,7 +160,7 @@ test.each([
   ['-A POSTROUTING -j SNAT --to-source 192.0.2.1', 'always'],
   ['-A POSTROUTING -j MASQUERADE --random-fully', 'always'],
 ])('a source translation is told with its condition: %s', (nat, condition) => {
-  expect(trace({ nat }, { to: '198.51.100.7:80' }).masquerade).toEqual([{ condition, rule: nat }])
+  expect(trace({ nat }, { to: '198.51.100.7:80' }).masquerade).toMatchObject([{ condition, rule: nat }])
 })
 
 test('a queue’s program decides', () => {

@@ -74,6 +74,7 @@ function walkChain(walk: TableWalk, frame: Frame, start: Path): WalkResult {
     table: walk.table.name,
     chain: frame.chain.name,
     kind: 'return',
+    action: 'end-of-chain',
     did: 'returned at the end of the chain',
   }
   live.push(...(frame.above === undefined ? frontier : frontier.map((path) => withHop(path, end))))

@@ -121,9 +121,8 @@ function whyMasked({ rule }: Translation): string {
 /** `sourceNat` tells the rule that set the mark; the last hop is the translation’s own. */
 function isRandomTail(path: Outcome['path']): boolean {
   for (let entry = path.log; entry !== undefined; entry = entry.earlier) {
-    const { rule, did } = entry.hop
-    if (did.startsWith('source replaced') && rule !== undefined)
-      return /--random|fully-random| random/.test(textOfRule(rule) ?? '')
+    const { rule, action } = entry.hop
+    if (action === 'snat' && rule !== undefined) return /--random|fully-random| random/.test(textOfRule(rule) ?? '')
   }
   return false
 }

@@ -36,6 +36,10 @@ export function destinationText(flight: Flight): string {
 export function walkPacket(flight: Flight): WalkPacket {
   return {
     protocol: isIcmp(flight) && !hasAnswer(flight) ? typeText(flight) : flight.protocol,
+    ...(isIcmp(flight) &&
+      !hasAnswer(flight) && {
+        icmp: { type: flight.port, ...(flight.icmpCode !== undefined && { code: flight.icmpCode }) },
+      }),
     source: sourceText(flight),
     destination: destinationText(flight),
     ...(flight.about !== undefined && { about: flightText(flight.about) }),

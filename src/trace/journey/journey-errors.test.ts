@@ -37,7 +37,7 @@ test.each(['iptables', 'nftables'] as const)(
       inner('10.244.1.10:40000 10.244.2.30:8080'),
       datapath,
     )
-    expect([request.verdict.kind, request.steps.at(-1)?.packet, reply]).toEqual([
+    expect([request.verdict.kind, request.steps.at(-1)?.packet, reply]).toMatchObject([
       'allowed',
       {
         protocol: 'ICMP type 3 code 3',
@@ -56,7 +56,7 @@ test.each(['iptables', 'nftables'] as const)(
 
 test('about a masqueraded ping it goes on to the pod, by the identifier inside', () => {
   const { request } = ask('203.0.113.1', '192.168.1.1', inner('192.168.1.1:7 8.8.8.8:0', 'ICMP'))
-  expect([request.verdict.kind, request.steps.at(-1)?.packet]).toEqual([
+  expect([request.verdict.kind, request.steps.at(-1)?.packet]).toMatchObject([
     'allowed',
     {
       protocol: 'ICMP type 3 code 3',

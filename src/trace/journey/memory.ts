@@ -22,7 +22,7 @@ export function memoryOf(rows: readonly StateRow[], client: Flight): Memory {
 function tableAsked(key: string): string | undefined {
   const list = /^recent:(.+):[^:]*:[^:]*$/.exec(key)?.[1]
   if (list !== undefined) return `xt_recent ${list}`
-  const set = /in set (affinity-\S+)/.exec(key)?.[1]
+  const set = /^nft:set:(affinity-\S+)/.exec(key)?.[1]
   return set === undefined ? undefined : `set ${set}`
 }
 

@@ -58,7 +58,7 @@ function changesDestination(hook: string): boolean {
 function groupByHook(hops: readonly Hop[]): readonly HookGroup[] {
   const groups: [string, Hop[]][] = []
   for (const hop of hops) {
-    if (hop.at.hook === 'routing' && hop.did !== 'dropped') continue
+    if (hop.at.hook === 'routing' && hop.action !== 'routing-drop') continue
     const last = groups.at(-1)
     if (last?.[0] === hop.at.hook) last[1].push(hop)
     else groups.push([hop.at.hook, [hop]])
@@ -164,6 +164,6 @@ function serviceNamed({ rule = '', at }: Hop): string | undefined {
 }
 
 function whySource({ sourceNote }: Crossing, hops: readonly Hop[]): string {
-  const rule = hops.findLast(({ did }) => did.startsWith('source'))
+  const rule = hops.findLast(({ action }) => action === 'snat')
   return sourceNote ?? rule?.because ?? 'a rule replaces it'
 }

@@ -306,6 +306,7 @@ function intoPod(world: JourneyWorld, { standing, after, isReplyTracked, mark }:
   }
   const step: WalkStep = {
     at: { node, device, hook: 'pod' },
+    point: 'to-endpoint',
     did: 'delivered',
     because: isReplyTracked
       ? `policies let ${isError(after) ? 'errors about' : 'the answers of'} a connection through`

@@ -82,6 +82,7 @@ function startOf(world: JourneyWorld, question: WalkQuestion, flight: Flight): S
     }
     const step: WalkStep = {
       at: { node: pod.nodeName, device, hook: 'pod' },
+      point: 'from-endpoint',
       did: 'sent',
       because: `${device} has ${printIp(flight.source)}`,
       packet: walkPacket(flight),

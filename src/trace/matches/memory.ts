@@ -23,6 +23,7 @@ export function compileRecent(options: readonly Option[]): Decide {
         yes: `the ${side} is in list ${list}${within}`,
         no: `the ${side} is not in list ${list}`,
         usual: false,
+        ...(side === 'client' && { affinity: seconds === undefined ? {} : { seconds: Number(seconds) } }),
       }),
     ),
   ]

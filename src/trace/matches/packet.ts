@@ -51,11 +51,11 @@ function physdevTest(view: View, option: Option): Test {
   const name = option.values[0] ?? ''
   const isIn = option.flag === '--physdev-in' || option.flag === '--physdev-is-in'
   if (!isIn || view.fields.way === 'process') return known(false)
-  const what = name === '' ? 'it comes in through a port of a bridge' : `it comes in through bridge port ${name}`
+  const port = name === '' ? 'a port of a bridge' : `bridge port ${name}`
   return openQuestion(view, {
     key: `physdev:${name}`,
-    what,
-    not: what.replace('it comes', 'it does not come'),
+    what: `it comes in through ${port}`,
+    not: `it does not come in through ${port}`,
     usual: false,
   })
 }

@@ -173,7 +173,7 @@ function route(walk: HookWalk, path: Path): readonly Routed[] {
 }
 
 function refuse(path: Path, because: string): Routed {
-  const hop: HopEvent = { hook: 'routing', kind: 'note', did: 'dropped', because }
+  const hop: HopEvent = { hook: 'routing', kind: 'note', action: 'routing-drop', did: 'dropped', because }
   return { path: { ...withHop(path, hop), end: { kind: 'drop', place: hop } }, kind: 'martian' }
 }
 

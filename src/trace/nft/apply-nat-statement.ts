@@ -79,6 +79,7 @@ function translateDestination(part: Part, place: NftPlace, { address, port }: So
     const sent = withDestination(fields, ip, number)
     const hop = {
       ...nftHop(place, `sent to ${proxy ?? printTarget(ip, number)}`),
+      action: 'dnat' as const,
       before: text(fields),
       after: text(sent),
     }
@@ -141,7 +142,7 @@ function translateSource(part: Part, place: NftPlace, address: Pattern | undefin
   const to = address === undefined ? undefined : printPattern(address)
   const source = singleScalar(address)
   const did = to === undefined ? 'source replaced by the address of the outgoing interface' : `source replaced by ${to}`
-  const hop = nftHop(place, did)
+  const hop = { ...nftHop(place, did), action: 'snat' as const }
   const fields = { ...path.fields, source: source !== undefined && isIp(source) ? source : undefined, isSnat: true }
   const sourceNat = { conditions, rule: cause?.rule ?? place.rule, to }
   const moved = { ...path, fields, sourceNat, sourceInside: undefined, sourceOutside: undefined }

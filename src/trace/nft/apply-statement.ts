@@ -6,6 +6,7 @@ import { unreadTarget } from '#compile/nftables/statement'
 import { type Path, untrack, withHop } from '../path'
 import { type Question, undecidable } from '../question'
 import { applyNatStatement, applyTproxyStatement } from './apply-nat-statement'
+import type { PacketQuestion } from './ask-packet'
 import { askPacket } from './ask-packet'
 import { evaluate, singleNumber } from './evaluate'
 import { lookup } from './lookup'
@@ -74,13 +75,18 @@ export function applyStatement(statement: Statement, part: Part, place: NftPlace
       return statement.object === 'limit' || statement.object === 'quota'
         ? byQuestion(part, place, {
             what: `traffic is within ${statement.object} ${nameOf(statement.name)}`,
+            not: `traffic is not within ${statement.object} ${nameOf(statement.name)}`,
             usual: true,
           })
         : goOn
     case 'other':
       return byFact(part, place, statement.text)
     case 'meter':
-      return byQuestion(part, place, { what: `traffic is within meter ${statement.name}`, usual: true })
+      return byQuestion(part, place, {
+        what: `traffic is within meter ${statement.name}`,
+        not: `traffic is not within meter ${statement.name}`,
+        usual: true,
+      })
     case 'counter':
     case 'last':
     case 'log':
@@ -134,29 +140,33 @@ function isVerdict(data: Expression | Verdict | undefined): data is Verdict {
 type Bounded = Extract<Statement, { readonly kind: 'limit' | 'quota' | 'ct-count' }>
 
 /** A bucket is full when the rule is loaded, and no connection is counted yet. */
-function usualLimit(statement: Bounded): { readonly what: string; readonly usual: boolean } {
+function usualLimit(statement: Bounded): Omit<PacketQuestion, 'subject'> {
   if (statement.kind === 'limit') {
     const rate = `${statement.rate} ${statement.unit} a ${statement.per}`
     return statement.isOver
-      ? { what: `traffic is above ${rate}`, usual: false }
-      : { what: `traffic is within ${rate}`, usual: true }
+      ? { what: `traffic is above ${rate}`, not: `traffic is not above ${rate}`, usual: false }
+      : { what: `traffic is within ${rate}`, not: `traffic is not within ${rate}`, usual: true }
   }
   if (statement.kind === 'quota') {
     const isSpent = statement.usedBytes >= statement.bytes
     return statement.isOver
-      ? { what: `the quota of ${statement.bytes} bytes is spent`, usual: isSpent }
-      : { what: `the quota of ${statement.bytes} bytes is not spent`, usual: !isSpent }
+      ? {
+          what: `the quota of ${statement.bytes} bytes is spent`,
+          not: `the quota of ${statement.bytes} bytes is not spent`,
+          usual: isSpent,
+        }
+      : {
+          what: `the quota of ${statement.bytes} bytes is not spent`,
+          not: `the quota of ${statement.bytes} bytes is spent`,
+          usual: !isSpent,
+        }
   }
   return statement.isOver
     ? { what: `there are more than ${statement.count} connections`, usual: false }
     : { what: `there are at most ${statement.count} connections`, usual: true }
 }
 
-function byQuestion(
-  part: Part,
-  place: NftPlace,
-  asked: { readonly what: string; readonly usual: boolean },
-): StatementEffect {
+function byQuestion(part: Part, place: NftPlace, asked: Omit<PacketQuestion, 'subject'>): StatementEffect {
   return bySplit(part, (path) => askPacket(nftView(place)(path), { ...asked, subject: 'packet' }))
 }
 

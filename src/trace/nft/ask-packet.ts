@@ -6,18 +6,20 @@ import type { Test } from '../question'
 export type PacketQuestion = {
   /** What is asked, as a statement that may hold: `ip ttl 64`. */
   readonly what: string
+  /** The opposite statement, if `what` is a sentence and not an expression. */
+  readonly not?: string
+  /** Identifies the question for code that answers it. Defaults to `what`. */
+  readonly key?: string
   readonly subject: 'packet' | 'fact'
   readonly usual?: boolean
 }
 
-export function askPacket(view: View, { what, subject, usual = false }: PacketQuestion): Test {
-  const isSentence = / is | has | it /.test(what)
-  const no = isSentence ? what.replace(/ (is|has) /, ' $1 not ') : `${what} does not hold`
+export function askPacket(view: View, { what, not, key = what, subject, usual = false }: PacketQuestion): Test {
   return askOnPath(view.path, {
-    key: `nft:${what}`,
+    key: `nft:${key}`,
     subject: { kind: subject },
-    yes: isSentence ? what : `${what} holds`,
-    no,
+    yes: not === undefined ? `${what} holds` : what,
+    no: not ?? `${what} does not hold`,
     usual,
   })
 }

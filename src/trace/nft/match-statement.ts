@@ -72,7 +72,13 @@ function dynamicQuestion(match: Match, part: Part, at: At): Matched | undefined 
   const isDynamic = at.sets.get(name)?.flags.includes('dynamic') ?? false
   if (!isDynamic) return undefined
   const parted = split(part, [
-    (path) => askPacket(at.viewOf(path), { what: `the client is in set ${name}`, subject: 'packet' }),
+    (path) =>
+      askPacket(at.viewOf(path), {
+        key: `set:${name}`,
+        what: `the client is in set ${name}`,
+        not: `the client is not in set ${name}`,
+        subject: 'packet',
+      }),
   ])
   const goesOn = parted.holds === undefined ? [] : [parted.holds]
   return match.operator === '!=' ? { goesOn: parted.fails, leaves: goesOn } : { goesOn, leaves: parted.fails }

@@ -120,7 +120,11 @@ function askSource(view: View, pattern: Pattern): Test {
     const length = pattern.value.family === 'ipv4' ? 32 : 128
     return sourceIn(view, { ip: pattern.value, mask: undefined, prefix: { ip: pattern.value, length } })
   }
-  return askPacket(view, { what: `the source is in ${printPattern(pattern)}`, subject: 'packet' })
+  return askPacket(view, {
+    what: `the source is in ${printPattern(pattern)}`,
+    not: `the source is not in ${printPattern(pattern)}`,
+    subject: 'packet',
+  })
 }
 
 function selectProtocol({ fields }: View): Subject {
@@ -245,6 +249,7 @@ function selectFib(fib: { readonly result: string; readonly flags: readonly stri
         const isMissing = pattern.kind === 'one' && (pattern.value === 0 || pattern.value === 'missing')
         const back = askPacket(asked, {
           what: 'the way back to the source is the interface it came in by',
+          not: 'the way back to the source is not the interface it came in by',
           subject: 'packet',
           usual: true,
         })

@@ -78,6 +78,7 @@ function walkChain(walk: NftWalk, frame: Frame, start: Path): WalkResult {
     table: tableName(walk.table),
     chain: frame.chain.name,
     kind: 'return',
+    action: 'end-of-chain',
     did: 'returned at the end of the chain',
   }
   live.push(...(frame.above === undefined ? frontier : frontier.map((path) => withHop(path, end))))

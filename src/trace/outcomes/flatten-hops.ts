@@ -53,6 +53,7 @@ function printHop(hop: HopEvent, share: number): Hop {
   return {
     at,
     ...(text === undefined ? {} : { rule: text }),
+    ...(hop.action !== undefined && { action: hop.action }),
     did: hop.did,
     because,
     ...(share > 1 - 1e-9 ? {} : { share: roundShare(share) }),

@@ -1,4 +1,5 @@
 /** The verdict over a group of outcomes, with its reasons, targets and source translations. */
+import { containsPrefix, hostPrefix } from '#base/prefix'
 import { countOf } from '#base/text'
 import type { Masquerade, Reason, Target, Verdict } from '#model/trace'
 import { asksDestination, commentOf, type HopRule, textOfRule } from '../netfilter/hop-rule'
@@ -48,9 +49,17 @@ function reasons(leaves: readonly Leaf[], total: number): [Reason, ...Reason[]] 
     if (entry === undefined) byKey.set(key, { leaf, share: leaf.share })
     else entry.share += leaf.share
   }
-  const list = [...byKey.values()].map(({ leaf, share }) => stopReason(leaf, total > 0 ? share / total : 1))
+  const list = [...byKey.values()].map(({ leaf, share }) => ({
+    ...stopReason(leaf, total > 0 ? share / total : 1),
+    ...placeOf(leaf),
+  }))
   const [first, ...rest] = list
   return first === undefined ? [{ code: 'trace.no-path', sentence: 'no packet takes this way' }] : [first, ...rest]
+}
+
+function placeOf({ outcome }: Leaf): Pick<Reason, 'at'> {
+  const { table, chain } = outcome.path.end?.place ?? {}
+  return table === undefined || chain === undefined ? {} : { at: { table, chain } }
 }
 
 function stopReason(leaf: Leaf, share: number): Reason {
@@ -126,22 +135,35 @@ export function sourceTranslations(leaves: readonly Leaf[], given: readonly Answ
     const nat = leaf.outcome.path.sourceNat
     if (nat === undefined) continue
     const conditions = tellApart(leaf, [...given, ...nat.conditions], kept)
-    const text = printConditions(conditions.filter((one) => !isGiven(one)))
+    const open = conditions.filter((one) => !isGiven(one))
+    const text = printConditions(open)
     const rule = textOfRule(nat.rule) ?? ''
-    const entry = entries.get(`${text}\n${rule}`) ?? { text, rule, leaves: [] }
+    const entry = entries.get(`${text}\n${rule}`) ?? { text, rule, isHairpin: isHairpin(leaf, open), leaves: [] }
     entry.leaves.push(leaf)
     entries.set(`${text}\n${rule}`, entry)
   }
   const whole = Math.max(0, ...sharesByClass(delivered).values())
   const told = [...entries.values()].map((entry) => ({
-    condition: conditionOf(entry, { delivered, whole }),
+    ...conditionOf(entry, { delivered, whole }),
     rule: entry.rule,
   }))
-  const always = told.find((entry) => entry.condition === 'always')
+  const always = told.find((entry) => entry.applies === 'always')
   return always === undefined ? told : [always]
 }
 
-type Translated = { readonly text: string; readonly rule: string; readonly leaves: Leaf[] }
+/** The only condition is that the source is the address which the packet is sent to. */
+function isHairpin({ outcome }: Leaf, conditions: readonly Answered[]): boolean {
+  const target = hostPrefix(outcome.path.fields.destination)
+  return (
+    conditions.every(({ question }) => question.subject.kind === 'source-in') &&
+    conditions.some(
+      ({ question: { subject }, answer }) =>
+        answer && subject.kind === 'source-in' && containsPrefix(target, subject.prefix),
+    )
+  )
+}
+
+type Translated = { readonly isHairpin: boolean; readonly text: string; readonly rule: string; readonly leaves: Leaf[] }
 
 function sharesByClass(leaves: readonly Leaf[]): ReadonlyMap<string, number> {
   const shares = new Map<string, number>()
@@ -151,11 +173,13 @@ function sharesByClass(leaves: readonly Leaf[]): ReadonlyMap<string, number> {
 
 /** A translation that only some of the connections meet says which: those to some of the targets, or a share. */
 function conditionOf(
-  { text, leaves }: Translated,
+  { text, leaves, isHairpin }: Translated,
   all: { readonly delivered: readonly Leaf[]; readonly whole: number },
-): string {
+): Omit<Masquerade, 'rule'> {
+  const applies = isHairpin ? 'hairpin' : 'conditional'
   const share = Math.max(...sharesByClass(leaves).values())
-  if (share > all.whole - 1e-6) return text === '' ? 'always' : text
+  if (share > all.whole - 1e-6)
+    return text === '' ? { applies: 'always', condition: 'always' } : { applies, condition: text }
   const targets = new Set(leaves.map(targetOf))
   const isOther = (leaf: Leaf): boolean =>
     !leaves.includes(leaf) && targets.has(targetOf(leaf)) && leaf.outcome.path.sourceNat === undefined
@@ -163,5 +187,5 @@ function conditionOf(
   const part = byTarget
     ? `it is sent to ${[...targets].join(' or ')}`
     : `for ${roundShare((share / all.whole) * 100)} % of connections`
-  return text === '' ? part : `${text} and ${part}`
+  return { applies, condition: text === '' ? part : `${text} and ${part}` }
 }

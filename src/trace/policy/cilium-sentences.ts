@@ -1,7 +1,9 @@
 /** Why Cilium lets a connection pass or drops it, and what would change that, in sentences. */
+
 import { listOf } from '#base/text'
 import type { EntryOrigin, PolicyEntry } from '#compile/policy/cilium-policy-entry'
 import type { PolicyLookup } from '#compile/policy/cilium-policy-lookup'
+import { peerOf } from '#compile/policy/cilium-rule'
 import { isEnforced } from '#compile/policy/cilium-wanted-entries'
 import type { CompiledPolicy } from '#compile/policy/policy-rule'
 import { type DropNumber, dropReason } from '#trace/cilium-drop-reasons'
@@ -138,7 +140,7 @@ function notLearned({ subject, peer, rules }: CiliumCase): readonly PolicyReason
 }
 
 function isName(peer: Exclude<CompiledPolicy['rules'][number]['peers'], 'any'>[number]): boolean {
-  return peer.kind === 'own' && peer.text.startsWith('addresses learned')
+  return peer.kind === 'own' && peerOf(peer).kind === 'name'
 }
 
 /** Where the version's lookup answers otherwise than its rules read. */

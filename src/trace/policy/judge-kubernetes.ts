@@ -92,12 +92,12 @@ function reasonsOfNormal({ policies, rules, isUndefined }: NormalRun, { lane, at
     return [{ code: 'policy.undefined-protocol', sentence }, isolation]
   }
   if (rules.length > 0) return rules.map((found) => reasonOfRule(found, `allows ${describePoint(at)}`, lane))
-  const sentence = `${isolation.sentence}, and no rule of theirs allows ${describePoint(at)} ${sideOf(lane)}`
+  const sentence = `${isolation.sentence}, and no rule of ${policies.length === 1 ? 'it' : 'theirs'} allows ${describePoint(at)} ${sideOf(lane)}`
   return [
     {
       ...isolation,
       code: 'policy.isolated',
-      sentence: policies.length === 1 ? sentence.replace('of theirs', 'of it') : sentence,
+      sentence,
     },
   ]
 }

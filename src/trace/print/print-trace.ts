@@ -52,7 +52,7 @@ function printTargets(targets: readonly Target[]): string {
 
 function printMasquerade(entries: readonly Masquerade[]): string {
   if (entries.length === 0) return ''
-  if (entries.some((entry) => entry.condition === 'always')) return indent('source translated always')
+  if (entries.some((entry) => entry.applies === 'always')) return indent('source translated always')
   const [first, ...rest] = entries.map((entry) => `when ${entry.condition}`)
   return indent([`source translated ${first}`, ...rest.map((condition) => `                  ${condition}`)].join('\n'))
 }
@@ -89,7 +89,7 @@ function shorten(when: string): string {
 
 function printSource(entries: readonly Masquerade[]): string {
   if (entries.length === 0) return ''
-  if (entries.some((entry) => entry.condition === 'always')) return 'always'
+  if (entries.some((entry) => entry.applies === 'always')) return 'always'
   return `when ${entries.map((entry) => entry.condition).join('; or when ')}`
 }
 
@@ -97,7 +97,7 @@ type Block = { readonly share: number | undefined; readonly hops: readonly Hop[]
 
 /** Hops in blocks of one share each; a block whose end repeats an earlier block's is cut short. */
 function printHops(hops: readonly Hop[], isWide: boolean): string {
-  const isReturn = (hop: Hop): boolean => hop.did === 'returned at the end of the chain'
+  const isReturn = (hop: Hop): boolean => hop.action === 'end-of-chain'
   const blocks = blocksOf(isWide ? hops : hops.filter((hop) => !isReturn(hop)))
   const seen = new Map<string, string>()
   const rows: { readonly cells: readonly string[]; readonly under: string | undefined }[] = []

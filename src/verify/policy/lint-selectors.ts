@@ -68,7 +68,7 @@ function lintPeers(context: LintContext, policy: CompiledPolicy, peers: readonly
   const unknown = peers.flatMap((peer) => {
     if (peer.kind !== 'unknown') return []
     const message = `whom the peer matches is unknown: ${peer.why}`
-    const hint = peer.why.startsWith('the input has no') ? { hint: 'add it to the input' } : {}
+    const hint = peer.isMissingObject === true ? { hint: 'add it to the input' } : {}
     return [lintFinding('policy.undecided-peer', policy.source, { message, path: peer.path, ...hint })]
   })
   const met = new Set(peers.filter((peer) => isMet(context, peer)).map(({ path }) => path))

@@ -37,12 +37,14 @@ export function serveKubernetes(deps: KubernetesDeps): Plugin {
       if (question.type === 'AXFR' || question.type === 'IXFR') {
         return emptyReply('REFUSED', 'kubernetes', 'zone transfers need the transfer plugin')
       }
-      const outcome = answerIn(question, { deps, zone, folded, matched })
+      const place = { deps, zone, folded, matched }
+      const outcome = answerIn(question, place)
+      const owner = namesService(place) ? { isServiceName: true } : {}
       if (outcome.kind === 'missing' && fallsThrough(fallthrough, folded)) {
         const reply = next(question)
-        return { ...reply, because: `${outcome.because}; it falls through: ${reply.because}` }
+        return { ...reply, ...owner, because: `${outcome.because}; it falls through: ${reply.because}` }
       }
-      const reply = replyOf(outcome, startRecord(zone, ttl))
+      const reply = { ...replyOf(outcome, startRecord(zone, ttl)), ...owner }
       return deps.options.multiclusterZones.includes(matched)
         ? withDoubt(reply, `${matched} is a zone of ServiceImports, which Portolan does not read`)
         : reply
@@ -65,6 +67,15 @@ type Outcome =
       /** The names lead nowhere, and `because` tells all of them. */
       readonly isLost?: boolean
     }
+
+function namesService({ deps, folded, matched }: Place): boolean {
+  const parsed = parseQuestion(folded, matched, deps.options.isZonal)
+  return (
+    parsed.kind === 'object' &&
+    parsed.branch !== 'pod' &&
+    deps.index.service(parsed.namespace, parsed.name) !== undefined
+  )
+}
 
 function replyOf(outcome: Outcome, start: DnsRecord): Reply {
   const isMissing = outcome.kind === 'missing'

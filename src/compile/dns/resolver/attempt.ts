@@ -8,6 +8,8 @@ export type Heard = {
   /** True when the resolver takes it for an answer with records. */
   readonly isPositive: boolean
   readonly because: string
+  /** The name belongs to an existing Service, whether or not it has records. */
+  readonly isServiceName?: boolean
   /** The name is outside the cluster: what is said of it is Portolan's assumption. */
   readonly isAssumed?: boolean
   /** The question went to a nameserver outside and counts as answered. */

@@ -54,7 +54,7 @@ function explainMistake(
   { attempts, lookup }: ClusterResolution,
   { namespaces, services }: Cluster,
 ): string | undefined {
-  const met = attempts.find(({ because }) => because.startsWith('Service ') || because.startsWith('endpoint '))
+  const met = attempts.find(({ isServiceName }) => isServiceName === true)
   if (met !== undefined) return met.because
   const [name = '', namespace = '', branch] = labels
   if (branch === 'svc' && services.has(`${namespace}/${name}`))
