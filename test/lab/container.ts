@@ -44,6 +44,7 @@ function imageMounts(): Mount[] {
   return [
     ...system.map((path) => ({ source: path, target: path, readOnly: true })),
     ...['/proc', '/dev/null', '/dev/urandom'].map((path) => ({ source: path, target: path })),
+    { source: '/proc/sys', target: '/proc/sys', readOnly: true },
     { source: dirname(dirname(process.execPath)), target: '/opt/node', readOnly: true },
     ...imageFiles.map((name) => ({ source: join(checkout, name), target: `/app/${name}`, readOnly: true })),
   ]

@@ -13,7 +13,7 @@ import { type Lab, startLab } from './lab'
 import type { LabPod } from './pods'
 import { allowPort, boundPolicy, optIn, trafficApi, waitForEnforcing } from './policy-objects'
 import { connects, serve } from './traffic'
-import type { Sandbox } from './wire-pod'
+import { type Sandbox, wirePod } from './wire-pod'
 
 let lab: Lab
 let release: Installation
@@ -157,6 +157,18 @@ describeLab('enforcement, installed from the chart', () => {
     await waitForEnforcing(lab, 'old', 'Pending')
     await expectOpenPorts(next.ip, [80, 81])
     expect(attachedInterfaces('a')).toEqual([web.hostInterface])
+  })
+
+  test('an annotated pod that reuses an IP behind a bridge is found despite a stale neighbor entry', async () => {
+    const ip = '10.244.2.200'
+    const wire = async (sandbox: Sandbox) => {
+      const name = await wirePod(sandbox, lab.binaries.cniPath)
+      for (const one of [ip, sandbox.ipv6])
+        sandbox.node.configure([`neigh replace ${one} dev cni0 lladdr 02:00:00:00:00:99 nud reachable`])
+      return name
+    }
+    const pod = await lab.addPod({ name: 'successor', node: 'b', ip, annotations: optIn('web'), wire })
+    await eventually('the attachment', () => expect(attachedInterfaces('b')).toEqual([pod.hostInterface]))
   })
 
   test.each([

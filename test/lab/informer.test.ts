@@ -1,12 +1,14 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { electLeader } from '#controller/elect-leader'
 import { type ClusterClient, connectCluster, statusOf } from '#sources/cluster-client'
 import { startInformer } from '#sources/cluster-informer'
 import { oldestRelease } from './binaries'
 import { describeLab } from './describe-lab'
 import { eventually } from './eventually'
 import { type Lab, startLab } from './lab'
+import { trafficApi, trafficObject } from './policy-objects'
 
 const configMaps = '/api/v1/namespaces/default/configmaps'
 let lab: Lab
@@ -75,6 +77,55 @@ function suite() {
     await late.sees('-ConfigMap/gone', '-ConfigMap/replaced', '+ConfigMap/replaced')
     await client.create(configMaps, { metadata: { name: 'later' } })
     await live.sees('+ConfigMap/later')
+  })
+
+  test('a CRD that is installed later is picked up, and attachments are selected by node', async () => {
+    const { informer, sees } = await record(await connect(), `${trafficApi}/vpcattachments`, 'status.node=a')
+    expect(informer.error()).toContain('install its CRD')
+    await lab.installCrds()
+    await lab.apply(['here', 'there'].map((name) => trafficObject('VPCAttachment', name, {})))
+    const move = (name: string, node: string) =>
+      lab.api('PATCH', `${trafficApi}/vpcattachments/${name}/status`, { status: { node } })
+    await move('there', 'b')
+    await move('here', 'a')
+    await sees('+VPCAttachment/here')
+    await move('here', 'b')
+    await sees('-VPCAttachment/here')
+    expect(informer.error()).toBeUndefined()
+  })
+
+  test('the CRDs accept the samples and reject a CIDR with host bits', async () => {
+    await lab.addNamespace('shop')
+    expect(await lab.kubectl(['apply', '-f', 'samples/enforcement'])).toContain('web-egress created')
+    const from = (cidr: string) =>
+      lab.apply([
+        trafficObject('TrafficPolicy', 'cidr', { rules: [{ name: 'a', action: 'Allow', match: { sources: [cidr] } }] }),
+      ])
+    await expect(from('10.0.0.1/8')).rejects.toThrow('without host bits')
+    expect(await from('10.0.0.0/8')).toContain('created')
+  })
+
+  test('a leader that loses the API stops before the next starts, and a stopped leader releases the Lease', async () => {
+    const events: string[] = []
+    const join = async (identity: string) => {
+      const client = await connect()
+      const lead = () => {
+        events.push(`+${identity}`)
+        return async () => void events.push(`-${identity}`)
+      }
+      const log = { info: () => {}, warn: () => {} }
+      return { client, ...electLeader({ client, identity, lead, log, namespace: 'default', leaseSeconds: 5 }) }
+    }
+    const first = await join('first')
+    await eventually('a leader', first.isLeader)
+    const second = await join('second')
+    await eventually('the second candidate to read the Lease', () => second.error() === undefined)
+    first.client.close()
+    await eventually('the takeover', second.isLeader)
+    await Promise.all([first.stop(), second.stop()])
+    expect(events).toEqual(['+first', '-first', '+second', '-second'])
+    const lease = await lab.api('GET', '/apis/coordination.k8s.io/v1/namespaces/default/leases/portolan-controller')
+    expect(lease.spec).toMatchObject({ holderIdentity: '', leaseTransitions: 1 })
   })
 
   test('a rotated token file is read again', async () => {

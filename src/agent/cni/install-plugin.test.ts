@@ -1,0 +1,68 @@
+import { spawnSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import fc from 'fast-check'
+import { expect, onTestFinished, test } from 'vitest'
+import { installPlugin, removePlugin } from './install-plugin'
+import { annotationsCapability } from './plugin-script'
+
+const primary = { cniVersion: '1.0.0', name: 'pods', plugins: [{ type: 'ptp' }] }
+
+function createNode(config = JSON.stringify(primary)) {
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-cni-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const file = join(directory, '10-pods.conflist')
+  writeFileSync(file, config)
+  const run = (input: string, command = 'ADD') => {
+    const { status, stdout } = spawnSync('/bin/sh', [join(directory, 'portolan')], {
+      input,
+      env: { CNI_COMMAND: command },
+    })
+    return { status, output: stdout.length === 0 ? undefined : JSON.parse(stdout.toString()) }
+  }
+  const directories = { confDir: directory, binDir: directory, runDir: join(directory, "agent's missing") }
+  return { ...directories, run, config: () => readFileSync(file, 'utf8') }
+}
+
+test('installing twice adds one entry, and removing restores the configuration', () => {
+  const node = createNode()
+  installPlugin(node)
+  installPlugin(node)
+  expect(JSON.parse(node.config()).plugins).toMatchObject([{ type: 'ptp' }, { type: 'portolan' }])
+  removePlugin(node)
+  expect(JSON.parse(node.config())).toEqual(primary)
+})
+
+test.each(['{"type":"ptp"}', '{"plugins":[', ''])('a configuration of %j is reported and left alone', (text) => {
+  const node = createNode(text)
+  expect(() => installPlugin(node)).toThrow('10-pods.conflist is not a valid plugin list')
+  expect(node.config()).toBe(text)
+})
+
+test('the plugin returns the previous result unchanged, whatever text the annotations hold', () => {
+  const node = createNode()
+  installPlugin(node)
+  const pieces = ['"', '\\', '}', '{', ',', ':', '\n', '%s', 'é', '$HOME', 'prevResult', '"portolan.dev/attachment":']
+  const text = fc.string({ unit: fc.constantFrom(...pieces) })
+  const property = fc.property(text, text, fc.constantFrom(0, 2), (note, name, indent) => {
+    const prevResult = { interfaces: [{ name }], dns: {} }
+    const config = { name, runtimeConfig: { [annotationsCapability]: { note, prevResult: note } }, prevResult }
+    expect(node.run(JSON.stringify(config, undefined, indent))).toEqual({ status: 0, output: prevResult })
+  })
+  fc.assert(property, { numRuns: 60 })
+})
+
+test('without an agent, only ADD for a pod that is known to be annotated fails', () => {
+  const node = createNode()
+  installPlugin(node)
+  const unknown = { cniVersion: '0.4.0', prevResult: {} }
+  const annotated = JSON.stringify({
+    ...unknown,
+    runtimeConfig: { [annotationsCapability]: { 'portolan.dev/attachment': 'web' } },
+  })
+  expect(node.run(annotated)).toMatchObject({ status: 1, output: { cniVersion: '0.4.0', code: 11 } })
+  expect(node.run(JSON.stringify(unknown))).toEqual({ status: 0, output: {} })
+  expect(node.run(annotated, 'DEL')).toEqual({ status: 0 })
+  expect(node.run('', 'VERSION').output.supportedVersions).toContain('1.0.0')
+})
