@@ -18,16 +18,24 @@ type Route = {
   readonly leavesNode: boolean
 }
 
-type Neighbor = { readonly index: number; readonly ip: Buffer | undefined; readonly mac: Buffer | undefined }
+type Neighbor = {
+  readonly isStatic: boolean
+  readonly index: number
+  readonly ip: Buffer | undefined
+  readonly mac: Buffer | undefined
+}
 
 /** linux/rtnetlink.h and linux/neighbour.h. */
-const messages = { getRoute: 26, newNeighbor: 28, getNeighbor: 30 } as const
+const messages = { getRoute: 26, newNeighbor: 28, deleteNeighbor: 29, getNeighbor: 30 } as const
 const routeAttributes = { destination: 1, device: 4, gateway: 5, multipath: 9, via: 18 } as const
 const neighborAttributes = { ip: 1, mac: 2 } as const
 const families = { any: 0, ipv4: 2, bridge: 7, ipv6: 10 } as const
 /** The size of both rtmsg and ndmsg. */
 const headerSize = 12
 const unicastRoute = 1
+/** NUD_NOARP and NUD_PERMANENT. */
+const staticStates = 0xc0
+const request = 1
 const requestAndCreate = 0x401
 const useNeighbor = 1
 
@@ -45,13 +53,17 @@ export function readPodNetwork(native: Native): PodNetwork {
   }
 
   function bridgePort(bridge: number, ip: Buffer): NetworkInterface | undefined {
-    const mac = readNeighbors(native, families.any).find((one) => one.index === bridge && one.ip?.equals(ip))?.mac
+    const neighbor = readNeighbors(native, families.any).find((one) => one.index === bridge && one.ip?.equals(ip))
+    const mac = neighbor?.mac
     const port = readNeighbors(native, families.bridge)
       .filter((entry) => mac !== undefined && entry.mac?.equals(mac))
       .map(({ index }) => links.get(index))
       .find((link) => link?.master === bridge)
-    if (port === undefined) solicit(native, bridge, ip)
-    return port
+    if (port !== undefined || neighbor?.isStatic === true) return port
+    // The entry of the IP's previous owner would hide the new pod until it expires.
+    if (mac !== undefined) sendMessage(native, messages.deleteNeighbor, request, printNeighbor(bridge, ip))
+    sendMessage(native, messages.newNeighbor, requestAndCreate, printNeighbor(bridge, ip))
+    return undefined
   }
 
   return {
@@ -92,19 +104,20 @@ function readNeighbors(native: Native, family: number): readonly Neighbor[] {
   return dumpTable(native, messages.getNeighbor, family).map((body) => {
     const attributes = parseAttributes(body.subarray(headerSize))
     const { ip, mac } = neighborAttributes
-    return { index: body.readInt32LE(4), ip: attributes.get(ip), mac: attributes.get(mac) }
+    const isStatic = (body.readUInt16LE(8) & staticStates) !== 0
+    return { isStatic, index: body.readInt32LE(4), ip: attributes.get(ip), mac: attributes.get(mac) }
   })
 }
 
-/** Makes the kernel resolve the IP as if it had a packet to send. */
-function solicit(native: Native, index: number, ip: Buffer): void {
+/** NTF_USE makes the kernel resolve the IP as if it had a packet to send. */
+function printNeighbor(index: number, ip: Buffer): Buffer {
   const header = Buffer.alloc(headerSize + 4)
   header.writeUInt8(ip.length === 4 ? families.ipv4 : families.ipv6, 0)
   header.writeInt32LE(index, 4)
   header.writeUInt8(useNeighbor, 10)
   header.writeUInt16LE(4 + ip.length, headerSize)
   header.writeUInt16LE(neighborAttributes.ip, headerSize + 2)
-  sendMessage(native, messages.newNeighbor, requestAndCreate, Buffer.concat([header, ip]))
+  return Buffer.concat([header, ip])
 }
 
 function ipBytes(text: string): Buffer | undefined {

@@ -161,6 +161,10 @@ describeLab('enforcement, installed from the chart', () => {
 
   test('an annotated pod that reuses an IP behind a bridge is found despite a stale neighbor entry', async () => {
     const ip = '10.244.2.200'
+    // The entries must not expire by themselves during the test.
+    lab
+      .node('b')
+      .configure(['arp', 'ndisc'].map((table) => `ntable change name ${table}_cache dev cni0 base_reachable 600000`))
     const wire = async (sandbox: Sandbox) => {
       const name = await wirePod(sandbox, lab.binaries.cniPath)
       for (const one of [ip, sandbox.ipv6])
