@@ -1,0 +1,98 @@
+import { readFileSync } from 'node:fs'
+import { loadAll } from 'js-yaml'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { readSettings } from '#broker/settings'
+import { clusterKinds, foreignClusterKinds } from '#sources/cluster-kinds'
+import { chartPath } from './chart'
+import type { Json } from './control-plane'
+import { describeLab } from './describe-lab'
+import { type Lab, startLab } from './lab'
+
+let lab: Lab
+
+async function render(...settings: string[]): Promise<Json[]> {
+  const flags = settings.map((setting) => `--set=${setting}`)
+  return loadAll(await lab.hub.run(['helm', 'template', 'portolan', chartPath, ...flags])).filter(Boolean)
+}
+
+const podSpec = (objects: Json[], component: string) =>
+  objects.find(({ metadata, spec }) => metadata.name === `portolan-${component}` && spec?.template).spec.template.spec
+
+async function isAllowed(component: string, resourceAttributes: object) {
+  const spec = { user: `system:serviceaccount:default:portolan-${component}`, resourceAttributes }
+  return (await lab.api('POST', '/apis/authorization.k8s.io/v1/subjectaccessreviews', { spec })).status.allowed
+}
+
+describeLab('the chart', () => {
+  let defaults: Json[]
+  beforeAll(async () => {
+    lab = await startLab({ controllers: false })
+    defaults = await render()
+    await lab.apply(defaults)
+  })
+  afterAll(() => lab?.stop())
+
+  test('passes helm lint and uses the package version', async () => {
+    expect(await lab.hub.run(['helm', 'lint', '--strict', chartPath])).toContain('0 chart(s) failed')
+    const { version } = JSON.parse(readFileSync('package.json', 'utf8'))
+    expect(podSpec(defaults, 'agent').containers[0].image).toBe(`localhost/portolan:${version}`)
+  })
+
+  test('only observes by default, and no component can read Secrets', async () => {
+    const { volumes, containers } = podSpec(defaults, 'agent')
+    expect(volumes).toMatchObject([{ name: 'spool' }])
+    expect(containers[0].args).toContain('--traffic-policy=false')
+    const status = { verb: 'patch', group: 'portolan.dev', resource: 'trafficpolicybindings', subresource: 'status' }
+    expect([await isAllowed('agent', status), await isAllowed('controller', status)]).toEqual([false, true])
+    for (const component of ['agent', 'controller', 'broker']) {
+      for (const verb of ['get', 'list']) expect(await isAllowed(component, { verb, resource: 'secrets' })).toBe(false)
+    }
+  })
+
+  test('lets the broker watch every kind that the analysis reads', async () => {
+    for (const { groups, resource, names = [{}] } of [...clusterKinds.values(), ...foreignClusterKinds.values()]) {
+      for (const name of names) {
+        const request = { verb: 'watch', group: groups[0], resource, ...name }
+        expect(await isAllowed('broker', request), JSON.stringify(request)).toBe(true)
+      }
+    }
+  })
+
+  test('the broker and the controller meet the restricted Pod Security Standard', async () => {
+    await lab.kubectl(['label', 'namespace', 'default', 'pod-security.kubernetes.io/enforce=restricted'])
+    const create = (name: string) =>
+      lab.api('POST', '/api/v1/namespaces/default/pods', { metadata: { name }, spec: podSpec(defaults, name) })
+    await Promise.all(['broker', 'controller'].map(create))
+    await expect(create('agent')).rejects.toThrow('violates PodSecurity')
+  })
+
+  test('passes zero and large peer resolution settings to the broker', async () => {
+    const settings = { lateResolveWindowSeconds: 0, staleAliveSeconds: 31_536_000 }
+    const objects = await render(
+      ...Object.entries(settings).map(([key, value]) => `broker.peerResolution.${key}=${value}`),
+    )
+    const env = podSpec(objects, 'broker').containers[0].env.map(({ name, value }: Json) => [name, value])
+    expect(readSettings(Object.fromEntries(env))).toMatchObject({ settings, warnings: [] })
+  })
+
+  test('renders valid objects with PostgreSQL, own tokens, Hubble and a PodMonitor', async () => {
+    const objects = await render(
+      'broker.database.existingSecret=db,broker.replicas=2,broker.readCluster=false,tokens.existingSecret=own',
+      'agent.capture.hubbleFile=/var/run/cilium/hubble/events.log,podMonitor.enabled=true,podMonitor.labels.team=net',
+      'enforcement.enabled=true,enforcement.mode=off',
+    )
+    expect(objects.filter(({ kind }) => kind === 'Secret' || kind === 'PersistentVolumeClaim')).toEqual([])
+    expect(objects.find(({ kind }) => kind === 'PodMonitor').metadata.labels.team).toBe('net')
+    const url = { name: 'DATABASE_URL', valueFrom: { secretKeyRef: { name: 'db', key: 'url' } } }
+    expect(podSpec(objects, 'broker').containers[0].env).toContainEqual(url)
+    expect(await lab.apply(objects.filter(({ kind }) => kind !== 'PodMonitor'))).toContain('portolan-agent configured')
+  })
+
+  test.each([
+    ['broker.replicas=2', 'requires PostgreSQL'],
+    ['enforcement.enable=true', 'enable'],
+    ['broker.peerResolution.staleAliveSeconds=-1', 'staleAliveSeconds'],
+  ])('rejects %s', async (setting, message) => {
+    await expect(render(setting)).rejects.toThrow(new RegExp(`Error: .*${message}`, 's'))
+  })
+})
