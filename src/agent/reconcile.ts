@@ -100,11 +100,20 @@ const nothingDone: CarriedOut = { published: 0, unbound: [], failures: new Map()
 
 function finish(plan: NodePlan, { failures }: CarriedOut, lostPins?: string): Pass {
   const states = plan.interfaces.map((one) => {
-    const directions = settle(one, failures)
+    const directions = withDoubt(settle(one, failures), one.wanted.ingressDoubt)
     return { wanted: one.wanted, directions: lostPins === undefined ? directions : warn(directions, lostPins) }
   })
   const isWaiting = plan.interfaces.some(({ wanted, row }) => row === undefined && wanted.takenBy === undefined)
   return { plan, states, isReady: !isWaiting && failures.size === 0 && lostPins === undefined }
+}
+
+/** A policy that packets may bypass must not make its binding Enforcing. */
+function withDoubt(
+  directions: InterfaceState['directions'],
+  message: string | undefined,
+): InterfaceState['directions'] {
+  if (message === undefined || directions.ingress.state !== 'Applied') return directions
+  return { ...directions, ingress: { ...directions.ingress, state: 'Pending', message } }
 }
 
 /** It is applied and decides, and would not outlive the agent. */

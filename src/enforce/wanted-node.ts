@@ -65,6 +65,8 @@ export type WantedInterface = {
   readonly interface?: string
   /** Why there is no interface, from the attachment's Attached condition. */
   readonly whyUnattached?: string
+  /** Why inbound packets may bypass the interface, from the same condition. */
+  readonly ingressDoubt?: string
   /** The attachment that has the interface instead, as `Kind namespace/name`. */
   readonly takenBy?: string
   /** Absent without a binding, and for edge links, which have no status. */
@@ -165,9 +167,10 @@ type WorkloadContext = { readonly wanted: Resolver; readonly binding: TrafficPol
 function workloadOf({ meta, spec, status }: VpcAttachment, { wanted, binding }: WorkloadContext): Draft {
   const directionOf = (reference: { readonly name: string } | undefined): Wanted =>
     binding === undefined ? withoutBinding : wanted(meta.namespace, reference)
-  const unattached = status?.conditions?.find((one) => one.type === 'Attached' && one.status === 'False')
+  const attached = status?.conditions?.find((one) => one.type === 'Attached')
   return {
-    ...(unattached !== undefined && { whyUnattached: unattached.message }),
+    ...(attached?.status === 'False' && { whyUnattached: attached.message }),
+    ...(attached?.reason === 'MayBeBypassed' && { ingressDoubt: attached.message }),
     ...identityOf(meta, status?.hostInterface),
     kind: 'VPCAttachment',
     vpc: spec?.vpc?.name ?? status?.vpc ?? '',

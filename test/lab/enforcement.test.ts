@@ -126,6 +126,15 @@ describeLab('enforcement, installed from the chart', () => {
     })
   })
 
+  test('a binding is not Enforcing on a node whose CNI plugin may bypass the pod interface', async () => {
+    web.node.configure(['link add cilium_host type veth peer name cilium_net'])
+    await eventually('the reason', async () =>
+      expect((await waitForEnforcing(lab, 'web', 'Pending')).message).toContain('Cilium'),
+    )
+    await expectOpenPorts(web.ip, [80])
+    web.node.configure(['link del cilium_host'])
+  })
+
   test('no attachment, hostNetwork pod or wrong pod IP puts the uplink or another pod under policy', async () => {
     await lab.apply(['uplink', 'neighbor', 'wrong-ip'].flatMap((name) => boundPolicy(name, 1)))
     for (const [name, hostInterface] of Object.entries({ uplink: 'eth0', neighbor: client.hostInterface })) {

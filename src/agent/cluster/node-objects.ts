@@ -80,7 +80,7 @@ export function watchNodeObjects({ client, node, attacher, log }: Options): Node
       const hasChanged = placePods()
       if (hasChanged) publish()
       if (hasChanged || delayMs === 0 || delayMs === checkIntervalMs) void syncStatus()
-      const isSettled = placements?.every(({ problem }) => problem === undefined) && !hasChanged
+      const isSettled = placements?.every(({ hostInterface }) => hostInterface !== undefined) && !hasChanged
       schedule(isSettled ? checkIntervalMs : Math.min(Math.max(firstCheckMs, 2 * delayMs), checkIntervalMs))
     }, delayMs)
   }
@@ -115,8 +115,14 @@ export function watchNodeObjects({ client, node, attacher, log }: Options): Node
   function attachmentOf(placement: Placement): VpcAttachment {
     const { pod, hostInterface, problem } = placement
     const identity = { kind: 'VPCAttachment', namespace: pod.namespace, name: pod.attachment ?? '' }
-    const message = `pod ${pod.name} is not under policy: ${problem}`
-    const condition = { type: 'Attached', status: 'False', reason: 'NoInterface', message } as const
+    const condition =
+      hostInterface === undefined
+        ? ({
+            status: 'False',
+            reason: 'NoInterface',
+            message: `pod ${pod.name} is not under policy: ${problem}`,
+          } as const)
+        : ({ status: 'Unknown', reason: 'MayBeBypassed', message: `installed, but not confirmed: ${problem}` } as const)
     return {
       meta: {
         ...identity,
@@ -132,7 +138,9 @@ export function watchNodeObjects({ client, node, attacher, log }: Options): Node
       status: {
         node,
         ...(hostInterface !== undefined && { hostInterface }),
-        ...(problem !== undefined && { conditions: [{ ...condition, lastTransitionTime: pod.startTime }] }),
+        ...(problem !== undefined && {
+          conditions: [{ type: 'Attached', ...condition, lastTransitionTime: pod.startTime }],
+        }),
       },
     }
   }

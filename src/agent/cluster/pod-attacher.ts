@@ -9,7 +9,7 @@ import type { KernelDatapath, KernelPlace } from '../kernel-datapath'
 import { openInterfaceOwners } from './interface-owners'
 import { type LocalPod, ownedIps } from './local-pod'
 
-/** An annotated pod with its attached interface, or the reason why it has none. */
+/** An annotated pod with its attached interface. `problem` says why it has none, or why that may not be enough. */
 export type Placement = { readonly pod: LocalPod; readonly hostInterface?: string; readonly problem?: string }
 
 /** The network that the CNI chain has set up for a pod. */
@@ -24,8 +24,15 @@ type Pass = {
   readonly pods: readonly LocalPod[]
   readonly links: ReadonlyMap<number, NetworkInterface>
   readonly held: ReadonlyMap<number, HeldInterface>
+  readonly redirectingPlugin: string | undefined
   readonly findLink: (pod: LocalPod) => NetworkInterface | undefined
 }
+
+/** Devices of CNI plugins that can deliver packets with bpf_redirect_peer, which skips the host side of a pod's veth. */
+const redirectingPlugins: ReadonlyMap<string, string> = new Map([
+  ['cilium_host', 'Cilium'],
+  ['bpfin.cali', 'Calico in eBPF mode'],
+])
 
 export function openPodAttacher(datapath: KernelDatapath, place: KernelPlace, log: AgentLog): PodAttacher {
   const native = place.native()
@@ -72,15 +79,19 @@ export function openPodAttacher(datapath: KernelDatapath, place: KernelPlace, lo
     }
     const before = attachedAs.get(pod.uid)
     if (before === undefined || before.ips.length === 0 || hasSameIps(before, pod)) attachedAs.set(pod.uid, pod)
-    return { pod, hostInterface: link.name }
+    if (pass.redirectingPlugin === undefined) return { pod, hostInterface: link.name }
+    const problem = `the node runs ${pass.redirectingPlugin}, which can deliver packets without passing the policy`
+    return { pod, hostInterface: link.name, problem }
   }
 
   function beginPass(pods: readonly LocalPod[]): Pass {
     let network: PodNetwork | undefined
+    const links = listInterfaces(native)
     const rows = datapath.interfaces().filter(datapath.isHere)
     return {
       pods,
-      links: new Map(listInterfaces(native).map((link) => [link.index, link])),
+      redirectingPlugin: links.map(({ name }) => redirectingPlugins.get(name)).find(Boolean),
+      links: new Map(links.map((link) => [link.index, link])),
       held: new Map(rows.map((row) => [row.index, row])),
       findLink(pod) {
         network ??= readPodNetwork(native)
