@@ -23,6 +23,8 @@ export type RunningAgent = {
   /** Denied packets since the last call. In audit mode (`denial.mode`) the packet was not dropped. */
   readonly readDenials: DenialReader['read']
   readonly lostDenials: () => number
+  /** Cheaper than `view`, which reads every counter. */
+  readonly mode: () => NodeView['mode']
   /** Waits until there is nothing to do before the next event or timer. */
   readonly settled: () => Promise<void>
   /** Everything stays as it is bound: a dead agent leaves enforcement standing. */
@@ -205,6 +207,7 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
     },
     readDenials: denials.read,
     lostDenials: denials.lost,
+    mode: holder.mode,
     settled: loop.settled,
     stop: async () => {
       cancelModePoll()

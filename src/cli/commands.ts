@@ -18,6 +18,7 @@ const commands: readonly CommandEntry[] = [
   { name: 'broker', load: async () => (await import('./broker/broker')).addBroker },
   { name: 'flows', load: async () => (await import('./broker/flows')).addFlows },
   { name: 'who', load: async () => (await import('./broker/who')).addWho },
+  { name: 'status', load: async () => (await import('./broker/status')).addStatus },
   { name: 'agent', load: async () => (await import('./agent/agent')).addAgent },
   { name: 'controller', load: async () => (await import('./agent/controller')).addController },
   { name: 'demo', load: async () => (await import('./demo/demo')).addDemo },

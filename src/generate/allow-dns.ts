@@ -2,7 +2,7 @@
 import { dnsPort } from '#flows/identify-peer'
 import type { TargetRules } from './collect-rules'
 import { rulesOfPeer } from './peer-rules'
-import { addRule, type RuleNews } from './rule-draft'
+import { addRule, portText, type RuleNews } from './rule-draft'
 import type { Surroundings } from './select-pods'
 
 const usual = { namespace: 'kube-system', labels: { 'k8s-app': 'kube-dns' } } as const
@@ -10,10 +10,11 @@ const usual = { namespace: 'kube-system', labels: { 'k8s-app': 'kube-dns' } } as
 /** The DNS itself is not its own client. */
 export function allowDns(surroundings: Surroundings, all: readonly TargetRules[]): void {
   const rules = rulesForDns(surroundings)
-  for (const { target, egress } of all) {
+  for (const { target, egress, dnsPorts } of all) {
     const { matchLabels } = target.selector
     if (target.namespace === usual.namespace && matchLabels['k8s-app'] === usual.labels['k8s-app']) continue
     for (const rule of rules) addRule(egress, rule)
+    for (const port of rules.flatMap(({ ports }) => ports)) dnsPorts.add(portText(port))
   }
 }
 

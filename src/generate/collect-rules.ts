@@ -3,6 +3,7 @@
  * other as well, since a policy there would deny what was seen here.
  */
 import type { Labels, Workload } from '#flows/holder'
+import { dnsPort } from '#flows/identify-peer'
 import type { Instant } from '#flows/instant'
 import type { OwnEnd, PeerEnd } from '#flows/intern-ends'
 import { backendsOf } from '#flows/service-backends'
@@ -10,6 +11,7 @@ import { stableLabels } from '#flows/stable-labels'
 import { matchesSelector } from '#model/selector'
 import { nameOfWorkload } from '#verify/policy/audit-parties'
 import { type Target, workloadKeyOf } from './choose-targets'
+import { fqdnRules } from './fqdn-rules'
 import { type Fact, factsOf, type Gathering } from './gather-flows'
 import { peerOfOwnEnd, rulesOfPeer, untoldService } from './peer-rules'
 import { addRule, portText, type RuleDraft, type RuleDrafts } from './rule-draft'
@@ -29,6 +31,8 @@ export type TargetRules = {
   readonly refused: Map<string, Refused>
   /** Services of which is not known what is behind them. */
   readonly untold: Set<string>
+  /** The egress ports that carry DNS queries, as `port/protocol`. */
+  readonly dnsPorts: Set<string>
   /** Of what became rules. */
   firstSeen?: Instant
   lastSeen?: Instant
@@ -46,16 +50,24 @@ export function collectRules(
   gathering: Gathering,
   surroundings: Surroundings,
   targets: readonly Target[],
+  usesFqdns: boolean,
 ): readonly TargetRules[] {
   const all = targets.map(
-    (target): TargetRules => ({ target, ingress: new Map(), egress: new Map(), refused: new Map(), untold: new Set() }),
+    (target): TargetRules => ({
+      target,
+      ingress: new Map(),
+      egress: new Map(),
+      refused: new Map(),
+      untold: new Set(),
+      dnsPorts: new Set(),
+    }),
   )
   const byWorkload = new Map(all.map((one) => [`${one.target.namespace}/${one.target.kind}/${one.target.name}`, one]))
   const collecting: Collecting = { surroundings, all, byWorkload, ofOwn: [], ofPeer: new Map() }
   for (const fact of factsOf(gathering)) {
     if (!fact.isAllowed) addRefused(collecting, fact)
     else {
-      addOwn(collecting, fact)
+      addOwn(collecting, fact, usesFqdns)
       addMirrored(collecting, fact)
     }
   }
@@ -91,13 +103,14 @@ function policiesForOwn(collecting: Collecting, own: OwnEnd): readonly TargetRul
   return kept
 }
 
-function addOwn(collecting: Collecting, fact: Fact): void {
+function addOwn(collecting: Collecting, fact: Fact, usesFqdns: boolean): void {
   const { own, peer, isEgress, lastSeen } = fact
   const untold = untoldService(collecting.surroundings, peer.identity, fact)
   for (const one of policiesForOwn(collecting, own)) {
     if (untold !== undefined) one.untold.add(untold)
     const drafts = isEgress ? one.egress : one.ingress
-    for (const rule of rulesOfPeer(collecting.surroundings, peer.identity, fact)) {
+    for (const rule of (usesFqdns && fqdnRules(fact)) || rulesOfPeer(collecting.surroundings, peer.identity, fact)) {
+      if (isEgress && fact.port === dnsPort) for (const port of rule.ports) one.dnsPorts.add(portText(port))
       addRule(drafts, { ...rule, time: lastSeen, isOwn: true })
       widen(one, fact)
     }

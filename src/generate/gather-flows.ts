@@ -16,6 +16,8 @@ export type Fact = {
   firstSeen: number
   lastSeen: number
   hits: number
+  /** The names that the pods resolved to an external peer, if any. Null stands for connections without a name. */
+  dnsNames?: Set<string | null>
 }
 
 /** Why no rule can be made of a row. */
@@ -73,10 +75,15 @@ function gatherFlow({ ends, kinds, facts }: Gathering, flow: ObservedFlow): Left
   facts[ownKind] ??= new Map()
   const known = facts[ownKind]?.get(key)
   const { firstSeen, lastSeen, hits } = flow
+  const dnsName = isEgress && peer.identity.kind === 'address' ? (flow.detail?.dnsName ?? null) : null
   if (known === undefined) {
-    facts[ownKind]?.set(key, { own, peer, isEgress, protocol, port, isAllowed, firstSeen, lastSeen, hits })
+    const fact: Fact = { own, peer, isEgress, protocol, port, isAllowed, firstSeen, lastSeen, hits }
+    if (dnsName !== null) fact.dnsNames = new Set([dnsName])
+    facts[ownKind]?.set(key, fact)
     return undefined
   }
+  if (dnsName !== null) known.dnsNames ??= new Set([null])
+  known.dnsNames?.add(dnsName)
   known.firstSeen = Math.min(known.firstSeen, firstSeen)
   known.lastSeen = Math.max(known.lastSeen, lastSeen)
   known.hits += hits

@@ -5,6 +5,7 @@ import { allowDns } from './allow-dns'
 import { chooseTargets, type Target, type TargetChoice } from './choose-targets'
 import { collectRules, type TargetRules } from './collect-rules'
 import { generateFinding } from './findings'
+import { hasFqdns } from './fqdn-rules'
 import { type Gathering, type LeftOut, observedIndex } from './gather-flows'
 import { type PolicyKind, policyName } from './policy-name'
 import { printPolicy } from './policy-text'
@@ -22,6 +23,8 @@ export type GenerateOptions = {
   readonly choice: TargetChoice
   /** Adds a rule for the cluster's DNS to every policy. */
   readonly allowsDns?: boolean
+  /** Allows external peers by their recorded DNS names. Only CiliumNetworkPolicy can express this. */
+  readonly usesFqdns?: boolean
 }
 
 export type GeneratedPolicy = {
@@ -43,12 +46,18 @@ export type Generated = {
 }
 
 /** The same for any order in which the flows were gathered. */
-export function generatePolicies(gathering: Gathering, { kind, choice, allowsDns }: GenerateOptions): Generated {
+export function generatePolicies(
+  gathering: Gathering,
+  { kind, choice, allowsDns, usesFqdns }: GenerateOptions,
+): Generated {
   const surroundings = surroundingsOf(observedIndex(gathering), kind)
   const { targets, findings, known } = chooseTargets(gathering, surroundings, choice)
-  const all = collectRules(gathering, surroundings, targets)
+  const all = collectRules(gathering, surroundings, targets, usesFqdns === true && kind === 'ciliumnetworkpolicy')
   const told = all.flatMap((rules) => tellRules(rules, allowsDns === true))
-  if (allowsDns === true) allowDns(surroundings, all)
+  allowDns(
+    surroundings,
+    all.filter(({ egress, dnsPorts }) => allowsDns === true || (hasFqdns(egress) && dnsPorts.size === 0)),
+  )
   const render = kind === 'networkpolicy' ? renderNetworkPolicy : renderCiliumPolicy
   const policies = all.map((rules): GeneratedPolicy => {
     const { target } = rules

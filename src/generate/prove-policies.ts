@@ -11,6 +11,7 @@ import type { PolicyWorld } from '#trace/policy/policy-world'
 import { preparePolicies } from '#trace/policy/world'
 import { judgeEnds, newJudge, textOfRef } from '#verify/policy/audit-judge'
 import { nameOfWorkload, ownParty } from '#verify/policy/audit-parties'
+import { recordedDnsCache } from './fqdn-rules'
 import { type Fact, factsOf, type Gathering } from './gather-flows'
 import { untoldService } from './peer-rules'
 import { type PolicyKind, policyName } from './policy-name'
@@ -40,7 +41,8 @@ export type ProofInput = {
 export function provePolicies(texts: readonly string[], { gathering, surroundings, kind }: ProofInput): Proof {
   const { index } = surroundings
   const { cluster, faults } = readBack(texts, index)
-  const cilium = kind === 'ciliumnetworkpolicy' ? ciliumSemantics(cluster) : undefined
+  const cilium =
+    kind === 'ciliumnetworkpolicy' ? ciliumSemantics(cluster, { dnsCache: recordedDnsCache(gathering) }) : undefined
   const refused = (cilium?.findings ?? []).map(({ message }) => message)
   const world = preparePolicies(cluster, { semantics: cilium ?? kubernetesSemantics })
   const judge = newJudge(world, index, gathering.ends)

@@ -2,6 +2,7 @@
 import type { LabelSelector } from '#model/selector'
 import type { TargetRules } from './collect-rules'
 import { headerOf, metadataOf } from './describe-target'
+import { hasFqdns } from './fqdn-rules'
 import type { PolicyText, RuleText } from './policy-text'
 import { hostCidr, portText, type RuleDrafts, type RulePeer, type SortedRule, sortRules } from './rule-draft'
 
@@ -43,7 +44,8 @@ function renderRules({ target, ...rules }: TargetRules, direction: 'ingress' | '
   const drafts: RuleDrafts = rules[direction]
   const sorted = mergeHosts(sortRules(drafts))
   if (sorted.length === 0) return [{ comments: [], rule: {} }]
-  return sorted.map((rule) => renderRule(rule, { direction, namespace: target.namespace }))
+  const proxiedPorts = hasFqdns(drafts) ? rules.dnsPorts : new Set<string>()
+  return sorted.map((rule) => renderRule(rule, { direction, namespace: target.namespace, proxiedPorts }))
 }
 
 /** All hosts are one entity, so that those with the same ports are one rule; each keeps its comment. */
@@ -62,15 +64,23 @@ function mergeHosts(rules: readonly SortedRule[]): readonly SortedRule[] {
   return [...merged.values()]
 }
 
-type Place = { readonly direction: 'ingress' | 'egress'; readonly namespace: string }
+type Place = {
+  readonly direction: 'ingress' | 'egress'
+  readonly namespace: string
+  /** Cilium learns the addresses for `toFQDNs` only from queries that pass its DNS proxy. */
+  readonly proxiedPorts: ReadonlySet<string>
+}
 
-function renderRule({ peers, ports, comments }: SortedRule, { direction, namespace }: Place): RuleText {
+function renderRule({ peers, ports, comments }: SortedRule, { direction, namespace, proxiedPorts }: Place): RuleText {
   const side = direction === 'ingress' ? 'from' : 'to'
   return {
     comments,
     rule: {
       ...renderPeers(peers, { side, namespace }),
-      toPorts: ports.map(({ protocol, port }) => ({ ports: [{ port: String(port), protocol }] })),
+      toPorts: ports.map(({ protocol, port }) => ({
+        ports: [{ port: String(port), protocol }],
+        ...(proxiedPorts.has(portText({ protocol, port })) && { rules: { dns: [{ matchPattern: '*' }] } }),
+      })),
     },
   }
 }
@@ -90,6 +100,8 @@ function renderPeers(
       }
       return { [`${side}Endpoints`]: [endpoint] }
     }
+    case 'fqdn':
+      return { toFQDNs: [{ matchName: first.name }] }
     case 'host':
       return { [`${side}Entities`]: ['host', 'remote-node'] }
     case 'api-server':

@@ -21,6 +21,8 @@ export type RulePeer =
   | { readonly kind: 'api-server'; readonly address: string }
   | { readonly kind: 'address'; readonly address: string }
   | { readonly kind: 'unattributed'; readonly address: string }
+  /** `address` is one of those that the name resolved to. */
+  | { readonly kind: 'fqdn'; readonly name: string; readonly address: string }
 
 export type RuleDraft = {
   readonly peer: RulePeer
@@ -89,6 +91,8 @@ export function keyOfPeer(peer: RulePeer): string {
   switch (peer.kind) {
     case 'address':
       return `cidr ${peer.address}`
+    case 'fqdn':
+      return `fqdn ${peer.name}`
     case 'api-server':
       return `host:default/svc/kubernetes ${peer.address}`
     case 'host':

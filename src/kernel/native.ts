@@ -10,7 +10,7 @@ export type Native = {
   readonly setns: (fd: number) => number
   readonly mount: (source: string, target: string, type: string, options: string) => number
   readonly flock: (fd: number) => number
-  readonly netlinkSocket: (groups: number) => NetlinkSocket | number
+  readonly netlinkSocket: (groups: number, protocol?: number) => NetlinkSocket | number
   /** The address of a buffer's first byte, for the pointers inside `attributes`. */
   readonly addressOf: (buffer: Uint8Array) => bigint
   readonly poll: (fd: number, whenReadable: () => void) => { readonly close: () => void }
@@ -75,7 +75,7 @@ function bindNative(): Native {
     setns: (fd) => orErrno(Number(setns(fd, cloneNewNet))),
     mount: (source, target, type, options) => orErrno(Number(mount(source, target, type, 0, options))),
     flock: (fd) => orErrno(Number(flock(fd, lockExclusiveNow))),
-    netlinkSocket: (groups) => openNetlink(koffi, libc, groups),
+    netlinkSocket: bindNetlink(koffi, libc),
     addressOf: (buffer) => koffi.address(buffer),
     poll(fd, whenReadable) {
       const watcher = koffi.node.poll(fd, { readable: true }, whenReadable)
@@ -86,28 +86,30 @@ function bindNative(): Native {
   }
 }
 
-function openNetlink(koffi: typeof Koffi, libc: Koffi.LibraryHandle, groups: number): NetlinkSocket | number {
+function bindNetlink(koffi: typeof Koffi, libc: Koffi.LibraryHandle): Native['netlinkSocket'] {
   const socket = libc.func('int socket(int domain, int kind, int protocol)')
   const bind = libc.func('int bind(int fd, void *address, uint32_t length)')
   const receive = libc.func('long recv(int fd, void *into, size_t length, int flags)')
   const send = libc.func('long send(int fd, void *bytes, size_t length, int flags)')
-  const fd = Number(socket(netlinkFamily, socketFlags, 0))
-  if (fd < 0) return -koffi.errno()
-  const address = Buffer.alloc(12)
-  address.writeUInt16LE(netlinkFamily, 0)
-  address.writeUInt32LE(groups, 8)
-  if (Number(bind(fd, address, address.length)) < 0) return -koffi.errno()
-  return {
-    fd,
-    receive(into) {
-      const length = Number(receive(fd, into, into.length, 0))
-      const errno = length < 0 ? koffi.errno() : 0
-      return errno === eagain ? 0 : errno > 0 ? -errno : length
-    },
-    send(bytes) {
-      const length = Number(send(fd, bytes, bytes.length, 0))
-      return length < 0 ? -koffi.errno() : length
-    },
+  return (groups, protocol = 0) => {
+    const fd = Number(socket(netlinkFamily, socketFlags, protocol))
+    if (fd < 0) return -koffi.errno()
+    const address = Buffer.alloc(12)
+    address.writeUInt16LE(netlinkFamily, 0)
+    address.writeUInt32LE(groups, 8)
+    if (Number(bind(fd, address, address.length)) < 0) return -koffi.errno()
+    return {
+      fd,
+      receive(into) {
+        const length = Number(receive(fd, into, into.length, 0))
+        const errno = length < 0 ? koffi.errno() : 0
+        return errno === eagain ? 0 : errno > 0 ? -errno : length
+      },
+      send(bytes) {
+        const length = Number(send(fd, bytes, bytes.length, 0))
+        return length < 0 ? -koffi.errno() : length
+      },
+    }
   }
 }
 

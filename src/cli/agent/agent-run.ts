@@ -5,6 +5,7 @@ import type { PathMark } from '#agent/agent-options'
 import type { KernelDatapath } from '#agent/kernel-datapath'
 import type { RunningAgent } from '#agent/start-agent'
 import { Failure } from '#base/failure'
+import type { RunningCapture } from '#capture/start-capture'
 import { type EnforcedMode, modeNumbers } from '#compile/traffic-policy/datapath-maps'
 import type { ClusterClient } from '#sources/cluster-client'
 import type { ClusterOptions } from '#sources/cluster-config'
@@ -12,6 +13,7 @@ import type { CommandContext, ExitCode } from '../command'
 import type { Io } from '../io'
 import { addObjectOptions, asBoolean } from '../options'
 import { version } from '../version'
+import { addCaptureOptions, type CaptureFlags, checkCaptureFlags, startAgentCapture } from './agent-capture'
 import { addBpffsOption, type BpffsOption } from './bpffs-option'
 import {
   addCniOptions,
@@ -25,6 +27,7 @@ import {
 
 export type AgentFlags = BpffsOption &
   ClusterOptions &
+  CaptureFlags &
   CniFlags & {
     readonly node?: string
     readonly from?: readonly string[]
@@ -40,7 +43,7 @@ export type AgentFlags = BpffsOption &
 
 export function addAgentRun(agent: Command, { io, end }: CommandContext): void {
   addObjectOptions(agent.option('--node <name>', 'the node that this is; the loop starts with it', asNode))
-  agent
+  addCaptureOptions(agent)
     .option('--status <dir>', 'where to write what this node says of its bindings, a file each')
     .addOption(
       new Option('--mode <mode>', 'set the node’s mode at the start (default: it stays what it is)')
@@ -103,30 +106,44 @@ async function runAgent(io: Io, flags: AgentFlags): Promise<ExitCode> {
     )
   }
   if (trafficPolicy) checkSource(flags)
-  const needsCluster = trafficPolicy && flags.from === undefined
+  checkCaptureFlags(flags)
+  const { broker } = flags
+  const needsCluster = broker !== undefined || (trafficPolicy && flags.from === undefined)
   const client = needsCluster
-    ? await requireCluster(io, flags, '--from with a file or directory of policies')
+    ? await requireCluster(
+        io,
+        flags,
+        `--from with a file or directory of policies${broker === undefined ? '' : ', without --broker'}`,
+      )
     : undefined
   const { openLog } = await import('#broker/log')
   const log = openLog(io.err, flags.logLevel)
   const interrupted = interruption()
   const agent = trafficPolicy ? await startPolicy(io, { ...flags, node }, log, client) : idleAgent(node)
+  let capture: RunningCapture | undefined
   try {
-    const metrics = await serveMetrics(flags.metricsListen, agent)
+    if (broker !== undefined && client !== undefined) {
+      capture = await startAgentCapture(
+        { ...flags, broker },
+        { node, client, log, enforcement: trafficPolicy ? agent : undefined },
+      )
+    }
+    const metrics = await serveMetrics(flags.metricsListen, agent, capture)
     const work = trafficPolicy ? `traffic policy in mode ${agent.view().mode}` : 'traffic policy is off'
     const place = metrics === undefined ? '' : `; metrics on ${metrics.url}/metrics`
-    io.out(`portolan agent ${version} on ${node}: ${work}${place}\n`)
+    io.out(`portolan agent ${version} on ${node}: ${capture ? 'reporting pods and flows; ' : ''}${work}${place}\n`)
     const signal = await interrupted
     log.info({ signal }, 'the agent ends; what is bound stays')
     await metrics?.stop()
     return 0
   } finally {
+    await capture?.stop()
     await agent.stop()
     client?.close()
   }
 }
 
-type Agent = Pick<RunningAgent, 'view' | 'trouble' | 'stop' | 'readDenials' | 'lostDenials'>
+type Agent = Pick<RunningAgent, 'view' | 'trouble' | 'stop' | 'readDenials' | 'lostDenials' | 'mode'>
 
 function idleAgent(node: string): Agent {
   return {
@@ -134,6 +151,7 @@ function idleAgent(node: string): Agent {
     trouble: () => undefined,
     readDenials: () => {},
     lostDenials: () => 0,
+    mode: () => 'unknown',
     stop: async () => {},
   }
 }
@@ -229,8 +247,14 @@ async function checkPrefixes(path: string): Promise<void> {
   )
 }
 
-async function serveMetrics(listen: Listen | undefined, { view, trouble }: Agent) {
+async function serveMetrics(listen: Listen | undefined, { view, trouble }: Agent, capture: RunningCapture | undefined) {
   if (listen === 'none') return undefined
   const { startMetrics } = await import('#agent/metrics-server')
-  return startMetrics({ view, trouble, version, ...(listen !== undefined && { listen }) })
+  return startMetrics({
+    view,
+    trouble,
+    version,
+    ...(capture && { extra: capture.metrics }),
+    ...(listen !== undefined && { listen }),
+  })
 }

@@ -3,9 +3,9 @@ import { type Command, Option } from 'commander'
 import type { Static, TSchema } from 'typebox'
 import { Failure } from '#base/failure'
 import { isJsonObject } from '#wire/schema-parts'
+import { brokerToken, parseBrokerUrl } from './broker-address'
 import { answerReader } from './broker-answer'
 import { brokenOff, swapped, troubleOf, unreachable } from './broker-trouble'
-import { readToken } from './read-token'
 
 export type BrokerFlags = { readonly broker: string; readonly tokenFile?: string }
 
@@ -29,9 +29,8 @@ export function addBrokerOptions(command: Command): Command {
 const patienceMs = 35_000
 
 export function openClient(flags: BrokerFlags): BrokerClient {
-  const base = parseBase(flags.broker)
-  const token =
-    flags.tokenFile === undefined ? process.env.PORTOLAN_TOKEN?.trim() : readToken('token-file', flags.tokenFile)
+  const base = parseBrokerUrl(flags.broker)
+  const token = brokerToken(flags)
   const hasToken = token !== undefined && token !== ''
   const ask = async (path: string, accept: string): Promise<Response> => {
     const patience = new AbortController()
@@ -73,14 +72,6 @@ async function* readBody(base: string, body: NonNullable<Response['body']>): Asy
   } catch (error) {
     throw brokenOff(base, troubleOf(base, error, patienceMs), error)
   }
-}
-
-function parseBase(text: string): string {
-  const url = URL.canParse(text) ? new URL(text) : undefined
-  if (url !== undefined && (url.protocol === 'http:' || url.protocol === 'https:')) {
-    return `${url.origin}${url.pathname.replace(/\/+$/, '')}`
-  }
-  throw new Failure('usage.bad-argument', `--broker ${text}: write a URL such as http://127.0.0.1:8090`)
 }
 
 type Asked = { readonly base: string; readonly hasToken: boolean }

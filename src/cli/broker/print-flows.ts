@@ -10,7 +10,16 @@ export type FlowTableOptions = {
 }
 
 const columns = ['LAST SEEN', 'FROM', 'TO', 'PORT', 'VERDICT', 'SEEN'] as const
-const wideColumns = [...columns, 'FROM ADDRESS', 'TO ADDRESS', 'OBSERVED AT', 'WORKLOADS', 'WHY NO NAME'] as const
+const wideColumns = [
+  ...columns,
+  'FROM ADDRESS',
+  'TO ADDRESS',
+  'OBSERVED AT',
+  'WORKLOADS',
+  'PACKETS',
+  'BYTES',
+  'NOTES',
+] as const
 
 /** Prints the header with the first rows, and then rows alone. */
 export function flowTable({ isWide, isLive }: FlowTableOptions): (flows: readonly FlowRecord[]) => string {
@@ -31,7 +40,7 @@ export function flowTable({ isWide, isLive }: FlowTableOptions): (flows: readonl
   }
 }
 
-const usualWidths = [27, 36, 36, 9, 7, 5, 24, 24, 11, 40]
+const usualWidths = [27, 36, 36, 9, 17, 5, 24, 24, 11, 40, 7, 9]
 
 function printLine(cells: readonly string[], widths: readonly number[]): string {
   const text = cells.map((cell, column) => (column === cells.length - 1 ? cell : cell.padEnd(widths[column] ?? 0)))
@@ -46,8 +55,8 @@ function rowOf(flow: FlowRecord, isWide: boolean): readonly string[] {
     flow.lastSeen,
     isEgress ? own : peer,
     isEgress ? peer : own,
-    `${target.port ?? '?'}/${flow.protocol}`,
-    flow.decision,
+    target.port === null && flow.protocol.startsWith('ICMP') ? flow.protocol : `${target.port ?? '?'}/${flow.protocol}`,
+    flow.failure ? `${flow.decision} (${flow.failure})` : flow.decision,
     String(flow.hits),
   ]
   if (!isWide) return row
@@ -58,7 +67,9 @@ function rowOf(flow: FlowRecord, isWide: boolean): readonly string[] {
     addressOf(isEgress ? peerAddress : ownAddress, target.port),
     flow.direction,
     [flow.pod.workload, flow.peer.workload].map((one) => (one === null ? '-' : `${one.kind}/${one.name}`)).join(' · '),
-    whyUnnamed(flow),
+    String(flow.packets ?? '-'),
+    String(flow.bytes ?? '-'),
+    notesOf(flow),
   ]
 }
 
@@ -68,13 +79,24 @@ function nameOfPod({ pod }: FlowRecord): string {
 
 /** A Service and a node say so; a pod is what an end usually is. */
 function nameOfPeer({ peer }: FlowRecord): string {
-  if (peer.kind === null) return peer.address ?? '?'
-  const name = `${peer.namespace}/${peer.name}`
+  if (peer.kind === null) return peer.dnsName ? `${peer.dnsName} (${peer.address})` : (peer.address ?? '?')
+  const name = peer.namespace ? `${peer.namespace}/${peer.name}` : `${peer.name}`
   return peer.kind === 'pod' ? name : `${name} (${peer.kind})`
 }
 
 function addressOf(address: string, port: number | null): string {
   return address === '' || port === null || port === 0 ? address : printEndpoint(address, port)
+}
+
+function notesOf(flow: FlowRecord): string {
+  const { direction, backend, service, rule, peer } = flow
+  const notes = [
+    rule,
+    service?.name && peer.kind !== 'service' && `via Service ${service.namespace}/${service.name}`,
+    direction === 'EGRESS' && backend && `backend ${printEndpoint(backend.name ?? backend.address, backend.port)}`,
+    !peer.dnsName && whyUnnamed(flow),
+  ]
+  return notes.filter(Boolean).join('; ')
 }
 
 function whyUnnamed({ peer }: FlowRecord): string {

@@ -1,0 +1,53 @@
+/** What capture lost and what is wrong with it now, for the log, the metrics and `portolan status`. */
+import type { Logger } from 'pino'
+import { plainText } from '#base/text'
+
+/** docs/reference/flow-capture.md describes each reason. */
+export const lossReasons = [
+  'map_full',
+  'ring_full',
+  'table_full',
+  'conntrack_failed',
+  'unknown_direction',
+  'unknown_pod',
+  'denials_dropped',
+  'spool_full',
+  'spool_corrupt',
+  'rejected',
+  'hubble_lost',
+  'hubble_unreadable',
+] as const
+export type LossReason = (typeof lossReasons)[number]
+
+type Component = 'source' | 'attach' | 'conntrack' | 'cilium' | 'spool' | 'broker' | 'api' | 'node'
+
+export type CaptureHealth = {
+  readonly lost: Record<LossReason, number>
+  /** Sets or clears a component's problem. Only changes are logged. */
+  readonly setProblem: (component: Component, message: string | undefined) => void
+  readonly problems: () => string[]
+  readonly log: Pick<Logger, 'info' | 'warn'>
+}
+
+export function createHealth(log: CaptureHealth['log']): CaptureHealth {
+  const problems = new Map<Component, string>()
+  return {
+    log,
+    lost: Object.fromEntries(lossReasons.map((reason) => [reason, 0])) as Record<LossReason, number>,
+    setProblem(component, message) {
+      if (problems.get(component) === message) return
+      if (message === undefined) {
+        problems.delete(component)
+        log.info({ component }, 'flow capture recovered')
+      } else {
+        problems.set(component, message)
+        log.warn({ component }, message)
+      }
+    },
+    problems: () => [...problems.values()].map((message) => plainText(message).slice(0, 1000)),
+  }
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}

@@ -1,0 +1,119 @@
+/** Sends spooled reports to the broker in order, one at a time, and measures the offset between the two clocks. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { PostJson } from '#sources/broker-post'
+import type { AgentReport, AgentState, NodeReport, ReportReceipt } from '#wire/agent-report'
+import type { CaptureClock } from '../capture-clock'
+import { type CaptureHealth, messageOf } from '../capture-health'
+import type { Spool } from './spool'
+
+export type Sender = {
+  /** Returns false if the spool is full. */
+  readonly enqueue: (report: NodeReport) => boolean
+  readonly sentFlows: () => number
+  /** Keeps sending for a moment. What is left stays in the spool. */
+  readonly stop: () => Promise<void>
+}
+
+type Options = {
+  readonly node: string
+  readonly stream: string
+  readonly post: PostJson
+  readonly spool: Spool
+  readonly clock: CaptureClock
+  readonly health: CaptureHealth
+  readonly state: () => AgentState
+}
+
+/** A report keeps its offset, because the node's clock can be corrected before the next agent sends it. */
+type Spooled = { readonly report: NodeReport; readonly clockOffset?: number }
+
+const maxBackoffMs = 4000
+const stopTimeoutMs = 3000
+/** Both clocks start from whole milliseconds. */
+const clockToleranceMicros = 2000
+/** The broker's verdicts on a report's content. Every other error can pass, so the report is kept. */
+const permanentStatuses: readonly number[] = [400, 413, 422]
+
+export function startSender({ node, stream, post, spool, clock, health, state }: Options): Sender {
+  const path = `/api/v1/agents/${encodeURIComponent(node)}/reports`
+  const stopping = new AbortController()
+  const { signal } = stopping
+  let offset: number | undefined
+  let sending: Promise<void> | undefined
+  let sentFlows = 0
+
+  async function exchange(
+    spooled?: Spooled,
+  ): Promise<ReportReceipt | { readonly status: number; readonly error: string }> {
+    const earlier = spooled?.report.stream === stream ? undefined : spooled?.clockOffset
+    const body: AgentReport = {
+      clockOffset: earlier ?? offset ?? 0,
+      state: state(),
+      ...(spooled && { report: spooled.report }),
+    }
+    const sentAt = clock.now()
+    const response = await post(path, body, signal)
+    if ('error' in response) return response
+    const receipt = response.body as ReportReceipt | undefined
+    if (!Number.isSafeInteger(receipt?.time) || receipt === undefined)
+      return { status: 0, error: '--broker does not point to a Portolan broker' }
+    // The broker read its clock during the request. The offset moves only as far as that requires.
+    const [least, most] = [
+      receipt.time - clock.now() - clockToleranceMicros,
+      receipt.time - sentAt + clockToleranceMicros,
+    ]
+    offset = Math.min(most, Math.max(least, offset ?? 0))
+    return receipt
+  }
+
+  /** Returns the error if the oldest report must be sent again. */
+  async function sendOldest(isConnected: boolean): Promise<string | undefined> {
+    // An empty request measures the clock, and shows that a later rejection is about the report itself.
+    for (let probes = isConnected ? 0 : 2; probes > 0; probes--) {
+      const probe = await exchange()
+      if ('error' in probe) return probe.error
+      health.setProblem('broker', undefined)
+    }
+    const oldest = spool.peek()
+    if (oldest === undefined) return undefined
+    const result = await exchange(JSON.parse(oldest.json) as Spooled)
+    if ('error' in result && (isConnected || !permanentStatuses.includes(result.status))) return result.error
+    const { rejected, reason } =
+      'error' in result ? { rejected: Math.max(1, oldest.flows), reason: result.error } : result
+    if (rejected > 0) health.log.warn({ rejected, reason }, 'the broker rejected flows')
+    health.lost.rejected += rejected
+    sentFlows += Math.max(0, oldest.flows - rejected)
+    spool.shift()
+    return undefined
+  }
+
+  async function sendAll(): Promise<void> {
+    for (let failures = 0; spool.length() > 0 && !signal.aborted; ) {
+      const error = await sendOldest(offset !== undefined && failures === 0).catch(messageOf)
+      failures = error === undefined ? 0 : failures + 1
+      if (error === undefined || signal.aborted) continue
+      health.setProblem('broker', `reports are queued: ${error}`)
+      const delayMs = Math.min(maxBackoffMs, 125 * 2 ** failures) * (0.5 + Math.random() / 2)
+      await sleep(delayMs, undefined, { signal }).catch(() => undefined)
+    }
+    sending = undefined
+  }
+
+  const wake = (): void => {
+    if (spool.length() > 0) sending ??= sendAll()
+  }
+  queueMicrotask(wake)
+  return {
+    enqueue(report) {
+      const isQueued = spool.push(JSON.stringify({ report, clockOffset: offset }), report.flows.length)
+      wake()
+      return isQueued
+    },
+    sentFlows: () => sentFlows,
+    async stop() {
+      const timer = setTimeout(() => stopping.abort(), stopTimeoutMs)
+      await sending
+      clearTimeout(timer)
+    },
+  }
+}

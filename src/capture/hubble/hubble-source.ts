@@ -1,0 +1,151 @@
+/** The flow source for Cilium nodes: follows Hubble's JSON export file. */
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { LRUCache } from 'lru-cache'
+import { canonicalIp } from '#base/ip'
+import { plainText } from '#base/text'
+import { isHostName } from '#flows/flow-detail'
+import { type Instant, microsPerSecond } from '#flows/instant'
+import type { ObservedFlow } from '#flows/observed-flow'
+import { isHubbleRow, readHubbleRow } from '#flows/read-flows-file-hubble'
+import { isRow, type Row, type RowReading, rowIn, textIn } from '#flows/read-flows-file-row'
+import type { CaptureClock } from '../capture-clock'
+import { type CaptureHealth, messageOf } from '../capture-health'
+import type { FlowBatch, FlowSource, Observation } from '../flow-source'
+import { type FilePosition, followFile } from './follow-file'
+
+type Options = {
+  readonly path: string
+  readonly spool: string | undefined
+  readonly clock: CaptureClock
+  readonly health: CaptureHealth
+}
+
+/** Hubble writes several events per connection. Within this time they count as one. */
+const repeatMicros = 300 * microsPerSecond
+
+export function openHubbleSource({ path, spool, clock, health }: Options): FlowSource {
+  const { lost } = health
+  const positionFile = spool === undefined ? undefined : join(spool, 'hubble-position.v1.json')
+  const follower = followFile(path, readPosition(positionFile), () => lost.hubble_lost++)
+  const counted = new LRUCache<string, Instant>({ max: 65_536 })
+  const reading: RowReading = { tell: (code) => code === 'flows.not-a-flow' && lost.hubble_unreadable++ }
+  let committed: string | undefined
+
+  function takeLine(line: string, batch: FlowBatch): void {
+    const entry = parseJson(line)
+    if (!isRow(entry) || !isHubbleRow(entry)) {
+      lost.hubble_unreadable += 1
+      return
+    }
+    const dropped = Number(rowIn(entry, 'lost_events')?.num_events_lost)
+    if (Number.isInteger(dropped) && dropped > 0) lost.hubble_lost += Math.min(dropped, 1e9)
+    const flow = readHubbleRow(entry, reading)
+    if (flow === undefined) return
+    const key = [
+      flow.direction,
+      flow.protocol,
+      flow.pod.name,
+      flow.pod.address,
+      flow.ownPort,
+      flow.peerAddress,
+      flow.peerPort,
+      flow.decision,
+    ].join()
+    if (flow.lastSeen - (counted.get(key) ?? 0) < repeatMicros) return
+    counted.set(key, flow.lastSeen)
+    const observation = observe(flow, rowIn(entry, 'flow') ?? entry, clock.fromWall(flow.lastSeen))
+    if (observation === undefined) lost.hubble_unreadable += 1
+    else batch.add(observation)
+  }
+
+  return {
+    async collect(batch) {
+      try {
+        follower.read((line) => takeLine(line, batch))
+        health.setProblem('source', undefined)
+      } catch (error) {
+        health.setProblem(
+          'source',
+          `cannot read --hubble-file: ${messageOf(error)}; check that Hubble's file export is enabled`,
+        )
+      }
+    },
+    commit() {
+      const position = JSON.stringify(follower.position())
+      if (positionFile === undefined || position === committed) return
+      try {
+        writeFileSync(`${positionFile}.new`, position)
+        renameSync(`${positionFile}.new`, positionFile)
+        committed = position
+      } catch {
+        // The spool reports the same disk problem, and the next commit retries.
+      }
+    },
+    interfaceCount: () => 0,
+    close: follower.close,
+  }
+}
+
+/** Undefined if a field would make the broker reject the whole report. */
+function observe(flow: ObservedFlow, row: Row, time: Instant): Observation | undefined {
+  const { direction, protocol } = flow
+  const pod = namespacedName(flow.pod)
+  const [address, peer] = [canonicalIp(flow.pod.address ?? ''), canonicalIp(flow.peerAddress ?? '')]
+  if (pod === undefined || address === undefined || peer === undefined) return undefined
+  if (!/^\w{1,16}$/.test(protocol) || time < 0 || time > 4e15) return undefined
+  const decision = flow.decision === 'ALLOW' || flow.decision === 'AUDIT' ? flow.decision : 'DROP'
+  const isDenied = /^POLICY_DEN(Y|IED)$/.test(textIn(row, 'drop_reason_desc') ?? '')
+  const dropped = isDenied ? 'denied' : 'unanswered'
+  return {
+    pod: { ...pod, address },
+    direction,
+    protocol,
+    peer,
+    decision,
+    time,
+    port: (direction === 'EGRESS' ? flow.peerPort : flow.ownPort) ?? undefined,
+    failure: decision === 'DROP' ? dropped : undefined,
+    rule:
+      decision === 'ALLOW'
+        ? undefined
+        : denyingPolicy(row[direction === 'EGRESS' ? 'egress_denied_by' : 'ingress_denied_by']),
+    service: namespacedName(rowIn(row, 'destination_service')),
+    backend: undefined,
+    dnsName: flow.detail?.dnsName,
+    connections: 1,
+    openedAt: undefined,
+    packets: undefined,
+    bytes: undefined,
+  }
+}
+
+function namespacedName(row: Row | undefined): { readonly namespace: string; readonly name: string } | undefined {
+  const [namespace, name] = [textIn(row, 'namespace') ?? '', textIn(row, 'name') ?? '']
+  return isHostName(namespace) && /^[!-~]{1,253}$/.test(name) ? { namespace, name } : undefined
+}
+
+function denyingPolicy(policies: unknown): string | undefined {
+  const policy: unknown = Array.isArray(policies) ? policies[0] : undefined
+  if (!isRow(policy)) return undefined
+  const name = [textIn(policy, 'namespace'), textIn(policy, 'name')].filter((part) => part !== null).join('/')
+  return plainText(`${textIn(policy, 'kind') ?? 'policy'} ${name}`).slice(0, 600)
+}
+
+function readPosition(file: string | undefined): FilePosition | undefined {
+  try {
+    const saved = file === undefined ? undefined : parseJson(readFileSync(file, 'utf8'))
+    if (!isRow(saved) || typeof saved.inode !== 'number' || typeof saved.offset !== 'number') return undefined
+    return { inode: saved.inode, offset: saved.offset }
+  } catch {
+    return undefined
+  }
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text.trim())
+  } catch {
+    return undefined
+  }
+}

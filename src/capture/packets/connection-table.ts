@@ -1,0 +1,109 @@
+/** The bounded table of connections, updated from packet activity and TrafficPolicy denials. */
+import { ipProtocols, packetKinds, toPodShift } from '#compile/capture/capture-maps'
+import { hasUnicastLocal, packTuple, type Tuple, tupleProtocol } from '#compile/capture/tuple'
+import type { Denial } from '#compile/traffic-policy/parse-event'
+import type { Instant } from '#flows/instant'
+import type { Activity } from '#kernel/capture/packet-tap'
+import type { CaptureHealth } from '../capture-health'
+import type { PodInterface } from '../pods/pod-table'
+import { type Connection, idleMicros, isEcho, newConnection } from './connection'
+
+export type ConnectionTable = {
+  /** Connections with something to report. The reporter removes them. */
+  readonly active: Set<Connection>
+  readonly get: (tuple: Tuple) => Connection | undefined
+  readonly addActivity: (activity: Activity, link: PodInterface | undefined, time: Instant) => void
+  readonly addDenial: (denial: Denial, rule: string, time: Instant) => void
+  readonly expire: (now: Instant) => void
+}
+
+const maxConnections = 200_000
+const bothWays = packetKinds.any | (packetKinds.any << toPodShift)
+
+export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable {
+  const connections = new Map<Tuple, Connection>()
+  const active = new Set<Connection>()
+
+  function open(tuple: Tuple, time: Instant, isFromPod: boolean): Connection | undefined {
+    if (!hasUnicastLocal(tuple)) return undefined
+    if (Math.max(connections.size, active.size) >= maxConnections) {
+      lost.table_full += 1
+      return undefined
+    }
+    const connection = newConnection(tuple, time, isFromPod)
+    connections.set(tuple, connection)
+    return connection
+  }
+
+  return {
+    active,
+    get: (tuple) => connections.get(tuple),
+    addActivity(activity, link, time) {
+      const { tuple, flags } = activity
+      const opens = tupleProtocol(tuple) === ipProtocols.tcp ? activity.opens : 0
+      const known = connections.get(tuple)
+      const isReused =
+        known !== undefined &&
+        ((opens > 0 && known.flags !== 0 && known.lastSequence !== activity.firstSequence) ||
+          (known.link !== link && known.link?.removedAt !== undefined))
+      const connection = known === undefined || isReused ? open(tuple, time, activity.isFirstFromPod) : known
+      if (connection === undefined) return
+      if (connection.link === undefined || flags & packetKinds.any) connection.link = link
+      // A copy that a bridge flooded to another pod.
+      else if (connection.link !== link) return
+      if (opens > 0) {
+        connection.opens += opens - 1
+        connection.lastSequence = activity.lastSequence
+      }
+      // Traffic in both directions after a denial means that the policy changed.
+      if ((flags & bothWays) === bothWays && connection.reported?.failure === 'denied') connection.denial = undefined
+      connection.flags |= flags
+      connection.packets += activity.packets
+      connection.bytes += activity.bytes
+      connection.lastAt = time
+      active.add(connection)
+    },
+    addDenial(denial, rule, time) {
+      const tuple = tupleOfDenial(denial)
+      if (tuple === undefined) return
+      const connection = connections.get(tuple) ?? open(tuple, time, denial.direction === 'egress')
+      if (connection === undefined) return
+      const isEnforced = denial.mode === 'enforce'
+      if (isEnforced) connection.denial = { decision: 'DROP', failure: 'denied', rule }
+      else if (connection.denial?.decision !== 'AUDIT') connection.denial = { decision: 'AUDIT', rule }
+      if (connection.flags === 0 && isEnforced) {
+        connection.packets += 1
+        connection.bytes += denial.length
+      }
+      connection.lastAt = time
+      active.add(connection)
+    },
+    expire(now) {
+      // Under pressure the oldest reported connections go first. One that continues is counted again.
+      let excess = connections.size - maxConnections * 0.6
+      for (const connection of connections.values()) {
+        const isOver = connection.link?.removedAt !== undefined || now - connection.lastAt > idleMicros(connection)
+        if ((!isOver && excess <= 0) || active.has(connection)) continue
+        connections.delete(connection.tuple)
+        excess -= 1
+      }
+    },
+  }
+}
+
+/** Undefined for packets that belong to no connection, such as ARP and later fragments. */
+function tupleOfDenial({
+  protocol,
+  direction,
+  source,
+  destination,
+  sourcePort,
+  destinationPort,
+}: Denial): Tuple | undefined {
+  if (source === undefined || destination === undefined || (!isEcho(protocol) && !destinationPort)) return undefined
+  const [from, to] = [
+    { ip: source, port: sourcePort ?? 1 },
+    { ip: destination, port: destinationPort ?? 0 },
+  ]
+  return direction === 'egress' ? packTuple(protocol, from, to) : packTuple(protocol, to, from)
+}

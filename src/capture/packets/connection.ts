@@ -1,0 +1,142 @@
+/** The state of one connection at one pod, and the direction and outcome that follow from it. */
+import { ipProtocols, packetKinds, toPodShift } from '#compile/capture/capture-maps'
+import { type Tuple, tuplePort, tupleProtocol } from '#compile/capture/tuple'
+import type { Direction } from '#flows/flow'
+import type { FlowFailure } from '#flows/flow-detail'
+import { type Instant, microsPerSecond } from '#flows/instant'
+import type { ConntrackResult } from '#kernel/capture/conntrack'
+import type { Claim, PodInterface } from '../pods/pod-table'
+
+export type Outcome = {
+  readonly decision: 'ALLOW' | 'DROP' | 'AUDIT'
+  readonly failure?: FlowFailure
+  readonly rule?: string
+}
+
+export type Connection = {
+  readonly tuple: Tuple
+  readonly startedAt: Instant
+  readonly isFirstFromPod: boolean
+  /** Undefined if only the enforcement programs saw the connection. */
+  link: PodInterface | undefined
+  lastAt: Instant
+  flags: number
+  lastSequence: number | undefined
+  /** Counters since the last report. */
+  opens: number
+  packets: number
+  bytes: number
+  conntrack: ConntrackResult | undefined
+  icmpError: Outcome | undefined
+  denial: Outcome | undefined
+  owner: Claim | undefined
+  dnsName: string | undefined
+  reported: Outcome | undefined
+  reportedAt: Instant
+}
+
+export const outcomes = {
+  allowed: { decision: 'ALLOW' },
+  refused: { decision: 'DROP', failure: 'refused' },
+  unanswered: { decision: 'DROP', failure: 'unanswered' },
+} as const satisfies Record<string, Outcome>
+
+/** Covers the SYN retransmissions after 1 and 3 seconds. */
+const answerTimeoutMicros = 5 * microsPerSecond
+/** How long a one-way datagram waits for an ICMP error. */
+const errorTimeoutMicros = 0.4 * microsPerSecond
+/** Just after attaching, the first datagram can be the reply to one that was not seen. */
+const warmUpMicros = 2 * microsPerSecond
+
+export function newConnection(tuple: Tuple, startedAt: Instant, isFirstFromPod: boolean): Connection {
+  return {
+    tuple,
+    startedAt,
+    isFirstFromPod,
+    link: undefined,
+    lastAt: startedAt,
+    flags: 0,
+    lastSequence: undefined,
+    opens: 1,
+    packets: 0,
+    bytes: 0,
+    conntrack: undefined,
+    icmpError: undefined,
+    denial: undefined,
+    owner: undefined,
+    dnsName: undefined,
+    reported: undefined,
+    reportedAt: startedAt,
+  }
+}
+
+export function isEcho(protocol: number): boolean {
+  return protocol === ipProtocols.icmp || protocol === ipProtocols.icmpv6
+}
+
+/** By the handshake, then by conntrack, then by the first datagram. Port numbers never decide. */
+export function directionOf(connection: Connection): Direction | undefined {
+  const { tuple, flags, conntrack, link, denial } = connection
+  const received = flags >> toPodShift
+  if (flags & packetKinds.open || received & packetKinds.accept) return 'EGRESS'
+  if (received & packetKinds.open || flags & packetKinds.accept) return 'INGRESS'
+  if (typeof conntrack === 'object') return conntrack.isOpenedByPod ? 'EGRESS' : 'INGRESS'
+  const isWarmingUp = link?.createdAt === 0 && connection.startedAt - link.attachedAt < warmUpMicros
+  if (denial === undefined && (tupleProtocol(tuple) === ipProtocols.tcp || isWarmingUp)) return undefined
+  return connection.isFirstFromPod ? 'EGRESS' : 'INGRESS'
+}
+
+/** Late packets of a closed connection, or of a connection of the address's previous owner. */
+export function isStray({ tuple, flags, denial }: Connection, direction: Direction | undefined): boolean {
+  if (denial !== undefined) return false
+  const both = flags | (flags >> toPodShift)
+  if (both & packetKinds.open) return false
+  if (tupleProtocol(tuple) !== ipProtocols.tcp) return direction === 'EGRESS' && (flags & packetKinds.any) === 0
+  if ((flags & (packetKinds.established | packetKinds.accept)) === 0) return true
+  return (
+    (both & (packetKinds.push | packetKinds.accept)) === 0 && (both & (packetKinds.finish | packetKinds.reset)) !== 0
+  )
+}
+
+/** `silent`: no answer came although one was due. `one-way`: datagrams without an answer, which many protocols never send. */
+export function outcomeOf(
+  connection: Connection,
+  direction: Direction,
+  now: Instant,
+): Outcome | 'waiting' | 'silent' | 'one-way' {
+  const { tuple, flags, denial, icmpError } = connection
+  if (denial?.decision === 'DROP') return denial
+  const client = direction === 'EGRESS' ? flags : flags >> toPodShift
+  const server = direction === 'EGRESS' ? flags >> toPodShift : flags
+  const protocol = tupleProtocol(tuple)
+  const isAnswered =
+    protocol === ipProtocols.tcp
+      ? server & packetKinds.accept || (client | server) & packetKinds.established
+      : server & packetKinds.any
+  if (isAnswered) return denial ?? outcomes.allowed
+  if (server & packetKinds.reset) return outcomes.refused
+  if (icmpError !== undefined) return icmpError
+  const age = now - connection.startedAt
+  if (protocol === ipProtocols.udp && serverPort(tuple, direction) !== 53)
+    return age < errorTimeoutMicros ? 'waiting' : 'one-way'
+  return age < answerTimeoutMicros ? 'waiting' : 'silent'
+}
+
+export function serverPort(tuple: Tuple, direction: Direction): number | undefined {
+  return isEcho(tupleProtocol(tuple)) ? undefined : tuplePort(tuple, direction === 'EGRESS' ? 'remote' : 'local')
+}
+
+export function isClosed({ flags }: Connection): boolean {
+  const received = flags >> toPodShift
+  return ((flags | received) & packetKinds.reset) !== 0 || (flags & received & packetKinds.finish) !== 0
+}
+
+/** How long an idle connection is remembered. */
+export function idleMicros(connection: Connection): number {
+  const { tuple, reported } = connection
+  if (isClosed(connection)) return 1.5 * microsPerSecond
+  const isAllowed = reported !== undefined && reported.decision !== 'DROP'
+  if (tupleProtocol(tuple) === ipProtocols.tcp) return (isAllowed ? 7500 : 70) * microsPerSecond
+  const isDns = tuplePort(tuple, 'remote') === 53 || tuplePort(tuple, 'local') === 53
+  return (isDns && isAllowed ? 1.5 : 30) * microsPerSecond
+}

@@ -1,0 +1,121 @@
+/** The BPF flow source: joins packet activity, conntrack, DNS responses, ICMP errors and TrafficPolicy denials. */
+import { parseIcmpError } from '#compile/capture/parse-icmp-error'
+import { tupleProtocol } from '#compile/capture/tuple'
+import type { Denial } from '#compile/traffic-policy/parse-event'
+import { microsPerSecond } from '#flows/instant'
+import { type Conntrack, openConntrack } from '#kernel/capture/conntrack'
+import { openPacketTap, type Sample } from '#kernel/capture/packet-tap'
+import type { Native } from '#kernel/native'
+import type { CaptureClock } from '../capture-clock'
+import { type CaptureHealth, messageOf } from '../capture-health'
+import type { FlowSource } from '../flow-source'
+import type { PodTable } from '../pods/pod-table'
+import { directionOf, isEcho, outcomes } from './connection'
+import { createConnectionTable } from './connection-table'
+import { createDnsNames } from './dns-names'
+import { watchPodInterfaces } from './pod-interfaces'
+import { createReporter } from './report-connections'
+
+export type Denials = {
+  readonly readDenials: (take: (denial: Denial, rule: string) => void) => void
+  readonly lostDenials: () => number
+}
+
+export type PacketSourceOptions = {
+  readonly native: Native
+  readonly mapEntries: number
+  readonly pods: PodTable
+  readonly clock: CaptureClock
+  readonly health: CaptureHealth
+  readonly nodeAddresses: () => readonly string[]
+  readonly denials: Denials | undefined
+}
+
+const expiryIntervalMicros = 2 * microsPerSecond
+
+export function openPacketSource(options: PacketSourceOptions): FlowSource {
+  const { native, clock, health, denials } = options
+  const tap = openPacketTap(native, options.mapEntries)
+  const interfaces = watchPodInterfaces({ ...options, tap })
+  const table = createConnectionTable(health)
+  const names = createDnsNames()
+  const report = createReporter(options.pods, names, health)
+  const earlierLostDenials = denials?.lostDenials() ?? 0
+  let conntrack: Conntrack | undefined
+  let unmatched: readonly Sample[] = []
+  let expiredAt = 0
+
+  function lookUpNewConnections(): void {
+    // An entry that was absent appears once a firewall lets the connection through.
+    const fresh = [...table.active].filter(
+      ({ tuple, conntrack: known, reported }) =>
+        (known === undefined || (known === 'absent' && reported?.decision !== 'ALLOW')) &&
+        !isEcho(tupleProtocol(tuple)),
+    )
+    if (fresh.length === 0) return
+    let cause = 'the kernel rejected the lookups; the nf_conntrack_netlink module is required'
+    try {
+      conntrack ??= openConntrack(native)
+    } catch (error) {
+      cause = messageOf(error)
+    }
+    const results = conntrack?.lookUp(fresh.map(({ tuple }) => tuple)) ?? []
+    let failed = 0
+    for (const [index, connection] of fresh.entries()) {
+      connection.conntrack = results[index] ?? 'failed'
+      if (connection.conntrack === 'failed') failed += 1
+    }
+    health.lost.conntrack_failed += failed
+    health.setProblem('conntrack', failed === fresh.length ? `flows have no Service backends: ${cause}` : undefined)
+  }
+
+  /** Returns false if the sample's connection is not in the table. */
+  function applySample({ tuple, payload, isFromPod, micros }: Sample): boolean {
+    const protocol = tupleProtocol(tuple)
+    const error = isEcho(protocol) ? parseIcmpError(protocol, payload, isFromPod) : undefined
+    const connection = table.get(error?.tuple ?? tuple)
+    if (connection === undefined) return false
+    if (error !== undefined) {
+      connection.icmpError = outcomes[error.failure]
+      table.active.add(connection)
+    } else if (directionOf(connection) === 'EGRESS') names.learn(connection, payload, clock.fromMonotonic(micros))
+    return true
+  }
+
+  return {
+    async collect(batch, isFinal) {
+      const now = clock.now()
+      await tap.drain((activity) =>
+        table.addActivity(activity, interfaces.get(activity.interfaceIndex), clock.fromMonotonic(activity.micros)),
+      )
+      denials?.readDenials((denial, rule) =>
+        table.addDenial(denial, rule, clock.fromMonotonic(Number(denial.nanoseconds / 1000n))),
+      )
+      interfaces.refreshWhenDue()
+      lookUpNewConnections()
+      // A sample can be newer than the drained map, so it gets a second chance.
+      for (const sample of unmatched) applySample(sample)
+      unmatched = tap.readSamples().filter((sample) => !applySample(sample))
+      const pass = { batch, now, isFinal }
+      // Oldest first, because the interfaces that share an address are matched to its pods in order.
+      const active = [...table.active].sort((left, right) => (left.link?.createdAt ?? 0) - (right.link?.createdAt ?? 0))
+      table.active.clear()
+      for (const connection of active) if (!report(connection, pass)) table.active.add(connection)
+      if (now - expiredAt > expiryIntervalMicros) {
+        table.expire(now)
+        expiredAt = now
+      }
+      const { map, ring } = tap.overflows()
+      health.lost.map_full = map
+      health.lost.ring_full = ring
+      health.lost.denials_dropped = Math.max(0, (denials?.lostDenials() ?? 0) - earlierLostDenials)
+    },
+    refresh: interfaces.refresh,
+    interfaceCount: interfaces.count,
+    close() {
+      interfaces.close()
+      conntrack?.close()
+      tap.close()
+    },
+  }
+}

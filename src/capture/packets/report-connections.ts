@@ -1,0 +1,139 @@
+/** Turns connections into flows once their pod, direction and outcome are known. */
+import { LRUCache } from 'lru-cache'
+import { ipProtocols, packetKinds } from '#compile/capture/capture-maps'
+import { tupleAddress, tupleProtocol } from '#compile/capture/tuple'
+import type { Direction } from '#flows/flow'
+import { type Instant, microsPerSecond } from '#flows/instant'
+import type { CaptureHealth } from '../capture-health'
+import type { FlowBatch, Observation } from '../flow-source'
+import type { Claim, PodTable } from '../pods/pod-table'
+import {
+  type Connection,
+  directionOf,
+  isClosed,
+  isStray,
+  type Outcome,
+  outcomeOf,
+  outcomes,
+  serverPort,
+} from './connection'
+import type { DnsNames } from './dns-names'
+
+export type ReportPass = { readonly batch: FlowBatch; readonly now: Instant; readonly isFinal: boolean }
+
+const ownerTimeoutMicros = 120 * microsPerSecond
+const updateIntervalMicros = 10 * microsPerSecond
+const failureMemoryMicros = 10 * microsPerSecond
+const hourMicros = 3600 * microsPerSecond
+const protocolNames = new Map<number, string>(
+  Object.entries(ipProtocols).map(([name, number]) => [number, name.toUpperCase()]),
+)
+/** Marks a connection that was counted as lost, so that its further packets are not counted again. */
+const abandoned: Outcome = { decision: 'DROP' }
+
+/** The returned function reports one connection, and returns false if the connection must be looked at again. */
+export function createReporter(
+  pods: PodTable,
+  names: DnsNames,
+  { lost }: CaptureHealth,
+): (connection: Connection, pass: ReportPass) => boolean {
+  const failures = new LRUCache<string, { readonly outcome: Outcome; readonly at: Instant }>({ max: 4096 })
+  /** Answered connections with and without a conntrack entry. */
+  const answered = { tracked: 0, untracked: 0 }
+
+  function decide(connection: Connection, direction: Direction, now: Instant): Outcome | 'waiting' {
+    const { tuple, conntrack, reported, startedAt } = connection
+    const outcome = outcomeOf(connection, direction, now)
+    if (outcome === 'waiting') return outcome
+    if (typeof outcome === 'object' && outcome.decision !== 'DROP') {
+      // NodeLocal DNS bypasses conntrack on nodes that otherwise use it.
+      if (reported === undefined && conntrack === 'absent' && serverPort(tuple, direction) !== 53)
+        answered.untracked += 1
+      if (reported === undefined && typeof conntrack === 'object') answered.tracked += 1
+      return outcome
+    }
+    const target = [
+      direction,
+      tupleProtocol(tuple),
+      tupleAddress(tuple, 'local'),
+      tupleAddress(tuple, 'remote'),
+      serverPort(tuple, direction),
+    ].join()
+    if (typeof outcome === 'object') {
+      failures.set(target, { outcome, at: now })
+      return outcome
+    }
+    if (outcome === 'silent') return outcomes.unanswered
+    // ICMP errors and denial events are rate limited, so most datagrams to a closed port get neither.
+    const recent = failures.get(target)
+    if (recent !== undefined && startedAt - recent.at < failureMemoryMicros) return recent.outcome
+    // conntrack confirms an entry only for a packet that passed the node's firewall.
+    const isDropped = direction === 'EGRESS' && conntrack === 'absent' && answered.tracked > 20 * answered.untracked
+    return isDropped ? outcomes.unanswered : (connection.denial ?? outcomes.allowed)
+  }
+
+  function abandon(connection: Connection, reason: 'unknown_pod' | 'unknown_direction'): true {
+    lost[reason] += 1
+    connection.reported = abandoned
+    return true
+  }
+
+  return (connection, { batch, now, isFinal }) => {
+    const { tuple, link, startedAt, reported } = connection
+    const direction = directionOf(connection)
+    if (reported === abandoned || (reported === undefined && isStray(connection, direction))) return true
+    if (direction === undefined) return abandon(connection, 'unknown_direction')
+    const address = tupleAddress(tuple, 'local')
+    const hasSent = (connection.flags & packetKinds.any) !== 0
+    const owner = connection.owner ?? pods.ownerOf({ link, address, time: startedAt, hasSent }, now)
+    if (owner === 'pending' && now - startedAt < ownerTimeoutMicros && !isFinal) return false
+    if (typeof owner === 'string') return !hasSent || abandon(connection, 'unknown_pod')
+    connection.owner = owner
+    const outcome = decide(connection, direction, now)
+    if (outcome === 'waiting') return false
+    const isSame = reported?.decision === outcome.decision && reported.failure === outcome.failure
+    if (isSame && !isFinal && !isClosed(connection) && now - connection.reportedAt < updateIntervalMicros) return false
+    if (reported === undefined && direction === 'EGRESS') connection.dnsName = names.nameOf(connection)
+    const time = reported === undefined ? startedAt : connection.lastAt
+    // The map is built from hourly counts, so a long connection counts once in each hour with traffic.
+    const isNewHour = Math.floor(time / hourMicros) !== Math.floor(connection.reportedAt / hourMicros)
+    if (!isSame || isNewHour) connection.opens = Math.max(1, connection.opens)
+    batch.add(observe(connection, { owner, address, direction, outcome, time }))
+    connection.reported = outcome
+    connection.reportedAt = time
+    connection.opens = connection.packets = connection.bytes = 0
+    return true
+  }
+}
+
+type Facts = {
+  readonly owner: Claim
+  readonly address: string
+  readonly direction: Direction
+  readonly outcome: Outcome
+  readonly time: Instant
+}
+
+function observe(connection: Connection, { owner: { pod }, address, direction, outcome, time }: Facts): Observation {
+  const { tuple, conntrack } = connection
+  const entry =
+    typeof conntrack === 'object' && conntrack.isOpenedByPod === (direction === 'EGRESS') ? conntrack : undefined
+  return {
+    pod: { namespace: pod.namespace, name: pod.name, uid: pod.uid, address },
+    direction,
+    protocol: protocolNames.get(tupleProtocol(tuple)) ?? String(tupleProtocol(tuple)),
+    peer: entry?.client ?? tupleAddress(tuple, 'remote'),
+    port: serverPort(tuple, direction),
+    decision: outcome.decision,
+    failure: outcome.failure,
+    rule: outcome.rule,
+    service: entry?.dnat?.service,
+    backend: entry?.dnat?.backend,
+    dnsName: entry?.dnat === undefined ? connection.dnsName : undefined,
+    time,
+    connections: connection.opens,
+    openedAt: connection.reported === undefined ? undefined : connection.startedAt,
+    packets: connection.packets,
+    bytes: connection.bytes,
+  }
+}

@@ -1,0 +1,222 @@
+/**
+ * Which pod owned an address on this node, and when. The API reports a pod's IP seconds after its first packet and its
+ * end seconds after the IP is released, so the lifetime of the pod's interface decides where it is known.
+ */
+import type { Labels, Workload } from '#flows/holder'
+import { type Instant, microsPerSecond } from '#flows/instant'
+import type { ReportedPod } from '#wire/agent-report'
+
+export type NodePod = {
+  readonly namespace: string
+  readonly name: string
+  readonly uid: string
+  readonly labels: Labels
+  readonly hostNetwork: boolean
+  /** Empty for a host-network pod. */
+  readonly addresses: readonly string[]
+  readonly startTime: Instant
+  /** Undefined while the lookup of its owner is in progress. */
+  readonly workload: () => Workload | null | undefined
+}
+
+/** The host side of a veth. `createdAt` is 0 if it existed before the agent started. */
+export type PodInterface = { readonly createdAt: Instant; readonly attachedAt: Instant; removedAt?: Instant }
+
+/** One pod's ownership of its addresses. */
+export type Claim = {
+  pod: NodePod
+  readonly seenAt: Instant
+  link?: PodInterface
+  firstPacketAt?: Instant
+  /** When the API reported the pod as finished or deleted. */
+  finishedAt?: Instant
+  /** When another interface or pod took over an address. */
+  replacedAt?: Instant
+  startedAt?: Instant
+  reported?: { readonly pod: NodePod; readonly endedAt: Instant | undefined }
+}
+
+export type PacketOrigin = {
+  readonly link: PodInterface | undefined
+  readonly address: string
+  readonly time: Instant
+  /** A bridge floods packets to other pods too, so only a sent packet proves whose interface it is. */
+  readonly hasSent: boolean
+}
+
+export type PodTable = {
+  readonly upsert: (pod: NodePod, now: Instant) => void
+  readonly finish: (uid: string, at: Instant) => void
+  readonly addressesOf: (uid: string) => readonly string[] | undefined
+  /** `pending`: the API may still report the pod. `foreign`: the interface's pod does not have this address. */
+  readonly ownerOf: (origin: PacketOrigin, now: Instant) => Claim | 'pending' | 'foreign'
+  readonly runningCount: () => number
+  /** The changes since the last commit, or every pod. `hasAllPods` is false while a workload lookup is in progress. */
+  readonly changes: (now: Instant, wantsAll: boolean) => PodChanges
+}
+
+export type PodChanges = {
+  readonly pods: ReportedPod[]
+  readonly hasAllPods: boolean
+  readonly pendingAddresses: string[]
+  readonly commit: () => void
+}
+
+/** If no new pod claims a new interface's address for this long, the old pod's sandbox was recreated. */
+const sandboxRestartMicros = 15 * microsPerSecond
+const keepEndedMicros = 300 * microsPerSecond
+const maxClaims = 10_000
+const maxPendingAddresses = 256
+
+export function createPodTable(): PodTable {
+  const claims = new Set<Claim>()
+  const byUid = new Map<string, Claim>()
+  const byAddress = new Map<string, readonly Claim[]>()
+  const byLink = new WeakMap<PodInterface, Claim>()
+  const pending = new Set<string>()
+
+  function bind(claim: Claim, link: PodInterface, time: Instant): void {
+    claim.link = link
+    claim.firstPacketAt ??= time
+    byLink.set(link, claim)
+  }
+
+  function findClaim({ link, address, time, hasSent }: PacketOrigin, now: Instant): Claim | undefined {
+    const all = byAddress.get(address) ?? []
+    // A pod's IP appears in the API only after its interface exists.
+    const isOlder = (claim: Claim): boolean =>
+      claim.seenAt < (link?.createdAt ?? 0) || claim.link?.removedAt !== undefined
+    const covers = (claim: Claim): boolean => claim.pod.startTime <= time && time <= (endOf(claim) ?? time)
+    if (link === undefined) return all.findLast(covers)
+    const found = all.find((claim) => !isOlder(claim) && covers(claim))
+    if (hasSent) {
+      for (const claim of all)
+        if (isOlder(claim) && !hasLiveLink(claim) && claim.pod.startTime < time) replace(claim, time - 1000)
+      if (found !== undefined && found.link === undefined) bind(found, link, time)
+    }
+    if (found !== undefined || link.removedAt !== undefined || now - time < sandboxRestartMicros) return found
+    const running = all.findLast((claim) => claim.finishedAt === undefined && !hasLiveLink(claim))
+    if (running === undefined) return undefined
+    delete running.replacedAt
+    bind(running, link, time)
+    return running
+  }
+
+  /** Ends the earlier owners of the claim's addresses, and starts the claim after them. */
+  function settleStart(claim: Claim): Instant {
+    let start = Math.min(claim.pod.startTime, claim.seenAt, claim.firstPacketAt ?? claim.seenAt)
+    for (const address of claim.pod.addresses) {
+      const all = byAddress.get(address) ?? []
+      for (const earlier of all.slice(0, all.indexOf(claim))) {
+        replace(earlier, (earlier.link === undefined ? start : (claim.firstPacketAt ?? claim.seenAt)) - 1)
+        start = Math.max(start, (endOf(earlier) ?? 0) + 1)
+      }
+    }
+    return start
+  }
+
+  function forget(claim: Claim): void {
+    claims.delete(claim)
+    if (byUid.get(claim.pod.uid) === claim) byUid.delete(claim.pod.uid)
+    for (const address of claim.pod.addresses) {
+      const others = byAddress.get(address)?.filter((other) => other !== claim) ?? []
+      if (others.length === 0) byAddress.delete(address)
+      else byAddress.set(address, others)
+    }
+  }
+
+  return {
+    upsert(given, now) {
+      const known = byUid.get(given.uid)
+      if (known?.pod.addresses.join() === given.addresses.join()) {
+        const { labels } = given
+        if (JSON.stringify(known.pod.labels) !== JSON.stringify(labels)) known.pod = { ...known.pod, labels }
+        return
+      }
+      // A recreated sandbox has its new address only since it released the old one.
+      const pod = known === undefined ? given : { ...given, startTime: endOf(known) ?? given.startTime }
+      if (known !== undefined) known.finishedAt ??= now
+      const claim: Claim = { pod, seenAt: now }
+      claims.add(claim)
+      byUid.set(pod.uid, claim)
+      for (const address of pod.addresses) {
+        const all = [...(byAddress.get(address) ?? []), claim]
+        // A pod can wait long for an address, so the start time orders only pods that have not ended.
+        const order = (one: Claim): number =>
+          one.startedAt === undefined || endOf(one) === undefined ? one.pod.startTime : 0
+        byAddress.set(
+          address,
+          all.sort((left, right) => order(left) - order(right)),
+        )
+      }
+    },
+    finish(uid, at) {
+      const claim = byUid.get(uid)
+      if (claim !== undefined) claim.finishedAt ??= at
+    },
+    addressesOf: (uid) => byUid.get(uid)?.pod.addresses,
+    ownerOf(origin, now) {
+      const bound = origin.link && byLink.get(origin.link)
+      if (bound !== undefined && !bound.pod.addresses.includes(origin.address)) return 'foreign'
+      const claim = bound ?? findClaim(origin, now)
+      if (claim?.pod.workload() !== undefined) return claim
+      if (pending.size < maxPendingAddresses) pending.add(origin.address)
+      return 'pending'
+    },
+    runningCount: () => [...claims].filter((claim) => endOf(claim) === undefined).length,
+    changes(now, wantsAll) {
+      for (const claim of claims) {
+        const isExpired = now - (claim.finishedAt ?? now) > keepEndedMicros && claim.reported?.endedAt !== undefined
+        if (isExpired || (claims.size > maxClaims && claim.finishedAt !== undefined)) forget(claim)
+      }
+      const ready = [...claims].filter((claim) => claim.pod.workload() !== undefined)
+      for (const claim of ready) claim.startedAt ??= settleStart(claim)
+      const changed = ready.filter((claim) => isChanged(claim) || (wantsAll && endOf(claim) === undefined))
+      // The broker keeps one record per UID, so a pod's current claim must follow its ended one.
+      const listed = new Set([...changed, ...changed.flatMap(({ pod }) => byUid.get(pod.uid) ?? [])])
+      const pendingAddresses = [...pending]
+      pending.clear()
+      return {
+        pods: [...listed].map(reportedPod),
+        hasAllPods: wantsAll && ready.length === claims.size,
+        pendingAddresses,
+        commit() {
+          for (const claim of changed) claim.reported = { pod: claim.pod, endedAt: endOf(claim) }
+        },
+      }
+    },
+  }
+}
+
+function endOf({ link, finishedAt, replacedAt }: Claim): Instant | undefined {
+  const end = Math.min(link?.removedAt ?? Infinity, finishedAt ?? Infinity, replacedAt ?? Infinity)
+  return end === Infinity ? undefined : end
+}
+
+function hasLiveLink({ link }: Claim): boolean {
+  return link !== undefined && link.removedAt === undefined
+}
+
+function replace(claim: Claim, at: Instant): void {
+  claim.replacedAt = Math.min(claim.replacedAt ?? at, at)
+}
+
+function isChanged(claim: Claim): boolean {
+  return claim.reported?.pod !== claim.pod || claim.reported.endedAt !== endOf(claim)
+}
+
+function reportedPod(claim: Claim): ReportedPod {
+  const { namespace, name, uid, labels, hostNetwork, addresses } = claim.pod
+  const [workload, endedAt] = [claim.pod.workload(), endOf(claim)]
+  return {
+    namespace,
+    name,
+    uid,
+    labels,
+    hostNetwork,
+    addresses: [...addresses],
+    startedAt: claim.startedAt ?? claim.pod.startTime,
+    ...(workload && { workload }),
+    ...(endedAt !== undefined && { endedAt }),
+  }
+}

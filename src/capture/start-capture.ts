@@ -1,0 +1,161 @@
+/** The capture loop of an agent: collects flows twice a second, and reports them with the pod changes once a second. */
+import { randomUUID } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Failure } from '#base/failure'
+import { type Instant, microsPerSecond } from '#flows/instant'
+import type { Native } from '#kernel/native'
+import type { PostJson } from '#sources/broker-post'
+import type { ClusterClient } from '#sources/cluster-client'
+import type { AgentState, ReportedFlow } from '#wire/agent-report'
+import { startClock } from './capture-clock'
+import { type CaptureHealth, createHealth, messageOf } from './capture-health'
+import { printCaptureMetrics } from './capture-metrics'
+import { startSender } from './delivery/send-reports'
+import { openSpool, type SpoolOptions } from './delivery/spool'
+import { createFlowBatch, type FlowSource } from './flow-source'
+import { openHubbleSource } from './hubble/hubble-source'
+import { type Denials, openPacketSource } from './packets/packet-source'
+import { createPodTable } from './pods/pod-table'
+import { type NodeFacts, readNode, withGatewayAddresses } from './pods/read-node'
+import { watchPods } from './pods/watch-pods'
+
+export type CaptureOptions = {
+  readonly node: string
+  readonly version: string
+  readonly client: ClusterClient
+  readonly post: PostJson
+  readonly spool: SpoolOptions
+  readonly hubbleFile: string | undefined
+  readonly mapEntries: number
+  readonly native: () => Native
+  /** Undefined if the agent does not enforce TrafficPolicy. */
+  readonly enforcement: (Denials & { readonly mode: () => string }) | undefined
+  readonly log: CaptureHealth['log']
+}
+
+export type RunningCapture = {
+  readonly state: () => AgentState
+  readonly metrics: () => string
+  readonly stop: () => Promise<void>
+}
+
+const collectIntervalMs = 500
+const resyncMicros = 60 * microsPerSecond
+const retryMicros = 5 * microsPerSecond
+const maxFlowsPerReport = 1000
+
+export function startCapture(options: CaptureOptions): RunningCapture {
+  const { node, client, hubbleFile, enforcement } = options
+  const [clock, health, pods, batch] = [startClock(), createHealth(options.log), createPodTable(), createFlowBatch()]
+  const spool = openSpool(options.spool, health)
+  const stream = randomUUID()
+  const sender = startSender({ node, stream, post: options.post, spool, clock, health, state })
+  const informer = watchPods({ node, client, pods, clock, beforeNewAddress: () => source?.refresh?.() })
+  const due = { source: 0, node: 0, allPods: 0 }
+  let source: FlowSource | undefined
+  let nodeFacts: NodeFacts | undefined
+  let sequence = 0
+  let isStopping = false
+
+  function state(): AgentState {
+    const kind = hubbleFile === undefined ? 'bpf' : 'hubble'
+    return {
+      version: options.version,
+      source: source === undefined ? 'none' : kind,
+      mode: enforcement?.mode() ?? 'disabled',
+      pods: pods.runningCount(),
+      interfaces: source?.interfaceCount() ?? 0,
+      // One report is in flight in normal operation.
+      queuedReports: Math.max(0, spool.length() - 1),
+      lost: health.lost,
+      problems: health.problems(),
+    }
+  }
+
+  function openSource(): FlowSource {
+    if (hubbleFile !== undefined)
+      return openHubbleSource({ path: hubbleFile, spool: options.spool.directory, clock, health })
+    const nodeAddresses = (): readonly string[] => nodeFacts?.addresses ?? []
+    return openPacketSource({
+      native: options.native(),
+      mapEntries: options.mapEntries,
+      pods,
+      clock,
+      health,
+      nodeAddresses,
+      denials: enforcement,
+    })
+  }
+
+  /** A kernel error stops neither pod reporting nor enforcement. */
+  async function collect(now: Instant): Promise<void> {
+    if (now < due.source) return
+    try {
+      source ??= openSource()
+      await source.collect(batch, isStopping)
+      if (hubbleFile === undefined) health.setProblem('source', undefined)
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error
+      health.setProblem('source', `cannot capture flows: ${error.message}`)
+      due.source = now + retryMicros
+    }
+  }
+
+  async function refreshNode(): Promise<void> {
+    due.node = Infinity
+    const read = await readNode(client, node).catch(messageOf)
+    const isRead = typeof read === 'object'
+    health.setProblem('node', isRead ? undefined : (read ?? `the cluster has no Node ${node}; check --node`))
+    due.node = clock.now() + (isRead ? resyncMicros : retryMicros)
+    if (!isRead) return
+    if (nodeFacts === undefined) due.allPods = 0
+    nodeFacts = read
+  }
+
+  function report(through: Instant): void {
+    const isSynced = informer.hasSynced()
+    const { commit, ...changes } = pods.changes(through, isSynced && through >= due.allPods)
+    const flows = batch.take()
+    const hasPodNews = changes.pods.length > 0 || changes.hasAllPods
+    if (!hasPodNews && flows.length === 0 && spool.length() > 0) return
+    const common = { stream, through: isSynced ? through : 0, pendingAddresses: changes.pendingAddresses }
+    const enqueue = (part: ReportedFlow[], podNews: object): boolean =>
+      sender.enqueue({ ...common, sequence: ++sequence, pods: [], hasAllPods: false, flows: part, ...podNews })
+    const podNews = { ...changes, ...(hasPodNews && nodeFacts && { node: withGatewayAddresses(nodeFacts) }) }
+    // If the spool is full, the pod changes stay uncommitted and go into a later report.
+    for (let first = 0; first === 0 || first < flows.length; first += maxFlowsPerReport) {
+      if (!enqueue(flows.slice(first, first + maxFlowsPerReport), first === 0 ? podNews : {})) {
+        health.lost.spool_full += flows.length - first
+        return
+      }
+    }
+    commit()
+    source?.commit?.()
+    if (changes.hasAllPods) due.allPods = through + resyncMicros
+  }
+
+  async function run(): Promise<void> {
+    for (let tick = 0; ; tick++) {
+      const [now, isLast] = [clock.now(), isStopping]
+      if (now >= due.node) void refreshNode()
+      health.setProblem('api', informer.error())
+      await collect(now)
+      if (tick % 2 === 1 || isLast) report(now)
+      if (isLast) return
+      await sleep(Math.max(10, collectIntervalMs - (clock.now() - now) / 1000))
+    }
+  }
+
+  const running = run()
+  return {
+    state,
+    metrics: () => printCaptureMetrics(state(), sender.sentFlows()),
+    async stop() {
+      isStopping = true
+      await running
+      informer.close()
+      await sender.stop()
+      source?.close()
+    },
+  }
+}

@@ -1,0 +1,67 @@
+/** `portolan status`: the last report of every agent. */
+import { type Command, Option } from 'commander'
+import { countOf, plainText, printTable } from '#base/text'
+import { AgentList, type AgentRecord } from '#wire/agent-report'
+import type { CommandContext } from '../command'
+import { addBrokerOptions, type BrokerFlags, openClient } from './broker-client'
+
+type StatusFlags = BrokerFlags & { readonly output: 'text' | 'wide' | 'json' }
+
+export function addStatus(program: Command, { io, end }: CommandContext): void {
+  addBrokerOptions(
+    program.command('status').description('Show the health, capture source and lost events of each agent'),
+  )
+    .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'wide', 'json']).default('text'))
+    .action(async (flags: StatusFlags) => {
+      const client = openClient(flags)
+      const { items } = await client.getJson('/api/v1/agents', AgentList)
+      if (flags.output === 'json') io.out(`${JSON.stringify({ items }, undefined, 2)}\n`)
+      else if (items.length > 0) io.out(printStatus(items, flags.output === 'wide'))
+      else
+        io.out(
+          `FAIL   No agent has reported to ${client.url}\nFix    Install the Helm chart, or run: portolan agent --node NAME --broker URL\n`,
+        )
+      end(items.length > 0 && items.every(({ health }) => health === 'ok') ? 0 : 1)
+    })
+}
+
+function printStatus(agents: readonly AgentRecord[], isWide: boolean): string {
+  const healthy = agents.filter(({ health }) => health === 'ok').length
+  const verdict = `${healthy === agents.length ? 'OK  ' : 'FAIL'}   ${healthy} of ${countOf(agents.length, 'agent')} healthy\n`
+  const header = ['NODE', 'STATUS', 'LAST REPORT', 'SOURCE', 'MODE', 'PODS', 'LOST']
+  const rows = agents.map((agent) =>
+    [
+      agent.node,
+      agent.health,
+      `${printAge(agent.secondsSinceReport)} ago`,
+      agent.source,
+      agent.mode,
+      agent.pods,
+      Object.values(agent.lost).reduce((sum, count) => sum + count, 0),
+      ...(isWide ? [agent.interfaces, agent.queuedReports, `${agent.clockOffsetSeconds}s`, agent.version] : []),
+    ].map(String),
+  )
+  const table = printTable(isWide ? [...header, 'INTERFACES', 'QUEUED', 'CLOCK OFFSET', 'VERSION'] : header, rows)
+  const notes = agents.flatMap((agent) => notesOf(agent).map((note) => `${plainText(`${agent.node}: ${note}`)}\n`))
+  return [verdict, table, ...(notes.length > 0 ? [notes.join('')] : [])].join('\n')
+}
+
+function notesOf({ health, problems, lost, clockOffsetSeconds }: AgentRecord): readonly string[] {
+  if (health === 'silent') return ["no recent report; check the agent's pod and log on this node"]
+  const losses = Object.entries(lost).flatMap(([reason, count]) => (count > 0 ? `${count} ${reason}` : []))
+  const skew = Math.round(Math.abs(clockOffsetSeconds))
+  return [
+    ...problems,
+    ...(losses.length > 0 ? [`lost since the agent started: ${losses.join(', ')}`] : []),
+    ...(skew > 1
+      ? [
+          `the clock is ${skew}s ${clockOffsetSeconds < 0 ? 'ahead of' : 'behind'} the broker's; flow times are corrected`,
+        ]
+      : []),
+  ]
+}
+
+function printAge(seconds: number): string {
+  if (seconds < 120) return `${seconds}s`
+  return seconds < 7200 ? `${Math.floor(seconds / 60)}m` : `${Math.floor(seconds / 3600)}h`
+}

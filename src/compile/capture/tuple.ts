@@ -1,0 +1,57 @@
+/** A connection's protocol, addresses and ports as seen from a pod, packed into a string that can key a Map. */
+import { type Ip, printIp } from '#base/ip'
+import { keyLayout } from './capture-maps'
+
+/** The bytes of a capture map key after the interface index, one character each. */
+export type Tuple = string
+
+export type Endpoint = { readonly ip: Ip; readonly port: number }
+type Side = 'local' | 'remote'
+
+export const tupleStart = keyLayout.protocol
+
+export function packTuple(protocol: number, local: Endpoint, remote: Endpoint): Tuple {
+  const key = new DataView(new ArrayBuffer(keyLayout.size))
+  key.setUint8(keyLayout.protocol, protocol)
+  key.setUint8(keyLayout.family, local.ip.family === 'ipv4' ? 4 : 6)
+  key.setUint16(keyLayout.localPort, local.port)
+  key.setUint16(keyLayout.remotePort, remote.port)
+  for (const [index, word] of local.ip.words.entries()) key.setUint32(keyLayout.local + 4 * index, word)
+  for (const [index, word] of remote.ip.words.entries()) key.setUint32(keyLayout.remote + 4 * index, word)
+  return String.fromCharCode(...new Uint8Array(key.buffer, tupleStart))
+}
+
+export function tupleByte(tuple: Tuple, keyOffset: number): number {
+  return tuple.charCodeAt(keyOffset - tupleStart)
+}
+
+export function tupleProtocol(tuple: Tuple): number {
+  return tupleByte(tuple, keyLayout.protocol)
+}
+
+export function tuplePort(tuple: Tuple, side: Side): number {
+  return read16(tuple, side === 'local' ? keyLayout.localPort : keyLayout.remotePort)
+}
+
+export function tupleAddress(tuple: Tuple, side: Side): string {
+  const word = (at: number): number =>
+    read16(tuple, keyLayout[side] + at) * 0x10000 + read16(tuple, keyLayout[side] + at + 2)
+  if (tupleByte(tuple, keyLayout.family) === 4) return printIp({ family: 'ipv4', words: [word(0)] })
+  return printIp({ family: 'ipv6', words: [0, 4, 8, 12].map(word) })
+}
+
+/** False for multicast, broadcast, unspecified and IPv6 link-local addresses, which are never a pod's IP. */
+export function hasUnicastLocal(tuple: Tuple): boolean {
+  const first = tupleByte(tuple, keyLayout.local)
+  return first !== 0 && first < (tupleByte(tuple, keyLayout.family) === 4 ? 224 : 0xfe)
+}
+
+/** Reads an address of 4 or 16 bytes in network byte order. */
+export function readIp(view: DataView, at: number, size: number): Ip {
+  if (size === 4) return { family: 'ipv4', words: [view.getUint32(at)] }
+  return { family: 'ipv6', words: [0, 4, 8, 12].map((word) => view.getUint32(at + word)) }
+}
+
+function read16(tuple: Tuple, keyOffset: number): number {
+  return (tupleByte(tuple, keyOffset) << 8) | tupleByte(tuple, keyOffset + 1)
+}

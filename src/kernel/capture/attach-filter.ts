@@ -1,0 +1,51 @@
+/** Attaches a capture program as a clsact filter, for kernels without TCX. Netlink takes a descriptor, so no pin is needed. */
+import { closeSync } from 'node:fs'
+import { succeed } from '../bpf-sys'
+import type { Hook } from '../links'
+import { numberKey } from '../maps'
+import type { Native } from '../native'
+import { netlinkAttribute, netlinkFlags, netlinkMessage } from '../netlink-message'
+import type { LoadedProgram } from '../programs'
+
+/** From linux/rtnetlink.h and linux/pkt_cls.h. */
+const messageTypes = { newQdisc: 36, newFilter: 44, deleteFilter: 45 } as const
+const parents = { clsact: 0xfffffff1, ingress: 0xfffffff2, egress: 0xfffffff3 } as const
+const bpfOptions = { fd: 6, name: 7, flags: 8 } as const
+const directAction = 1
+/** Priority 1 for all protocols. The fixed handle lets a restarted agent replace its predecessor's filter. */
+const filterInfo = 0x1_0300
+const filterHandle = 0x7071
+
+/** Returns a function that removes the filter. */
+export function attachFilter(native: Native, interfaceIndex: number, hook: Hook, program: LoadedProgram): () => void {
+  const header = (handle: number, parent: number, info: number, kind: string): readonly Buffer[] => [
+    ...[0, interfaceIndex, handle, parent, info].map(numberKey),
+    netlinkAttribute(1, Buffer.from(`${kind}\0`)),
+  ]
+  // Without the replace flag, this fails rather than remove another program's ingress qdisc.
+  const qdisc = header(0xffff0000, parents.clsact, 0, 'clsact')
+  succeed(request(native, messageTypes.newQdisc, netlinkFlags.create, qdisc), 'adding a clsact qdisc')
+  const filter = header(filterHandle, parents[hook], filterInfo, 'bpf')
+  const options = netlinkAttribute(2, [
+    netlinkAttribute(bpfOptions.fd, numberKey(program.fd)),
+    netlinkAttribute(bpfOptions.name, Buffer.from(`${program.name}\0`)),
+    netlinkAttribute(bpfOptions.flags, numberKey(directAction)),
+  ])
+  const flags = netlinkFlags.create | netlinkFlags.replace
+  succeed(request(native, messageTypes.newFilter, flags, [...filter, options]), `adding an ${hook} filter`)
+  return () => void request(native, messageTypes.deleteFilter, 0, filter)
+}
+
+/** Returns 0 or the negative errno. */
+function request(native: Native, type: number, flags: number, parts: readonly Buffer[]): number {
+  const socket = native.netlinkSocket(0)
+  if (typeof socket === 'number') return socket
+  try {
+    const response = Buffer.alloc(4096)
+    const sent = socket.send(netlinkMessage(type, flags | netlinkFlags.acknowledge, parts))
+    const received = sent < 0 ? sent : socket.receive(response)
+    return received < 0 ? received : response.readInt32LE(16)
+  } finally {
+    closeSync(socket.fd)
+  }
+}

@@ -1,0 +1,40 @@
+/** Builds netlink requests and finds attributes in responses. */
+
+export const netlinkHeaderBytes = 16
+export const netlinkError = 2
+export const netlinkFlags = { request: 1, acknowledge: 4, replace: 0x100, create: 0x400 } as const
+const nested = 0x8000
+
+export function netlinkMessage(type: number, flags: number, parts: readonly Buffer[]): Buffer {
+  const message = Buffer.concat([Buffer.alloc(netlinkHeaderBytes), ...parts])
+  message.writeUInt32LE(message.length, 0)
+  message.writeUInt16LE(type, 4)
+  message.writeUInt16LE(flags | netlinkFlags.request, 6)
+  return message
+}
+
+/** A list of attributes as the value makes a nested attribute. */
+export function netlinkAttribute(type: number, value: Buffer | readonly Buffer[]): Buffer {
+  const bytes = Buffer.isBuffer(value) ? value : Buffer.concat(value)
+  const attribute = Buffer.alloc((4 + bytes.length + 3) & ~3)
+  attribute.writeUInt16LE(4 + bytes.length, 0)
+  attribute.writeUInt16LE(Buffer.isBuffer(value) ? type : type | nested, 2)
+  bytes.copy(attribute, 4)
+  return attribute
+}
+
+/** The offset of the value of an attribute between `start` and `end`, or -1. */
+export function findAttribute(bytes: Buffer, start: number, end: number, type: number): number {
+  for (let at = start; at + 4 <= end; ) {
+    const length = bytes.readUInt16LE(at)
+    if (length < 4) break
+    if ((bytes.readUInt16LE(at + 2) & 0x3fff) === type) return at + 4
+    at += (length + 3) & ~3
+  }
+  return -1
+}
+
+/** The same inside the attribute whose value is at `parent`. */
+export function findNested(bytes: Buffer, parent: number, type: number): number {
+  return parent < 0 ? -1 : findAttribute(bytes, parent, parent - 4 + bytes.readUInt16LE(parent - 4), type)
+}

@@ -1,0 +1,46 @@
+/** Posts JSON to the broker with node:http, which needs much less memory and CPU than fetch in a long-running agent. */
+import { request as httpRequest, type IncomingMessage } from 'node:http'
+import { request as httpsRequest } from 'node:https'
+
+/** The status is 0 if there was no response. */
+export type PostResult = { readonly body: unknown } | { readonly status: number; readonly error: string }
+export type PostJson = (path: string, body: object, signal: AbortSignal) => Promise<PostResult>
+
+const timeoutMs = 35_000
+const maxResponseLength = 1 << 20
+
+/** `token` is called for each request, so a rotated token file takes effect. */
+export function brokerPoster(url: string, token: () => string | undefined): PostJson {
+  const request = url.startsWith('https:') ? httpsRequest : httpRequest
+  return async (path, body, signal) => {
+    try {
+      const bearer = token()
+      const headers = { 'Content-Type': 'application/json', ...(bearer && { Authorization: `Bearer ${bearer}` }) }
+      const response = await new Promise<IncomingMessage>((resolve, reject) => {
+        const sent = request(`${url}${path}`, { method: 'POST', headers, signal, timeout: timeoutMs }, resolve)
+        sent.on('error', reject).on('timeout', () => sent.destroy(new Error(`no response in ${timeoutMs / 1000} s`)))
+        sent.end(JSON.stringify(body))
+      })
+      const [status, parsed] = [response.statusCode ?? 0, await readJson(response)]
+      if (status === 200) return { body: parsed }
+      const detail = (parsed as { readonly detail?: unknown } | undefined)?.detail ?? response.statusMessage
+      return { status, error: `${url} returned ${status}: ${String(detail)}` }
+    } catch (error) {
+      const { message, code } = error as NodeJS.ErrnoException
+      return { status: 0, error: `cannot reach ${url}: ${message || code}` }
+    }
+  }
+}
+
+async function readJson(response: IncomingMessage): Promise<unknown> {
+  let text = ''
+  for await (const chunk of response.setEncoding('utf8')) {
+    text += chunk
+    if (text.length > maxResponseLength) return undefined
+  }
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}

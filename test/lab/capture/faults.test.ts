@@ -1,0 +1,183 @@
+/** Flow capture through outages, crashes, overflow, clock skew and IP reuse. The tests share one lab and run in order. */
+import { appendFileSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { describeLab } from '../describe-lab'
+import { type Lab, startLab } from '../lab'
+import type { LabPod } from '../pods'
+import { wirePod } from '../wire-pod'
+import { type Send, withPeer } from './peer'
+import { patiently, type Recorder, startRecorder } from './recorder'
+
+describeLab('flow capture under faults', () => {
+  let lab: Lab
+  let recorder: Recorder
+  let agent: Awaited<ReturnType<Recorder['startAgent']>>
+  let server: LabPod
+  let client: LabPod & { send: Send }
+
+  const recorded = (filter: string) => expect.poll(() => recorder.counts(filter), patiently)
+  const metric = (name: string) =>
+    expect.poll(() => agent.metric(`portolan_capture_${name}`), { ...patiently, interval: 30 })
+  const bothEnds = (name: string, count: number) => ({
+    [`${name} > server 8080/TCP`]: count,
+    [`server < ${name} 8080/TCP`]: count,
+  })
+  async function restartAgent(flags: string[] = [], env = {}) {
+    await agent.stop()
+    agent = await recorder.startAgent('a', flags, env)
+  }
+
+  /** As under a kubelet, the pod sends before the API has its IP. It is deleted as soon as it is Running. */
+  async function runBriefly(namespace: string, name: string, connections: number) {
+    const pod = await lab.addPod({
+      namespace,
+      name,
+      node: 'a',
+      ip: '10.244.1.77',
+      async wire(sandbox) {
+        const hostInterface = await wirePod(sandbox, lab.binaries.cniPath)
+        await metric('interfaces').toBe(2)
+        await sandbox.run(['bash', '-ec', `for i in {1..${connections}}; do exec 3<>/dev/tcp/${server.ip}/8080; done`])
+        return hostInterface
+      },
+    })
+    await pod.delete()
+    await metric('interfaces').toBe(1)
+  }
+  async function recycleIp(namespace: string) {
+    for (const [index, name] of ['first', 'second', 'third'].entries()) await runBriefly(namespace, name, index + 1)
+  }
+  const recycled = { ...bothEnds('first', 1), ...bothEnds('second', 2), ...bothEnds('third', 3) }
+
+  beforeAll(async () => {
+    lab = await startLab({ nodes: [{ name: 'a' }, { name: 'b', proxy: 'nftables' }], controllers: false })
+    recorder = await startRecorder(lab)
+    server = await withPeer(lab.addPod({ name: 'server', node: 'b' }))
+    client = await withPeer(lab.addPod({ name: 'client', node: 'a' }))
+    ;[agent] = await Promise.all([recorder.startAgent('a'), recorder.startAgent('b')])
+  })
+  afterAll(() => lab?.stop())
+
+  test('short-lived pods that reuse one IP each get their own connections', async () => {
+    await recycleIp('reuse')
+    await recorded('namespace=reuse').toEqual(recycled)
+  })
+
+  test('the spool survives a broker outage and a killed agent, and the late node still gets its flows', async () => {
+    await recorder.broker.stop()
+    await recycleIp('outage')
+    await sleep(3000)
+    await metric('queued_reports').toBeGreaterThan(0)
+    await agent.stop('SIGKILL')
+    await recorder.startBroker()
+    await expect.poll(() => readdirSync(join(lab.directory, 'b')), patiently).toEqual([])
+    agent = await recorder.startAgent('a')
+    await recorded('namespace=outage').toEqual(recycled)
+  })
+
+  test('a node clock that is one minute ahead is corrected', async () => {
+    const skew = join(lab.directory, 'skew.cjs')
+    writeFileSync(skew, 'const now = Date.now; Date.now = () => now() + 60_000')
+    await restartAgent([], { NODE_OPTIONS: `--require ${skew}` })
+    await sleep(2000)
+    await recycleIp('skew')
+    await recorded('namespace=skew').toEqual(recycled)
+    expect((await recorder.agents())[0]?.clockOffsetSeconds).toBeCloseTo(-60, 0)
+    for (const { lastSeen } of await recorder.flows('namespace=skew'))
+      expect(Date.parse(lastSeen)).toBeLessThan(Date.now())
+  })
+
+  test('capture continues through an API server restart', async () => {
+    await Promise.all([lab.restartApiServer(), client.send('tcp', server.ip, 8080, { count: 5 })])
+    const later = await withPeer(lab.addPod({ name: 'later', namespace: 'restart', node: 'a' }))
+    await later.send('tcp', server.ip, 8080)
+    await recorded('pod=default/client').toEqual(bothEnds('client', 5))
+    await recorded('namespace=restart').toEqual(bothEnds('later', 1))
+    await later.delete()
+  })
+
+  test('new interfaces are found after the netlink socket overflows', async () => {
+    agent.child.kill('SIGSTOP')
+    lab.node('a').configure(Array.from({ length: 2000 }, (_, index) => `link set lo mtu ${60_000 + index}`))
+    agent.child.kill('SIGCONT')
+    await metric('interfaces').toBe(1)
+    await runBriefly('overflow', 'after', 1)
+    await recorded('namespace=overflow').toEqual(bothEnds('after', 1))
+  })
+
+  test('a full map drops no packet, and every unrecorded one is counted', async () => {
+    await restartAgent(['--capture-entries=8'])
+    agent.child.kill('SIGSTOP')
+    expect(await client.send('udp', server.ip, 40000, { count: 50 })).toBe('ok')
+    agent.child.kill('SIGCONT')
+    await metric('lost_total{reason="map_full"}').toBe(84)
+    await recorded('port=40000').toEqual({ 'client > server 40000/UDP': 8, 'server < client 40000/UDP': 50 })
+  })
+
+  test('without TCX capture uses clsact, passes packets on to later filters, and detaches on exit', async () => {
+    const tc = (...args: string[]) => lab.node('a').run(['tc', ...args])
+    const hook = ['dev', client.hostInterface, 'ingress']
+    await restartAgent([], { PORTOLAN_FAULTS: 'no-tcx' })
+    await agent.stop('SIGKILL')
+    agent = await recorder.startAgent('a', [], { PORTOLAN_FAULTS: 'no-tcx' })
+    expect((await tc('filter', 'show', ...hook)).match(/handle 0x7071/g)).toHaveLength(1)
+    await client.send('tcp', server.ip, 8080)
+    await recorded('pod=default/client&protocol=TCP').toEqual(bothEnds('client', 6))
+    // A classic BPF program that returns TC_ACT_SHOT.
+    await tc('filter', 'add', ...hook, 'prio', '2', 'bpf', 'da', 'bytecode', '1,6 0 0 2')
+    expect(await client.send('tcp', server.ip, 82, { timeoutMs: 500 })).toBe('timeout')
+    await restartAgent()
+    expect(await tc('filter', 'show', ...hook)).not.toContain('0x7071')
+    expect(await client.send('tcp', server.ip, 82, { timeoutMs: 500 })).toBe('timeout')
+  })
+
+  test('a kernel that refuses the programs shows in the status, and pods are still reported', async () => {
+    await restartAgent([], { PORTOLAN_FAULTS: 'refused-load' })
+    const degraded = {
+      health: 'degraded',
+      source: 'none',
+      pods: 1,
+      problems: [expect.stringContaining('cannot capture flows')],
+    }
+    await expect.poll(async () => (await recorder.agents())[0], patiently).toMatchObject(degraded)
+  })
+
+  test("Hubble's export is followed across a rotation and an agent restart", async () => {
+    const file = join(lab.directory, 'events.log')
+    const write = (sourcePort: number, more = {}) => {
+      const flow = {
+        time: new Date().toISOString(),
+        verdict: 'FORWARDED',
+        traffic_direction: 'EGRESS',
+        IP: { source: client.ip, destination: server.ip },
+        l4: { TCP: { source_port: sourcePort, destination_port: 5432 } },
+        source: { namespace: 'default', pod_name: 'client' },
+        ...more,
+      }
+      appendFileSync(file, `${JSON.stringify({ flow })}\n`)
+    }
+    await restartAgent(['--hubble-file', file])
+    for (const port of [1, 1, 2]) write(port)
+    await recorded('port=5432').toEqual({ 'client > server 5432/TCP': 2 })
+    await agent.stop()
+    write(3)
+    renameSync(file, join(lab.directory, 'events-2026-01-01T00-00-00.000.log'))
+    write(4, {
+      verdict: 'DROPPED',
+      drop_reason_desc: 'POLICY_DENY',
+      egress_denied_by: [{ kind: 'CiliumNetworkPolicy', namespace: 'default', name: 'no-db' }],
+    })
+    appendFileSync(file, 'not json\n{"lost_events":{"num_events_lost":"7"}}\n')
+    agent = await recorder.startAgent('a', ['--hubble-file', file])
+    await recorded('port=5432').toEqual({ 'client > server 5432/TCP': 3, 'client > server 5432/TCP denied': 1 })
+    expect(await recorder.flows('port=5432&verdict=DROP')).toMatchObject([
+      { rule: 'CiliumNetworkPolicy default/no-db' },
+    ])
+    expect((await recorder.agents())[0]).toMatchObject({
+      source: 'hubble',
+      lost: { hubble_lost: 7, hubble_unreadable: 1 },
+    })
+  })
+})
