@@ -22,6 +22,7 @@ type GenerateFlags = FlowSourceFlags &
     readonly outputDir?: string
     readonly force?: true
     readonly allowDns?: true
+    readonly fqdn?: true
   }
 
 const kinds: Readonly<Record<PolicyKind, string>> = {
@@ -54,6 +55,8 @@ function addKind(
     .action(async (workload: string | undefined, flags: GenerateFlags) => {
       end(await runGenerate(io, kind, { workload, flags }))
     })
+  if (kind === 'ciliumnetworkpolicy')
+    command.option('--fqdn', 'Allow external peers by the DNS names that pods resolved')
 }
 
 type Asked = { readonly workload: string | undefined; readonly flags: GenerateFlags }

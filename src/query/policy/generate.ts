@@ -36,6 +36,8 @@ export type GenerateRequest = {
   readonly namespace?: string | undefined
   readonly allNamespaces?: boolean | undefined
   readonly allowDns?: boolean | undefined
+  /** Allows external peers by their recorded DNS names. Requires the kind `ciliumnetworkpolicy`. */
+  readonly fqdn?: boolean | undefined
 }
 
 export type GenerateResult = {
@@ -52,6 +54,9 @@ export function queryGenerate(
   directory: Directory = emptyDirectory,
 ): FlowQuery<Report<GenerateResult> & { readonly generated: Generated }> {
   const choice = choiceOf(request)
+  if (request.fqdn === true && request.kind !== 'ciliumnetworkpolicy') {
+    throw badRequest('a NetworkPolicy cannot match DNS names; generate a ciliumnetworkpolicy instead')
+  }
   const known = joinDirectories(directoryOfCluster(context.cluster), directory)
   const gathering = startGathering(known)
   return {
@@ -63,6 +68,7 @@ export function queryGenerate(
         kind: request.kind,
         choice,
         allowsDns: request.allowDns === true,
+        usesFqdns: request.fqdn === true,
       })
       const { held, ...proof } = generated.proof
       const isOtherEngine = request.kind === 'networkpolicy' && context.environment.policyEngine.value === 'cilium'
