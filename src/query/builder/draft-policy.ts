@@ -1,0 +1,78 @@
+/** The policy builder's starting point: the generated policy of a workload, and the policies that select it now. */
+import type { Finding } from '#base/finding'
+import type { DirectoryIndex } from '#flows/directory'
+import type { ObservedFlow } from '#flows/observed-flow'
+import { workloadKeyOf } from '#generate/choose-targets'
+import type { PolicyKind } from '#generate/generate-policies'
+import type { RawObject } from '#manifests/text/raw-object'
+import type { Context } from '#query/context'
+import { findManifest, printManifest } from '#query/map/manifest-excerpt'
+import { queryGenerate } from '#query/policy/generate'
+import { policiesOf } from '#query/policy/policies'
+import { QueryError } from '#query/query-error'
+import { policiesFor } from '#trace/policy/lane'
+import { classOf } from '#trace/policy/world'
+import { newJudge, pairsOf } from '#verify/policy/audit-judge'
+
+type Inputs = {
+  readonly context: Context
+  readonly directory: DirectoryIndex
+  readonly manifests: readonly RawObject[]
+  readonly flows: readonly ObservedFlow[]
+}
+
+export type Draft = {
+  readonly yaml: string
+  readonly fileName: string
+  readonly current: string | null
+  readonly findings: Finding[]
+}
+
+/** `workload` is `namespace/Kind/name`. */
+export function draftPolicy(inputs: Inputs, workload: string, kind: PolicyKind): Draft {
+  const query = queryGenerate(inputs.context, { kind, workload, allowDns: true }, inputs.directory)
+  query.add(inputs.flows)
+  const { result, findings } = query.finish([])
+  const [policy] = result.policies
+  if (policy === undefined) {
+    const reason =
+      result.proof.faults.length > 0
+        ? 'it would deny recorded flows'
+        : (result.findings[0]?.message ?? 'no such workload is known')
+    throw new QueryError('usage.not-found', `Cannot generate a policy for ${workload}: ${reason}`)
+  }
+  const current = inputs.context.hasObjects ? currentPolicies(inputs, workload) : null
+  return {
+    yaml: policy.text,
+    fileName: policy.fileName,
+    current,
+    findings: [...result.findings, ...findings.filter(({ code }) => code === 'coverage.gap')],
+  }
+}
+
+function currentPolicies({ context, directory, manifests, flows }: Inputs, workload: string): string {
+  const { base } = policiesOf(context)
+  const isMember = (pod: Pick<ObservedFlow['pod'], 'namespace' | 'workload' | 'name'>): boolean =>
+    workloadKeyOf(pod.namespace ?? '', pod.workload, pod.name) === workload
+  const classes = directory.pods
+    .filter(isMember)
+    .flatMap(({ namespace, name }) => context.cluster.pods.get(`${namespace}/${name}`) ?? [])
+    .map((pod) => classOf(base, { kind: 'pod', pod }))
+  // A workload with no running pod is known only from its flows.
+  const flow = classes.length === 0 ? flows.find(({ pod }) => isMember(pod)) : undefined
+  if (flow !== undefined)
+    classes.push(
+      ...pairsOf(newJudge(base, directory), flow).map(
+        (pair) => pair[flow.direction === 'EGRESS' ? 'source' : 'target'].of,
+      ),
+    )
+  const policies = new Set(
+    classes.flatMap((of) => [
+      ...policiesFor(base, 'ingress', of).policies,
+      ...policiesFor(base, 'egress', of).policies,
+    ]),
+  )
+  return [...new Set([...policies].flatMap(({ source }) => findManifest(manifests, source.object) ?? []))]
+    .map(printManifest)
+    .join('---\n')
+}

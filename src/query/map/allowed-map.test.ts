@@ -1,0 +1,53 @@
+import { readFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { parseInputs } from '#query/analyze'
+import { allowedMap } from './allowed-map'
+import { type MapEdge, type NetworkMap, objectNode } from './network-map'
+
+const demo = ['cluster', 'policies'].map((name) => ({ name, text: readFileSync(`samples/demo/${name}.yaml`, 'utf8') }))
+const web = objectNode('shop', { kind: 'Deployment', name: 'web' })
+const db = objectNode('shop', { kind: 'StatefulSet', name: 'db' })
+const webToDb = ({ edges }: NetworkMap) => edges.find(({ from, to }) => from === web.id && to === db.id)?.verdict
+
+test.each<[string, Partial<MapEdge>, string | undefined]>([
+  ['a flow on the port uses the rule', {}, undefined],
+  ['a flow on another port does not', { port: '5432/UDP' }, 'unused'],
+  ['a dropped flow does not', { verdict: 'dropped' }, 'unused'],
+  ['a call to a Service with an unknown backend makes it unknown', { to: 'shop/Service/db' }, 'unknown'],
+])('unused connections: %s', (_title, change, verdict) => {
+  const edge: MapEdge = {
+    from: web.id,
+    to: db.id,
+    port: '5432/TCP',
+    verdict: 'allowed',
+    connections: 1,
+    dropped: 0,
+    bytes: null,
+    ...change,
+  }
+  expect(
+    webToDb(allowedMap(parseInputs({ manifests: demo }), [], { nodes: [web, db], edges: [edge], notes: [] })),
+  ).toBe(verdict)
+})
+
+test('an unsupported policy makes the edges that it could change unknown', () => {
+  const text =
+    'apiVersion: projectcalico.org/v3\nkind: NetworkPolicy\nmetadata: {name: deny, namespace: shop}\nspec: {ingress: [{action: Deny}]}'
+  const map = allowedMap(parseInputs({ manifests: [...demo, { name: 'calico', text }] }), [])
+  expect([webToDb(map), map.notes]).toEqual(['unknown', [expect.stringContaining('shop/deny')]])
+})
+
+test('a cluster above the workload limit is cut by namespace, with a note', () => {
+  const items = Array.from({ length: 450 }, (_, index) => ({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name: `p${index}`, namespace: `n${index % 45}` },
+    spec: { containers: [{ name: 'c' }] },
+  }))
+  const map = allowedMap(
+    parseInputs({ manifests: [{ name: 'pods', text: JSON.stringify({ kind: 'List', items }) }] }),
+    ['n7'],
+  )
+  expect(map.nodes.filter(({ kind }) => kind === 'pod')).toHaveLength(10)
+  expect(map.notes).toEqual([expect.stringContaining('10 of 450 workloads')])
+})

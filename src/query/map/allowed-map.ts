@@ -1,0 +1,198 @@
+/** The map of what policies allow, and of the part that no recorded flow has used. */
+import { ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
+import { listOf } from '#base/text'
+import { ownerOf } from '#flows/owner'
+import type { Pod } from '#model/pod'
+import { type Context, perContext } from '#query/context'
+import { queryMatrix } from '#query/policy/matrix'
+import { allConnections } from '#verify/policy/connection-text'
+import type { MatrixEnd, OutsideEnd } from '#verify/policy/matrix'
+import {
+  anyWorkloadId,
+  type MapEdge,
+  type MapNode,
+  maxAddresses,
+  type NetworkMap,
+  objectNode,
+  outsideNode,
+} from './network-map'
+
+/** The matrix grows with the square of this number. */
+const maxWorkloads = 400
+const maxEdges = 20_000
+/** A /8 or larger. */
+const wideRange = 2n ** 24n - 1n
+
+const matrixOf = perContext((context) => queryMatrix(context))
+
+type Ports = { readonly label: string; readonly isCertain: boolean; readonly includes: (port: string) => boolean }
+
+/** With `observed`, keeps only the ports and port ranges that none of its traffic used. */
+export function allowedMap(context: Context, namespaces: readonly string[], observed?: NetworkMap): NetworkMap {
+  const { scoped, notes } = limitScope(context, namespaces)
+  const { matrix, findings } = matrixOf(scoped)
+  const isWanted = ({ namespace }: MapNode): boolean => namespaces.length === 0 || namespaces.includes(namespace ?? '')
+  const workloads = new Map<MatrixEnd, MapNode>(matrix.workloads.map((end) => [end, nodeOf(end, 'clients')]))
+  const nodes = new Map(
+    [...workloads.values()].filter((node) => observed === undefined && isWanted(node)).map((node) => [node.id, node]),
+  )
+  const usageOf = observed && usageIn(observed)
+  const edges = new Map<string, MapEdge>()
+  for (const { src, dst, conn } of matrix.rows) {
+    const [from, to] = [workloads.get(src) ?? nodeOf(src, 'clients'), workloads.get(dst) ?? nodeOf(dst, 'servers')]
+    if (!isWanted(from) && !isWanted(to)) continue
+    for (const ports of parseConnections(conn)) {
+      const usage = usageOf?.({ src, dst, from, to, ports }) ?? 'allowed'
+      if (usage === 'used') continue
+      nodes.set(from.id, from).set(to.id, to)
+      const edge: MapEdge = {
+        from: from.id,
+        to: to.id,
+        port: ports.label,
+        verdict: ports.isCertain ? usage : 'unknown',
+        connections: 0,
+        dropped: 0,
+        bytes: null,
+      }
+      edges.set(`${from.id}>${to.id} ${ports.label}`, edge)
+    }
+  }
+  const merged = mergeOpenTargets([...edges.values()], nodes, new Set([...workloads.values()].map(({ id }) => id)))
+  const gaps = findings.filter(({ code }) => code === 'coverage.gap').map(({ message }) => message)
+  if (gaps.length > 0) notes.push(`The map may be incomplete: ${listOf(gaps, 3)}.`)
+  if (merged.length > maxEdges)
+    notes.push(`Showing ${maxEdges} of ${merged.length} allowed connections. Filter by namespace to see the rest.`)
+  return { nodes: [...nodes.values()], edges: merged.slice(0, maxEdges), notes: [...notes, ...(observed?.notes ?? [])] }
+}
+
+function limitScope(
+  context: Context,
+  namespaces: readonly string[],
+): { readonly scoped: Context; readonly notes: string[] } {
+  const pods = [...context.cluster.pods].map(([key, pod]) => ({ key, pod, id: podNode(pod).id }))
+  const total = new Set(pods.map(({ id }) => id)).size
+  if (total <= maxWorkloads) return { scoped: context, notes: [] }
+  const wanted = pods.filter(({ pod }) => namespaces.length === 0 || namespaces.includes(pod.meta.namespace))
+  const kept = new Set([...new Set(wanted.map(({ id }) => id))].sort().slice(0, maxWorkloads))
+  const cluster = {
+    ...context.cluster,
+    pods: new Map(wanted.filter(({ id }) => kept.has(id)).map(({ key, pod }) => [key, pod])),
+  }
+  return {
+    scoped: { ...context, cluster },
+    notes: [
+      `Showing only connections among ${kept.size} of ${total} workloads. Add namespace filters to choose up to ${maxWorkloads}.`,
+    ],
+  }
+}
+
+/** Uses the same owner as recorded flows, so that both maps have the same node IDs. */
+function podNode({ meta }: Pod): MapNode {
+  const owners = meta.ownerReferences.map((owner) => ({ ...owner, isController: owner.controller === true }))
+  return objectNode(meta.namespace, ownerOf({ owners, labels: meta.labels }) ?? { kind: 'Pod', name: meta.name })
+}
+
+function nodeOf(end: MatrixEnd, role: 'clients' | 'servers'): MapNode {
+  if (end.kind === 'outside') return rangeNode(end, role)
+  const pods = end.kind === 'workload' ? end.members.flatMap((party) => (party.kind === 'pod' ? [party.pod] : [])) : []
+  const addresses = pods.flatMap(({ meta, podIPs }) => (meta.assumed.length === 0 ? podIPs : [])).slice(0, maxAddresses)
+  return pods[0] === undefined ? outsideNode('external', end.name, '') : { ...podNode(pods[0]), addresses }
+}
+
+function rangeNode({ family, from, to }: OutsideEnd, role: string): MapNode {
+  const first = printIp(ipFromBigint(family, from))
+  const size = to - from + 1n
+  const isCidr = (size & (size - 1n)) === 0n && from % size === 0n
+  const exact =
+    from === to
+      ? first
+      : isCidr
+        ? `${first}/${33 - size.toString(2).length}`
+        : `${first}-${printIp(ipFromBigint(family, to))}`
+  // What remains of 0.0.0.0/0 around its exceptions is one node.
+  const isRemainder = !isCidr && to - from >= wideRange
+  const name = size === 2n ** 32n ? 'Any IP' : isRemainder ? 'Wide IP ranges' : exact
+  return {
+    ...outsideNode('external', name, `External ${role}`),
+    id: `external:${name} ${role}`,
+    addresses: name === exact ? [first] : [],
+  }
+}
+
+/** Parses the `conn` field of the matrix: `TCP 80,8000-8080; unknown UDP 53`. */
+function parseConnections(conn: string): readonly Ports[] {
+  return conn.split('; ').flatMap((part): readonly Ports[] => {
+    const text = part.replace(/^((unknown|partly) )+/, '')
+    const isCertain = text === part
+    if (text === allConnections) return [{ label: 'all ports', isCertain, includes: () => true }]
+    const [protocol, ranges = ''] = text.split(' ')
+    return ranges.split(',').map((range) => {
+      const [low = 0, high = low] = range.split('-').map(Number)
+      const includes = (port: string): boolean =>
+        port.endsWith(`/${protocol}`) && Number.parseInt(port, 10) >= low && Number.parseInt(port, 10) <= high
+      return { label: `${range}/${protocol}`, isCertain, includes }
+    })
+  })
+}
+
+type Allowed = {
+  readonly src: MatrixEnd
+  readonly dst: MatrixEnd
+  readonly from: MapNode
+  readonly to: MapNode
+  readonly ports: Ports
+}
+
+function usageIn(observed: NetworkMap): (allowed: Allowed) => 'used' | 'unused' | 'unknown' {
+  const nodes = new Map(observed.nodes.map((node) => [node.id, node]))
+  const byEnd = new Map(observed.nodes.map(({ id }): [string, MapEdge[]] => [id, []]))
+  for (const edge of observed.edges)
+    if (edge.verdict !== 'dropped') for (const id of [edge.from, edge.to]) byEnd.get(id)?.push(edge)
+  const matches = (id: string, end: MatrixEnd, node: MapNode): boolean => {
+    if (end.kind !== 'outside') return id === node.id
+    const seen = nodes.get(id)
+    if (seen?.namespace !== null) return false
+    // A full address list is only a sample, so the range may have been used.
+    return (
+      node.addresses.length === 0 ||
+      seen.addresses.length === maxAddresses ||
+      seen.addresses.some((address) => inRange(address, end))
+    )
+  }
+  return ({ src, dst, from, to, ports }) => {
+    const edges = (byEnd.get(src.kind === 'outside' ? to.id : from.id) ?? []).filter((edge) =>
+      matches(edge.from, src, from),
+    )
+    if (edges.some((edge) => matches(edge.to, dst, to) && ports.includes(edge.port))) return 'used'
+    // A call to a Service with an unknown backend could have reached this workload.
+    const isUncertain =
+      observed.notes.length > 0 || edges.some((edge) => edge.to.startsWith(`${to.namespace}/Service/`))
+    return isUncertain ? 'unknown' : 'unused'
+  }
+}
+
+function inRange(address: string, { family, from, to }: OutsideEnd): boolean {
+  const ip = parseIp(address)
+  return ip?.family === family && ipToBigint(ip) >= from && ipToBigint(ip) <= to
+}
+
+/** Without policies every pair is connected. A target that every workload can reach gets one edge instead. */
+function mergeOpenTargets(
+  edges: readonly MapEdge[],
+  nodes: Map<string, MapNode>,
+  workloads: ReadonlySet<string>,
+): MapEdge[] {
+  const any = { ...outsideNode('node', 'Any workload', `All ${workloads.size} workloads`), id: anyWorkloadId }
+  const keyOf = ({ to, port, verdict }: MapEdge): string => `${to} ${port} ${verdict}`
+  const isFromWorkload = ({ from, to }: MapEdge): boolean => from !== to && workloads.has(from)
+  const callers = new Map<string, number>()
+  for (const edge of edges.filter(isFromWorkload)) callers.set(keyOf(edge), (callers.get(keyOf(edge)) ?? 0) + 1)
+  const isOpen = (edge: MapEdge): boolean =>
+    workloads.size > 3 &&
+    isFromWorkload(edge) &&
+    !edge.port.startsWith('53/') &&
+    callers.get(keyOf(edge)) === workloads.size - Number(workloads.has(edge.to))
+  const merged = new Map(edges.filter(isOpen).map((edge) => [keyOf(edge), { ...edge, from: any.id }]))
+  if (merged.size > 0) nodes.set(any.id, any)
+  return [...merged.values(), ...edges.filter((edge) => !isOpen(edge))]
+}

@@ -1,0 +1,149 @@
+/** A path or a single-node trace in one shape for display, with the evidence for each step. */
+
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import type { RawObject } from '#manifests/text/raw-object'
+import type { Hop, Reason } from '#model/trace'
+import type { WalkProtocol, WalkStep } from '#model/walk'
+import type { Context } from '#query/context'
+import type { Coverage } from '#query/coverage/coverage'
+import { queryPath } from '#query/path/path'
+import { kindOf } from '#query/targets/kind-words'
+import { splitPort } from '#query/targets/target-syntax'
+import { queryTrace } from '#query/trace/trace'
+import { type Evidence, excerptOf } from './manifest-excerpt'
+
+export type PathRequest = {
+  readonly source: string
+  readonly to: string
+  readonly port?: string
+  readonly protocol?: WalkProtocol
+}
+
+type Step = {
+  readonly node: string
+  readonly place: string
+  readonly action: string
+  readonly reason: string
+  readonly packet: string
+  readonly evidence: Evidence[]
+}
+type Cause = { readonly text: string; readonly evidence: Evidence[] }
+
+export type PathDescription = {
+  readonly verdict: string
+  readonly datapath: string
+  readonly causes: Cause[]
+  readonly notes: string[]
+  readonly legs: { readonly name: string; readonly verdict: string; readonly steps: Step[] }[]
+}
+
+export function describePath(context: Context, manifests: readonly RawObject[], request: PathRequest): PathDescription {
+  const [source, to] = [resolveOwner(context, request.source), resolveOwner(context, request.to)]
+  const { result, notes } = queryPath(context, { ...request, source, to, reply: true })
+  const legs = [
+    { name: 'Request', ...result.request },
+    ...(result.reply === undefined ? [] : [{ name: 'Reply', ...result.reply }]),
+  ]
+  const { verdict } = legs.find((leg) => leg.verdict.kind !== 'allowed') ?? result.request
+  return {
+    verdict: verdict.kind,
+    datapath: result.datapath,
+    causes: verdict.because.map((reason) => causeOf(manifests, reason)),
+    notes: [...notes, ...notesOf(result.coverage)],
+    legs: legs.map((leg) => ({
+      name: leg.name,
+      verdict: leg.verdict.kind,
+      steps: leg.steps.map((step) => stepOf(manifests, step)),
+    })),
+  }
+}
+
+/** The map names workloads by their pods' owner references. If the input lacks the owner, one of its pods is used. */
+function resolveOwner({ cluster }: Context, target: string): string {
+  const { text, port } = splitPort(target)
+  const [namespace, word = '', name] = text.split('/')
+  const kind = kindOf(word) ?? word
+  if (name === undefined || kind === 'Service' || cluster.workloads.has(`${kind} ${namespace}/${name}`)) return target
+  const pod = directoryOfCluster(cluster).pods.find(
+    ({ workload, namespace: own }) =>
+      own === namespace && workload?.name === name && workload.kind.toLowerCase() === kind.toLowerCase(),
+  )
+  return pod === undefined ? target : `${namespace}/pod/${pod.name}${port === undefined ? '' : `:${port}`}`
+}
+
+/** Follows a packet through one node's saved rules. */
+export function describeTrace(context: Context, request: PathRequest): PathDescription {
+  const { result } = queryTrace(context, { ...request, source: request.source || undefined })
+  const steps = result.hops.map(
+    (hop): Step => ({
+      node: context.rules[0]?.files[0] ?? '',
+      place: [
+        hop.at.hook,
+        hop.at.table,
+        hop.at.chain,
+        hop.share !== undefined && `${percent(hop.share)} of connections`,
+        hop.when,
+      ]
+        .filter(Boolean)
+        .join(' · '),
+      action: hop.did,
+      reason: hop.because,
+      packet: hop.after ?? '',
+      evidence: ruleOf(hop),
+    }),
+  )
+  return {
+    verdict: result.verdict.kind,
+    datapath: context.environment.datapath.value,
+    causes: result.verdict.because.map((reason) => causeOf([], reason)),
+    notes: [
+      'This trace covers the saved rules of one node, without the reply.',
+      ...result.targets.map(({ address, share }) => `${percent(share)} of connections go to ${address}`),
+      ...(result.branches ?? []).map(({ when, verdict }) => `If ${when}: ${verdict.kind}`),
+      ...notesOf(result.coverage),
+    ],
+    legs: [{ name: 'Request', verdict: result.verdict.kind, steps }],
+  }
+}
+
+const percent = (share: number): string => `${Number((share * 100).toFixed(1))}%`
+
+function notesOf({ assumptions, gaps }: Coverage): string[] {
+  return [
+    ...assumptions.map((text) => `Assumed: ${text}`),
+    ...gaps.map(({ message, hint }) => `Not covered: ${message}; ${hint}`),
+  ]
+}
+
+function causeOf(manifests: readonly RawObject[], reason: Reason): Cause {
+  const rule = reason.rule === undefined ? [] : [{ title: 'Rule', text: reason.rule }]
+  return { text: reason.sentence, evidence: [...rule, ...excerptOf(manifests, reason)] }
+}
+
+function stepOf(manifests: readonly RawObject[], step: WalkStep): Step {
+  const { at, packet, lookups = [], changes = [], hops = [] } = step
+  return {
+    node: at.node ?? '',
+    place: [at.hook, at.device, at.program, step.share !== undefined && `${percent(step.share)} of connections`]
+      .filter(Boolean)
+      .join(' · '),
+    action: step.did,
+    reason: step.because,
+    packet: `${packet.source} → ${packet.destination}`,
+    evidence: [
+      ...changes.map(({ field, before, after }) => ({ title: `Changed ${field}`, text: `${before} → ${after}` })),
+      ...hops.flatMap(ruleOf),
+      ...lookups.flatMap((lookup) => [
+        { title: `Map ${lookup.map}`, text: `${lookup.key}\n→ ${lookup.value ?? 'no entry'}` },
+        ...excerptOf(manifests, lookup),
+      ]),
+      ...excerptOf(manifests, step),
+    ],
+  }
+}
+
+function ruleOf({ at: { table, chain, line }, rule }: Hop): Evidence[] {
+  return rule === undefined
+    ? []
+    : [{ title: [table, chain, line && `line ${line}`].filter(Boolean).join(' '), text: rule }]
+}

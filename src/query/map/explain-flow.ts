@@ -1,0 +1,106 @@
+/** Evaluates one recorded flow against the current policies, with the identities that it was recorded with. */
+import { printRef } from '#base/finding'
+import type { Direction } from '#compile/policy/policy-rule'
+import type { DirectoryIndex } from '#flows/directory'
+import type { ObservedFlow } from '#flows/observed-flow'
+import { workloadKeyOf } from '#generate/choose-targets'
+import type { RawObject } from '#manifests/text/raw-object'
+import type { Context } from '#query/context'
+import { policiesOf } from '#query/policy/policies'
+import { judgeDirection } from '#trace/policy/judge-direction'
+import type { PolicyWorld } from '#trace/policy/world'
+import { judgeFlow, nearnessBetween, newJudge, pairsOf } from '#verify/policy/audit-judge'
+import type { Pair } from '#verify/policy/audit-refusals'
+import { type Evidence, excerptOf } from './manifest-excerpt'
+
+type Reason = { readonly verdict: string; readonly text: string; readonly evidence: Evidence[] }
+type Inputs = {
+  readonly context: Context
+  readonly directory: DirectoryIndex
+  readonly manifests: readonly RawObject[]
+}
+
+export function explainFlow(
+  { context, directory, manifests }: Inputs,
+  flow: ObservedFlow,
+): { readonly verdict: string; readonly reasons: Reason[] } {
+  const only = (verdict: string, text: string): ReturnType<typeof explainFlow> => ({
+    verdict,
+    reasons: [{ verdict, text, evidence: [] }],
+  })
+  if (!context.hasObjects)
+    return only('unknown', 'The broker has no policies. Start it with --watch-cluster or --from.')
+  const { world } = policiesOf(context)
+  const judge = newJudge(world, directory)
+  const verdict = judgeFlow(judge, flow)
+  if (verdict.kind === 'unknown') return only('unknown', verdict.sentence)
+  if (flow.outcome?.kind === 'rejected' && verdict.kind === 'denied') {
+    return only(
+      'unknown',
+      'No rule allows this IP by address. A pod selector could match, but the pod that had the IP is unknown.',
+    )
+  }
+  const reasons = pairsOf(judge, flow).flatMap((pair) =>
+    (['egress', 'ingress'] as const).flatMap((direction) => explainDirection(world, manifests, pair, direction)),
+  )
+  reasons.sort((a, b) => Number(a.verdict === 'allowed') - Number(b.verdict === 'allowed'))
+  if (reasons.length === 0) return only(verdict.kind, 'Network policies do not apply to this flow.')
+  return { verdict: verdict.kind, reasons: [...new Map(reasons.map((reason) => [reason.text, reason])).values()] }
+}
+
+function explainDirection(
+  world: PolicyWorld,
+  manifests: readonly RawObject[],
+  pair: Pair,
+  direction: Direction,
+): Reason[] {
+  const [subject, peer] = direction === 'egress' ? [pair.source, pair.target] : [pair.target, pair.source]
+  if (subject.party.kind === 'address') return []
+  const ends = {
+    subject: { ...subject.of, party: subject.party },
+    peer: { ...peer.of, party: peer.party },
+    nearness: nearnessBetween(pair.source, pair.target),
+  }
+  const { lane, rules, judgement } = judgeDirection(world, direction, { ends, at: pair })
+  const { decision: verdict, because } = judgement
+  const side = `${direction === 'egress' ? 'Egress from' : 'Ingress to'} ${subject.name}`
+  const deciding = rules.filter(
+    ({ rule }) => judgement.deciding.has(rule) && rule.action === (verdict === 'allowed' ? 'allow' : 'deny'),
+  )
+  if (verdict !== 'unknown' && deciding.length > 0) {
+    const evidence = deciding.flatMap(({ policy, rule }) => excerptOf(manifests, { ...policy.source, path: rule.path }))
+    return [{ verdict, text: `${side} matches ${verdict === 'allowed' ? 'an allow' : 'a deny'} rule.`, evidence }]
+  }
+  const isolating = lane.policies.filter(({ isolates }) => isolates).map(({ source }) => source)
+  if (verdict === 'denied' && isolating.length > 0) {
+    const names = [...new Set(isolating.map(({ object }) => printRef(object)))].join(', ')
+    const text = `${side} is restricted by ${names}. No rule allows ${peer.name} on ${pair.port}/${pair.protocol}.`
+    return [{ verdict, text, evidence: isolating.flatMap((source) => excerptOf(manifests, source)) }]
+  }
+  const isOpen = verdict === 'allowed' && lane.policies.length === 0
+  return [
+    {
+      verdict,
+      text: isOpen ? `${side} is not restricted by any policy.` : `${side}: ${because[0].sentence}`,
+      evidence: [],
+    },
+  ]
+}
+
+/** The flow's ends in target syntax. A terminated pod is replaced by its workload, never by the new owner of its IP. */
+export function pathEndsOf(
+  { cluster }: Context,
+  { pod, peer, peerAddress, direction }: ObservedFlow,
+): { readonly source: string; readonly target: string } {
+  const podTarget = ({ namespace, name, workload }: Pick<typeof pod, 'namespace' | 'name' | 'workload'>): string =>
+    workloadKeyOf(
+      namespace ?? 'default',
+      cluster.pods.has(`${namespace}/${name}`) ? null : workload,
+      name,
+    ).toLowerCase()
+  const isClusterIp =
+    peer?.kind === 'service' && cluster.services.get(`${peer.namespace}/${peer.name}`)?.clusterIPs[0] === peerAddress
+  const other =
+    peer?.kind === 'pod' ? podTarget(peer) : isClusterIp ? `${peer.namespace}/svc/${peer.name}` : (peerAddress ?? '')
+  return direction === 'EGRESS' ? { source: podTarget(pod), target: other } : { source: other, target: podTarget(pod) }
+}

@@ -1,0 +1,25 @@
+/** The workloads, Services and nodes that a user can pick. */
+import type { Directory } from '#flows/directory'
+import { workloadKeyOf } from '#generate/choose-targets'
+
+export function listTargets({
+  pods,
+  workloads,
+  services,
+  nodes,
+}: Directory): Record<'workloads' | 'services' | 'nodes', string[]> {
+  const sorted = (names: readonly string[]): string[] => [...new Set(names)].sort()
+  return {
+    workloads: sorted([
+      ...pods.map(({ namespace, workload, name }) => workloadKeyOf(namespace, workload, name)),
+      // A CronJob has no pod between its runs.
+      ...workloads.filter(({ kind }) => kind === 'CronJob').map((one) => workloadKeyOf(one.namespace, one, '')),
+    ]),
+    services: sorted(
+      services
+        .filter(({ deletedAt }) => deletedAt === null)
+        .flatMap(({ namespace, name, ports }) => ports.map(({ port }) => `${namespace}/svc/${name}:${port}`)),
+    ),
+    nodes: sorted(nodes.map(({ name }) => `node/${name}`)),
+  }
+}

@@ -1,0 +1,52 @@
+/** The network map: workloads and other peers, with one edge per pair and port. */
+import type { Workload } from '#flows/holder'
+
+export type MapNode = {
+  /** `namespace/Kind/name` for objects in a namespace. */
+  readonly id: string
+  readonly kind: 'workload' | 'pod' | 'service' | 'node' | 'external' | 'unattributed'
+  readonly namespace: string | null
+  readonly name: string
+  /** The Kubernetes kind, or a short description. */
+  readonly detail: string
+  /** At most `maxAddresses` of the IPs seen. */
+  readonly addresses: string[]
+}
+
+export type MapVerdict = 'allowed' | 'dropped' | 'mixed' | 'unused' | 'unknown'
+
+export type MapEdge = {
+  readonly from: string
+  readonly to: string
+  /** `5432/TCP`, a port range, or `all ports`. */
+  readonly port: string
+  readonly verdict: MapVerdict
+  readonly connections: number
+  readonly dropped: number
+  readonly bytes: number | null
+  /** The node ID of the Service that the client called. */
+  readonly service?: string
+  /** Set when the flows name only the Service IP, so a filter on the backend would not find them. */
+  readonly serviceAddress?: string
+}
+
+export type NetworkMap = {
+  readonly nodes: MapNode[]
+  readonly edges: MapEdge[]
+  /** Reasons why the map may be incomplete. */
+  readonly notes: string[]
+}
+
+/** The source of a connection that policies allow from every workload. */
+export const anyWorkloadId = 'any-workload'
+
+export const maxAddresses = 20
+
+export function objectNode(namespace: string, { kind, name }: Workload): MapNode {
+  const nodeKind = kind === 'Pod' ? 'pod' : kind === 'Service' ? 'service' : 'workload'
+  return { id: `${namespace}/${kind}/${name}`, kind: nodeKind, namespace, name, detail: kind, addresses: [] }
+}
+
+export function outsideNode(kind: 'node' | 'external' | 'unattributed', name: string, detail: string): MapNode {
+  return { id: `${kind}:${name}`, kind, namespace: null, name, detail, addresses: [] }
+}

@@ -1,0 +1,138 @@
+/** Builds the map of observed traffic from flows that the store has summed by workload. */
+import type { DirectoryIndex } from '#flows/directory'
+import type { FlowDetail } from '#flows/flow-detail'
+import type { Workload } from '#flows/holder'
+import { backendsOf, portNumbersAt, targetPortOf } from '#flows/service-backends'
+import { type MapEdge, type MapNode, maxAddresses, type NetworkMap, objectNode, outsideNode } from './network-map'
+
+export type TrafficEnd = {
+  readonly kind: 'pod' | 'node' | 'service' | 'internet' | 'private-network' | 'unattributed'
+  readonly namespace: string | null
+  readonly workload: Workload | null
+  readonly name: string | null
+}
+
+export type TrafficSum = {
+  readonly own: TrafficEnd
+  readonly peer: TrafficEnd
+  readonly ownAddresses: readonly string[]
+  readonly peerAddresses: readonly string[]
+  readonly isIngress: boolean
+  readonly protocol: string
+  readonly port: number
+  readonly isDropped: boolean
+  readonly connections: number
+  readonly bytes: number | null
+  readonly detail: Pick<FlowDetail, 'dnsName' | 'service' | 'backend'> | null
+}
+
+type Counters = { connections: number; dropped: number; bytes: number | null }
+
+type Draft = Pick<MapEdge, 'from' | 'to' | 'port'> & {
+  readonly atSource: Counters
+  readonly atDestination: Counters
+  service?: string
+  serviceAddress?: string | undefined
+}
+
+/** More unattributed IPs than this share one node. */
+const maxUnattributedNodes = 5
+
+export function observedMap(sums: readonly TrafficSum[], directory: DirectoryIndex): NetworkMap {
+  const nodes = new Map<string, MapNode>()
+  const drafts = new Map<string, Draft>()
+  const add = (node: MapNode, addresses: readonly string[]): string => {
+    const known = nodes.get(node.id) ?? node
+    nodes.set(node.id, known)
+    for (const address of addresses) {
+      if (known.addresses.length < maxAddresses && !known.addresses.includes(address)) known.addresses.push(address)
+    }
+    return known.id
+  }
+  const unattributed = new Set(sums.flatMap((sum) => (sum.peer.kind === 'unattributed' ? sum.peerAddresses : [])))
+  for (const sum of sums) {
+    const own = add(podNode(sum.own), sum.ownAddresses)
+    const called = peerNode(sum, directory, unattributed.size > maxUnattributedNodes)
+    const backend = called.kind === 'service' && !sum.isIngress ? backendOf(sum, called, directory) : undefined
+    const peer = backend === undefined ? add(called, sum.peerAddresses) : add(backend.node, [])
+    const number = backend?.port ?? sum.port
+    const port = number === 0 ? sum.protocol : `${number}/${sum.protocol}`
+    const [from, to] = sum.isIngress ? [peer, own] : [own, peer]
+    const key = `${from}>${to} ${port}`
+    const draft = drafts.get(key) ?? { from, to, port, atSource: noCounters(), atDestination: noCounters() }
+    drafts.set(key, draft)
+    const service = sum.detail?.service
+    if (backend !== undefined) Object.assign(draft, { service: called.id, serviceAddress: sum.peerAddresses[0] })
+    else if (service?.name) draft.service = `${service.namespace}/Service/${service.name}`
+    count(sum.isIngress ? draft.atDestination : draft.atSource, sum)
+  }
+  return { nodes: [...nodes.values()], edges: [...drafts.values()].map(edgeOf), notes: [] }
+}
+
+const noCounters = (): Counters => ({ connections: 0, dropped: 0, bytes: null })
+
+function count(counters: Counters, { connections, isDropped, bytes }: TrafficSum): void {
+  counters.connections += connections
+  if (isDropped) counters.dropped += connections
+  if (bytes !== null) counters.bytes = (counters.bytes ?? 0) + bytes
+}
+
+/** Both ends can report the same connection, so the larger count applies, not the sum. */
+function edgeOf({ from, to, port, service, serviceAddress, atSource, atDestination }: Draft): MapEdge {
+  const connections = Math.max(atSource.connections, atDestination.connections)
+  const dropped = Math.max(atSource.dropped, atDestination.dropped)
+  const isSeenAtBackend = dropped > 0 ? atDestination.dropped > 0 : atDestination.connections > 0
+  return {
+    from,
+    to,
+    port,
+    connections,
+    dropped,
+    verdict: dropped === 0 ? 'allowed' : dropped === connections ? 'dropped' : 'mixed',
+    bytes: atSource.bytes === null ? atDestination.bytes : Math.max(atSource.bytes, atDestination.bytes ?? 0),
+    ...(service !== undefined && { service }),
+    ...(serviceAddress !== undefined && !isSeenAtBackend && { serviceAddress }),
+  }
+}
+
+function podNode({ namespace, workload, name }: Omit<TrafficEnd, 'kind'>): MapNode {
+  return objectNode(namespace ?? '(unknown)', workload ?? { kind: 'Pod', name: name ?? '' })
+}
+
+function peerNode(
+  { peer, peerAddresses: [address = ''], detail, isIngress }: TrafficSum,
+  directory: DirectoryIndex,
+  mergesUnattributed: boolean,
+): MapNode {
+  if (peer.kind === 'pod') return podNode(peer)
+  if (peer.kind === 'service') return objectNode(peer.namespace ?? '', { kind: 'Service', name: peer.name ?? '' })
+  if (peer.kind === 'unattributed')
+    return outsideNode('unattributed', mergesUnattributed ? 'Unattributed IPs' : address, 'No pod at flow time')
+  if (peer.kind === 'node') return peer.namespace ? podNode(peer) : outsideNode('node', peer.name ?? address, 'Node')
+  const node = directory.nodesByAddress.get(address)
+  if (node !== undefined) return outsideNode('node', node.name, 'Node')
+  const network = peer.kind === 'internet' ? 'Internet' : 'Private network'
+  if (detail?.dnsName !== undefined) return outsideNode('external', detail.dnsName, network)
+  // Clients and servers are separate nodes, so that traffic reads from left to right.
+  const role = isIngress ? 'clients' : 'servers'
+  return { ...outsideNode('external', network, `External ${role}`), id: `external:${network} ${role}` }
+}
+
+/** The recorded backend, or the Service's only workload. Otherwise the edge ends at the Service. */
+function backendOf(
+  sum: TrafficSum,
+  { namespace, name }: MapNode,
+  directory: DirectoryIndex,
+): { readonly node: MapNode; readonly port: number } | undefined {
+  const recorded = sum.detail?.backend
+  if (recorded !== undefined)
+    return recorded.namespace && recorded.name ? { node: podNode(recorded), port: recorded.port } : undefined
+  const service = directory.servicesByName.get(`${namespace}/${name}`)?.[0]
+  const targetPort = targetPortOf(service, sum)
+  if (sum.isDropped || !service?.selector || Object.keys(service.selector).length === 0 || targetPort === undefined)
+    return undefined
+  const backends = backendsOf(directory, service.namespace, service.selector).flatMap((pod) =>
+    portNumbersAt(pod, sum.protocol, targetPort).map((port) => ({ node: podNode(pod), port })),
+  )
+  return new Set(backends.map(({ node, port }) => `${node.id} ${port}`)).size === 1 ? backends[0] : undefined
+}
