@@ -220,7 +220,7 @@ function qualifiedKind({ kind, groups, isForeign }: ClusterKind): string {
   return isForeign === true ? `${kind}.${groups[0]}` : kind
 }
 
-function unreadGap(kind: ClusterKind, exceptNamespaces: readonly string[]): Gap {
+export function unreadGap(kind: ClusterKind, exceptNamespaces: readonly string[]): Gap {
   const where = exceptNamespaces.length === 0 ? '' : ` outside namespace ${listOf(exceptNamespaces)}`
   return {
     reason: 'unreadable',

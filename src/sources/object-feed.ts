@@ -1,0 +1,63 @@
+/** The current objects of a long-running server, and the feed that follows files. */
+import { Failure } from '#base/failure'
+import type { Finding } from '#base/finding'
+import type { RawObject } from '#manifests/text/raw-object'
+import type { Cluster } from '#model/cluster'
+import { type ObjectSource, readCluster, sourceAt } from './read-from'
+import type { ReadOptions } from './read-text'
+import { watchFiles } from './watch-files'
+
+export type ObjectSnapshot = {
+  readonly cluster: Cluster
+  readonly findings: readonly Finding[]
+  /** Policies and Services as written, for showing their YAML. */
+  readonly manifests: readonly RawObject[]
+}
+
+export type ObjectFeed = {
+  readonly name: string
+  /** Returns the same snapshot until an object changes. */
+  readonly read: () => ObjectSnapshot
+  /** Why the snapshot may be incomplete or outdated. */
+  readonly warning: () => string | undefined
+  readonly close: () => void
+}
+
+/** Other kinds, such as pods and ConfigMaps, can contain secrets. */
+export const isShownAsYaml = ({ kind }: RawObject): boolean => kind === 'Service' || kind.endsWith('NetworkPolicy')
+
+/** Throws `Failure` if the first read fails. A later failure keeps the last snapshot and sets the warning. */
+export async function feedFromFiles(paths: readonly string[], options: ReadOptions = {}): Promise<ObjectFeed> {
+  let snapshot = await readSnapshot(paths, options)
+  let warning: string | undefined
+  let reading = Promise.resolve()
+  const reload = (): void => {
+    reading = reading.then(async () => {
+      try {
+        snapshot = await readSnapshot(paths, {})
+        warning = undefined
+      } catch (error) {
+        if (!(error instanceof Failure)) throw error
+        warning = `Showing the last readable version of the files: ${error.message}`
+      }
+    })
+  }
+  // Standard input and pipes can be read only once.
+  const isPiped = paths.some((path) => path === '-' || /^\/(dev\/(fd|stdin)|proc\/)/.test(path))
+  const watch = isPiped ? undefined : watchFiles(paths, { quietMs: 200 })({ take: reload, tell: reload })
+  return { name: paths.join(', '), read: () => snapshot, warning: () => warning, close: () => watch?.close() }
+}
+
+async function readSnapshot(paths: readonly string[], options: ReadOptions): Promise<ObjectSnapshot> {
+  const manifests: RawObject[] = []
+  const sources = paths.map(
+    (path): ObjectSource =>
+      async (progress) => {
+        const read = await sourceAt(path, options)(progress)
+        for (const object of read.value) if (isShownAsYaml(object)) manifests.push(object)
+        return read
+      },
+  )
+  const { value: cluster, findings } = await readCluster(sources, options)
+  return { cluster, findings, manifests }
+}
