@@ -21,7 +21,7 @@ export type ServerParts = {
   readonly settings: Settings
   readonly guard: Guard
   readonly log: Logger
-  readonly metrics: Metrics
+  readonly metrics?: Metrics
   readonly version: string
   /** Web pages of these origins may read answers; none by default. */
   readonly allowedOrigins: readonly string[]
@@ -57,7 +57,7 @@ export async function buildServer(parts: ServerParts, addRoutes: (app: App) => v
   app.setSerializerCompiler(() => (value) => JSON.stringify(value))
   app.setErrorHandler((error, request, reply) => answerError(error, request, reply))
   takeJsonAlone(app)
-  countRequests(app, parts.metrics)
+  if (parts.metrics !== undefined) countRequests(app, parts.metrics)
   addAllowedOrigins(app, parts.allowedOrigins)
   await limitRate(app, settings)
   app.addHook('preParsing', async (request, reply, payload) => {

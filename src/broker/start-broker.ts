@@ -1,8 +1,8 @@
 /** A broker, from its settings to an open port, and its orderly end. */
-import type { AddressInfo } from 'node:net'
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import { Failure } from '#base/failure'
 import { printEndpoint } from '#base/ip'
+import type { ObjectFeed } from '#sources/object-feed'
 import type { Store } from '#store/store'
 import { type Guard, isLoopbackAddress, isLoopbackName } from './access'
 import type { App } from './app'
@@ -16,6 +16,7 @@ import { addFlowReads } from './flow-routes'
 import { buildLiveFlows } from './live-flows'
 import type { Logger } from './log'
 import { buildMetrics, type MetricSources } from './metrics'
+import { closeServer, type Listen, openPort } from './open-port'
 import { addOwnerRoutes } from './owner-routes'
 import { addPodRoutes } from './pod-routes'
 import { startPasses } from './run-passes'
@@ -25,10 +26,11 @@ import { addStatusRoutes } from './status-routes'
 import { addStreamRoute } from './stream-route'
 import type { TokenBook } from './tokens'
 import { addTrafficRoutes } from './traffic-routes'
+import { addUiRoutes } from './ui/ui-routes'
 import { addVerdictRoutes } from './verdict-routes'
 
 export type BrokerOptions = {
-  readonly listen: { readonly address: string; readonly port: number }
+  readonly listen: Listen
   /** Opened by the caller; closed by the broker when it ends. */
   readonly store: Store
   readonly settings: Settings
@@ -39,6 +41,10 @@ export type BrokerOptions = {
   readonly version: string
   readonly clock: Clock
   readonly log: Logger
+  /** The cluster's current objects, for the web UI. Closed by the caller. */
+  readonly objects?: ObjectFeed | undefined
+  /** Marks the web UI as showing sample data. */
+  readonly isSample?: boolean
 }
 
 export type RunningBroker = {
@@ -47,8 +53,6 @@ export type RunningBroker = {
   readonly stop: () => Promise<void>
 }
 
-/** How long requests that are under way may take when the broker ends. */
-const farewellMs = 10_000
 /** Audits of recorded flows at once. */
 const mostAudits = 2
 
@@ -71,7 +75,16 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       version: options.version,
       allowedOrigins: options.allowedOrigins,
     },
-    (routes) => addRoutes(routes, broker),
+    (routes) => {
+      addRoutes(routes, broker)
+      addUiRoutes(routes, {
+        broker,
+        clock,
+        version: options.version,
+        objects: options.objects,
+        isSample: options.isSample,
+      })
+    },
   )
   app = server
   const port = await openPort(server, options.listen)
@@ -151,36 +164,4 @@ function metricSources({ store, clock }: BrokerOptions, { openStreams, server, f
         else listening.getConnections((error, count) => done(error ? 0 : count))
       }),
   }
-}
-
-async function openPort(app: App, { address, port }: BrokerOptions['listen']): Promise<number> {
-  try {
-    await app.listen({ host: address, port })
-  } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException
-    throw new Failure(
-      'usage.bad-argument',
-      `cannot listen on ${printEndpoint(address, port)}: ${adviceFor(code) ?? message}`,
-      error,
-    )
-  }
-  return (app.server.address() as AddressInfo).port
-}
-
-function adviceFor(code: string | undefined): string | undefined {
-  if (code === 'EADDRINUSE') return 'something listens there already; end it, or choose another port with --listen'
-  if (code === 'EACCES') return 'ports below 1024 need privileges; choose another with --listen'
-  if (code === 'EADDRNOTAVAIL') return 'this machine does not have the address; choose another with --listen'
-  return undefined
-}
-
-async function closeServer(app: App): Promise<void> {
-  const patience = new AbortController()
-  const force = sleep(farewellMs, undefined, { signal: patience.signal, ref: false }).then(
-    () => app.server.closeAllConnections(),
-    () => {},
-  )
-  await app.close()
-  patience.abort()
-  await force
 }

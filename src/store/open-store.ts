@@ -26,6 +26,7 @@ import { deleteService, putService } from './put-service'
 import { readFlows } from './read-flows'
 import { podAt, podByName, podByUid, readExtent, readPods } from './read-pods'
 import { readServices, serviceByAddress, serviceByName } from './read-services'
+import { trafficReads } from './read-traffic'
 import { readVerdicts } from './read-verdicts'
 import { retain } from './retain'
 import type { Store, StorePasses } from './store'
@@ -121,6 +122,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
     serviceByName: (namespace, name) => serviceByName(engine, namespace, name),
     edges: (query, page) => readEdges(engine, query, page),
     verdicts: (query, limit) => readVerdicts(engine, query, limit),
+    traffic: trafficReads(engine),
     audit: {
       objects: () => readAuditObjects(engine),
       put: (objects, how) => putAuditObjects(engine, objects, how),

@@ -14,6 +14,7 @@ import type {
 import type { Instant } from '#flows/instant'
 import type { AgentStore } from './agents/agent-store'
 import type { AuditPassDone, AuditPassSettings, AuditStore, StoredVerdict } from './audit-store'
+import type { TrafficReads } from './read-traffic'
 
 export type { StoredVerdict } from './audit-store'
 
@@ -58,6 +59,7 @@ export type Store = {
   readonly edges: (query: EdgeQuery, page: PageRequest) => Promise<Page<Edge>>
   /** Newest first. */
   readonly verdicts: (query: VerdictQuery, limit: number) => Promise<readonly StoredVerdict[]>
+  readonly traffic: TrafficReads
   readonly audit: AuditStore
   readonly agents: AgentStore
   readonly passes: StorePasses

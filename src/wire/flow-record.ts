@@ -58,11 +58,13 @@ const Captured = Type.Partial(
     service: Type.Unsafe<CalledService | null>({
       type: ['object', 'null'],
       properties: place,
+      required: Object.keys(place),
       description: 'The Service that the client called',
     }),
     backend: Type.Unsafe<FlowBackend | null>({
       type: ['object', 'null'],
-      properties: { ...place, workload: WorkloadRecord },
+      properties: { ...place, address: Type.String(), port: Type.Integer(), workload: WorkloadRecord },
+      required: [...Object.keys(place), 'workload'],
       description: 'The destination after DNAT, if the observing node translated it',
     }),
   }),

@@ -1,0 +1,58 @@
+/** The network map in its three modes. */
+import Type from 'typebox'
+import { Failure } from '#base/failure'
+import { emptyDirectory, indexDirectory } from '#flows/directory'
+import { allowedMap } from '#query/map/allowed-map'
+import type { NetworkMap } from '#query/map/network-map'
+import { observedMap } from '#query/map/observed-map'
+import type { TrafficFilter } from '#store/read-traffic'
+import type { Query } from '#wire/flow-query'
+import { MapRecord } from '#wire/map-record'
+import { Problem } from '#wire/problem'
+import { word } from '#wire/schema-parts'
+import type { App } from '../app'
+import { closedQuery, flowParameters, v1Read } from '../v1-parts'
+import { readTrafficFilter } from './traffic-filter'
+import { requireBroker, requireObjects, type UiBackend } from './ui-backend'
+
+const maxSums = 100_000
+
+export function addMapRoute(app: App, backend: UiBackend): void {
+  const schema = {
+    tags: ['ui'],
+    summary: 'Get the network map: observed traffic, allowed connections, or allowed connections that were not used',
+    querystring: closedQuery({
+      ...flowParameters,
+      mode: Type.Optional(
+        word(
+          ['observed', 'allowed', 'unused'],
+          'Defaults to observed. The other modes filter only by namespace and time',
+        ),
+      ),
+    }),
+    response: { 200: MapRecord, 404: Problem },
+  }
+  app.get('/api/v1/map', { config: v1Read, schema }, async (request, reply) => {
+    const { mode = 'observed', namespace = [], since, until, ...others } = request.query as Query
+    const [unsupported] = mode === 'observed' ? [] : Object.keys(others)
+    if (unsupported !== undefined)
+      throw new Failure('usage.bad-argument', `The ${unsupported} filter works only with mode=observed.`)
+    if (mode === 'allowed') return allowedMap(requireObjects(backend).context, [namespace].flat())
+    const filter = readTrafficFilter({ ...others, namespace, since, until }, requireBroker(backend), reply)
+    if (filter === undefined) return reply
+    const observed = await readObserved(backend, filter)
+    return mode === 'observed' ? observed : allowedMap(requireObjects(backend).context, [namespace].flat(), observed)
+  })
+}
+
+async function readObserved(backend: UiBackend, filter: TrafficFilter): Promise<NetworkMap> {
+  const { sums, isTruncated } = await requireBroker(backend).store.traffic.sums(filter, maxSums)
+  // Reading every pod is slow, and only these peers need a lookup.
+  const needsDirectory = sums.some(
+    ({ peer, detail }) => peer.kind === 'private-network' || (peer.kind === 'service' && detail?.backend === undefined),
+  )
+  const map = observedMap(sums, needsDirectory ? await backend.directory() : indexDirectory(emptyDirectory))
+  return isTruncated
+    ? { ...map, notes: ['Showing only drops and the busiest traffic. Add a filter or narrow the time range.'] }
+    : map
+}

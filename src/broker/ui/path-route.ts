@@ -1,0 +1,36 @@
+/** The path of one packet through the current cluster. */
+import Type from 'typebox'
+import { Failure } from '#base/failure'
+import { describePath } from '#query/map/describe-path'
+import { PathRecord } from '#wire/analysis-record'
+import { Problem } from '#wire/problem'
+import { word } from '#wire/schema-parts'
+import { sendProblem } from '../answer-problem'
+import type { App } from '../app'
+import { closedQuery, v1Read } from '../v1-parts'
+import { requireObjects, type UiBackend } from './ui-backend'
+
+export function addPathRoute(app: App, backend: UiBackend): void {
+  const target = Type.String({ maxLength: 1024, description: 'NS/POD, NS/KIND/NAME, node/NAME, an IP, or internet' })
+  const schema = {
+    tags: ['ui'],
+    summary: 'Compute the path of a packet and its reply',
+    querystring: closedQuery({
+      source: target,
+      to: target,
+      port: Type.Optional(Type.String()),
+      protocol: Type.Optional(word(['TCP', 'UDP', 'SCTP', 'ICMP', 'ICMPv6'], 'Defaults to TCP')),
+    }),
+    response: { 200: PathRecord, 404: Problem },
+  }
+  app.get('/api/v1/path', { config: v1Read, schema }, async ({ query }, reply) => {
+    const { context, manifests } = requireObjects(backend)
+    try {
+      return describePath(context, manifests, query)
+    } catch (error) {
+      if (!(error instanceof Failure) || error.code === 'usage.bad-argument') throw error
+      // Includes a target that may exist among objects that could not be read.
+      return sendProblem(reply, 'not-found', error.message)
+    }
+  })
+}

@@ -1,0 +1,33 @@
+/** A server with only the web UI and its analysis routes, for `portolan ui`. */
+import { printEndpoint } from '#base/ip'
+import type { ObjectFeed } from '#sources/object-feed'
+import { isLoopbackName } from '../access'
+import { buildServer } from '../build-server'
+import { systemClock } from '../clock'
+import type { Logger } from '../log'
+import { closeServer, type Listen, openPort } from '../open-port'
+import { readSettings } from '../settings'
+import { buildTokenBook } from '../tokens'
+import { addUiRoutes } from './ui-routes'
+
+type UiOptions = {
+  readonly listen: Listen
+  readonly objects: ObjectFeed
+  readonly version: string
+  readonly log: Logger
+}
+
+export async function startUi({
+  listen,
+  objects,
+  version,
+  log,
+}: UiOptions): Promise<{ readonly url: string; readonly stop: () => Promise<void> }> {
+  const guard = { tokens: buildTokenBook([]), hostsAllowed: isLoopbackName }
+  const app = await buildServer(
+    { settings: readSettings({}).settings, guard, log, version, allowedOrigins: [] },
+    (routes) => addUiRoutes(routes, { objects, version, clock: systemClock }),
+  )
+  const port = await openPort(app, listen)
+  return { url: `http://${printEndpoint(listen.address, port)}`, stop: () => closeServer(app) }
+}

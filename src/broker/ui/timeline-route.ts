@@ -1,0 +1,38 @@
+/** Connection counts over time, for the histogram. */
+import { printInstant } from '#flows/instant'
+import { TimelineRecord } from '#wire/map-record'
+import type { App } from '../app'
+import type { Broker } from '../broker'
+import { closedQuery, flowParameters, v1Read } from '../v1-parts'
+import { microsPerHour, readTrafficFilter } from './traffic-filter'
+
+const targetBuckets = 30
+
+export function addTimelineRoute(app: App, broker: Broker): void {
+  const schema = {
+    tags: ['ui'],
+    summary: 'Count connections in buckets of whole hours',
+    querystring: closedQuery(flowParameters),
+    response: { 200: TimelineRecord },
+  }
+  app.get('/api/v1/timeline', { config: v1Read, schema }, async (request, reply) => {
+    const filter = readTrafficFilter(request.query, broker, reply)
+    if (filter === undefined) return reply
+    const end = Math.min(filter.until, broker.clock.now() + 1)
+    const width = Math.max(1, Math.ceil((end - filter.since) / microsPerHour / targetBuckets)) * microsPerHour
+    const start = Math.floor(filter.since / width) * width
+    const buckets = Array.from({ length: Math.ceil((end - start) / width) }, (_, index) => ({
+      since: printInstant(start + index * width),
+      until: printInstant(start + (index + 1) * width),
+      connections: 0,
+      dropped: 0,
+    }))
+    for (const { hour, connections, dropped } of await broker.store.traffic.hours({ ...filter, since: start })) {
+      const bucket = buckets[Math.floor((hour - start) / width)]
+      if (bucket === undefined) continue
+      bucket.connections += connections
+      bucket.dropped += dropped
+    }
+    return { buckets }
+  })
+}

@@ -1,0 +1,15 @@
+/** The flow filter of a UI request. The time range defaults to the last 24 hours. */
+import type { FastifyReply } from 'fastify'
+import type { TrafficFilter } from '#store/read-traffic'
+import type { Broker } from '../broker'
+import { readFlowFilter } from '../v1-parts'
+
+export const microsPerHour = 3_600_000_000
+
+/** Undefined if the query was rejected. */
+export function readTrafficFilter(query: unknown, broker: Broker, reply: FastifyReply): TrafficFilter | undefined {
+  const filter = readFlowFilter(query, broker, reply)
+  const now = broker.clock.now()
+  // An open range includes flows from a node whose clock is ahead.
+  return filter && { since: (filter.until ?? now) - 24 * microsPerHour, until: now + microsPerHour, ...filter }
+}

@@ -1,0 +1,61 @@
+/** What the UI routes read: the current objects, and the broker's store if there is one. */
+import { Failure } from '#base/failure'
+import { type Directory, type DirectoryIndex, emptyDirectory, indexDirectory, joinDirectories } from '#flows/directory'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import type { RawObject } from '#manifests/text/raw-object'
+import { type Context, createContext } from '#query/context'
+import type { ObjectFeed, ObjectSnapshot } from '#sources/object-feed'
+import type { Broker } from '../broker'
+import type { Clock } from '../clock'
+import { rememberedDirectory } from '../store-directory'
+
+export type UiParts = {
+  readonly version: string
+  readonly clock: Clock
+  /** Absent in `portolan ui`. */
+  readonly broker?: Broker
+  readonly objects?: ObjectFeed | undefined
+  readonly isSample?: boolean | undefined
+}
+
+export type CurrentObjects = { readonly context: Context; readonly manifests: readonly RawObject[] }
+
+export type UiBackend = UiParts & {
+  /** An empty cluster if the server has no objects. */
+  readonly current: () => CurrentObjects
+  /** The objects, joined with the pods and Services in the store. */
+  readonly directory: () => Promise<DirectoryIndex>
+}
+
+export function createUiBackend(parts: UiParts): UiBackend {
+  const stored = parts.broker && rememberedDirectory(parts.broker.store, parts.clock)
+  const analyzed = keepLast((snapshot: ObjectSnapshot | undefined) => ({
+    context: createContext(snapshot ?? {}),
+    manifests: snapshot?.manifests ?? [],
+  }))
+  const joined = keepLast(({ cluster }: Context, known: Directory) =>
+    indexDirectory(joinDirectories(directoryOfCluster(cluster), known)),
+  )
+  const current = (): CurrentObjects => analyzed(parts.objects?.read())
+  return { ...parts, current, directory: async () => joined(current().context, (await stored?.()) ?? emptyDirectory) }
+}
+
+export function requireObjects(backend: UiBackend): CurrentObjects {
+  if (backend.objects !== undefined) return backend.current()
+  throw new Failure('usage.not-found', 'This broker has no cluster objects. Start it with --watch-cluster or --from.')
+}
+
+export function requireBroker({ broker }: UiBackend): Broker {
+  if (broker !== undefined) return broker
+  throw new Failure('usage.not-found', 'portolan ui has no recorded flows. Open the UI of a broker instead.')
+}
+
+/** Recomputes only when an argument is a different object. */
+function keepLast<Args extends readonly unknown[], Value>(compute: (...args: Args) => Value): (...args: Args) => Value {
+  let last: { readonly args: Args; readonly value: Value } | undefined
+  return (...args) => {
+    if (last === undefined || last.args.some((one, index) => one !== args[index]))
+      last = { args, value: compute(...args) }
+    return last.value
+  }
+}

@@ -1,0 +1,54 @@
+/** Reads the flows behind a workload's policy, and keeps them briefly so that an edit needs no database query. */
+import type { FastifyReply } from 'fastify'
+import { Failure } from '#base/failure'
+import type { FlowFilter } from '#flows/filter'
+import type { StoredFlow } from '#flows/flow'
+import { prepareFlows, type RecordedFlows } from '#query/builder/review-policy'
+import type { Broker } from '../broker'
+import { readTrafficFilter } from './traffic-filter'
+import type { UiBackend } from './ui-backend'
+
+type Selection = { readonly target: string; readonly since?: string; readonly until?: string }
+
+/** Returns undefined if the query was rejected. */
+type Reader = (
+  selection: Selection,
+  reply: FastifyReply,
+  options: { readonly isFresh: boolean },
+) => Promise<RecordedFlows | undefined>
+
+const keepMicros = 120_000_000
+const maxEntries = 4
+const maxFlows = 100_000
+
+export function workloadFlowReader(backend: UiBackend, broker: Broker): Reader {
+  const cache = new Map<string, { readonly expires: number; readonly recorded: RecordedFlows }>()
+  return async ({ target, since, until }, reply, { isFresh }) => {
+    // The whole namespace: clients record the Service and not the workload, and an edited selector can match other pods.
+    const filter = readTrafficFilter({ namespace: target.split('/')[0], since, until }, broker, reply)
+    if (filter === undefined) return undefined
+    // The key has every filter term, so callers with different filters never share an entry.
+    const key = JSON.stringify([filter.terms, since, until])
+    const now = broker.clock.now()
+    const cached = cache.get(key)
+    if (!isFresh && cached !== undefined && cached.expires > now) return cached.recorded
+    const recorded = prepareFlows(await readAll(broker, filter), await backend.directory())
+    for (const [other, { expires }] of cache) if (expires <= now || cache.size >= maxEntries) cache.delete(other)
+    cache.set(key, { expires: now + keepMicros, recorded })
+    return recorded
+  }
+}
+
+/** A policy from only some of the flows would block real traffic, so too many flows are an error. */
+async function readAll({ store }: Broker, filter: FlowFilter): Promise<readonly StoredFlow[]> {
+  const flows: StoredFlow[] = []
+  for await (const page of store.streamConnections(filter)) {
+    for (const flow of page) flows.push(flow)
+    if (flows.length > maxFlows)
+      throw new Failure(
+        'usage.bad-argument',
+        `This namespace has more than ${maxFlows} flows in the time range. Narrow the range, or use portolan generate.`,
+      )
+  }
+  return flows
+}

@@ -1,0 +1,163 @@
+/** Sums the flows that match a filter: by workload for the map, and by hour for the histogram. */
+import type { FlowFilter } from '#flows/filter'
+import type { Instant } from '#flows/instant'
+import type { TrafficEnd, TrafficSum } from '#query/map/observed-map'
+import { Conditions } from './conditions'
+import type { Session } from './engine'
+import { addFilter } from './filter-sql'
+
+export type TrafficFilter = Required<FlowFilter>
+export type TrafficSums = { readonly sums: readonly TrafficSum[]; readonly isTruncated: boolean }
+export type TrafficHour = { readonly hour: Instant; readonly connections: number; readonly dropped: number }
+
+export type TrafficReads = {
+  /** Dropped traffic first, then the busiest. */
+  readonly sums: (filter: TrafficFilter, limit: number) => Promise<TrafficSums>
+  readonly hours: (filter: TrafficFilter) => Promise<readonly TrafficHour[]>
+}
+
+export function trafficReads(session: Session): TrafficReads {
+  return { sums: (filter, limit) => readSums(session, filter, limit), hours: (filter) => readHours(session, filter) }
+}
+
+/** The key of the hourly rollup, from a flow row. */
+const edgeKey = `f.day, f.pod_end, f.peer_end, f.direction = 'INGRESS' as is_ingress, f.protocol,
+  coalesce(case f.direction when 'INGRESS' then f.own_port else f.peer_port end, 0) as port, f.decision`
+const isSameEdge = `e.day = g.day and e.is_ingress = g.is_ingress and e.protocol = g.protocol and e.port = g.port and e.decision = g.decision
+  and e.from_end = case when g.is_ingress then g.peer_end else g.pod_end end
+  and e.to_end = case when g.is_ingress then g.pod_end else g.peer_end end`
+const hourStart = `((e.day + (slot - 1) * interval '1 hour') at time zone 'UTC')`
+
+type Text = string | null
+type EndRow = readonly [
+  id: number,
+  kind: TrafficEnd['kind'],
+  namespace: Text,
+  workloadKind: Text,
+  workloadName: Text,
+  name: Text,
+]
+type SumRow = readonly [
+  own: number | null,
+  ownName: Text,
+  peer: number | null,
+  ownAddresses: Text[],
+  peerAddresses: Text[],
+  isIngress: boolean,
+  protocol: string,
+  port: number,
+  isDropped: boolean,
+  connections: number,
+  bytes: number | null,
+  detail: TrafficSum['detail'],
+]
+
+/**
+ * A flow row covers a whole UTC day. If it reaches beyond the time range, its counters are scaled by the share of its
+ * edge's hourly counts inside the range. One JSON value is much faster to decode than thousands of rows.
+ */
+async function readSums(session: Session, filter: TrafficFilter, limit: number): Promise<TrafficSums> {
+  const conditions = new Conditions()
+  addFilter(conditions, filter)
+  const [since, until] = [conditions.instant(filter.since), conditions.instant(filter.until)]
+  const { rows } = await session.query<{ readonly sums: Text; readonly ends: Text; readonly total: number }>({
+    text: `with grouped as (
+        select ${edgeKey},
+          case when f.pod_end is null then coalesce(f.pod_namespace, '') || '/' || f.pod_name end as own_name,
+          case when f.peer_kind is null and (f.peer_range <> 'internet' or f.peer_outcome = 'rejected') then f.peer_ip end,
+          f.detail - '{node,failure,rule}'::text[] as detail,
+          array_agg(f.pod_ip) as own_ips, array_agg(f.peer_ip) as peer_ips,
+          sum(f.hits)::float8 as hits, sum(f.bytes)::float8 as bytes, min(f.first_seen) as first, max(f.last_seen) as last
+        from flows f ${conditions.where} group by 1, 2, 3, 4, 5, 6, 7, 8, 9, 10
+        order by f.decision = 'DROP' desc, hits desc limit ${conditions.parameter(limit)}::int4
+      ), scaled as materialized (
+        select g.*, case when first >= ${since} and last < ${until} then 1 else coalesce((
+          select coalesce(sum(e.hits_by_hour[slot]) filter (where ${hourStart} > ${since} - interval '1 hour' and ${hourStart} < ${until}), 0)
+            / nullif(sum(e.hits_by_hour[slot]) filter (where ${hourStart} > first - interval '1 hour' and ${hourStart} <= last), 0)::float8
+          from edges e, generate_subscripts(e.hits_by_hour, 1) slot where ${isSameEdge}
+        ), 1) end as share from grouped g
+      )
+      select (
+        select json_agg(json_build_array(pod_end, own_name, peer_end, ${distinct('own_ips')}, ${distinct('peer_ips')}, is_ingress, protocol, port,
+          decision = 'DROP', greatest(1, round(hits * least(1, share))), round(bytes * least(1, share)), detail))::text
+        from scaled where share > 0 or first >= ${since} or last < ${until}
+      ) as sums, (
+        select json_agg(json_build_array(end_id, kind, namespace, workload_kind, workload_name, name))::text
+        from edge_ends where end_id in (select pod_end from scaled union select peer_end from scaled)
+      ) as ends, (select count(*)::int4 from scaled) as total`,
+    values: conditions.values,
+  })
+  const [row] = rows
+  return {
+    sums: parseSums(JSON.parse(row?.sums ?? '[]'), JSON.parse(row?.ends ?? '[]')),
+    isTruncated: row?.total === limit,
+  }
+}
+
+const distinct = (list: string): string =>
+  `case when cardinality(${list}) <= 20 then ${list} else array(select distinct unnest(${list}) limit 20) end`
+
+function parseSums(sums: readonly SumRow[], endRows: readonly EndRow[]): readonly TrafficSum[] {
+  const ends = new Map<number | null, TrafficEnd>(
+    endRows.map(([id, kind, namespace, workloadKind, workloadName, name]) => [
+      id,
+      {
+        kind,
+        namespace,
+        workload: workloadKind && workloadName ? { kind: workloadKind, name: workloadName } : null,
+        name,
+      },
+    ]),
+  )
+  return sums.map(
+    ([own, ownName, peer, ownIps, peerIps, isIngress, protocol, port, isDropped, connections, bytes, detail]) => ({
+      own: ends.get(own) ?? unreportedPod(ownName ?? ''),
+      peer: ends.get(peer) ?? { kind: 'unattributed', namespace: null, workload: null, name: null },
+      ownAddresses: ownIps.filter((ip) => ip !== null),
+      peerAddresses: peerIps.filter((ip) => ip !== null),
+      isIngress,
+      protocol,
+      port,
+      isDropped,
+      connections,
+      bytes,
+      detail,
+    }),
+  )
+}
+
+function unreportedPod(key: string): TrafficEnd {
+  const [namespace, ...name] = key.split('/')
+  return { kind: 'pod', namespace: namespace || null, workload: null, name: name.join('/') }
+}
+
+/**
+ * Spreads the matching flows over the hours of their edges. Both ends can report a connection between pods, so each
+ * hour takes the larger of the two sides and adds the traffic with outside peers.
+ */
+async function readHours(session: Session, filter: TrafficFilter): Promise<readonly TrafficHour[]> {
+  const conditions = new Conditions()
+  addFilter(conditions, filter)
+  const total = (where: string): string => {
+    const sum = (side: string): string => `coalesce(sum(hits) filter (where ${where} and ${side}), 0)`
+    return `round(greatest(${sum('is_inside and is_ingress')}, ${sum('is_inside and not is_ingress')}) + ${sum('not is_inside')})::int8`
+  }
+  const { rows } = await session.query<TrafficHour>({
+    text: `with grouped as (
+        select ${edgeKey}, coalesce(f.peer_kind in ('pod', 'service'), false) as is_inside, sum(f.hits)::float8 as hits,
+          min(f.first_seen) as first, max(f.last_seen) as last
+        from flows f ${conditions.where} group by 1, 2, 3, 4, 5, 6, 7, 8
+      ), spread as (
+        select coalesce(h.hour, date_trunc('hour', last, 'UTC')) as hour, g.hits * coalesce(h.share, 1) as hits, is_inside, is_ingress, decision
+        from grouped g left join lateral (
+          select ${hourStart} as hour, e.hits_by_hour[slot]::float8 / sum(e.hits_by_hour[slot]) over () as share
+          from edges e, generate_subscripts(e.hits_by_hour, 1) slot
+          where first < date_trunc('hour', last, 'UTC') and ${isSameEdge} and e.hits_by_hour[slot] > 0
+            and ${hourStart} > first - interval '1 hour' and ${hourStart} <= last
+        ) h on true
+      )
+      select hour, ${total('true')} as connections, ${total(`decision = 'DROP'`)} as dropped from spread group by hour`,
+    values: conditions.values,
+  })
+  return rows
+}

@@ -1,0 +1,55 @@
+/** Responses behind the web UI's frame, map and histogram. */
+import Type, { type Static } from 'typebox'
+import { nullableText, word } from './schema-parts'
+
+export const ServerRecord = Type.Object({
+  version: Type.String(),
+  hasFlows: Type.Boolean({ description: 'False for `portolan ui`, which has no database' }),
+  hasObjects: Type.Boolean({ description: 'Whether the server reads policies, Services and nodes' }),
+  isSample: Type.Boolean({ description: 'True for the demo' }),
+  source: nullableText('The cluster or files that the objects come from'),
+  warning: nullableText('Why the objects may be incomplete or outdated'),
+})
+
+const MapNode = Type.Object({
+  id: Type.String(),
+  kind: word(['workload', 'pod', 'service', 'node', 'external', 'unattributed'], 'The type of peer'),
+  namespace: nullableText('Null for nodes and for peers outside the cluster'),
+  name: Type.String(),
+  detail: Type.String({ description: 'The Kubernetes kind, or a short description' }),
+  addresses: Type.Array(Type.String(), { description: 'Up to 20 IP addresses' }),
+})
+
+const MapEdge = Type.Object({
+  from: Type.String(),
+  to: Type.String(),
+  port: Type.String({ description: '5432/TCP, a range, or "all ports"' }),
+  verdict: word(['allowed', 'dropped', 'mixed', 'unused', 'unknown'], 'mixed: some connections were dropped'),
+  connections: Type.Integer({ description: 'A connection that both ends reported counts once' }),
+  dropped: Type.Integer(),
+  bytes: Type.Union([Type.Number(), Type.Null()]),
+  service: Type.Optional(Type.String({ description: 'The node ID of the Service that the client called' })),
+  serviceAddress: Type.Optional(Type.String({ description: 'Set when the flows name only the Service IP' })),
+})
+
+export const MapRecord = Type.Object({
+  nodes: Type.Array(MapNode),
+  edges: Type.Array(MapEdge),
+  notes: Type.Array(Type.String(), { description: 'Reasons why the map may be incomplete' }),
+})
+
+export const TimelineRecord = Type.Object({
+  buckets: Type.Array(
+    Type.Object({ since: Type.String(), until: Type.String(), connections: Type.Integer(), dropped: Type.Integer() }),
+  ),
+})
+
+export const TargetList = Type.Object({
+  workloads: Type.Array(Type.String(), { description: 'NAMESPACE/KIND/NAME' }),
+  services: Type.Array(Type.String(), { description: 'NAMESPACE/svc/NAME:PORT' }),
+  nodes: Type.Array(Type.String(), { description: 'node/NAME' }),
+})
+
+export type ServerRecord = Static<typeof ServerRecord>
+export type TimelineRecord = Static<typeof TimelineRecord>
+export type TargetList = Static<typeof TargetList>
