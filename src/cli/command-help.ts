@@ -24,6 +24,7 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
     'portolan resolv-conf --pod shop/client --from samples/shop',
     'portolan resolv-conf -n shop --context staging',
   ],
+  ui: ['portolan ui --from samples/demo', 'portolan ui --context staging'],
   broker: ['portolan broker --data flows', 'portolan broker --database postgres://portolan@db/flows'],
   flows: [
     'portolan flows --to-namespace shop --not verdict=ALLOW --since 1h',

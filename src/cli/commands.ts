@@ -15,6 +15,7 @@ const commands: readonly CommandEntry[] = [
   { name: 'maps', load: async () => (await import('./maps/maps')).addMaps },
   { name: 'path', load: async () => (await import('./path/path')).addPath },
   { name: 'generate', load: async () => (await import('./generate/generate')).addGenerate },
+  { name: 'ui', load: async () => (await import('./ui/ui')).addUi },
   { name: 'broker', load: async () => (await import('./broker/broker')).addBroker },
   { name: 'flows', load: async () => (await import('./broker/flows')).addFlows },
   { name: 'who', load: async () => (await import('./broker/who')).addWho },

@@ -120,9 +120,9 @@ test('nothing is left of it where nobody reads on', async () => {
   rmSync(folder, { recursive: true, force: true })
 }, 120_000)
 
-test('without --once it stays up until it is interrupted, and tells where', async () => {
+test('--tour prints the broker URL and runs until it is interrupted', async () => {
   buildProgram()
-  const { child, ended } = startDemo(['--listen', '127.0.0.1:0'])
+  const { child, ended } = startDemo(['--tour', '--listen', '127.0.0.1:0'])
   const stop = (): void => void child.kill('SIGKILL')
   process.once('exit', stop)
   const url = await new Promise<string>((done, fail) => {

@@ -3,21 +3,26 @@ import { dirname, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Failure } from '#base/failure'
-import { parseEndpoint, printIp } from '#base/ip'
 import { systemClock } from '#broker/clock'
 import { hidePasswords, type Logger, type LogLevel, openLog } from '#broker/log'
 import { type GivenFlags, numberSettings, readSettings, type SettingName, type Settings } from '#broker/settings'
 import { refuseOpenDoor, startBroker } from '#broker/start-broker'
 import { buildTokenBook, type GivenToken, type Scope, tokenFlags, tokensOfEnvironment } from '#broker/tokens'
+import type { ObjectFeed } from '#sources/object-feed'
 import { openStore, type StoreOptions } from '#store/open-store'
 import type { Store } from '#store/store'
 import type { CommandContext, ExitCode } from '../command'
+import { meansCluster, type ObjectFlags } from '../input/read-inputs-objects'
 import { requireFolder } from '../input/require-folder'
 import type { Io } from '../io'
+import { addFromOption } from '../options'
+import { openFeed } from '../ui/open-feed'
 import { version } from '../version'
 import { readToken } from './read-token'
+import { interruption, parseListen } from './serving'
 
-type BrokerFlags = {
+type BrokerFlags = ObjectFlags & {
+  readonly watchCluster?: true
   readonly listen: string
   readonly data?: string
   readonly database?: string
@@ -39,6 +44,10 @@ export function addBroker(program: Command, { io, end }: CommandContext): void {
     .option('--database <url>', 'postgres://… instead; other users see it in ps, DATABASE_URL they do not')
     .option('--insecure', 'listen beyond this machine although no token is set')
     .option('--allow-origin <origin>', 'a web page of this origin may read answers, * is any; may repeat', gather)
+  addFromOption(command)
+    .option('--watch-cluster', 'Watch policies, Services, pods and nodes for the web UI')
+    .option('--kubeconfig <file>', 'Kubeconfig of the cluster to watch (implies --watch-cluster)')
+    .option('--context <name>', 'Kubeconfig context to watch (implies --watch-cluster)')
   for (const scope of scopes) {
     command
       .option(`--token-${scope} <token>`, `a token that may ${doings[scope]}; other users see it in ps`)
@@ -55,7 +64,12 @@ export function addBroker(program: Command, { io, end }: CommandContext): void {
         .default('info'),
     )
     .action(async (flags: BrokerFlags) => {
-      end(await runBroker(io, flags))
+      const objects = await openObjects(io, flags)
+      try {
+        end(await runBroker(io, flags, objects))
+      } finally {
+        objects?.close()
+      }
     })
 }
 
@@ -74,7 +88,16 @@ function asNumber(text: string): string {
   throw new InvalidArgumentError(`"${text}" is no whole number.`)
 }
 
-async function runBroker(io: Io, flags: BrokerFlags): Promise<ExitCode> {
+async function openObjects(io: Io, flags: BrokerFlags): Promise<ObjectFeed | undefined> {
+  if (flags.from !== undefined && flags.watchCluster === true) {
+    throw new Failure('usage.bad-argument', '--from and --watch-cluster cannot be combined; remove one of them')
+  }
+  const isWanted = flags.from !== undefined || flags.watchCluster === true || meansCluster(flags)
+  // Ingest must not depend on the API server.
+  return isWanted ? openFeed(io, flags, { waits: false }) : undefined
+}
+
+async function runBroker(io: Io, flags: BrokerFlags, objects: ObjectFeed | undefined): Promise<ExitCode> {
   const listen = parseListen(flags.listen)
   const log = openLog(io.err, flags.logLevel)
   const { settings, warnings } = readSettings(process.env, flagsOf(flags))
@@ -88,6 +111,7 @@ async function runBroker(io: Io, flags: BrokerFlags): Promise<ExitCode> {
     const broker = await startBroker({
       listen,
       store,
+      objects,
       settings,
       tokens,
       isInsecure: flags.insecure === true,
@@ -107,15 +131,6 @@ async function runBroker(io: Io, flags: BrokerFlags): Promise<ExitCode> {
     await store.close()
     throw error
   }
-}
-
-function parseListen(text: string): { readonly address: string; readonly port: number } {
-  const parsed = parseEndpoint(text.replace(/^localhost:/, '127.0.0.1:'))
-  if (parsed?.port !== undefined) return { address: printIp(parsed.ip), port: parsed.port }
-  throw new Failure(
-    'usage.bad-argument',
-    `--listen ${text}: write IP:PORT such as 127.0.0.1:8090, or [IP]:PORT for IPv6`,
-  )
 }
 
 function flagsOf(flags: BrokerFlags): GivenFlags {
@@ -184,10 +199,4 @@ async function openPatiently({ options, name }: Place, log: Logger): Promise<Sto
 function startLine(url: string, { name }: Place, { engine }: Store): string {
   const kind = engine === 'postgres' ? 'PostgreSQL ' : ''
   return `portolan broker ${version} answers on ${url} (API at ${url}/docs); database: ${kind}${name}\n`
-}
-
-function interruption(): Promise<string> {
-  return new Promise((done) => {
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => done(signal))
-  })
 }

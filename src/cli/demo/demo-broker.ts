@@ -2,8 +2,9 @@
 import { Failure } from '#base/failure'
 import { type Clock, systemClock } from '#broker/clock'
 import { openLog } from '#broker/log'
+import { orFreePort } from '#broker/open-port'
 import { readSettings, type Settings } from '#broker/settings'
-import { type RunningBroker, startBroker } from '#broker/start-broker'
+import { type BrokerOptions, type RunningBroker, startBroker } from '#broker/start-broker'
 import { buildTokenBook } from '#broker/tokens'
 import { type Instant, parseInstant } from '#flows/instant'
 import { openStore } from '#store/open-store'
@@ -48,7 +49,7 @@ export async function startDemoBroker(io: Io, options: DemoBrokerOptions): Promi
   const clock = playedClock()
   const store = await openStore({ data: options.data })
   try {
-    const broker = await startOn(io, { store, clock }, options)
+    const broker = await startOn(io, { store, clock, isSample: true }, options)
     return {
       url: broker.url,
       play: (messages) => playDay({ store, clock, url: broker.url }, messages),
@@ -62,7 +63,11 @@ export async function startDemoBroker(io: Io, options: DemoBrokerOptions): Promi
 
 type Parts = { readonly store: Store; readonly clock: PlayedClock }
 
-async function startOn(io: Io, parts: Parts, { listen, mayMove }: DemoBrokerOptions): Promise<RunningBroker> {
+export function startOn(
+  io: Io,
+  parts: Pick<BrokerOptions, 'store' | 'clock' | 'objects' | 'isSample'>,
+  { listen, mayMove }: DemoBrokerOptions,
+): Promise<RunningBroker> {
   const start = (port: number): Promise<RunningBroker> =>
     startBroker({
       ...parts,
@@ -74,12 +79,7 @@ async function startOn(io: Io, parts: Parts, { listen, mayMove }: DemoBrokerOpti
       version,
       log: openLog(io.err, 'error'),
     })
-  try {
-    return await start(listen.port)
-  } catch (error) {
-    if (mayMove && error instanceof Failure && /EADDRINUSE/.test(String(error.cause))) return start(0)
-    throw error
-  }
+  return mayMove ? orFreePort(listen.port, start) : start(listen.port)
 }
 
 type Player = Parts & { readonly url: string }

@@ -1,4 +1,5 @@
-/** `portolan demo`: a guided tour over the sample cluster, then a recorded day of it in a broker that stays up. */
+/** `portolan demo`: the web UI with sample data, or a command-line tour of a sample cluster and its recorded day. */
+
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
@@ -11,6 +12,7 @@ import { reasonOf } from '#sources/system-error'
 import { EdgeRecord } from '#wire/edge-record'
 import { listPage } from '#wire/schema-parts'
 import { openClient } from '../broker/broker-client'
+import { interruption } from '../broker/serving'
 import { type Captured, capture } from '../capture'
 import type { CommandContext } from '../command'
 import { requireFolder } from '../input/require-folder'
@@ -21,16 +23,18 @@ import { day, recordedDay } from './demo-day'
 import { edgeTable } from './demo-edges'
 import { command, heading, indent, type Names, type Show, showStop, wordsOf } from './demo-stop'
 import { clusterCidr, recordedTour, tour } from './demo-tour'
+import { runLiveDemo } from './live-demo'
 
-type DemoFlags = { readonly once?: true; readonly listen?: string; readonly data?: string }
+type DemoFlags = { readonly tour?: true; readonly once?: true; readonly listen?: string; readonly data?: string }
 
 const usualListen = '127.0.0.1:8090'
 
 export function addDemo(program: Command, context: CommandContext): void {
   program
     .command('demo')
-    .description('a guided tour over a sample cluster, then a recorded day of it in a broker that stays up')
-    .option('--once', 'end after the tour; the broker takes a free port')
+    .description('Run the web UI with a sample cluster and simulated traffic')
+    .option('--tour', 'Print a command-line tour instead, and keep its broker running')
+    .option('--once', 'Print the tour and exit')
     .option('--listen <ip:port>', `where the broker listens (default: ${usualListen}, or a free port)`)
     .option('--data <dir>', 'directory of the broker’s database, which is kept (default: one that is removed)')
     .action(async (flags: DemoFlags) => {
@@ -42,7 +46,9 @@ export function addDemo(program: Command, context: CommandContext): void {
       // Who reads the output may have gone: then the program ends where it stands.
       process.once('exit', remove)
       try {
-        await runDemo(context, { ...listen, folder, data: flags.data ?? join(folder, 'data'), interrupted })
+        const demo = { ...listen, folder, data: flags.data ?? join(folder, 'data'), interrupted }
+        if (interrupted === undefined || flags.tour === true) await runDemo(context, demo)
+        else await runLiveDemo(context.io, demo, interrupted)
       } finally {
         process.off('exit', remove)
         remove()
@@ -84,7 +90,7 @@ function listenOf({ once, listen }: DemoFlags): Pick<DemoBrokerOptions, 'listen'
 type Demo = DemoBrokerOptions & {
   readonly folder: string
   /** Absent: the demo ends by itself. */
-  readonly interrupted: Promise<void> | undefined
+  readonly interrupted: Promise<unknown> | undefined
 }
 
 async function runDemo({ io, runOn }: CommandContext, demo: Demo): Promise<void> {
@@ -171,10 +177,4 @@ ${broker}
   portolan trace     --ruleset node.save --all       (node.save is iptables-save of a node)
   portolan broker    --data flows                    (agents report to it: docs/broker.md)
 `
-}
-
-function interruption(): Promise<void> {
-  return new Promise((done) => {
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => done())
-  })
 }

@@ -1,0 +1,62 @@
+/** The default demo: a broker with a sample cluster and simulated traffic, for the web UI. */
+import { systemClock } from '#broker/clock'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { feedFromFiles } from '#sources/object-feed'
+import { openStore } from '#store/open-store'
+import type { AgentState } from '#wire/agent-report'
+import type { Io } from '../io'
+import { sampleFolder } from '../sample-folder'
+import { version } from '../version'
+import { type DemoBrokerOptions, startOn } from './demo-broker'
+import { playSample } from './play-sample'
+
+export async function runLiveDemo(io: Io, options: DemoBrokerOptions, interrupted: Promise<unknown>): Promise<void> {
+  const cleanups: (() => unknown)[] = []
+  try {
+    const objects = await feedFromFiles([sampleFolder('demo')])
+    cleanups.push(objects.close)
+    const store = await openStore({ data: options.data })
+    cleanups.push(store.close)
+    const broker = await startOn(io, { store, clock: systemClock, objects, isSample: true }, options)
+    cleanups.push(broker.stop)
+    const directory = directoryOfCluster(objects.read().cluster)
+    const traffic = await playSample(store, directory, async () => {
+      for (const { name } of directory.nodes)
+        await reportAgent(broker.url, name, directory.pods.filter(({ nodeName }) => nodeName === name).length)
+    })
+    cleanups.push(traffic.stop)
+    io.out(`Portolan is running with sample data. Open the network map:
+
+  ${broker.url}/
+
+Select "db" to see its callers and build its policy, or the red edge to see why it is dropped.
+For the command-line tour, run: portolan demo --tour
+Press Ctrl-C to stop.
+`)
+    await interrupted
+  } finally {
+    for (const cleanup of cleanups.reverse()) await cleanup()
+  }
+}
+
+async function reportAgent(url: string, node: string, pods: number): Promise<void> {
+  const state: AgentState = {
+    version,
+    source: 'bpf',
+    mode: 'enforce',
+    pods,
+    interfaces: pods,
+    queuedReports: 0,
+    lost: {},
+    problems: [],
+  }
+  const request = {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json' },
+    body: JSON.stringify({ clockOffset: 0, state }),
+  }
+  // The next tick repeats a report that fails, for example after the machine slept.
+  await fetch(`${url}/api/v1/agents/${node}/reports`, request)
+    .then((response) => response.arrayBuffer())
+    .catch(() => undefined)
+}

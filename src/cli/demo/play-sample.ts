@@ -1,0 +1,106 @@
+/** Fills a store with one day of sample traffic that ends now, and keeps adding to it. */
+import { repeat, systemClock } from '#broker/clock'
+import type { Directory } from '#flows/directory'
+import type { Instant } from '#flows/instant'
+import type { Store } from '#store/store'
+import { flowAt, flowsOf, type SamplePod } from './sample-traffic'
+
+const second = 1e6
+const minute = 60 * second
+const hour = 60 * minute
+const tickSeconds = 2
+/** Backup pods use this IP first. An unreported pod has it next, and then analytics/report. */
+const recycledAddress = '10.244.1.31'
+const reportAgeHours = 5
+
+type Player = { readonly store: Store; readonly directory: Directory }
+
+/** `everyTick` runs beside each batch of live flows. */
+export async function playSample(
+  store: Store,
+  all: Directory,
+  everyTick: () => Promise<void>,
+): Promise<{ readonly stop: () => Promise<void> }> {
+  const directory = { ...all, pods: all.pods.filter(({ addresses }) => addresses.length > 0) }
+  const player = { store, directory }
+  // A kept database already has the history.
+  if ((await store.serviceByName('payments', 'gateway')) === undefined) await playHistory(player, systemClock.now())
+  let lastBackup = systemClock.now() - 45 * second
+  await everyTick()
+  return repeat(systemClock, { firstAfterMs: 0, thenEveryMs: tickSeconds * 1000 }, async () => {
+    const now = systemClock.now()
+    const count = (perHour: number): number => Math.floor((perHour * tickSeconds) / 3600 + Math.random())
+    await store.ingest({ rows: directory.pods.flatMap((pod) => flowsOf(pod, directory, { time: now, count })), now })
+    await everyTick()
+    if (now - lastBackup < minute) return
+    lastBackup = now
+    await runBackup(player, '10.244.1.30', now - 3 * second)
+  })
+}
+
+async function playHistory(player: Player, now: Instant): Promise<void> {
+  const { store, directory } = player
+  const start = now - 25 * hour
+  for (const { namespace, name, addresses, selector, ports } of directory.services) {
+    const clusterIps = addresses.map((address) => ({ address, kind: 'cluster' as const }))
+    await store.putService(
+      {
+        namespace,
+        name,
+        selector,
+        addresses: clusterIps,
+        isComplete: true,
+        createdAt: start,
+        record: { spec: { selector, ports } },
+      },
+      start,
+    )
+  }
+  const running = directory.pods.filter(({ addresses }) => !addresses.includes(recycledAddress))
+  for (const pod of running) await startPod(store, pod, start)
+  for (let age = 24; age >= 0; age--) {
+    const time = now - age * hour - second
+    if (age % 4 === 3)
+      await runBackup(player, age > reportAgeHours ? recycledAddress : '10.244.1.30', time - 10 * minute)
+    if (age === reportAgeHours) await recycleAddress(player, time)
+    const load =
+      (0.85 + 0.4 * Math.cos((age - 3) / 3.8) + 0.06 * Math.sin(age * 5)) * (age === 0 ? (now % hour) / hour : 1)
+    const count = (perHour: number): number => Math.ceil(perHour * load)
+    const pods = age > reportAgeHours ? running : directory.pods
+    await store.ingest({ rows: pods.flatMap((pod) => flowsOf(pod, directory, { time, count })), now: time })
+  }
+  await store.passes.foldEdges(now)
+}
+
+async function recycleAddress({ store, directory: { pods } }: Player, now: Instant): Promise<void> {
+  for (const pod of pods.filter(({ addresses }) => addresses.includes(recycledAddress)))
+    await startPod(store, pod, now - minute)
+  const sample = { peer: recycledAddress, port: 5432, hits: 3, time: now - 40 * minute }
+  await store.ingest({
+    rows: pods.filter(({ name }) => name === 'db-0').map((pod) => flowAt(pod, 'INGRESS', sample)),
+    now,
+  })
+}
+
+async function runBackup({ store, directory }: Player, address: string, start: Instant): Promise<void> {
+  const minutes = Math.floor(start / minute)
+  const pod: SamplePod = {
+    namespace: 'shop',
+    name: `db-backup-${minutes}-${(minutes * 7919).toString(36).slice(-5)}`,
+    addresses: [address],
+    labels: { app: 'db-backup' },
+    workload: { kind: 'CronJob', name: 'db-backup' },
+    nodeName: 'node-a',
+  }
+  await startPod(store, pod, start)
+  const time = start + second
+  await store.ingest({ rows: flowsOf(pod, directory, { time, count: (connections) => connections }), now: time })
+  await store.markDead(pod, start + 3 * second)
+}
+
+async function startPod(store: Store, pod: SamplePod, startedAt: Instant): Promise<void> {
+  await store.putPod(
+    { ...pod, startedAt, isHostNetwork: false, record: { metadata: { labels: pod.labels } } },
+    startedAt,
+  )
+}

@@ -1,0 +1,42 @@
+/** `portolan ui`: serves the web UI on loopback for files or a cluster, with no database. */
+import type { Command } from 'commander'
+import { Failure } from '#base/failure'
+import { isLoopbackAddress } from '#broker/access'
+import { openLog } from '#broker/log'
+import { orFreePort } from '#broker/open-port'
+import { startUi } from '#broker/ui/start-ui'
+import { interruption, parseListen } from '../broker/serving'
+import type { CommandContext } from '../command'
+import type { ObjectFlags } from '../input/read-inputs-objects'
+import { addObjectOptions } from '../options'
+import { version } from '../version'
+import { openFeed } from './open-feed'
+
+const defaultListen = '127.0.0.1:8091'
+
+export function addUi(program: Command, { io, end }: CommandContext): void {
+  addObjectOptions(program.command('ui').description('Serve the web UI for manifests or a cluster'))
+    .option('--listen <ip:port>', `Loopback address to listen on (default: ${defaultListen}, or a free port)`)
+    .action(async (flags: ObjectFlags & { readonly listen?: string }) => {
+      const { address, port } = parseListen(flags.listen ?? defaultListen)
+      if (!isLoopbackAddress(address)) {
+        throw new Failure(
+          'usage.bad-argument',
+          `--listen ${flags.listen}: portolan ui has no authentication and listens only on loopback; use 127.0.0.1:${port}, or run portolan broker with tokens`,
+        )
+      }
+      const objects = await openFeed(io, flags)
+      try {
+        const start = (chosen: number): ReturnType<typeof startUi> =>
+          startUi({ listen: { address, port: chosen }, objects, version, log: openLog(io.err, 'error') })
+        const server = await (flags.listen === undefined ? orFreePort(port, start) : start(port))
+        const interrupted = interruption()
+        io.out(`Portolan UI for ${objects.name}: ${server.url}/\nPress Ctrl-C to stop.\n`)
+        await interrupted
+        await server.stop()
+      } finally {
+        objects.close()
+      }
+      end(0)
+    })
+}
