@@ -5,6 +5,8 @@ const steps = [
   { name: 'format and lint', command: ['biome', 'ci', '.'] },
   { name: 'types', command: ['tsc', '-p', 'tsconfig.json'] },
   { name: 'types of the pure rooms', command: ['tsc', '-p', 'tsconfig.pure.json'] },
+  { name: 'API client of the web UI', command: ['tsx', 'scripts/generate-api-client.ts'] },
+  { name: 'types of the web UI', command: ['tsc', '-p', 'src/web'] },
   { name: 'unused files, exports and packages', command: ['knip'] },
 ]
 

@@ -1,5 +1,5 @@
 /** Tests about the house itself: ARCHITECTURE.md says who may import whom, these lines hold it to that. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
@@ -28,7 +28,7 @@ function roomOf(path: string): Room | undefined {
 
 function filesUnder(folder: string): readonly string[] {
   return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts'))
+    .filter((name) => /\.tsx?$/.test(name))
     .map((name) => `${folder}/${name.replaceAll('\\', '/')}`)
 }
 
@@ -47,7 +47,9 @@ function importsOf(file: File): readonly Import[] {
 
 function resolve(from: string, name: string): string {
   if (name.startsWith('#')) return `src/${name.slice(1)}.ts`
-  return name.startsWith('.') ? `${join(dirname(from), name)}.ts` : name
+  if (!name.startsWith('.')) return name
+  const path = join(dirname(from), name)
+  return existsSync(join(root, `${path}.tsx`)) ? `${path}.tsx` : `${path}.ts`
 }
 
 const imports = files.flatMap(importsOf)
@@ -138,7 +140,7 @@ test('files are named in kebab case, and none is a drawer for everything', () =>
       path
         .split('/')
         .at(-1)
-        ?.replace(/(\.property)?(\.test)?\.ts$/, '') ?? ''
+        ?.replace(/(\.property)?(\.test)?\.tsx?$/, '') ?? ''
     return !/^[a-z0-9]+(-[a-z0-9]+)*$/.test(name) || bad.test(name)
   })
   expect(wrong.map((file) => file.path)).toEqual([])

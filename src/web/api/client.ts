@@ -1,0 +1,68 @@
+/** The HTTP client, typed from the broker's OpenAPI document, and the token it sends. */
+import { QueryCache, QueryClient } from '@tanstack/react-query'
+import createClient from 'openapi-fetch'
+import type { paths } from 'portolan-openapi'
+
+/** Every view is one segment below the UI's root, so this also works behind a proxy that adds a prefix. */
+export const basePath = location.pathname.replace(/\/[^/]*$/, '')
+
+export class ApiError extends Error {
+  readonly status: number
+
+  constructor(status: number, message: string) {
+    super(message)
+    this.status = status
+  }
+}
+
+export const isUnauthorized = (error: unknown): boolean => error instanceof ApiError && error.status === 401
+
+const tokenKey = `portolan-token:${basePath}`
+
+export const hasToken = (): boolean => sessionStorage.getItem(tokenKey) !== null
+
+/** Also discards everything that the previous token could read. */
+export function setToken(token: string | null): void {
+  if (token === null) sessionStorage.removeItem(tokenKey)
+  else sessionStorage.setItem(tokenKey, token)
+  void queryClient.resetQueries()
+}
+
+export const api = createClient<paths>({ baseUrl: `${location.origin}${basePath}` })
+
+api.use({
+  onRequest: ({ request }) => {
+    const token = sessionStorage.getItem(tokenKey)
+    if (token !== null) request.headers.set('Authorization', `Bearer ${token}`)
+  },
+  onError: () => new ApiError(0, 'Cannot reach the Portolan server. Check that it is running.'),
+})
+
+type Result<Body> = { readonly data?: Body; readonly error?: unknown; readonly response: Response }
+
+/** Returns the response body, or throws the server's problem detail. */
+export async function bodyOf<Body>(pending: Promise<Result<Body>>): Promise<NonNullable<Body>> {
+  const { data, error, response } = await pending
+  if (response.ok && data !== undefined && data !== null) return data
+  const hasDetail = typeof error === 'object' && error !== null && 'detail' in error
+  throw new ApiError(response.status, hasDetail ? String(error.detail) : `The server returned HTTP ${response.status}.`)
+}
+
+/** List routes are documented as a JSON page or as NDJSON rows. The UI always requests the page. */
+export async function pageOf<Body>(pending: Promise<Result<Body>>): Promise<Extract<Body, { items: unknown }>> {
+  return (await bodyOf(pending)) as Extract<Body, { items: unknown }>
+}
+
+export const queryClient: QueryClient = new QueryClient({
+  queryCache: new QueryCache({
+    onError: (error, query) => {
+      // An expired token leads back to the sign-in form.
+      if (isUnauthorized(error) && query.queryKey[0] !== 'server')
+        void queryClient.refetchQueries({ queryKey: ['server'] })
+    },
+  }),
+  defaultOptions: {
+    queries: { retry: false, refetchOnWindowFocus: false, gcTime: 60_000, networkMode: 'always' },
+    mutations: { networkMode: 'always' },
+  },
+})

@@ -1,0 +1,17 @@
+/** What this server offers: recorded flows, cluster objects, or both. */
+import { type UseQueryResult, useQuery } from '@tanstack/react-query'
+import type { ServerRecord, TargetList } from '#wire/map-record'
+import { api, bodyOf, isUnauthorized } from './client'
+
+export function useServer(): UseQueryResult<ServerRecord> {
+  return useQuery({
+    queryKey: ['server'],
+    queryFn: () => bodyOf(api.GET('/api/v1/server')),
+    staleTime: 15_000,
+    refetchInterval: ({ state }) => (isUnauthorized(state.error) ? false : 15_000),
+  })
+}
+
+export function useTargets(): UseQueryResult<TargetList> {
+  return useQuery({ queryKey: ['targets'], queryFn: () => bodyOf(api.GET('/api/v1/targets')), staleTime: 15_000 })
+}

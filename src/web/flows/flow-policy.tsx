@@ -1,0 +1,98 @@
+/** Why a flow was allowed or dropped. Recorded facts are shown apart from today's evaluation. */
+import { skipToken, type UseQueryResult, useQuery } from '@tanstack/react-query'
+import type { ReactNode } from 'react'
+import type { FlowExplanation } from '#wire/analysis-record'
+import type { FlowRecord } from '#wire/flow-record'
+import { api, bodyOf, pageOf } from '../api/client'
+import { EvidenceList } from '../parts/evidence-list'
+import { Loaded, Notice } from '../parts/states'
+import { Verdict } from '../parts/verdict'
+import { useUrl } from '../shell/use-url'
+
+const failures = {
+  refused: 'The connection was refused.',
+  unanswered: 'The connection attempt received no reply.',
+  denied: 'A policy denied the connection.',
+}
+
+export function useFlowExplanation(
+  flow: Pick<FlowRecord, 'id' | 'firstSeen'> | undefined,
+): UseQueryResult<FlowExplanation> {
+  const query = flow && { id: flow.id, firstSeen: flow.firstSeen }
+  return useQuery({
+    queryKey: ['explanation', query],
+    queryFn:
+      query === undefined ? skipToken : () => bodyOf(api.GET('/api/v1/flows/explanation', { params: { query } })),
+  })
+}
+
+export function FlowPolicy({ explanation: { flow, policy } }: { readonly explanation: FlowExplanation }): ReactNode {
+  return (
+    <>
+      {(flow.rule || flow.failure) && (
+        <section>
+          <h3>Recorded with the flow</h3>
+          <p>
+            {flow.failure && failures[flow.failure]}{' '}
+            {flow.rule && (
+              <>
+                Rule: <code>{flow.rule}</code>
+              </>
+            )}
+          </p>
+        </section>
+      )}
+      <section className="stack tight" aria-label="Policy">
+        <h3>Evaluated against current policies</h3>
+        {policy.reasons.map(({ verdict, text, evidence }) => (
+          <div key={text}>
+            <p>
+              <Verdict value={verdict} /> {text}
+            </p>
+            <EvidenceList items={evidence} />
+          </div>
+        ))}
+        {flow.decision === 'DROP' && policy.verdict === 'allowed' && (
+          <Notice tone="info">
+            Current network policies do not explain this drop. Trace the path to check Services and endpoints.
+          </Notice>
+        )}
+        {flow.decision === 'ALLOW' && policy.verdict === 'denied' && (
+          <Notice tone="info">
+            This flow was recorded as allowed. Policies or labels may have changed since, or the policy is not enforced.
+          </Notice>
+        )}
+      </section>
+    </>
+  )
+}
+
+/** Explains a map edge by its newest flow. */
+export function LatestFlowPolicy({
+  filter,
+}: {
+  readonly filter: Readonly<Record<string, string | string[]>>
+}): ReactNode {
+  const query = { ...filter, ...useUrl().range, limit: '1' }
+  const latest = useQuery({
+    queryKey: ['latest', query],
+    queryFn: () => pageOf(api.GET('/api/v1/flows', { params: { query } })),
+  })
+  const explanation = useFlowExplanation(latest.data?.items[0])
+  return (
+    <Loaded query={latest}>
+      {({ items }) =>
+        items.length > 0 && (
+          <Loaded query={explanation}>
+            {(loaded) => (
+              <>
+                <FlowPolicy explanation={loaded} />
+                <small>Based on the newest {filter.verdict ? 'dropped ' : ''}flow on this edge.</small>
+              </>
+            )}
+          </Loaded>
+        )
+      }
+    </Loaded>
+  )
+}

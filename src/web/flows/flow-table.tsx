@@ -1,0 +1,142 @@
+/** The flow table. Only the rows on screen are in the DOM. */
+import { useVirtualizer } from '@tanstack/react-virtual'
+import { type ReactNode, useEffect, useRef } from 'react'
+import type { FlowRecord } from '#wire/flow-record'
+import { printBytes, printCount, printTime } from '../parts/format'
+import { Verdict } from '../parts/verdict'
+import { type Changes, useUrl } from '../shell/use-url'
+import { endsOf, type FlowEnd, verdictOf } from './flow-ends'
+import { flowKey } from './use-live-flows'
+
+const rowHeight = 50
+
+type Props = { readonly flows: readonly FlowRecord[]; readonly onEnd: (() => unknown) | undefined }
+
+export function FlowTable({ flows, onEnd }: Props): ReactNode {
+  const scroller = useRef<HTMLDivElement>(null)
+  const virtual = useVirtualizer({
+    count: flows.length,
+    getScrollElement: () => scroller.current,
+    estimateSize: () => rowHeight,
+    overscan: 8,
+  })
+  const items = virtual.getVirtualItems()
+  const isNearEnd = (items.at(-1)?.index ?? 0) > flows.length - 50
+  useEffect(() => {
+    if (isNearEnd) onEnd?.()
+  }, [isNearEnd, onEnd])
+  return (
+    <div className="flow-table" ref={scroller}>
+      <table aria-label="Flows" aria-rowcount={flows.length + 1}>
+        <thead>
+          <tr>
+            <th className="w-verdict">Verdict</th>
+            <th>Source</th>
+            <th>Destination</th>
+            <th className="w-port">Port</th>
+            <th className="w-port optional">Seen at</th>
+            <th className="w-port number optional">Connections</th>
+            <th className="w-time">First, last seen</th>
+            <th className="w-open">
+              <span className="visually-hidden">Details</span>
+            </th>
+          </tr>
+        </thead>
+        <tbody>
+          <tr style={{ height: items[0]?.start ?? 0 }} />
+          {items.map(({ index }) => {
+            const flow = flows[index]
+            return flow && <Row key={flowKey(flow)} flow={flow} index={index} />
+          })}
+          <tr style={{ height: virtual.getTotalSize() - (items.at(-1)?.end ?? 0) }} />
+        </tbody>
+      </table>
+    </div>
+  )
+}
+
+function Row({ flow, index }: { readonly flow: FlowRecord; readonly index: number }): ReactNode {
+  const { params, update } = useUrl()
+  const { source, destination, port } = endsOf(flow)
+  return (
+    <tr
+      aria-rowindex={index + 2}
+      className={params.get('flow') === flow.id ? 'flow selected' : 'flow'}
+      style={{ height: rowHeight }}
+      onClick={() => update({ flow: flow.id, at: flow.firstSeen, address: null })}
+    >
+      <td>
+        <Value filter={{ verdict: flow.decision }}>
+          <Verdict value={verdictOf(flow)} />
+        </Value>
+      </td>
+      <EndCell end={source} side="from" />
+      <EndCell end={destination} side="to" />
+      <td>
+        <Value filter={port ? { port: String(port) } : { protocol: flow.protocol }}>
+          {port ? `${port}/` : ''}
+          {flow.protocol}
+        </Value>
+      </td>
+      <td className="optional muted">
+        <Value filter={{ direction: flow.direction.toLowerCase() }}>
+          {flow.direction === 'EGRESS' ? 'source' : 'destination'}
+        </Value>
+      </td>
+      <td className="number optional">
+        {printCount(flow.hits)}
+        {typeof flow.bytes === 'number' && <small>{printBytes(flow.bytes)}</small>}
+      </td>
+      <td className="w-time">
+        {printTime(flow.firstSeen)}
+        <small>{printTime(flow.lastSeen)}</small>
+      </td>
+      <td>
+        <button type="button" className="link">
+          Details
+        </button>
+      </td>
+    </tr>
+  )
+}
+
+function EndCell({ end, side }: { readonly end: FlowEnd; readonly side: 'from' | 'to' }): ReactNode {
+  const byAddress = { [`${side}.ip`]: end.address }
+  return (
+    <td>
+      <Value
+        filter={
+          end.kind === 'pod'
+            ? { [`${side}.pod`]: end.namespace ? `${end.namespace}/${end.name}` : end.name }
+            : byAddress
+        }
+      >
+        <b className={end.kind === 'unattributed' ? 'warn-text' : ''}>{end.name}</b>
+        {(end.kind === 'service' || end.kind === 'node') && (
+          <span className="tag">{end.kind === 'node' ? 'host network' : 'Service'}</span>
+        )}
+      </Value>
+      <small className="row">
+        {end.namespace && <Value filter={{ [`${side}.namespace`]: end.namespace }}>{end.namespace}</Value>}
+        {end.address && <Value filter={byAddress}>{end.address}</Value>}
+      </small>
+    </td>
+  )
+}
+
+function Value({ filter, children }: { readonly filter: Changes; readonly children: ReactNode }): ReactNode {
+  const { update } = useUrl()
+  return (
+    <button
+      type="button"
+      className="value clip"
+      title={`Filter by ${Object.values(filter).join()}`}
+      onClick={(event) => {
+        event.stopPropagation()
+        update(filter)
+      }}
+    >
+      {children}
+    </button>
+  )
+}

@@ -1,0 +1,113 @@
+/** The Flows view: recorded and live flows that match the filters. */
+import { useInfiniteQuery, useMutation } from '@tanstack/react-query'
+import { Download } from 'lucide-react'
+import { type ReactNode, useMemo, useState } from 'react'
+import type { FlowRecord } from '#wire/flow-record'
+import { api, pageOf } from '../api/client'
+import { useServer } from '../api/use-server'
+import { LiveButton } from '../parts/controls'
+import { download } from '../parts/download'
+import { FilterChips, FilterControls } from '../parts/filter-bar'
+import { plural } from '../parts/format'
+import { Empty, Loaded, NoFlows, Notice } from '../parts/states'
+import { Histogram, RangeSelect } from '../parts/time-range'
+import { type TimeRange, useUrl } from '../shell/use-url'
+import { AddressHistory } from './address-history'
+import { FlowDetails } from './flow-details'
+import { FlowTable } from './flow-table'
+import { printCsv } from './print-csv'
+import { flowKey, useLiveFlows } from './use-live-flows'
+
+const maxCsvRows = 100_000
+
+export function FlowsView(): ReactNode {
+  const { params, filters, range } = useUrl()
+  const [isLive, setLive] = useState(true)
+  const query = { ...filters, ...range }
+  const csv = useMutation({ mutationFn: () => downloadCsv(query) })
+  if (useServer().data?.hasFlows !== true) return <NoFlows />
+  const [flow, address] = [params.get('flow'), params.get('address')]
+  return (
+    <>
+      <div className="toolbar">
+        <FilterControls />
+        <span className="muted">Click a value to filter by it.</span>
+        <span className="spacer" />
+        <button type="button" className="button" disabled={csv.isPending} onClick={() => csv.mutate()}>
+          <Download /> CSV
+        </button>
+        <RangeSelect />
+        {range.until === undefined && <LiveButton isOn={isLive} onChange={setLive} />}
+      </div>
+      <FilterChips />
+      {csv.error && <Notice tone="bad">The download failed. {csv.error.message}</Notice>}
+      {csv.data?.isPartial && (
+        <Notice>
+          The file contains the newest {plural(maxCsvRows, 'flow')}. Narrow the time range to get the rest.
+        </Notice>
+      )}
+      <div className="split">
+        <FlowList key={JSON.stringify(query)} isLive={isLive && range.until === undefined} />
+        {address !== null ? (
+          <AddressHistory address={address} />
+        ) : (
+          flow !== null && <FlowDetails id={flow} firstSeen={params.get('at') ?? ''} />
+        )}
+      </div>
+      <Histogram isLive={isLive} />
+    </>
+  )
+}
+
+function FlowList({ isLive }: { readonly isLive: boolean }): ReactNode {
+  const { filters, range } = useUrl()
+  const stored = useInfiniteQuery({
+    queryKey: ['flows', filters, range],
+    queryFn: ({ pageParam }) => readPage({ ...filters, ...range }, pageParam),
+    initialPageParam: '',
+    getNextPageParam: (page) => page.next,
+  })
+  const live = useLiveFlows(filters, isLive && stored.data !== undefined)
+  // Sorted by first seen, so a row stays in place while its counters grow.
+  const flows = useMemo(() => {
+    const all = [...(stored.data?.pages.flatMap((page) => page.items) ?? []), ...live.flows]
+    return [...new Map(all.map((flow) => [flowKey(flow), flow])).values()].sort(
+      (a, b) => Date.parse(b.firstSeen) - Date.parse(a.firstSeen),
+    )
+  }, [stored.data, live.flows])
+  return (
+    <div className="column">
+      {isLive && live.problem !== null && <Notice>{live.problem}</Notice>}
+      <Loaded query={stored}>
+        {() =>
+          flows.length === 0 ? (
+            <Empty title="No flows match">Widen the time range or remove a filter.</Empty>
+          ) : (
+            <FlowTable
+              flows={flows}
+              onEnd={stored.hasNextPage && !stored.isFetching && !stored.isError ? stored.fetchNextPage : undefined}
+            />
+          )
+        }
+      </Loaded>
+    </div>
+  )
+}
+
+function readPage(query: TimeRange, cursor: string): Promise<{ items: FlowRecord[]; next: string | null }> {
+  return pageOf(
+    api.GET('/api/v1/flows', { params: { query: { ...query, limit: '500', ...(cursor !== '' && { cursor }) } } }),
+  )
+}
+
+async function downloadCsv(query: TimeRange): Promise<{ readonly isPartial: boolean }> {
+  const flows: FlowRecord[] = []
+  let cursor: string | null = ''
+  while (cursor !== null && flows.length < maxCsvRows) {
+    const page = await readPage(query, cursor)
+    flows.push(...page.items)
+    cursor = page.next
+  }
+  download('portolan-flows.csv', printCsv(flows))
+  return { isPartial: cursor !== null }
+}

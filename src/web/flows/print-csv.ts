@@ -1,0 +1,32 @@
+/** Flows as CSV that a spreadsheet opens without running formulas. */
+import type { FlowRecord } from '#wire/flow-record'
+import { endsOf, verdictOf } from './flow-ends'
+
+const header =
+  'first_seen,last_seen,source_namespace,source,source_ip,destination_namespace,destination,destination_ip,port,protocol,verdict,direction,connections,bytes'
+
+export function printCsv(flows: readonly FlowRecord[]): string {
+  const rows = flows.map((flow) => {
+    const { source, destination, port } = endsOf(flow)
+    const ends = [source, destination].flatMap(({ namespace, name, address }) => [namespace, name, address])
+    return [
+      flow.firstSeen,
+      flow.lastSeen,
+      ...ends,
+      port,
+      flow.protocol,
+      verdictOf(flow),
+      flow.direction,
+      flow.hits,
+      flow.bytes,
+    ]
+      .map(cell)
+      .join(',')
+  })
+  return [header, ...rows, ''].join('\r\n')
+}
+
+function cell(value: string | number | null | undefined): string {
+  if (typeof value !== 'string') return String(value ?? '')
+  return `"${/^[\s=+\-@]/.test(value) ? "'" : ''}${value.replaceAll('"', '""')}"`
+}

@@ -1,0 +1,166 @@
+/** The Health view: findings with their fixes, agent status and TrafficPolicy bindings. */
+import { useQuery } from '@tanstack/react-query'
+import type { ReactNode } from 'react'
+import type { ChecksRecord } from '#wire/analysis-record'
+import { api, bodyOf } from '../api/client'
+import { useServer } from '../api/use-server'
+import { Segments } from '../parts/controls'
+import { FindingList } from '../parts/finding-list'
+import { printTime } from '../parts/format'
+import { Loaded } from '../parts/states'
+import { Badge } from '../parts/verdict'
+import { useUrl } from '../shell/use-url'
+
+const maxFindings = 500
+
+export function HealthView(): ReactNode {
+  const hasFlows = useServer().data?.hasFlows === true
+  const checks = useQuery({
+    queryKey: ['checks'],
+    queryFn: (): Promise<ChecksRecord> => bodyOf(api.GET('/api/v1/checks')),
+    refetchInterval: 30_000,
+  })
+  return (
+    <div className="page stack">
+      <Loaded query={checks}>{({ findings }) => <Findings findings={findings} />}</Loaded>
+      {hasFlows && <Agents />}
+      {checks.data && <Bindings bindings={checks.data.bindings} />}
+    </div>
+  )
+}
+
+function Findings({ findings }: Pick<ChecksRecord, 'findings'>): ReactNode {
+  const { params, update } = useUrl()
+  const problems = findings.filter(({ severity }) => severity !== 'info')
+  const notes = findings.filter(({ severity }) => severity === 'info')
+  const tab = params.get('show') === 'notes' ? 'notes' : 'problems'
+  const shown = tab === 'notes' ? notes : problems
+  return (
+    <section className="box section">
+      <header>
+        <h2>Findings</h2>
+        <Segments
+          label="Severity"
+          value={tab}
+          onChange={(show) => update({ show })}
+          options={[
+            { value: 'problems', label: `Problems (${problems.length})` },
+            { value: 'notes', label: `Notes (${notes.length})` },
+          ]}
+        />
+      </header>
+      {shown.length === 0 ? <p>No {tab} found.</p> : <FindingList findings={shown.slice(0, maxFindings)} showsObject />}
+      {shown.length > maxFindings && <p>Showing the first {maxFindings}.</p>}
+    </section>
+  )
+}
+
+const agentStates = {
+  ok: ['good', 'Healthy'],
+  degraded: ['warn', 'Degraded'],
+  silent: ['bad', 'Not reporting'],
+} as const
+
+function Agents(): ReactNode {
+  const agents = useQuery({
+    queryKey: ['agents'],
+    queryFn: () => bodyOf(api.GET('/api/v1/agents')),
+    refetchInterval: 5000,
+  })
+  return (
+    <section className="box section">
+      <header>
+        <h2>Agents</h2>
+      </header>
+      <Loaded query={agents}>
+        {({ items }) =>
+          items.length === 0 ? (
+            <p>
+              No agent has reported. Run <code>portolan agent --broker URL</code> on each node, or install the Helm
+              chart.
+            </p>
+          ) : (
+            <table>
+              <thead>
+                <tr>
+                  <th>Node</th>
+                  <th>Status</th>
+                  <th>Flow source</th>
+                  <th>Enforcement</th>
+                  <th>Pods</th>
+                  <th>Lost events</th>
+                  <th>Last report</th>
+                </tr>
+              </thead>
+              <tbody>
+                {items.map((agent) => (
+                  <tr key={agent.node}>
+                    <td>
+                      <b>{agent.node}</b>
+                    </td>
+                    <td>
+                      <Badge tone={agentStates[agent.health][0]}>{agentStates[agent.health][1]}</Badge>
+                      {agent.problems.map((problem) => (
+                        <small key={problem}>{problem}</small>
+                      ))}
+                    </td>
+                    <td>{agent.source}</td>
+                    <td>{agent.mode}</td>
+                    <td>{agent.pods}</td>
+                    <td>{Object.values<number>(agent.lost).reduce((sum, count) => sum + count, 0)}</td>
+                    <td>{printTime(agent.lastReport)}</td>
+                  </tr>
+                ))}
+              </tbody>
+            </table>
+          )
+        }
+      </Loaded>
+    </section>
+  )
+}
+
+function Bindings({ bindings }: Pick<ChecksRecord, 'bindings'>): ReactNode {
+  return (
+    <section className="box section">
+      <header>
+        <h2>TrafficPolicy bindings</h2>
+      </header>
+      {bindings.length === 0 ? (
+        <p>No TrafficPolicyBinding was found.</p>
+      ) : (
+        <table>
+          <thead>
+            <tr>
+              <th>Binding</th>
+              <th>Installed</th>
+              <th>Enforcing</th>
+            </tr>
+          </thead>
+          <tbody>
+            {bindings.map(({ namespace, name, installed, enforcing }) => (
+              <tr key={`${namespace}/${name}`}>
+                <td>
+                  <b>
+                    {namespace}/{name}
+                  </b>
+                </td>
+                <ConditionCell {...installed} />
+                <ConditionCell {...enforcing} />
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+    </section>
+  )
+}
+
+function ConditionCell({ status, message }: ChecksRecord['bindings'][number]['installed']): ReactNode {
+  return (
+    <td>
+      <Badge tone={status === 'True' ? 'good' : status === 'False' ? 'bad' : 'plain'}>{status}</Badge>
+      <small>{message}</small>
+    </td>
+  )
+}

@@ -1,0 +1,18 @@
+/** The geometry that layout, routing and drawing share. */
+export type Point = { readonly x: number; readonly y: number }
+export type Box = Point & { readonly width: number; readonly height: number }
+
+export type Placement = {
+  readonly width: number
+  readonly height: number
+  readonly cards: ReadonlyMap<string, Box>
+  /** By link ID: the start and end of its lane past each column of cards between its ends. */
+  readonly lanes: ReadonlyMap<string, readonly Point[]>
+}
+
+export const cardSize = { width: 164, height: 48 }
+export const margin = 24
+
+export function overlaps(a: Box, b: Box): boolean {
+  return a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height
+}

@@ -1,0 +1,177 @@
+/** The SVG shapes of the map: cards, namespace frames and links. */
+import {
+  Boxes,
+  Box as BoxIcon,
+  CircleHelp,
+  Clock,
+  Database,
+  Globe,
+  Layers,
+  type LucideIcon,
+  Network,
+  Server,
+  SquareMinus,
+} from 'lucide-react'
+import type { ReactNode, SVGProps } from 'react'
+import type { Card } from '#query/map/visible-graph'
+import { plural } from '../parts/format'
+import type { Box, Point } from './geometry'
+import { labelWidth, linkLabel, portsOf } from './link-label'
+import type { Curve } from './route-links'
+
+const kindIcons: Readonly<Record<Card['kind'], LucideIcon>> = {
+  workload: BoxIcon,
+  pod: BoxIcon,
+  service: Network,
+  node: Server,
+  external: Globe,
+  unattributed: CircleHelp,
+  namespace: Boxes,
+}
+const workloadIcons = new Map([
+  ['StatefulSet', Database],
+  ['CronJob', Clock],
+  ['Job', Clock],
+  ['DaemonSet', Layers],
+])
+
+/** SVG has no button element. */
+function asButton(label: string, activate: () => void): SVGProps<SVGGElement> {
+  return {
+    role: 'button',
+    tabIndex: 0,
+    'aria-label': label,
+    onClick: activate,
+    onKeyDown: ({ key }) => {
+      if (key === 'Enter' || key === ' ') activate()
+    },
+  }
+}
+
+/** Names often differ only at the end, so the middle is cut. */
+function shorten(text: string, length: number): string {
+  return text.length <= length ? text : `${text.slice(0, length - 8)}…${text.slice(-7)}`
+}
+
+type CardProps = {
+  readonly card: Card
+  readonly box: Box
+  readonly state: '' | 'selected' | 'dimmed'
+  /** Arrived after the layout, so it is outside its namespace frame. */
+  readonly isNew: boolean
+  readonly onSelect: (id: string) => void
+}
+
+export function CardShape({ card, box, state, isNew, onSelect }: CardProps): ReactNode {
+  const Icon = workloadIcons.get(card.detail) ?? kindIcons[card.kind]
+  const name = card.namespace === null ? card.name : `${card.namespace}/${card.name}`
+  const label = `${name}, ${card.detail}${card.hasDrops ? ', has dropped connections' : ''}`
+  return (
+    <g
+      className={`card ${card.kind} ${state}`}
+      transform={`translate(${box.x} ${box.y})`}
+      {...asButton(label, () => onSelect(card.id))}
+    >
+      <title>{[label, ...card.addresses].join('\n')}</title>
+      <rect className="face" width={box.width} height={box.height} rx={9} />
+      <rect className="tile" x={8} y={box.height / 2 - 14} width={28} height={28} rx={7} />
+      <Icon x={14} y={box.height / 2 - 8} size={16} />
+      <text className={card.name.length > 14 ? 'name long' : 'name'} x={43} y={box.height / 2 - 2}>
+        {shorten(card.name, 18)}
+      </text>
+      <text className="detail" x={43} y={box.height / 2 + 13}>
+        {shorten(isNew && card.namespace !== null ? `New in ${card.namespace}` : card.detail, 20)}
+      </text>
+      {card.hasDrops && (
+        <g className="alarm" transform={`translate(${box.width - 4} 2)`}>
+          <circle r={8} />
+          <text y={4}>!</text>
+        </g>
+      )}
+    </g>
+  )
+}
+
+type GroupProps = { readonly namespace: string; readonly box: Box; readonly onCollapse: (namespace: string) => void }
+
+export function GroupShape({ namespace, box, onCollapse }: GroupProps): ReactNode {
+  return (
+    <g className="group" transform={`translate(${box.x} ${box.y})`}>
+      <rect width={box.width} height={box.height} rx={14} />
+      <g {...asButton(`Collapse namespace ${namespace}`, () => onCollapse(namespace))}>
+        <title>{`Collapse namespace ${namespace}`}</title>
+        <SquareMinus x={13} y={9} size={13} />
+        <text x={31} y={20}>
+          {shorten(namespace, Math.floor((box.width - 44) / 7))}
+        </text>
+      </g>
+    </g>
+  )
+}
+
+type LinkProps = { readonly curve: Curve; readonly state: '' | 'active' | 'dimmed' | 'faint' }
+
+export function LinkLine({
+  curve: { link, path },
+  state,
+  peak,
+  isBusy,
+}: LinkProps & { readonly peak: number; readonly isBusy: boolean }): ReactNode {
+  const width = 1.3 + 2.2 * Math.sqrt(link.connections / peak)
+  return (
+    <g className={`edge ${link.verdict} ${state}`}>
+      <path
+        className="line"
+        d={path}
+        strokeWidth={state === 'faint' ? 1 : width}
+        markerEnd={`url(#arrow-${link.verdict})`}
+      />
+      {isBusy && <path key={link.connections} className="pulse" d={path} pathLength={100} />}
+    </g>
+  )
+}
+
+export function LinkLabel({
+  curve: { link },
+  at,
+  state,
+  onSelect,
+}: LinkProps & { readonly at: Point; readonly onSelect: (id: string) => void }): ReactNode {
+  const text = linkLabel(link)
+  const width = labelWidth(text)
+  const volume = link.connections > 0 ? `, ${plural(link.connections, 'connection')}` : ''
+  const description = `${link.from} to ${link.to}: ${portsOf(link).join(', ')} ${link.verdict}${volume}`
+  return (
+    <g
+      className={`edge pill ${link.verdict} ${state}`}
+      transform={`translate(${at.x} ${at.y})`}
+      {...asButton(description, () => onSelect(link.id))}
+    >
+      <title>{description}</title>
+      <rect x={-width / 2} y={-9} width={width} height={18} rx={9} />
+      <text y={4}>{text}</text>
+    </g>
+  )
+}
+
+export function Arrowheads(): ReactNode {
+  return (
+    <defs>
+      {['allowed', 'dropped', 'mixed', 'unused', 'unknown'].map((verdict) => (
+        <marker
+          key={verdict}
+          id={`arrow-${verdict}`}
+          className={`edge ${verdict}`}
+          markerUnits="userSpaceOnUse"
+          markerWidth={9}
+          markerHeight={9}
+          refX={1}
+          refY={4.5}
+          orient="auto"
+        >
+          <path d="M0,0L9,4.5L0,9z" />
+        </marker>
+      ))}
+    </defs>
+  )
+}

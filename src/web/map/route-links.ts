@@ -1,0 +1,61 @@
+/** Turns links into SVG curves that leave and enter cards at separate points. */
+import type { Link } from '#query/map/visible-graph'
+import type { Box, Placement, Point } from './geometry'
+
+/** A cubic curve that is horizontal at both ends. `bend` is the x of both control points. */
+type Arc = { readonly from: Point; readonly to: Point; readonly bend: number }
+
+export type Curve = { readonly link: Link; readonly path: string; readonly arcs: readonly Arc[] }
+
+type Anchor = { readonly x: number; y: number; readonly toward: number; readonly box: Box }
+
+const arrowLength = 8
+
+export function routeLinks(links: readonly Link[], { cards, lanes }: Placement): readonly Curve[] {
+  const sides = new Map<string, Anchor[]>()
+  const anchor = (box: Box, toward: Point, gap: number): Anchor => {
+    const isRight = toward.x >= centerOf(box).x
+    const made = { x: isRight ? box.x + box.width + gap : box.x - gap, y: 0, toward: toward.y, box }
+    const key = `${box.x} ${box.y} ${isRight}`
+    sides.set(key, [...(sides.get(key) ?? []), made])
+    return made
+  }
+  const drafts = links.flatMap((link) => {
+    const [from, to] = [cards.get(link.from), cards.get(link.to)]
+    if (from === undefined || to === undefined || from === to) return []
+    const via = lanes.get(link.id) ?? []
+    const points = [
+      anchor(from, via[0] ?? centerOf(to), 0),
+      ...via,
+      anchor(to, via.at(-1) ?? centerOf(from), arrowLength),
+    ]
+    return [{ link, points, bulge: from.x === to.x ? 36 : 0 }]
+  })
+  for (const anchors of sides.values()) spread(anchors)
+  return drafts.map(({ link, points, bulge }) => {
+    const arcs = points.slice(1).map((to, index) => {
+      const from = points[index] ?? to
+      return { from, to, bend: (from.x + to.x) / 2 + bulge }
+    })
+    const commands = arcs.map(({ from, to, bend }) => `C${bend},${from.y} ${bend},${to.y} ${to.x},${to.y}`)
+    return { link, arcs, path: `M${points[0]?.x},${points[0]?.y}${commands.join('')}` }
+  })
+}
+
+/** `t` runs from 0 at the start to 1 at the end. */
+export function pointOn({ from, to, bend }: Arc, t: number): Point {
+  const rest = 1 - t
+  return {
+    x: rest ** 3 * from.x + 3 * rest * t * bend + t ** 3 * to.x,
+    y: from.y + (to.y - from.y) * t * t * (3 - 2 * t),
+  }
+}
+
+const centerOf = ({ x, y, width, height }: Box): Point => ({ x: x + width / 2, y: y + height / 2 })
+
+function spread(anchors: Anchor[]): void {
+  for (const [index, anchor] of anchors.sort((a, b) => a.toward - b.toward).entries()) {
+    const step = Math.min(20, anchor.box.height / anchors.length)
+    anchor.y = centerOf(anchor.box).y + (index - (anchors.length - 1) / 2) * step
+  }
+}

@@ -1,0 +1,20 @@
+/** Formats numbers and times for display. Times use the browser's time zone. */
+const compact = new Intl.NumberFormat('en-US', { notation: 'compact' })
+const minutes = { month: 'short', day: 'numeric', hour: '2-digit', minute: '2-digit', hourCycle: 'h23' } as const
+const toMinute = new Intl.DateTimeFormat('en-US', minutes)
+const toSecond = new Intl.DateTimeFormat('en-US', { ...minutes, second: '2-digit' })
+
+export const printCount = (count: number): string => compact.format(count)
+
+export const plural = (count: number, noun: string): string =>
+  `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`
+
+export function printBytes(bytes: number): string {
+  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3))
+  return `${Number((bytes / 1000 ** power).toPrecision(3))} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`
+}
+
+export function printTime(time: string, precision: 'minute' | 'second' = 'second'): string {
+  const date = new Date(time)
+  return Number.isNaN(date.getTime()) ? time : (precision === 'minute' ? toMinute : toSecond).format(date)
+}

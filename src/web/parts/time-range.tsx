@@ -1,0 +1,102 @@
+/** The time range: presets, and a histogram of connections whose bars select a range. */
+import { keepPreviousData, useQuery } from '@tanstack/react-query'
+import { type ReactNode, useRef } from 'react'
+import { api, bodyOf } from '../api/client'
+import { useUrl } from '../shell/use-url'
+import { plural, printTime } from './format'
+
+const presets = new Map([
+  ['-15m', 'Last 15 minutes'],
+  ['-1h', 'Last hour'],
+  ['-6h', 'Last 6 hours'],
+  ['-24h', 'Last 24 hours'],
+  ['-7d', 'Last 7 days'],
+  ['-14d', 'Last 14 days'],
+])
+const dayMs = 86_400_000
+
+export function RangeSelect(): ReactNode {
+  const { range, update } = useUrl()
+  const isPreset = range.until === undefined && presets.has(range.since)
+  return (
+    <select
+      aria-label="Time range"
+      value={isPreset ? range.since : ''}
+      onChange={(event) => update({ since: event.target.value, until: null })}
+    >
+      {!isPreset && (
+        <option value="">
+          {printTime(range.since, 'minute')} – {printTime(range.until ?? 'now', 'minute')}
+        </option>
+      )}
+      {[...presets].map(([value, label]) => (
+        <option key={value} value={value}>
+          {label}
+        </option>
+      ))}
+    </select>
+  )
+}
+
+export function Histogram({ isLive }: { readonly isLive: boolean }): ReactNode {
+  const { range, filters, update } = useUrl()
+  const query = { ...filters, since: windowOf(range.since) }
+  const timeline = useQuery({
+    queryKey: ['timeline', query],
+    queryFn: ({ signal }) => bodyOf(api.GET('/api/v1/timeline', { params: { query }, signal })),
+    placeholderData: keepPreviousData,
+    refetchInterval: isLive && 30_000,
+  })
+  const anchor = useRef<number>(undefined)
+  const buckets = timeline.data?.buckets ?? []
+  const peak = Math.max(1, ...buckets.map((bucket) => bucket.connections))
+  const [start, end] = [timeOf(range.since), range.until === undefined ? Number.POSITIVE_INFINITY : timeOf(range.until)]
+  const select = (a: number, b: number): void =>
+    update({ since: buckets[Math.min(a, b)]?.since, until: buckets[Math.max(a, b)]?.until })
+  return (
+    <section className="histogram" aria-label="Connections over time">
+      <div>
+        <b>Connections</b>
+        <p className="muted">{timeline.error ? 'History is unavailable' : 'Drag to select a range'}</p>
+      </div>
+      <div className="bars">
+        {buckets.map(({ since, until, connections, dropped }, index) => {
+          const label = `${printTime(since, 'minute')}: ${plural(connections, 'connection')}, ${dropped} dropped`
+          return (
+            <button
+              key={since}
+              type="button"
+              title={label}
+              aria-label={label}
+              className={Date.parse(until) > start && Date.parse(since) < end ? '' : 'outside'}
+              onClick={() => select(index, index)}
+              onPointerDown={() => {
+                anchor.current = index
+              }}
+              onPointerUp={() => {
+                if (anchor.current !== undefined && anchor.current !== index) select(anchor.current, index)
+                anchor.current = undefined
+              }}
+            >
+              {dropped > 0 && <i className="drops" style={{ height: `${(100 * dropped) / peak}%` }} />}
+              <i style={{ height: `${(100 * (connections - dropped)) / peak}%` }} />
+              {index % 4 === 0 && index < buckets.length - 2 && <span>{printTime(since, 'minute')}</span>}
+            </button>
+          )
+        })}
+      </div>
+    </section>
+  )
+}
+
+function timeOf(text: string): number {
+  const [, count, unit] = /^-?(\d+)([mhd])$/.exec(text) ?? []
+  if (count === undefined) return Date.parse(text)
+  return Date.now() - Number(count) * (unit === 'd' ? dayMs : unit === 'h' ? 3_600_000 : 60_000)
+}
+
+/** The histogram covers more than the selection, so that the user can move it. */
+function windowOf(since: string): string {
+  const days = (Date.now() - timeOf(since)) / dayMs
+  return days > 7.5 ? '-14d' : days > 1.1 ? '-7d' : '-24h'
+}

@@ -1,0 +1,187 @@
+/** The Path view: follows one packet and its reply, through the cluster or through the user's files. */
+import { skipToken, useQuery } from '@tanstack/react-query'
+import { FileUp, X } from 'lucide-react'
+import { type ReactNode, useEffect, useId, useState } from 'react'
+import type { PathRequest } from '#query/map/describe-path'
+import type { PathRecord } from '#wire/analysis-record'
+import type { TargetList } from '#wire/map-record'
+import { api, bodyOf } from '../api/client'
+import { useTargets } from '../api/use-server'
+import { IconButton } from '../parts/controls'
+import { Empty, Loaded, Notice } from '../parts/states'
+import { useUrl } from '../shell/use-url'
+import { analyzeFiles } from './local-files'
+import { PathDiagram } from './path-diagram'
+
+const protocols = ['TCP', 'UDP', 'SCTP', 'ICMP'] as const
+
+export function PathView(): ReactNode {
+  const request = requestOf(useUrl().params)
+  const [files, setFiles] = useState<readonly File[]>([])
+  const add = (list: FileList | null | undefined): void => {
+    const added = [...(list ?? [])]
+    setFiles((known) => [...new Map([...known, ...added].map((file) => [file.name, file])).values()])
+  }
+  useFileDrop(add)
+  const isLocal = files.length > 0
+  const targets = useTargets()
+  const remote = useQuery({
+    queryKey: ['path', request],
+    queryFn:
+      isLocal || request === undefined
+        ? skipToken
+        : (): Promise<PathRecord> => bodyOf(api.GET('/api/v1/path', { params: { query: request } })),
+  })
+  const local = useQuery({
+    queryKey: ['local', request, files.map(({ name, size, lastModified }) => [name, size, lastModified])],
+    queryFn: isLocal ? ({ signal }) => analyzeFiles({ files, request }, signal) : skipToken,
+  })
+  const intro = (
+    <Empty title="Follow a packet">
+      Choose a source and a target to see every hop, NAT and policy decision. You can also drop manifests or{' '}
+      <code>iptables-save</code> output on this page. They are analyzed in your browser and never uploaded.
+    </Empty>
+  )
+  return (
+    <>
+      <PathForm
+        key={JSON.stringify(request)}
+        request={request}
+        targets={isLocal ? local.data?.targets : targets.data}
+        needsSource={!isLocal}
+      >
+        <label className="button">
+          <FileUp /> Open files
+          <input
+            type="file"
+            multiple
+            className="visually-hidden"
+            value=""
+            onChange={(event) => add(event.target.files)}
+          />
+        </label>
+      </PathForm>
+      {isLocal && (
+        <div className="toolbar chips">
+          <span className="muted">Analyzing only these files, in your browser:</span>
+          {files.map((file) => (
+            <span key={file.name} className="chip">
+              {file.name}
+              <IconButton
+                label={`Remove ${file.name}`}
+                icon={X}
+                onClick={() => setFiles(files.filter((other) => other !== file))}
+              />
+            </span>
+          ))}
+        </div>
+      )}
+      {isLocal ? (
+        <Loaded query={local}>
+          {({ path, error }) =>
+            error !== undefined ? <Notice tone="bad">{error}</Notice> : path ? <PathDiagram path={path} /> : intro
+          }
+        </Loaded>
+      ) : request === undefined ? (
+        intro
+      ) : (
+        <Loaded query={remote}>{(path) => <PathDiagram path={path} />}</Loaded>
+      )}
+    </>
+  )
+}
+
+function requestOf(params: URLSearchParams): PathRequest | undefined {
+  const [to, port] = [params.get('target'), params.get('dport')]
+  const protocol = protocols.find((one) => params.get('proto')?.startsWith(one)) ?? 'TCP'
+  return to
+    ? { source: params.get('source') ?? '', to, protocol, ...(port && protocol !== 'ICMP' && { port }) }
+    : undefined
+}
+
+function useFileDrop(add: (files: FileList | undefined) => void): void {
+  useEffect(() => {
+    const stop = new AbortController()
+    const accept = (event: DragEvent): void => {
+      event.preventDefault()
+      if (event.type === 'drop') add(event.dataTransfer?.files)
+    }
+    for (const type of ['dragover', 'drop'] as const) addEventListener(type, accept, { signal: stop.signal })
+    return () => stop.abort()
+  }, [add])
+}
+
+type FormProps = {
+  readonly request: PathRequest | undefined
+  readonly targets: TargetList | undefined
+  readonly needsSource: boolean
+  readonly children: ReactNode
+}
+
+function PathForm({ request, targets, needsSource, children }: FormProps): ReactNode {
+  const { update } = useUrl()
+  const [sourceList, targetList] = [useId(), useId()]
+  const sources = [
+    ...(targets?.workloads ?? []).map((name) => name.toLowerCase()),
+    ...(targets?.nodes ?? []),
+    'internet',
+  ]
+  const submit = (form: FormData): void =>
+    update({
+      ...Object.fromEntries([...form].map(([name, value]) => [name, String(value).trim() || null])),
+      step: null,
+    })
+  return (
+    <form className="toolbar path-form" action={submit}>
+      <label className="field wide">
+        Source
+        <input
+          name="source"
+          required={needsSource}
+          list={sourceList}
+          defaultValue={request?.source}
+          placeholder="Workload, pod, node, IP or internet"
+          autoComplete="off"
+        />
+      </label>
+      <label className="field wide">
+        Target
+        <input
+          name="target"
+          required
+          list={targetList}
+          defaultValue={request?.to}
+          placeholder="Service, workload, pod or IP"
+          autoComplete="off"
+        />
+      </label>
+      <label className="field">
+        Port
+        <input name="dport" type="number" min={1} max={65535} defaultValue={request?.port} />
+      </label>
+      <label className="field">
+        Protocol
+        <select name="proto" defaultValue={request?.protocol}>
+          {protocols.map((one) => (
+            <option key={one}>{one}</option>
+          ))}
+        </select>
+      </label>
+      <button type="submit" className="button primary">
+        Trace
+      </button>
+      <span className="spacer" />
+      {children}
+      <datalist id={sourceList}>
+        {sources.map((name) => (
+          <option key={name} value={name} />
+        ))}
+      </datalist>
+      <datalist id={targetList}>
+        {[...(targets?.services ?? []), ...sources].map((name) => (
+          <option key={name} value={name} />
+        ))}
+      </datalist>
+    </form>
+  )
+}

@@ -1,0 +1,30 @@
+/** The web worker that parses dropped files and follows a packet through them. */
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { parseManifestText } from '#manifests/parse-text'
+import { parseInputs } from '#query/analyze'
+import { describePath, describeTrace } from '#query/map/describe-path'
+import { listTargets } from '#query/map/list-targets'
+import type { LocalRequest, LocalResult } from './local-files'
+
+/** The start of a table in iptables-save or nft output, or of a set in ipset output. */
+const rulesetPattern =
+  /^(\*(filter|nat|mangle|raw|security)\s*$|table \w+ \S+ \{|create \S+ (hash|bitmap|list):|\{\s*"nftables")/m
+
+addEventListener('message', async ({ data }: MessageEvent<LocalRequest>) => postMessage(await run(data)))
+
+async function run({ files, request }: LocalRequest): Promise<LocalResult> {
+  let targets = listTargets(directoryOfCluster())
+  try {
+    const texts = await Promise.all(files.map(async (file) => ({ name: file.name, text: await file.text() })))
+    const rulesets = texts.filter(({ text }) => rulesetPattern.test(text))
+    const manifests = texts.filter((text) => !rulesets.includes(text))
+    const context = parseInputs({ rulesets, ...(manifests.length > 0 && { manifests }) })
+    targets = listTargets(directoryOfCluster(context.cluster))
+    if (request === undefined) return { targets }
+    if (rulesets.length > 0) return { targets, path: describeTrace(context, request) }
+    const objects = manifests.flatMap(({ name, text }) => parseManifestText(text, name).value)
+    return { targets, path: describePath(context, objects, request) }
+  } catch (error) {
+    return { targets, error: error instanceof Error ? error.message : String(error) }
+  }
+}

@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest'
+import { parse, parseDocument } from 'yaml'
+import { addRule, removeRule, rulesOf } from './policy-document'
+
+const policy = `# header
+kind: NetworkPolicy
+spec:
+  ingress:
+    # first
+    - from: [{podSelector: {}}]
+    # second
+    - ports: [{port: 80}] # inline
+  egress:
+    - to: [{ipBlock: {cidr: 10.0.0.0/8, except: [10.1.0.0/16]}}]
+`
+
+test('rules are described with their comments', () => {
+  expect(rulesOf(parseDocument(policy))).toMatchObject([
+    { peers: ['All pods'], ports: [], comment: 'first' },
+    { peers: ['Any peer'], ports: ['80/TCP'], comment: 'second' },
+    { peers: ['10.0.0.0/8 except 10.1.0.0/16'] },
+  ])
+})
+
+test('removing a rule removes only its own comment', () => {
+  expect(removeRule(policy, { section: 'ingress', index: 0 })).toBe(policy.replace(/ +# first\n.*\n/, ''))
+})
+
+test('removing the last rule keeps the direction denied', () => {
+  const last = { section: 'egress', index: 0 } as const
+  expect(parse(removeRule(policy, last)).spec).toMatchObject({ egress: [], policyTypes: ['Ingress', 'Egress'] })
+  expect(parse(removeRule(policy.replace('kind: ', 'kind: Cilium'), last)).spec.egress).toEqual([{}])
+})
+
+test('label values stay strings for kubectl', () => {
+  const text = addRule(policy, {
+    section: 'ingress',
+    peer: 'canary=yes, v=1',
+    namespace: '',
+    port: '80',
+    protocol: 'TCP',
+  })
+  expect(parse(text, { version: '1.1' }).spec.ingress[2].from).toEqual([
+    { podSelector: { matchLabels: { canary: 'yes', v: '1' } } },
+  ])
+})
+
+test.each(['[', 'spec: *missing'])('invalid YAML %s has no rule list', (text) => {
+  expect(rulesOf(parseDocument(text))).toBeUndefined()
+})

@@ -1,0 +1,108 @@
+/** The rule list, the YAML and the effect on recorded flows, side by side. The YAML text is the only state. */
+import type { Diagnostic } from '@codemirror/lint'
+import { keepPreviousData, useMutation, useQuery } from '@tanstack/react-query'
+import { Check, Copy, Download, RotateCcw } from 'lucide-react'
+import { type ReactNode, useEffect, useMemo, useState } from 'react'
+import { type Document, parseDocument } from 'yaml'
+import type { FindingRecord, PolicyDraft, PolicyReview } from '#wire/analysis-record'
+import { api, bodyOf } from '../api/client'
+import { IconButton, Segments } from '../parts/controls'
+import { download } from '../parts/download'
+import { Loaded, Notice } from '../parts/states'
+import { useUrl } from '../shell/use-url'
+import { AuditMode } from './audit-mode'
+import { PolicyDiff } from './policy-diff'
+import { rulesOf, type Span, spanOf } from './policy-document'
+import { PolicyImpact } from './policy-impact'
+import { RuleList } from './rule-list'
+import { YamlEditor } from './yaml-editor'
+
+export function PolicyEditor({ draft, target }: { readonly draft: PolicyDraft; readonly target: string }): ReactNode {
+  const { params, range, update } = useUrl()
+  const [edited, setEdited] = useStoredEdit(`portolan-draft:${draft.fileName}`)
+  const text = edited ?? draft.yaml
+  const [selection, setSelection] = useState<Span>()
+  // One review runs at a time. The next one takes the newest text.
+  const [reviewed, setReviewed] = useState(text)
+  const review = useQuery({
+    queryKey: ['review', target, range, reviewed],
+    queryFn: (): Promise<PolicyReview> =>
+      bodyOf(api.POST('/api/v1/builder/review', { params: { query: { target, ...range } }, body: { yaml: reviewed } })),
+    placeholderData: keepPreviousData,
+  })
+  if (reviewed !== text && !review.isFetching) setReviewed(text)
+  const current = reviewed === text && !review.isPlaceholderData ? review.data : undefined
+  const document = useMemo(() => parseDocument(text, { prettyErrors: false }), [text])
+  const rules = useMemo(() => rulesOf(document), [document])
+  const diagnostics = useMemo(() => diagnosticsOf(document, current?.findings ?? []), [document, current])
+  const copy = useMutation({ mutationFn: async (copied: string) => navigator.clipboard.writeText(copied) })
+  const tab = params.get('tab') === 'diff' ? 'diff' : 'yaml'
+  return (
+    <div className="builder">
+      <RuleList
+        text={text}
+        rules={rules}
+        review={current}
+        onChange={setEdited}
+        onShow={({ path }) => setSelection(spanOf(document, path))}
+      />
+      <div className="column source">
+        <div className="toolbar">
+          <Segments
+            label="Source view"
+            value={tab}
+            onChange={(value) => update({ tab: value }, { replace: true })}
+            options={[
+              { value: 'yaml', label: 'YAML' },
+              { value: 'diff', label: 'Diff with current' },
+            ]}
+          />
+          <span className="spacer" />
+          <IconButton
+            label="Discard edits"
+            icon={RotateCcw}
+            disabled={text === draft.yaml}
+            onClick={() => setEdited(null)}
+          />
+          <button type="button" className="button" onClick={() => copy.mutate(text)}>
+            {copy.isSuccess && copy.variables === text ? <Check /> : <Copy />} Copy
+          </button>
+          <button type="button" className="button primary" onClick={() => download(draft.fileName, text)}>
+            <Download /> Download
+          </button>
+        </div>
+        {copy.isError && <Notice>The browser blocked clipboard access. Use Download instead.</Notice>}
+        {tab === 'diff' && <PolicyDiff current={draft.current} draft={text} />}
+        <YamlEditor text={text} diagnostics={diagnostics} selection={selection} onChange={setEdited} />
+      </div>
+      <section className="pane stack" aria-label="Impact" aria-busy={current === undefined && !review.isError}>
+        <Loaded query={review}>
+          {(loaded) => (
+            <>
+              <PolicyImpact review={loaded} findings={[...loaded.findings, ...draft.findings]} />
+              {loaded.policy && <AuditMode policy={loaded.policy} text={text} />}
+            </>
+          )}
+        </Loaded>
+      </section>
+    </div>
+  )
+}
+
+/** Edits survive a visit to another view and a reload of the tab. */
+function useStoredEdit(key: string): readonly [string | null, (text: string | null) => void] {
+  const [text, setText] = useState(() => sessionStorage.getItem(key))
+  useEffect(() => (text === null ? sessionStorage.removeItem(key) : sessionStorage.setItem(key, text)), [key, text])
+  return [text, setText]
+}
+
+function diagnosticsOf(document: Document, findings: readonly FindingRecord[]): readonly Diagnostic[] {
+  if (document.errors.length > 0)
+    return document.errors.map(({ pos: [from, to], message }) => ({ from, to, message, severity: 'error' }))
+  return findings
+    .filter(({ severity }) => severity !== 'info')
+    .map(({ path = '', severity, message }) => {
+      const { from, to } = spanOf(document, path)
+      return { from, to: Math.min(to, from + 80), severity, message }
+    })
+}

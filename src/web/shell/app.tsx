@@ -1,0 +1,79 @@
+/** The page frame: navigation, server status and the current view. */
+import { Activity, LogOut, Route as RouteIcon, Rows3, ShieldCheck, Waypoints } from 'lucide-react'
+import { lazy, type ReactNode, Suspense } from 'react'
+import { Link, useLocation } from 'wouter'
+import { hasToken, isUnauthorized, setToken } from '../api/client'
+import { useServer } from '../api/use-server'
+import { MapView } from '../map/map-view'
+import { IconButton } from '../parts/controls'
+import { Failed, Loading, Notice } from '../parts/states'
+import { CrashBoundary } from './crash-boundary'
+import { SignIn } from './sign-in'
+import { ThemeButton } from './theme-button'
+import { useUrl } from './use-url'
+
+const FlowsView = lazy(async () => ({ default: (await import('../flows/flows-view')).FlowsView }))
+const PolicyView = lazy(async () => ({ default: (await import('../policy/policy-view')).PolicyView }))
+const PathView = lazy(async () => ({ default: (await import('../path/path-view')).PathView }))
+const HealthView = lazy(async () => ({ default: (await import('../health/health-view')).HealthView }))
+
+const views = [
+  { path: '/', title: 'Map', Icon: Waypoints, View: MapView, keepsFilters: true },
+  { path: '/flows', title: 'Flows', Icon: Rows3, View: FlowsView, keepsFilters: true },
+  { path: '/policy', title: 'Policy builder', Icon: ShieldCheck, View: PolicyView, keepsFilters: false },
+  { path: '/path', title: 'Path', Icon: RouteIcon, View: PathView, keepsFilters: false },
+  // `/health` is the broker's probe endpoint.
+  { path: '/checks', title: 'Health', Icon: Activity, View: HealthView, keepsFilters: false },
+] as const
+
+export function App(): ReactNode {
+  const server = useServer()
+  const [location] = useLocation()
+  const { link, filters } = useUrl()
+  const current = views.find(({ path }) => path === location) ?? views[0]
+  if (isUnauthorized(server.error)) return <SignIn />
+  return (
+    <>
+      <title>{`${current.title} · Portolan`}</title>
+      <header className="top">
+        <Link href="/" className="brand">
+          Portolan
+        </Link>
+        <nav aria-label="Views">
+          {views.map(({ path, title, Icon, keepsFilters }) => (
+            <Link
+              key={path}
+              href={link(path, keepsFilters ? filters : {})}
+              aria-current={path === current.path ? 'page' : undefined}
+            >
+              <Icon /> {title}
+            </Link>
+          ))}
+        </nav>
+        <span className="spacer" />
+        {server.data?.isSample ? (
+          <span className="badge warn">Sample data</span>
+        ) : (
+          <span className="muted clip">{server.data?.source}</span>
+        )}
+        <ThemeButton />
+        {hasToken() && <IconButton label="Sign out" icon={LogOut} onClick={() => setToken(null)} />}
+      </header>
+      <main>
+        <h1 className="visually-hidden">{current.title}</h1>
+        {server.data?.warning && <Notice>{server.data.warning}</Notice>}
+        {server.data ? (
+          <CrashBoundary key={current.path}>
+            <Suspense fallback={<Loading />}>
+              <current.View />
+            </Suspense>
+          </CrashBoundary>
+        ) : server.error ? (
+          <Failed error={server.error} retry={server.refetch} />
+        ) : (
+          <Loading />
+        )}
+      </main>
+    </>
+  )
+}

@@ -1,0 +1,45 @@
+/** View state lives in the query string, so every view can be shared as a link. */
+import { useMemo } from 'react'
+import { useLocation } from 'wouter'
+import { useSearch } from 'wouter/use-browser-location'
+
+export type Changes = Readonly<Record<string, string | readonly string[] | null | undefined>>
+export type TimeRange = { readonly since: string; readonly until?: string }
+
+export type UrlState = {
+  readonly params: URLSearchParams
+  /** Flow filters, named as in the HTTP API. */
+  readonly filters: Readonly<Record<string, string[]>>
+  readonly range: TimeRange
+  readonly update: (changes: Changes, options?: { readonly replace: boolean }) => void
+  /** A link to a view that keeps the time range. */
+  readonly link: (path: string, changes?: Changes) => string
+}
+
+export const isFilterName = (name: string): boolean =>
+  /^(not\.)?(((from|to)\.)?(pod|namespace|label|workload|ip)|port|protocol|verdict|direction|peer)$/.test(name)
+
+export function useUrl(): UrlState {
+  const search = useSearch()
+  const [path, navigate] = useLocation()
+  return useMemo(() => {
+    const params = new URLSearchParams(search)
+    const [since, until] = [params.get('since'), params.get('until')]
+    return {
+      params,
+      filters: Object.fromEntries([...params.keys()].filter(isFilterName).map((name) => [name, params.getAll(name)])),
+      range: { since: since ?? '-24h', ...(until !== null && { until }) },
+      update: (changes, options) => navigate(path + changed(location.search, changes), options),
+      link: (to, changes) => to + changed('', { since, until, ...changes }),
+    }
+  }, [search, path, navigate])
+}
+
+function changed(search: string, changes: Changes): string {
+  const params = new URLSearchParams(search)
+  for (const [name, values] of Object.entries(changes)) {
+    params.delete(name)
+    for (const value of new Set([values ?? []].flat())) params.append(name, value)
+  }
+  return params.size === 0 ? '' : `?${params.toString().replaceAll('%2F', '/')}`
+}
