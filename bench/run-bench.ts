@@ -14,6 +14,7 @@ import { benchMaps } from './bench-maps'
 import { benchMetrics } from './bench-metrics'
 import { benchPolicies } from './bench-policies'
 import { benchStore } from './bench-store'
+import { benchWeb } from './bench-web'
 import { bigCluster, type Size } from './big-cluster'
 
 const isQuick = process.argv.includes('--quick')
@@ -190,6 +191,7 @@ const benches = {
   agent: () => benchAgentHere(),
   store: () => benchStore(storeSize, Math.min(rounds, 3), say),
   broker: () => benchBroker(storeSize, Math.min(rounds, 3), say),
+  web: () => benchWeb(Math.min(rounds, 3), say),
   generate: () => benchGenerate(isQuick ? 100_000 : 1_000_000, Math.min(rounds, 3), say),
 }
 /** All of them, unless some are named: `npm run bench -- --only policies`. */

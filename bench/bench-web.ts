@@ -1,0 +1,152 @@
+/** The web UI in headless Chromium with software rendering, served by a real broker on the embedded database. */
+import { readFileSync } from 'node:fs'
+import type { Browser, Page } from 'playwright-core'
+import type { NetworkMap } from '#query/map/network-map'
+import { openBroker } from '../test/broker/running-broker'
+import { chromiumPath, launchChromium, visit } from '../test/browser/chromium'
+import { connectionCount, putCallers, putMapEdges, putWorkloads } from './big-map'
+
+type Row = readonly string[]
+type MapRound = Readonly<Record<'firstMapMs' | 'kilobytes' | 'framesPerSecond' | 'megabytes', number>>
+
+const viewport = { width: 1400, height: 900 }
+const median = (values: readonly number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN
+const nextFrame = 'await new Promise(requestAnimationFrame);'
+
+export async function benchWeb(rounds: number, say: (message: string) => void): Promise<readonly Row[]> {
+  if (chromiumPath === undefined) {
+    say('skipping the web UI rows: Chromium is not on PATH')
+    return []
+  }
+  say('storing 3,000 workloads and 10,000 edges …')
+  const broker = await openBroker({ now: new Date().toISOString().slice(0, 19) })
+  const browser = await launchChromium()
+  try {
+    await putWorkloads(broker.store, broker.clock.now())
+    await putMapEdges(broker.store, broker.clock.now())
+    const map = await broker.read<NetworkMap>('/api/v1/map')
+    const ours: MapRound[] = []
+    const theirs: number[] = []
+    for (let round = 1; round <= rounds; round++) {
+      say(`web map, round ${round} of ${rounds} …`)
+      ours.push(await measureMap(browser, broker.url))
+      theirs.push(await drawWithCytoscape(browser, map))
+    }
+    await putCallers(broker.store, broker.clock.now())
+    const editMs = await measureEdits(browser, broker.url)
+    const of = (name: keyof MapRound): number => Math.round(median(ours.map((round) => round[name])))
+    const size = `${map.nodes.length} workloads, ${map.edges.length} edges`
+    return [
+      [
+        `first map (${size}), against plain cytoscape`,
+        `${of('firstMapMs')} ms`,
+        `${Math.round(median(theirs))} ms`,
+        (of('firstMapMs') / median(theirs)).toFixed(2),
+        '0.33, 1500 ms',
+        '',
+      ],
+      ['pan and zoom, one namespace expanded', `${of('framesPerSecond')} frames/s`, '', '', '30 frames/s', ''],
+      [`policy edit to denied flows, ${connectionCount} connections`, `${Math.round(editMs)} ms`, '', '', '200 ms', ''],
+      ['first load, compressed, without API responses', `${of('kilobytes')} kB`, '', '', '400 kB', ''],
+      ['page memory (peak RSS of the renderer)', `${of('megabytes')} MB`, '', '', '400 MB', ''],
+    ]
+  } finally {
+    await browser.close()
+    await broker.stop()
+  }
+}
+
+/** From navigation with an empty cache to the painted map, including the database query. */
+async function measureMap(browser: Browser, url: string): Promise<MapRound> {
+  const { page } = await visit(browser, url, { viewport })
+  const firstMapMs = await page.evaluate<number>(
+    `(async () => { while (!document.querySelector('.card')) { ${nextFrame} } ${nextFrame} return performance.now() })()`,
+  )
+  const bytes = await page.evaluate<number>(
+    `performance.getEntries().filter((entry) => !entry.name.includes('/api/')).reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0)`,
+  )
+  await page.getByRole('button', { name: /^team-42,/ }).click()
+  await page.getByRole('button', { name: 'Expand' }).click()
+  await page.locator('.group').waitFor()
+  await page.locator('.bars button').first().waitFor()
+  const framesPerSecond = await panAndZoom(page)
+  const megabytes = await rendererMegabytes(browser)
+  await page.close()
+  return { firstMapMs, kilobytes: bytes / 1000, framesPerSecond, megabytes }
+}
+
+/** Sends one input event per frame. Returns the frame rate of the slower gesture. */
+function panAndZoom(page: Page): Promise<number> {
+  return page.evaluate<number>(`(async () => {
+    const frame = document.querySelector('.frame')
+    const send = (Type, name, more) => frame.dispatchEvent(new Type(name, { bubbles: true, cancelable: true, view: window, clientX: 700, clientY: 400, ...more }))
+    const rate = async (step) => {
+      const start = performance.now()
+      const seen = new Set()
+      for (let index = 0; index < 90; index++) { step(index); ${nextFrame} seen.add(frame.firstChild.style.transform) }
+      if (seen.size < 45) throw new Error('the map did not move')
+      return 90000 / (performance.now() - start)
+    }
+    const zoom = await rate((index) => send(WheelEvent, 'wheel', { deltaY: index < 60 ? -12 : 12 }))
+    send(MouseEvent, 'mousedown')
+    const pan = await rate((index) => send(MouseEvent, 'mousemove', { clientX: 700 - 4 * index, clientY: 400 + 2 * index }))
+    send(MouseEvent, 'mouseup')
+    return Math.min(zoom, pan)
+  })()`)
+}
+
+async function rendererMegabytes(browser: Browser): Promise<number> {
+  if (process.platform !== 'linux') return Number.NaN
+  const { processInfo } = await (await browser.newBrowserCDPSession()).send('SystemInfo.getProcessInfo')
+  const peakOf = (pid: number): number =>
+    Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024
+  return Math.max(...processInfo.filter(({ type }) => type === 'renderer').map(({ id }) => peakOf(id)))
+}
+
+/** Drawing only, with the cheapest layout: the library and the data are already in the page. */
+async function drawWithCytoscape(browser: Browser, { nodes, edges }: NetworkMap): Promise<number> {
+  const page = await browser.newPage({ viewport })
+  await page.setContent('<div id="map" style="position: fixed; inset: 0"></div>')
+  await page.addScriptTag({ path: 'node_modules/cytoscape/dist/cytoscape.min.js' })
+  const elements = [
+    ...nodes.map(({ id, name }) => ({ data: { id, name } })),
+    ...edges.map(({ from, to }) => ({ data: { source: from, target: to } })),
+  ]
+  const milliseconds = await page.evaluate<number>(`(async (elements) => {
+    const start = performance.now()
+    const style = [{ selector: 'node', style: { label: 'data(name)' } }, { selector: 'edge', style: { 'curve-style': 'straight', 'target-arrow-shape': 'triangle' } }]
+    await cytoscape({ container: document.getElementById('map'), elements, style, layout: { name: 'grid' } }).promiseOn('render')
+    ${nextFrame}
+    return performance.now() - start
+  })(${JSON.stringify(elements)})`)
+  await page.close()
+  return milliseconds
+}
+
+/** Removes rules one by one from a policy with one rule per calling namespace. */
+async function measureEdits(browser: Browser, url: string): Promise<number> {
+  const rules = Array.from(
+    { length: 100 },
+    (_, team) => `    - from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: team-${team}}}}]\n`,
+  )
+  const yaml = `apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: app, namespace: team-0}\nspec:\n  podSelector: {matchLabels: {app: app-0}}\n  ingress:\n${rules.join('')}`
+  const { page } = await visit(browser, `${url}/policy?target=team-0/Deployment/app-0`, { viewport })
+  await page.locator('.summary').waitFor()
+  await page.locator('.cm-content').press('ControlOrMeta+a')
+  await page.keyboard.insertText(yaml)
+  await page.getByText('All pods in team-0', { exact: true }).waitFor()
+  await page.locator('[aria-busy=false] .summary').waitFor()
+  const times: number[] = []
+  for (let edit = 0; edit < 9; edit++) {
+    times.push(
+      await page.evaluate<number>(`(async () => {
+      const summary = () => document.querySelector('.summary h2').textContent
+      const [before, start] = [summary(), performance.now()]
+      document.querySelector('[aria-label^="Remove ingress"]').click()
+      while (summary() === before) { ${nextFrame} }
+      return performance.now() - start
+    })()`),
+    )
+  }
+  return median(times)
+}
