@@ -3,6 +3,7 @@ import { systemClock } from '#broker/clock'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { feedFromFiles } from '#sources/object-feed'
 import { openStore } from '#store/open-store'
+import type { Store } from '#store/store'
 import type { AgentState } from '#wire/agent-report'
 import type { Io } from '../io'
 import { sampleFolder } from '../sample-folder'
@@ -22,7 +23,7 @@ export async function runLiveDemo(io: Io, options: DemoBrokerOptions, interrupte
     const directory = directoryOfCluster(objects.read().cluster)
     const traffic = await playSample(store, directory, async () => {
       for (const { name } of directory.nodes)
-        await reportAgent(broker.url, name, directory.pods.filter(({ nodeName }) => nodeName === name).length)
+        await reportAgent(store, name, directory.pods.filter(({ nodeName }) => nodeName === name).length)
     })
     cleanups.push(traffic.stop)
     io.out(`Portolan is running with sample data. Open the network map:
@@ -39,7 +40,7 @@ Press Ctrl-C to stop.
   }
 }
 
-async function reportAgent(url: string, node: string, pods: number): Promise<void> {
+async function reportAgent(store: Store, node: string, pods: number): Promise<void> {
   const state: AgentState = {
     version,
     source: 'bpf',
@@ -50,13 +51,15 @@ async function reportAgent(url: string, node: string, pods: number): Promise<voi
     lost: {},
     problems: [],
   }
-  const request = {
-    method: 'POST',
-    headers: { 'Content-Type': 'application/json' },
-    body: JSON.stringify({ clockOffset: 0, state }),
+  const now = systemClock.now()
+  const report = {
+    stream: 'demo',
+    sequence: now,
+    through: now,
+    pendingAddresses: [],
+    pods: [],
+    hasAllPods: false,
+    flows: [],
   }
-  // The next tick repeats a report that fails, for example after the machine slept.
-  await fetch(`${url}/api/v1/agents/${node}/reports`, request)
-    .then((response) => response.arrayBuffer())
-    .catch(() => undefined)
+  await store.agents.report({ node, report, state, clockOffset: 0, now, limits: { futureSeconds: 0, pastSeconds: 0 } })
 }
