@@ -3,7 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Compile } from 'typebox/compile'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ndjsonMediaType } from '../../src/broker/stream-answer'
+import { feedFromFiles } from '../../src/sources/object-feed'
 import type { AuditSummaryRecord } from '../../src/wire/audit-record'
+import type { FlowRecord } from '../../src/wire/flow-record'
 import { webFromFrontend } from './audit-policies'
 import { flowPost, podPost, servicePost } from './messages'
 import { openBroker, type TestBroker } from './running-broker'
@@ -22,7 +24,15 @@ let broker: TestBroker
 let document: Document
 
 beforeAll(async () => {
-  broker = await openBroker()
+  const objects = await feedFromFiles(['samples/demo'])
+  objects.close()
+  broker = await openBroker({ objects })
+  const counters = { pods: 1, interfaces: 1, queuedReports: 0, lost: {}, problems: [] }
+  await broker.send('/api/v1/agents/node-a/reports', {
+    clockOffset: 0,
+    report: { stream: 'a', sequence: 1, through: 0, pendingAddresses: [], pods: [], hasAllPods: false, flows: [] },
+    state: { version: '0', source: 'bpf', mode: 'off', ...counters },
+  })
   document = await broker.read<Document>('/openapi.json')
   const headers = { 'Content-Type': 'application/yaml' }
   await fetch(`${broker.url}/api/v1/audit/policies`, { method: 'PUT', headers, body: policy })
@@ -37,6 +47,8 @@ beforeAll(async () => {
     flowPost({ ...flow, peer: '203.0.113.1', type: 'EGRESS' }),
     flowPost({ pod: 'other', peer: '10.8.0.1', time: '2026-09-10T11:00:00' }),
   ])
+  const [first] = (await broker.read<{ items: FlowRecord[] }>('/api/v1/flows')).items
+  examples['/api/v1/flows/explanation'] = `/api/v1/flows/explanation?id=${first?.id}&firstSeen=${first?.firstSeen}`
   await broker.store.passes.foldEdges(broker.clock.now())
   await broker.clock.advance(15)
   const judged = async () => (await broker.read<AuditSummaryRecord>('/api/v1/audit/summary')).sets.length > 0
@@ -44,7 +56,9 @@ beforeAll(async () => {
 })
 afterAll(() => broker?.stop())
 
-const examples: Readonly<Record<string, string>> = {
+const examples: Record<string, string> = {
+  '/api/v1/path': '/api/v1/path?source=shop/deploy/web&to=shop/svc/catalog:80',
+  '/api/v1/builder/draft': '/api/v1/builder/draft?target=shop/StatefulSet/db&kind=networkpolicy',
   '/pod/traffic/{name}': '/pod/traffic/web-1',
   '/pod/list/{node}': '/pod/list/node-a',
   '/pod/name/{name}': '/pod/name/web-1',

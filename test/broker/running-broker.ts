@@ -6,6 +6,7 @@ import { openLog } from '../../src/broker/log'
 import { readSettings, type Settings } from '../../src/broker/settings'
 import { type RunningBroker, startBroker } from '../../src/broker/start-broker'
 import { buildTokenBook, type GivenToken } from '../../src/broker/tokens'
+import type { ObjectFeed } from '../../src/sources/object-feed'
 import { openStore } from '../../src/store/open-store'
 import type { Store } from '../../src/store/store'
 import { type ManualClock, manualClock } from './manual-clock'
@@ -26,6 +27,7 @@ export type TestBroker = {
 
 export type TestBrokerOptions = {
   readonly now?: string
+  readonly objects?: ObjectFeed
   readonly settings?: Partial<Settings>
   readonly tokens?: readonly GivenToken[]
   readonly allowedOrigins?: readonly string[]
@@ -43,6 +45,7 @@ export async function openBroker(options: TestBrokerOptions = {}): Promise<TestB
   const broker = await startBroker({
     listen: { address: '127.0.0.1', port: 0 },
     store,
+    objects: options.objects,
     settings: { ...readSettings({}).settings, ...options.settings },
     tokens: buildTokenBook(options.tokens ?? []),
     isInsecure: false,
