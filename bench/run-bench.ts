@@ -8,6 +8,7 @@ import { runPreflight } from '#kernel/preflight'
 import { benchAgent } from './bench-agent'
 import { benchBroker } from './bench-broker'
 import { benchDatapath } from './bench-datapath'
+import { benchEnforcement } from './bench-enforcement'
 import { benchFlows } from './bench-flows'
 import { benchGenerate } from './bench-generate'
 import { benchMaps } from './bench-maps'
@@ -189,6 +190,7 @@ const benches = {
   metrics: () => benchMetrics(rounds),
   datapath: () => benchDatapathHere(),
   agent: () => benchAgentHere(),
+  enforcement: () => benchEnforcement(isQuick ? 20 : 200, say),
   store: () => benchStore(storeSize, Math.min(rounds, 3), say),
   broker: () => benchBroker(storeSize, Math.min(rounds, 3), say),
   web: () => benchWeb(Math.min(rounds, 3), say),
