@@ -1,4 +1,4 @@
-/** Runs peer.mjs on a lab host. */
+/** Runs peer-process.mjs on a lab host. */
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
@@ -14,7 +14,7 @@ export type Send = (
 
 export async function withPeer<Given extends Host>(given: Given | Promise<Given>): Promise<Given & { send: Send }> {
   const host = await given
-  const { child, output } = host.spawn([process.execPath, fileURLToPath(new URL('peer.mjs', import.meta.url))])
+  const { child, output } = host.spawn([process.execPath, fileURLToPath(new URL('peer-process.mjs', import.meta.url))])
   const lines = createInterface({ input: child.stdout as Readable })[Symbol.asyncIterator]()
   if ((await lines.next()).done) throw new Error(`the peer did not start: ${output()}`)
   return {

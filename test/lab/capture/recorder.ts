@@ -78,7 +78,7 @@ export function brokerReader(url: string, token?: string) {
   return {
     flows,
     agents: () => items<AgentRecord>('agents'),
-    services: () => items<{ name: string }>('services'),
+    services: () => items<{ namespace: string; name: string }>('services'),
     /** Connections by description, such as `web > api via api-0 80/TCP` for EGRESS and `api-0 < web 8080/TCP`. */
     async counts(query: string) {
       const counts: Record<string, number> = {}

@@ -1,6 +1,7 @@
 /** Flow capture on real traffic, with every pod wiring under both kube-proxy modes. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { describeLab } from '../describe-lab'
+import { eventually } from '../eventually'
 import { type Lab, startLab } from '../lab'
 import { withPeer } from './peer'
 import { echoService, patiently, portolan, type Recorder, startRecorder } from './recorder'
@@ -23,7 +24,7 @@ describeLab('flow capture', () => {
     // A low client port and a high server port, so that port numbers suggest the wrong direction.
     await client.send('tcp', server.ip, 40000, { localPort: 443, hold: true })
     await recorder.startAgent(name)
-    await expect.poll(recorder.services, patiently).toContainEqual(expect.objectContaining({ namespace: name }))
+    await eventually('the Service report', async () => (await recorder.services()).some(({ namespace }) => namespace === name))
     await client.send('resume')
     const firewall = 'table inet other { chain forward { type filter hook forward priority 0; th dport 9999 drop; }; }'
     await node.run(['nft', firewall])

@@ -1,0 +1,97 @@
+/** The whole product on two nodes, installed from the chart: capture, policy generation, audit and enforcement. */
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type Installation, installChart } from '../chart'
+import { describeLab } from '../describe-lab'
+import { type Lab, startLab } from '../lab'
+import type { LabPod } from '../pods'
+import { boundPolicy, optIn, trafficObject, waitForEnforcing } from '../policy-objects'
+import { type Send, withPeer } from './peer'
+import { brokerReader, echoService, patiently } from './recorder'
+
+const template = (app: string, spec = {}) => ({
+  metadata: { labels: { app } },
+  spec: { containers: [{ name: 'main', image: 'none' }], ...spec },
+})
+const deployment = (name: string) => ({
+  apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name, namespace: 'shop' },
+  spec: { selector: { matchLabels: { app: name } }, template: template(name) },
+})
+const cronJob = {
+  apiVersion: 'batch/v1', kind: 'CronJob', metadata: { name: 'report', namespace: 'shop' },
+  spec: { schedule: '@yearly', suspend: true, jobTemplate: { spec: { template: template('report', { restartPolicy: 'Never' }) } } },
+}
+
+describeLab('a cluster installed from the chart', () => {
+  let lab: Lab
+  let release: Installation
+  let broker: ReturnType<typeof brokerReader>
+  let web: LabPod & { send: Send }
+  const start = (app: string, node: string, ip: string) => withPeer(lab.startPod({ namespace: 'shop', selector: `app=${app}`, node, ip }))
+
+  beforeAll(async () => {
+    lab = await startLab({ nodes: [{ name: 'a', wiring: 'bridge' }, { name: 'b', proxy: 'nftables', wiring: 'ptp' }] })
+    release = await installChart(lab, { enforcement: { enabled: true } })
+    broker = brokerReader(release.brokerUrl, await release.token('read'))
+    await lab.addNamespace('shop')
+    await lab.apply([deployment('web'), deployment('api'), cronJob, echoService('api', 'api', 'shop')])
+    // This Job's name does not reveal its CronJob.
+    await lab.kubectl(['-n', 'shop', 'create', 'job', 'by-hand', '--from=cronjob/report'])
+  })
+  afterAll(() => lab?.stop())
+
+  test('every connection through ClusterIP and NodePort has the right workloads while an IP is recycled', async () => {
+    const api = await start('api', 'b', '10.244.2.50')
+    await lab.waitForProxies(api.ip, api.ipv6)
+    await expect.poll(broker.services, patiently).toContainEqual(expect.objectContaining({ name: 'api' }))
+    const { spec } = await lab.api('GET', '/api/v1/namespaces/shop/services/api')
+    const { nodePort } = spec.ports[0]
+    const job = await start('report', 'a', '10.244.1.50')
+    expect(await job.send('tcp', spec.clusterIP, 80, { count: 7 })).toBe('ok')
+    await job.finish()
+    web = await start('web', 'a', job.ip)
+    for (const address of spec.clusterIPs) expect(await web.send('tcp', address, 80, { count: 10 })).toBe('ok')
+    expect(await web.send('tcp', lab.node('b').ip, nodePort, { count: 3 })).toBe('ok')
+    expect(await web.send('tcp', lab.node('a').ip, nodePort, { count: 2 })).toBe('ok')
+
+    await expect.poll(() => broker.counts('namespace=shop'), patiently).toEqual({
+      'report > api via api 80/TCP': 7,
+      'api < report 8080/TCP': 7,
+      'web > api via api 80/TCP': 20,
+      'api < web 8080/TCP': 20,
+      [`web > api ${nodePort}/TCP`]: 3,
+      'api < web via api 8080/TCP': 3,
+      // Node a masquerades these before they reach node b.
+      [`web > api via api ${nodePort}/TCP`]: 2,
+      'api < a 8080/TCP': 2,
+    })
+    expect(await broker.flows('from-workload=report&direction=INGRESS')).toMatchObject([{ peer: { uid: job.uid, workload: { kind: 'CronJob' } } }])
+  })
+
+  test('the API server accepts the generated policies, and they deny none of the traffic', async () => {
+    const policies = await release.cli(['generate', 'networkpolicy', '-n', 'shop'])
+    expect((await lab.apply(policies)).match(/created/g)).toHaveLength(3)
+    const audit = JSON.parse(await release.cli(['policy', 'audit', '--policies', '-', '-o', 'json'], policies))
+    console.log(JSON.stringify(audit).slice(0, 900), policies)
+    expect(audit).toMatchObject({ denied: 0, unknown: 0 })
+  })
+
+  test('a TrafficPolicy blocks real packets, and each denial is a flow with its rule', async () => {
+    const db = await withPeer(lab.addPod({ name: 'db', node: 'b', annotations: optIn('db') }))
+    const rule = (name: string, action: string, from: number) => ({ name, action, match: { protocols: ['TCP'], destinationPorts: [{ from }] } })
+    const policy = trafficObject('TrafficPolicy', 'db', { rules: [rule('open', 'Allow', 8080), rule('no-admin', 'Deny', 40000)] })
+    await lab.apply([policy, ...boundPolicy('db', 8080).slice(1)])
+    await waitForEnforcing(lab, 'db')
+    expect(await web.send('tcp', db.ip, 8080)).toBe('ok')
+    expect(await web.send('tcp', db.ip, 40000, { timeoutMs: 1500 })).toBe('timeout')
+    await web.send('udp', db.ipv6, 8125, { oneWay: true })
+
+    await expect.poll(() => broker.counts('to-pod=default/db&direction=INGRESS'), patiently).toEqual({
+      'db < web 8080/TCP': 1,
+      'db < web 40000/TCP denied': 1,
+      'db < web 8125/UDP denied': 1,
+    })
+    console.log(await release.cli(['flows', '-o', 'wide']), await release.cli(['status']))
+    expect(await release.cli(['flows', '--port', '40000', '-o', 'wide'])).toContain('TrafficPolicy default/db rule no-admin')
+    expect(await release.cli(['status'])).toMatch(/^b +ok .* bpf +enforce +\d+ +0$/m)
+  })
+})
