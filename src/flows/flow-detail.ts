@@ -40,6 +40,11 @@ export type CapturedFields = {
   readonly detail?: FlowDetail
 }
 
+/** Whether an agent saw the connection leave its node with the original destination. */
+export function isUntranslated(detail: FlowDetail | undefined): boolean {
+  return detail?.node !== undefined && detail.backend === undefined
+}
+
 /** A lowercase host name without wildcards. Pods choose the names they resolve, so other strings are not recorded. */
 export function isHostName(name: string): boolean {
   return name.length <= 253 && /^[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*$/.test(name)

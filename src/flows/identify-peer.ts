@@ -4,6 +4,7 @@ import { containsIp, parsePrefix } from '#base/prefix'
 import { canonicalAddress } from './address'
 import { chooseHolder } from './choose-holder'
 import { apiServerName, type DirectoryIndex, findPod, type KnownPod, type KnownService } from './directory'
+import { isUntranslated } from './flow-detail'
 import type { Labels, Workload } from './holder'
 import type { ObservedFlow, ObservedPeer } from './observed-flow'
 import { stableLabels } from './stable-labels'
@@ -61,7 +62,7 @@ export type NobodyReason = 'no-address' | 'not-an-address' | 'loopback' | 'itsel
 
 type Asked = Pick<
   ObservedFlow,
-  'direction' | 'peerAddress' | 'peerPort' | 'peer' | 'outcome' | 'lastSeen' | 'protocol' | 'pod'
+  'direction' | 'peerAddress' | 'peerPort' | 'peer' | 'outcome' | 'lastSeen' | 'protocol' | 'pod' | 'detail'
 >
 
 /** The stamp decides; the address is looked up again only for rows that carry neither a stamp nor why they have none. */
@@ -148,11 +149,25 @@ function identifyHost(index: DirectoryIndex, { peer, address, pod }: HostFacts):
 function identifyService(index: DirectoryIndex, { flow, peer, address }: Stamped): PeerIdentity {
   const named = index.servicesByName.get(`${peer.namespace}/${peer.name}`) ?? []
   const service = named.find((one) => isSameService(one, { flow, peer, address }))
+  // Another node translates its own NodePorts, so the client's policy sees that node and not a backend.
+  if (
+    flow.direction === 'EGRESS' &&
+    isUntranslated(flow.detail) &&
+    service !== undefined &&
+    isNodePortOf(service, { flow, peer, address })
+  ) {
+    const node = index.nodesByAddress.get(address)?.name ?? null
+    return { kind: 'host', address, namespace: '', name: '', workload: null, node }
+  }
   const { namespace, name } = peer
   const selector = service === undefined ? peer.labels : service.selector
   if (service === undefined && (selector === null || isEmpty(selector))) return { kind: 'unattributed', address }
   const own = selector === null || isEmpty(selector) ? null : selector
   return { kind: 'service', address, namespace, name, service, selector: own }
+}
+
+function isNodePortOf({ ports, addresses }: KnownService, { flow, address }: Stamped): boolean {
+  return ports.some(({ nodePort }) => nodePort === flow.peerPort) && !addresses.map(canonicalAddress).includes(address)
 }
 
 function isSameService(service: KnownService, { flow, peer, address }: Stamped): boolean {

@@ -1,6 +1,7 @@
 /** The two ends of flows, each kept once: a million rows have few of them, and what is worked out of one holds for all. */
 import { canonicalAddress } from './address'
 import { type DirectoryIndex, findPod, hasSeveral, type KnownPod } from './directory'
+import { isUntranslated } from './flow-detail'
 import type { Labels, Workload } from './holder'
 import { identifyPeer, type PeerIdentity } from './identify-peer'
 import type { ObservedFlow } from './observed-flow'
@@ -95,11 +96,12 @@ function peerKey({ peer, outcome, peerAddress, lastSeen }: ObservedFlow): string
 
 const nobody = { namespace: null, name: '', labels: null, workload: null } as const
 
-function ownPart({ index }: Ends, { pod, peerAddress, peerPort, direction, peer }: ObservedFlow): string {
+function ownPart({ index }: Ends, { pod, peerAddress, peerPort, direction, peer, detail }: ObservedFlow): string {
   if (peerAddress === null || peerAddress === pod.address) return ' itself'
   const isLinkLocal = peerAddress.startsWith('169.254.') || peerAddress.startsWith('fe')
   const isPortAsked = isLinkLocal || index.apiServers.has(peerAddress) || peer?.kind === 'service'
-  if (isPortAsked) return ` ${direction} ${direction === 'EGRESS' ? peerPort : ''}`
+  if (isPortAsked)
+    return ` ${direction} ${direction === 'EGRESS' ? peerPort : ''}${isUntranslated(detail) ? ' untranslated' : ''}`
   // Other texts of one address are rare, and so is a pod that speaks to itself.
   return peerAddress.includes(':') || pod.address?.includes(':') ? ` ${pod.address} ${direction}` : ''
 }

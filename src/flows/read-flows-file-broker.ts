@@ -67,10 +67,23 @@ function readRecord(row: Row, reading: RowReading): ObservedFlow | undefined {
         labels: labelsIn(peer, 'labels'),
       }),
       outcome: outcomeOf(rowIn(peer, 'outcome')),
-      ...dnsDetail(peer.dnsName),
+      ...detailIn(row, reading),
     },
     reading,
   )
+}
+
+/** The captured fields that policy generation and audits use. */
+function detailIn(row: Row, reading: RowReading): Pick<ObservedFlow, 'detail'> {
+  const named = dnsDetail(rowIn(row, 'peer')?.dnsName)
+  const [node, backend] = [textIn(row, 'node'), rowIn(row, 'backend')]
+  if (node === null) return named
+  if (backend === undefined) return { detail: { ...named.detail, node } }
+  const endpoint = { address: textIn(backend, 'address') ?? '', port: portIn(backend, 'port', reading) ?? 0 }
+  const owner = rowIn(backend, 'workload')
+  const workload = workloadOf(textIn(owner, 'kind'), textIn(owner, 'name'))
+  const pod = { namespace: textIn(backend, 'namespace'), name: textIn(backend, 'name'), workload }
+  return { detail: { ...named.detail, node, backend: { ...endpoint, ...pod } } }
 }
 
 /** A count that no sum would still be exact with is none. */

@@ -4,6 +4,7 @@ import type { Labels } from '#flows/holder'
 import { connectedPort, type Ends, newEnds, type OwnEnd, ownEndOf, type PeerEnd, peerEndOf } from '#flows/intern-ends'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { isPorted, type PortedProtocol } from '#verify/policy/audit-judge'
+import { datagramPathOf } from './dropped-datagrams'
 
 /** Every row of the pods of one workload, those of one peer, a direction, a port and a decision; the ends are those of one row. */
 export type Fact = {
@@ -12,7 +13,8 @@ export type Fact = {
   readonly isEgress: boolean
   readonly protocol: PortedProtocol
   readonly port: number
-  readonly isAllowed: boolean
+  isAllowed: boolean
+  datagramPath?: string
   firstSeen: number
   lastSeen: number
   hits: number
@@ -79,6 +81,8 @@ function gatherFlow({ ends, kinds, facts }: Gathering, flow: ObservedFlow): Left
   if (known === undefined) {
     const fact: Fact = { own, peer, isEgress, protocol, port, isAllowed, firstSeen, lastSeen, hits }
     if (dnsName !== null) fact.dnsNames = new Set([dnsName])
+    const datagramPath = protocol === 'UDP' ? datagramPathOf(flow, port) : undefined
+    if (datagramPath !== undefined) fact.datagramPath = datagramPath
     facts[ownKind]?.set(key, fact)
     return undefined
   }

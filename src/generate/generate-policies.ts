@@ -4,9 +4,10 @@ import { compareText, countOf, listOf } from '#base/text'
 import { allowDns } from './allow-dns'
 import { chooseTargets, type Target, type TargetChoice } from './choose-targets'
 import { collectRules, type TargetRules } from './collect-rules'
+import { markDroppedDatagrams } from './dropped-datagrams'
 import { generateFinding } from './findings'
 import { hasFqdns } from './fqdn-rules'
-import { type Gathering, type LeftOut, observedIndex } from './gather-flows'
+import { factsOf, type Gathering, type LeftOut, observedIndex } from './gather-flows'
 import { type PolicyKind, policyName } from './policy-name'
 import { printPolicy } from './policy-text'
 import { type Proof, provePolicies } from './prove-policies'
@@ -50,6 +51,7 @@ export function generatePolicies(
   gathering: Gathering,
   { kind, choice, allowsDns, usesFqdns }: GenerateOptions,
 ): Generated {
+  markDroppedDatagrams(factsOf(gathering))
   const surroundings = surroundingsOf(observedIndex(gathering), kind)
   const { targets, findings, known } = chooseTargets(gathering, surroundings, choice)
   const all = collectRules(gathering, surroundings, targets, usesFqdns === true && kind === 'ciliumnetworkpolicy')

@@ -95,5 +95,6 @@ const groupColumns = [
   'f.protocol',
   `case f.direction when 'INGRESS' then f.own_port else f.peer_port end`,
   'f.decision',
+  `f.detail -> 'backend' is null`,
   ...['dnsName', 'failure', 'rule'].map((field) => `f.detail ->> '${field}'`),
 ]
