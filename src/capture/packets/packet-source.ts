@@ -10,7 +10,7 @@ import type { CaptureClock } from '../capture-clock'
 import { type CaptureHealth, messageOf } from '../capture-health'
 import type { FlowSource } from '../flow-source'
 import type { PodTable } from '../pods/pod-table'
-import { directionOf, isEcho, outcomes } from './connection'
+import { type Connection, directionOf, isEcho, outcomes } from './connection'
 import { createConnectionTable } from './connection-table'
 import { createDnsNames } from './dns-names'
 import { watchPodInterfaces } from './pod-interfaces'
@@ -97,8 +97,7 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
       for (const sample of unmatched) applySample(sample)
       unmatched = tap.readSamples().filter((sample) => !applySample(sample))
       const pass = { batch, now, isFinal }
-      // Oldest first, because the interfaces that share an address are matched to its pods in order.
-      const active = [...table.active].sort((left, right) => (left.link?.createdAt ?? 0) - (right.link?.createdAt ?? 0))
+      const active = [...table.active].sort(reportOrder)
       table.active.clear()
       for (const connection of active) if (!report(connection, pass)) table.active.add(connection)
       if (now - expiredAt > expiryIntervalMicros) {
@@ -118,4 +117,16 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
       tap.close()
     },
   }
+}
+
+/**
+ * Older interfaces first, because those that share an address are matched to its pods in order. Then known failures,
+ * because they decide the outcome of other datagrams to the same port.
+ */
+function reportOrder(left: Connection, right: Connection): number {
+  return (left.link?.createdAt ?? 0) - (right.link?.createdAt ?? 0) || failureRank(right) - failureRank(left)
+}
+
+function failureRank({ icmpError, denial }: Connection): number {
+  return icmpError === undefined && denial === undefined ? 0 : 1
 }

@@ -13,12 +13,20 @@ const template = (app: string, spec = {}) => ({
   spec: { containers: [{ name: 'main', image: 'none' }], ...spec },
 })
 const deployment = (name: string) => ({
-  apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name, namespace: 'shop' },
+  apiVersion: 'apps/v1',
+  kind: 'Deployment',
+  metadata: { name, namespace: 'shop' },
   spec: { selector: { matchLabels: { app: name } }, template: template(name) },
 })
 const cronJob = {
-  apiVersion: 'batch/v1', kind: 'CronJob', metadata: { name: 'report', namespace: 'shop' },
-  spec: { schedule: '@yearly', suspend: true, jobTemplate: { spec: { template: template('report', { restartPolicy: 'Never' }) } } },
+  apiVersion: 'batch/v1',
+  kind: 'CronJob',
+  metadata: { name: 'report', namespace: 'shop' },
+  spec: {
+    schedule: '@yearly',
+    suspend: true,
+    jobTemplate: { spec: { template: template('report', { restartPolicy: 'Never' }) } },
+  },
 }
 
 describeLab('a cluster installed from the chart', () => {
@@ -26,10 +34,16 @@ describeLab('a cluster installed from the chart', () => {
   let release: Installation
   let broker: ReturnType<typeof brokerReader>
   let web: LabPod & { send: Send }
-  const start = (app: string, node: string, ip: string) => withPeer(lab.startPod({ namespace: 'shop', selector: `app=${app}`, node, ip }))
+  const start = (app: string, node: string, ip: string) =>
+    withPeer(lab.startPod({ namespace: 'shop', selector: `app=${app}`, node, ip }))
 
   beforeAll(async () => {
-    lab = await startLab({ nodes: [{ name: 'a', wiring: 'bridge' }, { name: 'b', proxy: 'nftables', wiring: 'ptp' }] })
+    lab = await startLab({
+      nodes: [
+        { name: 'a', wiring: 'bridge' },
+        { name: 'b', proxy: 'nftables', wiring: 'ptp' },
+      ],
+    })
     release = await installChart(lab, { enforcement: { enabled: true } })
     broker = brokerReader(release.brokerUrl, await release.token('read'))
     await lab.addNamespace('shop')
@@ -53,45 +67,65 @@ describeLab('a cluster installed from the chart', () => {
     expect(await web.send('tcp', lab.node('b').ip, nodePort, { count: 3 })).toBe('ok')
     expect(await web.send('tcp', lab.node('a').ip, nodePort, { count: 2 })).toBe('ok')
 
-    await expect.poll(() => broker.counts('namespace=shop'), patiently).toEqual({
-      'report > api via api 80/TCP': 7,
-      'api < report 8080/TCP': 7,
-      'web > api via api 80/TCP': 20,
-      'api < web 8080/TCP': 20,
-      [`web > api ${nodePort}/TCP`]: 3,
-      'api < web via api 8080/TCP': 3,
-      // Node a masquerades these before they reach node b.
-      [`web > api via api ${nodePort}/TCP`]: 2,
-      'api < a 8080/TCP': 2,
-    })
-    expect(await broker.flows('from-workload=report&direction=INGRESS')).toMatchObject([{ peer: { uid: job.uid, workload: { kind: 'CronJob' } } }])
+    await expect
+      .poll(() => broker.counts('namespace=shop'), patiently)
+      .toEqual({
+        'report > api via api 80/TCP': 7,
+        'api < report 8080/TCP': 7,
+        'web > api via api 80/TCP': 20,
+        'api < web 8080/TCP': 20,
+        [`web > api ${nodePort}/TCP`]: 3,
+        'api < web via api 8080/TCP': 3,
+        // Node a masquerades these before they reach node b.
+        [`web > api via api ${nodePort}/TCP`]: 2,
+        'api < a 8080/TCP': 2,
+      })
+    expect(await broker.flows('from.workload=report&direction=INGRESS')).toMatchObject([
+      { peer: { uid: job.uid, workload: { kind: 'CronJob' } } },
+    ])
   })
 
   test('the API server accepts the generated policies, and they deny none of the traffic', async () => {
     const policies = await release.cli(['generate', 'networkpolicy', '-n', 'shop'])
     expect((await lab.apply(policies)).match(/created/g)).toHaveLength(3)
     const audit = JSON.parse(await release.cli(['policy', 'audit', '--policies', '-', '-o', 'json'], policies))
-    console.log(JSON.stringify(audit).slice(0, 900), policies)
-    expect(audit).toMatchObject({ denied: 0, unknown: 0 })
+    // A NodePort of another node is translated there, so the client's policy must allow that node.
+    expect(policies).toContain(`cidr: ${lab.node('b').ip}/32`)
+    expect(audit).toMatchObject({ denied: { flows: 0 }, unknown: { flows: 0 } })
   })
 
   test('a TrafficPolicy blocks real packets, and each denial is a flow with its rule', async () => {
-    const db = await withPeer(lab.addPod({ name: 'db', node: 'b', annotations: optIn('db') }))
-    const rule = (name: string, action: string, from: number) => ({ name, action, match: { protocols: ['TCP'], destinationPorts: [{ from }] } })
-    const policy = trafficObject('TrafficPolicy', 'db', { rules: [rule('open', 'Allow', 8080), rule('no-admin', 'Deny', 40000)] })
+    const db = await withPeer(lab.addPod({ name: 'db', node: 'b', labels: { app: 'db' }, annotations: optIn('db') }))
+    const rule = (name: string, action: string, from: number) => ({
+      name,
+      action,
+      match: { protocols: ['TCP'], destinationPorts: [{ from }] },
+    })
+    const policy = trafficObject('TrafficPolicy', 'db', {
+      rules: [rule('open', 'Allow', 8080), rule('no-admin', 'Deny', 40000)],
+    })
     await lab.apply([policy, ...boundPolicy('db', 8080).slice(1)])
     await waitForEnforcing(lab, 'db')
     expect(await web.send('tcp', db.ip, 8080)).toBe('ok')
     expect(await web.send('tcp', db.ip, 40000, { timeoutMs: 1500 })).toBe('timeout')
     await web.send('udp', db.ipv6, 8125, { oneWay: true })
 
-    await expect.poll(() => broker.counts('to-pod=default/db&direction=INGRESS'), patiently).toEqual({
-      'db < web 8080/TCP': 1,
-      'db < web 40000/TCP denied': 1,
-      'db < web 8125/UDP denied': 1,
-    })
-    console.log(await release.cli(['flows', '-o', 'wide']), await release.cli(['status']))
-    expect(await release.cli(['flows', '--port', '40000', '-o', 'wide'])).toContain('TrafficPolicy default/db rule no-admin')
+    await expect
+      .poll(() => broker.counts('to.pod=default/db&direction=INGRESS'), patiently)
+      .toEqual({
+        'db < web 8080/TCP': 1,
+        'db < web 40000/TCP denied': 1,
+        'db < web 8125/UDP denied': 1,
+      })
+    expect(await release.cli(['flows', '--port', '40000', '-o', 'wide'])).toContain(
+      'TrafficPolicy default/db rule no-admin',
+    )
     expect(await release.cli(['status'])).toMatch(/^b +ok .* bpf +enforce +\d+ +0$/m)
+  })
+
+  test('a denied connection becomes no allow rule, although the sender of a datagram saw no failure', async () => {
+    await expect.poll(() => broker.flows('port=8125'), patiently).toHaveLength(2)
+    const policy = await release.cli(['generate', 'networkpolicy', 'default/db'])
+    expect(policy.match(/port: \d+/g)).toEqual(['port: 8080'])
   })
 })

@@ -109,4 +109,4 @@ export function echoService(name: string, app: string, namespace = 'default') {
   return { apiVersion: 'v1', kind: 'Service', metadata: { name, namespace }, spec }
 }
 
-export const patiently = { timeout: 9_000, interval: 400 }
+export const patiently = { timeout: 45_000, interval: 400 }

@@ -24,7 +24,9 @@ describeLab('flow capture', () => {
     // A low client port and a high server port, so that port numbers suggest the wrong direction.
     await client.send('tcp', server.ip, 40000, { localPort: 443, hold: true })
     await recorder.startAgent(name)
-    await eventually('the Service report', async () => (await recorder.services()).some(({ namespace }) => namespace === name))
+    await eventually('the Service report', async () =>
+      (await recorder.services()).some(({ namespace }) => namespace === name),
+    )
     await client.send('resume')
     const firewall = 'table inet other { chain forward { type filter hook forward priority 0; th dport 9999 drop; }; }'
     await node.run(['nft', firewall])
