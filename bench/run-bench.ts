@@ -17,6 +17,7 @@ import { benchPolicies } from './bench-policies'
 import { benchStore } from './bench-store'
 import { benchWeb } from './bench-web'
 import { bigCluster, type Size } from './big-cluster'
+import { benchCapture } from './capture/bench-capture'
 
 const isQuick = process.argv.includes('--quick')
 const rounds = isQuick ? 1 : Number(process.env.PORTOLAN_BENCH_ROUNDS ?? 5)
@@ -191,6 +192,7 @@ const benches = {
   datapath: () => benchDatapathHere(),
   agent: () => benchAgentHere(),
   enforcement: () => benchEnforcement(isQuick ? 20 : 200, say),
+  capture: () => benchCapture(isQuick, say),
   store: () => benchStore(storeSize, Math.min(rounds, 3), say),
   broker: () => benchBroker(storeSize, Math.min(rounds, 3), say),
   web: () => benchWeb(Math.min(rounds, 3), say),
