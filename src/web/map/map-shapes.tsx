@@ -35,12 +35,11 @@ const workloadIcons = new Map([
   ['DaemonSet', Layers],
 ])
 
-/** SVG has no button element. */
-function asButton(label: string, activate: () => void): SVGProps<SVGGElement> {
+/** SVG has no button element. The shape's <title> is its accessible name and its tooltip. */
+function asButton(activate: () => void): SVGProps<SVGGElement> {
   return {
     role: 'button',
     tabIndex: 0,
-    'aria-label': label,
     onClick: activate,
     onKeyDown: ({ key }) => {
       if (key === 'Enter' || key === ' ') activate()
@@ -70,9 +69,9 @@ export function CardShape({ card, box, state, isNew, onSelect }: CardProps): Rea
     <g
       className={`card ${card.kind} ${state}`}
       transform={`translate(${box.x} ${box.y})`}
-      {...asButton(label, () => onSelect(card.id))}
+      {...asButton(() => onSelect(card.id))}
     >
-      <title>{[label, ...card.addresses].join('\n')}</title>
+      <title>{label}</title>
       <rect className="face" width={box.width} height={box.height} rx={9} />
       <rect className="tile" x={8} y={box.height / 2 - 14} width={28} height={28} rx={7} />
       <Icon x={14} y={box.height / 2 - 8} size={16} />
@@ -98,7 +97,7 @@ export function GroupShape({ namespace, box, onCollapse }: GroupProps): ReactNod
   return (
     <g className="group" transform={`translate(${box.x} ${box.y})`}>
       <rect width={box.width} height={box.height} rx={14} />
-      <g {...asButton(`Collapse namespace ${namespace}`, () => onCollapse(namespace))}>
+      <g {...asButton(() => onCollapse(namespace))}>
         <title>{`Collapse namespace ${namespace}`}</title>
         <SquareMinus x={13} y={9} size={13} />
         <text x={31} y={20}>
@@ -145,7 +144,7 @@ export function LinkLabel({
     <g
       className={`edge pill ${link.verdict} ${state}`}
       transform={`translate(${at.x} ${at.y})`}
-      {...asButton(description, () => onSelect(link.id))}
+      {...asButton(() => onSelect(link.id))}
     >
       <title>{description}</title>
       <rect x={-width / 2} y={-9} width={width} height={18} rx={9} />

@@ -23,6 +23,14 @@ const extensions = [
   drawSelection(),
   keymap.of([...defaultKeymap, ...historyKeymap]),
   EditorView.lineWrapping,
+  EditorView.domEventHandlers({
+    // When Chrome itself replaces highlighted text, it adds an inline style that violates the Content-Security-Policy.
+    beforeinput: ({ inputType, data }, view) => {
+      if (inputType !== 'insertText' || data === null || view.state.selection.main.empty) return false
+      view.dispatch(view.state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true })
+      return true
+    },
+  }),
   EditorView.contentAttributes.of({ 'aria-label': 'Policy YAML', tabindex: '0' }),
   syntaxHighlighting(
     HighlightStyle.define([
