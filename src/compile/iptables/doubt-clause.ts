@@ -87,5 +87,5 @@ function doubtOfMatch(name: string, options: readonly Option[]): Doubt | undefin
 
 /** A service's name is a port only to a system that knows it; iptables-save prints numbers. */
 function badPort(values: readonly string[]): string | undefined {
-  return (values[0] ?? '').split(',').find((port) => parsePortRange(port) === undefined)
+  return values[1] ?? (values[0] ?? '').split(',').find((port) => parsePortRange(port) === undefined)
 }

@@ -77,7 +77,7 @@ export function appendRule(reader: Reader, place: { text: string; line: number; 
   const { text, line } = place
   const { chain: name, parse } = parseRuleLine(text)
   if (name === undefined || name === '') {
-    ignoreLine(reader, text, line)
+    passOver(reader, text, line)
     return
   }
   const chain = chainOf(reader, name, line)
@@ -92,14 +92,19 @@ export function appendRule(reader: Reader, place: { text: string; line: number; 
     tell(reader, 'ruleset.bad-rule', { line, hint, message })
   }
   const rule = new SavedRule({ chain: name, parse, text, line, counters: place.counters ?? parse.counters })
-  chain.rules.push(rule)
+  // The part that cannot be parsed may be the target, or the rest of a port number.
+  chain.rules.push(
+    parse.doubt !== undefined && (rule.target === undefined || /ports? \S+ [^-!]/.test(text))
+      ? unreadRule(line, text)
+      : rule,
+  )
   if (rule.target !== undefined && !isKnownTarget(rule.target)) chain.jumps.push({ target: rule.target, rule })
 }
 
 /** Inside a table, a line with a target is what is left of a rule: of the chain of the rule before, as far as can be told. */
 export function passOver(reader: Reader, text: string, line: number): void {
   const { group, latest } = reader
-  if (group?.table === undefined || latest === undefined || !/(^|\s)-[jg] \S/.test(text)) {
+  if (group?.table === undefined || !/(^|\s)-[jg] \S|:[A-Z]+ (?:ACCEPT|DROP)/.test(text)) {
     ignoreLine(reader, text, line)
     return
   }
@@ -108,7 +113,10 @@ export function passOver(reader: Reader, text: string, line: number): void {
     hint,
     message: `part of a rule, of which the rest is lost: ${excerpt(text)}`,
   })
-  latest.rules.push(unreadRule(line, text))
+  // If the previous line introduced its chain, the line break can be inside the chain name.
+  const chain =
+    latest !== undefined && latest.rules.at(-1)?.line !== latest.line ? latest : chainOf(reader, '(unreadable)', line)
+  chain.rules.push(unreadRule(line, text))
 }
 
 export function ignoreLine(reader: Reader, text: string, line: number): void {

@@ -94,8 +94,8 @@ function readChainLine(reader: Reader, text: string, line: number): void {
   const match = /^:(\S+)\s+(\S+)(?:\s+\[(\d+):(\d+)\])?$/.exec(text)
   if (match === null || !policies.has(match[2] ?? '')) {
     tell(reader, 'ruleset.bad-line', { line, message: `this chain line cannot be read: ${excerpt(text)}` })
-    const name = /^:(\S+)/.exec(text)?.[1]
-    if (name !== undefined) chainOf(reader, name, line).unreadLine = line
+    const name = /^:(\S+)/.exec(text)?.[1] ?? '(unreadable)'
+    chainOf(reader, name, line).unreadLine = line
     return
   }
   const [, name = '', policy = '-', packets, bytes] = match

@@ -39,8 +39,10 @@ const truncations = ['ruleset.cut', 'nft.cut', 'nft.cut-json', 'nft.terse']
 export function findRuleGaps({ rulesets, nft, files }: NodeRuleset, findings: readonly Finding[]): readonly RuleGap[] {
   const name = listOf(files, 3)
   const hint = 'use the complete output of iptables-save or nft list ruleset'
+  const chainLines = findings.some(({ severity }) => severity === 'error') ? linesOfUserChains(rulesets) : new Set()
   const gaps = findings.flatMap(({ code, severity, origin }): RuleGap[] => {
-    const affects = effects[code]
+    const affects =
+      ['ruleset.bad-rule', 'ruleset.bad-line'].includes(code) && chainLines.has(origin?.line) ? 'any' : effects[code]
     if (affects === undefined || origin === undefined) return []
     return [
       {
@@ -70,6 +72,19 @@ export function findRuleGaps({ rulesets, nft, files }: NodeRuleset, findings: re
     })
   }
   return gaps
+}
+
+/** A damaged line that introduces a chain can have lost the name of the chain that it belongs to. */
+function linesOfUserChains(rulesets: readonly Ruleset[]): ReadonlySet<number | undefined> {
+  return new Set(
+    rulesets
+      .flatMap(({ tables }) => [...tables.values()])
+      .flatMap(({ name, chains }) =>
+        [...chains.values()]
+          .filter((chain) => builtinChains[name]?.includes(chain.name) !== true)
+          .map(({ line }) => line),
+      ),
+  )
 }
 
 /** The parser adds absent built-in chains, with line 0. */

@@ -80,6 +80,14 @@ export function applyStatement(statement: Statement, part: Part, place: NftPlace
           })
         : goOn
     case 'other':
+      // Unknown words at the end of a rule can be its verdict, unless they set a field or name an iptables extension.
+      if (
+        statement === place.rule.statements.at(-1) &&
+        statement.syntax === 'text' &&
+        !/^#| set /.test(statement.text)
+      ) {
+        return { ...nothing, ended: [endUnknown(part, place, `the effect of "${statement.text}" is not modeled`)] }
+      }
       return byFact(part, place, statement.text)
     case 'meter':
       return byQuestion(part, place, {

@@ -30,7 +30,15 @@ function parseTablePart(reader: Reader, table: DraftTable): void {
   else if (cursor.take('flowtable')) parseNamedFlowtable(reader, table)
   else if (cursor.take('comment')) table.comment = cursor.takeText('the comment')
   else if (cursor.take('flags')) table.flags = takeWords(cursor, 'the flag')
-  else parseNamedObject(reader, table)
+  else {
+    parseNamedObject(reader, table)
+    if (/\bchain \S+ \{|\bhook \w+ priority/.test(cursor.text.slice(start.at, cursor.at))) {
+      noteFinding(reader.notes, 'nft.bad-line', {
+        message: 'the header of a chain cannot be parsed',
+        line: reader.lineAt(start.at),
+      })
+    }
+  }
   if (cursor.failure === undefined) return
   const isLastLine = cursor.endOfLine(cursor.at) >= cursor.text.length
   if (isLastLine || cursor.isAtTable()) cutBlock(reader)
@@ -178,11 +186,28 @@ export function parseChain(
   while (!cursor.is('}') && !isAtEnd(reader)) {
     if (isLineEnd(cursor)) cursor.advance()
     else if (cursor.is('#') && !isLeftover(cursor)) cursor.reset({ at: cursor.endOfLine(cursor.at), depth: 0 })
-    else if (isIndented && columnOf(cursor.text, cursor.at) <= reader.column) skipForeignLine(reader, cursor.place())
+    else if (isIndented && columnOf(cursor.text, cursor.at) <= reader.column) skipUnindented(reader, chain)
     else parseChainLine(reader, table, chain)
   }
   cursor.leaveLines(depth)
   closeBlock(reader)
+}
+
+/** An unindented line in a chain is a prompt or a warning, or the rest of a line that a terminal wrapped. */
+function skipUnindented(reader: Reader, chain: DraftChain): void {
+  const { cursor, notes } = reader
+  const text = cursor.text.slice(cursor.at, cursor.endOfLine(cursor.at))
+  if (!/^(?:[$[>]|--|\S+@\S+|\w+: |[A-Z]\w* [a-z])/.test(text) || /\b(?:accept|drop|reject|jump|goto)\b/.test(text)) {
+    const wrapped = chain.rules.pop()
+    const line = wrapped?.line ?? reader.lineAt(cursor.at)
+    chain.rules.push(unreadNftRule(line))
+    noteFinding(notes, wrapped === undefined ? 'nft.bad-line' : 'nft.bad-rule', {
+      message: 'a line is wrapped or has lost its indentation',
+      line,
+      hint: 'redirect the listing to a file instead of copying it from a terminal',
+    })
+  }
+  skipForeignLine(reader, cursor.place())
 }
 
 /** nft 0.9 begins a rule with `#` when its first match is one of iptables that it cannot translate. */
