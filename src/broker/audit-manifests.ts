@@ -38,7 +38,7 @@ export function readAuditManifests(body: unknown, semantics: string): ReadManife
 /** The parser speaks of files. */
 function whyRefused({ reason, message }: ManifestRefusal): string {
   if (reason === 'empty') return 'holds no object; send manifests, or an empty list ([]) for no policy'
-  return message.startsWith('it ') ? message.slice('it '.length) : `cannot be read: ${message}`
+  return `cannot be read: ${message}`
 }
 
 /** Which of the two is meant cannot be told. */

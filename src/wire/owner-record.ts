@@ -1,9 +1,11 @@
 /** Pods, Services and who held an address, under /api/v1. */
+
 import Type, { type Static } from 'typebox'
 import type { Holder, HolderAnswer, Labels, Ownership, RejectionReason, ServiceAddressKind } from '#flows/holder'
 import { type Instant, printInstant } from '#flows/instant'
 import { WorkloadRecord } from './flow-record'
 import type { PrintablePod } from './pod-record'
+import { labelsOf, objectIn } from './pod-record'
 import { isJsonObject, isPort, nullableFlag, nullableObject, nullableText, word } from './schema-parts'
 
 const kindOfPeer = word(['pod', 'node', 'service'], 'a node is a host-network pod, which has its node’s address')
@@ -18,6 +20,11 @@ export const PodAnswer = Type.Object(
     workload: WorkloadRecord,
     hostNetwork: nullableFlag('null: not known'),
     labels: nullableObject('labels that outlive a roll-out'),
+    allLabels: Type.Optional(
+      Type.Record(Type.String(), Type.String(), {
+        description: 'All labels of the pod. Absent if the sender did not post the Pod object.',
+      }),
+    ),
     startedAt: nullableText('null: not known, and then it is never taken for a peer'),
     firstSeen: Type.String(),
     lastSeen: Type.String({ description: 'the last time it was posted' }),
@@ -138,7 +145,8 @@ type AnswerableService = {
   readonly deletedAt: Instant | null
 }
 
-export function printPodAnswer(pod: AnswerablePod): PodAnswer {
+export function printPodAnswer(pod: AnswerablePod & { readonly record?: unknown }): PodAnswer {
+  const allLabels = isJsonObject(pod.record) ? labelsOf(objectIn(pod.record, 'metadata')?.labels) : null
   return {
     namespace: pod.namespace,
     name: pod.name,
@@ -148,6 +156,7 @@ export function printPodAnswer(pod: AnswerablePod): PodAnswer {
     workload: pod.workload,
     hostNetwork: pod.isHostNetwork,
     labels: pod.stableLabels,
+    ...(allLabels !== null && { allLabels }),
     startedAt: printOptional(pod.startedAt),
     firstSeen: printInstant(pod.firstSeen),
     lastSeen: printInstant(pod.lastSeen),

@@ -1,9 +1,8 @@
 /** The pods and Services that a broker knows, as the directory that generators and audits look identities up in. */
 
 import type { Static, TSchema } from 'typebox'
+import { knownPod, knownService } from '#broker/directory-records'
 import type { Directory, KnownPod, KnownService } from '#flows/directory'
-import type { DeathReason, Labels } from '#flows/holder'
-import { type Instant, parseInstant } from '#flows/instant'
 import { PodAnswer, ServiceAnswer } from '#wire/owner-record'
 import { answerReader } from './broker-answer'
 import type { BrokerClient } from './broker-client'
@@ -31,42 +30,4 @@ async function* readLines<Schema extends TSchema>(
     for (const line of lines) if (line !== '') yield read(line)
   }
   if (rest.trim() !== '') yield read(rest)
-}
-
-function knownPod(pod: PodAnswer): KnownPod {
-  return {
-    namespace: pod.namespace,
-    name: pod.name,
-    uid: pod.uid,
-    labels: (pod.labels ?? {}) as Labels,
-    hasAllLabels: false,
-    addresses: pod.addresses,
-    isHostNetwork: pod.hostNetwork === true,
-    nodeName: pod.node,
-    workload: pod.workload,
-    startedAt: instantOf(pod.startedAt),
-    lastSeen: instantOf(pod.lastSeen),
-    isDead: pod.dead,
-    diedAt: instantOf(pod.diedAt),
-    deathReason: pod.deathReason as DeathReason | null,
-    ports: null,
-  }
-}
-
-function knownService(service: ServiceAnswer): KnownService {
-  return {
-    namespace: service.namespace,
-    name: service.name,
-    uid: service.uid,
-    addresses: service.addresses.map(({ address }) => address),
-    selector: service.selector as Labels | null,
-    ports: service.ports,
-    endpoints: [],
-    createdAt: instantOf(service.createdAt),
-    deletedAt: instantOf(service.deletedAt),
-  }
-}
-
-function instantOf(text: string | null): Instant | null {
-  return text === null ? null : (parseInstant(text) ?? null)
 }
