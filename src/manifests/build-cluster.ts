@@ -17,7 +17,7 @@ import { type Draft, markDraft, newDraft } from './draft'
 import { manifestFinding } from './findings'
 import { isSupplied } from './gaps/dump-format'
 import { foreignPolicyGap } from './gaps/foreign-policy'
-import { invalidObjectGap, losesContent } from './gaps/invalid-object'
+import { checkIndentation, invalidObjectGap, losesContent } from './gaps/invalid-object'
 import { type KindRow, kinds } from './kinds'
 import { type Reading, rootFields } from './kinds/fields'
 import { parseMeta } from './kinds/meta'
@@ -60,7 +60,8 @@ export function openBuilder(options: BuildOptions = {}): ClusterBuilder {
 }
 
 function finish(draft: Draft, options: BuildOptions): Parsed<Cluster> {
-  for (const gap of options.gaps ?? []) if (!isSupplied(gap, draft)) addGap(draft, gap)
+  const { gaps = [] } = options
+  for (const gap of gaps) if (!isSupplied(gap, draft, gaps)) addGap(draft, gap)
   const families = clusterFamilies(draft)
   assumeNodes(draft, families)
   implyPods(draft, options.isLive === true)
@@ -90,6 +91,7 @@ function addObject(object: RawObject, draft: Draft): void {
   }
   if (apiVersion === '') draft.findings.push(noApiVersion(object, reading))
   row.add(root, meta, draft)
+  if (kind === 'Pod' || kind === 'Service' || kind === 'Namespace') checkIndentation(root)
   if (
     draft.findings.length > start &&
     (reading.hasLostField === true || draft.findings.slice(start).some(losesContent))

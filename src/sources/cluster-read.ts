@@ -118,7 +118,7 @@ async function readKinds(
         client,
         absent.filter(({ kind, isForeign }) => isForeign !== true && kind !== 'ServiceCIDR'),
       ),
-      ...notePartial(partial),
+      ...notePartial(partial, unread),
       ...ofFiles,
       ...findings,
     ],
@@ -234,12 +234,19 @@ export function unreadGap(kind: ClusterKind, exceptNamespaces: readonly string[]
   }
 }
 
-function notePartial(lists: readonly PartialList[]): readonly Finding[] {
+function notePartial(lists: readonly PartialList[], unread: Discovery['unread']): readonly Finding[] {
   if (lists.length === 0) return []
   const namespaces = listOf([...new Set(lists.flatMap((list) => list.namespaces))])
   const message = `${listOf(
     lists.map(({ wanted }) => pluralOf(wanted)),
     4,
   )} were read only in namespace ${namespaces}, because listing all namespaces is forbidden`
-  return [sourceFinding('cluster.namespace-only', { message })]
+  const rest =
+    unread.length === 0
+      ? ''
+      : `; ${listOf(
+          unread.map(({ wanted }) => pluralOf(wanted)),
+          4,
+        )} cannot be listed`
+  return [sourceFinding('cluster.namespace-only', { message: message + rest })]
 }

@@ -6,6 +6,7 @@ import { Failure } from '#base/failure'
 import { usualClusterDomain } from '#compile/dns/cluster-domain'
 import { printResolvConf } from '#compile/dns/resolver/resolv-conf'
 import { emptyCluster } from '#model/cluster'
+import { canHide } from '#model/gap'
 import { formAsker, nodeResolvConfOf } from '#query/service/pod-resolver'
 import type { CommandContext } from '../command'
 import { type ClusterInput, readClusterInput } from '../input/read-inputs'
@@ -60,7 +61,7 @@ async function runResolvConf(io: Io, options: ResolvConfOptions): Promise<void> 
       cluster: input?.cluster ?? emptyCluster,
       clusterDomain: options.clusterDomain ?? options.zone ?? usualClusterDomain,
       node: nodeResolvConfOf(request),
-      assumesDns: false,
+      assumesDns: input?.context.gaps.some((gap) => canHide(gap, ['Service'], 'kube-system')) === true,
     },
   )
   const isDnsMissing = asker.findings.some(({ code }) => code === 'dns.missing-cluster-dns')

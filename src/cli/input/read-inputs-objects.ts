@@ -108,7 +108,9 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectsWanted)
       `the answer is unknown: it rests on ${what} of cluster ${chosen.context}, which cannot be read, for what is told above`,
     )
   }
-  return { cluster, findings: [...told, ...findings], namespace: chosen.namespace, serverVersion }
+  // For a user of one namespace, a single finding already lists the unread kinds.
+  const isSummarized = findings.some(({ code }) => code === 'cluster.namespace-only')
+  return { cluster, findings: [...(isSummarized ? [] : told), ...findings], namespace: chosen.namespace, serverVersion }
 }
 
 function namespacesOf(targets: readonly (string | undefined)[], usual: string): readonly string[] {

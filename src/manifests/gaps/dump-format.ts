@@ -25,8 +25,12 @@ const omitted = {
   Namespace: { resource: 'namespaces', maps: ['namespaces'] },
 } as const
 
+/** kubectl prints a List without a kind if there are no objects. Of the omitted kinds, only NetworkPolicy can have none. */
+const emptyList: Gap = { reason: 'not-listed', message: 'an empty list does not name its kind', hint: '' }
+
 /** `listKinds` are the kinds of the lists in one file, including empty lists. */
 export function dumpGaps(objects: readonly RawObject[], listKinds: ReadonlySet<string>): readonly Gap[] {
+  if (objects.length === 0 && listKinds.has('List')) return [emptyList]
   const isClusterInfo = listKinds.has('ReplicationControllerList')
   if (!isClusterInfo && !(listKinds.has('List') && isGetAll(objects))) return []
   const command = isClusterInfo ? 'kubectl cluster-info dump' : 'kubectl get all'
@@ -47,8 +51,9 @@ function isGetAll(objects: readonly RawObject[]): boolean {
 }
 
 /** Whether another file supplied the kind that a dump omits. */
-export function isSupplied(gap: Gap, draft: Draft): boolean {
+export function isSupplied(gap: Gap, draft: Draft, all: readonly Gap[]): boolean {
   if (gap.reason !== 'not-listed') return false
+  if (gap === emptyList || (gap.kind === 'NetworkPolicy' && all.includes(emptyList))) return true
   return Object.entries(omitted).some(
     ([kind, { maps }]) => kind === gap.kind && maps.some((map) => draft[map].size > 0),
   )

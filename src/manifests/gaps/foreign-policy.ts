@@ -51,8 +51,11 @@ export function foreignPolicyGap({ kind, apiVersion, value, origin }: RawObject)
   const metadata = recordOf(value.metadata)
   const name = typeof metadata.name === 'string' ? metadata.name : '(unnamed)'
   const namespace = typeof metadata.namespace === 'string' && metadata.namespace !== '' ? metadata.namespace : 'default'
-  const ref = { kind, ...(foreign.isNamespaced && { namespace }), name }
-  const policy = isRecord(value.spec ?? {}) ? foreign.scope(recordOf(value.spec), ref.namespace) : {}
+  const ref = { kind, ...(foreign.isNamespaced && metadata.name !== undefined && { namespace }), name }
+  const isWellFormed =
+    isRecord(value.spec ?? {}) &&
+    Object.keys(value).every((key) => ['apiVersion', 'kind', 'metadata', 'spec', 'status'].includes(key))
+  const policy = isWellFormed ? foreign.scope(recordOf(value.spec), ref.namespace) : {}
   if (policy === undefined) return undefined
   return {
     reason: 'unsupported',

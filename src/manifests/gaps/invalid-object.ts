@@ -5,6 +5,8 @@ import { printOrigin, printRef } from '#base/finding'
 import type { Gap } from '#model/gap'
 import type { Meta } from '#model/meta'
 import { refOf } from '#model/meta'
+import type { Fields } from '../kinds/fields'
+import { report } from '../kinds/fields'
 import type { RawObject } from '../text/raw-object'
 import { isRecord } from '../text/raw-object'
 import { lenientSelector } from './foreign-policy'
@@ -28,4 +30,19 @@ export function invalidObjectGap({ kind, value, origin }: RawObject, meta: Meta 
 /** Findings after which the parsed object no longer says what its author wrote. */
 export function losesContent({ code }: Finding): boolean {
   return ['policy.refused', 'policy.unknown-field', 'manifest.bad-address', 'workload.no-template'].includes(code)
+}
+
+const nestedFields = ['labels', 'namespace', 'selector', 'ports', 'containers']
+
+/** Valid YAML can still be mis-indented, which moves a field out of metadata or spec. */
+export function checkIndentation(root: Fields): void {
+  for (const key of nestedFields) {
+    if (root.values[key] === undefined) continue
+    root.reading.hasLostField = true
+    report(root, key, {
+      code: 'manifest.bad-value',
+      message: `${key} is not a top-level field and is ignored`,
+      hint: 'indent it under metadata or spec',
+    })
+  }
 }

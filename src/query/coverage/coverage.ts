@@ -23,7 +23,7 @@ const assumedWithout: Readonly<Record<string, string>> = {
 }
 
 export function coverageOf(
-  { options, cluster, rules }: Context,
+  { options, cluster, rules, environment }: Context,
   gaps: Iterable<Gap>,
   own: readonly string[] = [],
 ): Coverage {
@@ -31,6 +31,8 @@ export function coverageOf(
     reason === 'unreadable' ? (assumedWithout[kind] ?? []) : [],
   )
   const assumptions = [...own, ...defaults]
+  const { value, evidence, isApproximate } = environment.ciliumVersion
+  if (isApproximate) assumptions.push(`Cilium ${value}, the nearest modeled release (${evidence})`)
   const reported = reportGaps(gaps)
   const ignored =
     options.ignoreUnsupported === true ? [...cluster.gaps.values(), ...rules.flatMap((one) => one.gaps)] : []

@@ -6,6 +6,7 @@ import { containsIp, parsePrefix } from '#base/prefix'
 import { serviceNameLabel } from '#model/endpoint-slice'
 import type { Gap } from '#model/gap'
 import { canHide, coversNamespace } from '#model/gap'
+import { selects } from '#model/meta'
 import { nodeIps } from '#model/node'
 import type { Pod } from '#model/pod'
 import type { Service } from '#model/service'
@@ -35,7 +36,15 @@ export function backendGaps({ gaps, cluster }: Context, { meta, selector, type }
   const hasSlices = [...cluster.slices.values()].some(
     (slice) => slice.meta.namespace === namespace && slice.meta.labels[serviceNameLabel] === name,
   )
+  // The EndpointSlice controller skips a pod whose Node is missing.
+  const lacksNode = (pod: Pod): boolean =>
+    pod.meta.namespace === namespace &&
+    pod.nodeName !== undefined &&
+    !cluster.nodes.has(pod.nodeName) &&
+    selector !== undefined &&
+    selects(selector, pod.meta.labels)
   return gaps.filter((gap) => {
+    if (gap.kind === 'Node') return [...cluster.pods.values()].some(lacksNode)
     if (gap.kind === 'Service') return gap.name === name && coversNamespace(gap, namespace)
     if (type === 'ExternalName') return false
     if (selector !== undefined && hidesPods(gap, namespace)) return true

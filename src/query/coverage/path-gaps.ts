@@ -1,7 +1,7 @@
 /** Makes a path unknown if a gap could change its verdict. */
 
 import type { Ip } from '#base/ip'
-import { isSameIp, parseEndpoint } from '#base/ip'
+import { isSameIp, parseEndpoint, printIp } from '#base/ip'
 import type { Gap } from '#model/gap'
 import { canHide } from '#model/gap'
 import type { Leg, Walk, WalkEnd, WalkQuestion } from '#model/walk'
@@ -11,7 +11,7 @@ import type { Context } from '../context'
 import { evaluateConnection, policiesOf } from '../policy/policies'
 import { statusOf } from '../report'
 import { withGaps } from './coverage'
-import { destinationGaps, isBrokenConfig } from './object-gaps'
+import { destinationGaps, isBrokenConfig, isGapOfPod, ownerGaps } from './object-gaps'
 import { decisiveRuleGaps } from './rule-gaps'
 
 export function coverWalk(
@@ -23,6 +23,8 @@ export function coverWalk(
   const gaps = [
     ...destinationGaps(context, question.destination.ip, question.port),
     ...(walk.datapath === 'cilium' ? ciliumGaps(context, question) : []),
+    ...(question.source.node === undefined ? ownerGaps(context.gaps, question.source.ip) : []),
+    ...nodeGaps(context, question, request),
     ...policyGaps(context, question, request),
     ...ruleGaps(context, request),
   ]
@@ -38,18 +40,32 @@ function unknownLeg({ drop, ...leg }: Leg, gaps: readonly Gap[]): Leg {
   return { ...leg, verdict: withGaps(leg.verdict, gaps) }
 }
 
-function ciliumGaps({ gaps }: Context, { source, destination }: WalkQuestion): readonly Gap[] {
+function ciliumGaps({ gaps }: Context, { destination }: WalkQuestion): readonly Gap[] {
   const kinds =
     destination.pod === undefined && destination.node === undefined
       ? ['CiliumEgressGatewayPolicy', 'CiliumLocalRedirectPolicy']
       : []
-  return gaps.filter(
+  return gaps.filter((gap) => isBrokenConfig(gap, 'cilium-config') || canHide(gap, kinds))
+}
+
+/** Broken objects of the nodes and pods that the packet travels between. */
+function nodeGaps({ gaps, cluster }: Context, { source, destination }: WalkQuestion, { steps }: Leg): readonly Gap[] {
+  const broken = gaps.filter(({ reason }) => reason === 'unparsable' || reason === 'invalid')
+  if (broken.length === 0) return []
+  const addresses = new Set(steps.flatMap(({ packet }) => parseEndpoint(packet.destination)?.ip ?? []).map(printIp))
+  const pods = [...cluster.pods.values()].filter(
+    (pod) => pod === source.pod || pod.podIPs.some((ip) => addresses.has(ip)),
+  )
+  const nodes = [
+    source.node,
+    destination.node,
+    ...steps.map(({ at }) => at.node),
+    ...pods.map(({ nodeName }) => nodeName),
+  ]
+  return broken.filter(
     (gap) =>
-      isBrokenConfig(gap, 'cilium-config') ||
-      canHide(gap, kinds) ||
-      (canHide(gap, ['Node', 'CiliumNode']) &&
-        gap.name !== undefined &&
-        [source.node, destination.node].includes(gap.name)),
+      pods.some((pod) => isGapOfPod(gap, pod)) ||
+      (canHide(gap, ['Node', 'CiliumNode']) && (gap.name === undefined || nodes.includes(gap.name))),
   )
 }
 

@@ -22,6 +22,8 @@ export type Detected<T> = {
   readonly value: T
   readonly source: 'option' | 'input' | 'default'
   readonly evidence?: string
+  /** The evidence shows a release that is not modeled, and `value` is the nearest one that is. */
+  readonly isApproximate?: true
 }
 
 export type Environment = {
@@ -31,7 +33,6 @@ export type Environment = {
   /** `MAJOR.MINOR`. */
   readonly kubeProxyVersion: Detected<string>
   readonly nftablesLayout: Detected<Layout>
-  /** The modeled release that is nearest to the one in the evidence. */
   readonly ciliumVersion: Detected<CiliumVersion>
   readonly podCidrs: Detected<readonly string[]>
   readonly serviceCidrs: Detected<readonly string[]>
@@ -204,9 +205,14 @@ function nearest<const T extends string>(releases: readonly [T, ...T[]], release
 
 function ciliumVersionOf(agent: Component | undefined): Detected<CiliumVersion> | undefined {
   const release = releaseOf(agent?.image)
-  return release === undefined
-    ? undefined
-    : found(nearest(ciliumVersions, release), `${agent?.evidence} runs ${release}`)
+  if (release === undefined) return undefined
+  const value = nearest(ciliumVersions, release)
+  return {
+    value,
+    source: 'input',
+    evidence: `${agent?.evidence} runs ${release}`,
+    ...(value !== release && { isApproximate: true }),
+  }
 }
 
 function podCidrsOf(settings: Partial<ProxySettings> | undefined): readonly string[] | undefined {

@@ -3,6 +3,7 @@
 import type { Ip } from '#base/ip'
 import { ipToBigint, parseIp, printIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
+import type { Cluster } from '#model/cluster'
 import type { Gap } from '#model/gap'
 import { canHide } from '#model/gap'
 import { keyOf } from '#model/meta'
@@ -61,6 +62,7 @@ export function queryEvaluate(context: Context, request: EvaluateRequest): Evalu
   const assumptions = [
     ...noteOverlayAddress(context, source),
     ...noteProxy(context, target),
+    ...noteSourceNat(asked),
     ...noteOtherEngine(context, answers),
   ]
   const result = { ...answersJson(answers), coverage: coverageOf(context, gaps, assumptions) }
@@ -81,6 +83,8 @@ function resolveRequest(context: Context, request: EvaluateRequest): RouteReques
   const home = namespaceOfEnd(source)
   const target = parseEnd(text, { ...setting, flag: '--to', isTarget: true, ...(home !== undefined && { home }) })
   const protocol = parseProtocol(request.protocol)
+  const viaNodePort = nodePortOf(cluster, target, { protocol, port })
+  if (viaNodePort !== undefined) return { source: inFamilyOf(cluster, source, target), protocol, ...viaNodePort }
   const ip = target.kind === 'service' ? (parseIp(text) ?? parseIp(target.service.clusterIPs[0] ?? '')) : undefined
   if (
     ip === undefined ||
@@ -97,6 +101,28 @@ function resolveRequest(context: Context, request: EvaluateRequest): RouteReques
     protocol,
     port: '53',
   }
+}
+
+/** A node translates its node ports before policies apply. */
+function nodePortOf(
+  { services }: Cluster,
+  end: PolicyEnd,
+  { protocol, port }: Pick<RouteRequest, 'protocol' | 'port'>,
+): Pick<RouteRequest, 'target' | 'port'> | undefined {
+  if (end.kind === 'service' || end.parties[0].party.kind !== 'node') return undefined
+  const { family } = end.parties[0]
+  for (const service of services.values()) {
+    const own = service.ports.find(
+      (one) => one.nodePort !== 0 && String(one.nodePort) === port && one.protocol === protocol,
+    )
+    if (own === undefined) continue
+    const name = `Service ${keyOf(service.meta)}`
+    return {
+      target: { kind: 'service', name, service, note: `${port} is a node port of ${name}`, ...(family && { family }) },
+      port: String(own.port),
+    }
+  }
+  return undefined
 }
 
 function connectionsOf(context: Context, request: RouteRequest, [gap]: readonly Gap[]): Routes {
@@ -150,6 +176,16 @@ function noteOverlayAddress({ cluster }: Context, source: PolicyEnd): readonly s
     ]
   }
   return []
+}
+
+function noteSourceNat({ source, target }: RouteRequest): readonly string[] {
+  if (target.kind !== 'service' || addressOfEnd(source) === undefined) return []
+  const { type, externalTrafficPolicy } = target.service
+  return type === 'ClusterIP' || externalTrafficPolicy === 'Local'
+    ? []
+    : [
+        'policies see the client IP. With externalTrafficPolicy Cluster a node can replace it, which portolan path shows',
+      ]
 }
 
 function noteProxy({ cluster }: Context, target: PolicyEnd): readonly string[] {

@@ -15,7 +15,7 @@ import { isHeadless, serviceAddresses } from '#model/service'
 import type { Context, TextInput } from '../context'
 import type { Coverage } from '../coverage/coverage'
 import { coverageOf } from '../coverage/coverage'
-import { backendGaps, isBrokenConfig, lookUp, routingGaps } from '../coverage/object-gaps'
+import { backendGaps, hidesPods, isBrokenConfig, lookUp, routingGaps } from '../coverage/object-gaps'
 import { hidesPolicy } from '../coverage/policy-gaps'
 import { proxySettings, unusedCiliumOptions, unusedOptions } from '../environment/engine-settings'
 import { policiesOf } from '../policy/policies'
@@ -66,11 +66,15 @@ export function queryExplain(context: Context, request: ExplainRequest): Report<
   )
   const has = (code: string): boolean => explanation.findings.some((finding) => finding.code === code)
   const ruleGaps = options.ignoreUnsupported === true ? [] : rules.flatMap((dump) => dump.gaps)
-  const layerGaps = gapsByLayer(
-    context,
-    service,
-    ruleGaps.filter(({ affects }) => affects === 'any'),
-  )
+  const layerGaps = {
+    ...gapsByLayer(
+      context,
+      service,
+      ruleGaps.filter(({ affects }) => affects === 'any'),
+    ),
+    // An unread pod can be the one client that the policies allow.
+    policy: has('explain.policy-denies-all') ? context.gaps.filter((gap) => hidesPods(gap)) : [],
+  }
   const layers = explanation.layers.map((layer) => withhold(layer, layerGaps[layer.layer]))
   const findings = layers.flatMap((layer) => layer.findings)
   const coverage = coverageOf(context, [
@@ -123,7 +127,7 @@ function gapsByLayer(
   context: Context,
   service: Service,
   ruleGaps: readonly Gap[],
-): Readonly<Record<LayerName, readonly Gap[]>> {
+): Readonly<Record<Exclude<LayerName, 'policy'>, readonly Gap[]>> {
   const backends = backendGaps(context, service)
   const routing = [...backends, ...routingGaps(context, service), ...ruleGaps]
   return {
@@ -133,7 +137,6 @@ function gapsByLayer(
     pods: backends,
     rules: routing,
     conntrack: backends,
-    policy: [],
     'traffic-policy': routing,
   }
 }

@@ -1,0 +1,75 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { runWords } from '../run-words'
+import { describeLab } from './describe-lab'
+import { type Lab, startLab } from './lab'
+
+describeLab('queries against a real API server', () => {
+  let lab: Lab
+  let namespaceAdmin: string
+  const run = (line: string, kubeconfig: string) => runWords([...line.split(' '), '--kubeconfig', kubeconfig])
+  const kubectl = (line: string) => lab.kubectl(line.split(' '))
+  const connection = 'policy eval --source shop/client --to shop/svc/web'
+
+  beforeAll(async () => {
+    lab = await startLab({ nodes: [{ name: 'a', proxy: 'nftables' }] })
+    await kubectl('create namespace shop')
+    await kubectl('create serviceaccount dev -n shop')
+    await kubectl(
+      'create role read -n shop --verb=list --resource=pods,services,endpoints,endpointslices,networkpolicies',
+    )
+    await kubectl('create rolebinding dev -n shop --role=read --serviceaccount=shop:dev')
+    await kubectl('create service clusterip web -n shop --tcp=80:8080')
+    const web = await lab.addPod({ name: 'web', namespace: 'shop', node: 'a', labels: { app: 'web' } })
+    await lab.addPod({ name: 'client', namespace: 'shop', node: 'a' })
+    await lab.waitForProxies(web.ip)
+    const { status } = await lab.api('POST', '/api/v1/namespaces/shop/serviceaccounts/dev/token', { spec: {} })
+    namespaceAdmin = lab.kubeconfigFor({ token: status.token })
+  })
+  afterAll(() => lab?.stop())
+
+  test.each([
+    'explain shop/web',
+    'dns web.shop --pod shop/client',
+    'trace --to shop/web:80',
+    'resolv-conf --pod shop/client',
+    connection,
+  ])('a user of one namespace gets a result from %s', async (line) => {
+    const { code, out, err } = await run(line, namespaceAdmin)
+    expect(code, out + err).toBe(0)
+    expect(err).toContain('cluster.namespace-only')
+  })
+
+  test('an address outside the readable namespace is unknown', async () => {
+    expect((await run('policy eval --source shop/client --to 10.244.1.200:80', namespaceAdmin)).code).toBe(3)
+  })
+
+  test('computed nftables rules use the ServiceCIDRs of the cluster', async () => {
+    expect((await run('nftables --node a', lab.kubeconfig)).out).toContain('Drop traffic to unallocated ClusterIPs')
+  })
+
+  test('a Calico policy in the cluster makes the verdict unknown', async () => {
+    const group = 'crd.projectcalico.org'
+    const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } }
+    await lab.api('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
+      metadata: { name: `networkpolicies.${group}` },
+      spec: {
+        group,
+        scope: 'Namespaced',
+        names: { kind: 'NetworkPolicy', plural: 'networkpolicies' },
+        versions: [{ name: 'v1', served: true, storage: true, schema }],
+      },
+    })
+    await kubectl(`wait --for=condition=Established crd/networkpolicies.${group}`)
+    expect((await run(connection, lab.kubeconfig)).code).toBe(0)
+    await lab.api('POST', `/apis/${group}/v1/namespaces/shop/networkpolicies`, {
+      apiVersion: `${group}/v1`,
+      kind: 'NetworkPolicy',
+      metadata: { name: 'deny' },
+      spec: { ingress: [{ action: 'Deny' }] },
+    })
+    await expect
+      .poll(() => run(connection, lab.kubeconfig), { timeout: 30_000 })
+      .toMatchObject({ code: 3, out: expect.stringContaining('Calico NetworkPolicy shop/deny') })
+    expect((await run(`${connection} --ignore-unsupported`, lab.kubeconfig)).code).toBe(0)
+  })
+})
