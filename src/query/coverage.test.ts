@@ -139,7 +139,7 @@ const wrapped = 'tcp dport { 22, 33\n89 } drop'
 test.each([
   ['chains that no hook leads to', '-A cali-tw-x -j DROP\n', 'unknown', 'allowed'],
   ['a wrapped rule', table(wrapped), 'unknown', 'allowed'],
-  ['a wrapped rule after the deciding one', table(`tcp dport 22 drop\n${wrapped}`), 'dropped', 'dropped'],
+  ['a wrapped rule after the deciding one', table(`tcp dport 22 drop\n    ${wrapped}`), 'dropped', 'dropped'],
   ['no-break spaces', table('tcp dport 22 drop').replaceAll('  ', '\u00a0\u00a0'), 'dropped', 'dropped'],
   [
     'a DNAT target that nft omitted',
