@@ -17,7 +17,12 @@ export default defineConfig({
       {
         test: {
           name: 'store',
-          include: ['test/store/**/*.test.ts', 'test/broker/**/*.test.ts', 'test/cluster/**/*.test.ts'],
+          include: [
+            'test/store/**/*.test.ts',
+            'test/broker/**/*.test.ts',
+            'test/cluster/**/*.test.ts',
+            'test/package/**/*.test.ts',
+          ],
           pool: 'forks',
           fileParallelism: false,
           testTimeout: 60_000,
