@@ -1,0 +1,71 @@
+/** Packs a fresh copy of the sources and uses the package from a project outside the checkout. */
+import { execFile } from 'node:child_process'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { promisify } from 'node:util'
+import { runInNewContext } from 'node:vm'
+import { build } from 'vite'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+
+const directory = mkdtempSync(join(tmpdir(), 'portolan-package-'))
+const [source, project] = [join(directory, 'source'), join(directory, 'project')]
+
+async function run(cwd: string, command: string, ...args: string[]) {
+  return (await promisify(execFile)(command, args, { cwd, maxBuffer: 1 << 26 })).stdout
+}
+
+beforeAll(async () => {
+  for (const name of readdirSync('.')) {
+    if (!['.git', '.cache', 'node_modules', 'dist'].includes(name))
+      cpSync(name, join(source, name), { recursive: true })
+  }
+  symlinkSync(resolve('node_modules'), join(source, 'node_modules'))
+  mkdirSync(project)
+  await run(source, 'npm', 'pack', '--pack-destination', project)
+  const [tarball] = readdirSync(project)
+  writeFileSync(join(project, 'package.json'), '{"type": "module"}')
+  await run(project, 'npm', 'install', '--engine-strict', '--prefer-offline', '--no-audit', '--no-fund', `./${tarball}`)
+}, 600_000)
+afterAll(() => rmSync(directory, { recursive: true, force: true }))
+
+test('both commands run, including the demo', { timeout: 300_000 }, async () => {
+  expect(await run(project, 'node_modules/.bin/kubectl-portolan', '--version')).toMatch(/^\d+\.\d+/)
+  expect(await run(project, 'node_modules/.bin/portolan', 'demo', '--once')).toContain('shop')
+})
+
+test('the example in the library reference runs', async () => {
+  const [, example = ''] = /```js\n(.*?)```/s.exec(readFileSync('docs/reference/library.md', 'utf8')) ?? []
+  writeFileSync(join(project, 'example.js'), example)
+  expect(await run(project, process.execPath, 'example.js')).toContain('false')
+})
+
+test('the types accept a valid request and reject an invalid one', async () => {
+  writeFileSync(
+    join(project, 'typed.ts'),
+    `import { analyze } from 'portolan'
+export const allowed: boolean | null = analyze({}).evaluate({ source: 'a', to: 'b' }).allowed
+// @ts-expect-error
+analyze({}).evaluate({ source: 1 })
+`,
+  )
+  expect(
+    await run(project, resolve('node_modules/.bin/tsc'), '--noEmit', '--strict', '--module', 'nodenext', 'typed.ts'),
+  ).toBe('')
+})
+
+test('a browser bundle runs without Node globals', async () => {
+  writeFileSync(join(project, 'entry.js'), "export { analyze } from 'portolan'")
+  await build({
+    root: project,
+    configFile: false,
+    logLevel: 'silent',
+    build: { lib: { entry: 'entry.js', name: 'portolan', formats: ['iife'], fileName: 'bundle' } },
+  })
+  const query =
+    "portolan.analyze({ manifests: [{ name: 'a', text }] }).path({ source: 'business/c', to: 'business/b:8080' }).request.verdict.kind"
+  const text = readFileSync('samples/cilium/world.yaml', 'utf8')
+  expect(
+    runInNewContext(`${readFileSync(join(project, 'dist/bundle.iife.js'), 'utf8')};${query}`, { text, TextEncoder }),
+  ).toBe('dropped')
+})
