@@ -41,8 +41,10 @@ export type ClientOptions = ClusterOptions & {
   readonly say: (message: string) => void
 }
 
-/** The server sends a bookmark every minute, so a longer silence means a dead connection. */
-const watchLimits: RequestLimits = { ...usualLimits, idleMilliseconds: 150_000, totalMilliseconds: 660_000 }
+/** The longest `timeoutSeconds` that a watch may request. */
+export const maxWatchSeconds = 240
+/** A quiet resource gets no bookmarks, so silence is an error only after the server's own timeout has passed. */
+const watchLimits: RequestLimits = { ...usualLimits, idleMilliseconds: (maxWatchSeconds + 30) * 1000 }
 /** A stuck write must not hold up a reconcile loop. */
 const writeLimits: RequestLimits = { ...usualLimits, connectMilliseconds: 5000, idleMilliseconds: 10_000 }
 

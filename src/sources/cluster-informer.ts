@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Failure } from '#base/failure'
 import { plainText } from '#base/text'
 import { isRecord, type RawRecord } from '#manifests/text/raw-object'
-import { type ClusterClient, statusOf, troubleOf } from './cluster-client'
+import { type ClusterClient, maxWatchSeconds, statusOf, troubleOf } from './cluster-client'
 import { reasonOf } from './system-error'
 
 /** The API's JSON, always with `kind` and `apiVersion`, and without `metadata.managedFields`. */
@@ -111,7 +111,7 @@ export function startInformer(client: ClusterClient, options: InformerOptions): 
 
   async function watch(from: string): Promise<void> {
     // The random timeout spreads the reconnects of many nodes.
-    const timeoutSeconds = String(300 + Math.floor(Math.random() * 300))
+    const timeoutSeconds = String(Math.floor(maxWatchSeconds * (0.5 + Math.random() / 2)))
     const query = { watch: 'true', allowWatchBookmarks: 'true', resourceVersion: from, timeoutSeconds }
     let openedAt = Number.POSITIVE_INFINITY
     const opened = (): void => {
