@@ -10,8 +10,7 @@ import { type Election, electLeader } from '#controller/elect-leader'
 import { type BrokerTarget, reportServices } from '#controller/report-services'
 import { startController } from '#controller/start-controller'
 import type { ClusterClient } from '#sources/cluster-client'
-import { openClient } from '../broker/broker-client'
-import { readToken } from '../broker/read-token'
+import { brokerToken, parseBrokerUrl } from '../broker/broker-address'
 import type { ExitCode } from '../command'
 import type { Io } from '../io'
 import { version } from '../version'
@@ -54,12 +53,11 @@ export async function runInCluster(io: Io, client: ClusterClient, flags: LeaderF
 }
 
 /** The token file is read for each request, so it can be rotated. */
-function brokerOf({ broker, tokenFile }: LeaderFlags): BrokerTarget | undefined {
+function brokerOf({ broker, ...flags }: LeaderFlags): BrokerTarget | undefined {
   if (broker === undefined) return undefined
-  return {
-    url: openClient({ broker, ...(tokenFile !== undefined && { tokenFile }) }).url,
-    token: () => (tokenFile === undefined ? process.env.PORTOLAN_TOKEN?.trim() : readToken('token-file', tokenFile)),
-  }
+  // An unreadable file fails the start.
+  brokerToken(flags)
+  return { url: parseBrokerUrl(broker), token: () => brokerToken(flags) }
 }
 
 async function serveMetrics(listen: Listen, election: Election): Promise<(() => Promise<void>) | undefined> {
