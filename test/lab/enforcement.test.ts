@@ -48,9 +48,13 @@ function attachedInterfaces(node: string) {
   )
 }
 
-async function brokerServices() {
+async function getFromBroker(path: string): Promise<Json> {
   const headers = { authorization: `Bearer ${await release.token('read')}` }
-  const page: Json = await (await fetch(`${release.brokerUrl}/api/v1/services?namespace=default`, { headers })).json()
+  return (await fetch(`${release.brokerUrl}${path}`, { headers })).json()
+}
+
+async function brokerServices() {
+  const page = await getFromBroker('/api/v1/services?namespace=default')
   return page.items.map(({ name }: Json) => name)
 }
 
@@ -89,12 +93,14 @@ describeLab('enforcement, installed from the chart', () => {
     expect([attachedInterfaces('a'), attachedInterfaces('b')]).toEqual([[], [web.hostInterface]])
   })
 
-  test('kubectl, policy show and controller --once report the binding as enforcing', async () => {
+  test('kubectl, policy show, the broker and controller --once report the binding as enforcing', async () => {
     await waitForEnforcing(lab, 'web')
     const { hostInterface, uid } = web
     expect(await statusOf('vpcattachments/web')).toEqual({ node: 'b', hostInterface, podName: 'web', podUid: uid })
     expect(await lab.kubectl(['get', 'trafficpolicybindings'])).toMatch(/ENFORCING.*\nweb .*True/)
     expect(await onNode('b', 'policy', 'show', 'default/web', '--node', 'b')).toMatch(/open \(#0\) +allow +[1-9]/)
+    const shown = { bindings: [{ name: 'web', enforcing: { status: 'True' } }] }
+    await eventually('the broker', async () => expect(await getFromBroker('/api/v1/checks')).toMatchObject(shown))
     expect(await release.cli(['controller', '--once', '-o', 'yaml'])).toContain('reason: Enforcing')
   })
 

@@ -84,7 +84,7 @@ export function openPods(context: Context): Pods {
     let isWired = pending.spec.hostNetwork !== true
     const sandbox = isWired ? createSandbox(node, name, placement.ip) : { ...node, node }
     const hostInterface = isWired ? await wire(sandbox, pending) : ''
-    const object = await api('PATCH', `${path}/status`, { status: runningStatus(sandbox, startTime) })
+    const object = await api('PATCH', `${path}/status`, { status: runningStatus(sandbox, pending, startTime) })
 
     async function unwire(): Promise<void> {
       if (!isWired) return
@@ -94,7 +94,7 @@ export function openPods(context: Context): Pods {
       node.configure([`neigh flush to ${sandbox.ipv6}`])
       await sandbox.destroy()
     }
-    const status = { phase: 'Succeeded', conditions: [{ type: 'Ready', status: 'False' }] }
+    const status = { phase: 'Succeeded', containerStatuses: null, conditions: [{ type: 'Ready', status: 'False' }] }
     return {
       ...sandbox,
       name,
@@ -141,12 +141,14 @@ function requiredNode({ spec }: Json): string | undefined {
   return spec.nodeName ?? terms?.[0]?.matchFields?.[0]?.values[0]
 }
 
-function runningStatus({ node, ip, ipv6 }: Sandbox, startTime: string): object {
+function runningStatus({ node, ip, ipv6 }: Sandbox, { spec }: Json, startTime: string): object {
+  const state = { running: { startedAt: startTime } }
   return {
     phase: 'Running',
     startTime,
     hostIP: node.ip,
     hostIPs: [{ ip: node.ip }, { ip: node.ipv6 }],
+    containerStatuses: spec.containers.map(({ name, image }: Json) => ({ name, image, ready: true, state })),
     podIP: ip,
     podIPs: [{ ip }, { ip: ipv6 }],
     conditions: [{ type: 'Ready', status: 'True', lastTransitionTime: startTime }],

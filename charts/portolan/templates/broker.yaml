@@ -24,6 +24,9 @@ spec:
             {{- if $embedded }}
             - --data=/data/database
             {{- end }}
+            {{- if $broker.readCluster }}
+            - --watch-cluster
+            {{- end }}
             {{- range $broker.extraArgs }}
             - {{ quote . }}
             {{- end }}
