@@ -3,7 +3,7 @@ import type { FastifyReply } from 'fastify'
 import { Failure } from '#base/failure'
 import type { FlowFilter } from '#flows/filter'
 import type { StoredFlow } from '#flows/flow'
-import { prepareFlows, type RecordedFlows } from '#query/builder/review-policy'
+import { prepareFlows, type RecordedFlows } from '#query/builder/recorded-flows'
 import type { Broker } from '../broker'
 import { readTrafficFilter } from './traffic-filter'
 import type { UiBackend } from './ui-backend'
@@ -32,7 +32,7 @@ export function workloadFlowReader(backend: UiBackend, broker: Broker): Reader {
     const now = broker.clock.now()
     const cached = cache.get(key)
     if (!isFresh && cached !== undefined && cached.expires > now) return cached.recorded
-    const recorded = prepareFlows(await readAll(broker, filter), await backend.directory())
+    const recorded = prepareFlows(backend.current().context, await readAll(broker, filter), await backend.directory())
     for (const [other, { expires }] of cache) if (expires <= now || cache.size >= maxEntries) cache.delete(other)
     cache.set(key, { expires: now + keepMicros, recorded })
     return recorded

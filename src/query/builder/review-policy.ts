@@ -1,7 +1,5 @@
 /** Reviews an edited policy on its own: lint, the recorded flows that it would deny, and the flows behind each rule. */
 import type { Finding, ObjectRef } from '#base/finding'
-import type { DirectoryIndex } from '#flows/directory'
-import { type Ends, newEnds } from '#flows/intern-ends'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { buildCluster } from '#manifests/build-cluster'
 import { parseManifestText } from '#manifests/parse-text'
@@ -12,15 +10,10 @@ import { layLane, policiesFor } from '#trace/policy/lane'
 import { rulesAt } from '#trace/policy/port-match'
 import type { PolicyWorld } from '#trace/policy/world'
 import { judgeFlow, nearnessBetween, newJudge, pairsOf } from '#verify/policy/audit-judge'
-import type { Pair } from '#verify/policy/audit-refusals'
+import type { AuditVerdict, Pair } from '#verify/policy/audit-refusals'
+import { equivalenceKey, type FlowSummary, type Member, type RecordedFlows } from './recorded-flows'
 
-type FlowSummary = {
-  readonly source: string
-  readonly destination: string
-  readonly port: string
-  readonly connections: number
-}
-type FlowSet = { readonly count: number; readonly items: FlowSummary[] }
+type FlowSet = { count: number; readonly items: FlowSummary[] }
 
 /** `unblocked`: the flow was dropped when it was recorded, and a rule of the draft allows it. */
 type Outcome = 'allowed' | 'denied' | 'unknown' | 'unblocked'
@@ -32,22 +25,7 @@ export type Review = Readonly<Record<Outcome, FlowSet>> & {
   readonly notes: string[]
 }
 
-/** The part of a review that does not depend on the policy, so it can be kept between edits. */
-export type RecordedFlows = {
-  readonly flows: readonly ObservedFlow[]
-  readonly directory: DirectoryIndex
-  readonly ends: Ends
-}
-
-export function prepareFlows(flows: readonly ObservedFlow[], directory: DirectoryIndex): RecordedFlows {
-  return { flows, directory, ends: newEnds(directory) }
-}
-
-type Group = Omit<FlowSummary, 'connections'> & {
-  INGRESS: number
-  EGRESS: number
-  verdict: Outcome
-}
+type Evaluation = { readonly verdict: AuditVerdict; readonly isSelected: boolean; readonly rules: readonly string[] }
 
 const maxItems = 50
 
@@ -84,7 +62,7 @@ export function reviewPolicy(context: Context, recorded: RecordedFlows, yaml: st
   // Without the cluster's pods, lint would report that every selector matches nothing.
   const linted = context.hasObjects ? queryLint(alone).result : [...parseFindings, ...compiled]
   const findings = linted.filter(({ object }) => object?.kind === kind && object.name === name)
-  const result = evaluateFlows(world, recorded)
+  const result = evaluateFlows(world, recorded, text.value[0]?.value)
   if (!context.hasObjects)
     result.notes.push(
       'Lint checks only the syntax. Start the broker with --watch-cluster to check selectors and ports.',
@@ -95,59 +73,74 @@ export function reviewPolicy(context: Context, recorded: RecordedFlows, yaml: st
 const isError = ({ severity }: Finding): boolean => severity === 'error'
 
 function invalid(findings: Finding[]): Review {
-  const none = { count: 0, items: [] }
+  const none = noFlows()
   return { policy: null, findings, allowed: none, denied: none, unknown: none, unblocked: none, rules: [], notes: [] }
 }
 
 function evaluateFlows(
   world: PolicyWorld,
-  { flows, directory, ends }: RecordedFlows,
+  recorded: RecordedFlows,
+  manifest: unknown,
 ): Omit<Review, 'policy' | 'findings'> {
-  const judge = newJudge(world, directory, ends)
-  const groups = new Map<string, Group>()
-  const byRule = new Map<string, Set<Group>>()
+  const evaluate = evaluator(world, recorded, manifest)
+  const sets = { allowed: noFlows(), denied: noFlows(), unknown: noFlows(), unblocked: noFlows() }
+  const byRule = new Map<string, FlowSet>()
   const doubts = new Set<string>()
-  for (const flow of flows) {
-    const verdict = judgeFlow(judge, flow)
-    const pairs = pairsOf(judge, flow)
-    const selected = pairs.filter((pair) => isSelected(world, pair))
-    if (verdict.kind === 'allowed' && selected.length === 0) continue
-    const rules = selected.flatMap((pair) => matchingRules(world, pair))
-    const wasDropped = flow.decision === 'DROP'
-    if (wasDropped && (verdict.kind !== 'allowed' || rules.length === 0)) continue
-    const { source, destination, port } = describe(flow, selected[0] ?? pairs[0])
-    const key = `${source} ${destination} ${port} ${wasDropped}`
-    const group = groups.get(key) ?? {
-      source,
-      destination,
-      port,
-      INGRESS: 0,
-      EGRESS: 0,
-      verdict: wasDropped ? 'unblocked' : verdict.kind,
+  for (const { summary, wasDropped, members } of recorded.groups) {
+    const results = members.map(evaluate)
+    const outcome = outcomeOf(results, wasDropped)
+    if (outcome === undefined) continue
+    add(sets[outcome], summary)
+    const paths = new Set<string>()
+    for (const { verdict, rules } of results) {
+      if (verdict.kind === 'unknown') doubts.add(verdict.sentence)
+      for (const path of rules) paths.add(path)
     }
-    groups.set(key, group)
-    group[flow.direction] += flow.hits
-    if (verdict.kind !== 'allowed' && group.verdict !== 'denied') group.verdict = verdict.kind
-    if (verdict.kind === 'unknown') doubts.add(verdict.sentence)
-    for (const path of rules) byRule.set(path, (byRule.get(path) ?? new Set()).add(group))
+    for (const path of paths) byRule.set(path, add(byRule.get(path) ?? noFlows(), summary))
   }
-  // A few failed attempts of a connection that otherwise works are not a change in access.
-  for (const [key, { source, destination, port, verdict }] of groups) {
-    if (verdict !== 'unblocked' || !groups.has(`${source} ${destination} ${port} false`)) continue
-    groups.delete(key)
+  return { ...sets, rules: [...byRule].map(([path, flows]) => ({ path, flows })), notes: [...doubts].slice(0, 3) }
+}
+
+const noFlows = (): FlowSet => ({ count: 0, items: [] })
+
+function add(set: FlowSet, summary: FlowSummary): FlowSet {
+  if (set.count++ < maxItems) set.items.push(summary)
+  return set
+}
+
+/** Undefined if the draft does not affect the flows. */
+function outcomeOf(results: readonly Evaluation[], wasDropped: boolean): Outcome | undefined {
+  if (wasDropped)
+    return results.some(({ verdict, rules }) => verdict.kind === 'allowed' && rules.length > 0)
+      ? 'unblocked'
+      : undefined
+  if (results.some(({ verdict }) => verdict.kind === 'denied')) return 'denied'
+  if (results.some(({ verdict }) => verdict.kind === 'unknown')) return 'unknown'
+  return results.some((result) => result.isSelected) ? 'allowed' : undefined
+}
+
+function evaluator(
+  world: PolicyWorld,
+  { directory, ends }: RecordedFlows,
+  manifest: unknown,
+): (member: Member) => Evaluation {
+  const judge = newJudge(world, directory, ends)
+  const keyOf = equivalenceKey(world, manifest)
+  const known = new Map<string, Evaluation>()
+  const evaluate = (flow: ObservedFlow): Evaluation => {
+    const selected = pairsOf(judge, flow).filter((pair) => isSelected(world, pair))
+    return {
+      verdict: judgeFlow(judge, flow),
+      isSelected: selected.length > 0,
+      rules: selected.flatMap((pair) => matchingRules(world, pair)),
+    }
   }
-  const kept = new Set(groups.values())
-  const having = (verdict: Group['verdict']): FlowSet => flowSet([...kept].filter((group) => group.verdict === verdict))
-  return {
-    allowed: having('allowed'),
-    denied: having('denied'),
-    unknown: having('unknown'),
-    unblocked: having('unblocked'),
-    rules: [...byRule].map(([path, members]) => ({
-      path,
-      flows: flowSet([...members].filter((group) => kept.has(group))),
-    })),
-    notes: [...doubts].slice(0, 3),
+  return ({ flow, pair }) => {
+    if (pair === undefined) return evaluate(flow)
+    const key = keyOf(pair)
+    const result = known.get(key) ?? evaluate(flow)
+    known.set(key, result)
+    return result
   }
 }
 
@@ -164,24 +157,4 @@ function matchingRules(world: PolicyWorld, pair: Pair): readonly string[] {
     ...rulesAt(layLane(world, 'ingress', { subject: pair.target.of, peer: pair.source.of, nearness }), pair),
     ...rulesAt(layLane(world, 'egress', { subject: pair.source.of, peer: pair.target.of, nearness }), pair),
   ].map(({ rule }) => rule.path)
-}
-
-function describe(flow: ObservedFlow, pair: Pair | undefined): Omit<FlowSummary, 'connections'> {
-  if (pair !== undefined)
-    return { source: pair.source.name, destination: pair.target.name, port: `${pair.port}/${pair.protocol}` }
-  const [own, peer] = [flow.pod.name, flow.peer?.name ?? flow.peerAddress ?? 'unknown']
-  return flow.direction === 'EGRESS'
-    ? { source: own, destination: peer, port: flow.protocol }
-    : { source: peer, destination: own, port: flow.protocol }
-}
-
-/** Both ends can report the same connection, so the larger count applies. */
-function flowSet(groups: readonly Group[]): FlowSet {
-  const items = groups.map(({ source, destination, port, INGRESS, EGRESS }) => ({
-    source,
-    destination,
-    port,
-    connections: Math.max(INGRESS, EGRESS),
-  }))
-  return { count: items.length, items: items.sort((a, b) => b.connections - a.connections).slice(0, maxItems) }
 }
