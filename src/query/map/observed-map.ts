@@ -53,7 +53,10 @@ export function observedMap(sums: readonly TrafficSum[], directory: DirectoryInd
   for (const sum of sums) {
     const own = add(podNode(sum.own), sum.ownAddresses)
     const called = peerNode(sum, directory, unattributed.size > maxUnattributedNodes)
-    const backend = called.kind === 'service' && !sum.isIngress ? backendOf(sum, called, directory) : undefined
+    const backend =
+      (called.kind === 'service' || sum.detail?.backend !== undefined) && !sum.isIngress
+        ? backendOf(sum, called, directory)
+        : undefined
     const peer = backend === undefined ? add(called, sum.peerAddresses) : add(backend.node, [])
     const number = backend?.port ?? sum.port
     const port = number === 0 ? sum.protocol : `${number}/${sum.protocol}`
@@ -62,7 +65,8 @@ export function observedMap(sums: readonly TrafficSum[], directory: DirectoryInd
     const draft = drafts.get(key) ?? { from, to, port, atSource: noCounters(), atDestination: noCounters() }
     drafts.set(key, draft)
     const service = sum.detail?.service
-    if (backend !== undefined) Object.assign(draft, { service: called.id, serviceAddress: sum.peerAddresses[0] })
+    if (backend !== undefined) draft.serviceAddress = sum.peerAddresses[0]
+    if (backend !== undefined && called.kind === 'service') draft.service = called.id
     else if (service?.name) draft.service = `${service.namespace}/Service/${service.name}`
     count(sum.isIngress ? draft.atDestination : draft.atSource, sum)
   }

@@ -56,9 +56,10 @@ export function visibleGraph(map: NetworkMap, options: GraphOptions): Graph {
       edges: members,
     }),
   )
-  return { cards: cards.sort(byId), links: links.sort(byId) }
+  return { cards: cards.sort((a, b) => natural.compare(a.id, b.id)), links: links.sort(byId) }
 }
 
+const natural = new Intl.Collator('en', { numeric: true })
 const byId = (a: { readonly id: string }, b: { readonly id: string }): number => (a.id < b.id ? -1 : 1)
 
 function verdictOf(edges: readonly [MapEdge, ...MapEdge[]]): MapVerdict {

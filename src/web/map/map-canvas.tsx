@@ -46,7 +46,7 @@ export function MapCanvas({ graph, selected, onSelect, onCollapse }: Props): Rea
   const peak = Math.max(1, ...curves.map(({ link }) => link.connections))
   const stateOf = (link: Link): 'active' | 'dimmed' | 'faint' | '' => {
     if (selected !== null) return touches(link, selected) ? 'active' : 'dimmed'
-    return layout.isGrid ? 'faint' : ''
+    return layout.isGrid && !hasDrops(link) ? 'faint' : ''
   }
   const hasNews = layout !== base || (!layout.isGrid && links.some(({ id }) => !base.lanes.has(id)))
   return (
@@ -140,16 +140,16 @@ export function MapCanvas({ graph, selected, onSelect, onCollapse }: Props): Rea
   )
 }
 
+const hasDrops = ({ verdict }: Link): boolean => verdict === 'dropped' || verdict === 'mixed'
+
 const touches = ({ id, from, to }: Link, selected: string | null): boolean =>
   id === selected || from === selected || to === selected
 
 /** A dense map draws the selection's links. With no selection it prefers drops, then expanded namespaces, then volume. */
 function mostRelevant(links: readonly Link[], selected: string | null): readonly Link[] {
   if (selected !== null) return links.filter((link) => touches(link, selected))
-  const rank = ({ verdict, from, to }: Link): number =>
-    (verdict === 'dropped' || verdict === 'mixed' ? 3 : 0) -
-    Number(from.startsWith('namespace:')) -
-    Number(to.startsWith('namespace:'))
+  const rank = (link: Link): number =>
+    (hasDrops(link) ? 3 : 0) - Number(link.from.startsWith('namespace:')) - Number(link.to.startsWith('namespace:'))
   return links
     .map((link) => ({ link, rank: rank(link) }))
     .sort((a, b) => b.rank - a.rank || b.link.connections - a.link.connections)
