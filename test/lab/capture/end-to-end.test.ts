@@ -1,5 +1,7 @@
 /** The whole product on two nodes, installed from the chart: capture, policy generation, audit and enforcement. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { launchChromium, visit } from '../../browser/chromium'
+import { button, edgesOf } from '../../browser/steps'
 import { type Installation, installChart } from '../chart'
 import { describeLab } from '../describe-lab'
 import { type Lab, startLab } from '../lab'
@@ -83,6 +85,23 @@ describeLab('a cluster installed from the chart', () => {
     expect(await broker.flows('from.workload=report&direction=INGRESS')).toMatchObject([
       { peer: { uid: job.uid, workload: { kind: 'CronJob' } } },
     ])
+  })
+
+  test('the web UI draws the captured traffic, with each connection counted once', async () => {
+    const browser = await launchChromium()
+    try {
+      const { page } = await visit(browser, `${release.brokerUrl}/?namespace=shop`)
+      await page.getByLabel('Token').fill(await release.token('read'))
+      await button(page, 'Sign in').click()
+      await edgesOf(page).toEqual([
+        // The server saw the two masqueraded connections come from the node.
+        'node:a to shop/Deployment/api: 8080/TCP allowed, 2 connections',
+        'shop/CronJob/report to shop/Deployment/api: 8080/TCP allowed, 7 connections',
+        'shop/Deployment/web to shop/Deployment/api: 8080/TCP allowed, 25 connections',
+      ])
+    } finally {
+      await browser.close()
+    }
   })
 
   test('the API server accepts the generated policies, and they deny none of the traffic', async () => {

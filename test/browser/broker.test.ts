@@ -1,0 +1,148 @@
+/** The UI of a broker that requires a token, behind a proxy that serves it under a sub-path. */
+import { once } from 'node:events'
+import { createServer, request } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { afterAll, beforeAll, expect } from 'vitest'
+import { openBroker, type TestBroker } from '../broker/running-broker'
+import { button, details, downloaded, edgesOf, link, patiently, test, textOf, withBrowser } from './steps'
+
+const open = withBrowser()
+const token = 'read-token-for-the-browser-tests'
+const prefix = '/tools/portolan'
+let broker: TestBroker
+let url: string
+
+const proxy = createServer((incoming, outgoing) => {
+  if (!incoming.url?.startsWith(`${prefix}/`)) return void outgoing.writeHead(404).end()
+  const upstream = request(
+    broker.url + incoming.url.slice(prefix.length),
+    { method: incoming.method, headers: incoming.headers },
+    (response) => {
+      response.pipe(outgoing.writeHead(response.statusCode ?? 502, response.headers))
+    },
+  )
+  incoming.pipe(upstream).on('error', () => outgoing.destroy())
+  outgoing.on('close', () => upstream.destroy())
+})
+
+beforeAll(async () => {
+  broker = await openBroker({ tokens: [{ source: 'test', value: token, scopes: ['read'] }] })
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}${prefix}`
+})
+afterAll(async () => {
+  proxy.close()
+  await broker.stop()
+})
+
+async function record(namespace: string, names: string[], ageSeconds = 0) {
+  const now = broker.clock.now()
+  const flow = {
+    direction: 'EGRESS',
+    protocol: 'TCP',
+    ownPort: 0,
+    peerAddress: '203.0.113.9',
+    peerPort: 443,
+    decision: 'ALLOW',
+    time: now - ageSeconds * 1e6,
+  } as const
+  const { bad } = await broker.store.ingest({
+    rows: names.map((name) => ({ ...flow, pod: { namespace, name, address: '10.0.0.1' } })),
+    now,
+  })
+  expect(bad).toEqual([])
+}
+
+async function signIn(path: string, secret = token) {
+  const opened = await open(url + path)
+  await opened.page.getByLabel('Token').fill(secret)
+  await button(opened.page, 'Sign in').click()
+  return opened
+}
+
+test('a wrong token is rejected with a message', async () => {
+  const { page } = await signIn('/', 'mistyped')
+  await textOf(page.getByRole('main')).toContain('rejected this token')
+})
+
+test('the live tail works with a token, pauses, resumes and reconnects, with no token in a URL', async () => {
+  const { page, requests } = await signIn('/flows?namespace=live')
+  const main = page.getByRole('main')
+  await textOf(main).toContain('No flows match')
+  await record('live', ['first-pod'])
+  await textOf(main).toContain('first-pod')
+  await button(page, /^Live/).click()
+  await record('live', ['second-pod'])
+  await page.waitForTimeout(1000)
+  expect(await main.textContent()).not.toContain('second-pod')
+  await button(page, /^Paused/).click()
+  await textOf(main).toContain('second-pod')
+  proxy.closeAllConnections()
+  await record('live', ['third-pod'])
+  await textOf(main).toContain('third-pod')
+  await button(page, 'second-pod').click()
+  await expect.poll(() => page.locator('.flow').count(), patiently).toBe(1)
+  expect(requests.filter((one) => one.includes(token) || !one.startsWith(url))).toEqual([])
+  await button(page, 'Sign out').click()
+  await page.getByLabel('Token').waitFor()
+})
+
+test('a live update adds a workload without moving the others', async () => {
+  await record('stable', ['m', 'n'])
+  const { page } = await signIn('/?namespace=stable')
+  await edgesOf(page).toHaveLength(2)
+  const before = await button(page, 'stable/m, Pod').getAttribute('transform')
+  await record('stable', ['a'])
+  await button(page, 'stable/a, Pod').waitFor()
+  expect(await button(page, 'stable/m, Pod').getAttribute('transform')).toBe(before)
+})
+
+test('markup and formulas in names stay text in the page and in exports', async () => {
+  const markup = '<img src=x onerror=alert(1)>'
+  await record('names', [markup, '=1+1'])
+  const { page } = await signIn('/?namespace=names')
+  await button(page, `names/${markup}, Pod`).click()
+  await textOf(details(page)).toContain(markup)
+  const svg = String(await downloaded(page, 'Export SVG'))
+  expect(svg).toContain('&lt;img src=x')
+  expect(svg).not.toContain('<img')
+  expect(String((await downloaded(page, 'Export PNG')).subarray(1, 4))).toBe('PNG')
+  await link(page.getByRole('navigation'), 'Flows').click()
+  await button(page, markup).waitFor()
+  expect(await page.locator('img').count()).toBe(0)
+  expect(String(await downloaded(page, 'CSV'))).toContain(`,"'=1+1",`)
+})
+
+test('a large result starts collapsed, renders few rows, and loads further pages', async () => {
+  await record(
+    'big',
+    Array.from({ length: 700 }, (_, index) => `pod-${index}`),
+    600,
+  )
+  const { page } = await signIn('/?namespace=big')
+  await button(page, 'big, 700 workloads').click()
+  await link(details(page), 'Flows').click()
+  await page.locator('[aria-rowcount="501"]').waitFor()
+  await page.locator('.flow-table').evaluate((table) => table.scrollTo(0, table.scrollHeight))
+  await page.locator('[aria-rowcount="701"]').waitFor()
+  expect(await page.locator('.flow').count()).toBeLessThan(50)
+  expect(
+    String(await downloaded(page, 'CSV'))
+      .trim()
+      .split('\n'),
+  ).toHaveLength(701)
+})
+
+test('an invalid filter and missing cluster objects are explained', async () => {
+  const { page } = await signIn('/?port=http')
+  await textOf(page.getByRole('alert')).toContain('query.port')
+  await link(page, 'Health').click()
+  await textOf(page.getByRole('main')).toContain('--watch-cluster')
+})
+
+test('pages have a strict Content-Security-Policy, and a missing asset is a 404', async () => {
+  const policy = (await broker.get('/flows')).headers.get('content-security-policy')
+  expect(policy).toContain("default-src 'none'")
+  expect(policy).not.toContain('unsafe')
+  expect((await broker.get('/assets/missing.js')).status).toBe(404)
+})

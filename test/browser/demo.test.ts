@@ -1,0 +1,179 @@
+/** A new user's tasks in the demo, in Chromium. */
+import type { Page } from 'playwright-core'
+import { afterAll, beforeAll, expect } from 'vitest'
+import { overlaps } from '../../src/web/map/geometry'
+import {
+  button,
+  details,
+  downloaded,
+  edgesOf,
+  link,
+  patiently,
+  seriousViolations,
+  startServer,
+  test,
+  textOf,
+  withBrowser,
+} from './steps'
+
+const open = withBrowser()
+let demo: Awaited<ReturnType<typeof startServer>>
+beforeAll(async () => {
+  demo = await startServer('demo')
+})
+afterAll(async () => expect(await demo.stop()).toBe(0))
+
+const builder = '/policy?target=shop/StatefulSet/db'
+const impact = (page: Page) => page.getByRole('region', { name: 'Impact' })
+
+test('the demo prints a few lines and shows a moving map with no overlapping labels', async () => {
+  expect(demo.output().split('\n').length).toBeLessThan(10)
+  const { page } = await open(demo.url)
+  await page.getByText('Sample data').waitFor()
+  await edgesOf(page).toHaveLength(13)
+  const boxes = await page
+    .locator('.pill rect, .card .face, .group text')
+    .evaluateAll((all) => all.map((one) => one.getBoundingClientRect().toJSON()))
+  expect(boxes.filter((box) => boxes.some((other) => other !== box && overlaps(box, other)))).toEqual([])
+  await edgesOf(page).not.toEqual(await page.locator('.pill title').allTextContents())
+})
+
+test('a user finds the callers of the database, sees the recycled IP, and learns why a flow was dropped', async () => {
+  const { page } = await open(demo.url)
+  await button(page, /^shop\/db,/).click()
+  const callers = page.getByRole('region', { name: 'Callers' })
+  await callers.waitFor()
+  expect((await callers.locator('b').allInnerTexts()).sort()).toEqual([
+    '10.244.1.31',
+    'catalog',
+    'checkout',
+    'db-backup',
+    'report',
+  ])
+
+  await button(page, '10.244.1.31, No pod at flow time').click()
+  await textOf(details(page)).toContain('No pod matched this IP at flow time')
+  await button(details(page), '10.244.1.31').click()
+  await textOf(details(page)).toMatch(/analytics\/report-.*now.*shop\/db-backup-/s)
+
+  await button(page, /report to .*db: 5432\/TCP dropped/).click()
+  await textOf(details(page)).toContain('restricted by NetworkPolicy shop/db-access')
+  await link(details(page), 'Flows').click()
+  await button(page, 'Details').first().click()
+  await textOf(details(page)).toMatch(
+    /10\.244\.1\.31.*Recorded with the flow.*Evaluated against current policies.*No rule allows/s,
+  )
+  await page.reload()
+  await link(page, 'Trace path').click()
+  await textOf(page.getByRole('region', { name: 'Verdict' })).toMatch(/^(Denied|Dropped).*db-access/s)
+  await page.locator('.hop button').last().click()
+  await textOf(details(page)).toMatch(/policies\.yaml:\d+.*kind: NetworkPolicy/s)
+})
+
+test('two clicks generate a policy, and the rule list, YAML and denied flows follow each edit', async () => {
+  const { page } = await open(demo.url, { permissions: ['clipboard-read', 'clipboard-write'] })
+  await button(page, /^shop\/db,/).click()
+  await link(page, 'Build policy').click()
+  await textOf(impact(page)).toContain('No flow would be denied')
+  // The rule for the unattributed IP admits the pod that has this IP now.
+  await textOf(impact(page)).toMatch(/allows traffic that was dropped.*analytics\/Deployment\/report/s)
+
+  const editor = page.getByRole('textbox', { name: 'Policy YAML' })
+  await editor.press('ControlOrMeta+Home')
+  await page.keyboard.type('# reviewed\n')
+  await button(page, 'Remove ingress rule app=catalog').click()
+  await textOf(impact(page)).toMatch(/1 flow would be denied.*shop\/Deployment\/catalog/s)
+  const yaml = String(await downloaded(page, 'Download'))
+  expect(yaml).toMatch(/^# reviewed\n/)
+  expect(yaml).not.toContain('app: catalog')
+  await button(page, 'Copy').click()
+  await expect.poll(() => page.evaluate('navigator.clipboard.readText()'), patiently).toBe(yaml)
+
+  await button(page, 'Add ingress rule').click()
+  await page.getByLabel('Pod labels or CIDR').fill('app=catalog')
+  await page.getByLabel('Port', { exact: true }).fill('5432')
+  await button(page, 'Add rule').click()
+  await textOf(impact(page)).toContain('No flow would be denied')
+
+  await editor.press('ControlOrMeta+a')
+  await page.keyboard.insertText(yaml.replace('app: checkout', 'app: chekout'))
+  await textOf(page.getByRole('region', { name: 'Rules' })).toMatch(/app=chekout.*No flows/s)
+  await page.locator('.cm-lint-marker').first().waitFor()
+  await page.keyboard.insertText('\n[')
+  await textOf(impact(page)).toContain('The policy is not valid')
+
+  await button(page, 'Discard edits').click()
+  await button(page, 'Diff with current').click()
+  await textOf(page.getByRole('region', { name: 'Diff' })).toMatch(/^- +app: web$/m)
+  await button(page, 'CiliumNetworkPolicy').click()
+  await button(page, /^Remove ingress rule .*app=catalog/).click()
+  await textOf(impact(page)).toContain('1 flow would be denied')
+})
+
+test('audit mode reports a new flow that the draft would deny', async () => {
+  const { page } = await open(demo.url + builder)
+  await button(page, 'Start in audit mode').click()
+  await textOf(impact(page)).toContain('Running since')
+  const flow = {
+    pod_name: 'db-0',
+    pod_namespace: 'shop',
+    pod_ip: '10.244.2.20',
+    pod_port: '22',
+    ip_protocol: 'TCP',
+    traffic_type: 'INGRESS',
+    traffic_in_out_ip: '10.244.1.12',
+    decision: 'ALLOW',
+    time_stamp: new Date().toISOString(),
+  }
+  expect((await page.request.post(`${demo.url}/pod/traffic/batch`, { data: [flow] })).status()).toBe(200)
+  await textOf(page.getByRole('region', { name: 'Audit mode' })).toMatch(/1 would be denied.*catalog/s)
+  await page.getByRole('img', { name: /audit results? over time/ }).waitFor()
+  await button(page, 'Stop').click()
+  await button(page, 'Start in audit mode').waitFor()
+})
+
+test('the map narrows by time, focus and mode, and works from the keyboard', async () => {
+  const { page } = await open(demo.url)
+  const bars = page.locator('.bars button')
+  await bars.nth(2).dragTo(bars.nth(9))
+  await edgesOf(page).toHaveLength(10)
+  expect(await button(page, /^analytics\/report/).count()).toBe(0)
+  await page.goBack()
+
+  await button(page, /^shop\/cache,/).press('Enter')
+  await button(page, 'Focus').press('Enter')
+  await edgesOf(page).toHaveLength(1)
+  await page.keyboard.press('Escape')
+  await button(page, 'Clear all').click()
+  await page.getByRole('searchbox').fill('10.244.2.13')
+  await page.keyboard.press('Enter')
+  await textOf(details(page)).toMatch(/^gateway/)
+
+  await button(page, 'Allowed, never used').click()
+  await edgesOf(page).toEqual([
+    'shop/Deployment/checkout to shop/StatefulSet/cache: 6379/TCP unused',
+    'shop/Deployment/web to shop/StatefulSet/db: 5432/TCP unused',
+  ])
+})
+
+test('Health lists findings, agents and bindings', async () => {
+  const { page } = await open(`${demo.url}/checks`)
+  await textOf(page.getByRole('main')).toMatch(
+    /Service analytics\/report.*Fix:.*node-a\s+Healthy.*payments\/gateway\s+True.*True/s,
+  )
+})
+
+test.each([
+  ['/?select=shop/StatefulSet/db', '.panel'],
+  ['/flows?verdict=DROP&address=10.244.1.31', '.flow'],
+  [builder, '.summary'],
+  ['/path?source=shop/deploy/web&target=shop/svc/catalog:80&step=Request-2', '.panel'],
+  ['/checks', '.findings'],
+])('axe finds nothing serious on %s in either theme', async (path, ready) => {
+  const { page } = await open(demo.url + path)
+  await page.locator(ready).first().waitFor()
+  expect(await seriousViolations(page)).toEqual([])
+  await button(page, 'Use the dark theme').click()
+  expect(await page.evaluate('getComputedStyle(document.body).colorScheme')).toBe('dark')
+  expect(await seriousViolations(page)).toEqual([])
+})

@@ -1,0 +1,79 @@
+/** `portolan ui` with files, and the analysis of dropped files in the browser. */
+import { execFileSync, spawnSync } from 'node:child_process'
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect } from 'vitest'
+import { button, details, edgesOf, link, patiently, startServer, test, textOf, withBrowser } from './steps'
+
+const open = withBrowser()
+const directory = mkdtempSync(join(tmpdir(), 'portolan-ui-'))
+let ui: Awaited<ReturnType<typeof startServer>>
+beforeAll(async () => {
+  cpSync('samples/demo', directory, { recursive: true })
+  ui = await startServer('ui', '--from', directory)
+})
+afterAll(async () => {
+  expect(await ui.stop()).toBe(0)
+  rmSync(directory, { recursive: true })
+})
+
+test('without flows the map shows what policy allows, and follows changes to the files', async () => {
+  const { page } = await open(ui.url)
+  await edgesOf(page).toContain('shop/Deployment/web to shop/StatefulSet/db: 5432/TCP allowed')
+  expect(await button(page, /report to .*db:/).count()).toBe(0)
+  rmSync(join(directory, 'policies.yaml'))
+  await expect
+    .poll(async () => (await fetch(`${ui.url}/api/v1/map?mode=allowed`)).text(), patiently)
+    .toContain('any-workload')
+  await page.reload()
+  await edgesOf(page).toContain('any-workload to shop/StatefulSet/db: all ports allowed')
+  await link(page, 'Flows').click()
+  await textOf(page.getByRole('main')).toContain('needs recorded flows')
+})
+
+test('dropped manifests are analyzed without an API request', async () => {
+  const { page, requests } = await open(`${ui.url}/path`)
+  await page.getByText('Follow a packet').waitFor()
+  const text = ['cluster', 'policies'].map((name) => readFileSync(`samples/demo/${name}.yaml`, 'utf8')).join('---\n')
+  const dataTransfer = await page.evaluateHandle(
+    `{ const data = new DataTransfer(); data.items.add(new File([${JSON.stringify(text)}], 'mine.yaml')); data }`,
+  )
+  await page.dispatchEvent('main', 'drop', { dataTransfer })
+  await page.getByLabel('Source').fill('analytics/deploy/report')
+  await page.getByLabel('Target').fill('shop/svc/db:5432')
+  await button(page, 'Trace').click()
+  await textOf(page.getByRole('region', { name: 'Verdict' })).toMatch(/^(Denied|Dropped).*db-access/s)
+  expect(requests.filter((url) => /\/api\/v1\/(?!server|targets)/.test(url))).toEqual([])
+})
+
+test('an iptables-save file is traced rule by rule, and an unusable file is named', async () => {
+  const buffer = execFileSync(
+    process.execPath,
+    ['bin/portolan.js', 'iptables', '--from', 'samples/demo', '--node', 'node-a'],
+    { stdio: 'pipe' },
+  )
+  const { page } = await open(`${ui.url}/path?source=10.244.1.10&target=10.96.0.50:5432`)
+  await page.getByLabel('Open files').setInputFiles({ name: 'node.save', mimeType: 'text/plain', buffer })
+  await textOf(page.getByRole('region', { name: 'Verdict' })).toContain('100% of connections go to 10.244.2.20:5432')
+  await button(page, /KUBE-SEP/)
+    .last()
+    .click()
+  await textOf(details(page)).toContain('--to-destination 10.244.2.20:5432')
+  await page
+    .getByLabel('Open files')
+    .setInputFiles({ name: 'notes.txt', mimeType: 'text/plain', buffer: Buffer.from('hello') })
+  await textOf(page.getByRole('main')).toContain('notes.txt cannot be used')
+})
+
+test('the command listens only on loopback', () => {
+  const { status, stderr } = spawnSync(process.execPath, [
+    'bin/portolan.js',
+    'ui',
+    '--from',
+    join(directory, 'missing'),
+    '--listen',
+    '0.0.0.0:0',
+  ])
+  expect([status, String(stderr)]).toEqual([2, expect.stringContaining('listens only on loopback')])
+})

@@ -1,0 +1,61 @@
+/** `portolan ui` against a real API server. */
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { buildProgram } from '../broker/broker-process'
+import { patiently, startServer } from '../browser/steps'
+import { describeLab } from './describe-lab'
+import { type Lab, startLab } from './lab'
+
+describeLab('portolan ui with a kubeconfig', () => {
+  let lab: Lab
+  beforeAll(async () => {
+    buildProgram()
+    lab = await startLab({ nodes: [{ name: 'a', proxy: 'none' }] })
+    for (const name of ['web', 'db']) await lab.addPod({ name, node: 'a', labels: { app: name } })
+  })
+  afterAll(() => lab?.stop())
+
+  async function start(kubeconfig: string) {
+    const ui = await startServer('ui', '--kubeconfig', kubeconfig)
+    onTestFinished(async () => expect(await ui.stop()).toBe(0))
+    return async (path: string) => (await fetch(`${ui.url}/api/v1/${path}`)).json()
+  }
+  const webToDb = 'path?source=default/web&to=default/db:5432'
+
+  test('a new NetworkPolicy changes the verdict without a restart', async () => {
+    const read = await start(lab.kubeconfig)
+    expect(await read('server')).toMatchObject({ hasObjects: true, warning: null })
+    expect(await read(webToDb)).toMatchObject({ verdict: 'allowed' })
+    await lab.apply([
+      {
+        apiVersion: 'networking.k8s.io/v1',
+        kind: 'NetworkPolicy',
+        metadata: { name: 'deny' },
+        spec: { podSelector: {} },
+      },
+    ])
+    await expect
+      .poll(() => read(webToDb), patiently)
+      .toMatchObject({ verdict: expect.stringMatching(/denied|dropped/) })
+  })
+
+  test('a user who cannot list policies gets a warning and an unknown verdict', async () => {
+    await lab.kubectl(['create', 'serviceaccount', 'viewer'])
+    await lab.kubectl([
+      'create',
+      'clusterrole',
+      'viewer',
+      '--verb=list,watch',
+      '--resource=pods,nodes,namespaces,services',
+    ])
+    await lab.kubectl([
+      'create',
+      'clusterrolebinding',
+      'viewer',
+      '--clusterrole=viewer',
+      '--serviceaccount=default:viewer',
+    ])
+    const read = await start(lab.kubeconfigFor({ token: (await lab.kubectl(['create', 'token', 'viewer'])).trim() }))
+    expect(await read('server')).toMatchObject({ warning: expect.stringContaining('Cannot watch') })
+    await expect.poll(() => read(webToDb), patiently).toMatchObject({ verdict: 'unknown' })
+  })
+})
