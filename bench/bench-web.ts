@@ -1,10 +1,12 @@
 /** The web UI in headless Chromium with software rendering, served by a real broker on the embedded database. */
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import type { NetworkMap } from '#query/map/network-map'
-import { openBroker } from '../test/broker/running-broker'
+import { openStore } from '#store/open-store'
+import { type BrokerProcess, startProcess } from '../test/broker/broker-process'
 import { chromiumPath, launchChromium, visit } from '../test/browser/chromium'
-import { connectionCount, putCallers, putMapEdges, putWorkloads } from './big-map'
+import { connectionCount, podManifests, putCallers, putMapEdges, putWorkloads } from './big-map'
 
 type Row = readonly string[]
 type MapRound = Readonly<Record<'firstMapMs' | 'kilobytes' | 'framesPerSecond' | 'megabytes', number>>
@@ -13,17 +15,19 @@ const viewport = { width: 1400, height: 900 }
 const median = (values: readonly number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN
 const nextFrame = 'await new Promise(requestAnimationFrame);'
 
-export async function benchWeb(rounds: number, say: (message: string) => void): Promise<readonly Row[]> {
+export async function benchWeb(
+  rounds: number,
+  directory: string,
+  say: (message: string) => void,
+): Promise<readonly Row[]> {
   if (chromiumPath === undefined) {
     say('skipping the web UI rows: Chromium is not on PATH')
     return []
   }
   say('storing 3,000 workloads and 10,000 edges …')
-  const broker = await openBroker({ now: new Date().toISOString().slice(0, 19) })
+  let broker = await startWith(directory, [putWorkloads, putMapEdges])
   const browser = await launchChromium()
   try {
-    await putWorkloads(broker.store, broker.clock.now())
-    await putMapEdges(broker.store, broker.clock.now())
     const map = await broker.read<NetworkMap>('/api/v1/map')
     const ours: MapRound[] = []
     const theirs: number[] = []
@@ -32,7 +36,8 @@ export async function benchWeb(rounds: number, say: (message: string) => void): 
       ours.push(await measureMap(browser, broker.url))
       theirs.push(await drawWithCytoscape(browser, map))
     }
-    await putCallers(broker.store, broker.clock.now())
+    await broker.end('SIGTERM')
+    broker = await startWith(directory, [putCallers])
     const editMs = await measureEdits(browser, broker.url)
     const of = (name: keyof MapRound): number => Math.round(median(ours.map((round) => round[name])))
     const size = `${map.nodes.length} workloads, ${map.edges.length} edges`
@@ -52,8 +57,18 @@ export async function benchWeb(rounds: number, say: (message: string) => void): 
     ]
   } finally {
     await browser.close()
-    await broker.stop()
+    await broker.end('SIGTERM')
   }
+}
+
+/** Adds to the database, then starts the built broker on it. */
+async function startWith(directory: string, fills: readonly (typeof putWorkloads)[]): Promise<BrokerProcess> {
+  const [data, pods] = [join(directory, 'web-data'), join(directory, 'web-pods.json')]
+  const store = await openStore({ data })
+  for (const fill of fills) await fill(store, Date.now() * 1000)
+  await store.close()
+  writeFileSync(pods, podManifests())
+  return startProcess(['--data', data, '--from', pods])
 }
 
 /** From navigation with an empty cache to the painted map, including the database query. */

@@ -33,6 +33,22 @@ export async function putWorkloads(store: Store, now: Instant): Promise<void> {
   }
 }
 
+/** The same pods as manifests, so that lint has a cluster to check against. */
+export function podManifests(): string {
+  const items = Array.from({ length: workloads }, (_, index) => {
+    const { namespace, name, address } = podOf(index)
+    const metadata = { namespace, name, labels: { app: name }, ownerReferences: [{ kind: 'Deployment', name }] }
+    return {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata,
+      spec: { containers: [{ name }] },
+      status: { phase: 'Running', podIP: address },
+    }
+  })
+  return JSON.stringify({ apiVersion: 'v1', kind: 'List', items })
+}
+
 /** Two of each workload's edges stay in its namespace. The others go anywhere. */
 export function putMapEdges(store: Store, now: Instant): Promise<void> {
   return putFlows(store, now, (from, round) => {

@@ -195,7 +195,7 @@ const benches = {
   capture: () => benchCapture(isQuick, say),
   store: () => benchStore(storeSize, Math.min(rounds, 3), say),
   broker: () => benchBroker(storeSize, Math.min(rounds, 3), say),
-  web: () => benchWeb(Math.min(rounds, 3), say),
+  web: () => benchWeb(Math.min(rounds, 3), folder, say),
   generate: () => benchGenerate(isQuick ? 100_000 : 1_000_000, Math.min(rounds, 3), say),
 }
 /** All of them, unless some are named: `npm run bench -- --only policies`. */
