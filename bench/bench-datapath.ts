@@ -1,5 +1,6 @@
 /** The datapath's rows of the performance table: nanoseconds a packet by test run, nftables on the same hook, publishing. */
 
+import { Failure } from '#base/failure'
 import type { Ip } from '#base/ip'
 import { assemble } from '#compile/bpf/assemble'
 import { createAssembler, reg } from '#compile/bpf/assembler'
@@ -16,6 +17,7 @@ import { createBpffsFolder } from '../test/kernel/bpffs-folder'
 import { bindAll, type DatapathCase, giveToken, openDatapathCase, snapshotOf } from '../test/kernel/datapath-case'
 import { measureOnHook } from './bench-hook'
 import { firstPort } from './bench-ports'
+import { skippedRow } from './print-rows'
 
 const slot = 1
 const ruleCount = 64
@@ -85,7 +87,7 @@ export function benchDatapath(rounds: number): readonly Row[] {
   const folder = createBpffsFolder()
   try {
     const datapath = openDatapathCase(folder)
-    return [...testRunRows(datapath, rounds), ...hookRows(datapath, rounds), publishRow(datapath, rounds)]
+    return [...testRunRows(datapath, rounds), ...hookRowsOrSkipped(datapath, rounds), publishRow(datapath, rounds)]
   } finally {
     folder.remove()
   }
@@ -203,6 +205,16 @@ function bindBoth(datapath: DatapathCase, { entries: asked, ...rest }: BenchPoli
     { slot, direction: 'ingress', snapshot: snapshotOf({ ...spec, direction: 'ingress', entries: asked }) },
     { slot, direction: 'egress', snapshot: egress },
   ])
+}
+
+/** Some kernels refuse the XDP live frames that generate the packets. */
+function hookRowsOrSkipped(datapath: DatapathCase, rounds: number): readonly Row[] {
+  try {
+    return hookRows(datapath, rounds)
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error
+    return [skippedRow('no match on the ingress hook, against 64 linear nftables rules', error.message)]
+  }
 }
 
 /** Frames as from a device, dropped at the hook: by an empty program, by no match of the datapath, and by nftables. */

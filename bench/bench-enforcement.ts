@@ -5,17 +5,14 @@ import { whyUnavailable } from '../test/lab/binaries'
 import { installChart } from '../test/lab/chart'
 import { type Lab, startLab } from '../test/lab/lab'
 import { boundPolicy, optIn, trafficObject, waitForEnforcing } from '../test/lab/policy-objects'
-import type { Row } from './bench-datapath'
+import { type Row, skippedRow } from './print-rows'
 
 const pods = 100
 const firstPort = 10_000
 
 export async function benchEnforcement(samples: number, say: (line: string) => void): Promise<readonly Row[]> {
   const reason = whyUnavailable()
-  if (reason !== undefined) {
-    say(`skipping the enforcement benchmark: ${reason}`)
-    return []
-  }
+  if (reason !== undefined) return [skippedRow('enforcement', reason)]
   say(`applying ${samples} policy changes to ${pods} pods …`)
   const lab = await startLab({ nodes: [{ name: 'node' }] })
   try {

@@ -3,7 +3,6 @@ import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { cpus, tmpdir, totalmem } from 'node:os'
 import { join } from 'node:path'
-import { printTable } from '#base/text'
 import { runPreflight } from '#kernel/preflight'
 import { benchAgent } from './bench-agent'
 import { benchBroker } from './bench-broker'
@@ -18,6 +17,7 @@ import { benchStore } from './bench-store'
 import { benchWeb } from './bench-web'
 import { bigCluster, type Size } from './big-cluster'
 import { benchCapture } from './capture/bench-capture'
+import { printRows, skippedRow } from './print-rows'
 
 const isQuick = process.argv.includes('--quick')
 const rounds = isQuick ? 1 : Number(process.env.PORTOLAN_BENCH_ROUNDS ?? 5)
@@ -119,10 +119,7 @@ async function benchRules(): Promise<readonly (readonly string[])[]> {
 
 async function benchTrace(): Promise<readonly (readonly string[])[]> {
   const probe = spawnSync('unshare', ['-n', 'iptables-restore', '--version'], { encoding: 'utf8' })
-  if (probe.status !== 0) {
-    say('the second row is left out: it needs root and iptables')
-    return []
-  }
+  if (probe.status !== 0) return [skippedRow('trace', 'it needs root and iptables')]
   const save = join(folder, 'node.save')
   say('writing a ruleset of 200,000 rules …')
   const target = writeBigSave(save)
@@ -171,15 +168,13 @@ function writeBigSave(file: string): string {
 function benchDatapathHere(): readonly (readonly string[])[] {
   const preflight = runPreflight()
   if (preflight.ok) return benchDatapath(rounds)
-  say(`the rows of the datapath are left out: ${preflight.reasons.join('; ')}`)
-  return []
+  return [skippedRow('datapath', preflight.reasons.join('; '))]
 }
 
 async function benchAgentHere(): Promise<readonly (readonly string[])[]> {
   const preflight = runPreflight()
   if (preflight.ok) return benchAgent({ rounds, idleSeconds: isQuick ? 5 : 20, folder })
-  say(`the rows of the agent are left out: ${preflight.reasons.join('; ')}`)
-  return []
+  return [skippedRow('agent', preflight.reasons.join('; '))]
 }
 
 const benches = {
@@ -201,10 +196,19 @@ const benches = {
 /** All of them, unless some are named: `npm run bench -- --only policies`. */
 const only = process.argv.indexOf('--only')
 const chosen = only < 0 ? Object.keys(benches) : (process.argv[only + 1] ?? '').split(',')
-const rows: (readonly string[])[] = []
-for (const [name, bench] of Object.entries(benches)) if (chosen.includes(name)) rows.push(...(await bench()))
-const [cpu] = cpus()
-process.stdout.write(
-  `${cpus().length} × ${cpu?.model ?? 'unknown processor'}, ${Math.round(totalmem() / 2 ** 30)} GiB, Node ${process.versions.node}; medians of ${rounds} rounds\n\n`,
-)
-process.stdout.write(printTable(['WHAT', 'PORTOLAN', 'MEASURE', 'RATIO', 'GOAL', 'PEAK MEMORY'], rows))
+const unknown = chosen.filter((name) => !Object.hasOwn(benches, name))
+if (unknown.length > 0) {
+  say(`--only ${unknown.join()}: choose from ${Object.keys(benches).join(', ')}`)
+  process.exit(2)
+}
+const machine = `${cpus().length} × ${cpus()[0]?.model ?? 'unknown CPU'}, ${Math.round(totalmem() / 2 ** 30)} GiB`
+process.stdout.write(`${machine}, Node ${process.versions.node}; medians of ${rounds} rounds\n\n`)
+for (const [name, bench] of Object.entries(benches)) {
+  if (!chosen.includes(name)) continue
+  try {
+    printRows(await bench())
+  } catch (error) {
+    printRows([[name, `failed: ${error instanceof Error ? error.stack : String(error)}`]])
+    process.exitCode = 1
+  }
+}

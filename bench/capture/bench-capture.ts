@@ -9,8 +9,8 @@ import { echoService, type Recorder, startRecorder } from '../../test/lab/captur
 import { eventually } from '../../test/lab/eventually'
 import { checkout, type Lab, startLab } from '../../test/lab/lab'
 import type { LabPod } from '../../test/lab/pods'
+import { type Row, skippedRow } from '../print-rows'
 
-type Row = readonly string[]
 type Setup = {
   readonly lab: Lab
   readonly recorder: Recorder
@@ -21,10 +21,7 @@ type Setup = {
 
 export async function benchCapture(isQuick: boolean, say: (message: string) => void): Promise<readonly Row[]> {
   const reason = whyUnavailable()
-  if (reason !== undefined) {
-    say(`skipping the capture benchmark: ${reason}`)
-    return []
-  }
+  if (reason !== undefined) return [skippedRow('capture', reason)]
   const lab = await startLab({ nodes: [{ name: 'a' }, { name: 'b' }] })
   try {
     const load = join(lab.directory, 'connect-load')
