@@ -1,64 +1,35 @@
+import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
 
-/** Pure suites share one process per worker; kernel suites run one file at a time, apart from them. */
+/** Test files run in parallel. Each one has its own databases, ports, network namespaces and bpffs. */
 export default defineConfig({
   test: {
-    // No test asks the cluster of whoever runs it.
+    // No test may reach the developer's own cluster.
     env: { KUBECONFIG: '/dev/null' },
+    maxWorkers: Math.min(4, availableParallelism()),
     projects: [
       {
         test: {
           name: 'pure',
           include: ['src/**/*.test.ts', 'test/*.test.ts', 'test/stories/**/*.test.ts'],
-          pool: 'vmThreads',
-          testTimeout: 30_000,
+          // Files share loaded modules, which saves most of the start-up time.
+          pool: 'threads',
+          isolate: false,
+          testTimeout: 120_000,
         },
       },
       {
         test: {
           name: 'store',
-          include: [
-            'test/store/**/*.test.ts',
-            'test/broker/**/*.test.ts',
-            'test/cluster/**/*.test.ts',
-            'test/package/**/*.test.ts',
-          ],
-          pool: 'forks',
-          fileParallelism: false,
-          testTimeout: 60_000,
-          hookTimeout: 60_000,
-        },
-      },
-      {
-        test: {
-          name: 'kernel',
-          include: ['test/kernel/**/*.test.ts'],
-          pool: 'forks',
-          fileParallelism: false,
-          testTimeout: 600_000,
+          include: ['test/{store,broker,cluster,package}/**/*.test.ts'],
+          globalSetup: 'test/store/shared-postgres.ts',
+          testTimeout: 120_000,
           hookTimeout: 120_000,
         },
       },
-      {
-        test: {
-          name: 'lab',
-          include: ['test/lab/**/*.test.ts'],
-          pool: 'forks',
-          fileParallelism: false,
-          testTimeout: 180_000,
-          hookTimeout: 300_000,
-        },
-      },
-      {
-        test: {
-          name: 'browser',
-          include: ['test/browser/**/*.test.ts'],
-          pool: 'forks',
-          fileParallelism: false,
-          testTimeout: 120_000,
-          hookTimeout: 180_000,
-        },
-      },
+      { test: { name: 'kernel', include: ['test/kernel/**/*.test.ts'], testTimeout: 600_000, hookTimeout: 120_000 } },
+      { test: { name: 'lab', include: ['test/lab/**/*.test.ts'], testTimeout: 180_000, hookTimeout: 300_000 } },
+      { test: { name: 'browser', include: ['test/browser/**/*.test.ts'], testTimeout: 120_000, hookTimeout: 180_000 } },
     ],
   },
 })

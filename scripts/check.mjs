@@ -3,8 +3,8 @@ import { installPackages, runShown, say } from './setup.mjs'
 
 const steps = [
   { name: 'format and lint', command: ['biome', 'ci', '.'] },
-  { name: 'types', command: ['tsc', '-p', 'tsconfig.json'] },
-  { name: 'types of the pure rooms', command: ['tsc', '-p', 'tsconfig.pure.json'] },
+  { name: 'types', command: ['tsc', '-p', 'tsconfig.source.json'] },
+  { name: 'types of the pure modules', command: ['tsc', '-p', 'tsconfig.pure.json'] },
   { name: 'API client of the web UI', command: ['tsx', 'scripts/generate-api-client.ts'] },
   { name: 'types of the web UI', command: ['tsc', '-p', 'src/web'] },
   { name: 'unused files, exports and packages', command: ['knip'] },

@@ -2,10 +2,18 @@
 import { randomInt } from 'node:crypto'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { buildProgram, installPackages, installSystemTools, runShown, say } from './setup.mjs'
+import { join, relative } from 'node:path'
+import { buildProgram, installPackages, installSystemTools, root, runShown, say } from './setup.mjs'
 
-const own = new Set(['--update-cases', '--fuzz-bpf', '--fuzz-broker', '--fuzz-iptables', '--fuzz-policy'])
+const own = new Set([
+  '--fast',
+  '--fuzz-model',
+  '--update-cases',
+  '--fuzz-bpf',
+  '--fuzz-broker',
+  '--fuzz-iptables',
+  '--fuzz-policy',
+])
 /** Which suites each long run is about. */
 const fuzzFilters = {
   '--fuzz-bpf': ['datapath-packets'],
@@ -18,9 +26,13 @@ const filters = given.filter((arg) => !own.has(arg))
 const folder = mkdtempSync(join(tmpdir(), 'portolan-test-'))
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
 
+/** Test files with skipped tests, by the reason in the suite's title. */
+const skippedFiles = new Map()
+
 installPackages()
 buildProgram()
 const counts = chosenRuns().map(runProject).reduce(addCounts, { passed: 0, failed: 0, skipped: 0 })
+for (const [reason, files] of skippedFiles) say(`\nSkipped (${reason}):\n  ${[...files].sort().join('\n  ')}`)
 process.exitCode = verdict(counts)
 console.log(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`)
 
@@ -35,6 +47,16 @@ function chosenRuns() {
       },
     ]
   }
+  if (flags.has('--fast')) return [{ project: 'pure', filters, env: {} }]
+  if (flags.has('--fuzz-model')) {
+    return [
+      {
+        project: 'pure',
+        filters: ['.property.', '--testTimeout=0'],
+        env: { PORTOLAN_SEED: chooseSeed(), PORTOLAN_FUZZ_FACTOR: '20' },
+      },
+    ]
+  }
   const reason = installSystemTools()
   if (reason) say(`${reason}; they are skipped`)
   if (flags.has('--fuzz-broker')) {
@@ -43,16 +65,20 @@ function chosenRuns() {
   }
   const fuzzed = [...flags].find((flag) => flag.startsWith('--fuzz-'))
   if (fuzzed !== undefined) {
-    const seed = process.env.PORTOLAN_SEED ?? String(randomInt(2 ** 31))
-    say(`the seed is ${seed}; PORTOLAN_SEED=${seed} repeats this run`)
     const env = {
-      PORTOLAN_SEED: seed,
+      PORTOLAN_SEED: chooseSeed(),
       PORTOLAN_FUZZ_PACKETS: process.env.PORTOLAN_FUZZ_PACKETS ?? '10000',
       PORTOLAN_FUZZ_BPF_PACKETS: process.env.PORTOLAN_FUZZ_BPF_PACKETS ?? '5000000',
     }
     return [{ project: 'kernel', filters: filters.length > 0 ? filters : fuzzFilters[fuzzed], env }]
   }
   return ['pure', 'store', 'kernel', 'lab', 'browser'].map((project) => ({ project, filters, env: {} }))
+}
+
+function chooseSeed() {
+  const seed = process.env.PORTOLAN_SEED ?? String(randomInt(2 ** 31))
+  say(`PORTOLAN_SEED=${seed} repeats this run`)
+  return seed
 }
 
 function runProject({ project, filters, env }) {
@@ -68,6 +94,7 @@ function runProject({ project, filters, env }) {
 function readCounts(path, code) {
   if (!existsSync(path)) return { passed: 0, failed: code === 0 ? 0 : 1, skipped: 0 }
   const report = JSON.parse(readFileSync(path, 'utf8'))
+  report.testResults.forEach(noteSkipped)
   const silent = report.testResults.filter(
     (file) => file.status === 'failed' && !file.assertionResults.some((test) => test.status === 'failed'),
   ).length
@@ -76,6 +103,14 @@ function readCounts(path, code) {
     passed: report.numPassedTests,
     failed: failed === 0 && code !== 0 ? 1 : failed,
     skipped: report.numPendingTests + report.numTodoTests,
+  }
+}
+
+function noteSkipped({ name, status, assertionResults }) {
+  if (status === 'failed') return
+  for (const test of assertionResults.filter((one) => one.status === 'skipped' || one.status === 'pending')) {
+    const reason = /\(skipped: (.*?)\)/.exec(test.fullName)?.[1] ?? 'not available on this machine'
+    skippedFiles.set(reason, (skippedFiles.get(reason) ?? new Set()).add(relative(root, name)))
   }
 }
 

@@ -28,7 +28,7 @@ function isSaying(text: string): boolean {
 test('a folder that is not there is made and watched; SIGTERM ends it with 0', { timeout: 90_000 }, async () => {
   let [out, err] = ['', '']
   const words = ['controller', '--from', 'samples/traffic-policy', '--status', join(folder, 'new/status')]
-  child = spawn(process.execPath, ['--import', 'tsx', 'src/cli/main.ts', ...words], { cwd: root })
+  child = spawn(process.execPath, ['bin/portolan.js', ...words], { cwd: root })
   child.stdout?.on('data', (text) => {
     out += String(text)
   })

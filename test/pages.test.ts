@@ -33,6 +33,8 @@ async function runLine(line: string): Promise<string> {
   const [program, ...words] = command.split(' ').filter((word) => word !== 'npx')
   expect(program, line).toBe('portolan')
   const { out, err, code } = await run(words)
+  // Statuses 1 and 3 are verdicts. A usage error or a crash is never a valid example.
+  expect([0, 1, 3], `${line}\n${err}`).toContain(code)
   const filter = filters.join(' | ')
   const shown = filter === '' ? out : spawnSync('sh', ['-c', filter], { input: out, encoding: 'utf8' }).stdout
   const trimmed = shown.replaceAll(/[ \t]+$/gm, '')

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const save = 'test/saves/kube-proxy.save'
-const line = ['--import', 'tsx', 'src/cli/main.ts', 'trace', '--ruleset', save, '--to', '10.96.0.1:443']
+const line = ['bin/portolan.js', 'trace', '--ruleset', save, '--to', '10.96.0.1:443']
 
 test.skipIf(!existsSync('/dev/full'))('a full device on standard output is one sentence on standard error', () => {
   const { status, stderr } = spawnSync(process.execPath, line, {

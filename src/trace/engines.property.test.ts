@@ -10,11 +10,11 @@ import type { Trace } from '#model/trace'
 import { rulesOfSketch } from '../../test/random/cluster-objects'
 import { tableOfSketch } from '../../test/random/nftables-table'
 import { nodeAddresses } from '../../test/random/node-layout'
-import { seedOfRun } from '../../test/random/random'
+import { fuzzFactor, seedOfRun } from '../../test/random/random'
 import { randomCluster } from '../../test/random/random-cluster'
 import { type RulesetTraceInput, traceRuleset } from './trace-ruleset'
 
-const caseCount = 12
+const caseCount = 4 * fuzzFactor
 
 function ip(text: string): Ip {
   const parsed = parseIp(text)
@@ -91,5 +91,5 @@ test('both engines give one answer', () => {
       }
     }
   }
-  expect(count).toBeGreaterThan(500)
+  expect(count).toBeGreaterThan(150)
 })

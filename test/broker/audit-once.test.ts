@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import type { AuditSummaryRecord } from '../../src/wire/audit-record'
-import { findPostgres, startPostgres } from '../store/postgres'
+import { findPostgres } from '../store/postgres'
+import { createDatabase } from '../store/shared-postgres'
 import { webFromFrontend } from './audit-policies'
 import { type BrokerProcess, buildProgram, startProcess } from './broker-process'
 import { flowPost, podPost } from './messages'
@@ -52,7 +53,7 @@ async function postEnds(broker: Pick<TestBroker, 'send'>, times: readonly [strin
 test.skipIf(!found.ok)(
   'two brokers on one database judge at once, and no flow twice',
   async () => {
-    const server = await startPostgres()
+    const server = await createDatabase()
     const database = server.url()
     const brokers = await Promise.all([openBroker({ database }), openBroker({ database })])
     const [first, second] = brokers
@@ -80,7 +81,6 @@ test.skipIf(!found.ok)(
     const allowed = await second.read<object[]>('/audit/verdicts?verdict=Allow&limit=500')
     expect(allowed).toHaveLength(allowedRows)
     for (const broker of brokers) await broker.stop()
-    server.remove()
   },
   120_000,
 )
@@ -133,9 +133,8 @@ test.skipIf(!found.ok)(
   'a broker that is killed while it judges, and started again, has counted every flow once: PostgreSQL',
   async () => {
     buildProgram()
-    const server = await startPostgres()
+    const server = await createDatabase()
     await killWhileJudging(['--database', server.url()])
-    server.remove()
   },
   180_000,
 )

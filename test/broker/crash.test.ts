@@ -6,11 +6,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { beforeAll, expect, test } from 'vitest'
 import type { FlowRecord } from '../../src/wire/flow-record'
 import { randomOf, seedOfRun } from '../random/random'
-import { findPostgres, startPostgres } from '../store/postgres'
+import { findPostgres } from '../store/postgres'
+import { createDatabase } from '../store/shared-postgres'
 import { type BrokerProcess, buildProgram, shortLived, startProcess } from './broker-process'
 import { flowPost } from './messages'
 
-const crashes = Number(process.env.PORTOLAN_CRASHES ?? 10)
+const crashes = Number(process.env.PORTOLAN_CRASHES ?? 3)
 const clients = 3
 const rowsOfBatch = 100
 /** Milliseconds that a broker may take to acknowledge its first batch. */
@@ -115,11 +116,10 @@ const found = findPostgres()
 test.skipIf(!found.ok).concurrent(
   `on PostgreSQL ${crashes} kills lose nothing`,
   async () => {
-    const server = await startPostgres()
+    const server = await createDatabase()
     try {
       await crashAgainAndAgain('PostgreSQL', ['--database', server.url()])
     } finally {
-      server.remove()
     }
   },
   3_600_000,

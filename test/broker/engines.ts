@@ -1,6 +1,7 @@
 /** The two databases that every suite of the broker runs on. */
 import { afterAll, beforeAll, describe } from 'vitest'
-import { findPostgres, startPostgres, type TestPostgres } from '../store/postgres'
+import { findPostgres } from '../store/postgres'
+import { createDatabase, type TestDatabase } from '../store/shared-postgres'
 import { openBroker, type TestBroker, type TestBrokerOptions } from './running-broker'
 
 const engines = ['embedded', 'postgres'] as const
@@ -12,15 +13,14 @@ export function describeBroker(options: TestBrokerOptions, suite: (broker: () =>
     const isMissing = engine === 'postgres' && !found.ok
     const title = isMissing ? `${engine}: ${found.reason}` : engine
     describe.skipIf(isMissing)(title, () => {
-      let server: TestPostgres | undefined
+      let server: TestDatabase | undefined
       let broker: TestBroker | undefined
       beforeAll(async () => {
-        server = engine === 'postgres' ? await startPostgres() : undefined
+        server = engine === 'postgres' ? await createDatabase() : undefined
         broker = await openBroker({ ...options, ...(server !== undefined && { database: server.url() }) })
       }, 60_000)
       afterAll(async () => {
         await broker?.stop()
-        server?.remove()
       }, 60_000)
       suite(() => {
         if (broker === undefined) throw new RangeError('the broker did not start')

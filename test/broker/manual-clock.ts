@@ -4,6 +4,8 @@ import type { Clock } from '../../src/broker/clock'
 import { type Instant, parseInstant } from '../../src/flows/instant'
 
 export type ManualClock = Clock & {
+  /** Whether every repeating job has finished and set its next timer. */
+  readonly isIdle: () => boolean
   readonly set: (time: string) => void
   /** Lets timers that fall due run, each to its end as far as that needs no other timer. */
   readonly advance: (seconds: number) => Promise<void>
@@ -14,7 +16,9 @@ type Timer = { readonly at: Instant; readonly run: () => void }
 export function manualClock(start: string): ManualClock {
   let now = instantOf(start)
   const timers = new Set<Timer>()
+  let mostTimers = 0
   return {
+    isIdle: () => timers.size === mostTimers,
     now: () => now,
     set: (time) => {
       now = instantOf(time)
@@ -22,6 +26,7 @@ export function manualClock(start: string): ManualClock {
     after: (milliseconds, run) => {
       const timer = { at: now + milliseconds * 1000, run }
       timers.add(timer)
+      mostTimers = Math.max(mostTimers, timers.size)
       return () => timers.delete(timer)
     },
     advance: async (seconds) => {

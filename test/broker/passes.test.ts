@@ -20,6 +20,8 @@ async function runsOf(broker: TestBroker, pass: PassName): Promise<number> {
 
 /** Turns the clock, and waits until each pass has run that often more. */
 async function advance(broker: TestBroker, seconds: number, passes: Partial<Record<PassName, number>>): Promise<void> {
+  // A job that is still running has no timer, so it would miss this advance.
+  while (!broker.clock.isIdle()) await sleep(10)
   const wanted = await Promise.all(
     Object.entries(passes).map(
       async ([pass, more]) => [pass as PassName, (await runsOf(broker, pass as PassName)) + more] as const,

@@ -1,8 +1,9 @@
 /** Verdicts of watched policies: filters and blanks, with rows that were written by hand. */
 import pg from 'pg'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import type { VerdictRecord } from '../../src/wire/verdict-record'
-import { findPostgres, startPostgres } from '../store/postgres'
+import { findPostgres } from '../store/postgres'
+import { createDatabase } from '../store/shared-postgres'
 import { openBroker } from './running-broker'
 
 const found = findPostgres()
@@ -10,8 +11,7 @@ const found = findPostgres()
 test.skipIf(!found.ok)(
   '32: an empty namespace is cluster-scoped, an empty verdict is any, an unknown one is 400',
   async () => {
-    const server = await startPostgres()
-    onTestFinished(() => server.remove())
+    const server = await createDatabase()
     const broker = await openBroker({ database: server.url() })
     const database = new pg.Client(server.url())
     await database.connect()

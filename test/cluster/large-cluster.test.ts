@@ -28,7 +28,7 @@ test('a list without end is given up before the memory is full', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'portolan-endless-'))
   const server = await startApiServer({ objects: [], meddle: endless })
   const kubeconfig = writeConfig(folder, { server: server.url })
-  const words = ['--import', 'tsx', 'src/cli/main.ts', 'endpoints', '--kubeconfig', kubeconfig]
+  const words = ['bin/portolan.js', 'endpoints', '--kubeconfig', kubeconfig]
   const child = spawn(process.execPath, words, {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, NODE_OPTIONS: '--max-old-space-size=160' },

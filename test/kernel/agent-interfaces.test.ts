@@ -170,7 +170,7 @@ describeKernel('interfaces that change under an agent', () => {
     await applied('open')
     const show = (): string => {
       const words = ['policy', 'show', 'tenant/open', '--from', files.from, '--node', 'n1', '--bpffs', node.folder]
-      return runCommand(inside(node.host, [process.execPath, '--import', 'tsx', 'src/cli/main.ts', ...words])).output
+      return runCommand(inside(node.host, [process.execPath, 'bin/portolan.js', ...words])).output
     }
     expect(show()).toMatch(/^ {2}snapshot {2}tenant\/ping, generation 1/m)
     node.unlink('i5')

@@ -109,7 +109,7 @@ describeKernel('mishaps of an agent’s process', () => {
       expect(files.entry('tenant/web')).toEqual(entry)
       expect(agent.output()).not.toMatch(/reconciling failed|is gone/)
       const words = ['policy', 'show', 'tenant/web', '--from', files.from, '--node', 'n1', '--bpffs', node.folder]
-      const shown = runCommand(inside(node.host, [process.execPath, '--import', 'tsx', 'src/cli/main.ts', ...words]))
+      const shown = runCommand(inside(node.host, [process.execPath, 'bin/portolan.js', ...words]))
       expect(shown.output).toMatch(/snapshot {2}tenant\/ping, generation 20/)
     } finally {
       mustRun(['mount', '-o', 'remount,rw', node.folder])

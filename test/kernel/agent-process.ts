@@ -53,7 +53,7 @@ export type ProcessOptions = {
 /** `argv` is what stands after `portolan agent`. */
 export function spawnAgent(argv: readonly string[], options: ProcessOptions = {}): AgentProcess {
   const { namespace, before = [], environment = {} } = options
-  const command = [...before, process.execPath, '--import', 'tsx', 'src/cli/main.ts', 'agent', ...argv]
+  const command = [...before, process.execPath, 'bin/portolan.js', 'agent', ...argv]
   const [program = '', ...args] = namespace === undefined ? command : inside(namespace, command)
   const child = spawn(program, args, { env: { ...process.env, ...environment }, stdio: ['ignore', 'pipe', 'pipe'] })
   endWithUs(child)

@@ -78,7 +78,7 @@ const allRead = 'all read'
 
 /** `portolan dns --serve` itself. */
 export function portolanServer(...args: readonly string[]): readonly string[] {
-  return [process.execPath, '--import', 'tsx', here('../../src/cli/main.ts'), 'dns', '--serve', '127.0.0.1:53', ...args]
+  return [process.execPath, here('../../bin/portolan.js'), 'dns', '--serve', '127.0.0.1:53', ...args]
 }
 
 export async function openLaboratory(server: readonly string[]): Promise<Laboratory> {

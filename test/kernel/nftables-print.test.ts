@@ -41,6 +41,10 @@ describeKernel('nftables statements', () => {
     return []
   }
 
+  test('a reference to a missing chain is not excused as a missing kernel feature', () => {
+    expect(lacks('table ip t {\nchain c {\njump nowhere\n}\n}')).toEqual([])
+  })
+
   /** All at once, and one by one where the kernel does not know some of them. */
   test.each(gallery.map((wing) => [`${wing.family} ${wing.type} ${wing.hook}`, wing] as const))('%s', (name, wing) => {
     if (lacking(wing, wing.exhibits).length === 0) return

@@ -39,3 +39,6 @@ export function seedOfRun(): number {
   if (!/^\d{1,15}$/.test(given)) throw new Error(`PORTOLAN_SEED is "${given}", which is not a number`)
   return Number(given)
 }
+
+/** Multiplies the number of random cases. `npm run fuzz:model` raises it. */
+export const fuzzFactor = Number(process.env.PORTOLAN_FUZZ_FACTOR ?? 1)

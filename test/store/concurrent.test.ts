@@ -1,10 +1,11 @@
 /** Many at once: batches that overlap, two brokers on one database, a PostgreSQL that goes away and comes back. */
 import { setTimeout as wait } from 'node:timers/promises'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { Failure } from '#base/failure'
 import { openStore } from '#store/open-store'
 import type { StoreEvent } from '#store/store'
 import { describePostgres, describeStores } from './describe-stores'
+import { startPostgres } from './postgres'
 import { allFlows, egress, ingest, noon, putPod, second } from './story'
 
 describeStores('batches in parallel', (opened) => {
@@ -105,10 +106,11 @@ describePostgres('large batches that take long', (opened) => {
   })
 })
 
-describePostgres('a PostgreSQL that goes away', (opened) => {
+describePostgres('a PostgreSQL that goes away', () => {
   test('is a failure of its own kind under load, and is used again when it is back, without a new start', async () => {
-    const { postgres, store } = opened()
-    if (postgres === undefined) return
+    const postgres = await startPostgres()
+    const store = await openStore({ database: postgres.url() })
+    onTestFinished(() => store.close().finally(postgres.remove))
     const codes = new Set<string>()
     let stored = 0
     let isOver = false

@@ -6,13 +6,14 @@ import { migrate } from '#store/migrate'
 import { storeOf } from '#store/open-store'
 import { openPostgres } from '#store/postgres-engine'
 import type { Store } from '#store/store'
-import { findPostgres, startPostgres, type TestPostgres } from './postgres'
+import { findPostgres } from './postgres'
+import { createDatabase, type TestDatabase } from './shared-postgres'
 
 export type OpenStore = {
   readonly engine: Engine
   readonly store: Store
   /** Undefined of the embedded database. */
-  readonly postgres: TestPostgres | undefined
+  readonly postgres: TestDatabase | undefined
 }
 
 type Kind = 'embedded' | 'postgres'
@@ -21,10 +22,7 @@ type Kind = 'embedded' | 'postgres'
 const openedStores = new Map<Kind, OpenStore>()
 
 afterAll(async () => {
-  for (const { store, postgres } of openedStores.values()) {
-    await store.close()
-    postgres?.remove()
-  }
+  for (const { store } of openedStores.values()) await store.close()
   openedStores.clear()
 })
 
@@ -60,7 +58,7 @@ function onStore(kind: Kind, suite: (opened: () => OpenStore) => void): void {
 }
 
 async function open(kind: Kind): Promise<OpenStore> {
-  const postgres = kind === 'postgres' ? await startPostgres() : undefined
+  const postgres = kind === 'postgres' ? await createDatabase() : undefined
   const engine =
     postgres === undefined
       ? await openEmbedded()

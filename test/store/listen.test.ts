@@ -25,7 +25,7 @@ describePostgres('listening', (opened) => {
 
 async function listeners(engine: Engine): Promise<readonly number[]> {
   const { rows } = await engine.query<{ pid: number }>({
-    text: 'select pid from pg_stat_activity where application_name = $1',
+    text: 'select pid from pg_stat_activity where application_name = $1 and datname = current_database()',
     values: [listenerName],
   })
   return rows.map(({ pid }) => pid)

@@ -94,7 +94,9 @@ describePostgres('an upgrade of PostgreSQL', (opened) => {
       await session.query({ text: write(9) })
       upgraded = migrate(older)
       await vi.waitFor(async () => {
-        const { rows } = await older.query({ text: 'select from pg_locks where not granted' })
+        const { rows } = await older.query({
+          text: 'select from pg_locks l join pg_database d on d.oid = l.database where not granted and datname = current_database()',
+        })
         expect(rows).toHaveLength(1)
       })
     })

@@ -12,7 +12,7 @@ test('a ruleset beyond the memory of the process is one sentence', () => {
   writeFileSync(file, `*filter\n:INPUT ACCEPT [0:0]\n${'-A INPUT -s 10.0.0.1/32 -j DROP\n'.repeat(1_600_000)}COMMIT\n`)
   const { status, stderr } = spawnSync(
     process.execPath,
-    ['--import', 'tsx', 'src/cli/main.ts', 'trace', '--ruleset', file, '--to', '10.0.0.1:1'],
+    ['bin/portolan.js', 'trace', '--ruleset', file, '--to', '10.0.0.1:1'],
     {
       cwd: fileURLToPath(new URL('../../..', import.meta.url)),
       encoding: 'utf8',
