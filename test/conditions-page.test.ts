@@ -1,4 +1,4 @@
-/** docs/traffic-policy.md tells every condition that the controller writes, and every reason that one may have. */
+/** docs/reference/traffic-policy.md tells every condition that the controller writes, and every reason that one may have. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -9,7 +9,7 @@ import { trafficKinds } from '#model/traffic-policy'
 import { modeWords } from '#model/traffic-policy-binding-schema'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
-const page = readFileSync(join(root, 'docs/traffic-policy.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/reference/traffic-policy.md'), 'utf8')
 const table = /\| object \| condition \|[\s\S]*?\n\n/.exec(page)?.[0] ?? ''
 const told = new Set([...table.matchAll(/`(\w+)`/g)].map(([, word]) => String(word)))
 

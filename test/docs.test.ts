@@ -1,4 +1,4 @@
-/** The documents say what the code does: findings, flags, commands, version. PORTOLAN_UPDATE_CASES=1 rewrites docs/findings.md. */
+/** The documents say what the code does: findings, flags, commands, version. PORTOLAN_UPDATE_CASES=1 rewrites docs/reference/findings.md. */
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -47,10 +47,10 @@ ${rows.join('\n')}
 `
 }
 
-test('docs/findings.md lists every finding code, and no other', async () => {
+test('docs/reference/findings.md lists every finding code, and no other', async () => {
   const page = printFindingsPage(await allFindings())
-  if (process.env.PORTOLAN_UPDATE_CASES === '1') writeFileSync(join(root, 'docs/findings.md'), page)
-  expect(read('docs/findings.md')).toBe(page)
+  if (process.env.PORTOLAN_UPDATE_CASES === '1') writeFileSync(join(root, 'docs/reference/findings.md'), page)
+  expect(read('docs/reference/findings.md')).toBe(page)
 })
 
 test('every code that the sources mention in a finding is in a table', async () => {

@@ -1,4 +1,4 @@
-/** The table of Cilium's maps by version in docs/fidelity.md: names, sizes and texts are those that `maps` writes. */
+/** The table of Cilium's maps by version in docs/reference/compatibility.md: names, sizes and texts are those that `maps` writes. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

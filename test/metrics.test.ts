@@ -1,4 +1,4 @@
-/** The agent's metrics over HTTP, and that docs/metrics.md and the dashboard speak of these and of no others. */
+/** The agent's metrics over HTTP, and that docs/reference/metrics.md and the dashboard speak of these and of no others. */
 import { readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -142,13 +142,13 @@ test.each([
   expect(() => parseExposition(text)).toThrow()
 })
 
-const page = read('docs/metrics.md')
+const page = read('docs/reference/metrics.md')
 const names = new Set(buildMetricsRegistry(() => bigView(1, 1), '1').names())
 /** What Prometheus itself adds. */
 const scraped = ['job', 'instance', 'up']
 const labelNames = new Set([...metricFamilies.flatMap(({ labels }) => labels), 'node', 'version', ...scraped])
 
-test('docs/metrics.md has a row for every family, with its type and labels, and no other', () => {
+test('docs/reference/metrics.md has a row for every family, with its type and labels, and no other', () => {
   const rows = [...page.matchAll(/^\| `(portolan_\w+)` \| (\w+) \|(.*?)\|/gm)].map(([, name, type, labels]) => ({
     name,
     type,
@@ -195,11 +195,11 @@ const queries = [
   ...[...page.matchAll(/^ {8}expr: (?:\|\n((?: {10}.*\n)+)|(.+))/gm)].map(([, block, line]) => String(block ?? line)),
 ]
 
-test('docs/metrics.md has queries and alerts', () => {
+test('docs/reference/metrics.md has queries and alerts', () => {
   expect(queries.length).toBeGreaterThan(10)
 })
 
-test.each(queries)('docs/metrics.md: %s', checkQuery)
+test.each(queries)('docs/reference/metrics.md: %s', checkQuery)
 
 test('the check of queries can fail', () => {
   expect(() => checkQuery('rate(portolan_traffic_policy_rule_hit_total[5m])')).toThrow()

@@ -1,5 +1,5 @@
 /**
- * docs/policies.md, docs/policies-from-flows.md, docs/traffic-policy.md, docs/cilium.md, docs/path.md and the pages of docs/questions and outputs say what the commands on them print: each `sh` block is run, and the `text` block
+ * docs/guides/check-network-policies.md, docs/guides/generate-policies.md, docs/reference/traffic-policy.md, docs/guides/inspect-cilium-maps.md, docs/guides/trace-a-packet.md and the pages of docs/guides/troubleshooting and outputs say what the commands on them print: each `sh` block is run, and the `text` block
  * after it is its output. Commands in running text, with placeholders, are run too. PORTOLAN_UPDATE_CASES=1 rewrites the blocks.
  */
 
@@ -12,12 +12,12 @@ import { runWords as run } from './run-words'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const pages = [
-  'docs/policies.md',
-  'docs/policies-from-flows.md',
-  'docs/traffic-policy.md',
-  'docs/cilium.md',
-  'docs/path.md',
-  ...['docs/questions', 'outputs'].flatMap((folder) =>
+  'docs/guides/check-network-policies.md',
+  'docs/guides/generate-policies.md',
+  'docs/reference/traffic-policy.md',
+  'docs/guides/inspect-cilium-maps.md',
+  'docs/guides/trace-a-packet.md',
+  ...['docs/guides/troubleshooting', 'outputs'].flatMap((folder) =>
     readdirSync(join(root, folder))
       .filter((name) => name.endsWith('.md'))
       .sort()
@@ -113,15 +113,15 @@ test.each(inline)('$page: portolan $line', async ({ line }) => {
 
 test('every symptom page is linked from the runbook', () => {
   const runbook = readFileSync(join(root, 'outputs/skill-service-connectivity-triage.md'), 'utf8')
-  const questions = pages.filter((page) => page.startsWith('docs/questions/'))
+  const questions = pages.filter((page) => page.startsWith('docs/guides/troubleshooting/'))
   expect(questions.filter((page) => !runbook.includes(`](../${page})`))).toEqual([])
 })
 
-const findingsPage = readFileSync(join(root, 'docs/findings.md'), 'utf8')
+const findingsPage = readFileSync(join(root, 'docs/reference/findings.md'), 'utf8')
 const known = new Set([...findingsPage.matchAll(/^\| `([^`]+)`/gm)].map(([, code]) => String(code)))
 
 test('every finding that a page names is one', () => {
-  const named = [...pages, 'docs/reports.md'].flatMap((page) =>
+  const named = [...pages, 'docs/reference/service-failures.md'].flatMap((page) =>
     [
       ...readFileSync(join(root, page), 'utf8').matchAll(
         /`((?:explain|services|ruleset|endpointslices|dns)\.[a-z-]+)`/g,
@@ -132,12 +132,12 @@ test('every finding that a page names is one', () => {
   expect(named.filter((one) => !known.has(String(one.split(' ')[1])))).toEqual([])
 })
 
-const reports = [...readFileSync(join(root, 'docs/reports.md'), 'utf8').matchAll(/^\| (\d+) \|(.*)\|$/gm)].map(
-  ([, number, rest]) => {
-    const cells = String(rest).split(' | ')
-    return { number: Number(number), findings: String(cells[2]), story: String(cells[4]).trim() }
-  },
-)
+const reports = [
+  ...readFileSync(join(root, 'docs/reference/service-failures.md'), 'utf8').matchAll(/^\| (\d+) \|(.*)\|$/gm),
+].map(([, number, rest]) => {
+  const cells = String(rest).split(' | ')
+  return { number: Number(number), findings: String(cells[2]), story: String(cells[4]).trim() }
+})
 
 test('every report has a row: a story, or the reason why the input cannot show it', () => {
   expect(reports.map(({ number }) => number)).toEqual(Array.from({ length: 32 }, (_, at) => at + 1))

@@ -37,7 +37,7 @@ export function adoptFinding(
   node?: { readonly label: string; readonly name: string | undefined },
 ): ExplainFinding {
   const { code, message } = finding
-  const hint = finding.hint ?? remedies[code] ?? 'see what docs/findings.md says of it, and correct the input'
+  const hint = finding.hint ?? remedies[code] ?? 'see what docs/reference/findings.md says of it, and correct the input'
   return {
     ...finding,
     ...(node !== undefined && { message: `${node.label}: ${message}` }),

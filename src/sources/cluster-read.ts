@@ -194,7 +194,7 @@ async function attempt<T>(work: () => Promise<T>): Promise<T | Trouble> {
 function unreadKind({ context }: ApiClient, kind: ClusterKind, { status, fact, remedy }: Trouble): Finding {
   const usual =
     status === 403
-      ? `allow this user the verb list on ${printResource(kind)}, as docs/cluster.md shows`
+      ? `allow this user the verb list on ${printResource(kind)}, as docs/getting-started/connect-to-a-cluster.md shows`
       : 'try again, or give the objects with --from'
   const message = `${pluralOf(kind)} of cluster ${context} cannot be read, and are not known: ${fact}`
   // ServiceCIDRs only add one nftables rule, so a role without them is not an error.

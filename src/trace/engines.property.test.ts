@@ -1,4 +1,4 @@
-/** iptables and nftables rules of one cluster send every packet to the same place: what differs is in docs/fidelity.md. */
+/** iptables and nftables rules of one cluster send every packet to the same place: what differs is in docs/reference/compatibility.md. */
 import { expect, test } from 'vitest'
 import { type Ip, parseIp } from '#base/ip'
 import { parseSave } from '#compile/iptables/parse-save'

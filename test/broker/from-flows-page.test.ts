@@ -1,4 +1,4 @@
-/** The commands of docs/policies-from-flows.md that need a broker, run against the demo's, and what the page says of them. */
+/** The commands of docs/guides/generate-policies.md that need a broker, run against the demo's, and what the page says of them. */
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -15,7 +15,7 @@ import type { VerdictRecord } from '../../src/wire/verdict-record'
 import { quietIo } from '../run-words'
 
 const root = join(fileURLToPath(import.meta.url), '../../..')
-const page = readFileSync(join(root, 'docs/policies-from-flows.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/guides/generate-policies.md'), 'utf8')
 const place = 'http://127.0.0.1:8090'
 const commands = page.split('\n').filter((line) => /^(npx portolan|curl) .*http:\/\/127/.test(line))
 

@@ -14,9 +14,9 @@ import { flowPost, podPost } from './messages'
 import { openBroker } from './running-broker'
 
 const root = join(fileURLToPath(import.meta.url), '../../..')
-const page = readFileSync(join(root, 'docs/broker.md'), 'utf8')
+const page = readFileSync(join(root, 'docs/guides/run-the-broker.md'), 'utf8')
 
-test('docs/broker.md lists every setting with its default and bounds, and no other', () => {
+test('docs/guides/run-the-broker.md lists every setting with its default and bounds, and no other', () => {
   const rows = Object.values(numberSettings).map((setting) => {
     const zero = 'zeroIsOff' in setting ? '0, ' : ''
     const { environment, flag, fallback, least, most, meaning } = setting
@@ -25,14 +25,14 @@ test('docs/broker.md lists every setting with its default and bounds, and no oth
   expect(page.split('\n').filter((line) => /^\| `[A-Z_]+` \|/.test(line))).toEqual(rows)
 })
 
-test('docs/broker.md names every token variable and every filter', () => {
+test('docs/guides/run-the-broker.md names every token variable and every filter', () => {
   for (const name of Object.keys(tokenVariables)) expect(page).toContain(`\`${name}\``)
   for (const { name } of filterNames()) {
     if (!/^(not|from|to)\./.test(name)) expect(page).toContain(`\`${name}\``)
   }
 })
 
-test('docs/broker.md names every route, and the OpenAPI document describes each request and answer', async () => {
+test('docs/guides/run-the-broker.md names every route, and the OpenAPI document describes each request and answer', async () => {
   const broker = await openBroker()
   type Operation = { summary?: string; responses: object; requestBody?: object; parameters?: object[] }
   const { openapi, paths } = await broker.read<{ openapi: string; paths: Record<string, Record<string, Operation>> }>(

@@ -1,4 +1,4 @@
-/** docs/cluster.md holds roles that allow what the commands list, and nothing else. PORTOLAN_UPDATE_CASES=1 rewrites them. */
+/** docs/getting-started/connect-to-a-cluster.md holds roles that allow what the commands list, and nothing else. PORTOLAN_UPDATE_CASES=1 rewrites them. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { type ClusterKind, clusterKinds, kindsNamed } from '../../src/sources/cl
 import { readSamples, startApiServer } from './api-server'
 import { run, writeConfig } from './kubeconfig'
 
-const path = 'docs/cluster.md'
+const path = 'docs/getting-started/connect-to-a-cluster.md'
 const page = readFileSync(path, 'utf8')
 const roles = [...page.matchAll(/^\| (portolan-\w+) \| (.+) \|$/gm)].map(([, name = '', commands = '']) => ({
   name,

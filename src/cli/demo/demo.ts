@@ -175,6 +175,6 @@ ${broker}
   portolan endpoints --from cluster.json
   portolan iptables  --from cluster.json --node NODE --cluster-cidr CIDR
   portolan trace     --ruleset node.save --all       (node.save is iptables-save of a node)
-  portolan broker    --data flows                    (agents report to it: docs/broker.md)
+  portolan broker    --data flows                    (agents report to it: docs/guides/run-the-broker.md)
 `
 }

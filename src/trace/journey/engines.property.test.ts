@@ -79,7 +79,7 @@ test('iptables and nftables mode agree, and so does the policy evaluator', () =>
           targets: [...request.targets].sort((x, y) => (x.address < y.address ? -1 : 1)),
           reply: reply?.verdict.kind,
         })
-        // Of iptables only INPUT and FORWARD reject at outer addresses (docs/fidelity.md).
+        // Of iptables only INPUT and FORWARD reject at outer addresses (docs/reference/compatibility.md).
         const isFromNode = source.startsWith('node/') && target.startsWith('203') && a.request.targets.length === 0
         if (!isFromNode) expect(told(b)).toEqual(told(a))
         const full = walk(each, source, target, ask)
