@@ -24,6 +24,8 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
     'portolan resolv-conf --pod shop/client --from samples/shop',
     'portolan resolv-conf -n shop --context staging',
   ],
+  status: ['portolan status', 'portolan status --broker https://portolan.example.com -o json'],
+  completion: ['source <(portolan completion bash)', 'portolan completion fish | source'],
   ui: ['portolan ui --from samples/demo', 'portolan ui --context staging'],
   broker: ['portolan broker --data flows', 'portolan broker --database postgres://portolan@db/flows'],
   flows: [
@@ -102,8 +104,8 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
 
 const exitCodes = `
 Exit codes:
-  0 all well          1 bad news           2 wrong usage or unreadable input
-  3 unknown answer    4 a bug of Portolan
+  0 success    1 denied or problem found    2 usage or input error
+  3 unknown    4 internal error
 `
 
 /** Ends in a line break. */

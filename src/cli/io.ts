@@ -1,10 +1,12 @@
 /** What a command may touch of the world: two streams out, one in, and the kernel where that is meant. */
+import type { TerminalStyle } from '#base/terminal'
 
 export type Io = {
   readonly out: (text: string) => void
   readonly err: (text: string) => void
   readonly stdin: AsyncIterable<Uint8Array>
   readonly isTerminal: boolean
+  readonly columns?: number | undefined
   /** Whether a command may ask this machine's kernel without being told to. */
   readonly mayAskKernel?: boolean
 }
@@ -19,8 +21,13 @@ export function processIo(): Io {
     },
     stdin: process.stdin,
     isTerminal: process.stdout.isTTY === true,
+    columns: Number(process.env.COLUMNS) || process.stdout.columns || undefined,
     mayAskKernel: true,
   }
+}
+
+export function terminalStyle({ isTerminal, columns }: Io): TerminalStyle {
+  return { hasColor: isTerminal && !process.env.NO_COLOR && process.env.TERM !== 'dumb', width: columns }
 }
 
 /** A stream that takes no more is told on the other one, where that is possible, and ends the program. */

@@ -67,20 +67,18 @@ export type FromOptions = ObjectFlags & { readonly slices?: 'computed' | 'input'
 
 export function addFromOption(command: Command): Command {
   return command.addOption(
-    new Option('-f, --from <path>', 'objects: a file, a folder, or - for standard input; may repeat').argParser(
-      collect(asText),
-    ),
+    new Option(
+      '-f, --from <path>',
+      'Read objects from a file, a directory or - (stdin) instead of the cluster; may repeat',
+    ).argParser(collect(asText)),
   )
 }
 
 /** For commands that read a cluster where no file is named. */
 export function addObjectOptions(command: Command): Command {
   return addFromOption(command)
-    .option(
-      '--kubeconfig <file>',
-      'without --from: the kubeconfig of the cluster to read (default: as kubectl finds it)',
-    )
-    .option('--context <name>', 'without --from: the context of the kubeconfig (default: the current one)')
+    .option('--kubeconfig <file>', 'Kubeconfig file (default: the one kubectl uses)')
+    .option('--context <name>', 'Kubeconfig context (default: the current one)')
 }
 
 export function addSlicesOption(command: Command): Command {
@@ -93,7 +91,7 @@ export function addSlicesOption(command: Command): Command {
 }
 
 export function addCoverageOption(command: Command): Command {
-  return command.option('--ignore-unsupported', 'answer as if unread and unsupported input did not exist')
+  return command.option('--ignore-unsupported', 'Ignore unreadable and unsupported input instead of reporting unknown')
 }
 
 export function asProtocol(text: string): WalkProtocol {
@@ -129,27 +127,27 @@ export function addProxyOptions(command: Command): Command {
       'kube-proxy: node ports on 127.0.0.1 (default true)',
       asBoolean,
     )
-    .option('--conntrack-tcp-be-liberal', 'the node has nf_conntrack_tcp_be_liberal set')
+    .option('--conntrack-tcp-be-liberal', 'The node has nf_conntrack_tcp_be_liberal set')
     .option(
       '--large-cluster-endpoints <count>',
-      'above so many endpoints comments are left out (default 1000)',
+      'Omit rule comments above this many endpoints (default: 1000)',
       asNumber(0, 1e9),
     )
-    .option('--nfacct', 'the kernel of the node has nfacct counters')
-    .option('--no-random-fully', 'the iptables of the node is older than 1.6.2')
+    .option('--nfacct', 'The node’s kernel has nfacct counters')
+    .option('--no-random-fully', 'The node’s iptables is older than 1.6.2')
 }
 
 /** Those that change the rules of either mode. */
 export function addSharedProxyOptions(command: Command): Command {
   return command
-    .option('--node <name>', 'the node whose rules these are; without it no endpoint is local')
-    .addOption(new Option('--family <family>', 'address family').choices(['ipv4', 'ipv6']).default('ipv4'))
-    .option('--cluster-cidr <cidr[,cidr]>', 'the range of pod addresses', asCidrs)
+    .option('--node <name>', 'Node to compute rules for; without it, no endpoint is local')
+    .addOption(new Option('--family <family>', 'IP family').choices(['ipv4', 'ipv6']).default('ipv4'))
+    .option('--cluster-cidr <cidr[,cidr]>', 'Pod CIDR', asCidrs)
     .option('--masquerade-all', 'kube-proxy: masquerade all traffic to ClusterIPs')
-    .option('--iptables-masquerade-bit <bit>', 'kube-proxy: the bit of the mark (default 14)', asNumber(0, 31))
-    .option('--nodeport-addresses <cidr[,cidr]>', 'kube-proxy: addresses that take node ports', asAddresses)
+    .option('--iptables-masquerade-bit <bit>', 'kube-proxy: mark bit for masquerading (default: 14)', asNumber(0, 31))
+    .option('--nodeport-addresses <cidr[,cidr]>', 'kube-proxy: addresses that accept NodePort traffic', asAddresses)
     .addOption(
-      new Option('--detect-local-mode <mode>', 'kube-proxy: how it knows local pods').choices([
+      new Option('--detect-local-mode <mode>', 'kube-proxy: how to detect local traffic').choices([
         'ClusterCIDR',
         'NodeCIDR',
         'BridgeInterface',

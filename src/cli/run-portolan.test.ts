@@ -22,7 +22,7 @@ test.each([...names, ...nested])('help of %s has exit codes and examples, and fi
   expect(out.split('\n').filter((line) => line.length > 80)).toEqual([])
 })
 
-test.each(names)('asking for %s loads it and nothing else', async (name) => {
+test.each(names.filter((name) => name !== 'completion'))('asking for %s loads it and nothing else', async (name) => {
   const program = buildProgram(await loadCommands([name, '--help']), quietIo, () => {})
   expect(program.commands.map((command) => command.name())).toEqual([name])
 })
@@ -48,5 +48,5 @@ test('an option whose parser gathers values says that it may repeat, which is wh
 test('an option with one value is taken once', async () => {
   const { code, err } = await run('trace', '--to', '10.0.0.1:1', '--to', '10.0.0.2:1')
   expect(code).toBe(2)
-  expect(err).toBe('portolan: --to is given twice; leave one of them out\n')
+  expect(err).toBe('portolan: --to is given twice; specify it once\n')
 })

@@ -23,16 +23,19 @@ export async function runPortolan(argv: readonly string[], io: Io): Promise<Exit
 
 export function buildProgram(commands: readonly AddCommand[], io: Io, end: (code: ExitCode) => void): Command {
   const program = new Command('portolan')
-    .description('Charts a Kubernetes cluster’s network: where a packet goes, who is at each end, and why.')
-    .version(version)
+    .description(
+      'Explain a Kubernetes cluster’s network: where a packet goes, who is at each end, and why it is allowed or dropped.',
+    )
+    .version(version, '-V, --version', 'Print the version')
+    .helpOption('-h, --help', 'Show help')
     .exitOverride()
     .showHelpAfterError('(add --help for all options)')
     .configureOutput({ writeOut: io.out, writeErr: io.err })
-    .configureHelp({ helpWidth: 80, minWidthToWrap: 20 })
+    .configureHelp({ helpWidth: 80, minWidthToWrap: 20, subcommandTerm: (command) => command.name() })
   const runOn = (other: Io, argv: readonly string[]): Promise<ExitCode> => runPortolan(argv, other)
   for (const add of commands) add(program, { io, end, runOn })
   for (const command of program.commands) settle(command, program, command.name())
-  return program
+  return program.helpCommand('help [command]', 'Show help for a command')
 }
 
 /** `name` is the words that call the command: `policy eval`. */
@@ -56,7 +59,7 @@ function refuseRepeats(command: Command): void {
     let count = 0
     command.on(`option:${option.name()}`, () => {
       count++
-      if (count === 2) throw new Failure('usage.bad-argument', `${option.long} is given twice; leave one of them out`)
+      if (count === 2) throw new Failure('usage.bad-argument', `${option.long} is given twice; specify it once`)
     })
   }
 }

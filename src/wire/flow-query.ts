@@ -28,16 +28,16 @@ const endWords: Readonly<Record<string, FilterWord>> = {
   },
   label: { meaning: 'a label selector such as app=web or tier in (a,b)', read: readLabels },
   workload: { meaning: 'NAMESPACE/KIND/NAME, KIND/NAME or NAME, such as deployment/web', read: readWorkload },
-  ip: { meaning: 'an address or a range such as 10.0.0.0/8', read: readAddress },
+  ip: { meaning: 'an IP address or a CIDR such as 10.0.0.0/8', read: readAddress },
 }
 
 /** Of the connection as a whole. */
 const flowWords: Readonly<Record<string, FilterWord>> = {
-  port: { meaning: 'the port that was connected to', read: readPort },
+  port: { meaning: 'Destination port', read: readPort },
   protocol: { meaning: 'TCP, UDP or another', read: (protocol) => ({ field: 'protocol', protocol }) },
   verdict: { meaning: 'ALLOW or DROP', read: (decision) => ({ field: 'decision', decision }) },
   direction: { meaning: 'ingress or egress, as the pod saw it', read: readDirection },
-  peer: { meaning: 'the kind of the peer: pod, node, service or none', read: readPeerKind },
+  peer: { meaning: 'Peer kind: pod, node, service or none', read: readPeerKind },
 }
 
 export type ParsedFlowQuery = { readonly filter: FlowFilter; readonly errors: readonly FieldError[] }
@@ -101,9 +101,9 @@ export function timeParameter(description: string): TSchema {
 
 export function filterNames(): readonly { readonly name: string; readonly meaning: string }[] {
   const ends = Object.entries(endWords).flatMap(([key, { meaning }]) => [
-    { name: key, meaning: `either end: ${meaning}` },
-    { name: `from.${key}`, meaning: `who connects: ${meaning}` },
-    { name: `to.${key}`, meaning: `who is connected to: ${meaning}` },
+    { name: key, meaning: `Source or destination: ${meaning}` },
+    { name: `from.${key}`, meaning: `Source: ${meaning}` },
+    { name: `to.${key}`, meaning: `Destination: ${meaning}` },
   ])
   const all = [...ends, ...Object.entries(flowWords).map(([name, { meaning }]) => ({ name, meaning }))]
   return [...all, ...all.map(({ name, meaning }) => ({ name: `not.${name}`, meaning: `not ${meaning}` }))]

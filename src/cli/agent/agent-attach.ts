@@ -18,23 +18,23 @@ type AttachOptions = BpffsOption & {
 export function addAgentAttach(agent: Command, { io, end }: CommandContext): void {
   const command = agent
     .command('attach')
-    .description('put an interface under policy before its link is up: without a published policy it denies everything')
-    .argument('<interface>', 'its name', asInterface)
-    .option('--netns <name|path>', 'the network namespace it is in, as of ip-netns or as /proc/PID/ns/net')
+    .description('Attach an interface, which denies all traffic until it has a policy')
+    .argument('<interface>', 'Interface name', asInterface)
+    .option('--netns <name|path>', 'The interface’s network namespace: an ip-netns name or a path')
     .addOption(
-      new Option(
-        '--side <side>',
-        'which end of the link it is (default: workload with --netns, host without): what leaves the host’s end is ingress',
-      ).choices(['host', 'workload']),
+      new Option('--side <side>', 'Which end of the link this is (default: workload with --netns, else host)').choices([
+        'host',
+        'workload',
+      ]),
     )
-    .option('--vpc <number>', 'the VPC whose prefixes give its packets a path class', asNumber(0, 0xffffffff))
+    .option('--vpc <number>', 'VPC whose CIDRs decide the path class', asNumber(0, 0xffffffff))
     .addOption(
-      new Option('--mode <mode>', 'the mode, where none was set on this node yet (default: off)')
+      new Option('--mode <mode>', 'Initial mode, if the node has none yet (default: off)')
         .choices(Object.keys(modeNumbers))
         .env('GALACTIC_CNI_TRAFFIC_POLICY'),
     )
   addBpffsOption(command)
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'json']).default('text'))
+    .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'json']).default('text'))
     .action(async (name: string) => {
       // Options that `agent` has as well are taken by it, wherever they stand.
       end(await runAttach(io, name, command.optsWithGlobals<AttachOptions>()))

@@ -12,15 +12,14 @@ type ModeOptions = BpffsOption & { readonly output: 'text' | 'json' }
 export function addAgentMode(agent: Command, { io, end }: CommandContext): void {
   const command = agent
     .command('mode')
-    .description('what this node does with policy; exit code 1 where the kernel cannot do it, 3 where it is unknown')
+    .description('Show or set this node’s TrafficPolicy mode')
     .addArgument(
-      new Argument(
-        '[mode]',
-        'set it: off decides nothing, audit decides and counts, enforce drops what is denied',
-      ).choices(Object.keys(modeNumbers)),
+      new Argument('[mode]', 'New mode: audit counts denied packets, and enforce drops them').choices(
+        Object.keys(modeNumbers),
+      ),
     )
   addBpffsOption(command)
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'json']).default('text'))
+    .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'json']).default('text'))
     .action(async (mode: Mode | undefined) => {
       // Options that `agent` has as well are taken by it, wherever they stand.
       end(await runMode(io, mode, command.optsWithGlobals<ModeOptions>()))

@@ -42,34 +42,31 @@ export type AgentFlags = BpffsOption &
   }
 
 export function addAgentRun(agent: Command, { io, end }: CommandContext): void {
-  addObjectOptions(agent.option('--node <name>', 'the node that this is; the loop starts with it', asNode))
+  addObjectOptions(agent.option('--node <name>', 'This node’s name (required to run the agent)', asNode))
   addCaptureOptions(agent)
-    .option('--status <dir>', 'where to write what this node says of its bindings, a file each')
+    .option('--status <dir>', 'With --from: write binding status files to this directory')
     .addOption(
-      new Option('--mode <mode>', 'set the node’s mode at the start (default: it stays what it is)')
+      new Option('--mode <mode>', 'Set the TrafficPolicy mode at startup (default: keep it)')
         .choices(Object.keys(modeNumbers))
         .env('GALACTIC_CNI_TRAFFIC_POLICY'),
     )
     .addOption(
-      new Option('--traffic-policy [true|false]', 'whether policies are installed (default: true on a node)')
+      new Option('--traffic-policy [true|false]', 'Enforce TrafficPolicy (default: true, except on a route reflector)')
         .argParser(asBoolean)
         .preset('true')
         .env('GALACTIC_ROUTER_TRAFFIC_POLICY'),
     )
     .addOption(
-      new Option('--role <role>', 'a route reflector forwards no packets and refuses traffic policy')
+      new Option('--role <role>', 'Node role; a route reflector cannot enforce TrafficPolicy')
         .choices(['node', 'route-reflector'])
         .default('node'),
     )
   addCniOptions(addBpffsOption(agent))
-    .option('--path-mark <mask>', 'the bits of a packet’s mark that hold its path class, such as 0x7000000', asMask)
-    .option(
-      '--path-prefixes <file>',
-      'the networks of each path class by VPC, for packets whose mark tells none; read again when it changes',
-    )
-    .option('--metrics-listen <ip:port>', 'where metrics are served, or none (default: 127.0.0.1:9179)', asListen)
+    .option('--path-mark <mask>', 'Packet mark bits that hold the path class, such as 0x7000000', asMask)
+    .option('--path-prefixes <file>', 'CIDRs per VPC and path class, for unmarked packets; reloaded on change')
+    .option('--metrics-listen <ip:port>', 'Address for metrics and probes, or none (default: 127.0.0.1:9179)', asListen)
     .addOption(
-      new Option('--log-level <level>', 'least important lines of the log')
+      new Option('--log-level <level>', 'Minimum log level')
         .choices(['debug', 'info', 'warn', 'error', 'silent'])
         .default('info'),
     )

@@ -6,7 +6,7 @@ import type { Io } from '../io'
 export type BpffsOption = { readonly bpffs: string }
 
 export function addBpffsOption(command: Command): Command {
-  return command.option('--bpffs <dir>', 'a folder on a bpffs, for the pins', '/sys/fs/bpf/portolan')
+  return command.option('--bpffs <dir>', 'Directory for BPF pins, on a bpffs', '/sys/fs/bpf/portolan')
 }
 
 /** Faults are for tests, so that they are never injected in silence. */

@@ -27,13 +27,18 @@ export function addController(program: Command, { io, end }: CommandContext): vo
     .option('--broker <url>', 'Report the cluster’s Services to this broker')
     .option('--token-file <file>', 'File with the broker’s ingest token (or PORTOLAN_TOKEN)')
     .option('--metrics-listen <ip:port>', 'Serve metrics and health checks (default: none)', asListen)
-    .option('--status <dir>', 'the folder that agents write their status into; conditions are written beside them')
-    .option('--once', 'print the conditions and end; without it, keep them until interrupted')
+    .option('--status <dir>', 'With --from: the agents’ status directory, which also receives the conditions')
+    .option('--once', 'Print the conditions and exit')
     .addOption(
-      new Option('-o, --output <format>', 'output of --once (default: text)').choices(['text', 'wide', 'json', 'yaml']),
+      new Option('-o, --output <format>', 'Output format of --once (default: text)').choices([
+        'text',
+        'wide',
+        'json',
+        'yaml',
+      ]),
     )
     .addOption(
-      new Option('--log-level <level>', 'least important lines of the log')
+      new Option('--log-level <level>', 'Minimum log level')
         .choices(['debug', 'info', 'warn', 'error', 'silent'])
         .default('info'),
     )

@@ -52,16 +52,13 @@ export function addPolicyShow(policy: Command, context: CommandContext): void {
 export function addPolicyShowWith(policy: Command, { io, end }: CommandContext, open: OpenNode): void {
   const command = policy
     .command('show')
-    .description('say what an interface’s policies are on this node: status, bound snapshot, and each rule’s counters')
-    .argument(
-      '<ns/attachment>',
-      'a VPCAttachment or an EdgeAttachment of the objects given by --from, or of the cluster',
-    )
+    .description('Show an interface’s TrafficPolicies and rule counters')
+    .argument('<ns/attachment>', 'A VPCAttachment or an EdgeAttachment')
   addObjectOptions(command)
-    .option('--node <name>', 'the node that this is (default: this machine’s name)')
-    .option('--status <dir>', 'the folder that agents write their status into (default: what the objects hold)')
+    .option('--node <name>', 'This node’s name (default: the host name)')
+    .option('--status <dir>', 'The agents’ status directory (default: use the objects’ status)')
   addBpffsOption(command)
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'json', 'yaml']).default('text'))
+    .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'json', 'yaml']).default('text'))
     .action(async (name: string, options: ShowOptions) => {
       end(await runPolicyShow(io, { name, ...options }, open))
     })

@@ -19,10 +19,8 @@ export type BrokerClient = {
 
 export function addBrokerOptions(command: Command): Command {
   return command
-    .addOption(
-      new Option('--broker <url>', 'the broker to ask').env('PORTOLAN_BROKER').default('http://127.0.0.1:8090'),
-    )
-    .option('--token-file <file>', 'a file with the token to show the broker (or PORTOLAN_TOKEN)')
+    .addOption(new Option('--broker <url>', 'Broker URL').env('PORTOLAN_BROKER').default('http://127.0.0.1:8090'))
+    .option('--token-file <file>', 'File with the token for the broker (or PORTOLAN_TOKEN)')
 }
 
 /** Long enough for a busy broker to answer, short enough to wait for. */

@@ -38,7 +38,7 @@ const defaultData = 'portolan-data'
 export function addBroker(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('broker')
-    .description('receive pods, Services and flows, name each flow’s peer for good, and serve the answers')
+    .description('Run the flow storage and query server')
     .option('--listen <ip:port>', 'where to listen; beyond this machine a token is needed', '127.0.0.1:8090')
     .option('--data <dir>', `directory of the embedded database (default: ${defaultData})`)
     .option('--database <url>', 'postgres://… instead; other users see it in ps, DATABASE_URL they do not')
@@ -59,7 +59,7 @@ export function addBroker(program: Command, { io, end }: CommandContext): void {
   }
   command
     .addOption(
-      new Option('--log-level <level>', 'least important lines of the log')
+      new Option('--log-level <level>', 'Minimum log level')
         .choices(['debug', 'info', 'warn', 'error', 'silent'])
         .default('info'),
     )

@@ -22,21 +22,21 @@ export type FlowsFlags = BrokerFlags & {
 const filters = filterNames().filter(({ name }) => !name.startsWith('not.'))
 
 export function addFlows(program: Command, { io, end }: CommandContext): void {
-  const command = program
-    .command('flows')
-    .description('flows that a broker recorded; a repeated filter is an alternative, different ones must all hold')
+  const command = program.command('flows').description('List recorded flows')
   for (const { name, meaning } of filters) {
     command.option(`${letters[name] ?? ''}--${flagOf(name)} <value>`, `${meaning}; may repeat`, gather)
   }
   command
-    .option('--not <filter=value>', 'leave out what a filter fits, such as --not port=53; may repeat', gather)
-    .option('--since <time>', 'seen at or after this time, or an age such as 15m')
-    .option('--until <time>', 'first seen before this time')
-    .option('--limit <number>', 'the newest so many', asLimit, 50)
-    .option('-f, --follow', 'go on with flows as they arrive, until interrupted')
+    .option('--not <filter=value>', 'Exclude flows that match a filter, such as --not port=53; may repeat', gather)
+    .option('--since <time>', 'Start time, or an age such as 15m')
+    .option('--until <time>', 'Only flows first seen before this time')
+    .option('--limit <number>', 'Maximum number of flows, newest first', asLimit, 50)
+    .option('-f, --follow', 'Stream new flows until interrupted')
   addBrokerOptions(command)
     .addOption(
-      new Option('-o, --output <format>', 'json is one flow a line').choices(['text', 'wide', 'json']).default('text'),
+      new Option('-o, --output <format>', 'Output format; json prints one flow per line')
+        .choices(['text', 'wide', 'json'])
+        .default('text'),
     )
     .action(async (flags: FlowsFlags) => {
       end(await runFlows(io, flags))

@@ -17,12 +17,12 @@ type WhoFlags = BrokerFlags & { readonly at?: string; readonly output: 'text' | 
 export function addWho(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('who')
-    .description('who had an address at a time: the pod, node or Service, since when, and why that is known')
-    .argument('<IP[:PORT[/PROTOCOL]]>', 'the address; with the port that was connected to, the Service of a node port')
+    .description('Show which pod, node or Service had an IP at a given time')
+    .argument('<IP[:PORT[/PROTOCOL]]>', 'IP address; add the destination port to look up a NodePort')
     .option('--at <time>', '2026-07-23T10:00:00Z, any offset, or an age such as 15m (default: now)')
   addBrokerOptions(command)
     .addOption(
-      new Option('-o, --output <format>', 'wide adds everybody who had it')
+      new Option('-o, --output <format>', 'Output format; wide adds the ownership history')
         .choices(['text', 'wide', 'json'])
         .default('text'),
     )

@@ -1,6 +1,6 @@
 /** One stop of the demo: its tale, the command as it would be typed, and what the command says. */
 import type { Captured } from '../capture'
-import type { Io } from '../io'
+import { type Io, terminalStyle } from '../io'
 import type { Stop } from './demo-tour'
 
 /** What the capitals in a stop's command stand for. */
@@ -50,5 +50,5 @@ function marked(io: Io, line: string): string {
 
 /** As ECMA-48 numbers it: 1 bold, 33 yellow, 36 cyan. */
 function styled(io: Io, style: number, text: string): string {
-  return io.isTerminal ? `\u001b[${style}m${text}\u001b[0m` : text
+  return terminalStyle(io).hasColor ? `\u001b[${style}m${text}\u001b[0m` : text
 }

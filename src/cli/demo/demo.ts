@@ -36,7 +36,7 @@ export function addDemo(program: Command, context: CommandContext): void {
     .option('--tour', 'Print a command-line tour instead, and keep its broker running')
     .option('--once', 'Print the tour and exit')
     .option('--listen <ip:port>', `where the broker listens (default: ${usualListen}, or a free port)`)
-    .option('--data <dir>', 'directory of the broker’s database, which is kept (default: one that is removed)')
+    .option('--data <dir>', 'Keep the database in this directory (default: a temporary one)')
     .action(async (flags: DemoFlags) => {
       const listen = listenOf(flags)
       if (flags.data !== undefined) requireFolder(dirname(resolve(flags.data)), '--data')

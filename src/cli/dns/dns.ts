@@ -26,13 +26,15 @@ type DnsOptions = FromOptions &
 export function addDns(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('dns')
-    .description('resolve a name as a pod would: every question in order, the answers, the cost; or serve the zone')
-    .argument('[NAME]', 'the name as a program has it; an address with --type PTR')
+    .description('Resolve a name as a pod would, query by query')
+    .argument('[NAME]', 'Name to resolve, or an IP address with --type PTR')
   addPodDnsOptions(addSlicesOption(addCoverageOption(addObjectOptions(command))))
-    .option('--type <type>', 'ask for one type alone, such as A, SRV or PTR (default: A and AAAA together)', asType)
-    .addOption(new Option('--libc <libc>', 'the C library of the program').choices(['glibc', 'musl']).default('glibc'))
-    .option('--serve <ip[:port]>', 'answer DNS questions over UDP and TCP until interrupted')
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'wide', 'json', 'yaml']).default('text'))
+    .option('--type <type>', 'Record type, such as A, SRV or PTR (default: A and AAAA)', asType)
+    .addOption(new Option('--libc <libc>', 'The client’s C library').choices(['glibc', 'musl']).default('glibc'))
+    .option('--serve <ip[:port]>', 'Serve the cluster zone over UDP and TCP until interrupted')
+    .addOption(
+      new Option('-o, --output <format>', 'Output format').choices(['text', 'wide', 'json', 'yaml']).default('text'),
+    )
     .action(async (name: string | undefined, options: DnsOptions) => {
       end(await runDns(io, name, options))
     })

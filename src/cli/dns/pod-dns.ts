@@ -20,25 +20,21 @@ export type PodDnsOptions = {
 
 export function addPodDnsOptions(command: Command): Command {
   return command
-    .option(
-      '-n, --namespace <name>',
-      'the namespace of the pod that asks (default: that of the context, else default)',
-      asNamespace,
-    )
-    .option('--pod <ns/pod>', 'the pod that asks: its namespace, dnsPolicy and dnsConfig apply')
+    .option('-n, --namespace <name>', 'Namespace of the client pod (default: the context’s namespace)', asNamespace)
+    .option('--pod <ns/pod>', 'Client pod; its namespace, dnsPolicy and dnsConfig apply')
     .addOption(
-      new Option('--nameserver <ip>', 'the kubelets’ clusterDNS; may repeat (default: the Service kube-dns)').argParser(
+      new Option('--nameserver <ip>', 'The kubelet’s clusterDNS; may repeat (default: the kube-dns Service)').argParser(
         collect(asIp),
       ),
     )
     .addOption(
-      new Option('--search <domain>', 'a search domain of the nodes’ own resolv.conf; may repeat').argParser(
+      new Option('--search <domain>', 'A search domain from the node’s resolv.conf; may repeat').argParser(
         collect(asDomain),
       ),
     )
-    .option('--ndots <count>', 'the option ndots of the pod', asNumber(0, 1000))
-    .option('--node-resolv-conf <file>', 'the nodes’ own resolv.conf, which dnsPolicy Default hands on')
-    .option('--cluster-domain <domain>', 'the kubelets’ clusterDomain (default: cluster.local)', asDomain)
+    .option('--ndots <count>', 'The pod’s ndots option', asNumber(0, 1000))
+    .option('--node-resolv-conf <file>', 'The node’s resolv.conf, used by dnsPolicy Default')
+    .option('--cluster-domain <domain>', 'The kubelet’s clusterDomain (default: cluster.local)', asDomain)
 }
 
 /** `.` is the root, which a search list may hold. */

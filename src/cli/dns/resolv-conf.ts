@@ -22,10 +22,12 @@ type ResolvConfOptions = Partial<FromOptions> &
 export function addResolvConf(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('resolv-conf')
-    .description('print the resolv.conf that the kubelet writes for a pod, by its dnsPolicy and dnsConfig')
+    .description('Print the resolv.conf that the kubelet would write for a pod')
   addPodDnsOptions(addObjectOptions(command))
-    .option('--zone <domain>', 'another name of --cluster-domain', asDomain)
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'wide', 'json', 'yaml']).default('text'))
+    .option('--zone <domain>', 'Alias of --cluster-domain', asDomain)
+    .addOption(
+      new Option('-o, --output <format>', 'Output format').choices(['text', 'wide', 'json', 'yaml']).default('text'),
+    )
     .action(async (options: ResolvConfOptions) => {
       await runResolvConf(io, options)
       end(0)

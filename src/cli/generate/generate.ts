@@ -26,14 +26,12 @@ type GenerateFlags = FlowSourceFlags &
   }
 
 const kinds: Readonly<Record<PolicyKind, string>> = {
-  networkpolicy: 'NetworkPolicies, which any network plugin applies',
+  networkpolicy: 'NetworkPolicies',
   ciliumnetworkpolicy: 'CiliumNetworkPolicies',
 }
 
 export function addGenerate(program: Command, context: CommandContext): void {
-  const generate = program
-    .command('generate')
-    .description('policies that allow what was recorded and nothing else, one for each workload')
+  const generate = program.command('generate').description('Generate least-privilege policies from recorded flows')
   for (const [kind, what] of Object.entries(kinds) as [PolicyKind, string][]) addKind(generate, context, { kind, what })
 }
 
@@ -44,14 +42,14 @@ function addKind(
 ): void {
   const command = generate
     .command(kind)
-    .description(`${what}, proven on the flows that they come from`)
-    .argument('[NS/WORKLOAD]', 'one workload: NS/NAME, NS/KIND/NAME, or NAME with --namespace')
-    .option('-n, --namespace <name>', 'every workload of a namespace', asNamespace)
-    .option('-A, --all-namespaces', 'every workload')
+    .description(`Generate ${what} from recorded flows`)
+    .argument('[NS/WORKLOAD]', 'One workload: NS/NAME, NS/KIND/NAME, or NAME with --namespace')
+    .option('-n, --namespace <name>', 'Every workload in this namespace', asNamespace)
+    .option('-A, --all-namespaces', 'Every workload')
   addObjectOptions(addCoverageOption(addFlowSourceOptions(command)))
-    .addOption(new Option('--output-dir <folder>', 'a file for each policy, instead of standard output'))
-    .option('--force', 'replace files that are there')
-    .option('--allow-dns', 'let every workload ask the cluster’s DNS, seen or not')
+    .addOption(new Option('--output-dir <dir>', 'Write one file per policy to this directory'))
+    .option('--force', 'Overwrite existing files')
+    .option('--allow-dns', 'Allow cluster DNS even if no query was recorded')
     .action(async (workload: string | undefined, flags: GenerateFlags) => {
       end(await runGenerate(io, kind, { workload, flags }))
     })

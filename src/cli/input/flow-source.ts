@@ -28,13 +28,13 @@ export function addFlowSourceOptions(command: Command): Command {
     .addOption(
       new Option(
         '--flows <file>',
-        'recorded flows: JSON or JSON lines of the broker’s rows, or of hubble observe; - for standard input; may repeat',
+        'Flows as JSON or JSON Lines from the broker or hubble observe, or - (stdin); may repeat',
       ).argParser(collect(asText)),
     )
-    .addOption(new Option('--broker <url>', 'the broker to ask for them').env('PORTOLAN_BROKER'))
-    .option('--token-file <file>', 'a file with the token to show the broker (or PORTOLAN_TOKEN)')
-    .option('--since <time>', 'of a broker: flows seen at or after this time, or an age such as 24h')
-    .option('--until <time>', 'of a broker: flows first seen before this time')
+    .addOption(new Option('--broker <url>', 'Read flows from this broker').env('PORTOLAN_BROKER'))
+    .option('--token-file <file>', 'File with the token for the broker (or PORTOLAN_TOKEN)')
+    .option('--since <time>', 'With --broker: start time, or an age such as 24h')
+    .option('--until <time>', 'With --broker: only flows first seen before this time')
 }
 
 /** PORTOLAN_BROKER may stay set; who writes both means something that is not done. */

@@ -26,16 +26,14 @@ type DiffOptions = MapsInputOptions & {
 }
 
 export function addMapsDiff(maps: Command, { io, end }: CommandContext): void {
-  const command = maps
-    .command('diff')
-    .description('compare a node’s dumped maps with those that the objects imply; exit code 1 where they differ')
+  const command = maps.command('diff').description('Compare a node’s map dumps with the expected maps')
   addMapsInputOptions(command)
     .requiredOption(
       '--dump <path>',
-      'a folder, such as a cilium sysdump, or a file: cilium-dbg bpf … list, service, endpoint, identity or ip list, with or without -o json, or bpftool map dump; may repeat',
+      'A sysdump directory, or output of bpftool map dump or a cilium-dbg list command (text or JSON); may repeat',
       collect(asText),
     )
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'json']).default('text'))
+    .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'json']).default('text'))
     .action(async () => {
       // Options that `maps` has as well are taken by it, wherever they stand.
       end(await runDiff(io, command.optsWithGlobals<DiffOptions>()))

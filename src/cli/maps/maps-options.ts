@@ -13,18 +13,11 @@ export type MapsInputOptions = FromOptions & {
 
 export function addMapsInputOptions(command: Command): Command {
   return addSlicesOption(addObjectOptions(command))
-    .option('--node <name>', 'the node whose maps they are')
+    .option('--node <name>', 'Node name')
     .addOption(
-      new Option(
-        '--cilium <version>',
-        'names, layouts and semantics of this version (default: detected, else 1.18)',
-      ).choices([...ciliumVersions]),
+      new Option('--cilium <version>', 'Cilium version (default: detected, else 1.18)').choices([...ciliumVersions]),
     )
-    .option(
-      '--device <name=ip[,ip]>',
-      'addresses of a device of the node, beyond what its Node object tells; may repeat',
-      asDevices,
-    )
+    .option('--device <name=ip[,ip]>', 'Device addresses that the Node object does not list; may repeat', asDevices)
 }
 
 export function asDevices(

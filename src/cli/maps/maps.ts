@@ -33,13 +33,15 @@ export function addMaps(program: Command, context: CommandContext): void {
   const { io, end } = context
   const command = program
     .command('maps')
-    .description('print the BPF maps that Cilium keeps on a node, as cilium-dbg bpf … list does')
-    .argument('[MAP]', 'a map by its name or the beginning of it (lxc, ipcache, policy, lb4, egress …), or routes')
+    .description('Print a node’s expected Cilium BPF maps, or check real ones')
+    .argument('[MAP]', 'Map name or prefix (lxc, ipcache, policy, lb4, egress), or routes')
   addMapsInputOptions(command)
-    .option('--explain', 'each row with the object and field it comes from, and who writes it')
-    .option('--raw', 'keys and values as bytes')
-    .option('--load <dir>', 'create the maps in a bpffs at this folder (root), and read them back')
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'json', 'mermaid']).default('text'))
+    .option('--explain', 'Show the object, field and writer behind each entry')
+    .option('--raw', 'Print keys and values as bytes')
+    .option('--load <dir>', 'Create the maps in this bpffs directory and read them back (needs root)')
+    .addOption(
+      new Option('-o, --output <format>', 'Output format').choices(['text', 'json', 'mermaid']).default('text'),
+    )
     .action(async (name: string | undefined, options: MapsOptions) => {
       await runMaps(io, name, options)
       end(0)

@@ -11,7 +11,7 @@ import { replayFlows } from '#query/path/replay-flows'
 import { drawWalk } from '#trace/print/draw-walk'
 import { printWalk, walkJson } from '#trace/print/print-walk'
 import type { ExitCode } from '../command'
-import type { Io } from '../io'
+import { type Io, terminalStyle } from '../io'
 import { printFindings } from '../print-findings'
 import { exitCodes } from '../print-report'
 
@@ -35,7 +35,7 @@ function print(io: Io, checked: readonly Checked[], output: Output): void {
   if (output === 'json') io.out(`${JSON.stringify(checked.map(jsonOf), undefined, 2)}\n`)
   else if (output === 'hubble') io.out(walks.map(({ rows }) => printHubbleRows(rows)).join(''))
   else if (output === 'mermaid') io.out(walks.map(({ walk }) => drawWalk(walk)).join(''))
-  else io.out(textOf(checked, { walks, isWide: output === 'wide', hasColour: io.isTerminal }))
+  else io.out(textOf(checked, { walks, isWide: output === 'wide', ...terminalStyle(io) }))
 }
 
 function jsonOf({ flow, walk, check }: Checked): unknown {
@@ -54,7 +54,7 @@ function jsonOf({ flow, walk, check }: Checked): unknown {
 /** Of events that have no point. */
 const eventNames: Readonly<Record<number, string>> = { 5: 'by policy' }
 
-type Printing = { readonly walks: readonly Checked[]; readonly isWide: boolean; readonly hasColour: boolean }
+type Printing = { readonly walks: readonly Checked[]; readonly isWide: boolean; readonly hasColor: boolean }
 
 /** A line for each flow; a single packet is walked in full below. */
 function textOf(checked: readonly Checked[], { walks, ...style }: Printing): string {

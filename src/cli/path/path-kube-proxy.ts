@@ -7,14 +7,14 @@ export function addJourneyOptions(command: Command): Command {
     .addOption(
       new Option(
         '-r, --ruleset <[node=]file>',
-        'kube-proxy: rules of a node in place of the computed ones: iptables-save or nft list ruleset; may repeat',
+        'kube-proxy: a node’s real rules, from iptables-save or nft list ruleset; may repeat',
       ).argParser(collect(asText)),
     )
-    .option('--cluster-cidr <cidr[,cidr]>', 'kube-proxy: the range of pod addresses', asCidrs)
-    .option('--service-cidr <cidr[,cidr]>', 'kube-proxy, nftables: the ranges of cluster IPs', asCidrs)
+    .option('--cluster-cidr <cidr[,cidr]>', 'kube-proxy: pod CIDR', asCidrs)
+    .option('--service-cidr <cidr[,cidr]>', 'kube-proxy in nftables mode: Service CIDRs', asCidrs)
     .option('--masquerade-all', 'kube-proxy: masquerade all traffic to ClusterIPs')
     .addOption(
-      new Option('--layout <version>', 'kube-proxy, nftables: as it writes rules since this version').choices([
+      new Option('--layout <version>', 'kube-proxy in nftables mode: version of the table layout').choices([
         '1.31',
         '1.34',
         '1.36',

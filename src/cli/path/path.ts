@@ -19,7 +19,7 @@ import type { CommandContext, ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
 import { contextOf, readInputText, readQueryObjects } from '../input/read-context'
 import { readNodeDumps } from '../input/read-inputs'
-import type { Io } from '../io'
+import { type Io, terminalStyle } from '../io'
 import { asDevices } from '../maps/maps-options'
 import { addObjectOptions, addSlicesOption, asNamespace, asNumber, asProtocol, asText, collect } from '../options'
 import { addPolicyWorldOptions } from '../policy/policy-world'
@@ -48,47 +48,39 @@ type PathOptions = ContextFlags & {
 export function addPath(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('path')
-    .description('walk a packet through the cluster: every hook, look-up, decision and rewrite, node by node')
+    .description('Trace a packet across the cluster, node by node')
     .argument('[SOURCE]', 'NS/POD, NS/KIND/NAME, node/NAME, an address, or internet')
-    .argument('[TARGET[:PORT]]', 'the same, or NS/svc/NAME')
+    .argument('[TARGET[:PORT]]', 'Like SOURCE, or a Service as NS/svc/NAME')
   addJourneyOptions(addSlicesOption(addPolicyWorldOptions(addObjectOptions(command))))
     .addOption(
-      new Option('--datapath <which>', 'what the nodes run (default: detected, else cilium)').choices([...datapaths]),
+      new Option('--datapath <which>', 'The nodes’ datapath (default: detected, else cilium)').choices([...datapaths]),
     )
-    .option('--port <port>', 'the number or name of the port; of ICMP the type, or type/code')
+    .option('--port <port>', 'Port number or name, or ICMP TYPE[/CODE]')
     .addOption(
       new Option('--proto <protocol>', 'tcp, udp, sctp, icmp or icmpv6').argParser(asProtocol).default('TCP', 'tcp'),
     )
-    .option('--sport <port>', 'the source port; of ICMP the identifier', asNumber(0, 65535), defaultSourcePort)
-    .option('--node <name>', 'the node at which a packet from outside comes in')
-    .option('--backend <ip:port>', 'the backend to follow, where the datapath chooses at random', asBackend)
+    .option('--sport <port>', 'Source port, or ICMP identifier', asNumber(0, 65535), defaultSourcePort)
+    .option('--node <name>', 'Node where an external packet enters')
+    .option('--backend <ip:port>', 'Backend to follow when the datapath chooses at random', asBackend)
 
     .option(
       '--device <node:name=ip[,ip]>',
-      'addresses of a device of a node, beyond what its Node object tells; may repeat',
+      'Device addresses that the Node object does not list; may repeat',
       asNodeDevice,
     )
-    .option('--reply', 'walk the answer back, too')
-    .option(
-      '--about <packet>',
-      'the packet that an error of ICMP is about, as in tcp,192.168.1.10:34567,8.8.8.8:443',
-      asInner,
-    )
+    .option('--reply', 'Also trace the reply packet')
+    .option('--about <packet>', 'Packet quoted by an ICMP error, such as tcp,192.168.1.10:34567,8.8.8.8:443', asInner)
     .addOption(
       new Option(
         '--state <[node=]file>',
-        'rows of connection tracking and NAT: cilium-dbg bpf ct|nat list, conntrack -L; may repeat',
+        'Conntrack and NAT entries, from cilium-dbg bpf ct|nat list, conntrack -L; may repeat',
       ).argParser(collect(asText)),
     )
-    .option('--flow <file>', 'explain recorded flows instead: hubble observe -o json')
-    .option('--time <time>', 'the time that -o hubble writes (default: now)', asTime)
-    .option(
-      '-n, --namespace <name>',
-      'where a bare NAME is (default: the namespace of the context, else default)',
-      asNamespace,
-    )
+    .option('--flow <file>', 'Explain the flows in this output of hubble observe -o json')
+    .option('--time <time>', 'Timestamp for -o hubble (default: now)', asTime)
+    .option('-n, --namespace <name>', 'Namespace of a bare NAME (default: the context’s namespace)', asNamespace)
     .addOption(
-      new Option('-o, --output <format>', 'output; hubble: the flows that Hubble would print')
+      new Option('-o, --output <format>', 'Output format; hubble prints the events that Hubble would record')
         .choices(['text', 'wide', 'json', 'mermaid', 'hubble'])
         .default('text'),
     )
@@ -145,10 +137,10 @@ async function runPath(io: Io, words: Words, options: PathOptions): Promise<Exit
   const { flow } = options
   const [source, target] = words
   if (flow === undefined && (source === undefined || target === undefined)) {
-    throw new Failure('usage.bad-argument', 'say who sends to whom: portolan path SOURCE TARGET:PORT')
+    throw new Failure('usage.bad-argument', 'SOURCE and TARGET are required: portolan path SOURCE TARGET:PORT')
   }
   if (flow !== undefined && source !== undefined) {
-    throw new Failure('usage.bad-argument', '--flow tells who sends to whom; leave SOURCE and TARGET out')
+    throw new Failure('usage.bad-argument', '--flow cannot be combined with SOURCE and TARGET')
   }
   const objects = await readQueryObjects(io, options, { command: 'path', targets: words })
   const rules = await readNodeDumps(io, objects.cluster, { ...options, node: undefined })
@@ -186,7 +178,7 @@ async function runPath(io: Io, words: Words, options: PathOptions): Promise<Exit
   return printReport(io, report, output, () => {
     if (output === 'hubble') return printHubbleRows(hubbleRows(walk, { describe: report.names(), time }))
     if (output === 'mermaid') return drawWalk(walk)
-    const style = { title: `${source} → ${target}`, notes, isWide: output === 'wide', hasColour: io.isTerminal }
+    const style = { title: `${source} → ${target}`, notes, isWide: output === 'wide', ...terminalStyle(io) }
     return withCoverage(printWalk(walk, style), result.coverage)
   })
 }

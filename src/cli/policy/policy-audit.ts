@@ -25,18 +25,16 @@ type AuditFlags = FlowSourceFlags &
   }
 
 export function addPolicyAudit(policy: Command, { io, end }: CommandContext): void {
-  const command = policy
-    .command('audit')
-    .description('try policies on recorded flows: which would be denied, by which policy, with whom')
+  const command = policy.command('audit').description('Find the recorded flows that policies would deny')
   addObjectOptions(addFlowSourceOptions(command))
     .addOption(
-      new Option('--policies <path>', 'policies to try, beside those that --from has; may repeat').argParser(
+      new Option('--policies <path>', 'Policies to audit, in addition to those in --from; may repeat').argParser(
         collect(asText),
       ),
     )
-    .option('-n, --namespace <name>', 'of a broker: flows with an end in this namespace', asNamespace)
+    .option('-n, --namespace <name>', 'With --broker: only flows from or to this namespace', asNamespace)
   addPolicyWorldOptions(command)
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'json']).default('text'))
+    .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'json']).default('text'))
     .action(async (flags: AuditFlags) => {
       end(await runAudit(io, flags))
     })

@@ -25,16 +25,18 @@ type DiffOptions = ContextFlags & {
 export function addPolicyDiff(policy: Command, { io, end }: CommandContext): void {
   const command = policy
     .command('diff')
-    .description('compare the matrices of two inputs: connections added (+), removed (-) and changed (~)')
-    .argument('<F1>', 'the objects before: a file, a folder, - for standard input, or cluster[:CONTEXT] for a live one')
-    .argument('<F2>', 'the objects after')
+    .description('List the connections that differ between two inputs')
+    .argument('<F1>', 'Objects before the change: a file, a directory, - (stdin) or cluster[:CONTEXT]')
+    .argument('<F2>', 'Objects after the change')
   addPolicyWorldOptions(command)
-    .option('--kubeconfig <file>', 'of cluster: the kubeconfig (default: as kubectl finds it)')
-    .option('--context <name>', 'of cluster: the context (default: the current one)')
+    .option('--kubeconfig <file>', 'Kubeconfig file for the cluster argument')
+    .option('--context <name>', 'Kubeconfig context for the cluster argument')
     .option('--services', 'Services as targets too')
-    .option('--ipv6', 'ranges of IPv6 addresses too')
+    .option('--ipv6', 'Include IPv6 ranges')
     .addOption(
-      new Option('-o, --output <format>', 'output').choices(['text', 'json', 'yaml', 'csv', 'md']).default('text'),
+      new Option('-o, --output <format>', 'Output format')
+        .choices(['text', 'json', 'yaml', 'csv', 'md'])
+        .default('text'),
     )
     .action(async (before: string, after: string, options: DiffOptions) => {
       end(await runDiff(io, [before, after], options))

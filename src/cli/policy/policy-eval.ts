@@ -7,7 +7,7 @@ import type { ProtocolName } from '#query/targets/target-syntax'
 import type { CommandContext, ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
 import { readContext } from '../input/read-context'
-import type { Io } from '../io'
+import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, asNamespace, asProtocol } from '../options'
 import { printReport, withCoverage } from '../print-report'
 import { addPolicyWorldOptions } from './policy-world'
@@ -23,22 +23,18 @@ type EvalOptions = ContextFlags & {
 }
 
 export function addPolicyEval(policy: Command, { io, end }: CommandContext): void {
-  const command = policy
-    .command('eval')
-    .description('say whether a connection may pass: each direction, the rules that decide, what would have to change')
+  const command = policy.command('eval').description('Check whether network policies allow a connection')
   addPolicyWorldOptions(addObjectOptions(command))
-    .option('--source <who>', 'NS/POD, NS/KIND/NAME, node/NAME, an IP address, internet, or a Cilium entity')
-    .option('--to <whom>', 'the same, or a Service as NS/svc/NAME; :PORT can follow')
-    .option('--port <port>', 'the number or name of the port; of ICMP the type', asPort)
+    .option('--source <target>', 'NS/POD, NS/KIND/NAME, node/NAME, an IP address, internet, or a Cilium entity')
+    .option('--to <target>', 'Like --source, or a Service as NS/svc/NAME; :PORT can follow')
+    .option('--port <port>', 'Port number or name, or ICMP type', asPort)
     .addOption(
       new Option('--proto <protocol>', 'tcp, udp, sctp, icmp or icmpv6').argParser(asProtocol).default('TCP', 'tcp'),
     )
-    .option(
-      '-n, --namespace <name>',
-      'where a bare NAME is (default: the namespace of the context, else default)',
-      asNamespace,
+    .option('-n, --namespace <name>', 'Namespace of a bare NAME (default: the context’s namespace)', asNamespace)
+    .addOption(
+      new Option('-o, --output <format>', 'Output format').choices(['text', 'wide', 'json', 'yaml']).default('text'),
     )
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'wide', 'json', 'yaml']).default('text'))
     .action(async (options: EvalOptions) => {
       end(await runEval(io, options))
     })
@@ -54,11 +50,14 @@ function asPort(text: string): string {
 async function runEval(io: Io, options: EvalOptions): Promise<ExitCode> {
   const { source, to, port, proto: protocol } = options
   if (source === undefined || to === undefined) {
-    throw new Failure('usage.bad-argument', 'say who connects to whom: --source NS/POD --to NS/POD --port N')
+    throw new Failure(
+      'usage.bad-argument',
+      '--source and --to are required, as in --source NS/POD --to NS/POD --port N',
+    )
   }
   const context = await readContext(io, options, { command: 'policy eval', targets: [source, to] })
   const report = queryEvaluate(context, { source, to, port, protocol })
-  const style = { notes: report.notes, isWide: options.output === 'wide', hasColour: io.isTerminal }
+  const style = { notes: report.notes, isWide: options.output === 'wide', ...terminalStyle(io) }
   return printReport(io, report, options.output, () =>
     withCoverage(printAnswers(report.answers, style), report.result.coverage),
   )

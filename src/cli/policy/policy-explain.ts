@@ -52,39 +52,32 @@ export function addPolicyExplain(policy: Command, context: CommandContext): void
 export function addPolicyExplainWith(policy: Command, { io, end }: CommandContext, parts: ExplainParts): void {
   const command = policy
     .command('explain')
-    .description('say what a traffic policy does with a packet that opens a connection, and by which rule')
-    .requiredOption(
-      '--policy <NS/NAME|file>',
-      'the TrafficPolicy: of the objects given by --from, of the cluster, or alone in a file',
-    )
+    .description('Evaluate a TrafficPolicy for a new connection')
+    .requiredOption('--policy <NS/NAME|file>', 'TrafficPolicy, as NS/NAME or a file')
   addObjectOptions(command)
-    .option(
-      '-n, --namespace <name>',
-      'where a bare NAME is (default: the namespace of the context, else default)',
-      asNamespace,
-    )
+    .option('-n, --namespace <name>', 'Namespace of a bare NAME (default: the context’s namespace)', asNamespace)
     .addOption(
-      new Option('--path <class>', 'how the packet came; left out, unclassified')
+      new Option('--path <class>', 'Path class of the packet (default: unclassified)')
         .choices([...pathWords])
         .conflicts('pathPrefixes'),
     )
-    .option('--path-prefixes <file>', 'the networks of each path class by VPC, as the agent reads them')
-    .option('--vpc <number>', 'the VPC of the interface, for --path-prefixes', asNumber(1, 0xffffffff))
+    .option('--path-prefixes <file>', 'The agent’s file of CIDRs per VPC and path class')
+    .option('--vpc <number>', 'The interface’s VPC, for --path-prefixes', asNumber(1, 0xffffffff))
     .addOption(
-      new Option('--direction <direction>', 'whether --src or --dst is the far end, for --path-prefixes').choices([
+      new Option('--direction <direction>', 'The packet’s direction, for --path-prefixes').choices([
         'ingress',
         'egress',
       ]),
     )
-    .requiredOption('--src <ip>', 'source address, as the interface sees it', asIp)
-    .requiredOption('--dst <ip>', 'destination address, as the interface sees it', asIp)
+    .requiredOption('--src <ip>', 'Source IP at the interface', asIp)
+    .requiredOption('--dst <ip>', 'Destination IP at the interface', asIp)
     .requiredOption('--proto <protocol>', 'tcp, udp, sctp, icmp, icmpv6, or a number', asProtocol)
-    .option('--sport <port>', 'source port; left out, any', asNumber(1, 65535))
-    .option('--dport <port>', 'destination port; left out, any', asNumber(1, 65535))
-    .option('--icmp-type <number>', 'ICMP type; left out, any', asNumber(0, 255))
-    .option('--icmp-code <number>', 'ICMP code; left out, any', asNumber(0, 255))
-    .option('--fragment', 'it is a later fragment, whose ports or ICMP type cannot be told')
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'json']).default('text'))
+    .option('--sport <port>', 'Source port (default: any)', asNumber(1, 65535))
+    .option('--dport <port>', 'Destination port (default: any)', asNumber(1, 65535))
+    .option('--icmp-type <number>', 'ICMP type (default: any)', asNumber(0, 255))
+    .option('--icmp-code <number>', 'ICMP code (default: any)', asNumber(0, 255))
+    .option('--fragment', 'The packet is a non-first fragment, without ports or ICMP type')
+    .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'json']).default('text'))
     .action(async (options: ExplainOptions) => {
       end(await runPolicyExplain(io, options, parts))
     })

@@ -16,11 +16,9 @@ type LintOptions = ContextFlags & {
 }
 
 export function addPolicyLint(policy: Command, { io, end }: CommandContext): void {
-  const command = policy
-    .command('lint')
-    .description('look for mistakes in policies; exit code 1 where an error or a warning is found')
+  const command = policy.command('lint').description('Find mistakes in policies')
   addPolicyWorldOptions(addObjectOptions(command))
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'json', 'yaml']).default('text'))
+    .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'json', 'yaml']).default('text'))
     .action(async (options: LintOptions) => {
       const report = queryLint(await readContext(io, options, { command: 'policy lint' }))
       end(printReport(io, report, options.output, () => printText(report.result, report.policyCount)))

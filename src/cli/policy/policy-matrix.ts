@@ -35,17 +35,15 @@ type MatrixCommandOptions = ContextFlags & {
 }
 
 export function addPolicyMatrix(policy: Command, { io, end }: CommandContext): void {
-  const command = policy
-    .command('matrix')
-    .description('list who may reach whom over which ports: workloads, and addresses outside as ranges')
+  const command = policy.command('matrix').description('List every connection that network policies allow')
   addPolicyWorldOptions(addObjectOptions(command))
     .option('--services', 'Services as targets too: the ports whose backends can be reached')
-    .option('--ipv6', 'ranges of IPv6 addresses too')
-    .option('--exposure', 'pods that do not exist yet too: any pod at all, and those that rules name')
-    .option('--explain', 'after each pair the rules that it rests on')
-    .option('--focus <ns/name>', 'pairs of one workload or Service alone')
+    .option('--ipv6', 'Include IPv6 ranges')
+    .option('--exposure', 'Include pods that could be created later')
+    .option('--explain', 'Show the deciding rules under each pair')
+    .option('--focus <ns/name>', 'Show only this workload or Service')
     .addOption(
-      new Option('-o, --output <format>', 'output')
+      new Option('-o, --output <format>', 'Output format')
         .choices(['text', 'json', 'yaml', 'csv', 'dot', 'md'])
         .default('text'),
     )

@@ -7,12 +7,10 @@ import { addCoverageOption } from '../options'
 export function addPolicyWorldOptions(command: Command): Command {
   return addCoverageOption(command)
     .addOption(
-      new Option('--semantics <which>', 'the policy engine (default: detected, else k8s)').choices(['k8s', 'cilium']),
+      new Option('--semantics <which>', 'Policy engine (default: detected, else k8s)').choices(['k8s', 'cilium']),
     )
     .addOption(
-      new Option('--cilium <version>', 'the version of Cilium (default: detected, else 1.18)').choices([
-        ...ciliumVersions,
-      ]),
+      new Option('--cilium <version>', 'Cilium version (default: detected, else 1.18)').choices([...ciliumVersions]),
     )
     .addOption(
       new Option('--enforcement <mode>', 'Cilium: enable-policy (default: cilium-config, else default)').choices([
@@ -21,8 +19,5 @@ export function addPolicyWorldOptions(command: Command): Command {
         'never',
       ]),
     )
-    .option(
-      '--dns-cache <file>',
-      'Cilium: names and their addresses, as cilium-dbg fqdn cache list -o json prints them',
-    )
+    .option('--dns-cache <file>', 'Cilium: output of cilium-dbg fqdn cache list -o json, for toFQDNs rules')
 }

@@ -20,10 +20,6 @@ const commands: readonly AddCommand[] = [
 ]
 
 export function addPolicy(program: Command, context: CommandContext): void {
-  const policy = program
-    .command('policy')
-    .description(
-      'network policies: may a packet pass, who may reach whom, what differs, what is suspicious, what would have been denied',
-    )
+  const policy = program.command('policy').description('Evaluate, compare, lint and audit policies')
   for (const add of commands) add(policy, context)
 }

@@ -9,7 +9,7 @@ export type AnswerPrinting = {
   readonly notes: readonly string[]
   /** Every policy that does not apply, and every pair of pods. */
   readonly isWide: boolean
-  readonly hasColour: boolean
+  readonly hasColor: boolean
 }
 
 const verdicts = { true: 'allowed', false: 'denied', null: 'unknown' } as const
@@ -62,8 +62,8 @@ function printGroup({ first, all }: AnswerGroup, printing: AnswerPrinting): stri
 
 type Paint = (verdict: Verdict, text: string) => string
 
-function painter({ hasColour }: AnswerPrinting): Paint {
-  return (verdict, text) => (hasColour ? `\u001b[${colours[verdict]}m${text}\u001b[0m` : text)
+function painter({ hasColor }: AnswerPrinting): Paint {
+  return (verdict, text) => (hasColor ? `\u001b[${colours[verdict]}m${text}\u001b[0m` : text)
 }
 
 function printDirection(title: string, answer: DirectionAnswer, printing: AnswerPrinting): readonly string[] {

@@ -28,21 +28,22 @@ type EndpointsOptions = ObjectFlags & {
 export function addEndpoints(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('endpoints')
-    .description('print EndpointSlices: computed from Services and pods, those of the input, or what differs')
-    .argument('[NS/NAME...]', 'Services; svc/NAME and NAME are of the namespace of -n; all when left out')
+    .description('Compute EndpointSlices, or compare them with the real ones')
+    .argument('[NS/NAME...]', 'Services, as NS/NAME, svc/NAME or NAME (default: all)')
   addObjectOptions(command)
     .addOption(
-      new Option('--slices <which>', 'which slices').choices(['computed', 'input', 'diff']).default('computed'),
+      new Option('--slices <which>', 'EndpointSlices to print')
+        .choices(['computed', 'input', 'diff'])
+        .default('computed'),
     )
     .addOption(
-      new Option('-o, --output <format>', 'output').choices(['text', 'wide', 'json', 'yaml', 'name']).default('text'),
+      new Option('-o, --output <format>', 'Output format')
+        .choices(['text', 'wide', 'json', 'yaml', 'name'])
+        .default('text'),
     )
-    .option(
-      '-n, --namespace <name>',
-      'the namespace of each NAME without one (default: that of the context, else default); alone, all of it',
-    )
+    .option('-n, --namespace <name>', 'Namespace of each bare NAME; without a NAME, list this namespace')
     .option('-A, --all-namespaces', 'Services of every namespace, as without -n')
-    .option('--no-headers', 'the table without its first line')
+    .option('--no-headers', 'Omit the table header')
     .action(async (names: readonly string[], options: EndpointsOptions) => {
       await runEndpoints(io, names, options)
       end(0)

@@ -8,7 +8,7 @@ import { asDomain } from '../dns/pod-dns'
 import type { ContextFlags } from '../input/read-context'
 import { contextOf, readInputText, readQueryObjects } from '../input/read-context'
 import { readNodeDumps } from '../input/read-inputs'
-import type { Io } from '../io'
+import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, addProxyOptions, asText, collect, type ProxyOptions } from '../options'
 import { addPolicyWorldOptions } from '../policy/policy-world'
 import { printCoverage, printReport } from '../print-report'
@@ -27,31 +27,30 @@ type ExplainOptions = ContextFlags &
 export function addExplain(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('explain')
-    .description(
-      'say what is wrong with a Service: name, slices, pods, node rules, connection tracking, traffic policy',
-    )
-    .argument('<NS/NAME>', 'the Service: NS/NAME, NS/svc/NAME or one of its addresses')
+    .description('Diagnose one Service, from its DNS name to its pods')
+    .argument('<NS/NAME>', 'Service, as NS/NAME, NS/svc/NAME or one of its IP addresses')
   addProxyOptions(addPolicyWorldOptions(addObjectOptions(command)))
     .addOption(
-      new Option(
-        '--slices <which>',
-        'slices that kube-proxy is taken to read: by default those of the input where it has any of the Service, else computed',
-      ).choices(['computed', 'input']),
+      new Option('--slices <which>', 'EndpointSlices to use (default: the Service’s real ones, else computed)').choices(
+        ['computed', 'input'],
+      ),
     )
     .addOption(
       new Option(
         '-r, --ruleset <[node=]file>',
-        'iptables-save or nft list ruleset of a node (and its ipset save); may repeat. A file named after a node is that node’s',
+        'A node’s iptables-save, nft list ruleset or ipset save output; NODE defaults to the file name; may repeat',
       ).argParser(collect(asText)),
     )
-    .option('--conntrack <file>', 'the output of conntrack -L')
+    .option('--conntrack <file>', 'Output of conntrack -L')
     .option(
       '--cluster-domain <domain>',
-      'the zone of cluster DNS (default: that of the Corefile, else cluster.local)',
+      'Cluster DNS domain (default: from the Corefile, else cluster.local)',
       asDomain,
     )
-    .option('-n, --namespace <name>', 'where a bare NAME is (default: the namespace of the context, else default)')
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'wide', 'json', 'yaml']).default('text'))
+    .option('-n, --namespace <name>', 'Namespace of a bare NAME (default: the context’s namespace)')
+    .addOption(
+      new Option('-o, --output <format>', 'Output format').choices(['text', 'wide', 'json', 'yaml']).default('text'),
+    )
     .action(async (name: string, options: ExplainOptions) => {
       const isFamilyGiven = command.getOptionValueSource('family') !== 'default'
       end(await runExplain(io, { name, options, isFamilyGiven }))
@@ -62,9 +61,9 @@ export function addExplain(program: Command, { io, end }: CommandContext): void 
 /** Here a node is a choice among those that are looked at. */
 function describeNode(command: Command): void {
   const node = command.options.find((option) => option.long === '--node')
-  if (node !== undefined) node.description = 'look at this node alone; left out, at every node'
+  if (node !== undefined) node.description = 'Check only this node'
   const family = command.options.find((option) => option.long === '--family')
-  if (family !== undefined) family.description = 'look at this address family alone; left out, at those of the Service'
+  if (family !== undefined) family.description = 'Check only this IP family'
 }
 
 type Asked = { readonly name: string; readonly options: ExplainOptions; readonly isFamilyGiven: boolean }
@@ -81,7 +80,7 @@ async function runExplain(io: Io, { name, options, isFamilyGiven }: Asked): Prom
     family: isFamilyGiven ? options.family : undefined,
     conntrack: conntrack === undefined ? undefined : await readInputText(io, conntrack),
   })
-  const style = { isWide: output === 'wide', hasColour: io.isTerminal }
+  const style = { isWide: output === 'wide', ...terminalStyle(io) }
   return printReport(
     io,
     report,

@@ -32,12 +32,12 @@ type IptablesOptions = FromOptions &
   }
 
 export function addIptables(program: Command, { io, end }: CommandContext): void {
-  const command = program.command('iptables').description('print the iptables rules that kube-proxy writes on a node')
+  const command = program.command('iptables').description('Print the iptables rules that kube-proxy would write')
   addProxyOptions(addSlicesOption(addObjectOptions(command)))
     .addOption(
       new Option(
         '--format <format>',
-        'save: as iptables-save prints; restore: what kube-proxy feeds iptables-restore --noflush; restore-full: with built-in jumps and canaries',
+        'save: iptables-save output; restore: input for iptables-restore --noflush; restore-full: adds built-in jumps and canary chains',
       )
         .choices(['save', 'restore', 'restore-full'])
         .default('save'),
@@ -45,17 +45,17 @@ export function addIptables(program: Command, { io, end }: CommandContext): void
     .addOption(
       new Option(
         '--chain-names <names>',
-        'kube-proxy: KUBE-SVC-… with its own hash; own: with 16 hex digits instead, so that a reader sees who wrote them',
+        'kube-proxy: its real chain names; own: hex suffixes that mark the chains as Portolan’s',
       )
         .choices(['kube-proxy', 'own'])
         .default('kube-proxy'),
     )
     .addOption(
-      new Option('--variant <variant>', 'whose save format, and table order')
+      new Option('--variant <variant>', 'iptables backend, which decides the save format and table order')
         .choices(['nf_tables', 'legacy'])
         .default('nf_tables'),
     )
-    .option('--previous <ruleset>', 'rules the node holds now: chains no longer wanted are deleted')
+    .option('--previous <ruleset>', 'The node’s current rules; the output deletes obsolete chains')
     .action(async (options: IptablesOptions) => {
       await runIptables(io, options)
       end(0)

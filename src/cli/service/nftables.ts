@@ -32,19 +32,18 @@ type NftablesOptions = FromOptions &
   }
 
 export function addNftables(program: Command, { io, end }: CommandContext): void {
-  const command = program.command('nftables').description('print the nftables table that kube-proxy writes on a node')
+  const command = program.command('nftables').description('Print the nftables table that kube-proxy would write')
   addSharedProxyOptions(addSlicesOption(addObjectOptions(command)))
-    .option('--service-cidr <cidr[,cidr]>', 'the ranges of the ServiceCIDR objects', asCidrs)
+    .option('--service-cidr <cidr[,cidr]>', 'Service CIDRs', asCidrs)
     .addOption(
-      new Option(
-        '--layout <version>',
-        'as kube-proxy writes it since this version (default: detected, else 1.34)',
-      ).choices(['1.31', '1.34', '1.36']),
+      new Option('--layout <version>', 'kube-proxy version of the table layout (default: detected, else 1.34)').choices(
+        ['1.31', '1.34', '1.36'],
+      ),
     )
     .addOption(
       new Option(
         '--format <format>',
-        'list: as nft list table prints; json: as nft -j does; script: for nft -f, in place of the table that is there',
+        'list: nft list table output; json: nft -j output; script: input for nft -f that replaces the table',
       )
         .choices(['list', 'json', 'script'])
         .default('list'),

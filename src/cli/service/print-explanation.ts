@@ -8,7 +8,7 @@ import type { ExplainResult } from '#query/service/explain'
 export type ExplanationPrinting = {
   /** Whole tables. */
   readonly isWide: boolean
-  readonly hasColour: boolean
+  readonly hasColor: boolean
 }
 
 const titles: Readonly<Record<LayerName, string>> = {
@@ -46,8 +46,8 @@ export function printExplanation(explanation: ExplainResult, printing: Explanati
 
 type Paint = (what: LayerStatus | Severity, text: string) => string
 
-function painter({ hasColour }: ExplanationPrinting): Paint {
-  return (what, text) => (hasColour ? `\u001b[${colours[what]}m${text}\u001b[0m` : text)
+function painter({ hasColor }: ExplanationPrinting): Paint {
+  return (what, text) => (hasColor ? `\u001b[${colours[what]}m${text}\u001b[0m` : text)
 }
 
 function printLayer(layer: Layer, printing: ExplanationPrinting): string {

@@ -30,33 +30,26 @@ import { printSurvey } from './print-survey'
 import { checkFamily, checkUsage, type IsGiven, type TraceOptions } from './trace-usage'
 
 export function addTrace(program: Command, { io, end }: CommandContext): void {
-  const command = program
-    .command('trace')
-    .description(
-      'follow a packet through a node’s rules of iptables and nftables: every hop, the verdict, the targets and their shares',
-    )
+  const command = program.command('trace').description('Trace a packet through one node’s iptables or nftables rules')
   command
     .addOption(
       new Option(
         '-r, --ruleset <file>',
-        'iptables-save or nft list ruleset of a node (or - ), and ipset save; may repeat',
+        'Output of iptables-save, nft list ruleset or ipset save, or - (stdin); may repeat',
       ).argParser(collect(asText)),
     )
-    .option(
-      '--to <ip[:port]>',
-      'the destination; [ip]:port for IPv6; with objects also a Service, pod, workload or node',
-    )
-    .option('--all', 'every destination that the rules translate or refuse, as a table')
+    .option('--to <ip[:port]>', 'Destination: IP:PORT, [IPv6]:PORT, or a Service, pod, workload or node')
+    .option('--all', 'List every destination that the rules translate or reject')
     .addOption(
-      new Option('--proto <protocol>', 'protocol').choices(['tcp', 'udp', 'sctp', 'icmp', 'icmpv6']).default('tcp'),
+      new Option('--proto <protocol>', 'Protocol').choices(['tcp', 'udp', 'sctp', 'icmp', 'icmpv6']).default('tcp'),
     )
-    .option('--source <ip[:port]>', 'the source; left out, both sides of each rule that asks for it are shown')
-    .option('--in-interface <name>', 'the interface it comes in through', asInterface)
-    .option('--out-interface <name>', 'the interface it leaves through', asInterface)
-    .option('--node-local', 'the destination is one of this node’s own addresses')
-    .option('--local-source', 'a process on the node sends it')
+    .option('--source <ip[:port]>', 'Source; without it, show both outcomes of each rule that matches on the source')
+    .option('--in-interface <name>', 'Input interface', asInterface)
+    .option('--out-interface <name>', 'Output interface', asInterface)
+    .option('--node-local', 'The destination is one of this node’s addresses')
+    .option('--local-source', 'A process on the node sends the packet')
     .addOption(
-      new Option('--state <state>', 'connection state').choices([
+      new Option('--state <state>', 'Conntrack state').choices([
         'NEW',
         'ESTABLISHED',
         'RELATED',
@@ -64,18 +57,19 @@ export function addTrace(program: Command, { io, end }: CommandContext): void {
         'UNTRACKED',
       ]),
     )
-    .option('--mark <mark>', 'the packet mark it has already, such as 0x4000', asMark)
-    .addOption(new Option('--node-ip <ip>', 'an address of this node; may repeat').argParser(collect(asIp)))
-    .option('--simulate <count>', 'draw that many connections', asNumber(1, 100_000_000))
-    .option('--seed <seed>', 'seed of the draws', asNumber(0, 4294967295), 1)
-    .addOption(new Option('-o, --output <format>', 'output').choices(['text', 'wide', 'json', 'yaml']).default('text'))
+    .option('--mark <mark>', 'Initial packet mark, such as 0x4000', asMark)
+    .addOption(new Option('--node-ip <ip>', 'An IP address of this node; may repeat').argParser(collect(asIp)))
+    .option('--simulate <count>', 'Simulate this many connections', asNumber(1, 100_000_000))
+    .option('--seed <seed>', 'Random seed for --simulate', asNumber(0, 4294967295), 1)
     .addOption(
-      new Option(
-        '--datapath <which>',
-        'the kube-proxy mode of computed rules (default: detected, else iptables)',
-      ).choices(['iptables', 'nftables']),
+      new Option('-o, --output <format>', 'Output format').choices(['text', 'wide', 'json', 'yaml']).default('text'),
     )
-    .option('-n, --namespace <name>', 'the namespace of a target that names none', asNamespace)
+    .addOption(
+      new Option('--datapath <which>', 'kube-proxy mode for computed rules (default: detected, else iptables)').choices(
+        ['iptables', 'nftables'],
+      ),
+    )
+    .option('-n, --namespace <name>', 'Namespace of a bare NAME', asNamespace)
   addCoverageOption(addProxyOptions(addSlicesOption(addObjectOptions(command))))
   command.action(async (options: TraceOptions) => {
     end(await runTrace(io, options, (name) => command.getOptionValueSource(name) === 'cli'))

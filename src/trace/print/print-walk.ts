@@ -11,7 +11,7 @@ export type WalkPrinting = {
   readonly notes: readonly string[]
   /** Every look-up's object, and look-ups that found nothing. */
   readonly isWide: boolean
-  readonly hasColour: boolean
+  readonly hasColor: boolean
 }
 
 const colours = { good: 32, bad: 31, unsure: 33, head: 1, faint: 90 } as const
@@ -19,7 +19,7 @@ const colours = { good: 32, bad: 31, unsure: 33, head: 1, faint: 90 } as const
 type Paint = (what: keyof typeof colours, text: string) => string
 
 export function printWalk(walk: Walk, printing: WalkPrinting): string {
-  const paint: Paint = (what, text) => (printing.hasColour ? `\u001b[${colours[what]}m${text}\u001b[0m` : text)
+  const paint: Paint = (what, text) => (printing.hasColor ? `\u001b[${colours[what]}m${text}\u001b[0m` : text)
   const { request, reply } = walk
   const parts = [
     ...printing.notes.map((note) => `${plainText(note)}\n`),
