@@ -29,6 +29,7 @@ const MapEdge = Type.Object({
   dropped: Type.Integer(),
   bytes: Type.Union([Type.Number(), Type.Null()]),
   service: Type.Optional(Type.String({ description: 'The node ID of the Service that the client called' })),
+  servicePort: Type.Optional(Type.String({ description: 'The Service port that the client called' })),
   serviceAddress: Type.Optional(Type.String({ description: 'Set when the flows name only the Service IP' })),
 })
 

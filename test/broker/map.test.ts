@@ -59,6 +59,7 @@ describeBroker({}, (broker) => {
         from: 'shop/StatefulSet/web',
         to: 'shop/StatefulSet/db',
         service: 'shop/Service/db',
+        servicePort: '80/TCP',
         port: '5432/TCP',
         verdict: 'mixed',
         connections: 44,

@@ -49,5 +49,8 @@ test('a cluster above the workload limit is cut by namespace, with a note', () =
     ['n7'],
   )
   expect(map.nodes.filter(({ kind }) => kind === 'pod')).toHaveLength(10)
-  expect(map.notes).toEqual([expect.stringContaining('10 of 450 workloads')])
+  expect(map.notes).toEqual([
+    expect.stringContaining('10 of 450 workloads'),
+    expect.stringContaining('No network policy'),
+  ])
 })

@@ -5,6 +5,7 @@ import { ownerOf } from '#flows/owner'
 import type { Pod } from '#model/pod'
 import { type Context, perContext } from '#query/context'
 import { queryMatrix } from '#query/policy/matrix'
+import { policiesOf } from '#query/policy/policies'
 import { allConnections } from '#verify/policy/connection-text'
 import type { MatrixEnd, OutsideEnd } from '#verify/policy/matrix'
 import {
@@ -60,6 +61,8 @@ export function allowedMap(context: Context, namespaces: readonly string[], obse
   const merged = mergeOpenTargets([...edges.values()], nodes, new Set([...workloads.values()].map(({ id }) => id)))
   const gaps = findings.filter(({ code }) => code === 'coverage.gap').map(({ message }) => message)
   if (gaps.length > 0) notes.push(`The map may be incomplete: ${listOf(gaps, 3)}.`)
+  else if (policiesOf(context).base.policies.length === 0)
+    notes.push('No network policy was found, so every connection is allowed.')
   if (merged.length > maxEdges)
     notes.push(`Showing ${maxEdges} of ${merged.length} allowed connections. Filter by namespace to see the rest.`)
   return { nodes: [...nodes.values()], edges: merged.slice(0, maxEdges), notes: [...notes, ...(observed?.notes ?? [])] }

@@ -44,12 +44,17 @@ export function describePath(context: Context, manifests: readonly RawObject[], 
     { name: 'Request', ...result.request },
     ...(result.reply === undefined ? [] : [{ name: 'Reply', ...result.reply }]),
   ]
+  const share = result.request.steps.at(-1)?.share ?? 1
   const { verdict } = legs.find((leg) => leg.verdict.kind !== 'allowed') ?? result.request
   return {
     verdict: verdict.kind,
     datapath: result.datapath,
     causes: verdict.because.map((reason) => causeOf(manifests, reason)),
-    notes: [...notes, ...notesOf(result.coverage)],
+    notes: [
+      ...notes,
+      ...(share < 1 ? [`This path follows one backend, which gets ${percent(share)} of connections.`] : []),
+      ...notesOf(result.coverage),
+    ],
     legs: legs.map((leg) => ({
       name: leg.name,
       verdict: leg.verdict.kind,
@@ -124,9 +129,7 @@ function stepOf(manifests: readonly RawObject[], step: WalkStep): Step {
   const { at, packet, lookups = [], changes = [], hops = [] } = step
   return {
     node: at.node ?? '',
-    place: [at.hook, at.device, at.program, step.share !== undefined && `${percent(step.share)} of connections`]
-      .filter(Boolean)
-      .join(' · '),
+    place: [at.hook, at.device, at.program].filter(Boolean).join(' · '),
     action: step.did,
     reason: step.because,
     packet: `${packet.source} → ${packet.destination}`,

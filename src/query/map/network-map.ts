@@ -26,6 +26,7 @@ export type MapEdge = {
   readonly bytes: number | null
   /** The node ID of the Service that the client called. */
   readonly service?: string
+  readonly servicePort?: string
   /** Set when the flows name only the Service IP, so a filter on the backend would not find them. */
   readonly serviceAddress?: string
 }

@@ -32,6 +32,7 @@ type Draft = Pick<MapEdge, 'from' | 'to' | 'port'> & {
   readonly atSource: Counters
   readonly atDestination: Counters
   service?: string
+  servicePort?: string
   serviceAddress?: string | undefined
 }
 
@@ -68,6 +69,8 @@ export function observedMap(sums: readonly TrafficSum[], directory: DirectoryInd
     if (backend !== undefined) draft.serviceAddress = sum.peerAddresses[0]
     if (backend !== undefined && called.kind === 'service') draft.service = called.id
     else if (service?.name) draft.service = `${service.namespace}/Service/${service.name}`
+    const calledPort = backend === undefined ? service?.port : sum.port
+    if (calledPort) draft.servicePort ??= `${calledPort}/${sum.protocol}`
     count(sum.isIngress ? draft.atDestination : draft.atSource, sum)
   }
   return { nodes: [...nodes.values()], edges: [...drafts.values()].map(edgeOf), notes: [] }
@@ -82,7 +85,16 @@ function count(counters: Counters, { connections, isDropped, bytes }: TrafficSum
 }
 
 /** Both ends can report the same connection, so the larger count applies, not the sum. */
-function edgeOf({ from, to, port, service, serviceAddress, atSource, atDestination }: Draft): MapEdge {
+function edgeOf({
+  from,
+  to,
+  port,
+  service,
+  servicePort = port,
+  serviceAddress,
+  atSource,
+  atDestination,
+}: Draft): MapEdge {
   const connections = Math.max(atSource.connections, atDestination.connections)
   const dropped = Math.max(atSource.dropped, atDestination.dropped)
   const isSeenAtBackend = dropped > 0 ? atDestination.dropped > 0 : atDestination.connections > 0
@@ -94,7 +106,7 @@ function edgeOf({ from, to, port, service, serviceAddress, atSource, atDestinati
     dropped,
     verdict: dropped === 0 ? 'allowed' : dropped === connections ? 'dropped' : 'mixed',
     bytes: atSource.bytes === null ? atDestination.bytes : Math.max(atSource.bytes, atDestination.bytes ?? 0),
-    ...(service !== undefined && { service }),
+    ...(service !== undefined && { service, servicePort }),
     ...(serviceAddress !== undefined && !isSeenAtBackend && { serviceAddress }),
   }
 }

@@ -104,7 +104,7 @@ function throughServices(map: NetworkMap): NetworkMap {
     const [namespace = '', kind = '', name = ''] = service.split('/')
     if (!nodes.has(service)) nodes.set(service, objectNode(namespace, { kind, name }))
     return [
-      { ...edge, to: service },
+      { ...edge, to: service, port: edge.servicePort ?? edge.port },
       { ...edge, from: service },
     ]
   })

@@ -57,7 +57,9 @@ export function CardDetails({ card, graph, onOpen }: CardProps): ReactNode {
         title="Destinations"
         side="to"
         graph={graph}
-        links={graph.links.filter(({ from }) => from === card.id)}
+        links={graph.links.filter(
+          ({ from, to }) => from === card.id || (from === anyWorkloadId && card.namespace !== null && to !== card.id),
+        )}
       />
       {hasFlows && card.addresses.length > 0 && (
         <section>
@@ -175,7 +177,7 @@ export function LinkDetails({ link: selected, graph }: { readonly link: Link; re
               {one.connections > 0 && (
                 <small>
                   {plural(one.connections, 'connection')}
-                  {one.dropped > 0 && `, ${one.dropped} dropped`}
+                  {one.verdict === 'mixed' && `, ${printCount(one.dropped)} dropped`}
                   {one.bytes !== null && `, ${printBytes(one.bytes)}`}
                 </small>
               )}

@@ -29,10 +29,15 @@ export function PolicyDiff({ current, draft }: { readonly current: string | null
   )
 }
 
+function sortPorts(key: unknown, value: unknown): unknown {
+  const textOf = (port: unknown): string => stringify(port, { sortMapEntries: true })
+  return key === 'ports' && Array.isArray(value) ? value.toSorted((a, b) => textOf(a).localeCompare(textOf(b))) : value
+}
+
 function normalize(text: string): string {
   try {
     return parseAllDocuments(text)
-      .map((document) => stringify(document.toJS(), { sortMapEntries: true }))
+      .map((document) => stringify(document.toJS({ reviver: sortPorts }), { sortMapEntries: true }))
       .join('---\n')
   } catch {
     // The editor reports the YAML error.
