@@ -10,7 +10,7 @@ import { modeWords } from '#model/traffic-policy-binding-schema'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const page = readFileSync(join(root, 'docs/reference/traffic-policy.md'), 'utf8')
-const table = /\| object \| condition \|[\s\S]*?\n\n/.exec(page)?.[0] ?? ''
+const table = /\| Object \| Condition \|[\s\S]*?\n\n/.exec(page)?.[0] ?? ''
 const told = new Set([...table.matchAll(/`(\w+)`/g)].map(([, word]) => String(word)))
 
 const folder = join(root, 'src/enforce')

@@ -79,6 +79,7 @@ spec:
     spec:
       containers:
         - name: coredns
+          image: registry.example.com/coredns
           ports:
             - containerPort: 53
               protocol: UDP
@@ -114,6 +115,7 @@ spec:
     spec:
       containers:
         - name: web
+          image: registry.example.com/web
           ports:
             - name: http
               containerPort: 8080
@@ -148,6 +150,7 @@ spec:
     spec:
       containers:
         - name: mysql
+          image: registry.example.com/mysql
           ports:
             - containerPort: 3306
 ---
@@ -168,6 +171,7 @@ spec:
           restartPolicy: Never
           containers:
             - name: dump
+              image: registry.example.com/dump
 ---
 apiVersion: apps/v1
 kind: DaemonSet
@@ -186,5 +190,6 @@ spec:
       hostNetwork: true
       containers:
         - name: exporter
+          image: registry.example.com/exporter
           ports:
             - containerPort: 9100

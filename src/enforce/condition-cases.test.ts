@@ -1,4 +1,4 @@
-/** The sheet's cases about conditions (54 to 63, 65, 68) by their numbers, on a clock that the test sets. */
+/** Tests of conditions, on a clock that the test sets. */
 import { describe, expect, test } from 'vitest'
 import { parseCluster } from '#manifests/parse-cluster'
 import type { Cluster } from '#model/cluster'

@@ -1,6 +1,6 @@
 /**
- * Installed and Enforcing of one binding, from what the attachment's node says of it. Sheet: traffic policy on a node,
- * "conditions derived by the controller". Applied alone is never enough for either.
+ * Installed and Enforcing of one binding, from what the attachment's node says of it.
+ * Applied alone is never enough for either.
  */
 import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-schema'
 import type { Judgement } from './condition'

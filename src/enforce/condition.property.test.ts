@@ -56,7 +56,7 @@ function clusterOf({ node, entries }: World): Cluster {
   }
 }
 
-/** The sheet's tables read once more, from the bottom up. */
+/** An independent implementation of the condition rules. */
 function expected({ node, entries }: World): readonly [string, string] {
   const entry = entries.find((one) => one.node === node)
   if (node === undefined) return ['NoNodes', 'NoNodes']

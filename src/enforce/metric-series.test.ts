@@ -1,4 +1,4 @@
-/** The sheet's cases about series (1, 35, 37 to 44, 46, 70), as values of what an agent tells. */
+/** Tests of series, as values of what an agent tells. */
 import { expect, test } from 'vitest'
 import { fallbackReasons } from '#compile/traffic-policy/reasons'
 import { type Labels, metricFamilies, nodeModes } from './metric-series'

@@ -1,6 +1,5 @@
 /**
- * The series that a node's agent serves, as a value of what it can tell of itself. Sheet: traffic policy on a node,
- * "metrics". Two series a rule and eight a direction keep 100 interfaces of 64 rules both ways within 27,200.
+ * The series that a node's agent serves, as a value of what it can tell of itself.
  */
 import { defaultDenyAll } from '#compile/traffic-policy/default-deny-all'
 import type { DirectionView, InterfaceView, NodeMode, NodeView, RuleView } from './node-view'

@@ -1,4 +1,4 @@
-/** docs/reference/traffic-policy.md: the five minutes on two namespaces go as they say, line by line, in namespaces and folders of this run's own. */
+/** docs/guides/enforce-without-kubernetes.md: the five minutes on two namespaces go as they say, line by line, in namespaces and folders of this run's own. */
 
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,7 +19,7 @@ async function portolan(words: readonly string[]): Promise<Answer> {
 }
 
 describeKernel('the tour', () => {
-  test('docs/reference/traffic-policy.md: five minutes on two namespaces', async () => {
+  test('docs/guides/enforce-without-kubernetes.md: five minutes on two namespaces', async () => {
     const bpffs = createBpffsFolder()
     const files = agentFiles('node-a')
     const { host, workload } = createPair()
@@ -55,9 +55,7 @@ describeKernel('the tour', () => {
     }
 
     const section =
-      readFileSync('docs/reference/traffic-policy.md', 'utf8')
-        .split('## Five minutes on two namespaces\n')[1]
-        ?.split('\n## ')[0] ?? ''
+      readFileSync('docs/guides/enforce-without-kubernetes.md', 'utf8').split('## Steps\n')[1]?.split('\n## ')[0] ?? ''
     const lines = [...section.matchAll(/```sh\n(.*?)```/gs)].flatMap(([, block = '']) => block.trim().split('\n'))
     expect(lines.length).toBeGreaterThan(20)
     for (const line of lines) {

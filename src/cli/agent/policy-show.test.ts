@@ -1,4 +1,4 @@
-/** `policy show` on objects and a datapath that the test makes up: the sheet's cases 75 and 76, and who holds what. */
+/** `policy show` on objects and a datapath that the test makes up. */
 import { readFileSync } from 'node:fs'
 import { Command } from 'commander'
 import { expect, test } from 'vitest'

@@ -8,13 +8,15 @@ function path(...words: readonly string[]): Promise<Captured> {
   return runWords(['path', '--from', 'samples/cilium', ...words])
 }
 
+/** The unwrapped value of a labeled field. */
+function fieldOf(out: string, label: string) {
+  return new RegExp(`^${label} +(.*)`, 'm').exec(out.replaceAll(/\n {9}/g, ' '))?.[1]
+}
+
 test('devices of several nodes are given one by one', async () => {
   const devices = ['--device', 'node-gw:eth1=203.0.113.10', '--device', 'node-gw:eth0=192.168.1.20']
   const { code, out } = await path('business/a', '8.8.8.8:443', ...devices)
-  expect([code, out.split('\n')[1]]).toEqual([
-    0,
-    'ALLOWED  it leaves the cluster for 8.8.8.8:443 as 203.0.113.10:43210',
-  ])
+  expect([code, fieldOf(out, 'Result')]).toEqual([0, 'it leaves the cluster for 8.8.8.8:443 as 203.0.113.10:43210'])
 })
 
 test.each(['cilium', 'iptables', 'nftables'])(
@@ -63,7 +65,7 @@ test.each([
   ['svc/server', 'TCP 10.244.1.10:43210 → 10.96.0.50:80'],
 ])('TARGET %s is looked for in SOURCE’s namespace', async (target, packet) => {
   const { code, out } = await path('business/a', target)
-  expect([code, out.split('\n')[0]]).toEqual([0, `business/a → ${target}, ${packet}`])
+  expect([code, fieldOf(out, 'Packet')]).toEqual([0, packet])
 })
 
 test('SOURCE’s namespace comes before that of --namespace, which is asked next', async () => {
@@ -107,8 +109,8 @@ test.each([
   'tcp, 192.168.1.10:34567 → 8.8.8.8:443',
 ])('--about %s is a packet', async (about) => {
   const { out } = await path(...error, '--about', about, ...state)
-  expect(out.split('\n')[0]).toBe(
-    '203.0.113.1 → 192.168.1.10, ICMP type 3 code 3 203.0.113.1 → 192.168.1.10, about TCP 192.168.1.10:34567 → 8.8.8.8:443',
+  expect(fieldOf(out, 'Packet')).toBe(
+    'ICMP type 3 code 3 203.0.113.1 → 192.168.1.10, about TCP 192.168.1.10:34567 → 8.8.8.8:443',
   )
 })
 
@@ -118,7 +120,7 @@ test.each([
   ['icmp,192.168.1.10,8.8.8.8', 'ICMP id 43210 192.168.1.10 → 8.8.8.8'],
 ])('--about %s is an echo', async (about, inside) => {
   const { out } = await path(...error, '--about', about)
-  expect(out.split('\n')[0]).toContain(`about ${inside}`)
+  expect(fieldOf(out, 'Packet')).toContain(`about ${inside}`)
 })
 
 test('an error that goes to somebody else than the sender of what it is about is told', async () => {

@@ -1,30 +1,32 @@
 /** Answers of `policy eval` as text: the verdict, then each direction with its reasons, rules, tiers and what would change it. */
 import { printOrigin, printRef } from '#base/finding'
-import { countOf, listOf, plainText } from '#base/text'
+import { field, type TerminalStyle } from '#base/terminal'
+import { countOf, listOf } from '#base/text'
 import { type AnswerGroup, groupAnswers, type RouteAnswer, summaryOf } from '#query/policy/group-answers'
-import type { DirectionAnswer, OtherPolicy, PolicyReason, RuleReport } from '#trace/policy/answer'
+import type { DirectionAnswer, PolicyReason, RuleReport } from '#trace/policy/answer'
 
-export type AnswerPrinting = {
+export type AnswerPrinting = TerminalStyle & {
   /** What was found out on the way to the question. */
   readonly notes: readonly string[]
   /** Every policy that does not apply, and every pair of pods. */
   readonly isWide: boolean
-  readonly hasColor: boolean
 }
 
 const verdicts = { true: 'allowed', false: 'denied', null: 'unknown' } as const
-const marks = { allowed: '✓', denied: '✗', unknown: '?' } as const
-const colours = { allowed: 32, denied: 31, unknown: 33 } as const
+const tones = { allowed: 'good', denied: 'bad', unknown: 'unsure' } as const
 
-type Verdict = keyof typeof marks
+type Verdict = keyof typeof tones
 
 export function printAnswers(answers: readonly RouteAnswer[], printing: AnswerPrinting): string {
   const groups = groupAnswers(answers)
   const parts = groups.map((group) => printGroup(group, printing))
   const whole = groups.length === 1 ? [] : [`${printSummary(answers, groups)}\n`]
-  const notes = [...printing.notes, ...new Set(answers.flatMap(({ answer }) => answer.notes))]
-  const noted = notes.map((note) => `note: ${plainText(note)}\n`).join('')
-  return [...whole, ...parts, noted].filter((part) => part !== '').join('\n')
+  const general = printing.isWide ? answers.flatMap(({ answer }) => answer.notes) : []
+  const footer = [
+    ...field(printing, label('Note'), [...printing.notes, ...new Set(general)]),
+    ...(printing.isWide ? [] : ['Use -o wide for every pod pair, tier and policy that does not match.']),
+  ]
+  return [...whole, ...parts, ...(footer.length === 0 ? [] : [`${footer.join('\n')}\n`])].join('\n')
 }
 
 function printSummary(answers: readonly RouteAnswer[], groups: readonly AnswerGroup[]): string {
@@ -43,67 +45,56 @@ function verdictOf({ answer }: RouteAnswer): Verdict {
 
 function printGroup({ first, all }: AnswerGroup, printing: AnswerPrinting): string {
   const { route, answer } = first
-  const paint = painter(printing)
   const verdict = verdictOf(first)
   const { protocol, port } = route.connection
-  const asked = `${route.source.name} -> ${route.target.name} ${protocol}${port === undefined ? '' : ` ${port}`}`
-  const shown = printing.isWide ? all.length : 3
-  const others = all.slice(1, shown).map(({ route: { source, target } }) => `  and ${source.name} -> ${target.name}`)
-  const left = all.length - 1 - others.length
+  const [pair, ...others] = all.map(({ route: { source, target } }) => `${source.name} -> ${target.name}`)
+  const alike =
+    printing.isWide || others.length === 0
+      ? others
+      : [`${countOf(others.length, 'more pod pair')} with the same result`]
+  const title = [`${pair} ${protocol}${port === undefined ? '' : ` ${port}`}`, ...alike.map((text) => `and ${text}`)]
   const lines = [
-    `${paint(verdict, `${marks[verdict]} ${verdict}`)}  ${plainText(asked)}`,
-    ...others.map(plainText),
-    ...(left > 0 ? [`  and ${countOf(left, 'more pair')} alike (-o wide shows all)`] : []),
-    ...printDirection(`egress from ${route.source.name}`, answer.egress, printing),
-    ...printDirection(`ingress to ${route.target.name}`, answer.ingress, printing),
+    ...field(printing, label(verdict.toUpperCase()), title, tones[verdict]),
+    ...printDirection('Egress', answer.egress, printing),
+    ...printDirection('Ingress', answer.ingress, printing),
   ]
   return `${lines.join('\n')}\n`
 }
 
-type Paint = (verdict: Verdict, text: string) => string
-
-function painter({ hasColor }: AnswerPrinting): Paint {
-  return (verdict, text) => (hasColor ? `\u001b[${colours[verdict]}m${text}\u001b[0m` : text)
+function label(text: string): string {
+  return text.padEnd(9)
 }
 
 function printDirection(title: string, answer: DirectionAnswer, printing: AnswerPrinting): readonly string[] {
   const { decision, because, rules, tiers, others, changes } = answer
-  const told = new Set(because.map(({ object, path }) => `${JSON.stringify(object)} ${path}`))
-  const untold = rules.filter(({ object, path }) => !told.has(`${JSON.stringify(object)} ${path}`))
+  const reasons = because.map((reason, index) => `${index === 0 ? `${decision}: ` : ''}${printReason(reason)}`)
+  const summary = [
+    ...field(printing, label(title), reasons, tones[decision]),
+    ...field(printing, label('Fix'), decision === 'allowed' ? [] : changes),
+  ]
+  if (!printing.isWide) return summary
+  const cited = new Set(because.map(({ object, path }) => `${JSON.stringify(object)} ${path}`))
+  const uncited = rules.filter(({ object, path }) => !cited.has(`${JSON.stringify(object)} ${path}`))
+  const detail = (name: string, texts: readonly string[]): readonly string[] =>
+    texts.flatMap((text) => field(printing, `${label('')}${label(name)}`, [text]))
   return [
-    '',
-    `${painter(printing)(decision, marks[decision])} ${plainText(title)}: ${decision}`,
-    ...labelled('because', because.map(printReason)),
-    ...labelled('rules', untold.map(printRule)),
-    ...labelled('tiers', tiers === '' ? [] : [tiers]),
-    ...labelled('change', changes),
-    ...labelled('others', printOthers(others, printing)),
+    ...summary,
+    ...detail('Rule', uncited.map(printRule)),
+    ...detail('Tiers', tiers === '' ? [] : [tiers]),
+    ...detail('To deny', decision === 'allowed' ? changes : []),
+    ...detail(
+      'No match',
+      others.map(({ object, why }) => `${printRef(object)}: ${why}`),
+    ),
   ]
 }
 
-function labelled(label: string, texts: readonly string[]): readonly string[] {
-  return texts.map((text, at) => `    ${(at === 0 ? label : '').padEnd(8)} ${plainText(text)}`)
-}
-
-function printReason({ sentence, origin, path }: PolicyReason): string {
-  const where = [path ?? '', origin === undefined ? '' : printOrigin(origin)].filter((part) => part !== '')
-  return where.length === 0 ? sentence : `${sentence} (${where.join(', ')})`
+function printReason({ sentence, origin }: PolicyReason): string {
+  return origin === undefined ? sentence : `${sentence} (${printOrigin(origin)})`
 }
 
 function printRule({ sentence, origin, path, decides, isCertain }: RuleReport): string {
-  const open = ', if it matches, which the input does not tell'
-  const effect = decides ? '' : isCertain ? ', but what goes before it decides' : open
+  const open = ', if it matches, which the input does not show'
+  const effect = decides ? '' : isCertain ? ', but an earlier rule decides' : open
   return `${sentence}${effect} (${path}, ${printOrigin(origin)})`
-}
-
-/** Policies of other pods alone are many, and counted. */
-const mostOthers = 5
-
-function printOthers(others: readonly OtherPolicy[], { isWide }: AnswerPrinting): readonly string[] {
-  const shown = isWide ? others : others.slice(0, mostOthers)
-  const left = others.length - shown.length
-  return [
-    ...shown.map(({ object, why }) => `${printRef(object)}: ${why}`),
-    ...(left === 0 ? [] : [`and ${countOf(left, 'more policy', 'more policies')} (-o wide shows all)`]),
-  ]
 }

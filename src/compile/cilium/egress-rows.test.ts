@@ -1,4 +1,4 @@
-/** Rows of the egress gateway map: M12 and the map rows of E1 to E9 of the sheet. */
+/** Rows of the egress gateway map. */
 import { expect, test } from 'vitest'
 import { askMaps, egressPolicy, hex, worldConfig } from '../../../test/cilium/ask-maps'
 import { node, type Raw } from '../../../test/policy/policy-objects'

@@ -1,4 +1,4 @@
-/** Maglev tables against upstream's golden values and the sheet's own. */
+/** Maglev tables against upstream's golden values. */
 import { expect, test } from 'vitest'
 import { defaultMaglevSeed, type MaglevBackend, maglevSizes, maglevTable, parseMaglevSeed } from './maglev'
 import { murmur128 } from './murmur'

@@ -1,4 +1,4 @@
-/** Rows of a node's maps with their bytes and text: the cases M1 to M19 and M29 of the sheet. */
+/** Rows of a node's maps with their bytes and text. */
 import { expect, test } from 'vitest'
 import { askMaps, hex, service, worldConfig } from '../../../test/cilium/ask-maps'
 import { cnp } from '../../../test/policy/ask-cilium'

@@ -1,4 +1,4 @@
-/** The sheet's cases about rules, decisions, compilation and NAT64, each with its number and its value. */
+/** Tests of rules, decisions, compilation and NAT64. */
 import { expect, test } from 'vitest'
 import { parseIp } from '#base/ip'
 import { parseCluster } from '#manifests/parse-cluster'

@@ -41,7 +41,7 @@ export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, questio
   }
   if (isFragmentationNeeded(draft, settings.policy.allowsFragmentationNeeded)) {
     const why = 'fragmentation needed always passes, and no entry is looked up (allow-icmp-frag-needed)'
-    tell(draft, at, [`asked ${direction} policy: allowed`, why], { policy: { direction, decision: 'allowed' } })
+    tell(draft, at, [`checked ${direction} policy: allowed`, why], { policy: { direction, decision: 'allowed' } })
     return { proxyPort: 0 }
   }
   const port = packet.icmpType ?? packet.port
@@ -58,7 +58,7 @@ export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, questio
   const fate = judge(lookup, settings.policy.isAuthenticated)
   const doubt = settings.policy.isAudit ? undefined : doubtOf(node, question, { table, key, fate })
   if (doubt !== undefined) {
-    tell(draft, at, [`asked ${direction} policy`, whatWasFound(lookup, version)], {
+    tell(draft, at, [`checked ${direction} policy`, whatWasFound(lookup, version)], {
       lookups,
       policy: { direction, decision: 'unknown' },
     })
@@ -67,7 +67,7 @@ export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, questio
   if (fate === 'allow' && lookup !== undefined) {
     const row = table.rows.get(lookup.chosen)
     const parser = lookup.chosen.redirect?.parser
-    tell(draft, at, [`asked ${direction} policy: allowed`, whyAllowed(lookup, { who, direction, version })], {
+    tell(draft, at, [`checked ${direction} policy: allowed`, whyAllowed(lookup, { who, direction, version })], {
       lookups,
       policy: { direction, decision: 'allowed' },
     })
@@ -75,10 +75,10 @@ export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, questio
   }
   if (settings.policy.isAudit) {
     const what = `policy would drop it; policy-audit-mode lets it pass with verdict AUDIT`
-    tell(draft, at, [`asked ${direction} policy: audit`, what], { lookups, policy: { direction, decision: 'audit' } })
+    tell(draft, at, [`checked ${direction} policy: audit`, what], { lookups, policy: { direction, decision: 'audit' } })
     return { proxyPort: 0 }
   }
-  tell(draft, at, [`asked ${direction} policy`, whatWasFound(lookup, version)], {
+  tell(draft, at, [`checked ${direction} policy`, whatWasFound(lookup, version)], {
     lookups,
     policy: { direction, decision: fate === 'perhaps' ? 'unknown' : 'denied' },
   })
@@ -142,11 +142,11 @@ function refuse(draft: Draft, at: WalkPlace, { fate, lookup, table, question, wh
     return drop(draft, at, 181, { sentence: `a rule denies ${what} at ${end}`, ...blameOf(lookup.chosen, endpoint) })
   }
   if (fate === 'auth' && lookup !== undefined) {
-    const sentence = `${end} takes ${what} from authenticated peers alone, and cilium_auth_map has no row for it`
+    const sentence = `${end} takes ${what} only from authenticated peers, and cilium_auth_map has no entry for it`
     return drop(draft, at, 189, { sentence, ...blameOf(lookup.chosen, endpoint) })
   }
   if (fate === 'perhaps' && lookup !== undefined) {
-    const sentence = `${end} asks for mutual authentication of ${what}: dropped with 189 until both ends have authenticated, which no object tells`
+    const sentence = `${end} asks for mutual authentication of ${what}: dropped with 189 until both ends have authenticated, which no object shows`
     return unknown(draft, at, 'cilium.authenticates', sentence)
   }
   const sentence = `no ${direction} rule of ${end} allows ${what}`
@@ -166,7 +166,7 @@ function othersOf({ of }: PolicyTable, direction: 'ingress' | 'egress'): readonl
     if (entry.key.direction !== direction) continue
     for (const { source } of entry.origins) {
       const name = printRef(source.object)
-      const sentence = 'a policy selects it, and allows others'
+      const sentence = 'default deny applies and no rule matches'
       if (!objects.has(name)) {
         objects.set(name, { code: 'cilium.policy', sentence, object: source.object, origin: source.origin })
       }

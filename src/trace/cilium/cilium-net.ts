@@ -125,7 +125,7 @@ function settingFindings(
   }
   const isCarried = path.dispatch === 'geneve' ? !isTunnel || tunnelProtocol === 'geneve' : !isTunnel
   if (path.mode !== 'snat' && !isCarried) {
-    const message = `bpf-lb-mode ${path.mode} with bpf-lb-dsr-dispatch ${path.dispatch} does not go with a ${tunnelProtocol} tunnel: the agent does not start`
+    const message = `bpf-lb-mode ${path.mode} with bpf-lb-dsr-dispatch ${path.dispatch} is incompatible with a ${tunnelProtocol} tunnel: the agent does not start`
     findings.push(
       pathFinding('path.dsr-mode', {
         message,

@@ -21,7 +21,7 @@ export function deliver(draft: Draft, delivery: Delivery): Next {
   const at = policySide(node.name, endpoint, 'cil_lxc_policy')
   const ct = lookUpCt(stateOf(draft, node), draft.packet, 'ingress')
   const call = { map: 'cilium_call_policy', key: String(endpoint.id), value: `policy program of ${endpoint.title}` }
-  tell(draft, at, [`asked connection tracking: ${ct.result}`, ctSentence(ct)], { lookups: [call, ...ct.lookups] })
+  tell(draft, at, [`conntrack lookup: ${ct.result}`, ctSentence(ct)], { lookups: [call, ...ct.lookups] })
   if (ct.result === 'REPLY' || ct.result === 'RELATED') return deliverAnswer(draft, delivery, ct)
   if (isHairpin || isLoopback(ct) || hasLoopbackRow(draft, node)) {
     tell(draft, at, ['skipped policy', 'a pod may always reach itself through a Service'])
@@ -29,7 +29,7 @@ export function deliver(draft: Draft, delivery: Delivery): Next {
     return arrived(draft, delivery)
   }
   if (isFromProxy) {
-    tell(draft, at, ['skipped policy', 'the proxy has judged it already'], { point: 'from-proxy' })
+    tell(draft, at, ['skipped policy', 'the proxy has already checked it'], { point: 'from-proxy' })
     return arrived(draft, delivery)
   }
   const fate = askPolicy(draft, node, at, { endpoint, direction: 'ingress', identity })
@@ -124,7 +124,7 @@ function answersItself(draft: Draft, at: WalkPlace, name: string): Next {
   const { packet, question } = draft
   const asked = addressText(packet, question.destination.ip, question.port)
   const sentence = `${name} receives it from its own address and answers by its own loopback from ${destinationText(packet)}, where the client waits for ${asked}: the connection never comes up`
-  tell(draft, at, ['delivered, and answered amiss', sentence])
+  tell(draft, at, ['delivered, with a wrong reply', sentence])
   return end({
     verdict: { kind: 'dropped', because: [{ code: 'cilium.answers-itself', sentence }] },
     stop: { kind: 'nowhere' },
@@ -148,7 +148,7 @@ function finishTargets(draft: Draft): void {
 
 /** Of ICMP no socket has to listen. */
 export function whoTakes({ icmpType }: Pick<FlowPacket, 'icmpType'>): string {
-  if (icmpType === undefined) return '; what listens there no map tells'
+  if (icmpType === undefined) return '; whether a process listens there is unknown'
   return icmpType === 8 || icmpType === 128 ? ', whose kernel answers it' : ', whose kernel takes it'
 }
 
@@ -158,7 +158,7 @@ export function toHost(draft: Draft, node: NodeTables, identity: number): Next {
   const at = onDevice(node.name, 'cilium_host', 'tc ingress', 'cil_to_host')
   if (host !== undefined && node.maps.settings.policy.hasHostFirewall && identity !== identityNumbers.host) {
     const ct = lookUpCt(stateOf(draft, node), draft.packet, 'ingress')
-    tell(draft, at, [`asked connection tracking: ${ct.result}`, ctSentence(ct)], { lookups: ct.lookups })
+    tell(draft, at, [`conntrack lookup: ${ct.result}`, ctSentence(ct)], { lookups: ct.lookups })
     if (ct.result === 'NEW' || ct.result === 'ESTABLISHED') {
       const fate = askPolicy(draft, node, at, { endpoint: host, direction: 'ingress', identity })
       if ('ending' in fate) return end(fate.ending)
@@ -186,7 +186,7 @@ export function toHost(draft: Draft, node: NodeTables, identity: number): Next {
     const sentence = `the kernel of ${node.name} drops what comes from ${printIp(source)} as a martian`
     return martian(draft, at, sentence)
   }
-  tell(draft, at, ['handed it to the host', 'the address is one of the node itself: its stack looks for a socket'], {
+  tell(draft, at, ['handed it to the host', 'the address belongs to this node: its stack looks for a socket'], {
     point: 'to-host',
   })
   backAtSocket(draft, node, { title: node.name, isHost: true })

@@ -24,7 +24,7 @@ export function requestGateway(
   if (!hasGateways(draft, packet.source) || own === identityNumbers.host) return undefined
   if (isInCluster(identity)) {
     if (node.egress(packet.source, packet.destination).row !== undefined) {
-      tell(draft, at, ['passed the egress gateway over', 'the destination is inside the cluster'])
+      tell(draft, at, ['skipped the egress gateway', 'the destination is inside the cluster'])
     }
     return undefined
   }
@@ -32,14 +32,14 @@ export function requestGateway(
   if (row === undefined) return undefined
   const lookups = [lookup]
   if (isSameIp(row.gatewayIp, excludedRange)) {
-    tell(draft, at, ['passed the egress gateway over', 'the policy excludes the range: it leaves as without it'], {
+    tell(draft, at, ['skipped the egress gateway', 'the policy excludes this CIDR'], {
       lookups,
     })
     return undefined
   }
   if (isSameIp(row.gatewayIp, gatewayNotFound)) {
     const { object, origin } = row.source
-    tell(draft, at, ['asked for the egress gateway', 'none was found'], { lookups })
+    tell(draft, at, ['egress gateway lookup', 'none was found'], { lookups })
     return end(
       drop(draft, at, 194, { sentence: 'an egress policy selects the pod and no node as its gateway', object, origin }),
     )
@@ -49,11 +49,11 @@ export function requestGateway(
     const named = [...new Set(all)]
     const which =
       named.length === 1 ? `the policy’s ${all.length} entries for ${named[0]}` : `the gateways ${listOf(named)}`
-    const sentence = `which of ${which} is the pod’s comes of a hash of its CiliumEndpoint’s uid; the first is followed`
+    const sentence = `which of ${which} the pod uses depends on a hash of its CiliumEndpoint’s uid; the first is followed`
     draft.doubts.push({ code: 'cilium.several-gateways', sentence })
   }
   if (net.nodeOfAddress(row.gatewayIp) === node.name) {
-    tell(draft, at, ['asked for the egress gateway', 'this node is the gateway: it leaves here'], { lookups })
+    tell(draft, at, ['egress gateway lookup', 'this node is the gateway: it leaves here'], { lookups })
     return undefined
   }
   const { device = '', hook, program = '' } = at
@@ -85,7 +85,9 @@ export function answerThroughGateway(draft: Draft, node: NodeTables, at: WalkPla
   const tunnel = tunnelTo(node, packet.destination)
   if (tunnel.to === undefined) {
     if (node.lxc(packet.destination).row !== undefined) return undefined
-    return end(unknown(draft, at, 'cilium.no-tunnel', `no row tells the node of ${printIp(packet.destination)}`))
+    return end(
+      unknown(draft, at, 'cilium.no-tunnel', `no ipcache entry gives the node of ${printIp(packet.destination)}`),
+    )
   }
   const { device = '', hook, program = '' } = at
   const identity = worldOf(node, packet.source)

@@ -50,7 +50,7 @@ type Peer = { readonly peer: string | undefined; readonly lookup: MapLookup }
 function withoutKey(draft: Draft, at: WalkPlace, { peer, lookup }: Peer): Ending | undefined {
   const isKnown = peer !== undefined && draft.net.cluster.ciliumNodes.has(peer)
   if (isKnown) {
-    const why = `the row of the destination has no key: the CiliumNode of ${peer} tells none`
+    const why = `the destination’s ipcache entry has no key: the CiliumNode of ${peer} has none`
     tell(draft, at, ['left it unencrypted', why], { lookups: [lookup] })
     return notEncrypted(draft, at)
   }
@@ -68,7 +68,7 @@ function isStrict({ net, packet }: Draft): boolean {
 function notEncrypted(draft: Draft, at: WalkPlace): Ending | undefined {
   const range = draft.net.path.strictRange
   if (range === undefined || !isStrict(draft)) return undefined
-  const sentence = `strict mode lets nothing between pods of ${printPrefix(range)} leave unencrypted, and the row of the destination has no key`
+  const sentence = `strict mode lets nothing between pods of ${printPrefix(range)} leave unencrypted, and the destination’s ipcache entry has no key`
   return drop(draft, at, 195, { sentence })
 }
 

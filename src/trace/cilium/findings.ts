@@ -4,22 +4,24 @@ import type { Finding, FindingTable } from '#base/finding'
 export const pathFindings = {
   'path.native-range': {
     severity: 'error',
-    meaning:
-      'Cilium routes natively and masquerades without the native range being set, with which the agent does not start.',
+    meaning: 'Cilium routes natively and masquerades without a native routing CIDR, so its agent does not start.',
   },
   'path.dsr-mode': {
     severity: 'error',
-    meaning:
-      'The way in which DSR carries a Service’s address does not go with the tunnel, so that the agent does not start.',
+    meaning: 'The DSR dispatch mode is incompatible with the tunnel protocol, so the Cilium agent does not start.',
   },
   'path.egress-masquerade': {
     severity: 'error',
-    meaning: 'Egress gateways are on without what they need, so that the agent does not start.',
+    meaning:
+      'The egress gateway needs BPF masquerading and kube-proxy replacement, or the Cilium agent does not start.',
   },
-  'path.state-unread': { severity: 'warning', meaning: 'Rows of a given state cannot be read; the others count.' },
+  'path.state-unread': {
+    severity: 'warning',
+    meaning: 'Some entries in a --state file could not be read and were skipped.',
+  },
   'path.state-node': {
     severity: 'warning',
-    meaning: 'A given state does not say whose node it is; the sender’s is taken.',
+    meaning: 'A --state file names no node, so the source’s node is assumed. Use --state NODE=FILE.',
   },
 } as const satisfies FindingTable
 

@@ -34,10 +34,10 @@ export function fromContainer(draft: Draft, node: NodeTables, endpoint: LocalEnd
   const at = podSide(node.name, endpoint, 'cil_from_container')
   const { packet } = draft
   if (!endpoint.ips.some(({ ip }) => isSameIp(ip, packet.source))) {
-    const sentence = `${printIp(packet.source)} is no address of ${endpointName(endpoint)}`
+    const sentence = `${printIp(packet.source)} is not an address of ${endpointName(endpoint)}`
     return end(drop(draft, at, 132, { sentence, ...endpointObject(endpoint) }))
   }
-  tell(draft, at, ['took the packet', `${sourceText(packet)} is the pod’s own address`], { point: 'from-endpoint' })
+  tell(draft, at, ['received the packet', `${sourceText(packet)} is the pod’s own address`], { point: 'from-endpoint' })
   const balanced = balance(draft, node, at, endpoint)
   if ('verdict' in balanced) return end(balanced)
   return track(draft, node, at, { endpoint, balanced })
@@ -52,7 +52,7 @@ function balance(draft: Draft, node: NodeTables, at: WalkPlace, endpoint: LocalE
   if (isIcmp(packet.protocol) || isBalancedAtSocket(draft, { title: endpoint.title, isHost: false })) return plain
   const { row, lookups } = findService(node, packet, true)
   if (row === undefined) {
-    tell(draft, at, ['looked for a Service', 'the destination is no Service’s frontend'], { lookups })
+    tell(draft, at, ['looked for a Service', 'the destination is not a Service frontend'], { lookups })
     return plain
   }
   tell(draft, at, ['found the Service', serviceText(row.type, row.slots.length)], { lookups })
@@ -72,7 +72,7 @@ function balance(draft: Draft, node: NodeTables, at: WalkPlace, endpoint: LocalE
   }
   const ports = draft.packet.protocol === 'SCTP' && backend.port !== draft.packet.port
   if (ports) {
-    const sentence = 'ports of SCTP are not rewritten: the target port of the Service must equal its port'
+    const sentence = 'SCTP ports are not rewritten: the target port of the Service must equal its port'
     return drop(draft, at, 154, { sentence, ...(row.source.object && { object: row.source.object }) })
   }
   const why = hasFlag(row, serviceFlags.localRedirect)
@@ -87,7 +87,7 @@ type Tracked = { readonly endpoint: LocalEndpoint; readonly balanced: Balanced }
 function track(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, balanced }: Tracked): Next {
   const state = stateOf(draft, node)
   const ct = lookUpCt(state, draft.packet, 'egress')
-  tell(draft, at, [`asked connection tracking: ${ct.result}`, ctSentence(ct)], { lookups: ct.lookups })
+  tell(draft, at, [`conntrack lookup: ${ct.result}`, ctSentence(ct)], { lookups: ct.lookups })
   if (ct.result === 'REPLY' || ct.result === 'RELATED') return answer(draft, node, at, { endpoint, ct })
   const { row: there, lookup } = node.ipcache(draft.packet.destination)
   const identity = there?.identity ?? worldOf(node, draft.packet.destination)
@@ -192,7 +192,7 @@ function route(
       at: { device, hook, program: 'cil_from_container' },
       to: tunnel.to,
       identity: endpoint.identity,
-      why: 'no endpoint of this node has the address, and its row names the node behind the tunnel',
+      why: 'no endpoint of this node has the address, and its ipcache entry names a tunnel endpoint',
       lookups: [local.lookup, ...tunnel.lookups],
     }
   }
@@ -216,7 +216,7 @@ type Local = { readonly endpoint: LocalEndpoint; readonly lookup: MapLookup; rea
 function toLocal(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, lookup, isHairpin }: Local): Next {
   const row = node.lxc(draft.packet.destination).row
   if (row === undefined || (row.flags & 3) !== 0) {
-    tell(draft, at, ['handed it to the host', 'the address is one of the node itself'], {
+    tell(draft, at, ['handed it to the host', 'the address belongs to this node'], {
       point: 'to-stack',
       lookups: [lookup],
     })
@@ -226,7 +226,7 @@ function toLocal(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, look
   if (target === undefined) {
     return end(drop(draft, at, 203, { sentence: `endpoint ${row.endpointId} has no policy program` }))
   }
-  tell(draft, at, ['delivers on this node', `the address is that of ${endpointName(target)}`], { lookups: [lookup] })
+  tell(draft, at, ['delivers on this node', `the address belongs to ${endpointName(target)}`], { lookups: [lookup] })
   return { kind: 'deliver', node, endpoint: target, identity: endpoint.identity, isHairpin }
 }
 

@@ -61,7 +61,7 @@ export function fromHost(draft: Draft, { node, identity, isProxy = false }: From
     : identity === identityNumbers.host
       ? 'the host’s mark means'
       : 'the packet carries'
-  tell(draft, at, ['took the packet', `${who} identity ${identity} (${draft.net.identityName(identity)})`], {
+  tell(draft, at, ['received the packet', `${who} identity ${identity} (${draft.net.identityName(identity)})`], {
     point: 'from-host',
   })
   const { destination } = draft.packet
@@ -70,14 +70,14 @@ export function fromHost(draft: Draft, { node, identity, isProxy = false }: From
   const endpoint =
     local.row === undefined ? undefined : node.maps.world.endpoints.find(({ id }) => id === local.row?.endpointId)
   if (endpoint !== undefined) {
-    tell(draft, at, ['delivers on this node', `the address is that of ${endpointName(endpoint)}`], {
+    tell(draft, at, ['delivers on this node', `the address belongs to ${endpointName(endpoint)}`], {
       lookups: [local.lookup],
     })
     return { kind: 'deliver', node, endpoint, identity, ...(isProxy && { isFromProxy: isOwnConnection(draft, node) }) }
   }
   const tunnel = tunnelTo(node, destination)
   if (draft.net.settings.isTunnel && tunnel.to !== undefined) {
-    const why = 'no endpoint of this node has the address, and its row names the node behind the tunnel'
+    const why = 'no endpoint of this node has the address, and its ipcache entry names a tunnel endpoint'
     const place = { device: 'cilium_host', hook: 'tc egress', program: 'cil_from_host' }
     return {
       kind: 'encapsulate',
@@ -90,7 +90,7 @@ export function fromHost(draft: Draft, { node, identity, isProxy = false }: From
     }
   }
   if (isOwnRange(node, destination)) {
-    const sentence = `${printIp(destination)} is in a pod range, and neither an endpoint nor a row of the ipcache has it`
+    const sentence = `${printIp(destination)} is in a pod range, and neither an endpoint nor an ipcache entry has it`
     tell(draft, at, ['looked for the address', 'no endpoint and no node behind a tunnel'], {
       lookups: [local.lookup, ...tunnel.lookups],
     })

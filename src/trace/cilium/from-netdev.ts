@@ -18,12 +18,12 @@ export function fromNetdev(draft: Draft, node: NodeTables): Next {
   const outer = draft.packet.wrappings.at(-1)
   if (outer?.kind === 'VXLAN' || outer?.kind === 'Geneve') {
     const port = printEndpoint(printIp(outer.destination), outer.port ?? 0)
-    const why = `UDP to ${port} is no Service’s and below 32768, so that no translation is looked for: the stack gives it to the tunnel`
+    const why = `UDP to ${port} is not a Service port and is below 32768, so reverse NAT is skipped: the stack gives it to the tunnel`
     tell(draft, at, ['handed it to the tunnel', why])
     return { kind: 'from-overlay', node }
   }
   if (draft.packet.dsr?.carrier === 'ipip') {
-    return end(unknown(draft, at, 'cilium.ipip', 'what takes the packet out of IPIP at the backend stands in no map'))
+    return end(unknown(draft, at, 'cilium.ipip', 'IPIP decapsulation at the backend is not described by any map'))
   }
   const first = firstPlace(draft, node, at)
   // The driver's program runs before the packet has an identity.
@@ -47,7 +47,7 @@ function identityFromWire(draft: Draft, node: NodeTables, at: WalkPlace): number
   const found = row?.identity ?? world
   const identity = found === identityNumbers.host ? world : found
   const why = `identity ${identity} (${draft.net.identityName(identity)}), by the source’s address`
-  tell(draft, at, ['took the packet', why], { lookups: [lookup], point: 'from-network' })
+  tell(draft, at, ['received the packet', why], { lookups: [lookup], point: 'from-network' })
   return identity
 }
 
@@ -78,13 +78,13 @@ function goOn(draft: Draft, node: NodeTables, { at, identity, isFromTunnel }: In
   const { destination } = draft.packet
   const { row, lookup } = node.lxc(destination)
   if (row !== undefined && (row.flags & 3) !== 0) {
-    tell(draft, at, ['handed it to the host', 'the address is one of the node itself'], { lookups: [lookup] })
+    tell(draft, at, ['handed it to the host', 'the address belongs to this node'], { lookups: [lookup] })
     return { kind: 'to-host', node, identity }
   }
   const endpoint = row === undefined ? undefined : node.maps.world.endpoints.find(({ id }) => id === row.endpointId)
   if (endpoint !== undefined) {
     const way = draft.net.path.isLegacyRouting ? ', by way of the host’s stack' : ''
-    tell(draft, at, ['delivers on this node', `the address is that of ${endpointName(endpoint)}${way}`], {
+    tell(draft, at, ['delivers on this node', `the address belongs to ${endpointName(endpoint)}${way}`], {
       lookups: [lookup],
     })
     return { kind: 'deliver', node, endpoint, identity, isFromTunnel }
@@ -99,7 +99,7 @@ function goOn(draft: Draft, node: NodeTables, { at, identity, isFromTunnel }: In
     })
     return { kind: 'from-host', node, identity }
   }
-  const sentence = `${destinationText(draft.packet)} is no address of ${node.name}: its routes decide, and no object tells them`
+  const sentence = `${destinationText(draft.packet)} is not an address of ${node.name}: its routes decide, and they are not in the input`
   return end(unknown(draft, at, 'cilium.routes', sentence))
 }
 
@@ -112,7 +112,7 @@ export function fromOverlay(draft: Draft, node: NodeTables): Next {
   const carried = outer?.identity
   if (carried === undefined) return end(drop(draft, at, 147, { sentence: 'the tunnel’s header carries no identity' }))
   if (carried === identityNumbers.host) {
-    const sentence = 'identity 1 (host) never travels in a tunnel: what claims it is not believed'
+    const sentence = 'identity 1 (host) never travels in a tunnel, so the packet is rejected'
     return end(drop(draft, at, 171, { sentence }))
   }
   const identity = believed(draft, node, at, carried)
@@ -127,8 +127,7 @@ export function fromOverlay(draft: Draft, node: NodeTables): Next {
   }
   if (isForGateway(draft, node)) {
     draft.packet = { ...draft.packet, mark: 0x500 }
-    const why =
-      'the destination is outside and the policy makes this node the gateway: fib lookup from the address it lends'
+    const why = 'the destination is outside and the policy makes this node the gateway: fib lookup from the egress IP'
     tell(draft, at, ['sends it out as the gateway', why], {
       lookups: [node.egress(draft.packet.source, draft.packet.destination).lookup],
     })
@@ -145,9 +144,9 @@ function believed(draft: Draft, node: NodeTables, at: WalkPlace, carried: number
   const name = draft.net.identityName(identity)
   const why =
     isReplaced && identity !== carried
-      ? `the header carries ${carried}, and the source’s row says ${identity} (${name})`
+      ? `the header carries ${carried}, and the source’s ipcache entry says ${identity} (${name})`
       : `the header carries identity ${identity} (${name})`
-  tell(draft, at, ['took it out of the tunnel', why], { lookups: isReplaced ? [lookup] : [], point: 'from-overlay' })
+  tell(draft, at, ['decapsulated it', why], { lookups: isReplaced ? [lookup] : [], point: 'from-overlay' })
   return identity
 }
 

@@ -21,14 +21,14 @@ export function reverseError(draft: Draft, node: NodeTables, at: WalkPlace): 'tr
   const { packet } = draft
   const { about } = packet
   if (about === undefined) {
-    const why = 'what it is about is not told (--about), and is taken to be no translated connection'
-    tell(draft, at, ['asked for reverse NAT', why])
+    const why = 'the quoted packet was not given (--about) and is assumed to belong to no translated connection'
+    tell(draft, at, ['reverse NAT lookup', why])
     return undefined
   }
   const { row, lookup } = lookUpNat(stateOf(draft, node), answerTo(about), 'IN')
   if (row === undefined) {
-    const why = `no mapping: ${innerText(about)}, which it is about, is no translated connection`
-    tell(draft, at, ['asked for reverse NAT', why], { lookups: [lookup] })
+    const why = `no mapping: ${innerText(about)}, the quoted packet, belongs to no translated connection`
+    tell(draft, at, ['reverse NAT lookup', why], { lookups: [lookup] })
     return undefined
   }
   const { version } = node.maps.settings.policy
@@ -45,7 +45,7 @@ export function reverseError(draft: Draft, node: NodeTables, at: WalkPlace): 'tr
   }
   const inside: WalkInner = { ...about, source: row.to.ip, sourcePort: row.to.port }
   const outer = rewriteDestination(packet, { ip: row.to.ip, port: packet.port }, rewritePlace(at))
-  const words = ['translated the error back', 'what it is about is a translated connection'] as const
+  const words = ['translated the error back', 'the quoted packet belongs to a translated connection'] as const
   const written = withInside({ packet, outer }, inside)
   const marked = at.hook === 'xdp' ? written.packet : { ...written.packet, mark: 0x300 }
   tellRewrite(draft, at, words, { packet: marked, changes: written.changes, lookups: [lookup] })
@@ -70,8 +70,8 @@ export function translateError(draft: Draft, node: NodeTables, at: WalkPlace): E
   if (found === undefined || about === undefined || row === undefined) {
     const what =
       about === undefined
-        ? 'what it is about is not told (--about), and is taken to be'
-        : `${innerText(about)}, which it is about, is`
+        ? 'the quoted packet was not given (--about) and is assumed to belong to'
+        : `${innerText(about)}, the quoted packet, belongs to`
     tell(draft, at, ['kept the source', `${what} no translated connection, and errors have no mapping of their own`], {
       lookups: lookupsOf(found),
     })

@@ -128,7 +128,7 @@ function translate(draft: Draft, node: NodeTables, at: WalkPlace, answer: Transl
   const { icmpType } = draft.packet
   if (icmpType === undefined || icmpType === 8 || icmpType === 128) return translateSource(draft, node, at, answer)
   if (icmpType !== 0 && ![129, 135, 136].includes(icmpType)) return translateError(draft, node, at)
-  tell(draft, at, ['kept the source', 'answers of echoes and messages between neighbours are not translated'])
+  tell(draft, at, ['kept the source', 'echo replies and neighbor discovery are not translated'])
   return undefined
 }
 
@@ -162,7 +162,7 @@ function masqueradeByKernel(draft: Draft, node: NodeTables): Next | undefined {
   if (isError(packet)) return errorByKernel(draft, node, at)
   const isAnswer = isReply(stateOf(draft, node), packet)
   if (!net.path.masquerades[family] || !isOwnPod || isNative || isNode || isAnswer || own === undefined) {
-    const why = isAnswer ? 'the kernel translates a connection’s first packet alone' : 'no rule of masquerading matches'
+    const why = isAnswer ? 'the kernel translates a connection’s first packet alone' : 'no masquerading rule matches'
     tell(draft, at, ['kept the source', why])
     return undefined
   }
@@ -178,7 +178,7 @@ function masqueradeByKernel(draft: Draft, node: NodeTables): Next | undefined {
     at,
     [
       'translated the source',
-      'enable-bpf-masquerade is off: Cilium’s rules of iptables masquerade; the port is kept where it is free',
+      'enable-bpf-masquerade is off: Cilium’s iptables rules masquerade; the port is kept where it is free',
     ],
     { packet: written.packet, changes },
   )
@@ -233,7 +233,7 @@ export function wire(draft: Draft, from: NodeTables | undefined): Next {
         draft,
         at,
         'cilium.routes',
-        `the routes of ${node.name} decide about ${printIp(destination)}, and no object tells them`,
+        `the routes of ${node.name} decide about ${printIp(destination)}, and they are not in the input`,
       ),
     )
   }

@@ -39,7 +39,7 @@ export function needsMasquerade(draft: Draft, node: NodeTables): Masquerade {
     const why = 'the source is the node’s own address: its port is reserved, so that no translation takes it'
     return { kind: 'snat', ip: own, needsCt: true, why, lookups: [local.lookup] }
   }
-  if (isEndpoint && isReply(stateOf(draft, node), packet)) return no('it is an endpoint’s answer', [local.lookup])
+  if (isEndpoint && isReply(stateOf(draft, node), packet)) return no('it is a reply from an endpoint', [local.lookup])
   const gateway = egressAddress(draft, node)
   if (gateway !== undefined) return gateway
   return byDestination(draft, node, {
@@ -110,7 +110,7 @@ function egressAddress({ packet, net }: Draft, node: NodeTables): Masquerade | u
   if (isUnspecified(row.egressIp)) {
     return { kind: 'no-address', why: 'the gateway does not have the address that the policy asks for', lookups }
   }
-  const why = `the egress gateway lends ${printIp(row.egressIp)}`
+  const why = `the egress IP is ${printIp(row.egressIp)}`
   return { kind: 'snat', ip: row.egressIp, needsCt: false, why, lookups }
 }
 
@@ -209,7 +209,7 @@ type Drawn = { readonly attempt: number; readonly kept: boolean; readonly port: 
 function whyPort({ attempt, kept, port, packet }: Drawn): string {
   if (attempt === 0 && kept) return `${isIcmp(packet.protocol) ? 'identifier' : 'port'} ${port} is kept`
   if (attempt === 0)
-    return `port ${packet.sourcePort} is below ${lowestPort}, so that one is drawn at random, for which ${port} stands here`
+    return `port ${packet.sourcePort} is below ${lowestPort}, so a random port is chosen, shown here as ${port}`
   const why = kept ? `port ${packet.sourcePort} is taken` : 'the first port that was drawn is taken'
   return `${why}: after ${attempt === 1 ? 'one more try' : `${attempt} more tries`}, the first at random, ${port} stands here for the port that is found`
 }

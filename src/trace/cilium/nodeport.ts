@@ -34,7 +34,7 @@ export function balanceAtNic(draft: Draft, node: NodeTables, at: WalkPlace): Bal
       const sentence = 'no Service has this port at the address'
       return next(drop(draft, at, 158, { sentence, ...blame(wild.row) }))
     }
-    tell(draft, at, ['looked for a Service', 'the destination is no Service’s frontend'], { lookups })
+    tell(draft, at, ['looked for a Service', 'the destination is not a Service frontend'], { lookups })
     return undefined
   }
   tell(draft, at, ['found the Service', serviceText(row.type, row.slots.length)], { lookups })
@@ -61,7 +61,7 @@ function checkRange(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceR
   const found = node.sourceRange(row, source)
   const isDeny = hasFlag(row, serviceFlags.quarantined)
   const isFine = (found.row !== undefined) !== isDeny
-  const what = found.row === undefined ? 'no source range holds the client' : 'a source range holds the client'
+  const what = found.row === undefined ? 'no source range contains the client' : 'a source range contains the client'
   tell(draft, at, ['checked the source ranges', `${what}${isDeny ? ', and ranges deny here' : ''}`], {
     lookups: [found.lookup],
   })
@@ -76,13 +76,13 @@ function forward(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceRow)
   const backend = selectBackend(draft, node, at, { service: row, place: 'nic' })
   if (backend === undefined) return next(noBackend(draft, at, row))
   if (!hasFlag(row, serviceFlags.routable)) {
-    const sentence = 'the frontend is for the inside of the cluster alone'
+    const sentence = 'the frontend is only for in-cluster clients'
     return next(drop(draft, at, 174, { sentence, ...blame(row) }))
   }
   if (draft.packet.protocol === 'SCTP' && backend.port !== draft.packet.port) {
     return next(
       drop(draft, at, 154, {
-        sentence: 'ports of SCTP are not rewritten: the target port must equal the port',
+        sentence: 'SCTP ports are not rewritten: the target port must equal the port',
         ...blame(row),
       }),
     )
@@ -226,7 +226,7 @@ export function recordDirect(draft: Draft, node: NodeTables, at: WalkPlace): boo
     nat,
   })
   const where = isAtLeast(node.maps.settings.policy.version, '1.18')
-    ? 'in the connection’s row'
+    ? 'in the conntrack entry'
     : `in ${natTable(dsr.ip.family)}`
   tell(draft, at, [
     'took the client’s destination',
@@ -253,7 +253,7 @@ export function reverseSource(draft: Draft, node: NodeTables, at: WalkPlace): Ne
     tell(
       draft,
       place,
-      ['asked for reverse NAT', 'no mapping: it answers no translated connection, and goes on as it is'],
+      ['reverse NAT lookup', 'no mapping: it answers no translated connection, and goes on as it is'],
       { lookups: [lookup] },
     )
     return undefined
@@ -263,7 +263,7 @@ export function reverseSource(draft: Draft, node: NodeTables, at: WalkPlace): Ne
   const why = isOwn
     ? 'it answers a connection of the node itself: nothing changes'
     : 'it answers a translated connection'
-  tellRewrite(draft, place, [isOwn ? 'asked for reverse NAT' : 'translated the destination back', why], {
+  tellRewrite(draft, place, [isOwn ? 'reverse NAT lookup' : 'translated the destination back', why], {
     packet: isOwn || at.hook === 'xdp' ? written.packet : { ...written.packet, mark: 0x300 },
     changes: written.changes,
     lookups: [lookup],

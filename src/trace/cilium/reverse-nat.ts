@@ -18,7 +18,7 @@ export function reverseFromBackend(draft: Draft, node: NodeTables, at: WalkPlace
     value: (row.flags & ctFlags.dsr) !== 0 ? 'DSR' : `NodePort RevNAT=${row.revNat}`,
   }
   if ((row.flags & ctFlags.dsr) !== 0 && row.nat !== undefined) {
-    const told = isAtLeast(node.maps.settings.policy.version, '1.18') ? 'the connection’s row' : 'the SNAT row'
+    const told = isAtLeast(node.maps.settings.policy.version, '1.18') ? 'the conntrack entry' : 'the SNAT entry'
     const why = `${told} keeps what the client sent to: ${printEndpoint(printIp(row.nat.ip), row.nat.port)}`
     tellRewrite(draft, at, ['restored the frontend', why], {
       ...rewriteSource(draft.packet, row.nat, rewritePlace(at)),
@@ -47,7 +47,7 @@ export function reverseByNumber(
   // Errors have addresses alone, and what they carry inside is left as the backend saw it.
   const to = isIcmp(draft.packet.protocol) ? { ip: row.ip, port: draft.packet.sourcePort } : row
   const written = rewriteSource(draft.packet, to, rewritePlace(at))
-  tellRewrite(draft, at, ['restored the frontend', 'the client gets its answer from where it sent to'], {
+  tellRewrite(draft, at, ['restored the frontend', 'the reply must come from the address that the client called'], {
     ...written,
     lookups: [...lookups, lookup],
   })

@@ -47,7 +47,7 @@ export function backendAddress({ ip, port }: BackendRow): string {
 function knownBackend(draft: Draft, node: NodeTables, at: WalkPlace, service: ServiceRow): BackendRow | undefined {
   const { row, lookup } = lookUpService(stateOf(draft, node), draft.packet)
   if (row === undefined) {
-    tell(draft, at, ['looked for the connection', 'its Service does not know it: NEW'], { lookups: [lookup] })
+    tell(draft, at, ['looked for the connection', 'no Service conntrack entry: NEW'], { lookups: [lookup] })
     return undefined
   }
   const backend = node.backend(row.backendId ?? 0, service.ip)
@@ -57,7 +57,7 @@ function knownBackend(draft: Draft, node: NodeTables, at: WalkPlace, service: Se
     tell(draft, at, ['looked for the connection', why], { lookups })
     return undefined
   }
-  const state = backend.row.state === 'active' ? '' : ', though that one ends'
+  const state = backend.row.state === 'active' ? '' : ', which is terminating'
   tell(draft, at, ['kept the backend', `ESTABLISHED: the connection stays with its backend${state}`], { lookups })
   return backend.row
 }
@@ -91,7 +91,7 @@ function affineBackend(
   const why =
     member === undefined
       ? `backend ${row.backendId} is no longer one of the Service: another one is chosen`
-      : `the client stays with its backend (within ${seconds} s of its last packet, as is taken here)`
+      : `the client stays with its backend (within ${seconds} s of its last packet, as assumed here)`
   tell(draft, at, [member === undefined ? 'looked for the client' : 'kept the client’s backend', why], {
     lookups: [{ map, key, value }, match],
   })
@@ -109,7 +109,7 @@ function chooseByMaglev(draft: Draft, node: NodeTables, at: WalkPlace, service: 
   const { name } = lbLayout('maglev', service.ip.family, node.maps.settings)
   const found = node.maglev(service)
   if (found === undefined) {
-    tell(draft, at, ['asked Maglev', 'the Service has no table'], {
+    tell(draft, at, ['Maglev lookup', 'the Service has no table'], {
       lookups: [{ map: name, key: String(service.revNat) }],
     })
     return undefined
@@ -140,7 +140,7 @@ function chooseAtRandom(draft: Draft, node: NodeTables, at: WalkPlace, service: 
   const chosen = slots.find(isAsked) ?? slots[0]
   if (chosen === undefined) return undefined
   for (const slot of slots) draft.targets.push({ address: backendAddress(slot), share: 1 / slots.length })
-  const which = isAsked(chosen) ? 'the one that is asked for is followed' : 'the first is followed'
+  const which = isAsked(chosen) ? 'the one given with --backend is followed' : 'the first is followed'
   const why =
     slots.length === 1
       ? 'it is the only backend'
@@ -188,6 +188,6 @@ export function noBackend(draft: Draft, at: WalkPlace, { source }: ServiceRow): 
     return drop(draft, at, 158, { sentence: 'the Service has no backend for it', ...blame })
   }
   const sentence =
-    'the Service has no backend for it; the sender is told so by ICMP (service-no-backend-response=reject)'
+    'the Service has no backend for it; the sender gets an ICMP error (service-no-backend-response=reject)'
   return reject(draft, at, 158, { sentence, ...blame })
 }

@@ -16,7 +16,7 @@ export function atSocket(draft: Draft, node: NodeTables, owner: SocketOwner): En
   const at = socketPlace(draft, node, owner)
   const { row, lookups } = findAtSocket(net, node, { packet, isHost: owner.isHost })
   if (row === undefined) {
-    tell(draft, at, ['looked for a Service', 'the destination is no Service’s frontend'], { lookups })
+    tell(draft, at, ['looked for a Service', 'the destination is not a Service frontend'], { lookups })
     return undefined
   }
   if (isSkippedAtSocket(node, row, packet)) {

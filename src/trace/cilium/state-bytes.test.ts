@@ -1,4 +1,4 @@
-/** Connections and translations as bytes: cases M20 to M22 of the sheet, and dumps of bpftool. */
+/** Connections and translations as bytes, and dumps of bpftool. */
 import { expect, test } from 'vitest'
 import { hex } from '../../../test/cilium/ask-maps'
 import { askedIp, preparePath } from '../../../test/cilium/ask-path'

@@ -290,11 +290,11 @@ export function ctSentence({ result }: CtAnswer): string {
     case 'NEW':
       return 'neither direction of the connection is known'
     case 'ESTABLISHED':
-      return 'the connection is known; policy is asked all the same, so that a change cuts it'
+      return 'the connection is known; policy still applies, so a policy change can end it'
     case 'REPLY':
-      return 'it answers a known connection: policy is not asked'
+      return 'it is a reply on a known connection: policy is skipped'
     case 'RELATED':
-      return 'it is an error about a known connection: policy is not asked'
+      return 'it is an error about a known connection: policy is skipped'
     default:
       return result satisfies never
   }

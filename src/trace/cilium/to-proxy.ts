@@ -32,7 +32,7 @@ export function redirectToProxy(
     hook: 'user space',
     program: parser === 'dns' ? 'DNS proxy' : 'Envoy',
   }
-  tell(draft, proxy, ['judged the request', `rules of ${parser} decide request by request; what they allow goes on`], {
+  tell(draft, proxy, ['checked the request', `rules of ${parser} decide request by request; what they allow goes on`], {
     point: 'from-proxy',
   })
   draft.doubts.push({
@@ -44,11 +44,11 @@ export function redirectToProxy(
 /** An answer to what the proxy sent on is the proxy's, which writes it to its own client. */
 export function answerThroughProxy(draft: Draft, node: NodeTables, at: WalkPlace, flags: number): void {
   if ((flags & ctFlags.proxyRedirect) === 0) return
-  tell(draft, at, ['redirected to the proxy', 'the connection’s row says that it goes through the proxy'], {
+  tell(draft, at, ['redirected to the proxy', 'the conntrack entry says that it goes through the proxy'], {
     point: 'to-proxy',
   })
   const proxy = { node: node.name, device: 'proxy', hook: 'user space' }
-  tell(draft, proxy, ['passed the answer on', 'the proxy answers its own client, from the address that was asked'], {
+  tell(draft, proxy, ['forwarded the reply', 'the proxy answers its own client, from the address that was asked'], {
     point: 'from-proxy',
   })
 }

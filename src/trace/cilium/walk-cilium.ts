@@ -130,7 +130,7 @@ function start(draft: Draft): Next {
   const { source } = question
   const { destination } = draft.packet
   if (isMulticast(destination) || isBroadcast(destination)) {
-    const sentence = `${printIp(destination)} is for many receivers: where its copies go is in no map`
+    const sentence = `${printIp(destination)} is a multicast or broadcast address: where its copies go is in no map`
     return end(unknown(draft, { hook: 'routing' }, 'cilium.many-receivers', sentence))
   }
   const isOnHost = source.pod === undefined || source.pod.hostNetwork
@@ -174,7 +174,7 @@ function enter(draft: Draft): Next {
         ? `which ${printIp(question.destination.ip)} is routed to`
         : local !== undefined
           ? 'where an endpoint is, as its traffic stays local and the load balancer asks for the health of nodes; name another one with --node'
-          : 'the first by name, as nothing tells where the network brings the address; name another one with --node'
+          : 'the first node by name, because the input does not show where the address is routed; name another one with --node'
   tell(draft, { hook: 'wire' }, [`comes in at ${node.name}`, why])
   return { kind: 'from-netdev', node }
 }
@@ -184,7 +184,7 @@ function run(draft: Draft, first: Next): Ending {
   while (next.kind !== 'end') {
     draft.hops++
     if (draft.hops > mostHops) {
-      return unknown(draft, { hook: 'routing' }, 'cilium.loop', 'the packet goes around in a circle')
+      return unknown(draft, { hook: 'routing' }, 'cilium.loop', 'the packet is in a routing loop')
     }
     next = runOne(draft, next)
   }
@@ -235,7 +235,7 @@ function answerFrom(draft: Draft, stop: Exclude<Stop, { readonly kind: 'nowhere'
       const at = { hook: 'wire' }
       tell(draft, at, ['answered', 'outside, to an address that no node of the input has'])
       return end(
-        arrive(draft, 'cilium.left', `the answer goes to ${printIp(draft.packet.destination)}`, { kind: 'outside' }),
+        arrive(draft, 'cilium.left', `the reply goes to ${printIp(draft.packet.destination)}`, { kind: 'outside' }),
       )
     }
     tell(draft, { hook: 'wire' }, [`comes in at ${node.name}`, `which has ${printIp(draft.packet.destination)}`])

@@ -1,4 +1,4 @@
-/** Egress gateways: the packets of cases E1 to E10 of the sheet, and encryption and proxies on the way. */
+/** Egress gateways, and encryption and proxies on the way. */
 import { expect, test } from 'vitest'
 import { egressPolicy } from '../../../test/cilium/ask-maps'
 import { nativeConfig, pathWorld, preparePath } from '../../../test/cilium/ask-path'
@@ -31,7 +31,7 @@ test('E1: the tunnel is taken with native routing, too', () => {
 test('E2: an excluded destination leaves with the node’s address', () => {
   const found = preparePath([egressPolicy()]).walk('A', '10.1.2.3:443')
   expect(found.end).toBe('192.168.1.10:43210 → 10.1.2.3:443')
-  expect(found.said('the policy excludes the range')).toBeDefined()
+  expect(found.said('the policy excludes this CIDR')).toBeDefined()
 })
 
 test('E3: what is inside the cluster never goes to the gateway', () => {

@@ -74,7 +74,7 @@ test('an error of a pod about what nobody translated keeps its source, with and 
   const about = { ...answered, port: 40000 }
   expect(send('A', '8.8.8.8', { icmpType: 3, about }).end).toBe('10.244.1.10 → 8.8.8.8')
   const untold = send('A', '8.8.8.8', { icmpType: 3 })
-  expect([untold.end, untold.said('is not told (--about)')]).toEqual(['10.244.1.10 → 8.8.8.8', expect.anything()])
+  expect([untold.end, untold.said('was not given (--about)')]).toEqual(['10.244.1.10 → 8.8.8.8', expect.anything()])
 })
 
 test('an echo inside is found by its identifier, on both ways', () => {
@@ -135,7 +135,7 @@ test('what a backend of another node says of a translated node port goes back to
   const about = { ...inside, destination: askedIp(target.split(':')[0] ?? ''), port: 8080 }
   const error = { protocol: 'ICMP', icmpType: 3, icmpCode: 3, about, isReplyWanted: false } as const
   const found = walk('C', address, error, state)
-  expect(found.said('what it is about is a translated connection')).toBeDefined()
+  expect(found.said('the quoted packet belongs to a translated connection')).toBeDefined()
   expect(found.walk.request.steps.at(-1)?.packet.destination).toBe('198.51.100.7')
 })
 
@@ -161,7 +161,7 @@ test('to a client outside a pod’s error goes as the pod’s own, as its answer
   const error = { protocol: 'ICMP', icmpType: 3, icmpCode: 3, about, isReplyWanted: false } as const
   const found = walk('B', '198.51.100.7', error, state)
   expect([found.fate, found.end]).toEqual(['allowed', '10.244.1.20 → 198.51.100.7'])
-  expect(found.said('it is an endpoint’s answer')).toBeDefined()
+  expect(found.said('it is a reply from an endpoint')).toBeDefined()
 })
 
 test('fragmentation needed passes before any entry is looked up, and other codes of type 3 do not', () => {

@@ -1,4 +1,4 @@
-/** Walks beside the sheet's cases: IPv6, settings that change the way, hosts, errors of ICMP, and what is not known. */
+/** Less common paths: IPv6, settings that change the way, hosts, errors of ICMP, and what is not known. */
 import { expect, test } from 'vitest'
 import { service } from '../../../test/cilium/ask-maps'
 import { nativeConfig, pathWorld, preparePath } from '../../../test/cilium/ask-path'
@@ -154,7 +154,7 @@ test('a connection that closes begins anew', () => {
   preparePath([]).walk('A', 'B:8080', {}, state)
   const { ct } = state.of('node-a')
   for (const [key, row] of ct) ct.set(key, { ...row, flags: row.flags | 3 })
-  expect(preparePath([]).walk('A', 'B:8080', {}, state).said('asked connection tracking: NEW')).toBeDefined()
+  expect(preparePath([]).walk('A', 'B:8080', {}, state).said('conntrack lookup: NEW')).toBeDefined()
 })
 
 test('P19: an error of ICMP about a known connection passes as RELATED, and frag-needed always', () => {
@@ -366,7 +366,7 @@ test('what the proxy sends on at egress is judged at the other end, and the answ
     expect([found.fate, found.back], target).toEqual(['allowed', 'allowed'])
     expect(found.points.slice(0, 3), target).toEqual(['from-endpoint', 'to-proxy', 'from-proxy'])
     expect(
-      found.walk.reply?.steps.some(({ did }) => did === 'passed the answer on'),
+      found.walk.reply?.steps.some(({ did }) => did === 'forwarded the reply'),
       target,
     ).toBe(true)
   }

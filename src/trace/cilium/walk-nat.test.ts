@@ -1,4 +1,4 @@
-/** Masquerading and reverse NAT: cases N1 to N10 of the sheet. */
+/** Masquerading and reverse NAT. */
 import { expect, test } from 'vitest'
 import { egressPolicy } from '../../../test/cilium/ask-maps'
 import { askedIp, nativeConfig, preparePath } from '../../../test/cilium/ask-path'
@@ -18,7 +18,7 @@ test('N1: a port below the range is drawn anew, and one that is taken is tried a
   const low = preparePath([]).walk('A', '8.8.8.8:443', { sourcePort: 20000 })
   const drawn = Number(/192\.168\.1\.10:(\d+) →/.exec(low.end)?.[1])
   expect(drawn).toBeGreaterThanOrEqual(32768)
-  expect(low.said('is drawn at random')).toBeDefined()
+  expect(low.said('a random port is chosen')).toBeDefined()
   expect(low.backEnd).toBe('8.8.8.8:443 → 10.244.1.10:20000')
 })
 
@@ -83,7 +83,7 @@ test('N6: link-local destinations keep it unless the agent masks them', () => {
 test('N7: an answer to the outside keeps the pod’s address', () => {
   const { back, backEnd, said } = preparePath([], { config: nativeConfig }).walk('198.51.100.7', 'B:8080')
   expect([back, backEnd]).toEqual(['allowed', '10.244.1.20:8080 → 198.51.100.7:43210'])
-  expect(said('it is an endpoint’s answer')).toBeDefined()
+  expect(said('it is a reply from an endpoint')).toBeDefined()
 })
 
 test('N8: once all ports towards one server are taken, connections are dropped with 167', () => {
@@ -180,13 +180,13 @@ test('an error about the node’s own packets is the node’s', () => {
   walk('A', '8.8.8.8:443', { sourcePort: 34567 }, state)
   const error = { protocol: 'ICMP', icmpType: 3, isReplyWanted: false } as const
   const own = walk('203.0.113.1', '192.168.1.10', { ...error, about: { ...aboutA, sourcePort: 40000 } }, state)
-  expect([own.fate, own.points.at(-1), own.said('is no translated connection')]).toEqual([
+  expect([own.fate, own.points.at(-1), own.said('belongs to no translated connection')]).toEqual([
     'allowed',
     'to-host',
     expect.stringContaining('TCP 192.168.1.10:40000 → 8.8.8.8:443'),
   ])
   const untold = walk('203.0.113.1', '192.168.1.10', error, state)
-  expect([untold.points.at(-1), untold.said('is not told (--about)')]).toEqual(['to-host', expect.anything()])
+  expect([untold.points.at(-1), untold.said('was not given (--about)')]).toEqual(['to-host', expect.anything()])
 })
 
 test('through an egress gateway the error goes back to the pod’s node', () => {

@@ -59,7 +59,7 @@ test('S4: to a port that the ClusterIP does not have a packet goes on, and nobod
   const found = preparePath([server]).walk('A', '10.96.0.50:81').walk.request.verdict
   expect(found.kind).toBe('allowed')
   expect(found.because.map(({ sentence }) => sentence)).toContain(
-    '10.96.0.50 is an address of Service business/server, which has no port 81/TCP: nobody is known to answer there',
+    '10.96.0.50 is an address of Service business/server, which has no port 81/TCP: no reply is expected',
   )
 })
 

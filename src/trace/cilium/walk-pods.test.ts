@@ -1,4 +1,4 @@
-/** Pods to pods and nodes: cases D1 to D8 of the sheet. */
+/** Pods to pods and nodes. */
 import { expect, test } from 'vitest'
 import { askedIp, nativeConfig, pathWorld, preparePath } from '../../../test/cilium/ask-path'
 import { cnp } from '../../../test/policy/ask-cilium'
@@ -119,7 +119,7 @@ test('D8: an address of the node’s own range that nobody has leaves the pod an
   const { fate, walk, points } = preparePath([]).walk('A', '10.244.1.99:8080')
   expect(fate).toBe('151')
   expect(points).toEqual(['from-endpoint', 'from-host'])
-  expect(walk.request.steps.find(({ did }) => did === 'asked egress policy: allowed')).toBeDefined()
+  expect(walk.request.steps.find(({ did }) => did === 'checked egress policy: allowed')).toBeDefined()
 })
 
 test('a node reaches its own pods from its router’s address as the host, and others’ as remote-node', () => {

@@ -1,4 +1,4 @@
-/** Services: cases S1 to S17 of the sheet. */
+/** Services. */
 import { expect, test } from 'vitest'
 import { service } from '../../../test/cilium/ask-maps'
 import { nativeConfig, pathWorld, preparePath } from '../../../test/cilium/ask-path'
@@ -175,7 +175,7 @@ test('S9: a connection stays with its backend while that one ends, and new ones 
   const later = preparePath([server, endingB], { world: without('b') })
   const kept = later.walk('A', '10.96.0.50:80', {}, state)
   expect(kept.end).toBe('10.244.1.10:43210 → 10.244.1.20:8080')
-  expect(kept.said('though that one ends')).toBeDefined()
+  expect(kept.said('which is terminating')).toBeDefined()
   expect(later.walk('A', '10.96.0.50:80', {}).end).toBe('10.244.1.10:43210 → 10.244.2.30:8080')
 })
 

@@ -29,7 +29,7 @@ export function withoutFrontend(draft: Draft, ending: Ending): Ending {
   }
   if (stop.kind === 'host' || hasPort) return ending
   const lacks = isIcmp(protocol) ? 'which answers no ping' : `which has no port ${port}/${protocol}`
-  const sentence = `${ip} is an address of Service ${name}, ${lacks}: nobody is known to answer there`
+  const sentence = `${ip} is an address of Service ${name}, ${lacks}: no reply is expected`
   const { namespace } = service.meta
   const object = { kind: 'Service', namespace, name: service.meta.name }
   const [first, ...rest] = verdict.because

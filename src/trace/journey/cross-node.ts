@@ -144,5 +144,5 @@ function newSource(
   if (first !== undefined) return { source: first, note: `the first address of ${sourceNat.to}` }
   const own = nodeAddress(world.setting.cluster.nodes.get(node), sent.source.family)
   if (own === undefined) return { source: sent.source, note: 'the node’s own address is not in the input' }
-  return { source: own, note: 'the address of the interface that it leaves by is taken to be the node’s own' }
+  return { source: own, note: 'the output interface is assumed to have the node’s IP' }
 }

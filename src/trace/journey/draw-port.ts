@@ -27,7 +27,7 @@ export function drawPort(
   for (let attempt = 0; attempt < tries; attempt++) {
     const port = least + ((start + attempt) % count)
     if (isFree(input, { ...after, sourcePort: port })) {
-      const why = isRandom ? 'a random port, here' : 'another connection holds its port, so that it gets'
+      const why = isRandom ? 'a random port, here' : 'another connection uses its port, so it gets'
       return { port, note: `${why} ${port}` }
     }
   }

@@ -5,23 +5,23 @@ export const journeyFindings = {
   'path.assumed-masquerade': {
     severity: 'info',
     meaning:
-      'A pod’s packet leaves the cluster, and that its source is translated there is assumed of the network plugin.',
+      'The network plugin is assumed to masquerade pod traffic that leaves the cluster. Pass the node’s real rules with --ruleset.',
   },
   'path.backend-unmet': {
     severity: 'warning',
-    meaning: 'The backend that was asked for is none that the packet could go to; another one, or none, was followed.',
+    meaning: 'The packet cannot reach the backend given with --backend. Choose one of the listed backends.',
   },
   'path.cilium-policies': {
     severity: 'warning',
-    meaning: 'The input has policies of Cilium’s, which a walk between kube-proxy nodes does not ask.',
+    meaning: 'The input has Cilium policies, which --semantics k8s ignores.',
   },
   'path.node-without-object': {
     severity: 'warning',
-    meaning: 'A packet passes a node that the input has no Node object of: its addresses are not known.',
+    meaning: 'The packet crosses a node that has no Node object in the input, so its addresses are unknown.',
   },
   'path.state-bad-line': {
     severity: 'warning',
-    meaning: 'A line of the state that was given is no tracked connection; it is left out.',
+    meaning: 'A line in the --state file is not a conntrack entry and was skipped.',
   },
 } as const satisfies FindingTable
 

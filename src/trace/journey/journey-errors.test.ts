@@ -50,7 +50,7 @@ test.each(['iptables', 'nftables'] as const)(
     expect(after).toEqual(before)
     const changed = request.steps.flatMap(({ changes = [] }) => changes.map(({ field }) => field))
     expect(changed).toEqual(['source', 'destination inside'])
-    expect(request.steps.at(-1)?.because).toBe('policies let errors about a connection through')
+    expect(request.steps.at(-1)?.because).toBe('policies always allow related ICMP errors')
   },
 )
 
@@ -78,7 +78,7 @@ test.each([
     expect.stringContaining('--ctstate INVALID -j DROP'),
   ])
   expect(after.filter(({ isNew }) => isNew)).toEqual([])
-  expect(request.steps.find(({ at }) => at.hook === 'PREROUTING')?.because).toContain('INVALID to the rules')
+  expect(request.steps.find(({ at }) => at.hook === 'PREROUTING')?.because).toContain('its state is INVALID')
   const other = ask('192.168.1.254', '10.244.1.10', about, 'nftables')
   expect([other.request.verdict.kind, other.after.filter(({ isNew }) => isNew)]).toEqual(['allowed', []])
 })

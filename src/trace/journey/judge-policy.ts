@@ -31,7 +31,7 @@ export function judgePolicy({ policies }: JourneyWorld, ask: PolicyAsk): PolicyS
   })
   const own = answer[direction]
   const [because] = own.because
-  const words = { allowed: 'let through', denied: 'dropped', unknown: 'not known' }
+  const words = { allowed: 'allowed', denied: 'dropped', unknown: 'unknown' }
   const step: WalkStep = {
     at: { node, device, hook: `policy ${direction}` },
     did: words[own.decision],
@@ -48,7 +48,7 @@ function verdictOf({ decision, because }: DirectionAnswer, { direction, device }
   const where = direction === 'egress' ? `on its way out of ${device}` : `on its way into ${device}`
   const [first, ...rest] = because
   const kind = decision === 'unknown' ? 'unknown' : 'denied'
-  const head = judged(kind, `path.policy-${decision}`, `a policy stops it ${where}: ${first.sentence}`)
+  const head = judged(kind, `path.policy-${decision}`, `a policy denies it ${where}: ${first.sentence}`)
   if (kind === 'unknown') return { kind, because: [first, ...rest] }
   const [reason] = head.because
   return {

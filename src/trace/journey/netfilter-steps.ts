@@ -115,7 +115,7 @@ function changesOf(before: Flight, after: Flight): readonly HeaderChange[] {
 }
 
 function stopped({ kind, verdict }: Crossing): { readonly did: string; readonly because: string } {
-  const words = { dropped: 'dropped', rejected: 'rejected', unknown: 'not known', delivered: '' }
+  const words = { dropped: 'dropped', rejected: 'rejected', unknown: 'unknown', delivered: '' }
   return { did: words[kind], because: verdict().because[0].sentence }
 }
 
@@ -129,19 +129,18 @@ function passed(
   const [change] = changes
   const { tracked } = crossing
   if (change === undefined && tracked === undefined && changesDestination(hops[0]?.at.hook ?? '') && isError(before)) {
-    return { did: 'let through', because: 'it is about no connection that this node tracks: INVALID to the rules' }
+    return { did: 'allowed', because: 'it relates to no tracked connection, so its state is INVALID' }
   }
-  if (change === undefined) return { did: 'let through', because: 'no rule of this hook stops or changes it' }
+  if (change === undefined) return { did: 'allowed', because: 'no rule at this hook drops or changes it' }
   if (tracked !== undefined) {
     if (tracked.isRelated === true) {
-      const because =
-        'it is about a connection that this node tracks, and is translated as an answer to what it carries'
+      const because = 'it relates to a tracked connection and is translated like a reply'
       return { did: `${change.field} becomes ${change.after}`, because }
     }
-    const what = tracked.isReply ? 'it answers a connection that this node tracks' : 'this node tracks the connection'
+    const what = tracked.isReply ? 'it is a reply on a tracked connection' : 'this node tracks the connection'
     return {
       did: `${change.field} becomes ${change.after}`,
-      because: `${what}, and translates each of its packets alike`,
+      because: `${what}, so the existing NAT applies`,
     }
   }
   const because = change.field === 'destination' ? whyDestination(told, hops) : whySource(crossing, hops)

@@ -46,12 +46,7 @@ const mostNodes = 8
 
 export function walkFlight(walk: FlightWalk, standing: Standing): readonly Fate[] {
   if (standing.crossed >= mostNodes) {
-    return [
-      stop(
-        standing,
-        judged('dropped', 'path.loop', 'nodes send it to each other in a circle until its TTL is used up'),
-      ),
-    ]
+    return [stop(standing, judged('dropped', 'path.loop', 'it loops between nodes until its TTL expires'))]
   }
   const { world, state, remembered } = walk
   const { node, way, flight } = standing
@@ -210,7 +205,7 @@ function routeTold(
     case 'pod': {
       const name = keyOf(place.pod.meta)
       if (place.node === undefined)
-        return { did: 'not known', because: `${name} has ${ip}, and the input does not tell its node` }
+        return { did: 'unknown', because: `${name} has ${ip}, and the input does not show its node` }
       if (place.node === node) return { did: `to the pod’s interface`, because: `${name} of this node has ${ip}` }
       return { did: `to ${via(place.node)}`, because: `${name} has ${ip} and runs there` }
     }
@@ -225,7 +220,7 @@ function routeTold(
     case 'service':
       return { did: 'out by the default route', because: `${ip} is a Service’s address, and on no interface` }
     case 'outside':
-      return { did: 'out by the default route', because: `${ip} is no address of the cluster` }
+      return { did: 'out by the default route', because: `${ip} is outside the cluster` }
     default:
       return place satisfies never
   }
@@ -246,7 +241,7 @@ function leaveNode(walk: FlightWalk, leaving: Leaving): readonly Fate[] {
   switch (place.kind) {
     case 'pod':
       if (place.node === undefined) {
-        const sentence = `the input does not tell the node of ${keyOf(place.pod.meta)}, which has ${ip}`
+        const sentence = `the input does not show the node of ${keyOf(place.pod.meta)}, which has ${ip}`
         return [stop(standing, judged('unknown', 'path.unknown-node', sentence))]
       }
       return place.node === node ? [intoPod(walk.world, leaving, place.pod)] : toPeer(walk, leaving, place.node)
@@ -261,7 +256,7 @@ function leaveNode(walk: FlightWalk, leaving: Leaving): readonly Fate[] {
           judged(
             'dropped',
             'path.no-holder',
-            `no pod of the input has ${ip}, which is in the pod range ${place.range} of node ${node}: nobody answers, and the node tells that the host is unreachable`,
+            `no pod of the input has ${ip}, which is in the pod range ${place.range} of node ${node}: the node replies with host unreachable`,
           ),
         ),
       ]
@@ -309,7 +304,7 @@ function intoPod(world: JourneyWorld, { standing, after, isReplyTracked, mark }:
     point: 'to-endpoint',
     did: 'delivered',
     because: isReplyTracked
-      ? `policies let ${isError(after) ? 'errors about' : 'the answers of'} a connection through`
+      ? `policies always allow ${isError(after) ? 'related ICMP errors' : 'replies'}`
       : `${device} has ${printIp(after.destination)}`,
     packet: walkPacket(after),
     object: { kind: 'Pod', namespace: pod.meta.namespace, name: pod.meta.name },
@@ -332,12 +327,12 @@ function lostAtService(standing: Standing, place: Extract<Place, { kind: 'servic
   const name = keyOf(place.service.meta)
   const object = { kind: 'Service', namespace: place.service.meta.namespace, name: place.service.meta.name }
   if (place.isClusterIp) {
-    const sentence = `no rule takes it, and ${ip}, the ClusterIP of ${name}, is on no interface: nothing answers, and the client times out`
+    const sentence = `no rule matches it, and ${ip}, the ClusterIP of ${name}, is on no interface: nothing answers, and the client times out`
     return stop(standing, judged('dropped', 'path.no-rule', sentence, { object }))
   }
   const sentence = place.isProxied
     ? `${ip} of Service ${name} is served by its load balancer (ipMode Proxy), to which it goes; what that does is not in the input`
-    : `no rule takes it: it leaves the cluster for ${ip} of Service ${name}, and what is there is not in the input`
+    : `no rule matches it: it leaves the cluster for ${ip} of Service ${name}, and what is there is not in the input`
   return stop(standing, judged('unknown', 'path.beyond-cluster', sentence, { object }))
 }
 
@@ -373,12 +368,12 @@ function assumedMasquerade(world: JourneyWorld, standing: Standing, after: Fligh
   const sent = { ...after, source: own }
   const by =
     world.unmasked === undefined
-      ? 'assumed of the network plugin, whose rules are not in the input (give them with --ruleset NODE=FILE)'
+      ? 'assumed to be done by the network plugin, whose rules are not in the input (give them with --ruleset NODE=FILE)'
       : 'ip-masq-agent does so for all but its nonMasqueradeCIDRs'
   const step: WalkStep = {
     at: { node, hook: 'POSTROUTING' },
     did: `source becomes ${sourceText(sent)}`,
-    because: `the world outside knows no pod: ${by}`,
+    because: `masquerading for an external destination: ${by}`,
     packet: walkPacket(sent),
     changes: [{ field: 'source', before: sourceText(after), after: sourceText(sent), by: 'conntrack' }],
   }

@@ -16,8 +16,8 @@ describe.each(['iptables', 'nftables'] as const)('%s mode', (datapath) => {
     expect(steps(walked.request).filter((one) => !/(?:ROUTING|FORWARD):/.test(one))).toEqual([
       'n1 shop/a pod: sent',
       'n1 routing: to the pod’s interface',
-      'n1 shop/a policy egress: let through',
-      'n1 shop/b policy ingress: let through',
+      'n1 shop/a policy egress: allowed',
+      'n1 shop/b policy ingress: allowed',
       'n1 shop/b pod: delivered',
     ])
     expect(walked.reply?.verdict.because[0].code).toBe('path.answered')

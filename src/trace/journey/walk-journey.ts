@@ -72,9 +72,12 @@ function startOf(world: JourneyWorld, question: WalkQuestion, flight: Flight): S
   const { pod, node } = question.source
   const ip = printIp(flight.destination)
   if (isMulticast(flight.destination) || isBroadcast(flight.destination))
-    return stuck(`${ip} is for many receivers: where its copies go is not in the input`, 'path.many-receivers')
+    return stuck(
+      `${ip} is a multicast or broadcast address: where its copies go is not in the input`,
+      'path.many-receivers',
+    )
   if (pod !== undefined && !pod.hostNetwork) {
-    if (pod.nodeName === undefined) return stuck(`the input does not tell the node of ${keyOf(pod.meta)}`)
+    if (pod.nodeName === undefined) return stuck(`the input does not show the node of ${keyOf(pod.meta)}`)
     const device = keyOf(pod.meta)
     const own = pod.podIPs.flatMap((text) => parseIp(text) ?? [])
     if (staysWithSender(flight.destination, own)) {
@@ -109,7 +112,7 @@ function startOf(world: JourneyWorld, question: WalkQuestion, flight: Flight): S
       standing: { ...nothing, node: host, way: 'process', flight, steps: [step] },
     }
   }
-  if (pod !== undefined) return stuck(`the input does not tell the node of ${keyOf(pod.meta)}`)
+  if (pod !== undefined) return stuck(`the input does not show the node of ${keyOf(pod.meta)}`)
   return fromOutside(world, question, flight)
 }
 
@@ -126,7 +129,7 @@ function keptInPod(pod: Pod, node: string, flight: Flight): Fate {
   const step: WalkStep = {
     at: { node, device, hook: 'loopback' },
     did: 'stayed in the pod',
-    because: `${printIp(flight.destination)} is the pod’s own: its kernel keeps the packet, and no rule or policy is asked`,
+    because: `${printIp(flight.destination)} is the pod’s own: its kernel keeps the packet, and no rule or policy applies`,
     packet: walkPacket(flight),
     object: { kind: 'Pod', namespace: pod.meta.namespace, name: pod.meta.name },
     origin: pod.meta.origin,
@@ -234,10 +237,10 @@ function checkAnswer(fate: Fate, { flight, start }: Pick<Answering, 'flight' | '
   const got = arrival.flight
   const isSame = isSameIp(got.source, wanted.source) && isSameIp(got.destination, wanted.destination)
   if (isSame && got.sourcePort === wanted.sourcePort && got.port === wanted.port) {
-    const sentence = `the answer comes back as ${sourceText(got)} to ${destinationText(got)}, which is what the client asked`
+    const sentence = `the reply arrives as ${sourceText(got)} to ${destinationText(got)}, as the client expects`
     return { ...fate, verdict: judged('allowed', 'path.answered', sentence) }
   }
-  const sentence = `the answer comes back as ${sourceText(got)} to ${destinationText(got)}, where the client waits for ${sourceText(wanted)} to ${destinationText(wanted)}: it does not take it`
+  const sentence = `the reply arrives as ${sourceText(got)} to ${destinationText(got)}, where the client waits for ${sourceText(wanted)} to ${destinationText(wanted)}, so the client discards it`
   return { ...fate, verdict: judged('dropped', 'path.answer-not-recognised', sentence) }
 }
 
@@ -273,7 +276,7 @@ function findingsOf({ setting: { cluster }, policies }: JourneyWorld, followed: 
       ? [
           journeyFinding(
             'path.assumed-masquerade',
-            'that the pod’s address is hidden from the world outside is assumed of the network plugin',
+            'the network plugin is assumed to masquerade the pod’s address',
             'give the node’s rules: --ruleset NODE=FILE',
           ),
         ]
@@ -282,7 +285,7 @@ function findingsOf({ setting: { cluster }, policies }: JourneyWorld, followed: 
       ? [
           journeyFinding(
             'path.cilium-policies',
-            `${countOf(cluster.ciliumPolicies.size, 'policy', 'policies')} of Cilium’s in the input ${cluster.ciliumPolicies.size === 1 ? 'is' : 'are'} not asked here, as kube-proxy’s nodes know NetworkPolicies alone`,
+            `${countOf(cluster.ciliumPolicies.size, 'Cilium policy', 'Cilium policies')} in the input ${cluster.ciliumPolicies.size === 1 ? 'is' : 'are'} ignored under Kubernetes semantics`,
             'where Cilium runs, remove --semantics k8s',
           ),
         ]
@@ -290,7 +293,7 @@ function findingsOf({ setting: { cluster }, policies }: JourneyWorld, followed: 
     ...unknown.map((node) =>
       journeyFinding(
         'path.node-without-object',
-        `the packet passes node ${node}, which is no Node of the input: its addresses are not known`,
+        `the packet passes node ${node}, which has no Node object in the input: its addresses are not known`,
         'add the Node objects: kubectl get nodes -o json',
       ),
     ),

@@ -25,39 +25,37 @@ function adviseAllow(walk: TierWalk, lane: Lane, at: LanePoint): readonly string
   if (walk.normal !== undefined) {
     const names = listOf(walk.normal.policies.map(describePolicy), 5)
     const one = walk.normal.policies.length === 1 ? names : `one of ${names}`
-    return [`add to ${one} an ${direction} rule ${wish}; a NetworkPolicy of its own that has the rule does as well`]
+    return [`in ${one} or a new NetworkPolicy, allow ${direction} ${wish}`]
   }
   if (denying === undefined) return []
   const rule = nameOf(denying)
   const isAdmin = denying.tier === 'admin'
-  const before = `put a rule that allows ${wish} before ${rule}, in the same policy or in one of a lower priority number`
+  const before = `put a rule that allows ${wish} before ${rule}, in the same policy or in one with a lower priority number`
   return isAdmin
     ? [before]
     : [
         before,
-        `or have a NetworkPolicy select ${describeParty(lane.subject.party)} for ${direction} and allow it: then the baseline does not count`,
+        `or have a NetworkPolicy select ${describeParty(lane.subject.party)} for ${direction} and allow it, which overrides the baseline`,
       ]
 }
 
 function adviseDeny(walk: TierWalk, lane: Lane, at: LanePoint): readonly string[] {
   const { direction, subject } = lane
-  if (walk.bypass !== undefined) return ['no policy of Kubernetes can stop this traffic']
+  if (walk.bypass !== undefined) return ['no Kubernetes policy can block this traffic']
   if (subject.kind !== 'pod')
-    return [
-      `limit it on the other side, at the pod, as no policy of Kubernetes holds for ${describeParty(subject.party)}`,
-    ]
+    return [`restrict it at the other pod, because no Kubernetes policy applies to ${describeParty(subject.party)}`]
   if (walk.admin?.actions.has('allow'))
     return [`change ${nameOf(walk.admin)}, or put a rule that denies ${describePoint(at)} before it`]
   if (walk.normal !== undefined) {
     const names = walk.normal.rules.map(({ policy, rule }) => `${describePolicy(policy)} ${describeRule(rule)}`)
     return [
-      `take away ${names.length === 1 ? '' : 'every one of '}${listOf(names, 5)}: ${describeParty(subject.party)} is isolated for ${direction} as it is`,
+      `remove ${names.length === 1 ? '' : 'all of '}${listOf(names, 5)}: ${describeParty(subject.party)} is already isolated for ${direction}`,
     ]
   }
   if (walk.baseline?.actions.has('allow'))
     return [`change ${nameOf(walk.baseline)}, or isolate the pod by a NetworkPolicy`]
   return [
-    `have a NetworkPolicy with policyType ${direction === 'ingress' ? 'Ingress' : 'Egress'} select ${describeParty(subject.party)}: then what no rule allows is dropped`,
+    `have a NetworkPolicy with policyType ${direction === 'ingress' ? 'Ingress' : 'Egress'} select ${describeParty(subject.party)}, which turns on default deny`,
   ]
 }
 
@@ -68,9 +66,9 @@ function adviseCertainty(walk: TierWalk, at: LanePoint): readonly string[] {
   )
   return [
     ...(tied === undefined ? [] : ['give the policies different priorities']),
-    ...(walk.normal?.isUndefined ? [`ask the network plugin what its NetworkPolicies do to ${at.protocol}`] : []),
+    ...(walk.normal?.isUndefined ? [`check how the network plugin applies NetworkPolicy to ${at.protocol}`] : []),
     ...(walk.bypass === 'perhaps-same-node' ? ['add spec.nodeName, or the output of kubectl get pods -o yaml'] : []),
-    ...(open.length === 0 ? [] : [`tell whom ${listOf(open.map(placeOf), 3)} matches`]),
+    ...(open.length === 0 ? [] : [`provide the objects or DNS names that ${listOf(open.map(placeOf), 3)} matches`]),
   ]
 }
 

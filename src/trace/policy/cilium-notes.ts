@@ -11,7 +11,7 @@ export function notesOf(source: PartyClass, target: PartyClass, { settings }: No
   const free = judged.filter((tracking) => !asksPolicy(tracking)).map((tracking) => tracking.toLowerCase())
   const hasHost = source.kind === 'node' || target.kind === 'node'
   return [
-    `packets that connection tracking calls ${free.join(' or ')} pass whatever policies say; every other packet is judged, so that a change of policy cuts connections that stand`,
+    `${free.join(' and ')} packets bypass policy; all others are evaluated, so a policy change also affects open connections`,
     'policies see the port of the backend: through a Service, that is its targetPort',
     ...(hasHost && !settings.hasHostFirewall
       ? ['host-networked pods are seen as host or remote-node, and no policy selects them']

@@ -144,13 +144,13 @@ function exempt(lane: Lane, { settings }: IdentityContext): Judgement | undefine
   const { subject, nearness, direction } = lane
   const who = describeParty(subject.party)
   if (nearness === 'same-pod') {
-    return told('allowed', 'cilium.same-pod', `what ${who} sends to itself does not leave it, and meets no policy`)
+    return told('allowed', 'cilium.same-pod', `traffic from ${who} to itself bypasses policy`)
   }
   if (subject.kind === 'address') {
     return told(
       'allowed',
       'cilium.no-endpoint',
-      `${who} is no endpoint of Cilium: no policy holds for its ${direction}`,
+      `${who} is not a Cilium endpoint: no policy applies to its ${direction}`,
     )
   }
   const isHost = subject.kind === 'node' || isHostEntity(lane)
@@ -158,7 +158,7 @@ function exempt(lane: Lane, { settings }: IdentityContext): Judgement | undefine
     return told(
       'allowed',
       'cilium.no-host-firewall',
-      `${who} has the host's identity, and without enable-host-firewall no policy holds for its ${direction}`,
+      `${who} has the host's identity, and without enable-host-firewall no policy applies to its ${direction}`,
     )
   }
   if (isHost && subject.kind === 'entity') {
@@ -173,10 +173,10 @@ function exempt(lane: Lane, { settings }: IdentityContext): Judgement | undefine
     return told(
       'allowed',
       'cilium.no-endpoint',
-      `${who} is no endpoint of Cilium: no policy holds for its ${direction}`,
+      `${who} is not a Cilium endpoint: no policy applies to its ${direction}`,
     )
   }
-  return told('unknown', 'cilium.which-endpoint', `${who} stands for many endpoints, and policies differ among them`)
+  return told('unknown', 'cilium.which-endpoint', `${who} covers many endpoints, and policies differ among them`)
 }
 
 const endpointEntities: readonly string[] = ['health', 'ingress', 'init']
@@ -236,7 +236,9 @@ function undecided(lane: Lane, cases: readonly CiliumCase[], views: readonly Cas
   const several =
     cases.length < 2
       ? []
-      : [`${describeParty(lane.peer.party)} may have any of ${cases.length} identities, which policies tell apart`]
+      : [
+          `${describeParty(lane.peer.party)} may have any of ${cases.length} identities, which policies treat differently`,
+        ]
   const open = cases.flatMap(({ rules }) => rules.filter(({ match }) => match === 'maybe'))
   const whys = open.flatMap(({ policy, rule }) =>
     whyOpen(rule).map((why) => `${describePolicy(policy)} ${rule.path}: ${why}`),
@@ -305,23 +307,23 @@ function explainSubject(policy: CompiledPolicy, of: PartyClass, settings: Cilium
   if (subject?.kind === 'host' && of.kind === 'node') {
     return settings.hasHostFirewall
       ? `its nodeSelector does not select ${who}`
-      : 'without enable-host-firewall its nodeSelector selects nobody'
+      : 'without enable-host-firewall its nodeSelector selects nothing'
   }
-  if (subject?.kind === 'host') return `it holds for hosts, and ${who} is none`
-  if (of.kind === 'node') return `it holds for endpoints, and ${who} has the host's identity`
+  if (subject?.kind === 'host') return `it applies to hosts, not to ${who}`
+  if (of.kind === 'node') return `it applies to endpoints, and ${who} has the host's identity`
   return of.kind === 'address'
-    ? `it holds for endpoints, and ${who} is none`
+    ? `it applies to endpoints, not to ${who}`
     : `it does not select ${who}: ${policy.subject.kind === 'own' ? policy.subject.text : ''}`
 }
 
 function explainPeer(match: PeerMatch, of: PartyClass, context: IdentityContext): string {
   const who = describeParty(of.party)
   if (match.kind === 'nobody' || match.kind === 'unknown' || match.kind === 'everybody') return match.why
-  if (match.kind !== 'own') return `${who} is not meant`
+  if (match.kind !== 'own') return `it does not match ${who}`
   const titles = identitiesOf(context, of, 'perhaps-same-node').map(({ title }) => title)
   const has = titles.length === 0 ? 'no identity' : titles.slice(0, 2).join(' or ')
   if (peerOf(match).kind === 'prefix' && of.kind !== 'address') {
-    return `ranges mean addresses outside the cluster: ${who} has ${has}, which no range selects`
+    return `CIDR rules match only addresses outside the cluster: ${who} has ${has}, which no CIDR selects`
   }
-  return `${match.title ?? match.text} is wanted, and ${who} has ${has}`
+  return `${match.title ?? match.text} is required, but ${who} has ${has}`
 }

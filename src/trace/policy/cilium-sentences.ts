@@ -39,7 +39,7 @@ function mainReason(view: CaseView): PolicyReason {
     case 'authenticates':
       return {
         code: 'cilium.authentication',
-        sentence: `${describePoint(at)} ${sideOf(lane)} passes once both ends have authenticated each other, which the input does not tell; until then it is dropped with ${printDrop(189)}`,
+        sentence: `${describePoint(at)} ${sideOf(lane)} passes once both ends have authenticated each other, which the input does not show; until then it is dropped with ${printDrop(189)}`,
         ...placeOf(fate.lookup.chosen.origins[0]),
       }
     default:
@@ -57,7 +57,7 @@ function reasonOfPassing({ lane, at, one }: CaseView, fate: Extract<CiliumFate, 
   if (fate.why === 'fragmentation-needed') {
     return {
       code: 'cilium.fragmentation-needed',
-      sentence: 'ICMP that says that fragmentation is needed passes whatever policies say',
+      sentence: 'ICMP fragmentation-needed errors bypass policy',
     }
   }
   const chosen = fate.lookup?.chosen
@@ -77,9 +77,9 @@ function reasonOfPassing({ lane, at, one }: CaseView, fate: Extract<CiliumFate, 
 
 function notEnforced({ subject }: CiliumCase, { subject: who, direction }: Lane): string {
   const name = describeParty(who.party)
-  if (subject.settings.enforcement === 'never') return 'enable-policy is never, so that nothing is enforced'
-  if (subject.policies.length === 0) return `no policy selects ${name} for ${direction}, so that all is allowed`
-  return `the policies that select ${name} for ${direction} do not close it (enableDefaultDeny is false), so that what none of them denies is allowed`
+  if (subject.settings.enforcement === 'never') return 'enable-policy is never, so nothing is enforced'
+  if (subject.policies.length === 0) return `no policy selects ${name} for ${direction}, so all traffic is allowed`
+  return `the policies that select ${name} for ${direction} set enableDefaultDeny to false, so traffic is allowed unless a rule denies it`
 }
 
 function reasonOfDrop({ lane, at, one }: CaseView, drop: DropNumber, lookup: PolicyLookup | undefined): PolicyReason {
@@ -99,7 +99,7 @@ function reasonOfDrop({ lane, at, one }: CaseView, drop: DropNumber, lookup: Pol
   const why =
     one.subject.settings.enforcement === 'always' && closing.length === 0
       ? 'enable-policy is always'
-      : `${listOf([...new Set(closing.map(describePolicy))], 5)} ${closing.length === 1 ? 'closes' : 'close'} ${describeParty(lane.subject.party)} for ${lane.direction}`
+      : `${listOf([...new Set(closing.map(describePolicy))], 5)} ${closing.length === 1 ? 'isolates' : 'isolate'} ${describeParty(lane.subject.party)} for ${lane.direction}`
   const sentence = `${why}, and no rule allows ${describePoint(at)} ${sideOf(lane)} (${one.peer.title}): ${end}`
   return { code, sentence, ...(closing[0] !== undefined && placeOfPolicy(closing[0])) }
 }
@@ -111,7 +111,7 @@ function consequences({ fate, one }: CaseView): readonly PolicyReason[] {
   const learned = notLearned(one)
   if (redirect === undefined) return learned
   const proxy = redirect.listener === undefined ? `the ${redirect.parser} proxy` : `the listener ${redirect.listener}`
-  const sentence = `it is redirected to ${proxy}, which judges each request by the rules of layer 7`
+  const sentence = `it is redirected to ${proxy}, which applies the L7 rules to each request`
   return [
     { code: 'cilium.redirected', sentence, ...placeOf(chosen?.origins.find((origin) => hasRedirect(origin))) },
     ...learned,
@@ -132,7 +132,7 @@ function notLearned({ subject, peer, rules }: CiliumCase): readonly PolicyReason
     const open = named.filter((rule) => !rules.some((found) => found.rule === rule))
     return open.map((rule) => ({
       code: 'cilium.names-not-learned',
-      sentence: `no DNS rule lets Cilium see the answers for the names in ${describePolicy(policy)} ${describeRule(rule)}, so that it never learns their addresses and the destination stays the world`,
+      sentence: `no DNS rule lets Cilium see the answers for the names in ${describePolicy(policy)} ${describeRule(rule)}, so it never learns their addresses and the destination keeps the world identity`,
       ...placeOfPolicy(policy),
       path: rule.path,
     }))
@@ -157,7 +157,7 @@ function surprises({ one, at, fate, lane }: CaseView): readonly PolicyReason[] {
   if (plain.isAllowed === (fate.kind === 'allowed')) return []
   const { version } = one.subject.settings
   const read = plain.isAllowed ? 'allow' : 'deny'
-  const sentence = `read as they stand, the rules ${read} ${describePoint(at)} ${sideOf(lane)}; the lookup of Cilium ${version} meets another entry first`
+  const sentence = `as written, the rules ${read} ${describePoint(at)} ${sideOf(lane)}; the lookup of Cilium ${version} meets another entry first`
   return [{ code: 'cilium.lookup-surprise', sentence }]
 }
 
@@ -165,12 +165,12 @@ export function changesOf({ lane, at, one, fate }: CaseView): readonly string[] 
   const side = `${sideOf(lane)}, ${describePoint(at)}`
   const who = describeParty(lane.subject.party)
   if (fate.kind === 'authenticates') return ['authenticate both ends, or take authentication out of the rule']
-  if (fate.kind === 'depends-on-code') return ['tell the code of ICMP']
+  if (fate.kind === 'depends-on-code') return ['specify the ICMP code']
   if (fate.kind === 'allowed') {
     const deny = `a policy that selects ${who} with an ${lane.direction}Deny rule ${side} would drop it`
     return isEnforced(one.subject)
       ? [deny]
-      : [deny, `and so would any policy that closes ${who} for ${lane.direction} and does not allow it`]
+      : [deny, `and so would any policy that isolates ${who} for ${lane.direction} and does not allow it`]
   }
   if (fate.drop === 133) {
     const isolating = lane.policies.filter(({ isolates }) => isolates)
@@ -181,11 +181,11 @@ export function changesOf({ lane, at, one, fate }: CaseView): readonly string[] 
       ...(hasOnlyDenyRules
         ? [`set enableDefaultDeny.${lane.direction} to false: a policy with only deny rules also turns on default deny`]
         : []),
-      `an ${lane.direction} rule ${side} in a policy that selects ${who} would let it pass`,
+      `an ${lane.direction} rule ${side} in a policy that selects ${who} would allow it`,
     ]
   }
   if (fate.drop === 181 && fate.lookup !== undefined)
-    return [`take it out of ${namesOf(fate.lookup.chosen)}: no allow rule can outweigh a deny`]
+    return [`remove it from ${namesOf(fate.lookup.chosen)}: an allow rule cannot override a deny`]
   if (fate.drop === 189) return ['authenticate both ends, or take authentication out of the rule']
   return []
 }

@@ -85,9 +85,9 @@ export function describePods({ namespaces, pods }: PodsMatch): string {
 }
 
 function describeNamespaces(namespaces: NamespaceMatch): string {
-  if ('name' in namespaces) return `of namespace ${namespaces.name}`
+  if ('name' in namespaces) return `in namespace ${namespaces.name}`
   const { selector } = namespaces
-  return selectsAll(selector) ? 'of every namespace' : `of namespaces with ${describeSelector(selector)}`
+  return selectsAll(selector) ? 'in every namespace' : `in namespaces with ${describeSelector(selector)}`
 }
 
 export function describePeer(peer: PeerMatch): string {
@@ -133,8 +133,8 @@ export function explainMismatch({ matchLabels, matchExpressions }: LabelSelector
   const told = (key: string): string =>
     Object.hasOwn(labels, key) ? `has ${key}=${labels[key]}` : `has no label ${key}`
   for (const [key, value] of Object.entries(matchLabels)) {
-    if (!Object.hasOwn(labels, key) || labels[key] !== value) return `${key}=${value} is wanted, and it ${told(key)}`
+    if (!Object.hasOwn(labels, key) || labels[key] !== value) return `${key}=${value} is required, but it ${told(key)}`
   }
   const failed = matchExpressions.find((expression) => !matchesAll([expression], labels))
-  return failed === undefined ? undefined : `${describeExpression(failed)} is wanted, and it ${told(failed.key)}`
+  return failed === undefined ? undefined : `${describeExpression(failed)} is required, but it ${told(failed.key)}`
 }

@@ -59,12 +59,12 @@ function answerDirection(
 
 function answerEnded(party: Party): PolicyAnswer {
   const phase = party.kind === 'pod' ? party.pod.phase : ''
-  const sentence = `${describeParty(party)} has ended (${phase}) and holds no address: nothing reaches it, and nothing comes from it`
-  return answerImpossible({ code: 'policy.pod-ended', sentence }, 'ask for a pod that runs')
+  const sentence = `${describeParty(party)} has terminated (${phase}) and has no IP address`
+  return answerImpossible({ code: 'policy.pod-ended', sentence }, 'choose a running pod')
 }
 
 function answerApart(source: Party, target: Party): PolicyAnswer {
-  const sentence = `${describeParty(source)} and ${describeParty(target)} have no addresses of one family, so that no packet goes between them`
+  const sentence = `${describeParty(source)} and ${describeParty(target)} have no IP family in common`
   return answerImpossible({ code: 'policy.no-common-family', sentence }, 'give both an address of the same family')
 }
 

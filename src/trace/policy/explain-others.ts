@@ -84,7 +84,7 @@ function silentOnes(world: PolicyWorld, spoken: ReadonlySet<string>, lane: Lane)
         object,
         origin,
         path: hasTypes ? 'spec.policyTypes' : path,
-        why: hasTypes ? `its policyTypes leave ${lane.direction} out` : `it has no ${lane.direction} rules`,
+        why: hasTypes ? `its policyTypes do not include ${lane.direction}` : `it has no ${lane.direction} rules`,
       }
     })
 }

@@ -33,7 +33,7 @@ function reasonsOf(walk: TierWalk, lane: Lane, at: LanePoint): Judgement['becaus
     ...(walk.baseline === undefined ? [] : reasonsOfTier(walk.baseline, context)),
     ...(walk.isDefault ? [reasonOfDefault(context)] : []),
     ...(walk.isEitherWay
-      ? [{ code: 'policy.either-way', sentence: `whatever is open here, it comes to the same: ${walk.decision}` }]
+      ? [{ code: 'policy.either-way', sentence: `every possible case has the same result: ${walk.decision}` }]
       : []),
   ]
   const [first = reasonOfDefault(context), ...rest] = reasons
@@ -49,21 +49,21 @@ function reasonsOfBypass({ lane, walk }: Context): readonly PolicyReason[] {
       return [
         {
           code: 'policy.same-pod',
-          sentence: `a pod cannot cut itself off: what ${one} sends to itself meets no policy`,
+          sentence: `traffic from ${one} to itself bypasses policy`,
         },
       ]
     case 'same-node':
       return [
         {
           code: 'policy.same-node',
-          sentence: `${one} and ${other} are on one node, and traffic between a node and its own pods is allowed whatever policies say`,
+          sentence: `${one} and ${other} are on one node, and traffic between a node and its own pods is allowed regardless of policy`,
         },
       ]
     case 'perhaps-same-node':
       return [
         {
           code: 'policy.perhaps-same-node',
-          sentence: `the input does not tell whether ${one} and ${other} are on one node, where policies would not count`,
+          sentence: `the input does not show whether ${one} and ${other} are on one node, where policies would not apply`,
         },
       ]
     default:
@@ -81,7 +81,7 @@ function reasonsOfTier(run: TierRun, { lane, at }: Context): readonly PolicyReas
   if (!run.isTied) return reasons
   const policies = listOf([...new Set(run.rules.map(({ policy }) => describePolicy(policy)))])
   const [first] = run.rules
-  const sentence = `${policies} have the same priority ${first?.policy.priority} and want different things: upstream does not define which goes first`
+  const sentence = `${policies} have the same priority ${first?.policy.priority} and conflicting rules: upstream does not define which goes first`
   return [...reasons, { code: 'policy.undefined-order', sentence }]
 }
 
@@ -92,7 +92,7 @@ function reasonsOfNormal({ policies, rules, isUndefined }: NormalRun, { lane, at
     return [{ code: 'policy.undefined-protocol', sentence }, isolation]
   }
   if (rules.length > 0) return rules.map((found) => reasonOfRule(found, `allows ${describePoint(at)}`, lane))
-  const sentence = `${isolation.sentence}, and no rule of ${policies.length === 1 ? 'it' : 'theirs'} allows ${describePoint(at)} ${sideOf(lane)}`
+  const sentence = `${isolation.sentence}, and no rule allows ${describePoint(at)} ${sideOf(lane)}`
   return [
     {
       ...isolation,
@@ -120,7 +120,7 @@ function reasonOfRule({ policy, rule, peers, isCertain }: RuleAtPort, did: strin
     policy.tier === 'normal' || kind === 'BaselineAdminNetworkPolicy' ? '' : ` (priority ${policy.priority})`
   const whom = peers.length === 0 ? (rule.peers === 'any' ? 'anybody' : 'nobody') : peers.map(describePeer).join(' or ')
   const side = lane.direction === 'ingress' ? 'from' : 'to'
-  const may = isCertain ? '' : ', if that is what the peer is: the input does not tell'
+  const may = isCertain ? '' : ', if that is what the peer is: the input does not show'
   return {
     code: isCertain ? codes[rule.action] : 'policy.undecidable-peer',
     sentence: `${describePolicy(policy)}${priority} ${describeRule(rule)} ${did} ${side} ${whom}${may}${translationNote(peers, lane)}`,
@@ -145,13 +145,13 @@ function reasonOfDefault({ lane, walk }: Context): PolicyReason {
     const sentence =
       subject.party.kind === 'pod'
         ? `${who} counts as its node: what policies do to host-networked pods is undefined upstream for NetworkPolicy, and the cluster-wide policies leave them out`
-        : `policies hold for pods: nothing limits the ${direction} of ${who}`
+        : `policies apply only to pods, so nothing restricts the ${direction} of ${who}`
     return { code: 'policy.no-subject', sentence }
   }
   const hasTier = walk.admin !== undefined || walk.baseline !== undefined
   const sentence = hasTier
-    ? `no rule of the cluster-wide policies decides, and no NetworkPolicy selects ${who} for ${direction}: then all is allowed`
-    : `no policy selects ${who} for ${direction}: then all is allowed`
+    ? `no rule of the cluster-wide policies decides, and no NetworkPolicy selects ${who} for ${direction}, so all traffic is allowed`
+    : `no policy selects ${who} for ${direction}, so all traffic is allowed`
   return { code: 'policy.not-isolated', sentence }
 }
 

@@ -66,10 +66,10 @@ function matchNames(names: readonly string[], { kind }: PartyClass): Match {
 }
 
 export function explainSubject({ subject, source }: CompiledPolicy, of: PartyClass): string {
-  if (subject.kind !== 'pods') return 'it holds for nodes'
+  if (subject.kind !== 'pods') return 'it applies to nodes'
   if (of.kind !== 'pod')
-    return of.party.kind === 'pod' ? explainHost({ subject, source }, of) : 'it holds for pods alone'
-  return explainPods(subject.namespaces, of) ?? `of the pod, ${explainMismatch(subject.pods, of.labels) ?? 'nothing'}`
+    return of.party.kind === 'pod' ? explainHost({ subject, source }, of) : 'it applies only to pods'
+  return explainPods(subject.namespaces, of) ?? `pod label ${explainMismatch(subject.pods, of.labels) ?? 'nothing'}`
 }
 
 /** A host-networked pod is described as its node: its own names and labels are looked at here alone. */
@@ -81,7 +81,7 @@ function explainHost({ subject, source }: Pick<CompiledPolicy, 'subject' | 'sour
       return `it is for namespace ${subject.namespaces.name}, not ${namespace}`
     }
     const mismatch = explainMismatch(subject.pods, labels)
-    if (mismatch !== undefined) return `of the pod, ${mismatch}`
+    if (mismatch !== undefined) return `pod label ${mismatch}`
   }
   return 'upstream does not define what it does to host-networked pods; they count as their node here'
 }
@@ -92,7 +92,7 @@ function explainPods(namespaces: NamespaceMatch, of: PartyClass): string | undef
     return namespaces.name === of.namespace ? undefined : `it is for namespace ${namespaces.name}, not ${of.namespace}`
   }
   const mismatch = explainMismatch(namespaces.selector, of.namespaceLabels)
-  return mismatch === undefined ? undefined : `of namespace ${of.namespace}, ${mismatch}`
+  return mismatch === undefined ? undefined : `namespace ${of.namespace}: label ${mismatch}`
 }
 
 export function explainPeer(peer: PeerMatch, of: PartyClass): string {
@@ -100,13 +100,13 @@ export function explainPeer(peer: PeerMatch, of: PartyClass): string {
     case 'pods':
       return explainNoPod(peer.namespaces, peer, of)
     case 'nodes':
-      if (of.kind !== 'node') return `it is for nodes, and ${describeParty(of.party)} is none`
-      return `of the node, ${explainMismatch(peer.selector, of.labels) ?? 'the labels are unknown'}`
+      if (of.kind !== 'node') return `it matches nodes, not ${describeParty(of.party)}`
+      return `node selector: ${explainMismatch(peer.selector, of.labels) ?? 'the labels are unknown'}`
     case 'addresses':
       return explainNoAddress(peer, of)
     case 'names':
       return of.kind === 'address'
-        ? 'the input does not tell what its names resolve to'
+        ? 'the input does not show what its names resolve to'
         : 'its names lead out of the cluster'
     case 'own':
       return `${peer.text} does not match`
@@ -125,11 +125,11 @@ function explainNoPod(
   of: PartyClass,
 ): string {
   if (of.kind === 'node')
-    return `it is for pods, and ${describeParty(of.party)} ${of.party.kind === 'pod' ? 'counts as its node' : 'is none'}`
-  if (of.kind !== 'pod') return `it is for pods, and ${describeParty(of.party)} is none`
+    return `it is for pods, and ${describeParty(of.party)} ${of.party.kind === 'pod' ? 'counts as its node' : 'is not a pod'}`
+  if (of.kind !== 'pod') return `it matches pods, not ${describeParty(of.party)}`
   const place = 'name' in namespaces && namespaces.name !== of.namespace
   if (place) return `it is for pods of namespace ${namespaces.name}, not ${of.namespace}`
-  return explainPods(namespaces, of) ?? `of the pod, ${explainMismatch(pods, of.labels) ?? 'nothing'}`
+  return explainPods(namespaces, of) ?? `pod label ${explainMismatch(pods, of.labels) ?? 'nothing'}`
 }
 
 function explainNoAddress({ cidr, except }: AddressesMatch, { ip, party }: PartyClass): string {

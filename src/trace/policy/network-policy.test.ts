@@ -262,7 +262,7 @@ describe('9: ipBlock', () => {
     expect(evaluate(asked.world, { ...ends, family: 'ipv6' }).allowed).toBe(true)
     expect(asked.may('fd00::9', 'x/dual', 'TCP 80')).toBe('yes')
     expect(asked.may('fd01::9', 'x/dual', 'TCP 80')).toBe('no')
-    expect(sentencesOf(asked.answer('fd00::9', 'x/other', 'TCP 80').ingress)).toContain('no addresses of one family')
+    expect(sentencesOf(asked.answer('fd00::9', 'x/other', 'TCP 80').ingress)).toContain('no IP family in common')
   })
 })
 
@@ -294,7 +294,7 @@ describe('10–18: what policies never do, and what surrounds them', () => {
 
   test('11: replies are told to be allowed', () => {
     expect(ask(closed).answer('y/client', 'y/bare', 'TCP 80').notes.join()).toContain(
-      'replies of an allowed connection',
+      'replies to an allowed connection',
     )
   })
 
@@ -334,7 +334,7 @@ describe('10–18: what policies never do, and what surrounds them', () => {
   test('15: a pod that has ended holds no address', () => {
     const asked = askPolicies([...world, pod('x/done', {}, { phase: 'Succeeded' })])
     expect(asked.answer('y/client', 'x/done', 'TCP 80').allowed).toBe(false)
-    expect(sentencesOf(asked.answer('x/done', 'x/web', 'TCP 80').egress)).toContain('holds no address')
+    expect(sentencesOf(asked.answer('x/done', 'x/web', 'TCP 80').egress)).toContain('has no IP address')
   })
 
   test('17: both sides must allow', () => {
@@ -364,7 +364,7 @@ describe('reasons', () => {
     })
     const { ingress } = ask(policy).answer('x/other', 'x/web', 'TCP 80')
     expect(sentencesOf(ingress)).toBe(
-      'NetworkPolicy x/p isolates pod x/web for ingress, and no rule of it allows TCP 80 from pod x/other',
+      'NetworkPolicy x/p isolates pod x/web for ingress, and no rule allows TCP 80 from pod x/other',
     )
     expect(ingress.because[0]).toMatchObject({
       code: 'policy.isolated',
@@ -372,10 +372,10 @@ describe('reasons', () => {
       path: 'spec',
     })
     expect(ingress.others.map(({ why }) => why)).toEqual([
-      'it isolates for ingress, but no rule matches: spec.ingress[0]: of the pod, app=front is wanted, and it has app=other; spec.ingress[1]: it is for UDP 53, and this is TCP',
+      'it isolates for ingress, but no rule matches: spec.ingress[0]: pod label app=front is required, but it has app=other; spec.ingress[1]: it is for UDP 53, and this is TCP',
     ])
     expect(ingress.changes).toEqual([
-      'add to NetworkPolicy x/p an ingress rule from pod x/other, TCP 80; a NetworkPolicy of its own that has the rule does as well',
+      'in NetworkPolicy x/p or a new NetworkPolicy, allow ingress from pod x/other, TCP 80',
     ])
     expect(ingress.tiers).toBe('[NPv1] Dropped')
   })
@@ -389,9 +389,9 @@ describe('reasons', () => {
     const { ingress } = ask(elsewhere, other, egress).answer('x/other', 'x/web', 'TCP 80')
     expect(Object.fromEntries(ingress.others.map(({ object, why }) => [object.name, why]))).toEqual({
       else: 'it is for namespace y, not x',
-      label: 'of the pod, app in (a, b) is wanted, and it has app=web',
-      egress: 'its policyTypes leave ingress out',
+      label: 'pod label app in (a, b) is required, but it has app=web',
+      egress: 'its policyTypes do not include ingress',
     })
-    expect(sentencesOf(ingress)).toBe('no policy selects pod x/web for ingress: then all is allowed')
+    expect(sentencesOf(ingress)).toBe('no policy selects pod x/web for ingress, so all traffic is allowed')
   })
 })

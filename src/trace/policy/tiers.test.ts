@@ -205,7 +205,7 @@ describe('subjects, peers and ports', () => {
     const names = (action: string, name: string): Raw => to(action, { domainNames: [name] })
     const same = adminPolicy('a', 5, { egress: [names('Allow', 'example.com'), names('Deny', 'example.com')] })
     expect(ask(same).may('x/a', '8.8.8.8', 'TCP 80')).toBe('yes')
-    expect(sentencesOf(ask(same).answer('x/a', '8.8.8.8', 'TCP 80').egress)).toContain('it comes to the same: allowed')
+    expect(sentencesOf(ask(same).answer('x/a', '8.8.8.8', 'TCP 80').egress)).toContain('the same result: allowed')
     const other = adminPolicy('a', 5, { egress: [names('Allow', 'example.com'), names('Deny', 'example.org')] })
     expect(ask(other).may('x/a', '8.8.8.8', 'TCP 80')).toBe('unknown')
   })

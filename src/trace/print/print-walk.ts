@@ -1,47 +1,61 @@
 /** A walk as text for a terminal: the verdict first, then each node's programs with their steps, and the state that is left. */
 import { type ObjectRef, type Origin, printOrigin, printRef } from '#base/finding'
-import { countOf, plainText } from '#base/text'
+import { field, paint, type TerminalStyle, type Tone, wrap } from '#base/terminal'
+import { plainText } from '#base/text'
 import type { Reason, VerdictKind } from '#model/trace'
-import type { HeaderChange, Leg, MapLookup, StateRow, Walk, WalkPacket, WalkPlace, WalkStep } from '#model/walk'
+import type { HeaderChange, Leg, StateRow, Walk, WalkPacket, WalkPlace, WalkStep } from '#model/walk'
 import { printShare } from './print-trace'
 
-export type WalkPrinting = {
+export type WalkPrinting = TerminalStyle & {
   /** `business/a → business/svc/server:80`. */
   readonly title: string
   readonly notes: readonly string[]
-  /** Every look-up's object, and look-ups that found nothing. */
+  /** Every step with its map lookups and rules, and the conntrack state. */
   readonly isWide: boolean
-  readonly hasColor: boolean
 }
 
-const colours = { good: 32, bad: 31, unsure: 33, head: 1, faint: 90 } as const
-
-type Paint = (what: keyof typeof colours, text: string) => string
-
-export function printWalk(walk: Walk, printing: WalkPrinting): string {
-  const paint: Paint = (what, text) => (printing.hasColor ? `\u001b[${colours[what]}m${text}\u001b[0m` : text)
+export function printWalk(walk: Walk, style: WalkPrinting): string {
   const { request, reply } = walk
   const parts = [
-    ...printing.notes.map((note) => `${plainText(note)}\n`),
-    printLeg(request, `${printing.title}`, { paint, printing }),
-    ...(reply === undefined ? [] : [printLeg(reply, 'the answer back', { paint, printing })]),
-    printState(walk, { paint, printing }),
+    printLeg(request, style.title, style),
+    ...(reply === undefined ? [] : [printLeg(reply, 'reply', style)]),
+    asText(field(style, label('Note'), style.notes)),
+    style.isWide ? printState(walk, style) : 'Use -o wide for every step, rule, map lookup and conntrack entry.\n',
   ]
   return parts.filter((part) => part !== '').join('\n')
 }
 
-type Style = { readonly paint: Paint; readonly printing: WalkPrinting }
-
-function printLeg(leg: Leg, title: string, style: Style): string {
-  const [first] = leg.steps
-  const what = first === undefined ? '' : `, ${packetText(first.packet)}`
-  const head = `${style.paint('head', plainText(`${title}${what}`))}\n`
-  return [head, printVerdict(leg, style), printTargets(leg), printSteps(leg.steps, style)]
-    .filter((part) => part !== '')
-    .join('')
+function printLeg(leg: Leg, title: string, style: WalkPrinting): string {
+  const { verdict, drop, steps } = leg
+  const [first, ...rest] = verdict.because
+  const node = steps.at(-1)?.at.node
+  const where = verdict.kind === 'allowed' || node === undefined ? '' : `at ${node}, step ${steps.length}: `
+  const code = drop === undefined ? '' : `${drop.number} ${drop.name}: `
+  const head = asText([
+    ...field(style, label(verdict.kind.toUpperCase()), [title], tones[verdict.kind]),
+    ...field(style, label(verdict.kind === 'allowed' ? 'Result' : 'Cause'), [
+      `${where}${code}${reasonText(first)}`,
+      ...rest.map(reasonText),
+    ]),
+    ...verdict.because.flatMap(({ rule }) => (rule === undefined ? [] : `${label('Rule')}${plainText(rule)}`)),
+    ...field(
+      style,
+      label('Packet'),
+      steps.slice(0, 1).map(({ packet }) => packetText(packet)),
+    ),
+  ])
+  return `${head}${printTargets(leg)}${printSteps(steps, style)}`
 }
 
-const tones: Readonly<Record<VerdictKind, keyof typeof colours>> = {
+function label(text: string): string {
+  return text.padEnd(9)
+}
+
+function asText(lines: readonly string[]): string {
+  return lines.map((line) => `${line}\n`).join('')
+}
+
+const tones: Readonly<Record<VerdictKind, Tone>> = {
   allowed: 'good',
   denied: 'bad',
   dropped: 'bad',
@@ -49,21 +63,9 @@ const tones: Readonly<Record<VerdictKind, keyof typeof colours>> = {
   unknown: 'unsure',
 }
 
-function printVerdict({ verdict: { kind, because }, drop, steps }: Leg, { paint }: Style): string {
-  const [first, ...rest] = because
-  const last = steps.at(-1)
-  const where = kind === 'allowed' || last?.at.node === undefined ? '' : `at ${last.at.node}, step ${steps.length}: `
-  const number = drop === undefined ? '' : `${drop.number} ${drop.name}: `
-  const lines = [
-    `${paint(tones[kind], kind.toUpperCase())}  ${plainText(`${where}${number}${reasonText(first)}`)}`,
-    ...rest.map((reason) => `  ${plainText(reasonText(reason))}`),
-  ]
-  return `${lines.join('\n')}\n`
-}
-
-function reasonText({ sentence, object, origin, rule }: Reason): string {
+function reasonText({ sentence, object, origin }: Reason): string {
   const place = placeText({ object, origin })
-  return [sentence, place === '' ? '' : ` [${place}]`, rule === undefined ? '' : `: ${rule}`].join('')
+  return place === '' ? sentence : `${sentence} [${place}]`
 }
 
 type Place = {
@@ -85,29 +87,40 @@ function printTargets({ targets, steps }: Leg): string {
   const followed = targets.find(({ address }) => passed.has(address))
   const width = Math.max(...targets.map(({ address }) => address.length))
   return targets
-    .map((target) => {
+    .map((target, index) => {
       const mark = target === followed ? '  followed here' : ''
-      return `  ${target.address.padEnd(width)}  ${printShare(target.share).padStart(6)}${mark}\n`
+      return `${label(index === 0 ? 'Backends' : '')}${target.address.padEnd(width)}  ${printShare(target.share).padStart(6)}${mark}\n`
     })
     .join('')
 }
 
-/** Blocks of one node, in them blocks of one program, in them the steps, numbered through. */
-function printSteps(steps: readonly WalkStep[], style: Style): string {
+/** Steps by node. The short form keeps those that decide, change the packet, or leave the node. */
+function printSteps(steps: readonly WalkStep[], style: WalkPrinting): string {
   const lines: string[] = []
-  let last: WalkPlace | undefined
-  const width = Math.min(40, Math.max(0, ...steps.map(({ did }) => did.length)))
   for (const [index, step] of steps.entries()) {
-    if (last === undefined || last.node !== step.at.node) {
-      lines.push('', style.paint('head', plainText(step.at.node ?? 'outside the cluster')))
+    const [last, next] = [steps[index - 1], steps[index + 1]]
+    const isNewNode = last === undefined || last.at.node !== step.at.node
+    if (isNewNode) lines.push('', paint(style, 'head', plainText(step.at.node ?? 'outside the cluster')))
+    const isChanged = !isSamePacket(last?.packet, step.packet)
+    const isLastOnNode = next === undefined || next.at.node !== step.at.node
+    const isRouting = step.at.hook === 'routing' || (isLastOnNode && step.at.hook !== 'POSTROUTING')
+    if (!style.isWide && !isChanged && !isRouting && step.policy === undefined && next !== undefined) continue
+    if (style.isWide && (isNewNode || placeLine(last.at) !== placeLine(step.at))) {
+      lines.push(`  ${paint(style, 'faint', plainText(placeLine(step.at)))}`)
     }
-    if (last === undefined || placeLine(last) !== placeLine(step.at) || last.node !== step.at.node) {
-      lines.push(`  ${style.paint('faint', plainText(placeLine(step.at)))}`)
-    }
-    lines.push(...stepLines(step, { number: index + 1, width, last: steps[index - 1] }, style))
-    last = step.at
+    const share =
+      step.share === undefined || step.share === last?.share ? '' : ` (${printShare(step.share)} of connections)`
+    const number = `${String(index + 1).padStart(style.isWide ? 7 : 4)}  `
+    const details = [
+      ...(style.isWide ? detailLines(step, style) : []),
+      ...(isChanged ? wrap(style, `now ${packetText(step.packet)}`, number.length) : []),
+    ]
+    lines.push(
+      ...field(style, number, [`${step.did}: ${step.because}${share}`]),
+      ...details.map((line) => `${' '.repeat(number.length)}${line}`),
+    )
   }
-  return `${lines.join('\n')}\n`
+  return asText(lines)
 }
 
 function placeLine({ device, hook, program }: WalkPlace): string {
@@ -115,60 +128,18 @@ function placeLine({ device, hook, program }: WalkPlace): string {
   return program === undefined ? where : `${where}: ${program}`
 }
 
-type StepPlace = { readonly number: number; readonly width: number; readonly last: WalkStep | undefined }
-
-function stepLines(step: WalkStep, { number, width, last }: StepPlace, style: Style): readonly string[] {
-  const isNarrower = step.share !== undefined && step.share !== last?.share
-  const share = isNarrower ? ` (${printShare(step.share)} of connections from here on)` : ''
-  const margin = ' '.repeat(9)
-  const [first = '', ...more] = wrap(`${step.because}${share}`, 118 - width - 11)
-  const did = step.did.length > width ? `${step.did}\n${' '.repeat(9 + width)}` : step.did.padEnd(width)
-  const rule = style.printing.isWide
-    ? (step.hops ?? []).map(({ rule: own }) => own ?? '').filter((one) => one !== '')
-    : []
-  const place = placeText(step)
+function detailLines(step: WalkStep, style: TerminalStyle): readonly string[] {
+  const origin = (place: Place, indent: string): readonly string[] =>
+    placeText(place) === '' ? [] : [paint(style, 'faint', plainText(`${indent}from ${placeText(place)}`))]
   return [
-    `    ${plain(`${String(number).padStart(3)}  ${did}`)}  ${plainText(first)}`.trimEnd(),
-    ...more.map((line) => `${' '.repeat(11 + width)}${plainText(line)}`),
-    ...(place === '' ? [] : [`${margin}${style.paint('faint', plainText(`from ${place}`))}`]),
-    ...lookupLines(step.lookups ?? [], style).map((line) => `${margin}${line}`),
-    ...rule.map((line) => `${margin}${plainText(line)}`),
-    ...changeLines(step.changes ?? []).map((line) => `${margin}${plainText(line)}`),
-    ...(isSamePacket(last?.packet, step.packet) ? [] : [`${margin}now ${plainText(packetText(step.packet))}`]),
+    ...origin(step, ''),
+    ...(step.lookups ?? []).flatMap((lookup) => [
+      plainText(`${lookup.map}  ${lookup.key} → ${lookup.value?.trim() ?? 'no entry'}`),
+      ...origin(lookup, '  '),
+    ]),
+    ...(step.hops ?? []).flatMap(({ rule }) => (rule ? plainText(rule) : [])),
+    ...changeLines(step.changes ?? []).map(plainText),
   ]
-}
-
-/** A break inside is meant. */
-function plain(text: string): string {
-  return text.split('\n').map(plainText).join('\n')
-}
-
-function wrap(text: string, width: number): readonly string[] {
-  const lines: string[] = []
-  let line = ''
-  for (const word of text.split(' ')) {
-    if (line !== '' && line.length + word.length + 1 > Math.max(width, 40)) {
-      lines.push(line)
-      line = word
-    } else line = line === '' ? word : `${line} ${word}`
-  }
-  return [...lines, line]
-}
-
-function lookupLines(lookups: readonly MapLookup[], { printing, paint }: Style): readonly string[] {
-  const found = lookups.filter(({ value }) => value !== undefined)
-  const shown = printing.isWide || found.length === 0 ? lookups : found
-  const width = Math.max(0, ...shown.map(({ map }) => map.length))
-  return shown.flatMap((lookup) => {
-    const { map, key, value } = lookup
-    const place = placeText(lookup)
-    const line = `${map.padEnd(width)}  ${key} → ${value === undefined ? 'no such row' : value.trim()}`
-    const isTold = place !== '' && (printing.isWide || value !== undefined)
-    return [
-      plainText(line),
-      ...(isTold ? [`${' '.repeat(width + 2)}${paint('faint', plainText(`from ${place}`))}`] : []),
-    ]
-  })
 }
 
 function changeLines(changes: readonly HeaderChange[]): readonly string[] {
@@ -197,8 +168,7 @@ function isSamePacket(a: WalkPacket | undefined, b: WalkPacket): boolean {
   return a === undefined || packetText(a) === packetText(b)
 }
 
-/** Rows that stand beside each connection for errors of ICMP are counted, unless all is asked for. */
-function printState({ before, after }: Walk, { paint, printing }: Style): string {
+function printState({ before, after }: Walk, style: TerminalStyle): string {
   if (before.length + after.length === 0) return ''
   const isThere = (row: StateRow, rows: readonly StateRow[]): boolean =>
     rows.some((one) => one.node === row.node && one.table === row.table && one.row === row.row)
@@ -207,19 +177,16 @@ function printState({ before, after }: Walk, { paint, printing }: Style): string
     ...gone.map((row) => ({ mark: '-', row })),
     ...after.map((row) => ({ mark: isThere(row, before) ? ' ' : '+', row })),
   ]
-  const shown = printing.isWide ? marked : marked.filter(({ row }) => !row.row.includes(' related '))
-  const hidden = marked.length - shown.length
-  const nodes = [...new Set(shown.map(({ row }) => row.node))]
+  const nodes = [...new Set(marked.map(({ row }) => row.node))]
   const lines = nodes.flatMap((node) => {
-    const own = shown.filter(({ row }) => row.node === node)
+    const own = marked.filter(({ row }) => row.node === node)
     const width = Math.max(...own.map(({ row }) => row.table.length))
     return [
       `  ${plainText(node)}`,
       ...own.map(({ mark, row }) => `  ${mark} ${plainText(`${row.table.padEnd(width)}  ${row.row}`)}`.trimEnd()),
     ]
   })
-  const rest = hidden === 0 ? '' : `  and ${countOf(hidden, 'row')} for errors of ICMP about them\n`
-  return `${paint('head', 'connection tracking and NAT afterwards (+ new, - gone)')}\n${lines.join('\n')}\n${rest}`
+  return asText([paint(style, 'head', 'Conntrack and NAT entries afterwards (+ added, - removed)'), ...lines])
 }
 
 /** The walk as JSON prints it: what is absent is left out. */

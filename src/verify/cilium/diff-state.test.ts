@@ -1,4 +1,4 @@
-/** What traffic left on a node, against the objects: cases M20 to M24 of the sheet by their ids, and rows that are stale or in the way. */
+/** What traffic left on a node, against the objects, and rows that are stale or in the way. */
 import { expect, test } from 'vitest'
 import type { FoundMap } from '#compile/cilium/found-map'
 import { parseDump } from '#compile/cilium/parse-dump'

@@ -1,4 +1,4 @@
-/** Flows of Hubble’s in and out: what a walk would be seen as, and recorded packets held to the walk. Cases H* of the sheet by their ids. */
+/** Flows of Hubble’s in and out: what a walk would be seen as, and recorded packets held to the walk. */
 import { describe, expect, test } from 'vitest'
 import { hubbleRows, printHubbleRows } from '#flows/print-hubble'
 import { readHubbleFile } from '#flows/read-flows-file'
@@ -16,7 +16,6 @@ const toServer = (rule: Raw): Raw =>
   cnp('business/server', { endpointSelector: { matchLabels: { app: 'server' } }, ...rule })
 const fromClient = { fromEndpoints: [{ matchLabels: { app: 'client' } }] }
 const port8080 = { toPorts: [{ ports: [{ port: '8080', protocol: 'TCP' }] }] }
-/** P2 of the sheet. */
 const p2 = toServer({ ingress: [{ ...fromClient, ...port8080 }] })
 
 function netOf(objects: readonly Raw[]) {

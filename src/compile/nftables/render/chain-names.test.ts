@@ -1,4 +1,4 @@
-/** H1 to H6 and H8, and the table of names in the sheet. */
+/** The chain names of kube-proxy's nftables mode. */
 import { describe, expect, test } from 'vitest'
 import { metaOf } from '../../../../test/golden/objects'
 import { affinitySet, endpointChain, isServiceChain, portText, serviceChains } from './chain-names'

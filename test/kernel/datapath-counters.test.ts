@@ -1,4 +1,4 @@
-/** The sheet's cases about publications, counters and pins, each with its number, on a datapath with real packets. */
+/** Tests of publications, counters and pins, on a datapath with real packets. */
 import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
@@ -38,7 +38,7 @@ const other: Rule = { name: 'other', action: 'deny', match: { protocol: 'sctp' }
 /** Each packet is asked, so that one ping of three is three hits. */
 const replies: TestPolicy = { ...allowAll, uid: 'replies', stateful: false }
 
-describeKernel('the sheet’s cases of publications, counters and pins', () => {
+describeKernel('publications, counters and pins', () => {
   const active = new Set<Fault>()
   let lab: Lab
   let generation = 0
