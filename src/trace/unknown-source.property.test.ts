@@ -12,13 +12,13 @@ import type { Ruleset } from '#compile/iptables/rule'
 import type { Trace } from '#model/trace'
 import { rulesOfSketch } from '../../test/random/cluster-objects'
 import { nodeAddresses } from '../../test/random/node-layout'
-import { randomOf, seedOfRun } from '../../test/random/random'
+import { fuzzFactor, randomOf, seedOfRun } from '../../test/random/random'
 import { type ClusterSketch, randomCluster } from '../../test/random/random-cluster'
 import { randomPacket, traceInputOf } from '../../test/random/random-packets'
 import { coversPattern } from './path'
 import { type RulesetTraceInput, traceRuleset } from './trace-ruleset'
 
-const caseCount = 20
+const caseCount = 6 * fuzzFactor
 
 type Answer = Pick<Trace, 'verdict' | 'targets' | 'masquerade'>
 

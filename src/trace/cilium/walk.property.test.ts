@@ -19,7 +19,7 @@ import { ciliumPolicies } from '../../../test/random/arbitrary-cilium-policies'
 import { clusterOfSketch, rulesOfSketch } from '../../../test/random/cluster-objects'
 import { tableOfSketch } from '../../../test/random/nftables-table'
 import { nodeAddresses, nodeName, places } from '../../../test/random/node-layout'
-import { seedOfRun } from '../../../test/random/random'
+import { fuzzFactor, seedOfRun } from '../../../test/random/random'
 import { randomCluster } from '../../../test/random/random-cluster'
 import { traceRuleset } from '../trace-ruleset'
 import { prepareCilium } from './cilium-net'
@@ -70,7 +70,7 @@ test.each(ciliumVersions)('Cilium %s: a walk is allowed where policy at both end
         }
       }
     }),
-    { numRuns: 5, seed: 11 },
+    { numRuns: 2 * fuzzFactor, seed: 11 },
   )
 })
 

@@ -1,13 +1,14 @@
 /** What holds for the answer to any packet through any rules: shares, and all that must change nothing. */
 import { describe, expect, test } from 'vitest'
 import type { Trace } from '#model/trace'
+import { fuzzFactor } from '../../../test/random/random'
 import { clusterCases, rulesetCases } from '../../../test/random/traced-cases'
 import { type RulesetTraceInput, traceRuleset, walkEveryPath } from '../trace-ruleset'
 import { groupOutcomes } from './group-outcomes'
 import { judge } from './judge'
 
-const clusters = clusterCases(10, 10)
-const rulesets = rulesetCases(10, 10)
+const clusters = clusterCases(4 * fuzzFactor, 10)
+const rulesets = rulesetCases(4 * fuzzFactor, 10)
 const allCases = [
   ...clusters.map((one) => ({ ...one, isCluster: true })),
   ...rulesets.map((one) => ({ ...one, isCluster: false })),
