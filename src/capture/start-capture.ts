@@ -139,6 +139,7 @@ export function startCapture(options: CaptureOptions): RunningCapture {
       const [now, isLast] = [clock.now(), isStopping]
       if (now >= due.node) void refreshNode()
       health.setProblem('api', informer.error())
+      if (informer.error() !== undefined) pods.markStale(now)
       await collect(now)
       if (tick % 2 === 1 || isLast) report(now)
       if (isLast) return

@@ -174,6 +174,22 @@ describeLab('enforcement, installed from the chart', () => {
     expect(attachedInterfaces('a')).toEqual([web.hostInterface])
   })
 
+  test('an attachment made from stale pod IPs, as after a reboot, moves when the status is corrected', async () => {
+    const [one, other] = [await lab.addPod({ name: 'one', node: 'a' }), await lab.addPod({ name: 'other', node: 'a' })]
+    const report = (name: string, { ip, ipv6 }: LabPod) =>
+      lab.api('PATCH', `${podPath(name)}/status`, { status: { podIP: ip, podIPs: [{ ip }, { ip: ipv6 }] } })
+    const expectAttached = (pod: LabPod) =>
+      eventually('the attachment', () =>
+        expect(attachedInterfaces('a')).toEqual([web.hostInterface, pod.hostInterface]),
+      )
+    await Promise.all([report('one', other), report('other', one)])
+    await lab.api('PATCH', podPath('one'), { metadata: { annotations: optIn('web') } })
+    await expectAttached(other)
+    await Promise.all([report('one', one), report('other', other)])
+    await expectAttached(one)
+    await Promise.all([one.delete(), other.delete()])
+  })
+
   test('an annotated pod that reuses an IP behind a bridge is found despite a stale neighbor entry', async () => {
     const ip = '10.244.2.200'
     // The entries must not expire by themselves during the test.

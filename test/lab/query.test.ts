@@ -1,3 +1,5 @@
+import { existsSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { runWords } from '../run-words'
 import { describeLab } from './describe-lab'
@@ -37,6 +39,27 @@ describeLab('queries against a real API server', () => {
     const { code, out, err } = await run(line, namespaceAdmin)
     expect(code, out + err).toBe(0)
     expect(err).toContain('cluster.namespace-only')
+  })
+
+  test.each([
+    'endpoints -n shop',
+    'iptables --node a --format restore',
+    'nftables --node a',
+    'trace --all --node a',
+    'dns web.shop --pod shop/client',
+    'resolv-conf --pod shop/client --nameserver 10.96.0.10',
+    'policy matrix --services',
+    'path shop/client shop/svc/web --datapath nftables',
+    connection,
+  ])('%s gives the same result from the cluster and from its export', async (line) => {
+    const file = join(lab.directory, 'export.json')
+    const kinds = 'nodes,namespaces,pods,services,endpoints,endpointslices,servicecidrs,networkpolicies'
+    if (!existsSync(file)) writeFileSync(file, await kubectl(`get ${kinds} -A -o json`))
+    const [live, exported] = [await run(line, lab.kubeconfig), await runWords([...line.split(' '), '--from', file])]
+    const withoutOrigins = (text: string) =>
+      text.replaceAll(/\s+/g, ' ').replaceAll(/cluster \S+: [\w/.-]+|\S+export\.json\S* items\[\d+\]/g, '')
+    expect(live.out.length, live.err).toBeGreaterThan(30)
+    expect([live.code, withoutOrigins(live.out)]).toEqual([exported.code, withoutOrigins(exported.out)])
   })
 
   test('an address outside the readable namespace is unknown', async () => {

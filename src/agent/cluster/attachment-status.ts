@@ -18,6 +18,15 @@ export type AttachmentSync = {
   readonly problems: readonly string[]
 }
 
+/** Attachments whose status names a pod of another node, with the time of the next check. */
+export type RemoteAttachments = Map<
+  string,
+  { readonly spec: VpcAttachmentSpec; readonly sinceMs: number; readonly dueMs: number }
+>
+
+/** Every node with a replica polls the attachment, so the interval doubles up to this limit. */
+const maxRecheckMs = 120_000
+
 export function attachmentKey({ pod }: Placement): string {
   return `${pod.namespace}/${pod.attachment}`
 }
@@ -27,6 +36,7 @@ export async function syncAttachments(
   writer: Writer,
   placements: readonly Placement[],
   local: ReadonlyMap<string, Attachment>,
+  remote: RemoteAttachments,
 ): Promise<AttachmentSync> {
   const specs = new Map<string, VpcAttachmentSpec>()
   const problems: string[] = []
@@ -36,9 +46,14 @@ export async function syncAttachments(
     const known = local.get(key)
     const chosen = candidates.find(({ pod }) => pod.uid === known?.status?.podUid) ?? candidates[0]
     if (chosen === undefined) return known && releaseAttachment(writer, known)
+    const [cached, now] = [remote.get(key), performance.now()]
+    if (known === undefined && cached !== undefined && now < cached.dueMs) return void specs.set(key, cached.spec)
+    remote.delete(key)
     const attachment = known ?? (await fetchAttachment(writer.client, chosen))
     specs.set(key, attachment.spec ?? {})
-    await claim(writer, attachment, chosen)
+    if (await claim(writer, attachment, chosen)) return
+    const sinceMs = cached?.sinceMs ?? now
+    remote.set(key, { spec: attachment.spec ?? {}, sinceMs, dueMs: now + Math.min(now - sinceMs, maxRecheckMs) })
   }
 
   for (const key of new Set([...placements.map(attachmentKey), ...local.keys()])) {
@@ -47,6 +62,7 @@ export async function syncAttachments(
       if (statusOf(error) !== 409) problems.push(reasonOf(error))
     })
   }
+  for (const key of remote.keys()) if (!specs.has(key)) remote.delete(key)
   return { specs, problems }
 }
 
@@ -61,11 +77,13 @@ async function fetchAttachment(client: ClusterClient, { pod }: Placement): Promi
   )
 }
 
-async function claim(writer: Writer, attachment: Attachment, { pod, hostInterface }: Placement): Promise<void> {
+/** Returns false if another pod or system holds the status. */
+async function claim(writer: Writer, attachment: Attachment, { pod, hostInterface }: Placement): Promise<boolean> {
   const { status = {} } = attachment
-  if (status.podUid === pod.uid && status.node === writer.node && status.hostInterface === hostInterface) return
-  if (await isTaken(writer, attachment)) return
+  if (status.podUid === pod.uid && status.node === writer.node && status.hostInterface === hostInterface) return true
+  if (await isTaken(writer, attachment)) return false
   await write(writer, attachment, { node: writer.node, hostInterface, podName: pod.name, podUid: pod.uid })
+  return true
 }
 
 /** A status without a pod was written by another system, such as a CNI plugin that creates its own interfaces. */

@@ -9,7 +9,7 @@ import { allTrafficKinds, watchTrafficObjects } from '#sources/watch-cluster'
 import type { WatchHandlers, WatchObjects } from '#sources/watch-source'
 import type { AgentLog } from '../agent-log'
 import type { StatusSink } from '../status-sink'
-import { type AttachmentSync, attachmentKey, syncAttachments } from './attachment-status'
+import { type AttachmentSync, attachmentKey, type RemoteAttachments, syncAttachments } from './attachment-status'
 import { openBindingStatus } from './binding-status'
 import { parseLocalPod } from './local-pod'
 import type { Placement, PodAttacher } from './pod-attacher'
@@ -42,6 +42,7 @@ export function watchNodeObjects({ client, node, attacher, log }: Options): Node
   let placements: readonly Placement[] | undefined
   let synced: AttachmentSync = { specs: new Map(), problems: [] }
   let attachError: string | undefined
+  const remote: RemoteAttachments = new Map()
   let isSyncing = false
   let timer: NodeJS.Timeout | undefined
 
@@ -149,7 +150,7 @@ export function watchNodeObjects({ client, node, attacher, log }: Options): Node
     if (isSyncing || placements === undefined || handlers === undefined) return
     const [before, written] = [synced, placements]
     isSyncing = true
-    const next = await syncAttachments({ client, node }, written, traffic.objects('VPCAttachment'))
+    const next = await syncAttachments({ client, node }, written, traffic.objects('VPCAttachment'), remote)
     isSyncing = false
     // A failed request must not drop a known VPC name from the metric labels.
     const kept = [...before.specs].filter(([key]) => written.some((one) => attachmentKey(one) === key))

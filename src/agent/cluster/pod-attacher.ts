@@ -39,6 +39,8 @@ export function openPodAttacher(datapath: KernelDatapath, place: KernelPlace, lo
   const owners = openInterfaceOwners(place.folder)
   /** Each pod's status while its interface existed. */
   const attachedAs = new Map<string, LocalPod>()
+  /** Pods whose interface was found by IP. After a reboot that IP can be stale and lead to another pod. */
+  const foundByIp = new Map<string, LocalPod>()
 
   function attach(pod: LocalPod, { name, index }: NetworkInterface): void {
     owners.set(pod.uid, index)
@@ -52,12 +54,24 @@ export function openPodAttacher(datapath: KernelDatapath, place: KernelPlace, lo
     const owner = pods.find((pod) => pod.uid === uid)
     if (links.has(index)) {
       const user = owner ?? pods.find((pod) => findLink(pod)?.index === index)
-      if (user === undefined || user.attachment !== undefined) return
+      const found = foundByIp.get(uid)
+      const wasStale =
+        found !== undefined &&
+        owner !== undefined &&
+        owner.ips.length > 0 &&
+        !owner.ips.some((ip) => found.ips.includes(ip))
+      if (user === undefined || (user.attachment !== undefined && !wasStale)) return
       const row = held.get(index)
       if (row !== undefined) datapath.detach(row)
-      log.info({ pod: `${user.namespace}/${user.name}` }, 'detached the interface of a pod without the annotation')
+      log.info(
+        { pod: `${user.namespace}/${user.name}` },
+        wasStale
+          ? 'detached an interface that was found by a stale pod IP'
+          : 'detached the interface of a pod without the annotation',
+      )
     }
     owners.delete(uid)
+    foundByIp.delete(uid)
   }
 
   function discover(pod: LocalPod, { pods, findLink }: Pass): NetworkInterface | undefined {
@@ -72,6 +86,7 @@ export function openPodAttacher(datapath: KernelDatapath, place: KernelPlace, lo
     const known = pass.links.get(owners.indexes.get(pod.uid) ?? 0)
     const link = known ?? discover(pod, pass)
     if (link === undefined) return { pod, problem: `no pod interface on the node leads to ${pod.ips.join(' or ')}` }
+    if (known === undefined) foundByIp.set(pod.uid, pod)
     try {
       if (known === undefined || !pass.held.has(link.index)) attach(pod, link)
     } catch (error) {
@@ -115,6 +130,7 @@ export function openPodAttacher(datapath: KernelDatapath, place: KernelPlace, lo
       const network = readPodNetwork(native)
       const link = hostInterfaces.map(network.byName).find(Boolean) ?? ips.map(network.byIp).find(Boolean)
       if (link === undefined) throw new Failure('usage.not-found', 'the CNI result has no veth or netkit interface')
+      foundByIp.delete(pod.uid)
       attach(pod, link)
     },
   }

@@ -85,6 +85,8 @@ export function createReporter(
     if (direction === undefined) return abandon(connection, 'unknown_direction')
     const address = tupleAddress(tuple, 'local')
     const hasSent = (connection.flags & packetKinds.any) !== 0
+    // An interface can move to another pod when a stale pod status is corrected.
+    if (link !== undefined && hasSent && connection.owner?.finishedAt !== undefined) connection.owner = undefined
     const owner = connection.owner ?? pods.ownerOf({ link, address, time: startedAt, hasSent }, now)
     if (owner === 'pending' && now - startedAt < ownerTimeoutMicros && !isFinal) return false
     if (typeof owner === 'string') return !hasSent || abandon(connection, 'unknown_pod')

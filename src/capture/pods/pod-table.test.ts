@@ -96,3 +96,23 @@ test('changes are offered again until they are committed', () => {
   table.changes(s(3), false)
   expect([report(4), report(5)]).toEqual([['web 1.0-'], []])
 })
+
+test('an interface matched by a stale pod IP moves to its real pod when the status is corrected', () => {
+  const { table, owner } = setUp()
+  const link = veth(0)
+  table.upsert(pod('stale', 1), s(100))
+  owner(link, 101)
+  table.upsert({ ...pod('stale', 1), addresses: ['10.0.0.9'] }, s(102))
+  table.upsert(pod('real', 1), s(102))
+  expect(owner(link, 103)).toBe('real')
+})
+
+test('while the pod watch fails, a new interface is not assumed to be a recreated sandbox', () => {
+  const { table, owner } = setUp()
+  const link = veth(11)
+  table.upsert(pod('old', 1), s(2))
+  table.markStale(s(60))
+  expect(owner(link, 12, 60)).toBe('pending')
+  table.upsert(pod('new', 11), s(61))
+  expect(owner(link, 12, 61)).toBe('new')
+})

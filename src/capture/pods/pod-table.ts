@@ -47,6 +47,8 @@ export type PacketOrigin = {
 export type PodTable = {
   readonly upsert: (pod: NodePod, now: Instant) => void
   readonly finish: (uid: string, at: Instant) => void
+  /** The pod watch is failing, so the absence of a new pod proves nothing. */
+  readonly markStale: (now: Instant) => void
   readonly addressesOf: (uid: string) => readonly string[] | undefined
   /** `pending`: the API may still report the pod. `foreign`: the interface's pod does not have this address. */
   readonly ownerOf: (origin: PacketOrigin, now: Instant) => Claim | 'pending' | 'foreign'
@@ -74,11 +76,27 @@ export function createPodTable(): PodTable {
   const byAddress = new Map<string, readonly Claim[]>()
   const byLink = new WeakMap<PodInterface, Claim>()
   const pending = new Set<string>()
+  let staleAt = 0
 
   function bind(claim: Claim, link: PodInterface, time: Instant): void {
     claim.link = link
     claim.firstPacketAt ??= time
     byLink.set(link, claim)
+  }
+
+  /** A binding made from a stale pod status, as after a reboot, moves to the pod that turns out to have the address. */
+  function boundClaim({ link, address, time }: PacketOrigin): Claim | undefined {
+    const bound = link && byLink.get(link)
+    if (link === undefined || bound?.finishedAt === undefined || link.removedAt !== undefined) return bound
+    const actual = bound.pod.addresses.includes(address) ? unplacedClaim(address) : undefined
+    if (actual === undefined) return bound
+    delete bound.link
+    bind(actual, link, time)
+    return actual
+  }
+
+  function unplacedClaim(address: string): Claim | undefined {
+    return byAddress.get(address)?.findLast((claim) => claim.finishedAt === undefined && !hasLiveLink(claim))
   }
 
   function findClaim({ link, address, time, hasSent }: PacketOrigin, now: Instant): Claim | undefined {
@@ -94,8 +112,9 @@ export function createPodTable(): PodTable {
         if (isOlder(claim) && !hasLiveLink(claim) && claim.pod.startTime < time) replace(claim, time - 1000)
       if (found !== undefined && found.link === undefined) bind(found, link, time)
     }
-    if (found !== undefined || link.removedAt !== undefined || now - time < sandboxRestartMicros) return found
-    const running = all.findLast((claim) => claim.finishedAt === undefined && !hasLiveLink(claim))
+    if (found !== undefined || link.removedAt !== undefined || now - Math.max(time, staleAt) < sandboxRestartMicros)
+      return found
+    const running = unplacedClaim(address)
     if (running === undefined) return undefined
     delete running.replacedAt
     bind(running, link, time)
@@ -154,9 +173,12 @@ export function createPodTable(): PodTable {
       const claim = byUid.get(uid)
       if (claim !== undefined) claim.finishedAt ??= at
     },
+    markStale(now) {
+      staleAt = now
+    },
     addressesOf: (uid) => byUid.get(uid)?.pod.addresses,
     ownerOf(origin, now) {
-      const bound = origin.link && byLink.get(origin.link)
+      const bound = boundClaim(origin)
       if (bound !== undefined && !bound.pod.addresses.includes(origin.address)) return 'foreign'
       const claim = bound ?? findClaim(origin, now)
       if (claim?.pod.workload() !== undefined) return claim
