@@ -30,7 +30,7 @@ import { kubernetesSemantics } from '#trace/policy/k8s-semantics'
 import { classOf, type PolicyWorld, preparePolicies } from '#trace/policy/world'
 import { auditFlows, reportAudit, startAudit } from '#verify/policy/audit'
 import { buildMatrix } from '#verify/policy/build-matrix'
-import { printMatrixText } from '#verify/policy/print-matrix'
+import { printRow } from '#verify/policy/print-matrix'
 import { bigFlows } from './big-flows'
 
 const [step = '', file = ''] = process.argv.slice(2)
@@ -87,7 +87,7 @@ if (step === 'policies') {
   const cluster = timed('objects', () => buildCluster(parseManifestText(text, 'policies.json').value).value)
   const world = timed('world', () => preparePolicies(cluster, { semantics: kubernetesSemantics }))
   const { rows } = timed('matrix', () => buildMatrix(world))
-  timed('print', () => printMatrixText(rows))
+  timed('print', () => rows.map(printRow).join('\n'))
   const verdicts = verdictsOf(world, cluster)
   verdicts()
   timed('verdicts', verdicts)

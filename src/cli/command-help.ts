@@ -2,6 +2,10 @@
 
 /** Two for each command, run as they stand in a checkout. */
 const examples: Readonly<Record<string, readonly [string, string]>> = {
+  check: [
+    'portolan check --from samples/shop',
+    'portolan check --from samples/shop --apply samples/changes/rename-port.yaml',
+  ],
   endpoints: [
     'portolan endpoints shop/web --from samples/shop',
     'portolan endpoints --from cluster.yaml --slices diff',

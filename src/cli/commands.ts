@@ -7,6 +7,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     ui: async () => (await import('./ui/ui')).addUi,
   },
   Diagnose: {
+    check: async () => (await import('./check/check')).addCheck,
     explain: async () => (await import('./service/explain')).addExplain,
     path: async () => (await import('./path/path')).addPath,
     trace: async () => (await import('./trace/trace')).addTrace,

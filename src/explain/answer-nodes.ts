@@ -62,10 +62,21 @@ export function answerNodes(view: ServiceView): readonly NodeAnswers[] {
   if (input.nodeRulesets.length > 0) {
     return input.nodeRulesets.flatMap((ruleset) => families.map((family) => answerGiven(view, family, ruleset)))
   }
+  if (input.problemsOnly === true && !canComputedRulesFail(view)) return []
   return families.flatMap((family) =>
     groupNodes(view, family)
       .slice(0, mostGroups(view))
       .map(({ node, alike }) => answerComputed(view, family, { node, alike, label: node ?? 'a node' })),
+  )
+}
+
+/** Otherwise the computed rules send every client to the endpoints, which the slices layer has checked. */
+function canComputedRulesFail({ service, plans }: ServiceView): boolean {
+  const isLocal = service.externalTrafficPolicy === 'Local' || service.internalTrafficPolicy === 'Local'
+  return (
+    isLocal ||
+    service.externalIPs.length > 0 ||
+    plans.some(({ skipped }) => skipped.some(({ why }) => why !== 'headless'))
   )
 }
 

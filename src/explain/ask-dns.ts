@@ -1,4 +1,5 @@
 /** What cluster DNS answers when a pod asks for the full name of the Service. */
+
 import type { Finding } from '#base/finding'
 import type { Family } from '#base/ip'
 import { buildDnsServer } from '#compile/dns/build-dns-server'
@@ -8,6 +9,7 @@ import type { Reply } from '#compile/dns/record'
 import type { Cluster } from '#model/cluster'
 import { keyOf } from '#model/meta'
 import type { Service } from '#model/service'
+import { memoize } from './cluster-index'
 import { focusOn, serviceSlices } from './service-slices'
 import type { ServiceView } from './service-view'
 
@@ -24,6 +26,8 @@ export type NameAnswers = {
 }
 
 const types: Readonly<Record<Family, NameAnswer['type']>> = { ipv4: 'A', ipv6: 'AAAA' }
+
+export const nameserversOf = memoize(clusterNameservers)
 
 export function askDns(view: ServiceView): NameAnswers {
   const { input, service, families } = view
@@ -51,7 +55,7 @@ export function askDns(view: ServiceView): NameAnswers {
 
 /** Enough for the names at hand: an index over all Services would cost more than all other layers. */
 function smallCluster(cluster: Cluster, services: readonly Service[]): Cluster {
-  const server = clusterNameservers(cluster).service
+  const server = nameserversOf(cluster).service
   const dns = server === undefined ? undefined : cluster.services.get(`${server.namespace}/${server.name}`)
   const kept = dns === undefined ? services : [...services, dns]
   return { ...cluster, services: new Map(kept.map((one) => [keyOf(one.meta), one])), pods: new Map() }

@@ -27,6 +27,7 @@ export function compareAffinity({ service }: ServiceView, answers: NodeAnswers):
         evidence: [
           `${answers.label}: ${printDestination(actual.destination)}: ${is.rule ?? 'no rule notes its clients'}`,
         ],
+        staleNode: answers.label,
         hint: 'the rules are older than the Service: see the log of kube-proxy of that node, and restart it if it does not sync',
       }),
     ]

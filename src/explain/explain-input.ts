@@ -41,6 +41,8 @@ export type ExplainInput = {
   /** Left out: the zone of the Corefile, else the usual one. */
   readonly clusterDomain?: string
   readonly nodeRulesets: readonly NodeRuleset[]
+  /** Skips the work that can only produce facts, tables and notes. */
+  readonly problemsOnly?: boolean
   readonly conntrack?: ConntrackTable
   /** Set if kube-proxy runs in nftables mode. */
   readonly layout?: Layout

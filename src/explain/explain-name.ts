@@ -1,13 +1,14 @@
 /** The name: what cluster DNS answers for the Service, and whether anyone is there to answer. */
+
 import { parseIp } from '#base/ip'
 import { compareText, countOf, listOf } from '#base/text'
-import { clusterNameservers } from '#compile/dns/cluster-nameservers'
 import { printRecordData } from '#compile/dns/record'
 import type { Endpoint } from '#model/endpoint-slice'
 import { keyOf } from '#model/meta'
 import { isHeadless } from '#model/service'
 import { adoptFinding } from './adopt-finding'
-import { askDns, type NameAnswer, type NameAnswers } from './ask-dns'
+import { askDns, type NameAnswer, type NameAnswers, nameserversOf } from './ask-dns'
+import { podsByNamespace } from './cluster-index'
 import { endpointsOf, nameEndpoint, stateOf } from './describe-endpoint'
 import { type ExplainFinding, type Layer, layerOf } from './explanation'
 import { explainFinding } from './findings'
@@ -174,11 +175,11 @@ function judgeShortName({ service, input }: ServiceView, { domain, answers }: Na
 
 /** Whether the Service that pods send their questions to has anyone behind it. */
 function explainServer({ input, service }: ServiceView): Told {
-  const known = clusterNameservers(input.cluster).service
+  const known = nameserversOf(input.cluster).service
   const server = known === undefined ? undefined : input.cluster.services.get(`${known.namespace}/${known.name}`)
   if (server === undefined || keyOf(server.meta) === keyOf(service.meta)) return { facts: [], findings: [] }
   const { used, given } = serviceSlices(focusOn(input.cluster, server), server, input.slices)
-  const hasPods = [...input.cluster.pods.values()].some(({ meta }) => meta.namespace === server.meta.namespace)
+  const hasPods = podsByNamespace(input.cluster).has(server.meta.namespace)
   if (!hasPods && given.length === 0) return { facts: [], findings: [] }
   const ready = [...endpointsOf(used)].filter(({ endpoint }) => stateOf(endpoint).isReady).length
   const name = keyOf(server.meta)

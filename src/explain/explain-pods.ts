@@ -103,7 +103,13 @@ function namedPort({ service }: ServiceView, live: readonly Pod[], at: number): 
   }
   const found = live.filter((pod) => !lacking.includes(pod))
   const message = `targetPort ${wanted} resolves in ${listOf(found.map(({ meta }) => meta.name))} but not in ${names}, which get no traffic on port ${port.port}`
-  return [explainFinding('explain.target-port-in-some-pods', { about, path, message, evidence, hint })]
+  const finding = explainFinding('explain.target-port-in-some-pods', { about, path, message, evidence, hint })
+  // A pod that is not ready gets no traffic anyway.
+  return [
+    lacking.some((pod) => pod.isReady && pod.meta.deletionTimestamp === undefined)
+      ? finding
+      : { ...finding, severity: 'warning' },
+  ]
 }
 
 /** Pods with the same reason in one line. */

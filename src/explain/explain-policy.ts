@@ -1,4 +1,5 @@
 /** Network policy: what isolates the backends, and who may reach them. */
+
 import { printRef } from '#base/finding'
 import { countOf, listOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
@@ -6,14 +7,17 @@ import { kubernetesSemantics } from '#trace/policy/k8s-semantics'
 import { policiesFor } from '#trace/policy/lane'
 import { classOf, type PolicyWorld, preparePolicies } from '#trace/policy/world'
 import { routesOf, type ServiceRoute } from '#verify/policy/service-rows'
+import { memoize } from './cluster-index'
 import { type ExplainFinding, type Layer, type LayerTable, layerOf } from './explanation'
 import { explainFinding } from './findings'
-import { askClient, type Client, type ClientAnswer, findClients, type Reach } from './policy-clients'
+import { askClient, type Client, type ClientAnswer, findClients, type Reach, sampleClients } from './policy-clients'
 import type { ServiceView } from './service-view'
+
+const policyCounts = memoize(countPolicies)
 
 export function explainPolicy(view: ServiceView): Layer {
   const { cluster, policies } = view.input
-  const counts = countPolicies(cluster)
+  const counts = policyCounts(cluster)
   if (counts === '' && policies?.hasGaps !== true) {
     return { layer: 'policy', status: 'skipped', facts: ['not evaluated; the input holds none'], findings: [] }
   }
@@ -32,9 +36,10 @@ export function explainPolicy(view: ServiceView): Layer {
       findings: [],
     }
   }
-  const clients = findClients(world, view.families)
+  const clientsOf = (route: ServiceRoute): readonly Client[] =>
+    view.input.problemsOnly === true ? sampleClients(world, route, view.families) : findClients(world, view.families)
   const answers = routes.map(
-    (route): PortAnswers => ({ route, answers: clients.flatMap((one) => askClient(world, one, route) ?? []) }),
+    (route): PortAnswers => ({ route, answers: clientsOf(route).flatMap((one) => askClient(world, one, route) ?? []) }),
   )
   return layerOf('policy', {
     facts: [read, ...silent, ...isolationFacts(world, routes)],

@@ -1,7 +1,9 @@
 /** The Service object itself: what it asks for, and what hides it or binds its clients. */
+
 import { countOf, listOf } from '#base/text'
 import { isHeadless, type Service, type ServicePort } from '#model/service'
 import { adoptFinding } from './adopt-finding'
+import { checkRoutesTo } from './check-routes'
 import { type ExplainFinding, type Layer, layerOf } from './explanation'
 import { explainFinding } from './findings'
 import { placeFinding } from './place-finding'
@@ -12,7 +14,11 @@ export function explainServiceObject(view: ServiceView): Layer {
   const told = view.findings.filter((finding) => placeFinding(finding) === 'service')
   return layerOf('service', {
     facts: factsOf(service),
-    findings: [...told.map((finding) => adoptFinding(finding)), ...affinityFindings(view)],
+    findings: [
+      ...told.map((finding) => adoptFinding(finding)),
+      ...checkRoutesTo(view.input.cluster, service),
+      ...affinityFindings(view),
+    ],
   })
 }
 

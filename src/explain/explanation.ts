@@ -17,7 +17,13 @@ export type LayerName = (typeof layerNames)[number]
 export type LayerStatus = 'ok' | 'warning' | 'error' | 'skipped'
 
 /** `evidence` is what shows it: addresses, rule lines, pods; the remedy is the finding's `hint`. */
-export type ExplainFinding = Finding & { readonly evidence: readonly string[] }
+export type ExplainFinding = Finding & {
+  readonly evidence: readonly string[]
+  /** A shell command for the next step. */
+  readonly command?: string
+  /** The node whose kube-proxy rules are out of date. */
+  readonly staleNode?: string
+}
 
 export type LayerTable = { readonly columns: readonly string[]; readonly rows: readonly (readonly string[])[] }
 

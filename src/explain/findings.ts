@@ -87,7 +87,7 @@ export const findingCodes = {
     meaning: 'A named targetPort is on no pod of the Service with the right protocol: that port has no endpoints.',
   },
   'explain.target-port-in-some-pods': {
-    severity: 'warning',
+    severity: 'error',
     meaning: 'A named targetPort is on some pods of the Service only; the others get no traffic on that port.',
   },
   'explain.target-port-undeclared': {
@@ -223,6 +223,22 @@ export const findingCodes = {
     meaning:
       'A pod that reaches itself through its Service keeps its address, so the answer never comes back through the node.',
   },
+  'route.backend-missing': {
+    severity: 'error',
+    meaning: 'An Ingress or Gateway API route references a Service that does not exist.',
+  },
+  'route.port-missing': {
+    severity: 'error',
+    meaning: 'An Ingress or Gateway API route references a port that its Service does not have.',
+  },
+  'route.reference-not-permitted': {
+    severity: 'error',
+    meaning: 'A route references a Service in another namespace, and no ReferenceGrant allows that.',
+  },
+  'route.rejected': {
+    severity: 'error',
+    meaning: 'The status of a route has an Accepted or ResolvedRefs condition that is False.',
+  },
 } as const satisfies FindingTable
 
 export type FindingCode = keyof typeof findingCodes
@@ -234,6 +250,8 @@ export type Told = {
   readonly evidence: readonly string[]
   /** The remedy. */
   readonly hint: string
+  readonly command?: string
+  readonly staleNode?: string
 }
 
 /** A finding about one object, with what shows it and what to do. */

@@ -1,15 +1,18 @@
 /** Who may reach the backends of a Service under the policies of the input: pods by workload, and addresses outside. */
+
+import { groupBy } from '#base/group-by'
 import { compareIp, type Family, type Ip, parseIp, printIp } from '#base/ip'
 import type { Direction } from '#compile/policy/policy-rule'
-import { keyOf } from '#model/meta'
 import type { AddressRange } from '#trace/policy/address-atoms'
 import type { Decision, PolicyReason } from '#trace/policy/answer'
+import { decide } from '#trace/policy/decide'
 import { judgeDirection } from '#trace/policy/judge-direction'
 import type { Party, PartyClass } from '#trace/policy/party'
 import { familiesOf, hasEnded, nearnessOf } from '#trace/policy/party-facts'
 import { classOf, type PolicyWorld } from '#trace/policy/world'
 import { ownerOf } from '#verify/policy/pod-owner'
 import type { ServiceRoute } from '#verify/policy/service-rows'
+import { memoize } from './cluster-index'
 
 /** `name` is the workload, or the range of addresses. */
 export type Client = { readonly name: string; readonly party: Party }
@@ -27,6 +30,54 @@ export type ClientAnswer = {
 
 /** One client for each workload and set of labels; pods that have ended are none. */
 export function findClients(world: PolicyWorld, families: readonly Family[]): readonly Client[] {
+  return [...podClients(world), ...families.flatMap((family) => addressClients(world)[family])]
+}
+
+const addressClients = memoize((world: PolicyWorld) => ({
+  ipv4: outsideClients(world, 'ipv4'),
+  ipv6: outsideClients(world, 'ipv6'),
+}))
+
+const clientsByNamespace = memoize((world: PolicyWorld) =>
+  groupBy(podClients(world), ({ party }) => namespaceOf(party)),
+)
+
+function namespaceOf(party: Party | undefined): string {
+  return party?.kind === 'pod' ? party.pod.meta.namespace : ''
+}
+
+/** The clients that show a problem with the port: those that reach only some backends, or a few denied ones if all are denied. */
+export function sampleClients(
+  world: PolicyWorld,
+  { protocol, backends }: ServiceRoute,
+  families: readonly Family[],
+): readonly Client[] {
+  const targets = backends.map((backend) => ({ ...backend, id: classOf(world, backend.party, backend.family).id }))
+  const distinct = [...groupBy(targets, ({ id, port, family }) => `${id} ${port} ${family}`).values()]
+  const reach = ({ party }: Client): Reach =>
+    reachOf(
+      distinct.flatMap((alike) => {
+        const target = alike.find((one) => !isSame(party, one.party))
+        if (target === undefined || !hasFamily(world, party, target.family)) return []
+        const source = classOf(world, party, target.family).id
+        return decide(world, {
+          source,
+          target: target.id,
+          protocol,
+          port: target.port,
+          nearness: nearnessOf(party, target.party),
+        })
+      }),
+    )
+  const mayReach = (client: Client): boolean => reach(client) !== 'none'
+  const neighbors = clientsByNamespace(world).get(namespaceOf(backends[0]?.party)) ?? []
+  if (!neighbors.some(mayReach) && !findClients(world, families).some(mayReach)) {
+    return [...neighbors.slice(0, 3), ...families.flatMap((family) => addressClients(world)[family].slice(0, 1))]
+  }
+  return distinct.length === 1 ? [] : findClients(world, families).filter((client) => reach(client) === 'some')
+}
+
+const podClients = memoize((world: PolicyWorld): readonly Client[] => {
   const found = new Map<string, Client>()
   for (const pod of world.cluster.pods.values()) {
     if (hasEnded(pod)) continue
@@ -36,8 +87,8 @@ export function findClients(world: PolicyWorld, families: readonly Family[]): re
     const key = `${label} ${classOf(world, party).id}`
     if (!found.has(key)) found.set(key, { name: label, party })
   }
-  return [...found.values(), ...families.flatMap((family) => outsideClients(world, family))]
-}
+  return [...found.values()]
+})
 
 /** One address of each range that policies tell apart; ranges of pods and nodes are told with these. */
 function outsideClients(world: PolicyWorld, family: Family): readonly Client[] {
@@ -83,7 +134,7 @@ function hasFamily({ cluster }: PolicyWorld, client: Party, family: Family): boo
 }
 
 function isSame(client: Party, backend: Party): boolean {
-  return client.kind === 'pod' && backend.kind === 'pod' && keyOf(client.pod.meta) === keyOf(backend.pod.meta)
+  return client.kind === 'pod' && backend.kind === 'pod' && client.pod === backend.pod
 }
 
 function reachOf(decisions: readonly Decision[]): Reach {

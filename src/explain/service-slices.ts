@@ -1,11 +1,13 @@
 /** The slices of one Service: those of the input, those its pods imply, and those that kube-proxy is taken to read. */
+
 import type { Finding } from '#base/finding'
 import { buildEndpointSlices } from '#compile/endpointslices/build-endpoint-slices'
 import type { SliceMode } from '#compile/endpointslices/select-slices'
 import type { Cluster } from '#model/cluster'
-import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
+import type { EndpointSlice } from '#model/endpoint-slice'
 import { keyOf } from '#model/meta'
 import type { Service } from '#model/service'
+import { givenSlices, selectedPods } from './cluster-index'
 
 export type ServiceSlices = {
   /** Those of the input that name the Service, whoever wrote them. */
@@ -20,18 +22,16 @@ export type ServiceSlices = {
 /** The cluster with this Service and its slices alone: what is computed for one costs what one costs. */
 export function focusOn(cluster: Cluster, service: Service): Cluster {
   const key = keyOf(service.meta)
-  const slices = [...cluster.slices].filter(([, slice]) => isOf(slice, service))
+  const pods = selectedPods(cluster, service)
   const endpoints = cluster.endpoints.get(key)
   return {
     ...cluster,
     services: new Map([[key, service]]),
-    slices: new Map(slices),
+    // No pods at all would mean that the input omits them.
+    pods: pods.length === 0 ? cluster.pods : new Map(pods.map((pod) => [keyOf(pod.meta), pod])),
+    slices: new Map(givenSlices(cluster, service).map((slice) => [keyOf(slice.meta), slice])),
     endpoints: new Map(endpoints === undefined ? [] : [[key, endpoints]]),
   }
-}
-
-function isOf({ meta }: EndpointSlice, service: Service): boolean {
-  return meta.namespace === service.meta.namespace && meta.labels[serviceNameLabel] === service.meta.name
 }
 
 /** `focus` is a cluster that holds one Service. */
@@ -40,7 +40,9 @@ export function serviceSlices(focus: Cluster, service: Service, mode: SliceMode 
   const computed = buildEndpointSlices(focus)
   const usesGiven = mode === undefined ? given.length > 0 : mode === 'input'
   const hasPods = focus.pods.size > 0 && service.selector !== undefined && service.type !== 'ExternalName'
-  const wanted = hasPods ? buildEndpointSlices(focus, { start: 'nothing' }).value : undefined
+  const wanted = hasPods
+    ? (given.length === 0 ? computed : buildEndpointSlices(focus, { start: 'nothing' })).value
+    : undefined
   return {
     given,
     ...(wanted !== undefined && { wanted }),

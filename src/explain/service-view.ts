@@ -1,4 +1,5 @@
 /** One Service as every layer looks at it: its pods, slices, planned ports, and what other rooms found about it. */
+
 import type { Finding } from '#base/finding'
 import { type Family, familyOf } from '#base/ip'
 import { proxySettingsOf } from '#compile/node/node-iptables'
@@ -7,9 +8,10 @@ import type { ProxySettings } from '#compile/services/proxy-settings'
 import type { ServicePlan } from '#compile/services/service-plan'
 import type { Cluster } from '#model/cluster'
 import type { AddressType, EndpointSlice } from '#model/endpoint-slice'
-import { keyOf, selects } from '#model/meta'
+import { keyOf } from '#model/meta'
 import type { Pod } from '#model/pod'
 import { isHeadless, type Service } from '#model/service'
+import { memoize, selectedPods } from './cluster-index'
 import { endpointsOf, stateOf } from './describe-endpoint'
 import type { ExplainInput } from './explain-input'
 import { type Holders, indexHolders } from './index-holders'
@@ -34,14 +36,17 @@ export type ServiceView = {
   readonly findings: readonly Finding[]
 }
 
+const holdersOf = memoize(indexHolders)
+const settingsOf = memoize(proxySettingsOf)
+
 export function viewService(input: ExplainInput): ServiceView {
   const { cluster, service } = input
   const focus = focusOn(cluster, service)
   const slices = serviceSlices(focus, service, input.slices)
-  const found = proxySettingsOf(cluster)
+  const found = settingsOf(cluster)
   const settings = { ...found.value, ...input.settings }
   const families = input.families ?? familiesOf(service, slices.used)
-  const pods = podsOf(cluster, service)
+  const pods = selectedPods(cluster, service).toSorted((a, b) => (a.meta.name < b.meta.name ? -1 : 1))
   const node = input.node === undefined ? undefined : proxyNodeOf(cluster, input.node)
   const planned = families.map((family) =>
     planServices(focus, slices.used, { family, settings, ...(node !== undefined && { node }) }),
@@ -58,7 +63,7 @@ export function viewService(input: ExplainInput): ServiceView {
     pods,
     slices,
     plans: planned.map((plan) => plan.value),
-    holders: indexHolders(cluster),
+    holders: holdersOf(cluster),
     findings: withoutDoubles([...own, ...told.filter((finding) => isNews(finding, slices))]),
   }
 }
@@ -83,14 +88,6 @@ function familiesOf(service: Service, slices: readonly EndpointSlice[]): readonl
 
 function familyOfType(type: AddressType): readonly Family[] {
   return type === 'IPv4' ? ['ipv4'] : type === 'IPv6' ? ['ipv6'] : []
-}
-
-function podsOf(cluster: Cluster, { meta, selector, type }: Service): readonly Pod[] {
-  if (selector === undefined || type === 'ExternalName') return []
-  const picked = [...cluster.pods.values()].filter(
-    (pod) => pod.meta.namespace === meta.namespace && selects(selector, pod.meta.labels),
-  )
-  return picked.sort((a, b) => (a.meta.name < b.meta.name ? -1 : 1))
 }
 
 /** Findings of reading name their object; those of the Service, its pods and its slices matter here. */

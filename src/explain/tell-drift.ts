@@ -7,6 +7,8 @@ import type { ExplainFinding } from './explanation'
 import { explainFinding, type FindingCode } from './findings'
 import type { ServiceView } from './service-view'
 
+const notStale: readonly FindingCode[] = ['explain.rules-stop-packets', 'explain.no-refusal', 'explain.undecided']
+
 /** One finding a code, in the order in which the codes came up. */
 export function tellDrift(
   view: ServiceView,
@@ -25,6 +27,7 @@ export function tellDrift(
       evidence: unique(members.map(({ evidence }) => evidence))
         .slice(0, 10)
         .map((text) => `${answers.label}: ${text}`),
+      ...(!notStale.includes(code) && { staleNode: answers.label }),
       hint: hintOf(code, syncHint(view, answers)),
     })
   })

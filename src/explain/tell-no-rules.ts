@@ -29,6 +29,7 @@ export function tellNoRules(view: ServiceView, nodes: readonly NodeAnswers[]): r
         .slice(0, 10)
         .map(({ one, answer }) => `${one.label}: ${printDestination(answer.destination)}: ${outcomeText(answer)}`),
       hint,
+      ...(skipped === undefined && { staleNode: first.one.label }),
     }),
   ]
 }

@@ -1,6 +1,6 @@
 /** From objects as they stand in texts to a cluster: each kind read, doubles settled, and what is missing assumed. */
 
-import type { Finding, Parsed } from '#base/finding'
+import { type Finding, type Parsed, printRef } from '#base/finding'
 import type { Prefix } from '#base/prefix'
 import { compareText, listOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
@@ -18,6 +18,7 @@ import { manifestFinding } from './findings'
 import { isSupplied } from './gaps/dump-format'
 import { foreignPolicyGap } from './gaps/foreign-policy'
 import { checkIndentation, invalidObjectGap, losesContent } from './gaps/invalid-object'
+import { podCreatorOf } from './gaps/pod-creator'
 import { type KindRow, kinds } from './kinds'
 import { type Reading, rootFields } from './kinds/fields'
 import { parseMeta } from './kinds/meta'
@@ -59,7 +60,7 @@ export function openBuilder(options: BuildOptions = {}): ClusterBuilder {
   }
 }
 
-function finish(draft: Draft, options: BuildOptions): Parsed<Cluster> {
+export function finish(draft: Draft, options: BuildOptions): Parsed<Cluster> {
   const { gaps = [] } = options
   for (const gap of gaps) if (!isSupplied(gap, draft, gaps)) addGap(draft, gap)
   const families = clusterFamilies(draft)
@@ -73,11 +74,13 @@ function finish(draft: Draft, options: BuildOptions): Parsed<Cluster> {
   return { value: clusterOf(draft), findings: draft.findings }
 }
 
-function addObject(object: RawObject, draft: Draft): void {
+export function addObject(object: RawObject, draft: Draft): void {
   const { kind, apiVersion, value, origin } = object
   const row = kinds.get(kind)
   if (row === undefined || (apiVersion !== '' && !row.groups.includes(groupOf(apiVersion)))) {
     addGap(draft, foreignPolicyGap(object))
+    const creator = podCreatorOf(object)
+    if (creator !== undefined) draft.podCreators.set(printRef(creator.object), creator)
     skipObject(object, row, draft)
     return
   }
@@ -155,7 +158,7 @@ function clusterOf(draft: Draft): Cluster {
 /** Without what only implying their pods needs, which holds on to the text's own maps. */
 function workloadsOf(draft: Draft): ReadonlyMap<string, Workload> {
   const workloads = new Map<string, Workload>()
-  for (const [key, { kind, meta, selector, template }] of draft.workloads) {
+  for (const [key, { kind, meta, selector, template, isScaledToZero }] of draft.workloads) {
     const { containers, initContainers, hostNetwork, serviceAccountName } = template.spec
     const spec = {
       containers,
@@ -163,7 +166,8 @@ function workloadsOf(draft: Draft): ReadonlyMap<string, Workload> {
       hostNetwork,
       ...(serviceAccountName !== undefined && { serviceAccountName }),
     }
-    const kept = { kind, meta, template: { labels: template.labels, spec } }
+    const mayBeIdle = isScaledToZero || kind === 'Job' || kind === 'CronJob'
+    const kept = { kind, meta, ...(mayBeIdle && { mayBeIdle }), template: { labels: template.labels, spec } }
     workloads.set(key, selector === undefined ? kept : { ...kept, selector })
   }
   return workloads

@@ -1,6 +1,7 @@
 /** The kinds that are read, in one table: to add a kind, write its parser and add a row. */
 
 import type { Meta } from '#model/meta'
+import { gatewayGroup, gatewayRouteKinds, type Route } from '#model/route'
 import type { TierPolicyKind } from '#model/tier-policy'
 import { trafficGroup, trafficGroupAlias } from '#model/traffic-policy'
 import type { WorkloadKind } from '#model/workload'
@@ -17,6 +18,7 @@ import { parseNamespace } from './kinds/namespace'
 import { parseNetworkPolicy } from './kinds/network-policy'
 import { parseNode, parseNodeRules } from './kinds/node'
 import { parsePod } from './kinds/pod'
+import { parseGatewayRoute, parseIngress, parseReferenceGrant } from './kinds/route'
 import { parseService } from './kinds/service'
 import { parseTierPolicy } from './kinds/tier-policy'
 import {
@@ -68,7 +70,21 @@ export const kinds: ReadonlyMap<string, KindRow> = new Map<string, KindRow>([
   ['VPCAttachment', trafficRow(parseVpcAttachment, (draft) => draft.vpcAttachments)],
   ['EdgeService', trafficRow(parseEdgeService, (draft) => draft.edgeServices)],
   ['EdgeAttachment', trafficRow(parseEdgeAttachment, (draft) => draft.edgeAttachments)],
+  ['Ingress', routeRow(parseIngress, ['networking.k8s.io', 'extensions'])],
+  ...gatewayRouteKinds.map((kind): [string, KindRow] => [kind, routeRow(parseGatewayRoute, [gatewayGroup])]),
+  ['ReferenceGrant', { groups: [gatewayGroup], isNamespaced: true, add: addReferenceGrant }],
 ])
+
+function routeRow(parse: (root: Fields, meta: Meta) => Route, groups: readonly string[]): KindRow {
+  const add = (root: Fields, meta: Meta, draft: Draft): void => {
+    keepAs(draft, draft.routes, `${meta.kind} ${meta.namespace}/${meta.name}`, parse(root, meta))
+  }
+  return { groups, isNamespaced: true, add }
+}
+
+function addReferenceGrant(root: Fields, meta: Meta, draft: Draft): void {
+  keep(draft, draft.referenceGrants, parseReferenceGrant(root, meta))
+}
 
 function workloadRow(kind: WorkloadKind, groups: readonly string[]): KindRow {
   const add = (root: Fields, meta: Meta, draft: Draft): void => keepWorkload(draft, parseWorkload(root, meta, kind))

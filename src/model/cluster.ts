@@ -14,6 +14,8 @@ import type { Meta } from './meta'
 import type { NetworkPolicy } from './network-policy'
 import type { ClusterNode } from './node'
 import type { Pod } from './pod'
+import type { PodCreator } from './pod-creator'
+import type { ReferenceGrant, Route } from './route'
 import type { Service } from './service'
 import type { TierPolicy } from './tier-policy'
 import type { EdgeAttachment, EdgeService, TrafficPolicy, TrafficPolicyBinding, VpcAttachment } from './traffic-policy'
@@ -47,6 +49,10 @@ export type Cluster = {
   readonly vpcAttachments: ReadonlyMap<string, VpcAttachment>
   readonly edgeServices: ReadonlyMap<string, EdgeService>
   readonly edgeAttachments: ReadonlyMap<string, EdgeAttachment>
+  /** By `Kind namespace/name`. */
+  readonly routes: ReadonlyMap<string, Route>
+  readonly referenceGrants: ReadonlyMap<string, ReferenceGrant>
+  readonly podCreators: ReadonlyMap<string, PodCreator>
   /** Objects of kinds that Portolan does not read, counted by kind. */
   readonly skippedKinds: ReadonlyMap<string, number>
   readonly serviceCidrs: ReadonlyMap<string, { readonly meta: Meta; readonly cidrs: readonly string[] }>
@@ -84,6 +90,9 @@ export function openObjects(): OpenObjects {
     vpcAttachments: new Map(),
     edgeServices: new Map(),
     edgeAttachments: new Map(),
+    routes: new Map(),
+    referenceGrants: new Map(),
+    podCreators: new Map(),
     skippedKinds: new Map(),
     serviceCidrs: new Map(),
     gaps: new Map(),

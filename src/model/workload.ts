@@ -14,6 +14,8 @@ export type Workload = {
   readonly kind: WorkloadKind
   readonly meta: Meta
   readonly selector?: LabelSelector
+  /** It is scaled to zero, or it is a Job or CronJob, so having no running pod is normal. */
+  readonly mayBeIdle?: boolean
   readonly template: WorkloadTemplate
 }
 

@@ -6,9 +6,11 @@ import type { ObservedFlow } from '#flows/observed-flow'
 import { readFlowsFile } from '#flows/read-flows-file'
 import { buildCluster } from '#manifests/build-cluster'
 import { manifestFinding } from '#manifests/findings'
-import { parseManifestText } from '#manifests/parse-text'
+import { type ParsedText, parseManifestText } from '#manifests/parse-text'
 import { ciliumVersions } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
+import { type CheckRequest, type CheckResult, queryCheck, runSteps } from './check/check'
+import { prepareChange, queryChange, replayFlows } from './check/check-change'
 import type { Context, QueryOptions, TextInput } from './context'
 import { createContext } from './context'
 import type { ReportedGap } from './coverage/coverage'
@@ -52,6 +54,11 @@ export type FlowInputs = {
   readonly directory?: Directory | undefined
 }
 
+export type ChangeInputs = Partial<FlowInputs> & {
+  /** Manifests to apply in memory. The result then describes what they change. */
+  readonly apply?: readonly TextInput[] | undefined
+}
+
 /** Each method throws `QueryError` for a request that it cannot answer. */
 export type Analysis = {
   readonly environment: Environment
@@ -59,6 +66,7 @@ export type Analysis = {
   readonly findings: readonly Finding[]
   /** Everything that could not be read or is not modeled. A result lists only the gaps that could change it. */
   readonly gaps: readonly ReportedGap[]
+  readonly check: (request?: CheckRequest & ChangeInputs) => CheckResult
   readonly evaluate: (request: EvaluateRequest) => EvaluateResult
   readonly matrix: (request?: MatrixRequest) => MatrixResult
   readonly lint: () => readonly Finding[]
@@ -77,6 +85,7 @@ export function analyze(inputs: Inputs): Analysis {
     environment: context.environment,
     findings: [context, ...context.rules].flatMap((part) => part.findings),
     gaps: reportGaps([...context.cluster.gaps.values(), ...context.rules.flatMap((dump) => dump.gaps)]),
+    check: (request = {}) => check(context, request),
     evaluate: (request) => queryEvaluate(context, withStrings(request, 'source', 'to')).result,
     matrix: (request) => queryMatrix(context, request).result,
     lint: () => queryLint(context).result,
@@ -93,6 +102,20 @@ export function analyze(inputs: Inputs): Analysis {
       return result
     },
   }
+}
+
+function check(context: Context, { apply, flows, directory, ...request }: CheckRequest & ChangeInputs): CheckResult {
+  checkChoice('failOn', request.failOn, ['error', 'warning'])
+  if (apply === undefined) {
+    if (flows !== undefined) throw badRequest('flows requires apply; use audit() for the current policies')
+    return runSteps(queryCheck(context, request))
+  }
+  const change = prepareChange(
+    context,
+    parseTexts(apply.map((text) => withStrings(text, 'name', 'text'))),
+    request.namespace,
+  )
+  return runSteps(queryChange(change, request, flows && runOnFlows(replayFlows(change, directory), { flows })))
 }
 
 /** For front ends that call the queries directly to get their status and diagnostics. */
@@ -120,22 +143,24 @@ export function parseInputs({ manifests, cluster, rulesets = [], ...options }: I
 }
 
 /** Like the files of a directory: an unusable text is a finding, unless it is truncated or no text is usable. */
-function parseManifests(manifests: readonly TextInput[]): Parsed<Cluster> {
+function parseTexts(manifests: readonly TextInput[]): ParsedText {
   const texts = manifests.map(({ name, text }) => ({ name, ...parseManifestText(text, name) }))
   const fatal = texts.every(({ refusal }) => refusal !== undefined)
     ? texts[0]
     : texts.find(({ refusal }) => refusal?.reason === 'cut-short')
   if (fatal !== undefined)
     throw new QueryError('input.not-objects', `${fatal.name} cannot be used: ${fatal.refusal?.message}`)
-  const built = buildCluster(
-    texts.flatMap(({ value }) => value),
-    { gaps: texts.flatMap(({ gaps = [] }) => gaps) },
-  )
   const findings = texts.flatMap(({ name, refusal, findings: own }) =>
     refusal === undefined
       ? own
       : [manifestFinding('manifest.unreadable-text', { message: refusal.message, origin: { file: name } })],
   )
+  return { value: texts.flatMap(({ value }) => value), findings, gaps: texts.flatMap(({ gaps = [] }) => gaps) }
+}
+
+function parseManifests(manifests: readonly TextInput[]): Parsed<Cluster> {
+  const { value, findings, gaps = [] } = parseTexts(manifests)
+  const built = buildCluster(value, { gaps })
   return { value: built.value, findings: [...findings, ...built.findings] }
 }
 

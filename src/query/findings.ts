@@ -19,6 +19,18 @@ export const queryFindings = {
     severity: 'error',
     meaning: 'The policy engine of the cluster would deny recorded connections under the generated policies.',
   },
+  'check.not-verified': {
+    severity: 'info',
+    meaning: 'A Service has no pods in the input for a known reason, so its backends are not checked.',
+  },
+  'change.connection-closed': {
+    severity: 'warning',
+    meaning: 'After the change, network policy denies connections to a workload that it allows now.',
+  },
+  'change.traffic-denied': {
+    severity: 'error',
+    meaning: 'After the change, network policy would deny recorded traffic.',
+  },
 } as const satisfies FindingTable
 
 export function queryFinding(code: keyof typeof queryFindings, rest: Omit<Finding, 'code' | 'severity'>): Finding {

@@ -1,6 +1,7 @@
 /** The public surface of the `portolan` package. docs/reference/library.md describes it. */
 export type { Finding } from '#base/finding'
-export { type Analysis, analyze, type FlowInputs, type Inputs } from './analyze'
+export { type Analysis, analyze, type ChangeInputs, type FlowInputs, type Inputs } from './analyze'
+export type { CheckRequest, CheckResult } from './check/check'
 export type { TextInput } from './context'
 export type { Coverage, ReportedGap } from './coverage/coverage'
 export type { Environment } from './environment/detect-environment'

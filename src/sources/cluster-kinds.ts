@@ -78,5 +78,6 @@ export function printResource({ resource, groups }: ClusterKind): string {
 /** `Pods`, `NetworkPolicies`, `Endpoints`. */
 export function pluralOf({ kind }: ClusterKind): string {
   if (kind === 'Endpoints') return kind
+  if (kind.endsWith('s')) return `${kind}es`
   return kind.endsWith('y') ? `${kind.slice(0, -1)}ies` : `${kind}s`
 }

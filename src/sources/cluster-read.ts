@@ -8,6 +8,7 @@ import { istioScope } from '#manifests/gaps/foreign-policy'
 import type { ParsedText } from '#manifests/parse-text'
 import type { Cluster } from '#model/cluster'
 import type { Gap } from '#model/gap'
+import { routingKinds } from '#model/route'
 import type { ChosenCluster, Environment } from './cluster-config'
 import { type Discovery, discoverKinds } from './cluster-discovery'
 import { type ClusterKind, kindsNamed, pluralOf, printResource } from './cluster-kinds'
@@ -64,6 +65,9 @@ export async function readLiveCluster(
   }
 }
 
+/** These kinds change no verdict about a Service or a policy, so a role without them is not an error. */
+const optionalKinds = ['ServiceCIDR', ...routingKinds]
+
 const tellMilliseconds = 500
 
 /** Tells how far the reading is also while nothing comes; not while a plugin may speak to its user. */
@@ -116,7 +120,7 @@ async function readKinds(
     findings: [
       ...notServed(
         client,
-        absent.filter(({ kind, isForeign }) => isForeign !== true && kind !== 'ServiceCIDR'),
+        absent.filter(({ kind, isForeign }) => isForeign !== true && !optionalKinds.includes(kind)),
       ),
       ...notePartial(partial, unread),
       ...ofFiles,
@@ -197,8 +201,7 @@ function unreadKind({ context }: ApiClient, kind: ClusterKind, { status, fact, r
       ? `allow this user the verb list on ${printResource(kind)}, as docs/getting-started/connect-to-a-cluster.md shows`
       : 'try again, or give the objects with --from'
   const message = `${pluralOf(kind)} of cluster ${context} cannot be read, and are not known: ${fact}`
-  // ServiceCIDRs only add one nftables rule, so a role without them is not an error.
-  return sourceFinding(kind.kind === 'ServiceCIDR' ? 'cluster.optional-kind' : 'cluster.unread-kind', {
+  return sourceFinding(optionalKinds.includes(kind.kind) ? 'cluster.optional-kind' : 'cluster.unread-kind', {
     message,
     hint: remedy ?? usual,
   })

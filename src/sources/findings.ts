@@ -26,7 +26,8 @@ export const sourceFindings = {
   },
   'cluster.optional-kind': {
     severity: 'info',
-    meaning: 'ServiceCIDRs cannot be listed, so computed nftables rules do not drop packets to unallocated ClusterIPs.',
+    meaning:
+      'ServiceCIDRs or routes cannot be listed. Computed nftables rules then do not drop packets to unallocated ClusterIPs, or routes are not checked.',
   },
   'cluster.kind-not-served': {
     severity: 'info',

@@ -43,6 +43,13 @@ export async function readCluster(
   options: ReadOptions & BuildOptions = {},
 ): Promise<Parsed<Cluster>> {
   const progress = progressOf(options)
+  const { value: objects, findings, gaps = [] } = await readSources(sources, progress)
+  progress.tell(() => `putting together ${countOf(objects.length, 'object')}`)
+  const cluster = buildCluster(objects, { ...options, gaps })
+  return { value: cluster.value, findings: [...findings, ...cluster.findings] }
+}
+
+export async function readSources(sources: readonly ObjectSource[], progress: Progress): Promise<ParsedText> {
   const objects: RawObject[] = []
   const findings: Finding[] = []
   const gaps: Gap[] = []
@@ -52,10 +59,7 @@ export async function readCluster(
     for (const object of read.value) objects.push(object)
     for (const finding of read.findings) findings.push(finding)
   }
-  progress.tell(() => `putting together ${countOf(objects.length, 'object')}`)
-  const cluster = buildCluster(objects, { ...options, gaps })
-  for (const finding of cluster.findings) findings.push(finding)
-  return { value: cluster.value, findings }
+  return { value: objects, findings, gaps }
 }
 
 export function sourceAt(path: string, options: ReadOptions): ObjectSource {

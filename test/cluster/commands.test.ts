@@ -12,6 +12,7 @@ const packet = ['--src', '10.0.0.1', '--dst', '10.0.0.2', '--proto', 'tcp', '--d
 
 /** The words of each command, and the samples whose objects it reads. */
 const cases: readonly { readonly command: string; readonly samples: string; readonly words: readonly string[] }[] = [
+  { command: 'check', samples: 'samples/shop', words: ['-o', 'md'] },
   { command: 'endpoints', samples: 'samples/shop', words: [] },
   { command: 'endpoints', samples: 'samples/shop', words: ['shop/web', '-o', 'yaml'] },
   { command: 'endpoints', samples: 'samples/shop', words: ['--slices', 'diff'] },

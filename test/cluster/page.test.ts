@@ -66,11 +66,11 @@ test('the roles are those of the commands', () => {
   expect(readFileSync(path, 'utf8').match(yamlBlock)?.[0]).toBe(wanted)
 })
 
-test('every command stands in one role, but for explain, which takes several', () => {
+test('every command stands in one role, except check and explain, which take several', () => {
   const listed = roles.flatMap(({ commands }) => commands)
-  expect([...listed, 'explain'].sort()).toEqual(Object.keys(commandKinds).sort())
+  expect([...listed, 'check', 'explain'].sort()).toEqual(Object.keys(commandKinds).sort())
   const several = roles.filter(({ name }) => name !== 'portolan-cilium').flatMap(({ commands }) => commands)
-  expect(rulesOf(kindsOf([...several, 'explain']))).toEqual(rulesOf(kindsOf(several)))
+  expect(rulesOf(kindsOf([...several, 'check', 'explain']))).toEqual(rulesOf(kindsOf(several)))
 })
 
 test('resources are named as the CRDs name them', () => {

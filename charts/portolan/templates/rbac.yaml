@@ -88,7 +88,10 @@ rules:
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list, watch]}
   - {apiGroups: [apps], resources: [deployments, replicasets, daemonsets, statefulsets], verbs: [list, watch]}
   - {apiGroups: [batch], resources: [jobs, cronjobs], verbs: [list, watch]}
-  - {apiGroups: [networking.k8s.io], resources: [networkpolicies, servicecidrs], verbs: [list, watch]}
+  - {apiGroups: [networking.k8s.io], resources: [networkpolicies, servicecidrs, ingresses], verbs: [list, watch]}
+  - apiGroups: [gateway.networking.k8s.io]
+    resources: [httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, referencegrants]
+    verbs: [list, watch]
   # Portolan does not evaluate these policies. It reads them to mark the verdicts that they could change.
   - apiGroups: [projectcalico.org, crd.projectcalico.org]
     resources: [networkpolicies, globalnetworkpolicies]

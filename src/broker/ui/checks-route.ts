@@ -2,9 +2,8 @@
 import { setImmediate as yieldToRequests } from 'node:timers/promises'
 import type { Finding } from '#base/finding'
 import type { TrafficPolicyBinding } from '#model/traffic-policy'
+import { queryCheck } from '#query/check/check'
 import { type Context, perContext } from '#query/context'
-import { queryLint } from '#query/policy/lint'
-import { queryExplain } from '#query/service/explain'
 import { ChecksRecord } from '#wire/analysis-record'
 import { Problem } from '#wire/problem'
 import type { App } from '../app'
@@ -28,16 +27,11 @@ export function addChecksRoute(app: App, backend: UiBackend): void {
 }
 
 async function collectFindings(context: Context): Promise<Finding[]> {
-  const all = [...context.findings, ...queryLint(context).result]
-  for (const service of context.cluster.services.keys()) {
-    all.push(...queryExplain(context, { service }).result.findings)
+  const steps = queryCheck(context)
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) return [...step.value.findings]
     await yieldToRequests()
   }
-  const distinct = new Map(
-    all.map((finding) => [JSON.stringify([finding.code, finding.object, finding.path, finding.message]), finding]),
-  )
-  const rank = { error: 0, warning: 1, info: 2 }
-  return [...distinct.values()].sort((a, b) => rank[a.severity] - rank[b.severity])
 }
 
 function describeBinding({

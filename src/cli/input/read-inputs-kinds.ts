@@ -1,5 +1,7 @@
 /** Which kinds each command reads from a live cluster: no more than its answer rests on. */
+
 import { foreignKinds } from '#manifests/gaps/foreign-policy'
+import { routingKinds } from '#model/route'
 
 /**
  * `ConfigMap/NAME` is one object of a kind that may hold anything. Without what is needed the answer is unknown; what
@@ -8,6 +10,7 @@ import { foreignKinds } from '#manifests/gaps/foreign-policy'
 export type KindNeeds = { readonly needed: readonly string[]; readonly helpful: readonly string[] }
 
 export type ClusterCommand =
+  | 'check'
   | 'endpoints'
   | 'iptables'
   | 'nftables'
@@ -61,6 +64,10 @@ const everyNode: KindNeeds = {
 }
 
 export const commandKinds: Readonly<Record<ClusterCommand, KindNeeds>> = {
+  check: {
+    needed: policies.needed,
+    helpful: [...policies.helpful, 'ConfigMap/kube-proxy', ...dnsSettings, ...traffic, ...routingKinds],
+  },
   endpoints: { needed: slices, helpful: ['Node'] },
   iptables: nodeRules,
   nftables: { ...nodeRules, helpful: [...nodeRules.helpful, 'ServiceCIDR'] },
@@ -78,12 +85,13 @@ export const commandKinds: Readonly<Record<ClusterCommand, KindNeeds>> = {
       ...dnsSettings,
       ...traffic,
       ...foreignPolicies,
+      ...routingKinds,
     ],
   },
   dns: { needed: ['Namespace', ...slices], helpful: ['Node', ...dnsSettings] },
   'resolv-conf': { needed: ['Service', 'Pod'], helpful: [] },
   'policy eval': policies,
-  'policy matrix': policies,
+  'policy matrix': { ...policies, helpful: [...policies.helpful, ...routingKinds] },
   'policy diff': policies,
   'policy lint': { needed: policies.needed, helpful: [...policies.helpful, ...traffic] },
   'policy audit': policies,

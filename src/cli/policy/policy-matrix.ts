@@ -1,21 +1,15 @@
 /** `portolan policy matrix`: every pair of workloads, and the outside, with the connections that policies leave them. */
 
+import { once } from 'node:events'
 import { type Command, Option } from 'commander'
 import { dump } from 'js-yaml'
 import { Failure } from '#base/failure'
-import type { MatrixResult } from '#query/policy/matrix'
-import { queryMatrix } from '#query/policy/matrix'
-import type { Policies } from '#query/policy/policies'
+import { routingKinds } from '#model/route'
+import { type CoveredRow, openMatrix, plainRow } from '#query/policy/matrix'
 import { policiesOf } from '#query/policy/policies'
+import { progressOf } from '#sources/read-text'
 import { explainRow } from '#verify/policy/explain-row'
-import type { MatrixRow } from '#verify/policy/matrix'
-import {
-  printMatrixCsv,
-  printMatrixDot,
-  printMatrixMarkdown,
-  printMatrixText,
-  printRow,
-} from '#verify/policy/print-matrix'
+import { printCsvRow, printMarkdownRow, printMatrixDot, printRow } from '#verify/policy/print-matrix'
 import type { CommandContext, ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
 import { readContext } from '../input/read-context'
@@ -27,6 +21,7 @@ import { addPolicyWorldOptions } from './policy-world'
 
 type MatrixCommandOptions = ContextFlags & {
   readonly services?: boolean
+  readonly ingress?: boolean
   readonly ipv6?: boolean
   readonly exposure?: boolean
   readonly explain?: boolean
@@ -38,6 +33,7 @@ export function addPolicyMatrix(policy: Command, { io, end }: CommandContext): v
   const command = policy.command('matrix').description('List every connection that network policies allow')
   addPolicyWorldOptions(addObjectOptions(command))
     .option('--services', 'Services as targets too: the ports whose backends can be reached')
+    .option('--ingress', 'Include Ingress and Gateway API routes as sources')
     .option('--ipv6', 'Include IPv6 ranges')
     .option('--exposure', 'Include pods that could be created later')
     .option('--explain', 'Show the deciding rules under each pair')
@@ -56,42 +52,77 @@ async function runMatrix(io: Io, options: MatrixCommandOptions): Promise<ExitCod
   if (options.explain === true && options.output !== 'text') {
     throw new Failure('usage.bad-argument', `--explain is text, not ${options.output}; leave one of them out`)
   }
-  const context = await readContext(io, options, { command: 'policy matrix', targets: [options.focus] })
-  const { result, matrix, findings, status } = queryMatrix(context, options)
+  const without = options.ingress === true ? [] : routingKinds
+  const context = await readContext(io, options, { command: 'policy matrix', targets: [options.focus], without })
+  const { batches, finish } = openMatrix(context, options)
+  const explained = (row: CoveredRow): string =>
+    `${[printRow(row), ...explainRow(policiesOf(context).world, row)].join('\n')}\n`
+  if (options.output === 'dot') io.out(printMatrixDot(graphRows(batches)))
+  else await printRows(io, batches, options.explain === true ? { row: explained } : formats[options.output])
+  const { findings, status } = finish()
   printFindings(io, findings)
-  io.out(
-    options.explain === true
-      ? explainRows(policiesOf(context), matrix.rows)
-      : print(matrix.rows, result, options.output),
-  )
   return exitCodes[status]
 }
 
-function print(rows: readonly MatrixRow[], result: MatrixResult, output: MatrixCommandOptions['output']): string {
-  switch (output) {
-    case 'text':
-      return printMatrixText(rows)
-    case 'json':
-      return printJson(result)
-    case 'yaml':
-      return dump(result, { noRefs: true, lineWidth: 120 })
-    case 'csv':
-      return printMatrixCsv(rows)
-    case 'dot':
-      return printMatrixDot(rows)
-    case 'md':
-      return printMatrixMarkdown(rows)
-    default:
-      return output satisfies never
+type Batches = Iterable<readonly CoveredRow[]>
+
+type Format = {
+  readonly row: (row: CoveredRow) => string
+  readonly head?: string
+  readonly separator?: string
+  readonly tail?: string
+  readonly empty?: string
+  readonly exposureHeading?: string
+}
+
+const formats: Readonly<Record<Exclude<MatrixCommandOptions['output'], 'dot'>, Format>> = {
+  text: { row: (row) => `${printRow(row)}\n`, exposureHeading: '\nPods that do not exist yet:\n' },
+  json: {
+    row: (row) => `  ${JSON.stringify(plainRow(row))}`,
+    head: '[\n',
+    separator: ',\n',
+    tail: '\n]\n',
+    empty: '[]\n',
+  },
+  yaml: { row: (row) => dump([plainRow(row)], { noRefs: true, lineWidth: 120 }), empty: '[]\n' },
+  csv: { row: (row) => `${printCsvRow(row)}\n`, head: 'src,dst,conn\n' },
+  md: { row: (row) => `${printMarkdownRow(row)}\n`, head: '| src | dst | conn |\n|---|---|---|\n' },
+}
+
+const chunkCharacters = 65_536
+
+async function printRows(io: Io, batches: Batches, format: Format): Promise<void> {
+  const { head = '', separator = '', tail = '', empty = head } = format
+  const progress = progressOf({ say: (message) => io.err(`${message}\n`) })
+  let heading = format.exposureHeading ?? ''
+  let chunk = ''
+  let count = 0
+  for (const rows of batches) {
+    for (const row of rows) {
+      if (row.src.kind === 'imagined' || row.dst.kind === 'imagined') {
+        chunk += heading
+        heading = ''
+      }
+      chunk += (count++ === 0 ? head : separator) + format.row(row)
+    }
+    progress.tell(() => `${count} connections so far`)
+    if (chunk.length < chunkCharacters) continue
+    io.out(chunk)
+    chunk = ''
+    // Node buffers without limit for a slow reader.
+    if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
   }
+  io.out(count === 0 ? empty : chunk + tail)
 }
 
-/** A row a line: long lists stay readable, and quick to write. */
-function printJson(rows: MatrixResult): string {
-  const lines = rows.map((row) => `  ${JSON.stringify(row)}`)
-  return lines.length === 0 ? '[]\n' : `[\n${lines.join(',\n')}\n]\n`
-}
+const maxGraphEdges = 1_000_000
 
-function explainRows({ world }: Policies, rows: readonly MatrixRow[]): string {
-  return rows.map((row) => [printRow(row), ...explainRow(world, row)].map((line) => `${line}\n`).join('')).join('')
+function graphRows(batches: Batches): readonly CoveredRow[] {
+  const all: CoveredRow[] = []
+  for (const rows of batches) {
+    for (const row of rows) all.push(row)
+    if (all.length > maxGraphEdges)
+      throw new Failure('input.too-large', `the graph has more than ${maxGraphEdges} edges; add --focus, or use -o csv`)
+  }
+  return all
 }

@@ -36,6 +36,7 @@ export type Workload = {
   readonly serviceName?: string
   readonly firstOrdinal: number
   readonly isIndexed: boolean
+  readonly isScaledToZero: boolean
   /** An API server keeps one of every object, and adds it to none that is only written down. */
   readonly hasStatus: boolean
 }
@@ -57,6 +58,7 @@ export function parseWorkload(root: Fields, meta: Meta, kind: WorkloadKind): Wor
     template,
     firstOrdinal: countAt(mapAt(spec, 'ordinals'), 'start', 0),
     isIndexed: nameAt(jobSpec, 'completionMode') === 'Indexed',
+    isScaledToZero: spec.values.replicas === 0,
     hasStatus: has(root, 'status'),
   }
   const selector = selectorAt(jobSpec, 'selector')

@@ -19,6 +19,8 @@ export type ReportedGap = Pick<Gap, 'reason' | 'kind' | 'namespace' | 'name' | '
 const assumedWithout: Readonly<Record<string, string>> = {
   ConfigMap: 'default kube-proxy and CoreDNS settings, because ConfigMaps cannot be listed',
   Node: 'placeholder node addresses, because Nodes cannot be listed',
+  Ingress: 'valid Ingress backends, because Ingresses cannot be listed',
+  HTTPRoute: 'valid HTTPRoute backends, because HTTPRoutes cannot be listed',
   ServiceCIDR: 'no ServiceCIDRs, because they cannot be listed (see --service-cidr)',
 }
 
@@ -53,15 +55,17 @@ export function coverageOf(
 }
 
 export function reportGaps(gaps: Iterable<Gap>): readonly ReportedGap[] {
-  return [...new Set(gaps)].map(({ reason, kind, namespace, name, origin, message, hint }) => ({
-    reason,
-    ...(kind && { kind }),
-    ...(namespace && { namespace }),
-    ...(name && { name }),
-    ...(origin && { origin }),
-    message,
-    hint,
-  }))
+  return [...new Map([...gaps].map((gap) => [gap.message, gap])).values()].map(
+    ({ reason, kind, namespace, name, origin, message, hint }) => ({
+      reason,
+      ...(kind && { kind }),
+      ...(namespace && { namespace }),
+      ...(name && { name }),
+      ...(origin && { origin }),
+      message,
+      hint,
+    }),
+  )
 }
 
 export function gapReason({ message }: Gap): Reason {

@@ -1,14 +1,16 @@
 /** Which gaps could change who owns an address, which pods a workload has, or where a Service routes. */
 
+import { printRef } from '#base/finding'
 import type { Ip } from '#base/ip'
 import { printIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
-import { serviceNameLabel } from '#model/endpoint-slice'
+import { givenSlices, selectedPods } from '#explain/cluster-index'
 import type { Gap } from '#model/gap'
 import { canHide, coversNamespace } from '#model/gap'
-import { selects } from '#model/meta'
+import { keyOf, selects } from '#model/meta'
 import { nodeIps } from '#model/node'
 import type { Pod } from '#model/pod'
+import { findPodCreator } from '#model/pod-creator'
 import type { Service } from '#model/service'
 import { serviceAddresses } from '#model/service'
 import type { Context } from '../context'
@@ -30,21 +32,30 @@ export function isGapOfPod(gap: Gap, { meta }: Pod): boolean {
   return gap.kind === 'Pod' ? gap.name === meta.name : meta.assumed[0] === '*' && meta.name.startsWith(`${gap.name}-`)
 }
 
-export function backendGaps({ gaps, cluster }: Context, { meta, selector, type }: Service): readonly Gap[] {
+export function backendGaps(context: Context, service: Service): readonly Gap[] {
+  return [...unreadBackends(context, service), ...operatorGaps(context, service)]
+}
+
+/** A Service that selects nothing in the manifests may be meant for the pods of a custom resource. */
+export function operatorGaps({ cluster, options }: Context, service: Service): readonly Gap[] {
+  const { meta, selector } = service
+  if (selector === undefined || options.ignoreUnsupported === true) return []
+  const creator = findPodCreator(cluster.podCreators, meta.namespace, (labels) => selects(selector, labels))
+  if (creator === undefined || selectedPods(cluster, service).length + givenSlices(cluster, service).length > 0)
+    return []
+  const message = `${printRef(creator)} may create the pods of Service ${keyOf(meta)}`
+  return [{ reason: 'unsupported', ...creator, message, hint: 'add the pods to the input, or query the live cluster' }]
+}
+
+function unreadBackends({ gaps, cluster }: Context, service: Service): readonly Gap[] {
   if (gaps.length === 0) return []
+  const { meta, selector, type } = service
   const { namespace, name } = meta
-  const hasSlices = [...cluster.slices.values()].some(
-    (slice) => slice.meta.namespace === namespace && slice.meta.labels[serviceNameLabel] === name,
-  )
+  const hasSlices = givenSlices(cluster, service).length > 0
   // The EndpointSlice controller skips a pod whose Node is missing.
-  const lacksNode = (pod: Pod): boolean =>
-    pod.meta.namespace === namespace &&
-    pod.nodeName !== undefined &&
-    !cluster.nodes.has(pod.nodeName) &&
-    selector !== undefined &&
-    selects(selector, pod.meta.labels)
+  const lacksNode = ({ nodeName }: Pod): boolean => nodeName !== undefined && !cluster.nodes.has(nodeName)
   return gaps.filter((gap) => {
-    if (gap.kind === 'Node') return [...cluster.pods.values()].some(lacksNode)
+    if (gap.kind === 'Node') return selectedPods(cluster, service).some(lacksNode)
     if (gap.kind === 'Service') return gap.name === name && coversNamespace(gap, namespace)
     if (type === 'ExternalName') return false
     if (selector !== undefined && hidesPods(gap, namespace)) return true
@@ -98,7 +109,7 @@ export function destinationGaps(context: Context, ip: Ip, port: number | undefin
       },
     ]
   }
-  if (gaps.length === 0) return []
+  if (gaps.length + cluster.podCreators.size === 0) return []
   const isNode = [...cluster.nodes.values()].some((node) => nodeIps(node).includes(address))
   const services = [...cluster.services.values()].filter(
     (one) => serviceAddresses(one).includes(address) || (isNode && one.ports.some(({ nodePort }) => nodePort === port)),

@@ -25,7 +25,7 @@ export function queryDiff(before: DiffSide, after: DiffSide, request: MatrixRequ
 }
 
 /** Adding the first Cilium policy reveals the engine of the cluster and does not change it. */
-function withEngineOf(context: Context, { environment: { policyEngine, ciliumVersion } }: Context): Context {
+export function withEngineOf(context: Context, { environment: { policyEngine, ciliumVersion } }: Context): Context {
   if (context.environment.policyEngine.source !== 'default') return context
   return { ...context, environment: { ...context.environment, policyEngine, ciliumVersion } }
 }

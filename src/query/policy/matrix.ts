@@ -5,13 +5,14 @@ import { compareText, listOf } from '#base/text'
 import type { Gap } from '#model/gap'
 import { canHide } from '#model/gap'
 import { keyOf, selects } from '#model/meta'
+import { routingKinds } from '#model/route'
 import type { Party } from '#trace/policy/party'
-import { buildMatrix } from '#verify/policy/build-matrix'
+import { type MatrixOptions, type MatrixStream, streamMatrix } from '#verify/policy/build-matrix'
+import { hasUnknownPorts } from '#verify/policy/connection-text'
 import type { Matrix, MatrixEnd, MatrixRow } from '#verify/policy/matrix'
 import { betweenParties } from '#verify/policy/matrix-lanes'
 import { ownerOf } from '#verify/policy/pod-owner'
 import type { PlainRow } from '#verify/policy/print-matrix'
-import { plainRows } from '#verify/policy/print-matrix'
 import type { Context } from '../context'
 import type { ReportedGap } from '../coverage/coverage'
 import { gapFinding, reportGaps } from '../coverage/coverage'
@@ -25,6 +26,8 @@ import { evaluateConnection, policiesOf, policyFindings } from './policies'
 
 export type MatrixRequest = {
   readonly services?: boolean | undefined
+  /** Adds Ingress and Gateway API routes as sources. */
+  readonly ingress?: boolean | undefined
   readonly ipv6?: boolean | undefined
   readonly exposure?: boolean | undefined
   /** A pod, workload or Service. */
@@ -38,35 +41,55 @@ export function queryMatrix(
   context: Context,
   request: MatrixRequest = {},
 ): Report<MatrixResult> & { readonly matrix: Matrix } {
+  const stream = openMatrix(context, request)
+  const rows = [...stream.batches].flat()
+  return { result: rows.map(plainRow), ...stream.finish(), matrix: { workloads: stream.workloads, rows } }
+}
+
+export type CoveredRow = MatrixRow & { readonly gaps?: readonly ReportedGap[] }
+
+export function plainRow({ src, dst, conn, gaps }: CoveredRow): MatrixResult[number] {
+  return { src: src.name, dst: dst.name, conn, ...(gaps !== undefined && { gaps }) }
+}
+
+type OpenMatrix = Pick<Matrix, 'workloads'> & {
+  readonly batches: Iterable<readonly CoveredRow[]>
+  /** Call this after the last batch. */
+  readonly finish: () => Omit<Report<unknown>, 'result'>
+}
+
+export function openMatrix(context: Context, request: MatrixRequest): OpenMatrix {
   const findings = policyFindings(context)
   const { world, base } = policiesOf(context)
   const { focus } = request
-  const options = {
+  const wanted = focus === undefined ? undefined : lookUp(context, [focus], () => rowName(context, focus))
+  const options: MatrixOptions = {
     ipv6: request.ipv6 === true,
     exposure: request.exposure === true,
     ...(request.services === true && { slices: slicesOf(context).value }),
+    ...(request.ingress === true && { routeSlices: slicesOf(context).value }),
+    ...(wanted !== undefined && { involving: (end) => isNamed(end, wanted) }),
   }
-  const matrix = buildMatrix(world, options)
-  const rows =
-    focus === undefined ? matrix.rows : lookUp(context, [focus], () => focusOn(matrix, rowName(context, focus)))
-  const gaps = new Set(
-    context.gaps.filter((gap) => hidesPods(gap) || (request.services === true && canHide(gap, ['Service']))),
-  )
-  let result: MatrixResult = plainRows(rows)
-  if (world !== base) {
-    const key = ({ src, dst, conn }: MatrixRow): string => `${src.name} ${dst.name} ${conn}`
-    const certain = new Set(buildMatrix(base, options).rows.map(key))
-    result = rows.map((row) => {
-      const own = certain.has(key(row)) ? [] : rowGaps(context, row)
-      for (const gap of own) gaps.add(gap)
-      return { src: row.src.name, dst: row.dst.name, conn: row.conn, ...(own.length > 0 && { gaps: reportGaps(own) }) }
-    })
+  const { workloads, batches } = streamMatrix(world, options)
+  const kinds = [
+    ...(request.services === true ? ['Service'] : []),
+    ...(request.ingress === true ? ['Service', ...routingKinds] : []),
+  ]
+  const gaps = new Set(context.gaps.filter((gap) => hidesPods(gap) || canHide(gap, kinds)))
+  const cover = (row: MatrixRow): CoveredRow => {
+    const own = hasUnknownPorts(row.conn) ? rowGaps(context, row) : []
+    for (const gap of own) gaps.add(gap)
+    return own.length === 0 ? row : { ...row, gaps: reportGaps(own) }
+  }
+  const selected =
+    wanted === undefined ? batches : [lookUp(context, [focus ?? ''], () => focusOn({ workloads, batches }, wanted))]
+  function* covered(): Generator<readonly CoveredRow[]> {
+    for (const rows of selected) yield world === base ? rows : rows.map(cover)
   }
   return {
-    result,
-    status: gaps.size > 0 ? 'unknown' : 'ok',
-    findings: [...findings, ...[...gaps].map(gapFinding)],
-    matrix: { ...matrix, rows },
+    workloads,
+    batches: covered(),
+    finish: () => ({ status: gaps.size > 0 ? 'unknown' : 'ok', findings: [...findings, ...[...gaps].map(gapFinding)] }),
   }
 }
 
@@ -84,6 +107,7 @@ function rowGaps(context: Context, { src, dst }: MatrixRow): readonly Gap[] {
 
 function partiesOf({ cluster }: Context, end: MatrixEnd): readonly Party[] {
   if (end.kind === 'workload') return [end.members[0]]
+  if (end.kind === 'route') return []
   if (end.kind !== 'service') return [end.example]
   const selector = cluster.services.get(end.name.replace('[Service]', ''))?.selector ?? {}
   return [...cluster.pods.values()]
@@ -104,11 +128,15 @@ function rowName({ cluster, namespace }: Context, focus: string): string {
 }
 
 /** `NS/NAME`, or the name with its kind: `NS/NAME[Deployment]`. */
-function focusOn({ rows, workloads }: Matrix, wanted: string): readonly MatrixRow[] {
-  const isMeant = (name: string): boolean => name === wanted || name.replace(/\[\w+\]$/, '') === wanted
-  const isNamed = ({ name, kind }: MatrixEnd): boolean => (kind === 'workload' || kind === 'service') && isMeant(name)
-  const found = rows.filter(({ src, dst }) => isNamed(src) || isNamed(dst))
-  if (found.length > 0 || workloads.some(isNamed)) return found
+function isNamed({ name, kind }: MatrixEnd, wanted: string): boolean {
+  return kind !== 'outside' && kind !== 'imagined' && (name === wanted || name.startsWith(`${wanted}[`))
+}
+
+function focusOn({ batches, workloads }: MatrixStream, wanted: string): readonly MatrixRow[] {
+  const found = Array.from(batches, (rows) =>
+    rows.filter(({ src, dst }) => isNamed(src, wanted) || isNamed(dst, wanted)),
+  ).flat()
+  if (found.length > 0 || workloads.some((end) => isNamed(end, wanted))) return found
   const names = workloads.map(({ name }) => name).sort(compareText)
   const known = names.length === 0 ? 'the input has no workload' : `there are ${listOf(names)}`
   throw new QueryError('usage.not-found', `--focus ${wanted}: there is no such workload: ${known}`)

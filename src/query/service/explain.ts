@@ -12,7 +12,7 @@ import type { Gap } from '#model/gap'
 import { keyOf } from '#model/meta'
 import type { Service } from '#model/service'
 import { isHeadless, serviceAddresses } from '#model/service'
-import type { Context, TextInput } from '../context'
+import { type Context, perContext, type TextInput } from '../context'
 import type { Coverage } from '../coverage/coverage'
 import { coverageOf } from '../coverage/coverage'
 import { backendGaps, hidesPods, isBrokenConfig, lookUp, routingGaps } from '../coverage/object-gaps'
@@ -38,9 +38,23 @@ export type ExplainRequest = {
 export type ExplainResult = Omit<Explanation, 'isUndecided'> & { readonly coverage: Coverage }
 
 export function queryExplain(context: Context, request: ExplainRequest): Report<ExplainResult> {
+  return diagnoseService(
+    context,
+    lookUp(context, [request.service], () => findService(context, request.service)),
+    request,
+  )
+}
+
+const settingsOf = perContext(proxySettings)
+
+export function diagnoseService(
+  context: Context,
+  service: Service,
+  request: Omit<ExplainRequest, 'service'> & { readonly problemsOnly?: boolean },
+): Report<ExplainResult> {
   const { cluster, options, environment } = context
-  const { node, family, clusterDomain, conntrack } = request
-  const service = lookUp(context, [request.service], () => findService(context, request.service))
+  const { node, family, clusterDomain, conntrack, problemsOnly = false } = request
+  const inputFindings = problemsOnly ? [] : context.findings
   requireNode(cluster, node)
   const rules = context.rules.filter((dump) => node === undefined || (dump.node ?? node) === node)
   const skipped = Object.fromEntries(
@@ -51,8 +65,9 @@ export function queryExplain(context: Context, request: ExplainRequest): Report<
     explainService({
       cluster,
       service,
-      findings: context.findings,
-      settings: proxySettings(context),
+      findings: inputFindings,
+      problemsOnly,
+      settings: settingsOf(context),
       nodeRulesets: rules,
       policies: { world, findings: compiled, hasGaps: context.gaps.some((gap) => hidesPolicy(context, gap)) },
       ...(environment.kubeProxyMode.value === 'nftables' &&
@@ -92,7 +107,7 @@ export function queryExplain(context: Context, request: ExplainRequest): Report<
     result: { service: key, sentence, layers, findings, coverage },
     status: isBroken ? 'failed' : explanation.isUndecided || gap !== undefined ? 'unknown' : 'ok',
     findings: [
-      ...context.findings,
+      ...inputFindings,
       ...rules.flatMap((dump) => dump.findings),
       ...unusedCiliumOptions(context),
       ...unusedOptions(skipped, `with --node ${node}`),

@@ -1,14 +1,16 @@
 /** Builds the matrix of a cluster: every ordered pair of workloads, and each of them with the addresses outside. */
+import { groupBy } from '#base/group-by'
 import { type Family, ipFromBigint, printIp } from '#base/ip'
 import { compareText } from '#base/text'
 import type { EndpointSlice } from '#model/endpoint-slice'
 import type { Party } from '#trace/policy/party'
-import { familiesOf, isOnHost } from '#trace/policy/party-facts'
 import { classOf, type PolicyWorld } from '#trace/policy/world'
 import { exposureRows } from './exposure'
 import type { Matrix, MatrixRow, OutsideEnd, WorkloadEnd } from './matrix'
 import { type Lanes, lanesOf, mayHaveFamily } from './matrix-lanes'
 import { type OutsideRange, type OutsideRanges, outsideRanges } from './outside-ranges'
+import { pairRows } from './pair-rows'
+import { routeRows } from './route-rows'
 import { serviceRows } from './service-rows'
 import { workloadEnds } from './workload-ends'
 
@@ -19,10 +21,22 @@ export type MatrixOptions = {
   readonly slices?: readonly EndpointSlice[]
   /** Pods that do not exist yet. */
   readonly exposure?: boolean
+  /** Skips the pairs of workloads in which neither passes this test. */
+  readonly involving?: (workload: WorkloadEnd) => boolean
+  /** Adds Ingress and Gateway API routes as sources, with the backends in these slices. */
+  readonly routeSlices?: readonly EndpointSlice[]
 }
 
 /** Rows are sorted by source, then by target; ranges of addresses stand in their own order. */
 export function buildMatrix(world: PolicyWorld, options: MatrixOptions = {}): Matrix {
+  const { batches, workloads } = streamMatrix(world, options)
+  return { rows: [...batches].flat(), workloads }
+}
+
+export type MatrixStream = Pick<Matrix, 'workloads'> & { readonly batches: Iterable<readonly MatrixRow[]> }
+
+/** Computes the rows one source at a time, so memory does not grow with the number of pairs. */
+export function streamMatrix(world: PolicyWorld, options: MatrixOptions = {}): MatrixStream {
   const lanes = lanesOf(world)
   const families: readonly Family[] = options.ipv6 === true ? ['ipv4', 'ipv6'] : ['ipv4']
   const ranges = outsideRanges(world)
@@ -31,38 +45,23 @@ export function buildMatrix(world: PolicyWorld, options: MatrixOptions = {}): Ma
       ranges.all(family).map(({ example }) => lanes.classOf({ kind: 'address', ip: example })),
     ),
   )
-  const rows = [
-    ...pairRows(lanes, workloads),
-    ...families.flatMap((family) => workloads.flatMap((workload) => outsideRows(lanes, workload, { family, ranges }))),
-    ...(options.slices === undefined ? [] : serviceRows(lanes, workloads, options.slices)),
-  ]
-  const exposed = options.exposure === true ? exposureRows(lanes, workloads) : []
-  return { rows: [...rows.sort(compareRows), ...exposed], workloads }
-}
-
-function pairRows(lanes: Lanes, workloads: readonly WorkloadEnd[]): readonly MatrixRow[] {
-  const { cluster } = lanes.world
-  const ends = workloads.map((end) => ({
-    end,
-    id: lanes.classOf(end.members[0]),
-    families: familiesOf(cluster, end.members[0]).join(),
-    isOnHost: end.members.some(isOnHost),
-  }))
-  const rows: MatrixRow[] = []
-  for (const source of ends) {
-    for (const target of ends) {
-      if (source === target) continue
-      const isPlain = source.families === target.families && !source.families.includes(',')
-      const conn =
-        source.isOnHost || target.isOnHost
-          ? lanes.textOnHost(source.end.members, target.end.members)
-          : isPlain
-            ? lanes.text(source.id, target.id)
-            : lanes.textOf(source.end.members[0], target.end.members[0])
-      if (conn !== '') rows.push({ src: source.end, dst: target.end, conn })
+  const involved = new Set(options.involving === undefined ? workloads : workloads.filter(options.involving))
+  function* batches(): Generator<readonly MatrixRow[]> {
+    const outside = families.flatMap((family) =>
+      [...involved].flatMap((workload) => outsideRows(lanes, workload, { family, ranges })),
+    )
+    yield outside.filter(({ src }) => src.kind === 'outside').sort(compareRows)
+    if (options.routeSlices !== undefined) yield routeRows(lanes, workloads, options.routeSlices).toSorted(compareRows)
+    const toOutside = groupBy(outside, ({ src }) => src)
+    const toWorkloads = pairRows(lanes, workloads, involved)
+    const toServices = options.slices && serviceRows(lanes, options.slices)
+    for (const source of workloads) {
+      const rows = [...(toOutside.get(source) ?? []), ...toWorkloads(source)]
+      yield toServices === undefined ? rows : rows.concat(toServices(source)).sort(compareRows)
     }
+    if (options.exposure === true) yield exposureRows(lanes, workloads)
   }
-  return rows
+  return { batches: batches(), workloads }
 }
 
 type Outside = { readonly family: Family; readonly ranges: OutsideRanges }

@@ -44,3 +44,7 @@ export function portsOf(ranges: PortRanges, protocol: MatrixProtocol): readonly 
 function isEveryPort([first]: readonly PortRange[]): boolean {
   return first?.from === 1 && first.to === 65535
 }
+
+export function hasUnknownPorts(connections: string): boolean {
+  return connections.includes('unknown ')
+}

@@ -18,6 +18,8 @@ import { betweenParties } from './matrix-lanes'
 
 /** Indented lines. A Service's row rests on those of its backends. */
 export function explainRow(world: PolicyWorld, { src, dst }: MatrixRow): readonly string[] {
+  if (src.kind === 'route' || dst.kind === 'route')
+    return ['    depends on the proxy pods: see policy eval --source NS/POD']
   if (src.kind === 'service' || dst.kind === 'service') return ['    by its backends: see policy eval --to NS/svc/NAME']
   const [sources, targets] = [partiesOf(src), partiesOf(dst)]
   // Only on the hosts' network does it matter where a member runs.
@@ -33,7 +35,7 @@ export function explainRow(world: PolicyWorld, { src, dst }: MatrixRow): readonl
   return [...byNearness.values()].flatMap((ends) => explainEnds(world, ends))
 }
 
-function partiesOf(end: Exclude<MatrixEnd, ServiceEnd>): WorkloadEnd['members'] {
+function partiesOf(end: Exclude<MatrixEnd, ServiceEnd | { kind: 'route' }>): WorkloadEnd['members'] {
   return end.kind === 'workload' ? end.members : [end.example]
 }
 

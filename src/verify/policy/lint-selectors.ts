@@ -1,13 +1,16 @@
 /** Selectors that match nothing: subjects, peers, and namespaces without the label that is asked for. */
-import type { Finding } from '#base/finding'
+
+import { type Finding, printRef } from '#base/finding'
 import { compareText, listOf } from '#base/text'
 import type { EndpointSelector } from '#compile/identities/endpoint-selector'
 import { peerOf, subjectOf } from '#compile/policy/cilium-rule'
 import type { CompiledPolicy, NamespaceMatch, PeerMatch, SubjectMatch } from '#compile/policy/policy-rule'
 import type { Cluster } from '#model/cluster'
+import { keyOf, type Labels, type Meta, refOf } from '#model/meta'
+import { findPodCreator } from '#model/pod-creator'
 import { type LabelSelector, matchesSelector } from '#model/selector'
 import { labelsOfNamespace } from './exposure'
-import { lintFinding } from './findings'
+import { type LintCode, lintFinding } from './findings'
 import type { LintContext } from './lint-context'
 import { printSelector } from './selector-text'
 
@@ -41,9 +44,52 @@ function lintSubject(
     const hint = 'add the ConfigMap cilium-config of the cluster to the input, or correct the selector'
     return [lintFinding('policy.selects-nothing', source, { message, path: subject.path, hint })]
   }
+  const expected = expectedMiss(world.cluster, policy, subject, 'policy.selects-nothing')
+  if (expected !== undefined) return [expected]
   const message = `${describeSubject(subject)}, so the policy does nothing`
   const hint = 'correct the selector, or add the pods that it is about to the input'
   return [lintFinding('policy.selects-nothing', source, { message, path: subject.path, hint })]
+}
+
+/** The selector is correct, but its pods use the host network or do not exist at the moment. */
+function expectedMiss(
+  cluster: Cluster,
+  { source }: CompiledPolicy,
+  match: SubjectMatch | PeerMatch,
+  code: LintCode,
+): Finding | undefined {
+  if (match.kind !== 'pods') return undefined
+  const { namespaces, pods, path } = match
+  const matches = (labels: Labels): boolean => matchesSelector(pods, labels)
+  const isInScope = ({ namespace }: Meta): boolean =>
+    'name' in namespaces
+      ? namespaces.name === namespace
+      : matchesSelector(namespaces.selector, labelsOfNamespace(cluster, namespace))
+  const note = (message: string, hint: string): Finding => ({
+    ...lintFinding(code, source, { message, path, hint }),
+    severity: 'info',
+  })
+  for (const { hostNetwork, meta } of cluster.pods.values()) {
+    if (!hostNetwork || !isInScope(meta) || !matches(meta.labels)) continue
+    const message = `the selector matches only host-network pods such as ${keyOf(meta)}, which network policy treats as their node`
+    if (code === 'policy.selects-nothing') return note(message, 'use a host firewall to protect these pods')
+    return lintFinding(code, source, { message, path, hint: 'allow the node addresses with an ipBlock' })
+  }
+  const idle = [...cluster.workloads.values()].find(
+    ({ mayBeIdle, kind, meta, template }) =>
+      mayBeIdle === true && kind !== 'ReplicaSet' && isInScope(meta) && matches(template.labels),
+  )
+  const creator =
+    idle === undefined
+      ? findPodCreator(cluster.podCreators, 'name' in namespaces ? namespaces.name : undefined, matches)
+      : refOf(idle.meta)
+  return (
+    creator &&
+    note(
+      `${describeSubject(match)}, but ${printRef(creator)} may create such pods`,
+      'check the cluster while the pods are running',
+    )
+  )
 }
 
 function describeSubject(subject: SubjectMatch): string {
@@ -91,6 +137,8 @@ function isReserved({ requirements }: EndpointSelector): boolean {
 function lintPeer({ world }: LintContext, policy: CompiledPolicy, peer: PeerMatch): readonly Finding[] {
   const unlabelled = peer.kind === 'pods' ? lintNamespaces(world.cluster, policy, peer) : []
   if (unlabelled.length > 0) return unlabelled
+  const expected = expectedMiss(world.cluster, policy, peer, 'policy.peer-matches-nothing')
+  if (expected !== undefined) return [expected]
   const message = `${describePeer(peer)}, so the peer matches nothing`
   const hint = 'correct the selector, or add what it is about to the input'
   return [lintFinding('policy.peer-matches-nothing', policy.source, { message, path: peer.path, hint })]

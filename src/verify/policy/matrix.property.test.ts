@@ -13,7 +13,6 @@ import { buildMatrix } from './build-matrix'
 import { diffMatrices } from './diff-matrices'
 import { idleRules } from './lint-shadows'
 import type { Matrix, MatrixEnd } from './matrix'
-import { plainRows } from './print-matrix'
 
 const seed = seedOfRun()
 const sketches = Array.from({ length: 36 }, (_, at) => randomPolicies(seed + at))
@@ -22,7 +21,7 @@ const worldOf = (cluster: Cluster, semantics: Semantics = kubernetesSemantics) =
 const matrixOf = (sketch: PolicySketch): Matrix => buildMatrix(worldOf(clusterOfPolicies(sketch)), { ipv6: true })
 
 function partiesOf(end: MatrixEnd): readonly Party[] {
-  return end.kind === 'workload' ? end.members : end.kind === 'service' ? [] : [end.example]
+  return end.kind === 'workload' ? end.members : end.kind === 'service' || end.kind === 'route' ? [] : [end.example]
 }
 
 /** Whether a text such as `TCP 80,443-445; UDP 53` holds a port. */
@@ -173,3 +172,7 @@ test('without a rule that lint calls redundant or shadowed the matrix is the sam
   }
   expect(removed).toBeGreaterThan(100)
 })
+
+function plainRows(rows: ReturnType<typeof buildMatrix>['rows']) {
+  return rows.map(({ src, dst, conn }) => ({ src: src.name, dst: dst.name, conn }))
+}

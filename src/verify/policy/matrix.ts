@@ -29,7 +29,10 @@ export type ServiceEnd = { readonly kind: 'service'; readonly name: string; read
 /** Pods that do not exist yet, with the labels that a rule asks for, or with none at all. */
 export type ImaginedEnd = { readonly kind: 'imagined'; readonly name: string; readonly example: Party }
 
-export type MatrixEnd = WorkloadEnd | OutsideEnd | ServiceEnd | ImaginedEnd
+/** An Ingress or a Gateway API route. */
+export type RouteEnd = { readonly kind: 'route'; readonly name: string; readonly namespace: string }
+
+export type MatrixEnd = RouteEnd | WorkloadEnd | OutsideEnd | ServiceEnd | ImaginedEnd
 
 /** A pair without any connection has no row. */
 export type MatrixRow = { readonly src: MatrixEnd; readonly dst: MatrixEnd; readonly conn: string }

@@ -2,10 +2,8 @@
 
 import { type Family, parseIp } from '#base/ip'
 import type { PortRange } from '#base/port-range'
-import { compareText } from '#base/text'
 import type { PolicyProtocol } from '#compile/policy/policy-rule'
 import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
-import { keyOf } from '#model/meta'
 import type { Protocol, Service } from '#model/service'
 import type { PortRanges } from '#trace/policy/decide'
 import type { Party } from '#trace/policy/party'
@@ -27,20 +25,17 @@ export type Backend = { readonly party: Party; readonly port: number; readonly f
 
 export function serviceRows(
   lanes: Lanes,
-  workloads: readonly WorkloadEnd[],
   slices: readonly EndpointSlice[],
-): readonly MatrixRow[] {
-  const { cluster } = lanes.world
+): (source: WorkloadEnd) => readonly MatrixRow[] {
   const routes = routesByService(lanes, slices)
-  return [...cluster.services.values()]
-    .sort((a, b) => compareText(keyOf(a.meta), keyOf(b.meta)))
-    .flatMap((service) => {
-      const end = serviceEnd(service)
-      const own = routes.get(keyOf(service.meta)) ?? []
-      return workloads.flatMap((src) => {
-        const conn = connectionOf(lanes, src, own)
-        return conn === '' ? [] : [{ src, dst: end, conn }]
-      })
+  const services = [...lanes.world.cluster.services].map(([key, service]) => ({
+    dst: serviceEnd(service),
+    own: routes.get(key) ?? [],
+  }))
+  return (src) =>
+    services.flatMap(({ dst, own }) => {
+      const conn = connectionOf(lanes, src, own)
+      return conn === '' ? [] : [{ src, dst, conn }]
     })
 }
 
@@ -48,7 +43,10 @@ function serviceEnd({ meta }: Service): ServiceEnd {
   return { kind: 'service', name: `${meta.namespace}/${meta.name}[Service]`, namespace: meta.namespace }
 }
 
-function routesByService(lanes: Lanes, slices: readonly EndpointSlice[]): ReadonlyMap<string, readonly ServiceRoute[]> {
+export function routesByService(
+  lanes: Lanes,
+  slices: readonly EndpointSlice[],
+): ReadonlyMap<string, readonly ServiceRoute[]> {
   const byService = new Map<string, EndpointSlice[]>()
   for (const slice of slices) {
     const key = `${slice.meta.namespace}/${slice.meta.labels[serviceNameLabel] ?? ''}`
@@ -106,7 +104,7 @@ function connectionOf(lanes: Lanes, source: WorkloadEnd, routes: readonly Servic
   return printConnections({ allowed: joinPorts(allowed), unknown: joinPorts(unknown) }, joinPorts(partly))
 }
 
-type OpenPorts = Map<PolicyProtocol, readonly PortRange[]>
+export type OpenPorts = Map<PolicyProtocol, readonly PortRange[]>
 type State = 'allowed' | 'unknown' | 'denied'
 type Asked = Backend & { readonly protocol: Protocol }
 
@@ -122,7 +120,7 @@ function statesOf(lanes: Lanes, { members }: WorkloadEnd, asked: Asked): readonl
   return (isHosted ? others : others.slice(0, 1)).map((member) => stateOf(lanes, member, asked))
 }
 
-function stateOf({ betweenParties }: Lanes, source: Party, { party, protocol, port, family }: Asked): State {
+export function stateOf({ betweenParties }: Lanes, source: Party, { party, protocol, port, family }: Asked): State {
   const set = betweenParties(source, party, family)
   if (holds(set.allowed, protocol, port)) return 'allowed'
   return holds(set.unknown, protocol, port) ? 'unknown' : 'denied'
@@ -132,7 +130,7 @@ function holds(ranges: PortRanges, protocol: Protocol, port: number): boolean {
   return (ranges.get(protocol) ?? []).some(({ from, to }) => port >= from && port <= to)
 }
 
-function joinPorts(open: OpenPorts): PortRanges {
+export function joinPorts(open: OpenPorts): PortRanges {
   const joined = new Map<PolicyProtocol, readonly PortRange[]>()
   for (const [protocol, ranges] of open) {
     const sorted = ranges.toSorted((a, b) => a.from - b.from)

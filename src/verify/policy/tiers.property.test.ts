@@ -14,7 +14,6 @@ import { nodeIp, nodeName, portPool, protocolPool, randomPolicies } from '../../
 import { randomTiers } from '../../../test/random/random-tiers'
 import { buildMatrix } from './build-matrix'
 import { idleRules } from './lint-shadows'
-import { plainRows } from './print-matrix'
 
 const seed = seedOfRun()
 const seeds = Array.from({ length: 24 }, (_, at) => seed + at)
@@ -158,3 +157,7 @@ test('without the rules of any tier that lint calls redundant or shadowed the ma
     expect.arrayContaining(['admin redundant', 'admin shadowed', 'baseline shadowed', 'normal shadowed']),
   )
 })
+
+function plainRows(rows: ReturnType<typeof buildMatrix>['rows']) {
+  return rows.map(({ src, dst, conn }) => ({ src: src.name, dst: dst.name, conn }))
+}

@@ -1,0 +1,118 @@
+/** `portolan check`: finds every network problem in a cluster, or those that a change would introduce. */
+import { type Command, Option } from 'commander'
+import { Failure } from '#base/failure'
+import { type CheckRequest, type CheckResult, queryCheck, runSteps } from '#query/check/check'
+import { type Change, prepareChange, queryChange, type Replay, replayFlows } from '#query/check/check-change'
+import { readSources, sourceAt } from '#sources/read-from'
+import { progressOf } from '#sources/read-text'
+import type { CommandContext } from '../command'
+import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../input/flow-source'
+import { type ContextFlags, contextOf, readQueryObjects } from '../input/read-context'
+import { readNodeDumps } from '../input/read-inputs'
+import { type Io, terminalStyle } from '../io'
+import { addObjectOptions, asCidrs, asNamespace, asText, collect } from '../options'
+import { addPolicyWorldOptions } from '../policy/policy-world'
+import { printReport } from '../print-report'
+import { printCheck, printCheckMarkdown } from './print-check'
+import { printSarif } from './print-sarif'
+
+type CheckFlags = ContextFlags &
+  FlowSourceFlags &
+  CheckRequest & {
+    readonly apply?: readonly string[]
+    readonly ruleset?: readonly string[]
+    readonly output: 'text' | 'wide' | 'json' | 'yaml' | 'sarif' | 'md'
+  }
+
+export function addCheck(program: Command, { io, end }: CommandContext): void {
+  const command = program.command('check').description('Find network problems in a cluster or in a change')
+  addObjectOptions(command)
+    .option(
+      '-n, --namespace <name>',
+      'Check one namespace; with --apply, the default namespace of the manifests',
+      asNamespace,
+    )
+    .addOption(new Option('-A, --all-namespaces', 'Check all namespaces (the default)').conflicts('namespace'))
+    .option(
+      '-r, --ruleset <[node=]file>',
+      'Compare a node’s iptables-save or nft list ruleset output; may repeat',
+      collect(asText),
+    )
+    .option('--cluster-cidr <cidr[,cidr]>', 'Pod CIDR (default: from the kube-proxy configuration)', asCidrs)
+    .option(
+      '--apply <path>',
+      'Report what these manifests would change, without applying them; may repeat',
+      collect(asText),
+    )
+  addPolicyWorldOptions(addFlowSourceOptions(command))
+    .option('--ignore <code[=ns/name]>', 'Suppress a finding; either part can end in *; may repeat', collect(asText))
+    .addOption(
+      new Option('--fail-on <severity>', 'Lowest severity that exits with status 1')
+        .choices(['error', 'warning'])
+        .default('error'),
+    )
+    .addOption(
+      new Option('-o, --output <format>', 'Output format')
+        .choices(['text', 'wide', 'json', 'yaml', 'sarif', 'md'])
+        .default('text'),
+    )
+    .action(async (flags: CheckFlags) => {
+      if (
+        flags.apply === undefined &&
+        (flags.flows !== undefined || command.getOptionValueSource('broker') === 'cli')
+      ) {
+        throw new Failure(
+          'usage.bad-argument',
+          '--flows and --broker require --apply; use portolan policy audit for the current policies',
+        )
+      }
+      const result = await runCheck(io, flags)
+      end(
+        printReport(io, { result, status: result.status, findings: [] }, flags.output, () => print(io, result, flags)),
+      )
+    })
+}
+
+async function runCheck(io: Io, flags: CheckFlags): Promise<CheckResult> {
+  if (manifestPaths(flags).filter((path) => path === '-').length > 1) {
+    throw new Failure(
+      'usage.bad-argument',
+      'standard input (-) can be read only once; use a file for --from or --apply',
+    )
+  }
+  const reading = {
+    stdin: io.stdin,
+    say: (message: string): void => io.err(`${message}\n`),
+    namespace: flags.namespace,
+  }
+  const progress = progressOf(reading)
+  const onProgress = (message: string): void => progress.tell(() => message)
+  const manifests =
+    flags.apply &&
+    (await readSources(
+      flags.apply.map((path) => sourceAt(path, reading)),
+      progress,
+    ))
+  const objects = await readQueryObjects(io, flags, { command: 'check' })
+  const context = await contextOf(io, flags, { objects, rules: await readNodeDumps(io, objects.cluster, flags) })
+  if (manifests === undefined) return runSteps(queryCheck(context, flags), onProgress)
+  const change = prepareChange(context, manifests)
+  return runSteps(queryChange(change, flags, await replay(io, change, flags)), onProgress)
+}
+
+function manifestPaths({ from = [], apply = [] }: CheckFlags): readonly string[] {
+  return [...from, ...apply]
+}
+
+async function replay(io: Io, change: Change, flags: CheckFlags): Promise<Replay | undefined> {
+  if ([flags.flows, flags.broker, flags.since, flags.until].every((flag) => flag === undefined)) return undefined
+  const source = await openFlowSource(io, flags, { objects: manifestPaths(flags) })
+  const query = replayFlows(change, source.directory)
+  return query.finish(await source.read(query.add))
+}
+
+function print(io: Io, result: CheckResult, flags: CheckFlags): string {
+  if (flags.output === 'sarif') return printSarif(result, manifestPaths(flags).at(-1))
+  if (flags.output === 'md') return printCheckMarkdown(result)
+  return printCheck(result, { ...terminalStyle(io), isWide: flags.output === 'wide' })
+}

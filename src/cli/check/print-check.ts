@@ -1,0 +1,101 @@
+/** Prints the result of `check` for a terminal or as Markdown. */
+import { printOrigin } from '#base/finding'
+import { markdownText } from '#base/markdown'
+import { field, wrap } from '#base/terminal'
+import { countOf, listOf } from '#base/text'
+import type { CheckResult } from '#query/check/check'
+import { printDiffMarkdown, printDiffText } from '#verify/policy/print-matrix'
+import { headline, type ProblemStyle, problemLines, truncate } from './print-problem'
+
+const verdicts = { ok: ['OK', 'good'], failed: ['FAIL', 'bad'], unknown: ['UNKNOWN', 'unsure'] } as const
+const maxProblems = 20
+/** Keeps a report small enough for a pull request comment. */
+const maxMarkdownRows = 50
+
+export function printCheck(result: CheckResult, style: ProblemStyle): string {
+  const { findings, change, status } = result
+  const [verdict, tone] = verdicts[status]
+  const shown = style.isWide ? findings : findings.filter(({ severity }) => severity !== 'info').slice(0, maxProblems)
+  const connections = printDiffText(change?.connections ?? [])
+    .split('\n')
+    .slice(0, -1)
+  const hidden = findings.length - shown.length
+  const noun = hidden === result.summary.notes ? 'note' : 'more finding'
+  const footer = [...remarks(result), ...(hidden === 0 ? [] : [`Use -o wide for ${countOf(hidden, noun)}.`])]
+  const sections = [
+    field(style, `${verdict}  `.padEnd(7), [summaryOf(result)], tone),
+    ...shown.map((problem) => problemLines(problem, style)),
+    field(style, 'FIXED  ', truncate(change?.resolved.map(headline) ?? [], 5, style), 'good'),
+    connections.length === 0
+      ? []
+      : ['Connections (+ opened, - closed, ~ changed)', ...truncate(connections, 15, style).map((line) => `  ${line}`)],
+    footer.flatMap((text) => wrap(style, text)),
+  ]
+  return sections
+    .filter((lines) => lines.length > 0)
+    .map((lines) => `${lines.join('\n')}\n`)
+    .join('\n')
+}
+
+export function printCheckMarkdown(result: CheckResult): string {
+  const { connections = [], resolved = [] } = result.change ?? {}
+  const problems = result.findings.filter(({ severity }) => severity !== 'info')
+  const rows = problems.slice(0, maxMarkdownRows).map((problem) => {
+    const { severity, hint = '', origin, code } = problem
+    return `| ${[severity, headline(problem), hint, origin ? printOrigin(origin) : '', code].map(markdownText).join(' | ')} |`
+  })
+  const section = (title: string, total: number, body: string): readonly string[] =>
+    total === 0
+      ? []
+      : [`### ${title}${total > maxMarkdownRows ? ` (first ${maxMarkdownRows} of ${total})` : ''}`, body.trimEnd()]
+  const parts = [
+    `## Portolan check: ${verdicts[result.status][0]}`,
+    `${summaryOf(result)}.`,
+    ...section(
+      'Findings',
+      problems.length,
+      ['| Severity | Problem | Fix | Location | Code |', '|---|---|---|---|---|', ...rows].join('\n'),
+    ),
+    ...section(
+      'Fixed',
+      resolved.length,
+      resolved
+        .slice(0, maxMarkdownRows)
+        .map((one) => `- ${markdownText(headline(one))}`)
+        .join('\n'),
+    ),
+    ...section('Connections', connections.length, printDiffMarkdown(connections.slice(0, maxMarkdownRows))),
+    ...remarks(result).map(markdownText),
+  ]
+  return `${parts.join('\n\n')}\n`
+}
+
+function summaryOf({ summary: { errors, warnings }, checked, change }: CheckResult): string {
+  const problems = listOf([
+    ...(errors > 0 ? [countOf(errors, 'error')] : []),
+    ...(warnings > 0 ? [countOf(warnings, 'warning')] : []),
+  ])
+  if (change !== undefined)
+    return `The change adds ${problems || 'no problems'}, and affects ${countOf(change.connections.length, 'connection')}`
+  const scope = [
+    countOf(checked.services, 'Service'),
+    countOf(checked.pods, 'pod'),
+    countOf(checked.policies, 'policy', 'policies'),
+    countOf(checked.routes, 'route'),
+  ]
+  return `${problems || 'No problems'} in ${listOf(scope)}`
+}
+
+function remarks({ assumptions, summary, checked, change }: CheckResult): readonly string[] {
+  const lines = assumptions.map((text) => `Assumed: ${text}.`)
+  if (summary.suppressed > 0) lines.push(`Suppressed: ${countOf(summary.suppressed, 'finding')}.`)
+  if (change === undefined)
+    return checked.rulesets > 0 ? lines : [...lines, 'Not checked: node rules (add --ruleset NODE=FILE).']
+  const { flows, existing } = change
+  if (existing > 0) lines.push(`Not shown: ${countOf(existing, 'existing problem')} (run without --apply).`)
+  if (flows === undefined) return [...lines, 'Not checked: recorded traffic (add --flows FILE or --broker URL).']
+  return [
+    ...lines,
+    `Recorded flows: ${flows.allowed} still allowed, ${flows.denied} newly denied, ${flows.unknown} unknown.`,
+  ]
+}

@@ -1,0 +1,51 @@
+/** Prints one problem with its cause, location and fix. `check` and `explain` share this layout. */
+import { type Finding, printOrigin, printRef } from '#base/finding'
+import { field, paint, type TerminalStyle } from '#base/terminal'
+import { plainText } from '#base/text'
+import type { Problem } from '#explain/group-by-cause'
+
+export type ProblemStyle = TerminalStyle & { readonly isWide: boolean }
+
+const headings = { error: ['FAIL   ', 'bad'], warning: ['WARN   ', 'unsure'], info: ['NOTE   ', 'faint'] } as const
+const indent = ' '.repeat(7)
+
+export function problemLines(problem: Problem, style: ProblemStyle): readonly string[] {
+  const { severity, code, origin, path, evidence, related, hint, command } = problem
+  const [label, tone] = headings[severity]
+  const place = [origin && printOrigin(origin), path, `[${code}]`].filter(Boolean).join(' ')
+  // By default, list what else fails and omit restatements of the same fault.
+  const others = related.filter(
+    (one) => style.isWide || one.code === code || one.staleNode !== undefined || one.severity === 'error',
+  )
+  return [
+    ...field(style, label, [headline(problem)], tone),
+    ...field(style, 'Cause  ', truncate(evidence, 3, style)),
+    ...field(style, indent, [place]).map((line) => paint(style, 'faint', line)),
+    ...field(
+      style,
+      'Also   ',
+      truncate(
+        others.map((one) => (subjectOf(one) === subjectOf(problem) ? one.message : headline(one))),
+        3,
+        style,
+      ),
+    ),
+    ...field(style, 'Fix    ', hint === undefined ? [] : [hint]),
+    ...(command === undefined ? [] : [`${indent}  ${plainText(command)}`]),
+  ]
+}
+
+function subjectOf({ object }: Finding): string {
+  return object === undefined ? '' : printRef(object)
+}
+
+export function headline(finding: Finding): string {
+  const subject = subjectOf(finding)
+  return finding.message.startsWith(subject) ? finding.message : `${subject}: ${finding.message}`
+}
+
+export function truncate(lines: readonly string[], limit: number, { isWide }: ProblemStyle): readonly string[] {
+  return isWide || lines.length <= limit + 1
+    ? lines
+    : [...lines.slice(0, limit), `and ${lines.length - limit} more (see -o wide)`]
+}

@@ -1,0 +1,46 @@
+/** Prints the errors and warnings of `check` as SARIF 2.1.0. */
+import { isAbsolute, relative, sep } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { type Finding, printRef } from '#base/finding'
+import type { CheckResult } from '#query/check/check'
+import { version } from '../version'
+import { headline } from './print-problem'
+
+/** Code scanning tools need a file for each result, so a finding about a live object points to `fallbackPath`. */
+export function printSarif({ findings }: CheckResult, fallbackPath: string | undefined): string {
+  const problems = findings.filter(({ severity }) => severity !== 'info')
+  const codes = [...new Set(problems.map(({ code }) => code))]
+  const results = problems.map((problem) => ({
+    ruleId: problem.code,
+    ruleIndex: codes.indexOf(problem.code),
+    level: problem.severity,
+    // In a SARIF message, [text](target) is a link.
+    message: { text: `${headline(problem)}. Fix: ${problem.hint}.`.replaceAll('](', '\\](') },
+    locations: [locationOf(problem, fallbackPath)],
+  }))
+  const driver = { name: 'Portolan', version, rules: codes.map((id) => ({ id })) }
+  const log = {
+    $schema: 'https://json.schemastore.org/sarif-2.1.0.json',
+    version: '2.1.0',
+    runs: [{ tool: { driver }, results }],
+  }
+  return `${JSON.stringify(log, undefined, 2)}\n`
+}
+
+function locationOf({ origin, object }: Finding, fallbackPath: string | undefined): object {
+  const own = origin === undefined || /^-$|^cluster .*: /.test(origin.file) ? undefined : origin
+  const path = own?.file ?? fallbackPath ?? '-'
+  return {
+    ...(path !== '-' && {
+      physicalLocation: { artifactLocation: { uri: uriOf(path) }, region: { startLine: own?.line ?? 1 } },
+    }),
+    ...(object !== undefined && { logicalLocations: [{ fullyQualifiedName: printRef(object), kind: 'resource' }] }),
+  }
+}
+
+function uriOf(path: string): string {
+  const local = relative('.', path) || '.'
+  return local.startsWith('..') || isAbsolute(local)
+    ? pathToFileURL(path).href
+    : local.split(sep).map(encodeURIComponent).join('/')
+}

@@ -1,0 +1,45 @@
+/** Lookups that are built once per cluster, so that explaining every Service takes linear time. */
+import { groupBy } from '#base/group-by'
+import type { Cluster } from '#model/cluster'
+import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
+import { keyOf, selects } from '#model/meta'
+import type { Pod } from '#model/pod'
+import type { Service } from '#model/service'
+
+/** Caches a function of one immutable object for as long as that object lives. */
+export function memoize<Key extends object, Value>(compute: (key: Key) => Value): (key: Key) => Value {
+  const cache = new WeakMap<Key, Value>()
+  return (key) => {
+    const value = cache.get(key) ?? compute(key)
+    cache.set(key, value)
+    return value
+  }
+}
+
+export const podsByNamespace = memoize(({ pods }: Cluster) => groupBy(pods.values(), ({ meta }) => meta.namespace))
+
+const labelIndexes = memoize(
+  (_pods: readonly Pod[]) => new Map<string, ReadonlyMap<string | undefined, readonly Pod[]>>(),
+)
+
+export function selectedPods(cluster: Cluster, { meta, selector, type }: Service): readonly Pod[] {
+  const pods = podsByNamespace(cluster).get(meta.namespace)
+  if (selector === undefined || type === 'ExternalName' || pods === undefined) return []
+  const indexes = labelIndexes(pods)
+  let fewest: readonly Pod[] = pods
+  for (const [key, value] of Object.entries(selector)) {
+    const index = indexes.get(key) ?? groupBy(pods, (pod) => pod.meta.labels[key])
+    indexes.set(key, index)
+    const matching = index.get(value) ?? []
+    if (matching.length < fewest.length) fewest = matching
+  }
+  return fewest.filter((pod) => selects(selector, pod.meta.labels))
+}
+
+const slicesByService = memoize(({ slices }: Cluster) =>
+  groupBy(slices.values(), ({ meta }) => `${meta.namespace}/${meta.labels[serviceNameLabel]}`),
+)
+
+export function givenSlices(cluster: Cluster, { meta }: Service): readonly EndpointSlice[] {
+  return slicesByService(cluster).get(keyOf(meta)) ?? []
+}

@@ -1,0 +1,19 @@
+/** Custom resources whose operator may create pods that a set of manifests does not contain. */
+import type { ObjectRef } from '#base/finding'
+import type { Labels } from './meta'
+
+/** `labels` is set if the resource has a pod template. */
+export type PodCreator = { readonly object: ObjectRef; readonly labels?: Labels }
+
+/** Without `namespace`, searches all namespaces. */
+export function findPodCreator(
+  creators: ReadonlyMap<string, PodCreator>,
+  namespace: string | undefined,
+  matches: (labels: Labels) => boolean,
+): ObjectRef | undefined {
+  for (const { object, labels } of creators.values()) {
+    if ((namespace === undefined || namespace === object.namespace) && (labels === undefined || matches(labels)))
+      return object
+  }
+  return undefined
+}

@@ -1,0 +1,132 @@
+/** `check --apply`: the findings, connections and recorded traffic that a set of manifests would change. */
+import { type Finding, printRef } from '#base/finding'
+import { countOf, listOf } from '#base/text'
+import type { Problem } from '#explain/group-by-cause'
+import { type Directory, emptyDirectory, joinDirectories } from '#flows/directory'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { applyObjects } from '#manifests/apply-objects'
+import type { ParsedText } from '#manifests/parse-text'
+import { startAudit } from '#verify/policy/audit'
+import { type AuditJudge, judgeFlow } from '#verify/policy/audit-judge'
+import { type Context, createContext } from '../context'
+import { gapFinding } from '../coverage/coverage'
+import { unusedOptions } from '../environment/engine-settings'
+import { queryFinding } from '../findings'
+import { type AuditResult, queryAudit } from '../policy/audit'
+import { withEngineOf } from '../policy/diff'
+import type { FlowQuery } from '../policy/flow-query'
+import { policiesOf } from '../policy/policies'
+import { changedConnections } from './changed-connections'
+import { type CheckRequest, type CheckResult, findingKey, isGap, mergeProblems, summarize } from './check'
+import { asProblem, type Found, findProblems, type Steps } from './find-problems'
+import { indexObjects } from './suppression'
+
+export type Change = { readonly before: Context; readonly after: Context }
+
+export function prepareChange(context: Context, manifests: ParsedText, namespace = context.namespace): Change {
+  const applied = applyObjects(context.cluster, manifests, namespace)
+  const [old, next] = [indexObjects(context.cluster), indexObjects(applied.value)]
+  const kept = context.findings.filter(
+    ({ object }) => object === undefined || old.get(printRef(object)) === next.get(printRef(object)),
+  )
+  // Node rules describe the present, so every changed Service would look stale.
+  const unused = unusedOptions({ '--ruleset': context.rules[0] }, 'with --apply')
+  const after = createContext(
+    { cluster: applied.value, findings: [...kept, ...applied.findings, ...unused] },
+    context.options,
+  )
+  return {
+    before: withEngineOf(
+      createContext({ cluster: context.cluster, findings: context.findings }, context.options),
+      after,
+    ),
+    after,
+  }
+}
+
+export type Replay = { readonly audit: AuditResult; readonly undecided: number }
+
+/** Audits the flows that the current policies do not already deny. */
+export function replayFlows({ before, after }: Change, directory: Directory = emptyDirectory): FlowQuery<Replay> {
+  const judgeOf = (context: Context): AuditJudge =>
+    startAudit(policiesOf(context).world, joinDirectories(directoryOfCluster(context.cluster), directory)).judge
+  const [old, next] = [judgeOf(before), judgeOf(after)]
+  const audit = queryAudit(after, directory)
+  let undecided = 0
+  return {
+    add: (flows) => {
+      const open = flows.filter((flow) => {
+        const { kind } = judgeFlow(old, flow)
+        if (kind === 'allowed' && judgeFlow(next, flow).kind === 'unknown') undecided++
+        return kind !== 'denied'
+      })
+      audit.add(open)
+    },
+    finish: (findings) => ({ audit: audit.finish(findings).result, undecided }),
+  }
+}
+
+export function* queryChange({ before, after }: Change, request: CheckRequest, replay?: Replay): Steps<CheckResult> {
+  const old = yield* findProblems(before)
+  const next = yield* findProblems(after)
+  yield 'comparing connections'
+  const { connections, closed } = changedConnections(before, after)
+  const [isNew, isResolved] = [isAbsentFrom(old), isAbsentFrom(next)]
+  const audit = replay?.audit
+  // Recorded traffic shows which of the closed connections are in use.
+  const hasTraffic = audit !== undefined && audit.allowed.flows + audit.denied.flows > 0
+  const effects = [...(hasTraffic ? [] : closed), ...(replay === undefined ? [] : trafficFindings(after, replay))]
+  const found = [
+    ...next.filter((one) => isNew(one) || isGap(one.problem)),
+    ...effects.map((finding) => ({ problem: asProblem(finding) })),
+  ]
+  const matters = ({ problem }: Found): boolean => problem.severity !== 'info' && !isGap(problem)
+  return {
+    ...summarize(after, found, { ...request, namespace: undefined }),
+    change: {
+      resolved: mergeProblems(old.filter((one) => matters(one) && isResolved(one))),
+      existing: mergeProblems(next.filter((one) => matters(one) && !isNew(one))).length,
+      connections,
+      ...(audit !== undefined && {
+        flows: { allowed: audit.allowed.flows, denied: audit.denied.flows, unknown: audit.unknown.flows },
+      }),
+    },
+  }
+}
+
+/** Messages name pods and addresses that a change can alter, so only a finding without an object is compared by message. */
+function isAbsentFrom(others: readonly Found[]): (found: Found) => boolean {
+  const keyOf = (one: Finding): string =>
+    `${one.severity} ${findingKey(one)} ${one.object === undefined ? one.message : ''}`
+  const members = (problem: Problem): readonly Finding[] => [problem, ...problem.related]
+  const known = new Set(others.flatMap(({ problem }) => members(problem).map(keyOf)))
+  return ({ problem }) => members(problem).some((one) => one.severity === problem.severity && !known.has(keyOf(one)))
+}
+
+function trafficFindings({ cluster }: Context, { audit, undecided }: Replay): readonly Finding[] {
+  const objects = indexObjects(cluster)
+  const denied = audit.groups.map(
+    ({ subject, direction, port, protocol, flows, hits, policies: [object], isByRule, examples }) => {
+      const origin = object && objects.get(printRef(object))?.origin
+      const [example] = examples
+      const ends = example === undefined ? [] : [example.pod, example.peer || example.peerAddress]
+      const latest = (example?.direction === 'EGRESS' ? ends : ends.toReversed()).join(' to ')
+      return queryFinding('change.traffic-denied', {
+        ...(object && { object }),
+        ...(origin && { origin }),
+        message: `${countOf(flows, 'recorded flow')} (seen ${countOf(hits, 'time')}) ${direction === 'ingress' ? 'to' : 'from'} ${subject} on ${port}/${protocol} would be denied, most recently ${latest}`,
+        hint: isByRule
+          ? 'narrow the deny rule'
+          : `add an ${direction} rule for this traffic; portolan generate can write it`,
+      })
+    },
+  )
+  const unknown = queryFinding('coverage.gap', {
+    message: `the change makes the verdict of ${countOf(undecided, 'recorded flow')} unknown: ${listOf(
+      audit.unknowns.map(({ sentence }) => sentence),
+      2,
+    )}`,
+    hint: 'run portolan policy audit to list these flows',
+  })
+  return [...denied, ...audit.coverage.gaps.map(gapFinding), ...(undecided > 0 ? [unknown] : [])]
+}

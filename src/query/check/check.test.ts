@@ -1,0 +1,208 @@
+import { readdirSync, readFileSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import {
+  analyzeDocuments,
+  app,
+  base,
+  flowsFrom,
+  networkPolicy,
+  object,
+  pod,
+  withBase,
+  yamlOf,
+} from '../../../test/support/query-objects'
+import { analyze } from '../analyze'
+import type { CheckResult } from './check'
+
+const codes = ({ findings }: CheckResult) =>
+  findings.filter(({ severity }) => severity !== 'info').map(({ code }) => code)
+const files = (...documents: object[]) => [{ name: 'change.yaml', text: yamlOf(documents) }]
+const service = (name: string, spec: object = {}) =>
+  object('v1', 'Service', `shop/${name}`, {
+    spec: { selector: { app: name }, ports: [{ port: 80, targetPort: 'http' }], ...spec },
+  })
+const deployment = (name: string, { port = 'http', replicas = 1, hostNetwork = false } = {}) =>
+  object('apps/v1', 'Deployment', `shop/${name}`, {
+    spec: {
+      replicas,
+      selector: app(name),
+      template: {
+        metadata: { labels: { app: name } },
+        spec: { hostNetwork, containers: [{ name: 'main', ports: [{ name: port, containerPort: 8080 }] }] },
+      },
+    },
+  })
+const allow = (target: string, peer: object) =>
+  networkPolicy(`shop/${target}`, { podSelector: app(target), ingress: [{ from: [peer] }] })
+const sample = (name: string) =>
+  readdirSync(`samples/${name}`).map((file) => ({ name: file, text: readFileSync(`samples/${name}/${file}`, 'utf8') }))
+
+describe('check', () => {
+  test('operator-heavy manifests have no warnings', () => {
+    const result = analyzeDocuments([
+      object('monitoring.coreos.com/v1', 'Prometheus', 'shop/metrics', { spec: { replicas: 2 } }),
+      service('metrics'),
+      allow('metrics', { podSelector: app('web') }),
+      deployment('web'),
+      service('web', { type: 'LoadBalancer', externalTrafficPolicy: 'Local' }),
+      allow('web', { namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 'ingress' } } }),
+      deployment('exporter', { hostNetwork: true }),
+      service('exporter', { clusterIP: 'None' }),
+      allow('exporter', { podSelector: app('metrics') }),
+      deployment('idle', { replicas: 0 }),
+      service('idle'),
+      service('kubelet', { selector: {} }),
+    ]).check({ failOn: 'warning' })
+    expect(codes(result)).toEqual([])
+    expect(result.status).toBe('ok')
+  })
+
+  test('a Rollout accounts only for the Services that select its template', () => {
+    const cluster = withBase([
+      { ...deployment('cart'), apiVersion: 'argoproj.io/v1alpha1', kind: 'Rollout' },
+      service('cart'),
+      service('typo'),
+    ])
+    expect(cluster.check().findings.filter(({ severity }) => severity === 'error')).toMatchObject([
+      { object: { name: 'typo' } },
+    ])
+    expect(cluster.explain({ service: 'shop/cart' }).coverage.gaps).toMatchObject([{ kind: 'Rollout' }])
+  })
+
+  test('reports a cause once, with its consequences', () => {
+    const result = withBase([deployment('cart', { port: 'web' }), service('cart')]).check()
+    expect(codes(result)).toEqual(['explain.target-port-in-no-pod'])
+    expect(result.findings[0]?.related.map(({ code }) => code)).toContain('explain.no-endpoints')
+  })
+
+  test.each(['shop', 'policies', 'demo', 'cilium'])('finds every error that explain finds in samples/%s', (name) => {
+    const cluster = analyze({ manifests: sample(name) })
+    const found = cluster
+      .check()
+      .findings.flatMap((one) => [one, ...one.related])
+      .map(({ message }) => message)
+    const services = new Set(
+      cluster.matrix({ services: true }).flatMap(({ dst }) => /^(.*)\[Service\]$/.exec(dst)?.[1] ?? []),
+    )
+    expect(services.size).toBeGreaterThan(0)
+    const errors = [...services]
+      .flatMap((key) => cluster.explain({ service: key }).findings)
+      .filter(({ severity }) => severity === 'error')
+    expect(found).toEqual(expect.arrayContaining(errors.map(({ message }) => message)))
+  })
+
+  test('finds a policy that blocks all clients or only some backends', () => {
+    expect(codes(withBase([networkPolicy('shop/deny', { podSelector: {} })]).check())).toEqual([
+      'explain.policy-denies-all',
+    ])
+    const canary = pod('shop/canary', '10.244.1.9')
+    canary.metadata.labels = { app: 'api', track: 'canary' }
+    const deny = networkPolicy('shop/deny', { podSelector: { matchLabels: { track: 'canary' } } })
+    expect(codes(withBase([canary, deny]).check())).toEqual(['explain.policy-backends-differ'])
+  })
+
+  test('suppresses by pattern, annotation and namespace filter', () => {
+    const broken = service('typo')
+    const cluster = withBase([broken])
+    expect(cluster.check({ ignore: ['explain.*=shop/other'] }).status).toBe('failed')
+    expect(cluster.check({ ignore: ['explain.no-endpoints=shop/*'] })).toMatchObject({
+      status: 'ok',
+      summary: { suppressed: 1 },
+    })
+    expect(cluster.check({ namespace: 'ops' }).status).toBe('ok')
+    expect(() => cluster.check({ namespace: 'opps' })).toThrow('namespace opps')
+    expect(() => cluster.check({ ignore: ['no-endpoints'] })).toThrow('CODE')
+    const metadata = { ...broken.metadata, annotations: { 'portolan.dev/ignore': 'policy.*, explain.no-endpoints' } }
+    expect(codes(withBase([{ ...broken, metadata }]).check())).toEqual([])
+  })
+
+  test('an unsupported policy makes the result unknown', () => {
+    expect(withBase([object('projectcalico.org/v3', 'NetworkPolicy', 'shop/x', { spec: {} })]).check().status).toBe(
+      'unknown',
+    )
+  })
+})
+
+describe('routes', () => {
+  const ingress = (backend: object) =>
+    object('networking.k8s.io/v1', 'Ingress', 'shop/front', { spec: { rules: [{ http: { paths: [{ backend }] } }] } })
+  const valid = ingress({ service: { name: 'backend', port: { name: 'http' } } })
+  const route = object('gateway.networking.k8s.io/v1', 'HTTPRoute', 'ops/front', {
+    spec: { rules: [{ backendRefs: [{ name: 'backend', namespace: 'shop', port: 80 }] }] },
+  })
+  const grant = (kind: string) =>
+    object('gateway.networking.k8s.io/v1beta1', 'ReferenceGrant', 'shop/ops', {
+      spec: {
+        from: [{ group: 'gateway.networking.k8s.io', kind, namespace: 'ops' }],
+        to: [{ group: '', kind: 'Service' }],
+      },
+    })
+
+  test.each([
+    [[], [valid]],
+    [[], [ingress({ service: { name: 'redirect', port: { name: 'use-annotation' } } })]],
+    [[], [route, grant('HTTPRoute')]],
+    [['route.port-missing'], [ingress({ service: { name: 'backend', port: { number: 8080 } } })]],
+    [['route.port-missing'], [ingress({ serviceName: 'backend', servicePort: 'https' })]],
+    [['route.reference-not-permitted'], [route, grant('GRPCRoute')]],
+  ])('check and explain report %j (%#)', (expected, objects) => {
+    const cluster = withBase(objects)
+    expect(codes(cluster.check())).toEqual(expected)
+    expect(cluster.explain({ service: 'shop/backend' }).findings.map(({ code }) => code)).toEqual(expected)
+  })
+
+  test('reports a missing backend', () => {
+    expect(codes(withBase([ingress({ service: { name: 'gone', port: { number: 80 } } })]).check())).toEqual([
+      'route.backend-missing',
+    ])
+  })
+
+  test.each([
+    ['TCP 8080', allow('api', { namespaceSelector: {} })],
+    ['unknown TCP 8080', allow('api', { podSelector: app('web') })],
+    [undefined, networkPolicy('shop/deny', { podSelector: {} })],
+  ])('the matrix row of an Ingress is %s', (conn, policy) => {
+    expect(
+      withBase([valid, policy])
+        .matrix({ ingress: true })
+        .find(({ src }) => src === 'shop/front[Ingress]')?.conn,
+    ).toBe(conn)
+  })
+})
+
+describe('check with a change', () => {
+  test.each(['shop', 'policies', 'demo', 'cilium'])('applying samples/%s to itself changes nothing', (name) => {
+    const result = analyze({ manifests: sample(name) }).check({ apply: sample(name) })
+    expect(codes(result)).toEqual([])
+    expect(result.change).toMatchObject({ resolved: [], connections: [] })
+  })
+
+  test('catches a renamed container port without modifying the cluster', () => {
+    const cluster = withBase([deployment('cart'), service('cart')])
+    expect(codes(cluster.check({ apply: files(deployment('cart', { port: 'web' })) }))).toEqual([
+      'explain.target-port-in-no-pod',
+    ])
+    expect(codes(cluster.check())).toEqual([])
+  })
+
+  test('lists resolved problems and does not fail on existing ones', () => {
+    const result = withBase([service('cart'), service('typo')]).check({ apply: files(deployment('cart')) })
+    expect(result).toMatchObject({ status: 'ok', change: { existing: 1, resolved: [{ object: { name: 'cart' } }] } })
+  })
+
+  test('a tighter policy is a warning, and an error if it denies recorded traffic', () => {
+    const policy = allow('api', { podSelector: app('web') })
+    const apply = files(policy)
+    const cluster = analyzeDocuments(base)
+    expect(codes(cluster.check({ apply }))).toEqual(['change.connection-closed'])
+    expect(cluster.check({ apply }).change?.connections).toContainEqual({
+      change: 'removed',
+      src: 'ops/probe[Pod]',
+      dst: 'shop/api[Pod]',
+      before: 'All Connections',
+    })
+    expect(codes(cluster.check({ apply, flows: flowsFrom('ops/probe') }))).toEqual(['change.traffic-denied'])
+    expect(codes(cluster.check({ apply, flows: flowsFrom('shop/web') }))).toEqual([])
+    expect(codes(withBase([policy]).check({ apply, flows: flowsFrom('ops/probe') }))).toEqual([])
+  })
+})

@@ -1,0 +1,121 @@
+/** The `check` query: every network problem of a cluster, grouped by cause, most severe first. */
+import { type Finding, printRef, type Severity } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { compareText } from '#base/text'
+import { type Problem, severityRank } from '#explain/group-by-cause'
+import type { Meta } from '#model/meta'
+import type { MatrixChange } from '#verify/policy/diff-matrices'
+import type { Context } from '../context'
+import { coverageOf } from '../coverage/coverage'
+import { QueryError } from '../query-error'
+import type { Status } from '../report'
+import { type Found, findProblems, type Steps } from './find-problems'
+import { suppressor } from './suppression'
+
+export type CheckRequest = {
+  /** Defaults to all namespaces. For a change, it is the namespace of the manifests that name none. */
+  readonly namespace?: string | undefined
+  /** `CODE` or `CODE=NAMESPACE/NAME`. Either part can end in `*`. */
+  readonly ignore?: readonly string[] | undefined
+  readonly failOn?: 'error' | 'warning' | undefined
+}
+
+export type CheckResult = {
+  readonly status: Status
+  /** For a change, only the findings that it introduces. */
+  readonly findings: readonly Problem[]
+  readonly summary: Readonly<Record<'errors' | 'warnings' | 'notes' | 'suppressed', number>>
+  readonly checked: Readonly<Record<'services' | 'pods' | 'policies' | 'routes' | 'rulesets', number>>
+  readonly assumptions: readonly string[]
+  readonly change?: {
+    readonly resolved: readonly Problem[]
+    /** The number of errors and warnings that exist both before and after the change. */
+    readonly existing: number
+    readonly connections: readonly MatrixChange[]
+    /** Counts of recorded flows, without those that are already denied. */
+    readonly flows?: Readonly<Record<'allowed' | 'denied' | 'unknown', number>>
+  }
+}
+
+export function* queryCheck(context: Context, request: CheckRequest = {}): Steps<CheckResult> {
+  const { namespace } = request
+  if (namespace !== undefined && !context.cluster.namespaces.has(namespace)) {
+    throw new QueryError(
+      'usage.not-found',
+      `namespace ${namespace} is not in the input; omit -n to check all namespaces`,
+    )
+  }
+  return summarize(context, yield* findProblems(context, namespace), request)
+}
+
+export function runSteps<Result>(steps: Steps<Result>, onProgress?: (message: string) => void): Result {
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) return step.value
+    onProgress?.(step.value)
+  }
+}
+
+export function summarize(
+  context: Context,
+  found: readonly Found[],
+  { ignore = [], failOn = 'error', namespace }: CheckRequest,
+): CheckResult {
+  const { cluster } = context
+  const isSuppressed = suppressor(cluster, ignore)
+  const findings = mergeProblems(found.filter((one) => !isSuppressed(one)))
+  const count = (severity: Severity): number => findings.filter((one) => one.severity === severity).length
+  const size = (...maps: readonly ReadonlyMap<string, { readonly meta: Meta }>[]): number =>
+    maps
+      .flatMap((map) => [...map.values()])
+      .filter(({ meta }) => namespace === undefined || [namespace, ''].includes(meta.namespace)).length
+  const hasFailed = findings.some((one) => !isGap(one) && severityRank[one.severity] <= severityRank[failOn])
+  return {
+    status: hasFailed ? 'failed' : findings.some(isGap) ? 'unknown' : 'ok',
+    findings,
+    summary: {
+      errors: count('error'),
+      warnings: count('warning'),
+      notes: count('info'),
+      suppressed: mergeProblems(found.filter(isSuppressed)).length,
+    },
+    checked: {
+      services: size(cluster.services),
+      pods: size(cluster.pods),
+      policies: size(cluster.networkPolicies, cluster.tierPolicies, cluster.ciliumPolicies, cluster.trafficPolicies),
+      routes: size(cluster.routes),
+      rulesets: context.rules.length,
+    },
+    assumptions: coverageOf(context, []).assumptions,
+  }
+}
+
+/** Missing input makes the result unknown. It is not a fault of the cluster. */
+export function isGap({ code }: Finding): boolean {
+  return code === 'coverage.gap' || code === 'cluster.unread-kind' || code === 'endpointslices.no-pods-read'
+}
+
+export function findingKey({ code, object, path }: Finding): string {
+  return `${object === undefined ? '' : printRef(object)} ${code} ${path}`
+}
+
+/** Removes duplicates, and joins the problems of different Services that have one cause. */
+export function mergeProblems(found: readonly Found[]): readonly Problem[] {
+  const identity = (one: Finding): string => `${findingKey(one)} ${one.message} ${one.origin?.file} ${one.origin?.line}`
+  const distinct = [...new Map(found.map(({ problem }) => [identity(problem), problem])).values()].sort(
+    (a, b) => severityRank[a.severity] - severityRank[b.severity] || compareText(findingKey(a), findingKey(b)),
+  )
+  const dnsOutage = distinct.find(({ code }) => code === 'explain.dns-without-endpoints')
+  const causeOf = (problem: Problem): string => {
+    const { code, object, staleNode } = problem
+    if (staleNode !== undefined) return `node ${staleNode}`
+    if (code === 'endpointslices.no-pods-read') return code
+    const isDnsService =
+      object !== undefined && dnsOutage?.object !== undefined && printRef(object) === printRef(dnsOutage.object)
+    return isDnsService ? 'dns' : identity(problem)
+  }
+  const ordered = dnsOutage === undefined ? distinct : [dnsOutage, ...distinct.filter((one) => one !== dnsOutage)]
+  return [...groupBy(ordered, causeOf).values()].map(([first, ...rest]) => ({
+    ...first,
+    related: [...first.related, ...rest.flatMap(({ related, ...finding }) => [finding, ...related])],
+  }))
+}

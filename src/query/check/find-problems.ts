@@ -1,0 +1,139 @@
+/** Runs every check on every object, and lowers the findings that a healthy cluster also has to notes. */
+import { type Finding, printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { proxySettingsOf } from '#compile/node/node-iptables'
+import { adoptFinding } from '#explain/adopt-finding'
+import { checkRoute } from '#explain/check-routes'
+import { givenSlices, selectedPods } from '#explain/cluster-index'
+import type { ExplainFinding } from '#explain/explanation'
+import { groupByCause, type Problem } from '#explain/group-by-cause'
+import { keyOf, type Meta, refOf, selects } from '#model/meta'
+import type { Pod } from '#model/pod'
+import type { Service } from '#model/service'
+import { type Context, perContext } from '../context'
+import { gapFinding } from '../coverage/coverage'
+import { operatorGaps } from '../coverage/object-gaps'
+import { queryFinding } from '../findings'
+import { queryLint } from '../policy/lint'
+import { diagnoseService } from '../service/explain'
+
+/** `service` is the Service whose check found the problem. */
+export type Found = { readonly problem: Problem; readonly service?: Meta }
+
+/** A long computation that yields a progress message between its steps. */
+export type Steps<Result> = Generator<string, Result>
+
+export function* findProblems(context: Context, namespace?: string): Steps<readonly Found[]> {
+  const { cluster } = context
+  const isInScope = (own: string | undefined): boolean => namespace === undefined || (own ?? namespace) === namespace
+  yield 'checking policies'
+  const lint = lintFindings(context)
+  const general = [context, ...context.rules, proxySettingsOf(cluster)].flatMap(({ findings }) => findings)
+  const routes = [...cluster.routes.values()].flatMap((route) => checkRoute(cluster, route))
+  const found: Found[] = [...general, ...lint, ...routes]
+    .filter(({ object }) => isInScope(object?.namespace))
+    .map((finding) => ({ problem: asProblem(finding) }))
+  const hasUnseenClients = new Set(
+    lint
+      .filter(({ code, severity }) => severity === 'info' && unmatchedPeer.includes(code))
+      .map(({ object }) => object?.namespace),
+  )
+  const services = [...cluster.services.values()].filter(({ meta }) => isInScope(meta.namespace))
+  for (const [index, service] of services.entries()) {
+    yield `checking Service ${index + 1} of ${services.length}`
+    for (const problem of checkService(context, service, hasUnseenClients.has(service.meta.namespace))) {
+      found.push({ problem, service: service.meta })
+    }
+  }
+  return found
+}
+
+export function asProblem(finding: Finding): Problem {
+  return { ...adoptFinding(finding), related: [] }
+}
+
+const unmatchedPeer = ['policy.namespace-unlabelled', 'policy.peer-matches-nothing']
+
+function lintFindings(context: Context): readonly Finding[] {
+  const { result } = queryLint(context)
+  if (![...context.cluster.pods.values()].every(isFromManifest)) return result
+  // The manifests of an application rarely include the other namespaces that its policies select.
+  return result.map((finding) =>
+    finding.code === 'policy.namespace-unlabelled' || finding.code === 'policy.namespace-missing'
+      ? { ...finding, severity: 'info' }
+      : finding,
+  )
+}
+
+function isFromManifest({ meta: { assumed } }: Pod): boolean {
+  return assumed.includes('*') || assumed.includes('status.phase')
+}
+
+function checkService(context: Context, service: Service, hasUnseenClients: boolean): readonly Problem[] {
+  const { meta } = service
+  const { result, status } = diagnoseService(context, service, { problemsOnly: true })
+  const has = (code: string): boolean => result.findings.some((finding) => finding.code === code)
+  const idle = whyNoPods(context, service)
+  const isExpected = ({ code }: ExplainFinding): boolean => {
+    if (code === 'explain.policy-denies-all') return hasUnseenClients
+    if (code === 'explain.no-rules') return has('services.other-proxy')
+    // Pod placement is unknown until the manifests are deployed.
+    if (code === 'explain.no-local-endpoint') return selectedPods(context.cluster, service).some(isFromManifest)
+    // A Local traffic policy and source ranges are meant to treat clients differently.
+    return code === 'explain.answers-differ-by-source'
+  }
+  const problems = groupByCause(result.findings.filter(({ severity }) => severity !== 'info'))
+    .filter(({ code }) => idle === undefined || !noPodCodes.includes(code))
+    .map((problem): Problem => (isExpected(problem) ? { ...problem, severity: 'info', related: [] } : problem))
+  if (idle !== undefined) {
+    const hint = 'run the check on the cluster while the pods are running'
+    return [
+      ...problems,
+      asProblem(queryFinding('check.not-verified', { object: refOf(meta), origin: meta.origin, message: idle, hint })),
+    ]
+  }
+  const gaps = result.coverage.gaps.map(gapFinding)
+  if (status === 'unknown' && gaps.length === 0) {
+    gaps.push(
+      queryFinding('coverage.gap', {
+        message: 'the node rules do not determine how every Service is routed',
+        hint: 'run portolan explain with the same --ruleset for details',
+      }),
+    )
+  }
+  return [...problems, ...gaps.map(asProblem)]
+}
+
+const noPodCodes = [
+  'explain.no-endpoints',
+  'explain.name-without-answer',
+  'endpointslices.no-pods',
+  'endpointslices.no-pods-read',
+]
+
+/** A Deployment keeps its old ReplicaSets at zero replicas. */
+const idleWorkloads = perContext(({ cluster }) =>
+  groupBy(
+    [...cluster.workloads.values()].filter(({ mayBeIdle, kind }) => mayBeIdle === true && kind !== 'ReplicaSet'),
+    ({ meta }) => meta.namespace,
+  ),
+)
+
+function whyNoPods(context: Context, service: Service): string | undefined {
+  const { cluster } = context
+  const { selector, meta, type } = service
+  if (type === 'ExternalName') return undefined
+  if (selector === undefined) {
+    const hasEndpoints = givenSlices(cluster, service).length > 0 || cluster.endpoints.has(keyOf(meta))
+    return hasEndpoints || meta.uid !== undefined
+      ? undefined
+      : 'the Service has no selector, and the manifests have no endpoints for it'
+  }
+  if (selectedPods(cluster, service).some(({ phase }) => phase !== 'Succeeded')) return undefined
+  const workload = idleWorkloads(context)
+    .get(meta.namespace)
+    ?.find(({ template }) => selects(selector, template.labels))
+  return workload === undefined
+    ? operatorGaps(context, service)[0]?.message
+    : `${printRef(refOf(workload.meta))} is scaled to zero or between runs`
+}
