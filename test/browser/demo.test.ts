@@ -77,6 +77,7 @@ test('two clicks generate a policy, and the rule list, YAML and denied flows fol
   await textOf(impact(page)).toContain('No flow would be denied')
   // The rule for the unattributed IP admits the pod that has this IP now.
   await textOf(impact(page)).toMatch(/allows traffic that was dropped.*analytics\/Deployment\/report/s)
+  await textOf(page.locator('.rule', { hasText: 'Allows dropped traffic' }).locator('b')).toBe('10.244.1.31/32')
 
   const editor = page.getByRole('textbox', { name: 'Policy YAML' })
   await editor.press('ControlOrMeta+Home')

@@ -15,6 +15,12 @@ const failures = {
   denied: 'A policy denied the connection.',
 }
 
+const nextSteps = {
+  refused: 'Check that the destination listens on this port, and that its Service has ready endpoints.',
+  unanswered: 'Trace the path to check Services and endpoints.',
+  denied: 'The cause is a policy that is not evaluated here, such as a TrafficPolicy, or one that has changed since.',
+}
+
 export function useFlowExplanation(
   flow: Pick<FlowRecord, 'id' | 'firstSeen'> | undefined,
 ): UseQueryResult<FlowExplanation> {
@@ -54,7 +60,7 @@ export function FlowPolicy({ explanation: { flow, policy } }: { readonly explana
         ))}
         {flow.decision === 'DROP' && policy.verdict === 'allowed' && (
           <Notice tone="info">
-            Current network policies do not explain this drop. Trace the path to check Services and endpoints.
+            Current network policies do not explain this drop. {nextSteps[flow.failure ?? 'unanswered']}
           </Notice>
         )}
         {flow.decision === 'ALLOW' && policy.verdict === 'denied' && (

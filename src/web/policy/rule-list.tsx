@@ -67,6 +67,9 @@ type CardProps = Pick<Props, 'review'> & {
 function RuleCard({ rule, review, onShow, onRemove }: CardProps): ReactNode {
   const [isOpen, setOpen] = useState(false)
   const flows = review?.rules.find(({ path }) => path === rule.path)?.flows
+  const allowsDropped = review?.unblocked.items.some(({ source, destination, port }) =>
+    flows?.items.some((flow) => flow.source === source && flow.destination === destination && flow.port === port),
+  )
   const peers = rule.peers.join('; ')
   return (
     <div className="box rule">
@@ -89,6 +92,7 @@ function RuleCard({ rule, review, onShow, onRemove }: CardProps): ReactNode {
           <i>{rule.comment}</i>
         </small>
       )}
+      {allowsDropped && <span className="badge warn">Allows dropped traffic</span>}
       {isOpen && flows && <FlowSetList flows={flows} />}
     </div>
   )
