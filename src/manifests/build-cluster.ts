@@ -15,9 +15,10 @@ import { placePods } from './assume/place-pods'
 import { tellMissingNamespaces } from './assume/tell-missing-namespaces'
 import { type Draft, markDraft, newDraft } from './draft'
 import { manifestFinding } from './findings'
+import { attachedPodsGap } from './gaps/attached-pods'
 import { isSupplied } from './gaps/dump-format'
 import { foreignPolicyGap } from './gaps/foreign-policy'
-import { checkIndentation, invalidObjectGap, losesContent } from './gaps/invalid-object'
+import { checkIndentation, checkPolicyMetadata, invalidObjectGap, losesContent } from './gaps/invalid-object'
 import { podCreatorOf } from './gaps/pod-creator'
 import { type KindRow, kinds } from './kinds'
 import { type Reading, rootFields } from './kinds/fields'
@@ -95,6 +96,8 @@ export function addObject(object: RawObject, draft: Draft): void {
   if (apiVersion === '') draft.findings.push(noApiVersion(object, reading))
   row.add(root, meta, draft)
   if (kind === 'Pod' || kind === 'Service' || kind === 'Namespace') checkIndentation(root)
+  if (kind.endsWith('NetworkPolicy')) checkPolicyMetadata(root)
+  addGap(draft, attachedPodsGap(object, meta.namespace, draft.gaps))
   if (
     draft.findings.length > start &&
     (reading.hasLostField === true || draft.findings.slice(start).some(losesContent))

@@ -39,6 +39,19 @@ test.each([
   ['an Istio policy', [istio('shop/x', { selector: app('api') })], true],
   ['a mesh-wide Istio policy', [istio('istio-system/x', {})], true],
   ['a mis-indented policy', [misindented(networkPolicy('shop/x', {}))], true],
+  ['a policy with a placeholder namespace', [networkPolicy('$NS/x', { podSelector: {} })], true],
+  ['a policy of an unknown API group', [object('network.k8s.io/v1', 'NetworkPolicy', 'shop/x', { spec: {} })], true],
+  [
+    'a policy with its spec under metadata',
+    [
+      {
+        apiVersion: 'networking.k8s.io/v1',
+        kind: 'NetworkPolicy',
+        metadata: { name: 'x', namespace: 'shop', spec: {} },
+      },
+    ],
+    false,
+  ],
   ['an invalid policy', [networkPolicy('shop/x', { policyTypes: ['In'] })], true],
 ])('%s makes every policy query unknown and is named', (_, extra, without) => {
   const analysis = withBase(extra)
@@ -162,4 +175,20 @@ test.each([
   })
   expect(withBase([], { rulesets }).path(packet).request.verdict.kind).toBe(kind)
   expect(analyze({ rulesets, ignoreUnsupported: true }).trace(packet).verdict.kind).toBe(without)
+})
+
+test('a pod under TrafficPolicy is never reported as allowed, and lint and check stay conclusive', () => {
+  const metadata = {
+    name: 'guarded',
+    namespace: 'shop',
+    labels: { app: 'guarded' },
+    annotations: { 'portolan.dev/attachment': 'x' },
+  }
+  const analysis = withBase([{ apiVersion: 'v1', kind: 'Pod', metadata, spec: { containers: [{ name: 'main' }] } }])
+  expect(analysis.evaluate({ source: 'shop/web', to: 'shop/guarded:80' })).toMatchObject({
+    allowed: null,
+    coverage: { gaps: [{ name: 'x' }] },
+  })
+  expect(analysis.evaluate(request).allowed).toBe(true)
+  expect([...analysis.lint(), ...analysis.check().findings].map(({ code }) => code)).not.toContain('coverage.gap')
 })

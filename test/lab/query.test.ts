@@ -62,6 +62,11 @@ describeLab('queries against a real API server', () => {
     expect([live.code, withoutOrigins(live.out)]).toEqual([exported.code, withoutOrigins(exported.out)])
   })
 
+  test('path does not assume Cilium in a cluster without it', async () => {
+    const { out } = await run('path shop/client shop/svc/web -o json', lab.kubeconfig)
+    expect(JSON.parse(out).datapath).toBe('iptables')
+  })
+
   test('an address outside the readable namespace is unknown', async () => {
     expect((await run('policy eval --source shop/client --to 10.244.1.200:80', namespaceAdmin)).code).toBe(3)
   })

@@ -46,9 +46,9 @@ export function findForeignKind(kind: string, apiVersion: string): ForeignKind |
 
 /** Undefined if the object is not a foreign policy or cannot affect traffic. */
 export function foreignPolicyGap({ kind, apiVersion, value, origin }: RawObject): Gap | undefined {
-  const foreign = findForeignKind(kind, apiVersion)
-  if (foreign === undefined) return undefined
   const metadata = recordOf(value.metadata)
+  const foreign = findForeignKind(kind, apiVersion) ?? otherPolicyKind(kind, apiVersion, metadata)
+  if (foreign === undefined) return undefined
   const name = typeof metadata.name === 'string' ? metadata.name : '(unnamed)'
   const namespace = typeof metadata.namespace === 'string' && metadata.namespace !== '' ? metadata.namespace : 'default'
   const ref = { kind, ...(foreign.isNamespaced && metadata.name !== undefined && { namespace }), name }
@@ -64,8 +64,16 @@ export function foreignPolicyGap({ kind, apiVersion, value, origin }: RawObject)
     policy,
     origin,
     message: `${foreign.project} ${printRef(ref)} is not evaluated`,
-    hint: `check the policy with ${foreign.project}'s own tools`,
+    hint: foreignKinds.includes(foreign)
+      ? `check the policy with ${foreign.project}'s own tools`
+      : 'correct its apiVersion, or check it with the tools of its project',
   }
+}
+
+/** A network policy of an unknown API group, which can also be a typo. Multus policies cover only secondary interfaces. */
+function otherPolicyKind(kind: string, apiVersion: string, { namespace }: RawRecord): ForeignKind | undefined {
+  if (!/^(?!Staged|Multi)\w*NetworkPolicy$/.test(kind)) return undefined
+  return { project: apiVersion, kind, groups: [apiVersion], isNamespaced: namespace !== undefined, scope: () => ({}) }
 }
 
 function recordOf(value: unknown): RawRecord {

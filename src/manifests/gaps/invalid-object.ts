@@ -18,7 +18,7 @@ export function invalidObjectGap({ kind, value, origin }: RawObject, meta: Meta 
   return {
     reason: 'invalid',
     kind,
-    ...(typeof namespace === 'string' && namespace !== '' && meta?.namespace !== '' && { namespace }),
+    ...(isNamespaceName(namespace) && meta?.namespace !== '' && { namespace }),
     ...(meta !== undefined && { name: meta.name }),
     ...(selector !== undefined && { policy: { subjects: [{ pods: lenientSelector(selector) }] } }),
     origin,
@@ -45,4 +45,25 @@ export function checkIndentation(root: Fields): void {
       hint: 'indent it under metadata or spec',
     })
   }
+}
+
+const policyFields = ['spec', 'specs', 'podSelector', 'policyTypes', 'ingress', 'egress']
+
+/** A policy with its rules under metadata reads as deny-all, and one with a placeholder namespace selects nothing. */
+export function checkPolicyMetadata(root: Fields): void {
+  const { metadata } = root.values
+  if (!isRecord(metadata)) return
+  if (metadata.namespace && !isNamespaceName(metadata.namespace)) root.reading.hasLostField = true
+  for (const key of policyFields.filter((one) => metadata[one] !== undefined)) {
+    root.reading.hasLostField = true
+    report(root, 'metadata', {
+      code: 'manifest.bad-value',
+      message: `${key} is not a metadata field and is ignored`,
+      hint: 'correct its indentation',
+    })
+  }
+}
+
+function isNamespaceName(value: unknown): value is string {
+  return typeof value === 'string' && /^[a-z0-9][-a-z0-9]*$/.test(value)
 }

@@ -9,6 +9,7 @@ import type { ExplainFinding } from '#explain/explanation'
 import { groupByCause, type Problem } from '#explain/group-by-cause'
 import { keyOf, type Meta, refOf, selects } from '#model/meta'
 import type { Pod } from '#model/pod'
+import { trafficPolicyGapKind } from '#model/pod-attachment'
 import type { Service } from '#model/service'
 import { type Context, perContext } from '../context'
 import { gapFinding } from '../coverage/coverage'
@@ -92,8 +93,9 @@ function checkService(context: Context, service: Service, hasUnseenClients: bool
       asProblem(queryFinding('check.not-verified', { object: refOf(meta), origin: meta.origin, message: idle, hint })),
     ]
   }
-  const gaps = result.coverage.gaps.map(gapFinding)
-  if (status === 'unknown' && gaps.length === 0) {
+  // Using TrafficPolicy is not a problem. It has its own lint and conditions.
+  const gaps = result.coverage.gaps.filter(({ kind }) => kind !== trafficPolicyGapKind).map(gapFinding)
+  if (status === 'unknown' && result.coverage.gaps.length === 0) {
     gaps.push(
       queryFinding('coverage.gap', {
         message: 'the node rules do not determine how every Service is routed',

@@ -74,7 +74,7 @@ export function detectEnvironment(
     modeOfRules(rules) ??
     found('iptables', proxy?.evidence)
   const cilium = found('cilium', agent?.evidence ?? ciliumEvidence(cluster))
-  const other = mode ?? found('iptables', otherEngineEvidence(cluster))
+  const other = mode ?? found('iptables', otherEngineEvidence(cluster) ?? liveEvidence(cluster, overrides))
   const version =
     found(releaseOf(proxy?.image), proxy?.evidence) ??
     found(releaseOf(overrides.serverVersion), 'the API server version') ??
@@ -119,6 +119,12 @@ export function detectEnvironment(
         dnsCache?.evidence,
       ) ?? fallback([]),
   }
+}
+
+/** A live cluster with Cilium has CiliumNode objects, unless they may not be listed. */
+function liveEvidence({ gaps }: Cluster, { serverVersion }: EnvironmentOverrides): string | undefined {
+  const mayHideCilium = [...gaps.values()].some(({ kind }) => kind?.startsWith('Cilium'))
+  return serverVersion === undefined || mayHideCilium ? undefined : 'the absence of Cilium objects in the cluster'
 }
 
 const proxyModes = ['iptables', 'nftables', 'ipvs'] as const

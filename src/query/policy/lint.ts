@@ -3,6 +3,7 @@
 import type { Finding, Severity } from '#base/finding'
 import { lintTrafficPolicies } from '#compile/traffic-policy/lint-traffic-policies'
 import type { Cluster } from '#model/cluster'
+import { trafficPolicyGapKind } from '#model/pod-attachment'
 import { lintPolicies } from '#verify/policy/lint-policies'
 import type { Context } from '../context'
 import { gapFinding } from '../coverage/coverage'
@@ -20,11 +21,13 @@ export function queryLint(context: Context): Report<readonly Finding[]> & { read
     ...lintPolicies(policiesOf(context).base),
     ...lintTrafficPolicies(cluster),
   ]
-  // An invalid policy is already among the problems.
+  // An invalid policy is already among the problems, and TrafficPolicy has its own lint.
   const gaps = context.gaps.filter(
     (gap) =>
       hidesPods(gap) ||
-      (hidesPolicy(context, gap) && !problems.some(({ origin }) => origin !== undefined && origin === gap.origin)),
+      (hidesPolicy(context, gap) &&
+        gap.kind !== trafficPolicyGapKind &&
+        !problems.some(({ origin }) => origin !== undefined && origin === gap.origin)),
   )
   return {
     result: [...problems, ...gaps.map(gapFinding)].sort((a, b) => rank[a.severity] - rank[b.severity]),
