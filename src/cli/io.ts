@@ -6,6 +6,7 @@ export type Io = {
   readonly err: (text: string) => void
   readonly stdin: AsyncIterable<Uint8Array>
   readonly isTerminal: boolean
+  readonly isMonochrome?: boolean
   readonly columns?: number | undefined
   /** Whether a command may ask this machine's kernel without being told to. */
   readonly mayAskKernel?: boolean
@@ -21,13 +22,14 @@ export function processIo(): Io {
     },
     stdin: process.stdin,
     isTerminal: process.stdout.isTTY === true,
+    isMonochrome: Boolean(process.env.NO_COLOR) || process.env.TERM === 'dumb',
     columns: Number(process.env.COLUMNS) || process.stdout.columns || undefined,
     mayAskKernel: true,
   }
 }
 
-export function terminalStyle({ isTerminal, columns }: Io): TerminalStyle {
-  return { hasColor: isTerminal && !process.env.NO_COLOR && process.env.TERM !== 'dumb', width: columns }
+export function terminalStyle({ isTerminal, isMonochrome, columns }: Io): TerminalStyle {
+  return { hasColor: isTerminal && isMonochrome !== true, width: columns }
 }
 
 /** A stream that takes no more is told on the other one, where that is possible, and ends the program. */

@@ -212,7 +212,7 @@ test('58: a status that cannot be read is no missing node: the condition says wh
     /^NoNodes: the status of VPCAttachment tenant\/web-0 cannot be read.*: status\.node: .*; /,
   )
   expect(judge('status: nothing\n')).toMatch(/^NoNodes: the status of VPCAttachment .* cannot be read.*: status: /)
-  expect(judge('status: {}\n')).toMatch(/^NoNodes: VPCAttachment tenant\/web-0 is on no node; whoever/)
+  expect(judge('status: {}\n')).toMatch(/^NoNodes: VPCAttachment tenant\/web-0 is on no node; annotate/)
   expect(judge('status: {node: n1}\n', 'status: {nodes: 3}\n')).toMatch(
     /^Pending: what n1 says of the binding cannot be read: status\.nodes: .*; /,
   )

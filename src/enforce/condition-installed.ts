@@ -37,7 +37,7 @@ const tests: readonly Test[] = [testStale, testFailed, testPending]
 export function judgeInstalled(facts: InstalledFacts): Judgement {
   const { reason, message } = whyNotInstalled(facts) ?? {
     reason: 'Installed',
-    message: `${facts.node} has both directions installed, as generation ${facts.generation} of the binding says`,
+    message: `${facts.node} has installed both directions of binding generation ${facts.generation}`,
   }
   return { type: 'Installed', status: reason === 'Installed' ? 'True' : 'False', reason, message }
 }
@@ -51,7 +51,7 @@ function whyNotInstalled(facts: InstalledFacts): Answer | undefined {
   if (node === undefined)
     return {
       reason: 'NoNodes',
-      message: `VPCAttachment ${attachment} is on no node; whoever places the workload writes status.node`,
+      message: `VPCAttachment ${attachment} is on no node; annotate a pod with portolan.dev/attachment, or write status.node`,
     }
   if (entry === undefined && unread?.binding !== undefined) {
     return { reason: 'Pending', message: `what ${node} says of the binding cannot be read: ${unread.binding}` }
@@ -59,7 +59,7 @@ function whyNotInstalled(facts: InstalledFacts): Answer | undefined {
   if (entry === undefined)
     return {
       reason: 'Pending',
-      message: `${node} has not said anything about the binding yet; is portolan agent --node ${node} running there, and does its status come here?`,
+      message: `${node} has not reported on the binding yet; check that portolan agent --node ${node} is running and can write status`,
     }
   for (const test of tests) {
     const answer = test({ ...facts, node, entry })
@@ -71,10 +71,10 @@ function whyNotInstalled(facts: InstalledFacts): Answer | undefined {
 function testStale({ node, entry, now }: Parameters<Test>[0]): Answer | undefined {
   const staleAt = momentOfStaleness(entry)
   if (staleAt !== undefined && now < staleAt) return undefined
-  const since = entry.heartbeatTime === undefined ? 'gives no sign of life' : `was last heard of ${entry.heartbeatTime}`
+  const since = entry.heartbeatTime === undefined ? 'has sent no heartbeat' : `last reported at ${entry.heartbeatTime}`
   return {
     reason: 'Stale',
-    message: `${node} ${since}; whether it still holds what it said is not known; look after portolan agent there, and compare the clocks`,
+    message: `${node} ${since}; its current state is unknown; check portolan agent and the clock on that node`,
   }
 }
 
@@ -94,11 +94,11 @@ function testFailed({ node, entry }: Parameters<Test>[0]): Answer | undefined {
 function testPending({ node, entry, generation }: Parameters<Test>[0]): Answer | undefined {
   const reasons = directions.flatMap((direction) => {
     const said = entry[direction]
-    if (said === undefined) return [`nothing is said of ${direction}`]
+    if (said === undefined) return [`there is no status for ${direction}`]
     if (said.state !== 'Applied') return [`${direction} is pending${withMessage(said.message)}`]
     if (said.observedGeneration === generation) return []
     return [
-      `${direction} is of generation ${said.observedGeneration} of the binding, which is at ${generation}; its agent has still to read that one`,
+      `${direction} is of generation ${said.observedGeneration} of the binding, which is at ${generation}; the agent has not read that generation yet`,
     ]
   })
   return reasons.length === 0 ? undefined : { reason: 'Pending', message: `${node}: ${reasons.join('; ')}` }
@@ -112,10 +112,9 @@ type Mode = NonNullable<NodeEntry['mode']>
 
 const modeMessages: Readonly<Record<Mode, string>> = {
   Enforce: 'drops what the policies deny',
-  Audit: 'decides and counts, and drops nothing (mode Audit); portolan agent mode enforce there makes it drop',
-  Off: 'decides nothing (mode Off); portolan agent mode enforce there makes it decide and drop',
-  Unsupported:
-    'was told to decide, and its kernel cannot: nothing is protected; portolan agent mode there says what is missing',
+  Audit: 'counts packets but drops nothing (mode Audit); set the mode to enforce',
+  Off: 'does not evaluate packets (mode Off); set the mode to enforce',
+  Unsupported: 'cannot load the datapath, so nothing is protected; run portolan agent mode on that node for the cause',
   Unknown: 'does not know its mode; portolan agent mode there says why',
 }
 

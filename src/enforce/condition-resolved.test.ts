@@ -46,8 +46,8 @@ test('a binding of an attachment that is not there is on no node, and says so', 
     'Resolved False/AttachmentNotFound: there is no VPCAttachment tenant/web-1; create it, or correct vpcAttachmentRef',
     'IngressResolved True/Default: the built-in policy default-deny-all',
     'EgressResolved True/Default: the built-in policy default-deny-all',
-    'Installed False/NoNodes: VPCAttachment tenant/web-1 is on no node; whoever places the workload writes status.node',
-    'Enforcing False/NoNodes: VPCAttachment tenant/web-1 is on no node; whoever places the workload writes status.node',
+    'Installed False/NoNodes: VPCAttachment tenant/web-1 is on no node; annotate a pod with portolan.dev/attachment, or write status.node',
+    'Enforcing False/NoNodes: VPCAttachment tenant/web-1 is on no node; annotate a pod with portolan.dev/attachment, or write status.node',
   ])
 })
 

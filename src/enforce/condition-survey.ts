@@ -100,7 +100,7 @@ function judgeBinding(
 
 function conflicts(attachment: string, winner: string): readonly Judgement[] {
   const reason = 'Conflict'
-  const message = `VPCAttachment ${attachment} is bound by TrafficPolicyBinding ${winner}, which is older and counts; delete one of the two, or bind another attachment`
+  const message = `VPCAttachment ${attachment} is bound by TrafficPolicyBinding ${winner}, which is older and takes precedence; delete one of the two, or bind another attachment`
   const not = { status: 'False', reason, message } as const
   return [
     { type: 'Installed', ...not },

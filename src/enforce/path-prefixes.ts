@@ -56,7 +56,7 @@ export function readPathPrefixes(text: string): PathPrefixReading {
   } catch (error) {
     if (!(error instanceof YAMLException)) throw error
     const line = error.mark === undefined ? '' : `line ${error.mark.line + 1}`
-    return refuse([{ path: line, message: `it is no YAML: ${error.reason}`, hint: 'mend that line' }])
+    return refuse([{ path: line, message: `it is no YAML: ${error.reason}`, hint: 'correct that line' }])
   }
   const told: Problem[] = []
   const vpcs = readValue(schema, value, '', { told, isStrict: true }) as Vpcs | undefined

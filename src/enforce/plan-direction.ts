@@ -65,7 +65,7 @@ export function planDirection(wanted: Wanted, found: Found): DirectionPlan {
 }
 
 const whyItStays =
-  'what is bound stays, since it may be among the objects that could not be read; the log of the agent names what to mend'
+  'what is bound stays, since it may be among the objects that could not be read; the log of the agent names what to correct'
 
 function stay(state: DirectionState): DirectionPlan {
   return { step: { do: 'nothing' }, outcome: () => state }

@@ -137,7 +137,7 @@ function selectorOf(
   const kept = own === undefined ? undefined : lastingSelector(surroundings, own)
   if (kept !== undefined) return kept
   if (labelSets.size === 0) {
-    const untold = about('generate.no-labels', one, 'the flows do not tell its labels; it gets no policy')
+    const untold = about('generate.no-labels', one, 'the flows do not include its labels; it gets no policy')
     return { ...untold, hint: 'give its pods with --from, or ask a broker that knows them' }
   }
   const all = labelsOfAll([...(living.size > 0 ? living : labelSets).values()])
@@ -196,9 +196,7 @@ function tellTarget(target: Target): readonly Finding[] {
     told.push({ ...about('generate.selects-others', target, whom), hint })
   }
   if (isHostNetwork) {
-    told.push(
-      about('generate.host-network', target, 'its pods have their node’s network, which no policy for pods holds for'),
-    )
+    told.push(about('generate.host-network', target, 'its pods use the host network, where pod policies do not apply'))
   }
   return told
 }
@@ -211,6 +209,6 @@ function tellSilent(candidates: readonly Candidate[], choice: TargetChoice): rea
   const silent = candidates.filter((one) => isChosen(one, choice) && !one.isRecorded)
   if (choice.name !== undefined || silent.length === 0) return []
   const names = listOf(silent.map(({ namespace, name }) => `${namespace}/${name}`))
-  const message = `at ${countOf(silent.length, 'workload')} nothing was recorded, and no policy is made: ${names}`
+  const message = `no flows and therefore no policy for ${countOf(silent.length, 'workload')}: ${names}`
   return [generateFinding('generate.not-recorded', { message, hint: 'name one as NS/WORKLOAD to get its policy' })]
 }

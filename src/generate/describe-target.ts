@@ -30,17 +30,17 @@ export function headerOf(rules: TargetRules, isCilium: boolean): readonly string
   const { target, refused } = rules
   const lines = [...(target.isHostNetwork ? hostWarning(target, isCilium) : [])]
   if (target.alsoSelects.length > 0) {
-    lines.push(`its selector takes in the pods of ${listOf(target.alsoSelects)} too, which have the same labels`)
+    lines.push(`its selector matches the pods of ${listOf(target.alsoSelects)} too, which have the same labels`)
   }
   if (rules.ingress.size + rules.egress.size === 0) {
-    lines.push('nothing was seen that could be allowed: everything is denied')
+    lines.push('no successful connection was recorded, so everything is denied')
   } else if (!target.isRecorded && rules.firstSeen !== undefined) {
     lines.push('nothing was recorded at its own pods: the rules are what its peers recorded')
   }
   const told = [...refused.values()].sort((a, b) => compareText(a.text, b.text))
   for (const { text, hits, lastSeen } of told.slice(0, mostRefused)) {
     lines.push(
-      `not allowed when it was seen, and no reason for a rule: ${text}, ${countOf(hits, 'time')}, last at ${printNaive(lastSeen)}`,
+      `failed when recorded, so not allowed: ${text}, ${countOf(hits, 'time')}, last at ${printNaive(lastSeen)}`,
     )
   }
   if (told.length > mostRefused) lines.push(`and ${told.length - mostRefused} more that were not allowed`)
@@ -50,7 +50,7 @@ export function headerOf(rules: TargetRules, isCilium: boolean): readonly string
 function hostWarning({ namespace, name }: Target, isCilium: boolean): readonly string[] {
   const selector = isCilium ? 'endpointSelector' : 'podSelector'
   return [
-    `WARNING: the pods of ${namespace}/${name} have their node's network: a ${selector} does not match them`,
+    `WARNING: the pods of ${namespace}/${name} use the host network: a ${selector} does not match them`,
     'WARNING: this policy shows what was seen, and does not restrict them',
     'WARNING: to restrict them, write a CiliumClusterwideNetworkPolicy with a nodeSelector',
   ]

@@ -5,53 +5,49 @@ export const generateFindings = {
   'generate.no-labels': {
     severity: 'warning',
     meaning:
-      'No label is known that all pods of a workload have and that outlives a roll-out, so that no policy can select it.',
+      'The workload’s pods share no stable label, so no policy can select them. Add a label to the pod template.',
   },
   'generate.bad-name': {
     severity: 'warning',
-    meaning:
-      'A workload, its namespace or its labels have names that no API server takes, so that no policy can be made.',
+    meaning: 'The workload’s name, namespace or labels are invalid in Kubernetes, so it gets no policy.',
   },
   'generate.selects-nobody': {
     severity: 'warning',
-    meaning:
-      'A policy selects none of the pods that flows were recorded at, whose labels were other ones: it restricts nothing that was seen.',
+    meaning: 'The policy selects none of the recorded pods, because their labels have changed. Record new flows.',
   },
   'generate.lets-others': {
     severity: 'warning',
     meaning:
-      'Pods of another workload have the same labels as a peer that was seen, so that its rule holds for them as well.',
+      'A rule also allows another workload with the same labels as the peer. Add a label that distinguishes them.',
   },
   'generate.service-untold': {
     severity: 'warning',
     meaning:
-      'What is behind a Service, or at which port, is not known: policies are asked after its address is translated, and the rule may not match.',
+      'A Service’s backends or target port are unknown, so the rule may not match after DNAT. Add the objects with --from.',
   },
   'generate.selects-others': {
     severity: 'warning',
-    meaning:
-      'The labels that select a workload’s pods are also on pods of another workload, which its policy holds for too.',
+    meaning: 'The policy also selects another workload with the same labels. Add a label that distinguishes them.',
   },
   'generate.only-peers-told': {
     severity: 'warning',
-    meaning: 'Nothing was recorded at a workload’s own pods: its policy rests on what its peers recorded.',
+    meaning: 'The workload’s own pods recorded no flows, so its policy uses only the flows of its peers.',
   },
   'generate.nothing-seen': {
     severity: 'warning',
-    meaning: 'Nothing that could be allowed was seen of a workload: its policy denies everything.',
+    meaning: 'The workload has no successful flows, so its policy denies everything.',
   },
   'generate.host-network': {
     severity: 'warning',
-    meaning: 'The pods of a workload have their node’s network, which policies for pods do not hold for.',
+    meaning: 'The workload uses the host network, where pod policies do not apply.',
   },
   'generate.flows-left-out': {
     severity: 'info',
-    meaning:
-      'Flows of which no rule can be made: without a port or an address, of another protocol, within a pod or a node.',
+    meaning: 'Some flows cannot become rules: they have no port or address, or stay within a pod or node.',
   },
   'generate.not-recorded': {
     severity: 'info',
-    meaning: 'Workloads at whose pods nothing was recorded get no policy unless they are named.',
+    meaning: 'A workload without recorded flows gets a policy only if you name it.',
   },
 } as const satisfies FindingTable
 

@@ -82,7 +82,7 @@ function tellUnheld(target: Target, { held }: Proof): readonly Finding[] {
   if (!isRecorded || isHostNetwork || held.has(`${namespace}/${policyName(target)}`)) return []
   const message =
     'its policy selects none of the pods that flows were recorded at: they had other labels than it has now'
-  const hint = 'let flows be recorded at the pods that it has now, and generate its policy from those'
+  const hint = 'record flows for its current pods, then generate the policy again'
   return [{ ...generateFinding('generate.selects-nobody', { message, object: { kind, namespace, name } }), hint }]
 }
 
@@ -92,7 +92,7 @@ function tellRules({ target, ingress, egress, untold }: TargetRules, allowsDns: 
   const notes = [...tellStrangers(object, [...ingress.values(), ...egress.values()]), ...tellUntold(object, untold)]
   if (ingress.size + egress.size === 0) {
     const rest = allowsDns ? 'everything but the DNS' : 'everything'
-    const message = `nothing that could be allowed was seen of it: its policy denies ${rest}`
+    const message = `it has no successful flows, so its policy denies ${rest}`
     return [generateFinding('generate.nothing-seen', { message, object })]
   }
   if (isRecorded) return notes
@@ -103,7 +103,7 @@ function tellRules({ target, ingress, egress, untold }: TargetRules, allowsDns: 
 function tellUntold(object: ObjectRef, untold: ReadonlySet<string>): readonly Finding[] {
   if (untold.size === 0) return []
   const names = listOf([...untold].sort(compareText))
-  const message = `the endpoints or target ports of ${names} are not known: its rule is as the connection was seen, and will not let it through where these are others`
+  const message = `the endpoints or target ports of ${names} are not known: the rule uses the recorded address and port, and may not match after DNAT`
   const hint = 'give Services and EndpointSlices with --from'
   return [generateFinding('generate.service-untold', { message, object, hint })]
 }
@@ -111,17 +111,17 @@ function tellUntold(object: ObjectRef, untold: ReadonlySet<string>): readonly Fi
 function tellStrangers(object: ObjectRef, drafts: readonly RuleDraft[]): readonly Finding[] {
   const strangers = [...new Set(drafts.flatMap(strangersOf))].sort(compareText)
   if (strangers.length === 0) return []
-  const message = `rules of its policy hold for ${listOf(strangers)} too, whose pods have the labels of a peer that was seen`
+  const message = `its policy allows ${listOf(strangers)} too, whose pods have the labels of a peer that was seen`
   const hint = 'give them a label that the peer lacks, or the peer one that they lack'
   return [generateFinding('generate.lets-others', { message, object, hint })]
 }
 
 const reasons: Readonly<Record<LeftOut, string>> = {
-  'no-port': 'without the port that was connected to',
+  'no-port': 'without a destination port',
   protocol: 'of a protocol without ports',
   'no-namespace': 'of a pod without a namespace',
   'no-address': 'without the peer’s address',
-  'not-an-address': 'with a peer that is no address',
+  'not-an-address': 'with an invalid peer address',
   loopback: 'of a pod’s loopback',
   itself: 'of a pod with itself',
   'link-local': 'with a link-local address',
@@ -134,6 +134,6 @@ function tellLeftOut({ leftOut }: Gathering): readonly Finding[] {
     return count === undefined ? [] : [`${count} ${reasons[reason]}`]
   })
   const total = [...leftOut.values()].reduce((sum, count) => sum + count, 0)
-  const message = `of ${countOf(total, 'row')} no rule is made: ${listOf(parts)}`
+  const message = `no rule for ${countOf(total, 'flow')}: ${listOf(parts)}`
   return [generateFinding('generate.flows-left-out', { message })]
 }

@@ -247,14 +247,14 @@ describe('ports', () => {
         kind === 'networkpolicy'
           ? { podSelector: { matchLabels: { app: 'db' } }, policyTypes: ['Ingress', 'Egress'] }
           : {
-              description: 'What was seen of StatefulSet shop/db',
+              description: 'Recorded traffic of StatefulSet shop/db',
               endpointSelector: { matchLabels: { 'k8s:app': 'db' } },
               enableDefaultDeny: { ingress: true, egress: true },
               ingress: [{}],
               egress: [{}],
             }
       expect(spec).toEqual(expected)
-      expect(comments).toContain('nothing was seen that could be allowed: everything is denied')
+      expect(comments).toContain('no successful connection was recorded, so everything is denied')
     }
   })
 
@@ -388,7 +388,7 @@ describe('workloads', () => {
   test.each(both)('61: what was dropped is no rule, and is listed (%s)', (kind) => {
     const { spec, comments, text } = policyOf([observed(), observed({ decision: 'DROP', port: 22, hits: 4 })], { kind })
     expect(comments).toEqual([
-      'not allowed when it was seen, and no reason for a rule: ingress from shop/Deployment/web 22/TCP, 4 times, last at 2026-07-23T10:00:00',
+      'failed when recorded, so not allowed: ingress from shop/Deployment/web 22/TCP, 4 times, last at 2026-07-23T10:00:00',
     ])
     expect(JSON.stringify(spec)).not.toContain('22')
     expect(text.indexOf('#')).toBe(0)

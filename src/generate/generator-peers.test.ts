@@ -122,9 +122,7 @@ describe('selectors', () => {
     const flows = [observed(), observed({ pod: canary, port: 3307 })]
     const choice = { namespace: 'shop', name: 'db' }
     const { spec, comments } = policyOf(flows, { choice })
-    expect(comments).toEqual([
-      'its selector takes in the pods of StatefulSet db-canary too, which have the same labels',
-    ])
+    expect(comments).toEqual(['its selector matches the pods of StatefulSet db-canary too, which have the same labels'])
     expect(spec.ingress).toEqual([
       { from: [{ podSelector: { matchLabels: { app: 'web' } } }], ports: [tcp(3306), tcp(3307)] },
     ])

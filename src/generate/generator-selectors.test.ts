@@ -52,7 +52,7 @@ describe('nobody else is let in', () => {
   test.each(both)('one that no label tells apart is told, at the rule and as a finding (%s)', (kind) => {
     const known = directory({ pods: [twin] })
     expect(policyOf([observed()], { kind, known }).comments).toEqual([
-      'no label tells the pods of Deployment shop/evil from those that were seen: the rule is theirs too',
+      'this rule also allows Deployment shop/evil, whose pods have the same labels',
     ])
     expect(codesOf(generate([observed()], { kind, known }))).toContain('generate.lets-others')
   })
@@ -64,7 +64,7 @@ describe('nobody else is let in', () => {
     })
     expect(policyOf([observed(), seen]).comments).toEqual([])
     expect(policyOf([observed(), { ...seen, ownPort: 3307 }]).comments).toEqual([
-      'no label tells the pods of Deployment shop/evil and Deployment shop/web from those that were seen: the rule is theirs too',
+      'this rule also allows Deployment shop/evil and Deployment shop/web, whose pods have the same labels',
     ])
   })
 

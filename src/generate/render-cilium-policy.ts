@@ -14,7 +14,7 @@ export function renderCiliumPolicy(rules: TargetRules): PolicyText {
     kind: 'CiliumNetworkPolicy',
     metadata: metadataOf(rules),
     spec: {
-      description: `What was seen of ${target.kind} ${target.namespace}/${target.name}`,
+      description: `Recorded traffic of ${target.kind} ${target.namespace}/${target.name}`,
       endpointSelector: renderSelector(target.selector),
       enableDefaultDeny: { ingress: true, egress: true },
     },

@@ -160,7 +160,7 @@ export function sortRules(drafts: RuleDrafts): readonly SortedRule[] {
 function commentOnStrangers(draft: RuleDraft): readonly string[] {
   const strangers = strangersOf(draft)
   if (strangers.length === 0) return []
-  return [`no label tells the pods of ${listOf(strangers)} from those that were seen: the rule is theirs too`]
+  return [`this rule also allows ${listOf(strangers)}, whose pods have the same labels`]
 }
 
 function commentsOfPeers(drafts: readonly RuleDraft[]): readonly string[] {

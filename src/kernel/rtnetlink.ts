@@ -2,6 +2,7 @@
 import { closeSync } from 'node:fs'
 import { kernelFailure } from './bpf-sys'
 import type { Native } from './native'
+import { netlinkMessage } from './netlink-message'
 
 export type NetworkInterface = {
   readonly index: number
@@ -51,7 +52,7 @@ export function listInterfaces(native: Native): readonly NetworkInterface[] {
 export function dumpTable(native: Native, type: number, family: number): readonly Buffer[] {
   const socket = openSocket(native, 0)
   try {
-    socket.send(printMessage(type, requestAndDump, Buffer.alloc(16).fill(family, 0, 1)))
+    socket.send(netlinkMessage(type, requestAndDump, [Buffer.alloc(16).fill(family, 0, 1)]))
     const found: Buffer[] = []
     const buffer = Buffer.alloc(1 << 16)
     const end = performance.now() + 5000
@@ -73,7 +74,7 @@ export function dumpTable(native: Native, type: number, family: number): readonl
 /** Does not wait for an acknowledgment. */
 export function sendMessage(native: Native, type: number, flags: number, body: Buffer): void {
   const socket = openSocket(native, 0)
-  socket.send(printMessage(type, flags, body))
+  socket.send(netlinkMessage(type, flags, [body]))
   closeSync(socket.fd)
 }
 
@@ -107,14 +108,6 @@ function openSocket(native: Native, groups: number) {
   const socket = native.netlinkSocket(groups)
   if (typeof socket === 'number') throw kernelFailure(-socket, 'opening a socket for network interfaces')
   return socket
-}
-
-function printMessage(type: number, flags: number, body: Buffer): Buffer {
-  const header = Buffer.alloc(16)
-  header.writeUInt32LE(header.length + body.length, 0)
-  header.writeUInt16LE(type, 4)
-  header.writeUInt16LE(flags, 6)
-  return Buffer.concat([header, body])
 }
 
 function* messagesOf(bytes: Buffer): Generator<{ readonly type: number; readonly body: Buffer }> {

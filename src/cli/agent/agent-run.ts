@@ -78,7 +78,7 @@ export function addAgentRun(agent: Command, { io, end }: CommandContext): void {
 /** As the API server names nodes (RFC 1123). */
 function asNode(text: string): string {
   if (text.length <= 253 && /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/.test(text)) return text
-  throw new InvalidArgumentError(`"${text}" is no node's name: a-z, 0-9, "-" and ".".`)
+  throw new InvalidArgumentError(`"${text}" is not a node name: use a-z, 0-9, "-" and ".".`)
 }
 
 /** Bits that stand side by side; 0 takes the setting back. */
@@ -88,13 +88,13 @@ function asMask(text: string): PathMark {
   const shift = 31 - Math.clz32(mask & -mask)
   const isRun = mask <= 0xffffffff && Number.isInteger(Math.log2((mask >>> shift) + 1))
   if (isRun) return { mask, shift }
-  throw new InvalidArgumentError(`"${text}" is no run of bits of 32, such as 0x7000000.`)
+  throw new InvalidArgumentError(`"${text}" is not a contiguous 32-bit mask, such as 0x7000000.`)
 }
 
 async function runAgent(io: Io, flags: AgentFlags): Promise<ExitCode> {
   const { node, role, trafficPolicy = role === 'node' } = flags
   if (node === undefined) {
-    throw new Failure('usage.bad-argument', 'no node is named; add --node with its name, or see portolan agent --help')
+    throw new Failure('usage.bad-argument', '--node is required; see portolan agent --help')
   }
   if (role === 'route-reflector' && trafficPolicy) {
     throw new Failure(

@@ -35,7 +35,7 @@ export function asListen(text: string): Listen {
   const parsed = parseEndpoint(text.replace(/^localhost:/, '127.0.0.1:').replace(/^\[([\d.]+)\]/, '$1'))
   if (parsed?.port !== undefined) return { address: printIp(parsed.ip), port: parsed.port }
   throw new InvalidArgumentError(
-    `"${text}" is no address: write IP:PORT such as 127.0.0.1:9179, [IP]:PORT for IPv6, or none.`,
+    `"${text}" is not an address: use IP:PORT such as 127.0.0.1:9179, [IP]:PORT for IPv6, or none.`,
   )
 }
 

@@ -104,7 +104,7 @@ async function runOnce(io: Io, store: ObjectStore, output: 'text' | 'wide' | 'js
   const { objects } = surveyConditions(cluster, Date.now())
   if (isPartial)
     io.err(
-      'a part of the objects cannot be read, so that these answers may be wrong; nothing is written; mend what is named above, and ask again\n',
+      'a part of the objects cannot be read, so that these answers may be wrong; nothing is written; correct the errors above\n',
     )
   else for (const one of objects) if (one.isChanged) await store.apply(patchOf(one))
   const code = isPartial ? 3 : 0

@@ -69,7 +69,7 @@ type Asked = ShowOptions & { readonly name: string }
 async function runPolicyShow(io: Io, asked: Asked, open: OpenNode): Promise<ExitCode> {
   const { name, node = hostname() } = asked
   if (!/^[^/]+\/[^/]+$/.test(name)) {
-    throw new Failure('usage.bad-argument', `"${name}" is no attachment's name; write NAMESPACE/NAME`)
+    throw new Failure('usage.bad-argument', `"${name}" is not an attachment name; use NAMESPACE/NAME`)
   }
   const cluster = await readShown(io, asked)
   const here = wantedOfNode(cluster, node).filter((one) => `${one.namespace}/${one.attachment}` === name)

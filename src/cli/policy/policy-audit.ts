@@ -47,10 +47,7 @@ async function readWorld(io: Io, flags: AuditFlags): Promise<Context> {
   const paths = [...from, ...policies]
   const isFiles = paths.length > 0 && !meansCluster(flags)
   if (!isFiles && (await findCluster(flags)) === undefined) {
-    throw new Failure(
-      'usage.bad-argument',
-      'say which policies to try: --policies FILE, --from FILE with some in it, or their cluster with --kubeconfig',
-    )
+    throw new Failure('usage.bad-argument', 'no policies to audit; add --policies FILE, --from FILE or --kubeconfig')
   }
   const input = isFiles
     ? await readContext(io, { ...flags, from: paths }, { command: 'policy audit' })

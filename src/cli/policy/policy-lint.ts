@@ -30,6 +30,6 @@ function printText(found: readonly Finding[], total: number): string {
     const count = found.filter((one) => one.severity === severity).length
     return count === 0 ? [] : [severity === 'info' ? countOf(count, 'note') : countOf(count, severity)]
   })
-  const summary = `${countOf(total, 'policy that counts', 'policies that count')}: ${counts.length === 0 ? 'nothing found' : listOf(counts)}\n`
+  const summary = `${countOf(total, 'policy checked', 'policies checked')}: ${counts.length === 0 ? 'nothing found' : listOf(counts)}\n`
   return `${found.map((finding) => `${printFinding(finding)}\n`).join('')}${summary}`
 }

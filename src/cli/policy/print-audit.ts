@@ -15,7 +15,7 @@ export function printAudit(report: AuditReport): string {
 }
 
 function printCounts({ all, dropped, allowed, denied, unknown }: AuditReport): string {
-  const past = dropped.flows === 0 ? '' : `; ${dropped.flows} dropped when seen, and not judged`
+  const past = dropped.flows === 0 ? '' : `; ${dropped.flows} already dropped, and not evaluated`
   const [flows, seen] = [countOf(all.flows, 'flow'), countOf(all.hits, 'time')]
   return `${flows}, seen ${seen}: ${allowed.flows} allowed, ${denied.flows} denied, ${unknown.flows} unknown${past}\n`
 }

@@ -5,24 +5,23 @@ import { type Meta, refOf } from '#model/meta'
 export const trafficPolicyFindings = {
   'traffic-policy.uncompilable': {
     severity: 'error',
-    meaning:
-      'A traffic policy does not compile, so that nothing of it is installed: an interface keeps its last version, or denies.',
+    meaning: 'The TrafficPolicy does not compile. An interface keeps its previous generation, or denies everything.',
   },
   'traffic-policy.denies-all': {
     severity: 'info',
-    meaning: 'A traffic policy has no rules, so that it denies everything.',
+    meaning: 'The TrafficPolicy has no rules, so it denies everything.',
   },
   'traffic-policy.shadowed-rule': {
     severity: 'warning',
-    meaning: 'Rules before it take every packet that a rule of a traffic policy matches; it never decides.',
+    meaning: 'Earlier TrafficPolicy rules match every packet that this rule matches. Move it up or delete it.',
   },
   'traffic-policy.redundant-item': {
     severity: 'info',
-    meaning: 'An item of a list in a rule lies within another one of the list; it only takes up compiled entries.',
+    meaning: 'A list item is contained in another item of the same list. Remove it to save compiled entries.',
   },
   'traffic-policy.idle-item': {
     severity: 'warning',
-    meaning: 'An item of a list in a rule matches nothing, as nothing in the rule’s other lists is of its family.',
+    meaning: 'A list item matches nothing, because the rule’s other lists have no item of its IP family.',
   },
   'traffic-policy.ipv4-behind-vip': {
     severity: 'warning',
@@ -31,7 +30,8 @@ export const trafficPolicyFindings = {
   },
   'traffic-policy.missing-reply-rule': {
     severity: 'warning',
-    meaning: 'A policy without state allows connections whose replies the policy of the other direction denies.',
+    meaning:
+      'A stateless policy allows connections whose replies the other direction denies. Add a rule or make it stateful.',
   },
   'traffic-policy.dangling-reference': {
     severity: 'warning',
@@ -39,7 +39,8 @@ export const trafficPolicyFindings = {
   },
   'traffic-policy.bound-twice': {
     severity: 'error',
-    meaning: 'Two bindings are of one attachment; the older one counts, and of two of one age that of the lesser name.',
+    meaning:
+      'Two bindings name one attachment. The older one applies, or the one with the lower name. Delete the other.',
   },
 } as const satisfies FindingTable
 

@@ -73,7 +73,7 @@ export function judgeFlow(judge: AuditJudge, flow: ObservedFlow): AuditVerdict {
   if (!isPorted(protocol))
     return unknown('protocol', `of ${protocol || 'a protocol that is not told'} no port is known`)
   const port = connectedPort(flow)
-  if (port === undefined) return unknown('no-port', 'the port that was connected to is not told')
+  if (port === undefined) return unknown('no-port', 'the flow has no destination port')
   const isEgress = flow.direction === 'EGRESS'
   return judgeEnds(judge, {
     own: ownEndOf(judge.ends, flow),
@@ -107,9 +107,9 @@ export function isPorted(protocol: string): protocol is PortedProtocol {
 function unknownOwn({ namespace, name }: OwnEnd): AuditVerdict {
   if (namespace === null) {
     const remedy = 'have pod.namespace recorded with the flow'
-    return unknown('namespace', `the namespace of pod ${name} is not told, nor which policies hold for it; ${remedy}`)
+    return unknown('namespace', `the namespace of pod ${name} is not told, nor which policies apply to it; ${remedy}`)
   }
-  return unknown('labels', `the labels of ${namespace}/${name} are not known, nor which policies hold for it`)
+  return unknown('labels', `the labels of ${namespace}/${name} are not known, nor which policies apply to it`)
 }
 
 function unknown(reason: string, sentence: string): AuditVerdict {
@@ -241,7 +241,11 @@ function explain(judge: AuditJudge, pair: Pair, nearness: Nearness): ClassVerdic
     else if (found !== undefined) denials.push(found)
   }
   if (denials.length > 0) return { kind: 'denied', denials }
-  return { kind: 'unknown', reason: 'policy', sentence: open ?? 'the decision rests on what the input does not tell' }
+  return {
+    kind: 'unknown',
+    reason: 'policy',
+    sentence: open ?? 'the verdict depends on information that is not in the input',
+  }
 }
 
 type Asking = { readonly pair: Pair; readonly nearness: Nearness }
@@ -297,7 +301,7 @@ function closingOf({ world, closings }: AuditJudge, direction: Direction, subjec
 function namedPort(matched: readonly MatchedRule[]): string | undefined {
   const found = matched.find(({ rule }) => rule.ports !== 'any' && rule.ports.some(({ kind }) => kind === 'named'))
   if (found === undefined) return undefined
-  return `a rule of ${textOfRef(found.policy.source.object)} names a port, and the ports of whom it is about are not known`
+  return `a rule of ${textOfRef(found.policy.source.object)} names a port, and the destination’s container ports are not known`
 }
 
 /** A Namespace that the input lacks may have any labels beside its name. */

@@ -161,7 +161,7 @@ describe('what nobody can tell is apart, with its reason', () => {
 
   test('no port, no protocol with ports, no labels of the pod', () => {
     const audit = start(fromFrontend)
-    expect(reasonOf(audit, flow({ ownPort: 0 }))).toBe('no-port: the port that was connected to is not told')
+    expect(reasonOf(audit, flow({ ownPort: 0 }))).toBe('no-port: the flow has no destination port')
     expect(reasonOf(audit, flow({ protocol: 'ICMP' }))).toBe('protocol: of ICMP no port is known')
     expect(reasonOf(audit, flow({ pod: { ...flow().pod, uid: 'gone', labels: null } }))).toContain(
       'labels: the labels of shop/db-0 are not known',
@@ -172,7 +172,7 @@ describe('what nobody can tell is apart, with its reason', () => {
     const audit = start(fromFrontend)
     const nowhere = flow({ pod: { ...flow().pod, uid: null, namespace: null } })
     expect(reasonOf(audit, nowhere)).toBe(
-      'namespace: the namespace of pod db-0 is not told, nor which policies hold for it; have pod.namespace recorded with the flow',
+      'namespace: the namespace of pod db-0 is not told, nor which policies apply to it; have pod.namespace recorded with the flow',
     )
     auditFlows(audit, [nowhere])
     expect(reportAudit(audit).unknowns).toMatchObject([{ examples: [{ pod: 'db-0 (namespace not told)' }] }])
