@@ -12,6 +12,9 @@ import { runWords as run } from './run-words'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const pages = [
+  'docs/guides/check-a-cluster.md',
+  'docs/guides/debug-a-service.md',
+  'docs/guides/debug-dns.md',
   'docs/guides/check-network-policies.md',
   'docs/guides/generate-policies.md',
   'docs/reference/traffic-policy.md',
@@ -81,11 +84,11 @@ const placeholders: Readonly<Record<string, string>> = {
   CIDR: '10.244.0.0/16',
   'IP:PORT': '10.96.0.20:80',
   IP: '10.244.1.30',
-  'cluster.json': 'test/explain/outage/cluster.yaml',
-  'NODE.save': 'test/explain/outage/node-a.save',
-  'node-a.save': 'test/explain/outage/node-a.save',
-  'node-b.save': 'test/explain/outage/node-b.save',
-  'conntrack.txt': 'test/explain/outage/conntrack.txt',
+  'cluster.json': 'samples/outage/cluster.yaml',
+  'NODE.save': 'samples/outage/node-a.save',
+  'node-a.save': 'samples/outage/node-a.save',
+  'node-b.save': 'samples/outage/node-b.save',
+  'conntrack.txt': 'samples/outage/conntrack.txt',
 }
 
 /** A page without its blocks: what a command prints may name others. */
@@ -136,7 +139,11 @@ const reports = [
   ...readFileSync(join(root, 'docs/reference/service-failures.md'), 'utf8').matchAll(/^\| (\d+) \|(.*)\|$/gm),
 ].map(([, number, rest]) => {
   const cells = String(rest).split(' | ')
-  return { number: Number(number), findings: String(cells[2]), story: String(cells[4]).trim() }
+  const file = readdirSync(join(root, 'test/cases/explain')).find(
+    (name) => Number.parseInt(name, 10) === Number(number),
+  )
+  const findings = String(cells[2])
+  return { number: Number(number), findings, story: findings.startsWith('`') ? String(file).replace('.txt', '') : '–' }
 })
 
 test('every report has a row: a story, or the reason why the input cannot show it', () => {

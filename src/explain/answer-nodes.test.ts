@@ -12,17 +12,17 @@ const podOn = (letter: string) =>
 test('nodes whose rules do not differ are looked at once', () => {
   const { facts } = layerIn(explain([...manyNodes, podOn('a'), rawService()]), 'rules')
   expect(facts).toEqual([
-    'computed for node-a, no rules of a node were given; the same on node-b, node-c, node-d, node-e, node-f, node-g and 5 more',
+    'expected rules for node-a; the same on node-b, node-c, node-d, node-e, node-f, node-g and 5 more',
   ])
 })
 
 test('nodes with an endpoint of their own are looked at up to a number, those without all at once', () => {
   const explanation = explain([...manyNodes, ...letters.slice(2).map(podOn), rawService(local)])
   const { facts } = layerIn(explanation, 'rules')
-  expect(facts[0]).toBe('computed for node-a, no rules of a node were given; the same on node-b')
+  expect(facts[0]).toBe('expected rules for node-a; the same on node-b')
   expect(facts.at(-1)).toBe('3 nodes with endpoints of their own not traced: name one with --node')
   expect(codesOf(explanation)).toEqual(['explain.no-local-endpoint', 'explain.answers-differ-by-source'])
-  expect(explanation.findings[0]?.message).toMatch(/^clients outside that use node-a and node-b time out/)
+  expect(explanation.findings[0]?.message).toMatch(/^external clients time out on node-a and node-b/)
 })
 
 test('--node looks at that node alone', () => {

@@ -1,14 +1,17 @@
 /** The nodes whose rules are looked at, each with what its rules should do and, where they were given, what they do. */
+
 import type { Finding } from '#base/finding'
 import { type Family, familyOf } from '#base/ip'
 import { compareText, listOf } from '#base/text'
 import type { Layout } from '#compile/nftables/render/layout'
+import { type Ruleset as NftRuleset, rulesetOf } from '#compile/nftables/ruleset'
 import { nodePortAddresses } from '#compile/services/node-port-addresses'
 import { planServices, proxyNodeOf } from '#compile/services/plan-services'
 import type { ServicePlan } from '#compile/services/service-plan'
 import { nodeIps } from '#model/node'
 import { makersOf, recogniseNode } from '#verify/recognise-node'
 import { chooseSources } from './choose-sources'
+import { memoize } from './cluster-index'
 import { computeRules, layoutOf } from './compute-rules'
 import type { NodeRuleset } from './explain-input'
 import { type Destination, listDestinations, standIn } from './list-destinations'
@@ -24,6 +27,7 @@ export type NodeAnswers = {
   readonly alike: readonly string[]
   readonly family: Family
   readonly plan: ServicePlan
+  readonly computed: TracedRules
   readonly destinations: readonly Destination[]
   /** By the rules that kube-proxy would write there now. */
   readonly expected: readonly Answer[]
@@ -94,7 +98,7 @@ function answerComputed(view: ServiceView, family: Family, labelled: Labelled): 
   const nodePortIp = nodePortIpOf(plan, { ips: nodeIps, isNftables: layout !== undefined })
   const destinations = listDestinations(view.service, { family, ...(nodePortIp !== undefined && { nodePortIp }) })
   const expected = traceNode({ ...rules, nodeIps }, destinations, chooseSources(view, family, node))
-  return { ...(node !== undefined && { node }), label, alike, family, plan, destinations, expected }
+  return { ...(node !== undefined && { node }), label, alike, family, plan, computed: rules, destinations, expected }
 }
 
 function answerGiven(view: ServiceView, family: Family, ruleset: NodeRuleset): NodeAnswers {
@@ -104,7 +108,7 @@ function answerGiven(view: ServiceView, family: Family, ruleset: NodeRuleset): N
   const base = answerComputed(view, family, { node, alike: [], label, ...(layout !== undefined && { layout }) })
   const rules = rulesIn(ruleset, family, ipsOf(view, family, node))
   const isNftProxy = [...(ruleset.nft?.tables.values() ?? [])].some(({ name }) => name === 'kube-proxy')
-  const told = recogniseNode(ruleset).filter(isToldHere)
+  const told = recognize(ruleset).filter(isToldHere)
   const findings = isNftProxy ? told.filter((one) => one.code !== 'ruleset.no-kube-proxy') : told
   const hasFamily = rules.rulesets.length > 0 || hasNftRules(ruleset, family)
   const isElsewhere = !hasFamily || ruleset.isIncomplete === true || hasServicesElsewhere(ruleset, findings)
@@ -112,11 +116,25 @@ function answerGiven(view: ServiceView, family: Family, ruleset: NodeRuleset): N
   return { ...base, given: { ruleset, rules, answers, hasFamily, isElsewhere, findings } }
 }
 
+const recognize = memoize(recogniseNode)
+
+/** A remembered client always gets one endpoint, which would look like the others are missing. */
+const withoutAffinityState = memoize(({ tables }: NftRuleset) =>
+  rulesetOf(
+    [...tables.values()].map((table) => ({
+      ...table,
+      sets: new Map(
+        [...table.sets].map(([name, set]) => [name, name.startsWith('affinity-') ? { ...set, elements: [] } : set]),
+      ),
+    })),
+  ),
+)
+
 function rulesIn({ files, rulesets, nft, sets }: NodeRuleset, family: Family, nodeIps: readonly string[]): TracedRules {
   const [file = '', ...more] = files
   return {
     rulesets: rulesets.filter((one) => one.family === family),
-    ...(nft !== undefined && { nft }),
+    ...(nft !== undefined && { nft: withoutAffinityState(nft) }),
     sets,
     linesIn: more.length === 0 ? file : '',
     nodeIps,

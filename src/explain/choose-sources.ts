@@ -81,6 +81,7 @@ function outsideSource({ service, input }: ServiceView, family: Family): Ip | un
     return prefix?.ip.family === family && prefix.length > 0 ? [prefix] : []
   })
   const [range] = ranges
+  if (range !== undefined && range.length === (family === 'ipv4' ? 32 : 128)) return range.ip
   if (range !== undefined) return freeBeside(range.ip, (text) => taken.has(text))
   const free = outsiders[family].find((text) => !taken.has(text))
   return free === undefined ? undefined : parseIp(free)

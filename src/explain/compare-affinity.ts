@@ -7,10 +7,9 @@ import { printDestination } from './list-destinations'
 import type { ServiceView } from './service-view'
 import { memoryOf } from './trace-node'
 
-/** With one endpoint there is nothing to remember. */
 export function compareAffinity({ service }: ServiceView, answers: NodeAnswers): readonly ExplainFinding[] {
   for (const { actual, wanted } of pairsOf(answers)) {
-    if (actual.from !== 'pod' || actual.trace.targets.length < 2 || wanted.trace.targets.length < 2) continue
+    if (actual.from !== 'pod') continue
     const [is, should] = [memoryOf(actual), memoryOf(wanted)]
     const isSame = is.remembers === should.remembers
     const differs = isSame && is.seconds !== undefined && should.seconds !== undefined && is.seconds !== should.seconds
@@ -23,7 +22,7 @@ export function compareAffinity({ service }: ServiceView, answers: NodeAnswers):
       explainFinding('explain.affinity-differs', {
         about: service.meta,
         path: 'spec.sessionAffinity',
-        message: `the Service asks for ${asked}, and the rules of ${answers.label} ${found}`,
+        message: `the Service has ${asked}, and the rules of ${answers.label} ${found}`,
         evidence: [
           `${answers.label}: ${printDestination(actual.destination)}: ${is.rule ?? 'no rule notes its clients'}`,
         ],

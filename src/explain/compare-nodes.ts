@@ -29,9 +29,9 @@ export function compareNodes(view: ServiceView, nodes: readonly NodeAnswers[]): 
   return [
     explainFinding('explain.nodes-disagree', {
       about: view.service.meta,
-      message: `nodes that should answer alike do not at ${listOf([...new Set(disagreeing.map(({ place }) => place))], 4)}: ${first.texts.join('; ')}`,
+      message: `nodes route differently for ${listOf([...new Set(disagreeing.map(({ place }) => place))], 4)}: ${first.texts.join('; ')}`,
       evidence: disagreeing.slice(0, 10).flatMap(({ place, texts }) => texts.map((text) => `${place}: ${text}`)),
-      hint: 'the node whose answer is not that of the slices does not sync: see the other findings about it',
+      hint: 'check kube-proxy on the node whose backends differ from the EndpointSlices',
     }),
   ]
 }

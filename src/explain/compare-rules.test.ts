@@ -142,7 +142,7 @@ test('a masquerade chain that was emptied leaves replies astray', () => {
   const text = saveOf(exposed, 'node-a').replace(/^-A KUBE-POSTROUTING.*\n/gm, '')
   const explanation = explain(exposed, { settings, nodeRulesets: [rulesetFrom(text, 'node-a')] })
   expect(codesOf(explanation)).toEqual(['explain.masquerade-differs', 'explain.hairpin-not-masqueraded'])
-  expect(explanation.findings[0]?.message).toMatch(/leave the source of packets from the node, outside and a pod,/)
+  expect(explanation.findings[0]?.message).toMatch(/do not masquerade packets from the node, outside and a pod,/)
 })
 
 const behind = ['explain.endpoint-missing-from-rules']
@@ -150,11 +150,11 @@ const behind = ['explain.endpoint-missing-from-rules']
 test.each([
   ['kube-proxy', []],
   ['kube-proxy-legacy', []],
-  ['calico', behind],
+  ['calico', [...behind, 'explain.stale-destination']],
   ['flannel', behind],
-  ['weave', behind],
+  ['weave', [...behind, 'explain.stale-destination']],
   // Its policy lets no client but the front end in: the sets say which pods those are.
-  ['kube-router', ['explain.rules-stop-packets', ...behind]],
+  ['kube-router', ['explain.rules-stop-packets', ...behind, 'explain.stale-destination']],
 ])(
   'a %s node beside the golden scenario: no target is dead, and what its other rules stop is told',
   (name, expected) => {

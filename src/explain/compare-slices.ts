@@ -13,7 +13,16 @@ import type { ServiceView } from './service-view'
 export function compareSlices(view: ServiceView): readonly ExplainFinding[] {
   const { given, wanted } = view.slices
   if (given.length === 0 || wanted === undefined) return []
-  const differences = diffSlices(wanted, given)
+  // The controller chooses which endpoints serve another zone, and which of two pods with one address comes first.
+  const hasAutoHints = Object.keys(view.service.meta.annotations).some((key) =>
+    key.startsWith('service.kubernetes.io/topology-'),
+  )
+  const isArbitrary = (one: SliceDifference): boolean =>
+    one.kind === 'changed' &&
+    one.field !== 'ports' &&
+    ((one.field === 'forZones' && hasAutoHints) ||
+      view.pods.filter(({ podIPs }) => podIPs.includes(one.address)).length > 1)
+  const differences = diffSlices(wanted, given).filter((one) => !isArbitrary(one))
   const isUsable = usableIn([...wanted, ...given])
   const missing = differences.filter((one) => one.kind === 'missing')
   const extra = differences.filter((one) => one.kind === 'extra')
@@ -40,12 +49,12 @@ function lacks(view: ServiceView, missing: readonly SliceDifference[]): readonly
   return [
     explainFinding('explain.slice-lacks-pod', {
       about: view.service.meta,
-      message: `its slices leave out ${countOf(missing.length, 'ready pod')}: ${listOf(names)}`,
+      message: `its EndpointSlices are missing ${countOf(missing.length, 'ready pod')}: ${listOf(names)}`,
       evidence: [
         `slices of the input: ${listOf(view.slices.given.map(({ meta }) => meta.name))}`,
         ...missing.slice(0, 10).map(({ address }) => `${podNameAt(view, address)} is in none of them`),
       ],
-      hint: 'see that the EndpointSlice controller runs (kube-controller-manager) and that no slice was edited by hand',
+      hint: 'check that the EndpointSlice controller runs (kube-controller-manager) and that no slice was edited by hand',
     }),
   ]
 }
@@ -64,17 +73,17 @@ function leftOver(view: ServiceView, extra: readonly SliceDifference[]): readonl
     const manager = slice.meta.labels[managedByLabel]
     const isForeign = manager !== 'endpointslice-controller.k8s.io'
     const who = manager === undefined ? 'nobody manages it (no managed-by label)' : `managed by ${manager}`
-    return [
-      explainFinding('explain.stale-slice', {
-        about: slice.meta,
-        path: 'endpoints',
-        message: `slice ${slice.meta.name} still sends to ${listOf(stale.map(nameEndpoint), 5)}, which the pods of the Service no longer imply`,
-        evidence: [...stale.slice(0, 10).map((endpoint) => whyStale(view, endpoint)), who],
-        hint: isForeign
-          ? `the EndpointSlice controller does not look after it: delete the slice, or take its label kubernetes.io/service-name away`
-          : 'see that the EndpointSlice controller runs; it should have taken these endpoints out',
-      }),
-    ]
+    const finding = explainFinding('explain.stale-slice', {
+      about: slice.meta,
+      path: 'endpoints',
+      message: `slice ${slice.meta.name} routes to ${listOf(stale.map(nameEndpoint), 5)}, which the Service does not select`,
+      evidence: [...stale.slice(0, 10).map((endpoint) => whyStale(view, endpoint)), who],
+      hint: isForeign
+        ? 'if these endpoints are not intended, delete the slice or remove its kubernetes.io/service-name label'
+        : 'check that kube-controller-manager is running',
+    })
+    // Another controller may add endpoints on purpose.
+    return [isForeign && manager !== undefined ? { ...finding, severity: 'warning' as const } : finding]
   })
 }
 
@@ -104,9 +113,9 @@ function otherwise(view: ServiceView, rest: readonly SliceDifference[]): readonl
   return [
     explainFinding('explain.slice-differs', {
       about: view.service.meta,
-      message: `its slices are not what the pods imply: ${listOf([...fields].sort(compareText))} differ`,
+      message: `its EndpointSlices do not match the pods: ${listOf([...fields].sort(compareText))} differ`,
       evidence: texts.slice(0, 10),
-      hint: 'normal for a moment after a change; if it lasts, see that the EndpointSlice controller runs',
+      hint: 'normal for a moment after a change; if it lasts, check that the EndpointSlice controller runs',
     }),
   ]
 }

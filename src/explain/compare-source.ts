@@ -39,12 +39,13 @@ function compareMasquerade(view: ServiceView, answers: NodeAnswers): readonly Ex
     explainFinding('explain.masquerade-differs', {
       about: view.service.meta,
       message: isLost
-        ? `the rules of ${answers.label} translate the source of packets from ${listOf(clients)}, which should keep their address`
-        : `the rules of ${answers.label} leave the source of packets from ${listOf(clients)}, so answers do not come back through the node`,
+        ? `the rules of ${answers.label} masquerade packets from ${listOf(clients)}, which should keep their address`
+        : `the rules of ${answers.label} do not masquerade packets from ${listOf(clients)}, so replies bypass the node`,
       evidence: wrong.slice(0, 10).map(({ text }) => `${answers.label}: ${text}`),
+      staleNode: answers.label,
       hint: isLost
         ? 'compare kube-proxy’s clusterCIDR, masqueradeAll and detectLocalMode with the range the pods really have'
-        : 'see that chains KUBE-MARK-MASQ and KUBE-POSTROUTING are whole, and that nothing before them accepts the packet',
+        : 'check that chains KUBE-MARK-MASQ and KUBE-POSTROUTING are whole, and that nothing before them accepts the packet',
     }),
   ]
 }

@@ -1,5 +1,7 @@
 /** An endpoint's conditions as kube-proxy and DNS take them, and what to call it. */
+
 import type { Endpoint, EndpointSlice } from '#model/endpoint-slice'
+import type { Pod } from '#model/pod'
 
 export type EndpointState = { readonly isReady: boolean; readonly isServing: boolean; readonly isTerminating: boolean }
 
@@ -19,4 +21,9 @@ export function* endpointsOf(
   slices: readonly EndpointSlice[],
 ): Generator<{ readonly slice: EndpointSlice; readonly endpoint: Endpoint }> {
   for (const slice of slices) for (const endpoint of slice.endpoints) yield { slice, endpoint }
+}
+
+export function describeCommand({ meta }: Pod): string {
+  const quote = (word: string): string => (/^[\w.-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)
+  return `kubectl -n ${quote(meta.namespace)} describe pod ${quote(meta.name)}`
 }

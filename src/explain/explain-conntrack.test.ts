@@ -43,7 +43,7 @@ test('a node port is met at any address of a node', () => {
 test('the remedy deletes the very entry', () => {
   const [finding] = explainFlows([{ from: 100, target: '10.244.1.99:8080' }]).findings
   expect(finding?.hint).toBe(
-    'delete what decides for them: conntrack -D -p tcp --orig-dst 10.96.0.20 --orig-port-dst 80 --reply-src 10.244.1.99',
+    'delete the conntrack entries: conntrack -D -p tcp --orig-dst 10.96.0.20 --orig-port-dst 80 --reply-src 10.244.1.99',
   )
   expect(finding?.evidence).toEqual([
     'table.txt:1 tcp 10.244.1.100:5100 to 10.96.0.20:80 goes to 10.244.1.99:8080 ESTABLISHED',

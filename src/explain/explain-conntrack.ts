@@ -138,7 +138,7 @@ function tableOf(tracked: readonly Tracked[]): LayerTable {
       ]
     })
     .sort((a, b) => compareText(a.join(), b.join()))
-  return { columns: ['SENT TO', 'GOES TO', 'CONNECTIONS', 'CLIENTS', 'UNREPLIED', 'WHICH IS'], rows }
+  return { columns: ['DESTINATION', 'BACKEND', 'CONNECTIONS', 'CLIENTS', 'UNREPLIED', 'TYPE'], rows }
 }
 
 function printOriginal({ original }: ConntrackEntry): string {
@@ -168,7 +168,7 @@ function strayFindings(
         about: view.service.meta,
         message: strayMessage(view, fate, { first, live }),
         evidence: groups.slice(0, 10).map((members) => groupText(file, members)),
-        hint: `delete what decides for them: ${groups
+        hint: `delete the conntrack entries: ${groups
           .slice(0, 3)
           .map((members) => deletion(members[0] ?? first))
           .join('; ')}`,
@@ -188,11 +188,11 @@ function strayMessage(
   const to = printOriginal(first.entry)
   switch (fate) {
     case 'dead':
-      return `${goes} to ${to} ${still} to ${targets}, which no pod has any more: the rules are not asked again while packets keep coming`
+      return `${goes} to ${to} ${still} to ${targets}, which no pod has any more: an active conntrack entry bypasses the NAT rules`
     case 'foreign':
       return `${goes} to ${to} ${still} to ${targets}, which ${holderOf(holders, first.entry.reply.source) ?? 'someone else'} has now`
     case 'untranslated':
-      return `${goes} to ${to} ${are} tracked without translation: begun before the rules were there, and never shown to them since`
+      return `${goes} to ${to} ${are} tracked without translation: the entry was created before the rules`
     default:
       return fate satisfies never
   }

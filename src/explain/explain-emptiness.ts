@@ -26,26 +26,26 @@ export function explainEmptiness(view: ServiceView, plan: ServicePortPlan): Empt
   const addressed = pods.filter((pod) => pod.podIPs.length > 0)
   if (addressed.length === 0) {
     return {
-      because: `no pod that it selects has an address yet`,
+      because: `no selected pod has an address yet`,
       evidence: pods.slice(0, 10).map((pod) => `pod ${pod.meta.name}: phase ${pod.phase}`),
-      hint: 'see why the pods do not start (kubectl describe pod)',
+      hint: 'find out why the pods do not start (kubectl describe pod)',
     }
   }
   return {
-    because: `its slices hold no pod that it selects`,
+    because: `its EndpointSlices contain none of the selected pods`,
     evidence: addressed.slice(0, 10).map((pod) => `pod ${pod.meta.name} (${listOf(pod.podIPs)}): phase ${pod.phase}`),
-    hint: 'see that the EndpointSlice controller runs, and the layers below',
+    hint: 'check that kube-controller-manager is running',
   }
 }
 
 function allUnready({ endpoints }: ServicePortPlan): Emptiness {
   return {
-    because: `not one of its endpoints is ready`,
+    because: `no backend is ready`,
     evidence: endpoints.slice(0, 10).map(({ text, endpoint, isServing, isTerminating }) => {
       const pod = endpoint.targetRef === undefined ? '' : `${endpoint.targetRef.name} `
       return `${pod}${text}: ready=false serving=${isServing} terminating=${isTerminating}`
     }),
-    hint: 'see why the readiness probes fail (kubectl describe pod)',
+    hint: 'find out why the readiness probes fail (kubectl describe pod)',
   }
 }
 
@@ -57,7 +57,7 @@ function lacksNamedPort({ service, pods }: ServiceView, { servicePort }: Service
   if (typeof targetPort === 'number' || pods.length === 0 || !pods.every(lacksIt)) return undefined
   const reasons = [...new Set(pods.map((pod) => explainMissingPort(pod, servicePort)))]
   return {
-    because: `no pod that it selects has targetPort "${targetPort}" (${protocol}): ${listOf(reasons, 2)}`,
+    because: `no selected pod has targetPort "${targetPort}" (${protocol}): ${listOf(reasons, 2)}`,
     evidence: [`selected: ${listOf(pods.map(({ meta }) => meta.name))}`],
     hint: `name a container port "${targetPort}" with protocol ${protocol}, or use its number as targetPort`,
   }
@@ -80,7 +80,7 @@ function selectsNothing({ input, service }: ServiceView, selector: Labels): Empt
   const wanted = Object.entries(selector).map(([key, value]) => `${key}=${value}`)
   const near = nearMisses([...input.cluster.pods.values()], service.meta.namespace, selector)
   return {
-    because: `no pod of namespace ${service.meta.namespace} has ${wanted.join(',')}`,
+    because: `no pod in namespace ${service.meta.namespace} has ${wanted.join(',')}`,
     evidence: near,
     hint:
       near.length === 0 ? 'correct the selector, or create the pods' : 'correct the selector or the labels of the pods',

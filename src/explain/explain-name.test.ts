@@ -122,6 +122,6 @@ test.each([['web.shop'], ['web.shop.'], ['web'], ['web.shop.svc']])(
     }
     const explanation = explain([...twoNodes, ...twoPods, rawService(), alias], { key: 'shop/alias' })
     expect(codesOf(explanation)).toEqual(['explain.external-name-short'])
-    expect(explanation.findings[0]?.hint).toBe('write the whole name: web.shop.svc.cluster.local')
+    expect(explanation.findings[0]?.hint).toBe('use the full name: web.shop.svc.cluster.local')
   },
 )

@@ -59,13 +59,13 @@ function nameWithoutAnswer({ service, slices }: ServiceView, { name, answers }: 
   const isUnready = isHeadless(service) && all.length > 0
   return explainFinding('explain.name-without-answer', {
     about: service.meta,
-    message: `${name} does not resolve (${rcode}, which is remembered): ${first?.reply.because ?? 'nothing answers'}`,
+    message: `${name} does not resolve (${rcode}, which resolvers cache): ${first?.reply.because ?? 'nothing answers'}`,
     ...(isUnready && { path: 'spec.publishNotReadyAddresses' }),
     evidence: isUnready
       ? all.slice(0, 10).map((endpoint) => `${nameEndpoint(endpoint)}: ${conditionsText(endpoint)}`)
       : answers.map(({ type, reply }) => `${name} ${type}: ${reply.rcode} (plugin ${reply.by})`),
     hint: isHeadless(service)
-      ? 'mend what keeps the pods from being ready; where clients must find pods that start, set publishNotReadyAddresses: true'
+      ? 'fix the readiness of the pods; if clients must find pods that are still starting, set publishNotReadyAddresses: true'
       : 'see what the Corefile serves (kubectl -n kube-system get configmap coredns -o yaml)',
   })
 }
@@ -117,7 +117,7 @@ function answerDiffers({ service }: ServiceView, { answered, ready, extra, lost 
       `answered: ${listOf([...answered].sort(compareText))}`,
       `ready pods: ${listOf(ready.map(nameEndpoint)) || 'none'}`,
     ],
-    hint: 'the slices are what DNS reads: see that layer',
+    hint: 'the slices are what DNS reads: check that layer',
   })
 }
 
@@ -168,7 +168,7 @@ function judgeShortName({ service, input }: ServiceView, { domain, answers }: Na
       path: 'spec.externalName',
       message: `externalName ${target} is a short name of Service ${keyOf(meant.meta)}, and DNS asks for it outside the cluster, where it is not: a CNAME goes through no search list`,
       evidence: answers.map(({ reply }) => reply.because).slice(0, 1),
-      hint: `write the whole name: ${name}.${namespace}.svc.${domain}`,
+      hint: `use the full name: ${name}.${namespace}.svc.${domain}`,
     }),
   ]
 }

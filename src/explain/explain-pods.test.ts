@@ -72,5 +72,5 @@ test.each([
 test('a node that has both families is told of once', () => {
   const dual = { clusterIPs: ['10.96.0.20', 'fd00::20'], ipFamilies: ['IPv4', 'IPv6'] }
   const { facts } = layerIn(explain([rawNode('a'), rawPod('web-0', '10.244.1.5'), rawService(dual)]), 'rules')
-  expect(facts).toEqual(['computed for node-a, no rules of a node were given'])
+  expect(facts).toEqual(['expected rules for node-a'])
 })

@@ -1,9 +1,11 @@
 /** The pods behind the Service: are they ready, and do they have the ports that it names. */
+
 import { compareText, countOf, listOf } from '#base/text'
 import { explainMissingPort, resolvePorts } from '#compile/endpointslices/resolve-ports'
 import type { Pod } from '#model/pod'
 import type { ServicePort } from '#model/service'
 import { adoptFinding } from './adopt-finding'
+import { describeCommand } from './describe-endpoint'
 import { type ExplainFinding, type Layer, type LayerTable, layerOf } from './explanation'
 import { explainFinding } from './findings'
 import { placeFinding } from './place-finding'
@@ -17,8 +19,8 @@ export function explainPods(view: ServiceView): Layer {
   const told = view.findings.filter((finding) => placeFinding(finding) === 'pods')
   if (input.cluster.pods.size === 0) {
     const isOpen = view.slices.given.length === 0
-    if (!isOpen) return skipped('the input holds no pods; add the output of kubectl get pods -A')
-    return layerOf('pods', { facts: ['the input holds no pods'], findings: told.map((one) => adoptFinding(one)) })
+    if (!isOpen) return skipped('the input has no pods; add the output of kubectl get pods -A')
+    return layerOf('pods', { facts: ['the input has no pods'], findings: told.map((one) => adoptFinding(one)) })
   }
   return layerOf('pods', {
     facts: factsOf(view),
@@ -72,7 +74,8 @@ function notReady({ service, pods }: ServiceView): readonly ExplainFinding[] {
       evidence: unready
         .slice(0, 10)
         .map((pod) => `pod ${pod.meta.name} (${listOf(pod.podIPs) || 'no address'}): phase ${pod.phase}, not ready`),
-      hint: 'kubectl describe pod tells which probe fails',
+      hint: 'check the events and the readiness probe of the pod',
+      command: describeCommand(first),
     }),
   ]
 }
@@ -145,10 +148,10 @@ function undeclaredPort({ service }: ServiceView, live: readonly Pod[], at: numb
     explainFinding('explain.target-port-undeclared', {
       about: service.meta,
       path: `spec.ports[${at}].targetPort`,
-      message: `targetPort ${port.targetPort}/${port.protocol} is none of the ports that ${listOf(
+      message: `targetPort ${port.targetPort}/${port.protocol} is not declared by ${listOf(
         wrong.map(({ meta }) => meta.name),
         5,
-      )} declare: if nothing listens there, the pod refuses at once`,
+      )}: connections are refused if nothing listens on it`,
       evidence: [`declared: ${listOf(ports)}`],
       hint: `compare with the port the program listens on (${listeners[port.protocol] ?? 'ss -ln'} in the pod)`,
     }),

@@ -19,7 +19,7 @@ export function explainPolicy(view: ServiceView): Layer {
   const { cluster, policies } = view.input
   const counts = policyCounts(cluster)
   if (counts === '' && policies?.hasGaps !== true) {
-    return { layer: 'policy', status: 'skipped', facts: ['not evaluated; the input holds none'], findings: [] }
+    return { layer: 'policy', status: 'skipped', facts: ['the input has no network policies'], findings: [] }
   }
   const world = policies?.world ?? preparePolicies(cluster, { semantics: kubernetesSemantics })
   const silent = (policies?.findings ?? []).map(
@@ -32,7 +32,7 @@ export function explainPolicy(view: ServiceView): Layer {
     return {
       layer: 'policy',
       status: 'skipped',
-      facts: [read, ...silent, 'no backend is there for a policy to hold for'],
+      facts: [read, ...silent, 'the Service has no backends to evaluate'],
       findings: [],
     }
   }
@@ -71,9 +71,7 @@ function isolationFacts(world: PolicyWorld, routes: readonly ServiceRoute[]): re
   }
   return [...groups].map(([policies, pods]) => {
     const who = `${pods.size === 1 ? 'pod' : 'pods'} ${listOf([...pods], 5)}`
-    return policies === ''
-      ? `no policy holds for what comes in to ${who}`
-      : `what comes in to ${who} is subject to ${policies}`
+    return policies === '' ? `no ingress policy applies to ${who}` : `ingress to ${who} is subject to ${policies}`
   })
 }
 
@@ -102,7 +100,7 @@ function tableOf(ports: readonly PortAnswers[]): LayerTable {
         ]
       })
   })
-  return { columns: ['CLIENTS', 'PORT', 'MAY', 'BY'], rows }
+  return { columns: ['CLIENTS', 'PORT', 'ALLOWED', 'BY'], rows }
 }
 
 function namesOf(clients: readonly Client[]): readonly string[] {
@@ -131,10 +129,10 @@ function findingsOf({ service }: ServiceView, { route, answers }: PortAnswers): 
   const evidence = (found: readonly ClientAnswer[]): readonly string[] =>
     [...new Set(found.map(({ reason }) => reason.sentence))].slice(0, 5)
   const remedy = ([first]: readonly ClientAnswer[]): string =>
-    first?.changes[0] ?? 'portolan policy eval tells each connection'
+    first?.changes[0] ?? 'run portolan policy eval for one connection'
   const [none, some, unknown] = [of('none'), of('some'), of('unknown')]
   if (none.length === answers.length && answers.length > 0) {
-    const message = `policies let nobody in to ${name}: neither a pod of the input nor an address outside`
+    const message = `network policy denies every pod and external address on ${name}`
     return [
       explainFinding('explain.policy-denies-all', { about, message, evidence: evidence(none), hint: remedy(none) }),
     ]
@@ -146,7 +144,7 @@ function findingsOf({ service }: ServiceView, { route, answers }: PortAnswers): 
       : [
           explainFinding('explain.policy-backends-differ', {
             about,
-            message: `${clients(some)} may reach some of the backends of ${name} and not others, so that part of the connections is dropped`,
+            message: `${clients(some)} may reach some of the backends of ${name} but not others, so some connections are dropped`,
             evidence: evidence(some),
             hint: remedy(some),
           }),

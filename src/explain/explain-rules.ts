@@ -1,10 +1,12 @@
 /** The rules of nodes: where they send packets to the Service, and how that differs from what its slices ask for. */
+
 import { compareText, countOf, listOf } from '#base/text'
 import type { Service } from '#model/service'
 import { printShare } from '#trace/print/print-trace'
 import { adoptFinding } from './adopt-finding'
 import { answersShown, type NodeAnswers } from './answer-nodes'
 import { compareAffinity } from './compare-affinity'
+import { compareDestinations, compareSourceRanges } from './compare-exposure'
 import { compareNodes } from './compare-nodes'
 import { compareRules, type Drift } from './compare-rules'
 import { compareShares } from './compare-shares'
@@ -23,6 +25,8 @@ export function explainRules(view: ServiceView, nodes: readonly NodeAnswers[]): 
   if (service.type === 'ExternalName' || nodes.every(({ destinations }) => destinations.length === 0)) {
     const why = service.type === 'ExternalName' ? 'an ExternalName' : 'a headless'
     const fact = `${why} Service has no rules: clients connect to what its name answers`
+    const findings = nodes.flatMap((one) => compareDestinations(view, one))
+    if (findings.length > 0) return layerOf('rules', { facts: [fact], findings })
     return { layer: 'rules', status: 'skipped', facts: [fact], findings: [] }
   }
   const settings = view.findings.filter((finding) => placeFinding(finding) === 'rules')
@@ -40,13 +44,20 @@ export function explainRules(view: ServiceView, nodes: readonly NodeAnswers[]): 
 }
 
 function driftOf(view: ServiceView, one: NodeAnswers): readonly ExplainFinding[] {
-  const drifts = joinDrifts(compareRules(view, one), compareVariants(view, one))
+  const ranges = compareSourceRanges(view, one)
+  const explained =
+    ranges.length === 0 ? [] : one.destinations.filter(({ kind }) => kind === 'load balancer IP').map(printDestination)
+  const drifts = joinDrifts(compareRules(view, one), compareVariants(view, one)).filter(
+    ({ destination }) => !explained.includes(destination),
+  )
   const told = (one.given?.findings ?? []).map((finding) => adoptFinding(finding, { label: one.label, name: one.node }))
   return [
     ...told,
     ...tellIncomplete(view, one),
     ...tellVariants(view, one),
     ...tellDrift(view, one, drifts),
+    ...ranges,
+    ...compareDestinations(view, one),
     ...compareShares(view, one, drifts.length === 0),
     ...compareAffinity(view, one),
   ]
@@ -61,7 +72,7 @@ function tellIncomplete({ service }: ServiceView, { given, label }: NodeAnswers)
       about: service.meta,
       message: `${files} lacks part of the rules of ${label}, so they are not compared`,
       evidence: [`${files}: cut, one part of a ruleset, or listed without what sets and maps hold`],
-      hint: 'take them again whole, into a file',
+      hint: 'save the complete ruleset again',
     }),
   ]
 }
@@ -85,7 +96,7 @@ function factsOf(one: NodeAnswers, service: Service): readonly string[] {
   const { given, family, label, alike, node, plan } = one
   if (given === undefined) {
     const others = alike.length === 0 ? '' : `; the same on ${listOf(alike, 6)}`
-    return [`computed for ${label}, no rules of a node were given${others}`]
+    return [`expected rules for ${label}${others}`]
   }
   const files = listOf(given.ruleset.files)
   if (!given.hasFamily) {
@@ -113,14 +124,14 @@ function tableOf(nodes: readonly NodeAnswers[]): LayerTable {
         targetsText(answer),
       ]),
   )
-  return { columns: ['NODE', 'SENT TO', 'WHICH IS', 'VERDICT', 'GOES TO'], rows }
+  return { columns: ['NODE', 'DESTINATION', 'TYPE', 'VERDICT', 'BACKEND'], rows }
 }
 
 /** Equal shares are told once. */
 export function targetsText({ trace }: Answer): string {
   const { targets } = trace
   const [first] = targets
-  if (first === undefined) return trace.verdict.kind === 'allowed' ? 'no rule takes it' : ''
+  if (first === undefined) return trace.verdict.kind === 'allowed' ? 'no matching rule' : ''
   const isEven = targets.every(({ share }) => Math.abs(share - first.share) < 0.0005)
   if (!isEven)
     return listOf(

@@ -1,6 +1,8 @@
 /** The Service object itself: what it asks for, and what hides it or binds its clients. */
 
 import { countOf, listOf } from '#base/text'
+import { lastApplied } from '#manifests/kinds/last-applied'
+import { isRecord } from '#manifests/text/raw-object'
 import { isHeadless, type Service, type ServicePort } from '#model/service'
 import { adoptFinding } from './adopt-finding'
 import { checkRoutesTo } from './check-routes'
@@ -17,9 +19,49 @@ export function explainServiceObject(view: ServiceView): Layer {
     findings: [
       ...told.map((finding) => adoptFinding(finding)),
       ...checkRoutesTo(view.input.cluster, service),
+      ...deletion(service),
+      ...lostPorts(service),
       ...affinityFindings(view),
     ],
   })
+}
+
+function deletion({ meta }: Service): readonly ExplainFinding[] {
+  if (meta.deletionTimestamp === undefined) return []
+  const message = 'the Service is being deleted, and its EndpointSlices are no longer updated'
+  const evidence = [`deletion was requested at ${meta.deletionTimestamp}`]
+  return [
+    explainFinding('explain.service-deleting', {
+      about: meta,
+      path: 'metadata.finalizers',
+      message,
+      evidence,
+      hint: 'check the controller that owns its finalizer',
+    }),
+  ]
+}
+
+/** Client-side apply merges ports by number, so it can lose one of two ports that differ only in protocol. */
+function lostPorts({ meta, ports }: Service): readonly ExplainFinding[] {
+  const applied = lastApplied(meta, 'spec', 'ports')
+  if (!Array.isArray(applied)) return []
+  const actual = ports.map(({ port, protocol }) => `${port}/${protocol}`)
+  const lost = applied
+    .filter(isRecord)
+    .map(({ port, protocol }) => `${port}/${protocol ?? 'TCP'}`)
+    .filter((port) => !actual.includes(port))
+  if (lost.length === 0) return []
+  const message = `the last applied manifest has port ${listOf(lost)}, but the Service does not`
+  const hint = 'apply the manifest again with kubectl apply --server-side'
+  return [
+    explainFinding('explain.applied-port-missing', {
+      about: meta,
+      path: 'spec.ports',
+      message,
+      evidence: [`the Service has ${listOf(actual)}`],
+      hint,
+    }),
+  ]
 }
 
 function factsOf(service: Service): readonly string[] {
@@ -32,7 +74,7 @@ function factsOf(service: Service): readonly string[] {
   return [
     `type ${type}, ${ips}${externalText(service)}`,
     ...service.ports.map(portText),
-    labels.length === 0 ? 'no selector: its endpoints are made by someone else' : `selector ${labels.join(',')}`,
+    labels.length === 0 ? 'no selector: its endpoints are managed separately' : `selector ${labels.join(',')}`,
     ...policyFacts(service),
   ]
 }

@@ -79,19 +79,15 @@ test('a hidden slice is told with its Service', () => {
 })
 
 test.each([
-  ['no pod is there', [], 'no pod of namespace shop has app=web'],
-  [
-    'pods have no address',
-    [rawPod('web-0', '', { ips: [], phase: 'Pending' })],
-    'no pod that it selects has an address yet',
-  ],
-  ['no pod is ready', [rawPod('web-0', '10.244.1.5', { isReady: false })], 'not one of its endpoints is ready'],
+  ['no pod is there', [], 'no pod in namespace shop has app=web'],
+  ['pods have no address', [rawPod('web-0', '', { ips: [], phase: 'Pending' })], 'no selected pod has an address yet'],
+  ['no pod is ready', [rawPod('web-0', '10.244.1.5', { isReady: false })], 'no backend is ready'],
 ])('an empty Service says what is missing first: %s', (_, pods, because) => {
   const other = rawPod('other', '10.244.1.50', { labels: { app: 'other' } })
   const explanation = explain([...twoNodes, ...pods, other, rawService()])
   const finding = explanation.findings.find(({ code }) => code === 'explain.no-endpoints')
   expect(finding?.message).toBe(
-    `port 80/TCP at 10.96.0.20 has no endpoint, because ${because}; connections are refused at once`,
+    `port 80/TCP at 10.96.0.20 has no endpoints because ${because}; connections are refused`,
   )
 })
 

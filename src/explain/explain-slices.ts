@@ -29,7 +29,23 @@ export function explainSlices(view: ServiceView): Layer {
       ...compared,
       ...told.map((finding) => adoptFinding(finding)),
       ...hintFindings(view),
+      ...unusedAddresses(view),
     ],
+  })
+}
+
+function unusedAddresses({ slices, plans }: ServiceView): readonly ExplainFinding[] {
+  if (plans.every(({ ports }) => ports.length === 0)) return []
+  return slices.used.flatMap(({ meta, endpoints }) => {
+    const unused = endpoints.flatMap(({ addresses }) => addresses.slice(1))
+    if (unused.length === 0) return []
+    return explainFinding('explain.unused-addresses', {
+      about: meta,
+      path: 'endpoints',
+      message: `no traffic goes to ${listOf(unused, 5)}`,
+      evidence: ['kube-proxy uses only the first address of an endpoint'],
+      hint: 'write one endpoint for each address',
+    })
   })
 }
 
@@ -97,11 +113,11 @@ function noEndpoints(view: ServiceView, plan: ServicePortPlan): ExplainFinding {
   const { because, evidence, hint } = explainEmptiness(view, plan)
   const at = view.service.ports.indexOf(plan.servicePort)
   // Rules that were given may do something else, and say so in their own layer.
-  const effect = view.input.nodeRulesets.length > 0 ? '' : '; connections are refused at once'
+  const effect = view.input.nodeRulesets.length > 0 ? '' : '; connections are refused'
   return explainFinding('explain.no-endpoints', {
     about: view.service.meta,
     path: `spec.ports[${at}]`,
-    message: `port ${plan.port}/${plan.protocol.toUpperCase()} at ${plan.clusterIP} has no endpoint, because ${because}${effect}`,
+    message: `port ${plan.port}/${plan.protocol.toUpperCase()} at ${plan.clusterIP} has no endpoints because ${because}${effect}`,
     evidence,
     hint,
   })
@@ -116,7 +132,7 @@ function onlyTerminating(
     about: view.service.meta,
     message: `port ${plan.port}/${plan.protocol.toUpperCase()} has no ready endpoint; its connections go to ${countOf(draining.length, 'terminating pod')} until ${draining.length === 1 ? 'it is' : 'they are'} gone`,
     evidence: draining.slice(0, 10).map(({ endpoint, text }) => `${text}: ${conditions(endpoint)}`),
-    hint: 'see why no new pod is ready yet',
+    hint: 'find out why no new pod is ready yet',
   })
 }
 

@@ -1,10 +1,12 @@
 /** Masquerade and traffic policy: what each class of clients gets at each address on each node. */
+
 import { compareText, listOf } from '#base/text'
 import type { ServicePortPlan } from '#compile/services/service-plan'
 import { answersShown, type NodeAnswers } from './answer-nodes'
 import { sourceWords } from './choose-sources'
 import { isEarlyDrop } from './compare-rules'
 import { compareSource } from './compare-source'
+import { describeCommand } from './describe-endpoint'
 import { targetsText } from './explain-rules'
 import { type ExplainFinding, type Layer, type LayerTable, layerOf } from './explanation'
 import { explainFinding } from './findings'
@@ -39,7 +41,7 @@ function factsOf({ service }: ServiceView, nodes: readonly NodeAnswers[]): reado
     `internalTrafficPolicy ${internalTrafficPolicy}${isExposed ? `, externalTrafficPolicy ${externalTrafficPolicy}` : ''}`,
     ...(hasDetector || isGiven
       ? []
-      : ['the range of pod addresses is not known (--cluster-cidr): rules that tell pods from others are left out']),
+      : ['the pod CIDR is unknown (--cluster-cidr), so rules that depend on it are omitted']),
     ...(isGiven ? ['a pod that reaches itself also needs the bridge’s hairpin mode, which is in no ruleset'] : []),
   ]
 }
@@ -65,7 +67,7 @@ function tableOf(nodes: readonly NodeAnswers[]): LayerTable {
       ...rest,
     ])
   })
-  return { columns: ['NODE', 'SENT TO', 'FROM', 'VERDICT', 'GOES TO', 'CLIENT ADDRESS'], rows }
+  return { columns: ['NODE', 'DESTINATION', 'FROM', 'VERDICT', 'BACKEND', 'CLIENT ADDRESS'], rows }
 }
 
 /** A port whose policy Local finds nobody on the node while there are endpoints elsewhere. */
@@ -96,8 +98,8 @@ function noLocalEndpoint(view: ServiceView, nodes: readonly NodeAnswers[]): read
   const external = wrong.filter(({ answer }) => isExternal(answer.destination))
   const internal = wrong.filter(({ answer }) => !isExternal(answer.destination))
   return [
-    ...localFinding(view, nodes, { lacking: internal, path: 'spec.internalTrafficPolicy' }),
-    ...localFinding(view, nodes, { lacking: external, path: 'spec.externalTrafficPolicy' }),
+    ...localFinding(view, internal, 'internalTrafficPolicy'),
+    ...localFinding(view, external, 'externalTrafficPolicy'),
     ...healthChecked(view, excused),
   ]
 }
@@ -114,24 +116,38 @@ function evidenceOf(lacking: readonly Lacking[]): readonly string[] {
 }
 
 function localFinding(
-  { service }: ServiceView,
-  nodes: readonly NodeAnswers[],
-  { lacking, path }: { readonly lacking: readonly Lacking[]; readonly path: string },
+  { service, pods, families }: ServiceView,
+  lacking: readonly Lacking[],
+  field: string,
 ): readonly ExplainFinding[] {
   if (lacking.length === 0) return []
   const without = nodesOf(lacking)
-  const endpoints = nodes[0]?.plan.ports.flatMap((port) => port.endpoints) ?? []
-  const places = endpoints.filter(({ isReady }) => isReady).map(({ endpoint }) => endpoint.nodeName)
-  const homes = [...new Set(places.map((name) => name ?? 'a node that the slices do not name'))].sort(compareText)
-  const field = path.replace('spec.', '')
-  const who = field === 'externalTrafficPolicy' ? 'clients outside that use' : 'pods on'
+  const byFamily = families.map((family) => ({
+    family,
+    nodes: nodesOf(lacking.filter(({ one }) => one.family === family)),
+  }))
+  const where = byFamily.every(({ nodes }) => nodes.length === without.length)
+    ? listOf(without, 6)
+    : listOf(
+        byFamily.flatMap(({ family, nodes }) =>
+          nodes.length === 0 ? [] : `${listOf(nodes, 6)} (${family.replace('ip', 'IP')})`,
+        ),
+      )
+  const isExternalPolicy = field === 'externalTrafficPolicy'
+  const unready = pods.find(({ isReady, nodeName = '' }) => !isReady && without.includes(nodeName))
+  const alternative = `set ${field}: Cluster${isExternalPolicy ? ' (pods lose the client IP)' : ''}`
   return [
     explainFinding('explain.no-local-endpoint', {
       about: service.meta,
-      path,
-      message: `${who} ${listOf(without, 6)} time out: ${field} is Local, and no ready endpoint runs there, only on ${listOf(homes, 4)}`,
-      evidence: evidenceOf(lacking),
-      hint: `send clients to ${listOf(homes, 3)}, run a pod on every node (a DaemonSet), or set ${field}: Cluster`,
+      path: `spec.${field}`,
+      message: `${isExternalPolicy ? 'external clients' : 'pods'} time out on ${where}`,
+      evidence: [
+        `${field} is Local, and there is no ready endpoint on ${where}`,
+        ...(unready === undefined ? [] : [`pod ${unready.meta.name} on ${unready.nodeName} is not ready`]),
+        ...evidenceOf(lacking),
+      ],
+      hint: `${alternative}, or ${unready === undefined ? 'run a pod on every node that clients use' : 'find out why the pod is not ready'}`,
+      ...(unready !== undefined && { command: describeCommand(unready) }),
     }),
   ]
 }
@@ -144,7 +160,7 @@ function healthChecked({ service }: ServiceView, excused: readonly Lacking[]): r
       path: 'spec.externalTrafficPolicy',
       message: `${listOf(nodesOf(excused), 6)} has no endpoint and drops what comes from outside; the load balancer should leave it out, as health check port ${service.healthCheckNodePort} says`,
       evidence: evidenceOf(excused),
-      hint: 'see that the load balancer asks the health check port; clients that use the node’s own address time out',
+      hint: 'check that the load balancer asks the health check port; clients that use the node’s own address time out',
     }),
   ]
 }
@@ -165,7 +181,7 @@ function differBySource({ service }: ServiceView, nodes: readonly NodeAnswers[])
   return [
     explainFinding('explain.answers-differ-by-source', {
       about: service.meta,
-      message: `${printDestination(first.destination)} on ${first.one.label} answers by who asks: ${listOf(words)}`,
+      message: `${printDestination(first.destination)} on ${first.one.label} depends on the client: ${listOf(words)}`,
       evidence: differing
         .slice(0, 5)
         .flatMap(({ one, destination, answers }) =>
@@ -176,7 +192,7 @@ function differBySource({ service }: ServiceView, nodes: readonly NodeAnswers[])
         ),
       hint: differing.some(({ one, answers }) => answers.some((answer) => isEarlyDrop(one, answer)))
         ? 'kube-proxy 1.31 in nftables mode drops what the node itself sends there, before it translates; later ones do not: upgrade kube-proxy'
-        : 'test from where the clients are: what somebody else gets says little',
+        : 'test from the location of the affected clients',
     }),
   ]
 }
@@ -236,7 +252,7 @@ function clientAddressLost({ service }: ServiceView, nodes: readonly NodeAnswers
     explainFinding('explain.client-address-lost', {
       about: service.meta,
       path: 'spec.externalTrafficPolicy',
-      message: `pods see the address of a node in place of the client’s at ${listOf(places, 4)}`,
+      message: `pods see a node IP instead of the client IP at ${listOf(places, 4)}`,
       evidence: [
         `${first.one.label}: ${printDestination(first.answer.destination)} from outside: source translated by ${rule}`,
       ],

@@ -6,12 +6,11 @@ import type { ExplainFinding } from './explanation'
 export const findingCodes = {
   'explain.name-without-answer': {
     severity: 'error',
-    meaning:
-      'The name of the Service does not resolve, as that of a headless Service without ready endpoints; resolvers remember it.',
+    meaning: 'The Service name does not resolve, for example because a headless Service has no ready endpoints.',
   },
   'explain.name-answer-differs': {
     severity: 'error',
-    meaning: 'The name of a headless Service answers with other addresses than those of its ready pods.',
+    meaning: 'The DNS records of a headless Service differ from the addresses of its ready pods.',
   },
   'explain.name-answers-not-ready': {
     severity: 'info',
@@ -19,23 +18,23 @@ export const findingCodes = {
   },
   'explain.external-name-is-address': {
     severity: 'error',
-    meaning: 'An externalName is an IP address, which is no name: it does not resolve.',
+    meaning: 'An externalName is an IP address, so it does not resolve.',
   },
   'explain.external-name-inside': {
     severity: 'info',
-    meaning: 'An externalName lies in the zone of the cluster, so the cluster itself resolves it.',
+    meaning: 'An externalName is in the cluster domain, so cluster DNS resolves it.',
   },
   'explain.external-name-unknown': {
     severity: 'error',
-    meaning: 'An externalName lies in the zone of the cluster, where nothing has that name: it does not resolve.',
+    meaning: 'An externalName is in the cluster domain but does not exist.',
   },
   'explain.external-name-short': {
     severity: 'error',
-    meaning: 'An externalName is a short name of a Service, which only a search list makes whole: it does not resolve.',
+    meaning: 'An externalName is a short Service name. Search domains do not apply to a CNAME, so it does not resolve.',
   },
   'explain.rules-incomplete': {
     severity: 'warning',
-    meaning: 'The rules of a node were cut, or listed without what sets and maps hold: they are not compared.',
+    meaning: 'A ruleset is truncated or omits set elements, so it is not compared.',
   },
   'explain.dns-without-endpoints': {
     severity: 'error',
@@ -67,7 +66,8 @@ export const findingCodes = {
   },
   'explain.stale-slice': {
     severity: 'error',
-    meaning: 'An EndpointSlice sends to an address that no pod of the Service implies, as after a change of labels.',
+    meaning:
+      'An EndpointSlice routes to an address that the Service does not select. A warning if another controller manages the slice.',
   },
   'explain.slice-differs': {
     severity: 'warning',
@@ -88,15 +88,15 @@ export const findingCodes = {
   },
   'explain.target-port-in-some-pods': {
     severity: 'error',
-    meaning: 'A named targetPort is on some pods of the Service only; the others get no traffic on that port.',
+    meaning: 'Some selected pods lack a named targetPort and get no traffic on it. A warning if none of them is ready.',
   },
   'explain.target-port-undeclared': {
     severity: 'warning',
-    meaning: 'A targetPort number is none of those that the containers declare: likely nothing listens there.',
+    meaning: 'No container declares the targetPort number, so probably nothing listens on it.',
   },
   'explain.no-rules': {
     severity: 'error',
-    meaning: 'No rule of a node takes packets to an address of the Service; they leave by routing and time out.',
+    meaning: 'A node has no rule for an address of the Service.',
   },
   'explain.endpoint-missing-from-rules': {
     severity: 'error',
@@ -124,16 +124,15 @@ export const findingCodes = {
   },
   'explain.cascade': {
     severity: 'info',
-    meaning: 'The growing probabilities of a chain are each of what is left over: together they are equal shares.',
+    meaning: 'Each probability in a chain applies to the remaining connections, so the shares are equal.',
   },
   'explain.rules-stop-packets': {
     severity: 'error',
-    meaning: 'A rule that is not kube-proxy’s answer to missing endpoints drops or rejects packets to the Service.',
+    meaning: 'A firewall rule drops or rejects packets to a Service that has endpoints.',
   },
   'explain.partly-untranslated': {
     severity: 'error',
-    meaning:
-      'Part of the connections to the Service meet no rule that sends them on; they leave by routing and time out.',
+    meaning: 'Some connections to the Service match no DNAT rule and time out.',
   },
   'explain.no-refusal': {
     severity: 'warning',
@@ -142,11 +141,11 @@ export const findingCodes = {
   },
   'explain.affinity-differs': {
     severity: 'error',
-    meaning: 'The rules of a node keep clients with their endpoint though the Service does not ask it, or the reverse.',
+    meaning: 'Session affinity in the rules of a node differs from the Service.',
   },
   'explain.nodes-disagree': {
     severity: 'error',
-    meaning: 'Nodes that should answer alike send the same packet to different endpoints.',
+    meaning: 'Nodes that should have the same backends have different ones.',
   },
   'explain.two-variants': {
     severity: 'warning',
@@ -154,7 +153,7 @@ export const findingCodes = {
   },
   'explain.undecided': {
     severity: 'warning',
-    meaning: 'What the rules of a node do depends on something that the input does not tell.',
+    meaning: 'What the rules of a node do depends on information that is not in the input.',
   },
   'explain.conntrack-dead-endpoint': {
     severity: 'error',
@@ -182,7 +181,7 @@ export const findingCodes = {
   },
   'explain.policy-denies-all': {
     severity: 'error',
-    meaning: 'Network policies let nobody reach a port of the Service: every connection to it is dropped.',
+    meaning: 'Network policy denies every client of a Service port.',
   },
   'explain.policy-backends-differ': {
     severity: 'warning',
@@ -191,7 +190,7 @@ export const findingCodes = {
   },
   'explain.policy-undecided': {
     severity: 'warning',
-    meaning: 'Whether a client may reach a port of the Service depends on something that the input does not tell.',
+    meaning: 'Whether a client may reach a port of the Service depends on information that is not in the input.',
   },
   'explain.no-local-endpoint': {
     severity: 'error',
@@ -203,7 +202,7 @@ export const findingCodes = {
   },
   'explain.answers-differ-by-source': {
     severity: 'warning',
-    meaning: 'The same address answers a pod, the node itself and a client outside differently.',
+    meaning: 'Pods, the node and external clients get different verdicts for one address.',
   },
   'explain.node-port-shadows-host': {
     severity: 'warning',
@@ -211,8 +210,7 @@ export const findingCodes = {
   },
   'explain.client-address-lost': {
     severity: 'info',
-    meaning:
-      'Clients outside are seen with the address of a node, as externalTrafficPolicy Cluster translates the source.',
+    meaning: 'With externalTrafficPolicy Cluster, pods see a node IP instead of the client IP.',
   },
   'explain.masquerade-differs': {
     severity: 'error',
@@ -222,6 +220,26 @@ export const findingCodes = {
     severity: 'error',
     meaning:
       'A pod that reaches itself through its Service keeps its address, so the answer never comes back through the node.',
+  },
+  'explain.stale-destination': {
+    severity: 'error',
+    meaning: 'A node still has rules for a Service, address or port that was removed.',
+  },
+  'explain.source-ranges-differ': {
+    severity: 'error',
+    meaning: 'The source ranges in the rules of a node differ from loadBalancerSourceRanges.',
+  },
+  'explain.service-deleting': {
+    severity: 'warning',
+    meaning: 'The Service is being deleted, so its EndpointSlices are no longer updated.',
+  },
+  'explain.unused-addresses': {
+    severity: 'warning',
+    meaning: 'An endpoint has several addresses, and kube-proxy uses only the first.',
+  },
+  'explain.applied-port-missing': {
+    severity: 'warning',
+    meaning: 'A port in the last applied manifest is missing from the Service.',
   },
   'route.backend-missing': {
     severity: 'error',

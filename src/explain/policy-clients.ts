@@ -95,7 +95,7 @@ function outsideClients(world: PolicyWorld, family: Family): readonly Client[] {
   const { atoms } = world.atoms[family]
   return atoms.map(({ from, to }): Client => {
     const [first, last] = [printIp(from), printIp(to)]
-    const name = atoms.length === 1 ? 'addresses outside' : first === last ? first : `${first}–${last}`
+    const name = atoms.length === 1 ? 'external addresses' : first === last ? first : `${first}–${last}`
     return { name, party: { kind: 'address', ip: sampleOf({ from, to }) } }
   })
 }

@@ -39,7 +39,11 @@ export function serviceSlices(focus: Cluster, service: Service, mode: SliceMode 
   const given = [...focus.slices.values()]
   const computed = buildEndpointSlices(focus)
   const usesGiven = mode === undefined ? given.length > 0 : mode === 'input'
-  const hasPods = focus.pods.size > 0 && service.selector !== undefined && service.type !== 'ExternalName'
+  const hasPods =
+    service.meta.deletionTimestamp === undefined &&
+    focus.pods.size > 0 &&
+    service.selector !== undefined &&
+    service.type !== 'ExternalName'
   const wanted = hasPods
     ? (given.length === 0 ? computed : buildEndpointSlices(focus, { start: 'nothing' })).value
     : undefined

@@ -57,23 +57,23 @@ function messageOf(code: FindingCode, { label, subjects, destinations, part }: S
   const what = listOf(subjects, 6)
   switch (code) {
     case 'explain.endpoint-missing-from-rules':
-      return `the rules of ${label} leave out ${what} at ${at}`
+      return `the rules of ${label} are missing ${what} at ${at}`
     case 'explain.rule-to-no-endpoint':
-      return `the rules of ${label} send ${part} to ${at} on to ${what}, which is no endpoint of the Service: those connections fail`
+      return `the rules of ${label} forward ${part} for ${at} to ${what}, which is not an endpoint of the Service: those connections fail`
     case 'explain.rule-to-foreign-pod':
-      return `the rules of ${label} send ${part} to ${at} on to ${what}, which is not a pod of the Service`
+      return `the rules of ${label} forward ${part} for ${at} to ${what}, which is not a pod of the Service`
     case 'explain.rule-to-unready-endpoint':
-      return `the rules of ${label} send ${part} to ${at} on to ${what}, which takes no new connections`
+      return `the rules of ${label} forward ${part} for ${at} to ${what}, which takes no new connections`
     case 'explain.rule-to-other-endpoint':
-      return `the rules of ${label} send ${part} to ${at} on to ${what}, which traffic policy or hints do not choose there`
+      return `the rules of ${label} forward ${part} for ${at} to ${what}, which the Service’s traffic policy or topology hints exclude on that node`
     case 'explain.partly-untranslated':
-      return `part of the connections to ${at} meet no rule of ${label} that sends them on: they leave by routing and time out`
+      return `some connections to ${at} match no DNAT rule on ${label} and time out`
     case 'explain.rules-stop-packets':
-      return `the rules of ${label} stop packets to ${at}, though there are endpoints`
+      return `the rules of ${label} block packets to ${at}, although the Service has endpoints`
     case 'explain.no-refusal':
       return `the rules of ${label} do not refuse packets to ${at}, which has no endpoints: clients hang instead of failing at once`
     case 'explain.undecided':
-      return `what ${label} does with ${at} depends on something that the input does not tell`
+      return `what ${label} does with ${at} depends on information that is not in the input`
     default:
       return `the rules of ${label} differ at ${at}`
   }
@@ -82,27 +82,24 @@ function messageOf(code: FindingCode, { label, subjects, destinations, part }: S
 function hintOf(code: FindingCode, sync: string): string {
   switch (code) {
     case 'explain.rules-stop-packets':
-      return 'the rule named is the one to mend'
+      return 'change or remove the rule that blocks the packet'
     case 'explain.no-refusal':
-      return `kube-proxy’s REJECT stands in table filter: mend the rule that the packet meets before it, or the jumps to KUBE-SERVICES that are missing`
+      return `kube-proxy’s REJECT is in the filter table: fix the earlier rule that matches, or restore the jumps to KUBE-SERVICES`
     case 'explain.undecided':
-      return 'trace the destination by itself (portolan trace) and say more of the packet'
+      return 'run portolan trace for this destination with more packet fields'
     default:
       return sync
   }
 }
 
 /** Names the pod of kube-proxy on that node where the input has it. */
-function syncHint({ input }: ServiceView, { node, given }: NodeAnswers): string {
+export function syncHint({ input }: ServiceView, { node, given }: NodeAnswers): string {
   if (given?.findings.some(({ code }) => code === 'ruleset.both-variants') === true) {
     return 'flush the iptables variant that kube-proxy of that node no longer writes: the kernel runs both'
   }
   const proxy = [...input.cluster.pods.values()].find(
     (pod) => pod.nodeName === node && node !== undefined && pod.meta.labels['k8s-app'] === 'kube-proxy',
   )
-  const who =
-    proxy === undefined
-      ? 'kube-proxy of that node'
-      : `kube-proxy of that node (pod ${proxy.meta.namespace}/${proxy.meta.name})`
-  return `the rules are older than the slices: see the log of ${who}, and restart it if it does not sync`
+  const pod = proxy === undefined ? '' : ` (pod ${proxy.meta.namespace}/${proxy.meta.name})`
+  return `the rules are out of date: read the log of kube-proxy on that node${pod}, and restart it if it does not sync`
 }

@@ -24,7 +24,7 @@ export function tellNoRules(view: ServiceView, nodes: readonly NodeAnswers[]): r
   return [
     explainFinding('explain.no-rules', {
       about: view.service.meta,
-      message: `no rule of ${listOf(labels, 4)} takes packets to ${listOf(places, 4)}, because ${because}: ${effectOf(first.answer)}`,
+      message: `no rule on ${listOf(labels, 4)} matches ${listOf(places, 4)}, because ${because}: ${effectOf(first.answer)}`,
       evidence: lost
         .slice(0, 10)
         .map(({ one, answer }) => `${one.label}: ${printDestination(answer.destination)}: ${outcomeText(answer)}`),
@@ -43,34 +43,32 @@ function isTakenByNone({ expected }: NodeAnswers, answer: Answer): boolean {
 }
 
 function effectOf({ trace }: Answer): string {
-  if (trace.verdict.kind === 'allowed') return 'they leave by routing, and clients time out'
-  return trace.verdict.kind === 'dropped'
-    ? 'they are dropped as for no Service at all'
-    : 'they are rejected as for no such port'
+  if (trace.verdict.kind === 'allowed') return 'clients time out'
+  return trace.verdict.kind === 'dropped' ? 'packets are dropped' : 'connections are refused'
 }
 
 type Words = { readonly because: string; readonly hint: string }
 
 const notSynced: Words = {
   because: 'the rules are older than the Service, or were flushed',
-  hint: 'see that kube-proxy runs on that node and syncs (its log); restart it',
+  hint: 'check that kube-proxy runs on that node and syncs (its log); restart it',
 }
 
 const skipWords: Readonly<Record<SkipReason, Words>> = {
   'other-proxy': {
     because: 'the label service.kubernetes.io/service-proxy-name leaves it to another proxy',
-    hint: 'take the label away, or see that the proxy it names runs',
+    hint: 'remove the label, or check that the named proxy is running',
   },
   'headless-label': {
     because: 'the label service.kubernetes.io/headless hides it from kube-proxy',
-    hint: 'take the label away: it is for slices, and the controller sets it',
+    hint: 'remove the label: it is for slices, and the controller sets it',
   },
   headless: {
-    because: 'kube-proxy passes over headless Services with all their addresses',
-    hint: 'give it a cluster IP (make another Service: clusterIP cannot be changed), or take the external addresses away',
+    because: 'kube-proxy ignores every address of a headless Service',
+    hint: 'give it a cluster IP (make another Service: clusterIP cannot be changed), or remove the external addresses',
   },
   'external-name': { because: 'it is an ExternalName', hint: 'use the name' },
-  'no-cluster-ip': { because: 'it has no cluster IP yet', hint: 'see why the API server allots none' },
+  'no-cluster-ip': { because: 'it has no cluster IP yet', hint: 'find out why the API server allocates none' },
   'no-cluster-ip-in-family': {
     because: 'it has no cluster IP of that family',
     hint: 'add the family to spec.ipFamilies',

@@ -3,23 +3,21 @@ import { expect, test } from 'vitest'
 import { explain, rawPod, rawService, rawSlice, twoNodes, twoPods } from '../../test/explain/explain-objects'
 
 test('nothing wrong is said as such', () => {
-  expect(explain([...twoNodes, ...twoPods, rawService()]).sentence).toBe(
-    'shop/web: nothing is wrong in what the input shows.',
-  )
+  expect(explain([...twoNodes, ...twoPods, rawService()]).sentence).toBe('shop/web: no problems found.')
 })
 
 test('of several errors, the first layer that is broken is told', () => {
   const slice = rawSlice('web-x', [])
   const { sentence } = explain([...twoNodes, ...twoPods, rawService(), slice])
   expect(sentence).toBe(
-    'shop/web: port 80/TCP at 10.96.0.20 has no endpoint, because its slices hold no pod that it selects; connections are refused at once (1 more error above).',
+    'shop/web: port 80/TCP at 10.96.0.20 has no endpoints because its EndpointSlices contain none of the selected pods; connections are refused (1 more error).',
   )
 })
 
 test('a warning alone is no break', () => {
   const unready = rawPod('web-2', '10.244.1.6', { isReady: false })
   expect(explain([...twoNodes, ...twoPods, unready, rawService()]).sentence).toBe(
-    'shop/web: nothing is broken in what the input shows, but 1 pod is not ready and gets no traffic: web-2.',
+    'shop/web: no errors, but 1 pod is not ready and gets no traffic: web-2.',
   )
 })
 

@@ -12,15 +12,15 @@ export function writeSentence(view: Pick<ServiceView, 'key'>, layers: readonly L
   if (worst !== undefined) {
     const hangs = findings.find(({ code }) => code === 'explain.no-refusal')
     const effect = hangs === undefined || worst.code !== 'explain.no-endpoints' ? '' : `; ${hangs.message}`
-    const more = `${effect}${errors.length === 1 ? '' : ` (${countOf(errors.length - 1, 'more error')} above)`}`
+    const more = `${effect}${errors.length === 1 ? '' : ` (${countOf(errors.length - 1, 'more error')})`}`
     return `${view.key}: ${endWithStop(`${worst.message}${more}`)}`
   }
   const [first] = warnings
   if (first !== undefined) {
-    const more = warnings.length === 1 ? '' : ` (${countOf(warnings.length - 1, 'more warning')} above)`
-    return `${view.key}: nothing is broken in what the input shows, but ${endWithStop(`${first.message}${more}`)}`
+    const more = warnings.length === 1 ? '' : ` (${countOf(warnings.length - 1, 'more warning')})`
+    return `${view.key}: no errors, but ${endWithStop(`${first.message}${more}`)}`
   }
-  return `${view.key}: nothing is wrong in what the input shows.`
+  return `${view.key}: no problems found.`
 }
 
 function endWithStop(text: string): string {

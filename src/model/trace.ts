@@ -13,6 +13,8 @@ export type Reason = {
   /** A rule as saved, with its line in the ruleset. */
   readonly rule?: string
   readonly line?: number
+  /** The match of `rule` that the packet fails. */
+  readonly failedMatch?: string
   readonly origin?: Origin
 }
 
@@ -56,7 +58,7 @@ export type Masquerade = {
 /** An answer that differs from the main one, and when it holds. */
 export type Branch = {
   readonly when: string
-  /** Set if the branch is for a client that an iptables `recent` list remembers. */
+  /** Set if the branch is for a client that an iptables `recent` list or an nftables affinity set remembers. */
   readonly affinity?: { readonly seconds?: number }
   readonly verdict: Verdict
   readonly targets: readonly Target[]

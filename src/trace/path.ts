@@ -82,6 +82,8 @@ export type Path = {
   readonly log: Log | undefined
   readonly markCause: MarkCause | undefined
   readonly sourceNat: Translation | undefined
+  /** Describes the verdict map element that drops or rejects the packet. */
+  readonly refusedBy?: string
   readonly end: End | undefined
 }
 

@@ -1,7 +1,7 @@
 /** Lab nodes: a namespace on the hub's bridge, a Node object and a kube-proxy. */
 import { type Api, hubIps } from './control-plane'
 import { eventually } from './eventually'
-import { createHost, type Env, type Host } from './host'
+import { createHost, type Env, type Host, type LabProcess } from './host'
 
 export type NodeOptions = {
   readonly name: string
@@ -13,7 +13,12 @@ export type NodeOptions = {
 
 /** Node N, counted from 1, has 192.168.77.(10+N) on eth0, and pods in 10.244.N.0/24 and fd00:244:0:N::/64. */
 export type LabNode = Host &
-  Required<NodeOptions> & { readonly number: number; readonly ip: string; readonly ipv6: string }
+  Required<NodeOptions> & {
+    readonly number: number
+    readonly ip: string
+    readonly ipv6: string
+    proxyProcess?: LabProcess
+  }
 
 export function createNodes(hub: Host, options: readonly NodeOptions[], env: Env): readonly LabNode[] {
   hub.configure([
@@ -59,7 +64,11 @@ export async function joinNode(node: LabNode, api: Api, kubeconfig: string): Pro
       conditions: [{ type: 'Ready', status: 'True' }],
     },
   })
-  if (proxy === 'none') return
+  if (proxy !== 'none') await startProxy(node, kubeconfig)
+}
+
+export async function startProxy(node: LabNode, kubeconfig: string): Promise<void> {
+  const { name, proxy } = node
   const running = node.spawn([
     'kube-proxy',
     `--kubeconfig=${kubeconfig}`,
@@ -72,6 +81,7 @@ export async function joinNode(node: LabNode, api: Api, kubeconfig: string): Pro
     '--conntrack-tcp-timeout-close-wait=0',
     '--oom-score-adj=0',
   ])
+  node.proxyProcess = running
   await waitForRules(node, [hubIps[0]]).catch((cause) => {
     throw new Error(`kube-proxy did not start:\n${running.output().slice(-3000)}`, { cause })
   })

@@ -8,6 +8,7 @@ import type { DnsReport } from '#query/service/dns'
 import { prepareDns, queryDns } from '#query/service/dns'
 import type { CommandContext, ExitCode } from '../command'
 import { readContext } from '../input/read-context'
+import { dnsPolicyKinds } from '../input/read-inputs-kinds'
 import type { Io } from '../io'
 import { addCoverageOption, addObjectOptions, addSlicesOption, type FromOptions } from '../options'
 import { printFindings } from '../print-findings'
@@ -56,6 +57,7 @@ async function runDns(io: Io, name: string | undefined, options: DnsOptions): Pr
   // The second label of a Service name is its namespace.
   const context = await readContext(io, options, {
     command: 'dns',
+    without: options.pod === undefined ? dnsPolicyKinds : [],
     targets: [options.pod, `${name?.split('.')[1] ?? ''}/`],
   })
   const request = await readResolverRequest(io, options)

@@ -43,6 +43,15 @@ const foreignPolicies = foreignKinds.map(({ kind, groups }) => `${kind}.${groups
 
 const dnsSettings = ['ConfigMap/coredns', 'ConfigMap/coredns-custom']
 
+/** Read only for `dns --pod`. */
+export const dnsPolicyKinds = [
+  'NetworkPolicy',
+  ...tiers,
+  ...ciliumPolicies,
+  ...foreignPolicies,
+  'ConfigMap/cilium-config',
+]
+
 const nodeRules: KindNeeds = { needed: [...slices, 'Node'], helpful: ['ConfigMap/kube-proxy'] }
 const policies: KindNeeds = {
   needed: ['Namespace', 'Node', ...slices, 'NetworkPolicy', ...tiers, ...ciliumPolicies],
@@ -88,7 +97,7 @@ export const commandKinds: Readonly<Record<ClusterCommand, KindNeeds>> = {
       ...routingKinds,
     ],
   },
-  dns: { needed: ['Namespace', ...slices], helpful: ['Node', ...dnsSettings] },
+  dns: { needed: ['Namespace', ...slices], helpful: ['Node', ...dnsSettings, ...dnsPolicyKinds] },
   'resolv-conf': { needed: ['Service', 'Pod'], helpful: [] },
   'policy eval': policies,
   'policy matrix': { ...policies, helpful: [...policies.helpful, ...routingKinds] },

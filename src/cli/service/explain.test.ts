@@ -79,8 +79,8 @@ test('colours stand on a terminal alone', async () => {
   const line = 'explain shop/checkout --from samples/shop'
   expect((await run(line)).out).not.toContain('\u001b')
   const { out } = await run(line, true)
-  expect(out).toContain('\u001b[31m✗\u001b[0m masquerade and traffic policy')
-  expect(out).toContain('\u001b[33mwarning\u001b[0m: 1 pod is not ready')
+  expect(out).toContain('\u001b[31mFAIL   \u001b[0mService shop/checkout')
+  expect((await run(`${line} -o wide`, true)).out).toContain('\u001b[33mwarning\u001b[0m: 1 pod is not ready')
 })
 
 test.each([

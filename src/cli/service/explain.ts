@@ -11,7 +11,7 @@ import { readNodeDumps } from '../input/read-inputs'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, addProxyOptions, asText, collect, type ProxyOptions } from '../options'
 import { addPolicyWorldOptions } from '../policy/policy-world'
-import { printCoverage, printReport } from '../print-report'
+import { printReport } from '../print-report'
 import { printExplanation } from './print-explanation'
 
 type ExplainOptions = ContextFlags &
@@ -81,10 +81,9 @@ async function runExplain(io: Io, { name, options, isFamilyGiven }: Asked): Prom
     conntrack: conntrack === undefined ? undefined : await readInputText(io, conntrack),
   })
   const style = { isWide: output === 'wide', ...terminalStyle(io) }
-  return printReport(
-    io,
-    report,
-    output,
-    () => printExplanation(report.result, style) + printCoverage(report.result.coverage),
-  )
+  const unchecked = [
+    ...(context.rules.length === 0 ? ['node rules (--ruleset)'] : []),
+    ...(conntrack === undefined ? ['conntrack (--conntrack)'] : []),
+  ]
+  return printReport(io, report, output, () => printExplanation(report, style, unchecked))
 }

@@ -1,20 +1,19 @@
-/** An explanation as text: each layer with its mark, facts, table and findings, and last the sentence. */
+/** Prints an explanation: the verdict, cause and fix first, or every layer with `-o wide`. */
 
 import { printOrigin, printRef, type Severity } from '#base/finding'
-import { plainText, printTable } from '#base/text'
+import { field, paint, type Tone, wrap } from '#base/terminal'
+import { countOf, plainText, printTable } from '#base/text'
 import type { ExplainFinding, Layer, LayerName, LayerStatus, LayerTable } from '#explain/explanation'
+import { groupByCause } from '#explain/group-by-cause'
+import type { Report } from '#query/report'
 import type { ExplainResult } from '#query/service/explain'
-
-export type ExplanationPrinting = {
-  /** Whole tables. */
-  readonly isWide: boolean
-  readonly hasColor: boolean
-}
+import { type ProblemStyle, problemLines, truncate } from '../check/print-problem'
+import { printCoverage } from '../print-report'
 
 const titles: Readonly<Record<LayerName, string>> = {
-  name: 'name',
+  name: 'DNS name',
   service: 'Service',
-  slices: 'slices and conditions',
+  slices: 'EndpointSlices',
   pods: 'pods',
   rules: 'node rules',
   conntrack: 'connection tracking',
@@ -24,64 +23,99 @@ const titles: Readonly<Record<LayerName, string>> = {
 
 const marks: Readonly<Record<LayerStatus, string>> = { ok: '✓', warning: '!', error: '✗', skipped: '–' }
 
-const colours: Readonly<Record<LayerStatus | Severity, number>> = {
-  ok: 32,
-  info: 36,
-  warning: 33,
-  error: 31,
-  skipped: 90,
+const tones: Readonly<Record<LayerStatus | Severity, Tone>> = {
+  ok: 'good',
+  info: 'faint',
+  warning: 'unsure',
+  error: 'bad',
+  skipped: 'faint',
+}
+const verdicts = { ok: ['OK     ', 'good'], failed: ['FAIL   ', 'bad'], unknown: ['UNKNOWN  ', 'unsure'] } as const
+const maxProblems = 3
+const maxRows = 8
+
+export function printExplanation(
+  { result, status }: Report<ExplainResult>,
+  style: ProblemStyle,
+  unchecked: readonly string[],
+): string {
+  const { service, layers, findings, coverage, sentence } = result
+  const [label, tone] = verdicts[status]
+  const verdict = (text: string): string => joinLines(field(style, label, [`Service ${text}`], tone))
+  if (style.isWide)
+    return `${verdict(sentence)}${printCoverage(coverage)}\n${layers.map((layer) => printLayer(layer, style)).join('')}`
+  const problems = groupByCause(
+    findings.filter(
+      ({ severity, code }) => severity !== 'info' || (status === 'unknown' && code.startsWith('ruleset.')),
+    ),
+  )
+  const blocks = problems.slice(0, maxProblems).map((problem) => joinLines(problemLines(problem, style)))
+  if (status !== 'failed')
+    blocks.unshift(
+      verdict(
+        status === 'ok' && problems.length > 0
+          ? `${service}: no errors, ${countOf(problems.length, 'warning')}`
+          : sentence,
+      ),
+    )
+  const more = problems.length > maxProblems ? `${countOf(problems.length - maxProblems, 'more problem')} and ` : ''
+  const footer = `${unchecked.length === 0 ? '' : `Not checked: ${unchecked.join(', ')}. `}Use -o wide for ${more}all checks.`
+  const [first, ...rest] = blocks
+  return [
+    first + printCoverage(coverage),
+    ...rest,
+    ...overview(layers, style).map(joinLines),
+    joinLines(wrap(style, footer)),
+  ].join('\n')
 }
 
-export function printExplanation(explanation: ExplainResult, printing: ExplanationPrinting): string {
-  const layers = explanation.layers.map((layer) => printLayer(layer, printing))
-  const paint = painter(printing)
-  const { findings } = explanation
-  const worst = findings.some(({ severity }) => severity === 'error')
-    ? 'error'
-    : !explanation.coverage.complete || findings.some(({ severity }) => severity === 'warning')
-      ? 'warning'
-      : 'ok'
-  return `${layers.join('')}\n${paint(worst, plainText(explanation.sentence))}\n`
+/** Where the Service routes, or what its name resolves to, and the clients that network policy blocks. */
+function overview(layers: readonly Layer[], style: ProblemStyle): readonly (readonly string[])[] {
+  const [name, rules, policy] = ['name', 'rules', 'policy'].map((wanted) =>
+    layers.find(({ layer }) => layer === wanted),
+  )
+  const omit = (row: readonly string[]): readonly string[] => row.toSpliced(2, 1)
+  const routing = rules?.table && { columns: omit(rules.table.columns), rows: rules.table.rows.map(omit) }
+  const blocked = (policy?.table?.rows ?? []).flatMap(([clients, port, allowed, by]) =>
+    allowed === 'no' ? `port ${port} from ${clients}, by ${by}` : [],
+  )
+  return [
+    routing === undefined
+      ? field(style, 'DNS    ', name?.facts.slice(0, 1) ?? [])
+      : truncate(tableLines(routing), maxRows, style).map((line) => `  ${line}`),
+    field(style, 'Denied ', truncate(blocked, 3, style)),
+  ].filter((lines) => lines.length > 0)
 }
 
-type Paint = (what: LayerStatus | Severity, text: string) => string
-
-function painter({ hasColor }: ExplanationPrinting): Paint {
-  return (what, text) => (hasColor ? `\u001b[${colours[what]}m${text}\u001b[0m` : text)
+function joinLines(lines: readonly string[]): string {
+  return `${lines.join('\n')}\n`
 }
 
-function printLayer(layer: Layer, printing: ExplanationPrinting): string {
-  const paint = painter(printing)
+function printLayer(layer: Layer, style: ProblemStyle): string {
   const lines = [
-    `${paint(layer.status, marks[layer.status])} ${titles[layer.layer]}`,
+    `${paint(style, tones[layer.status], marks[layer.status])} ${titles[layer.layer]}`,
     ...layer.facts.map((fact) => `    ${plainText(fact)}`),
-    ...(layer.table === undefined ? [] : tableLines(layer.table, printing.isWide)),
-    ...layer.findings.flatMap((finding) => findingLines(finding, paint)),
+    ...(layer.table === undefined ? [] : tableLines(layer.table).map((line) => `      ${line}`)),
+    ...layer.findings.flatMap((finding) => findingLines(finding, style)),
   ]
   return `${lines.join('\n')}\n`
 }
 
-/** Long tables are cut unless all is asked for. */
-const mostRows = 12
-
-function tableLines({ columns, rows }: LayerTable, isWide: boolean): readonly string[] {
-  const shown = isWide ? rows : rows.slice(0, mostRows)
-  const lines = printTable(columns, shown).trimEnd().split('\n')
-  const left = rows.length - shown.length
-  return [...lines, ...(left === 0 ? [] : [`… and ${left} more (-o wide shows all)`])].map((line) => `      ${line}`)
+function tableLines({ columns, rows }: LayerTable): readonly string[] {
+  return printTable(columns, rows).trimEnd().split('\n')
 }
 
 /** What it is, where it is, what shows it, what to do. */
-function findingLines(finding: ExplainFinding, paint: Paint): readonly string[] {
+function findingLines(finding: ExplainFinding, style: ProblemStyle): readonly string[] {
   const { severity, message, code, evidence, hint } = finding
   const place = placeOf(finding)
   const under = [
     ...(place === '' ? [] : [`at      ${place}`]),
-    ...evidence.map((text, at) => `${at === 0 ? 'proof   ' : '        '}${text}`),
-    ...(hint === undefined ? [] : [`remedy  ${hint}`]),
+    ...evidence.map((text, at) => `${at === 0 ? 'cause   ' : '        '}${text}`),
+    ...(hint === undefined ? [] : [`fix     ${hint}`]),
   ]
   return [
-    `    ${paint(severity, severity)}: ${plainText(message)} [${code}]`,
+    `    ${paint(style, tones[severity], severity)}: ${plainText(message)} [${code}]`,
     ...under.map((text) => `      ${plainText(text)}`),
   ]
 }

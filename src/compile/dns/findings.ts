@@ -90,6 +90,11 @@ export const findingCodes = {
     severity: 'warning',
     meaning: 'The pod asks the cluster’s DNS and others; which of them answers is a matter of order or of chance.',
   },
+  'dns.search-domain-unknown': {
+    severity: 'warning',
+    meaning:
+      'A name is tried under an external search domain. Portolan assumes NXDOMAIN, but a wildcard record would match.',
+  },
 } as const satisfies FindingTable
 
 export type DnsFindingCode = keyof typeof findingCodes

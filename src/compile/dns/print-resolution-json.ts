@@ -26,6 +26,7 @@ export function resolutionJson(resolution: ClusterResolution, hints: readonly st
     ...(lookup.type !== undefined && { type: lookup.type }),
     libc: lookup.libc,
     outcome,
+    ...(resolution.blocked !== undefined && { blocked: resolution.blocked }),
     ...(found !== undefined && { found }),
     attempts: attempts.map(attemptJson),
     queries,

@@ -1,5 +1,5 @@
 /** A lookup as text for people: every question in order with its result and why, the answers, the cost, and how to lower it. */
-import { countOf, listOf, printTable } from '#base/text'
+import { countOf, listOf, plainText, printTable } from '#base/text'
 import { describeHeard } from './hear-cluster'
 import { printRecord, printRecordData } from './record'
 import type { ClusterResolution } from './resolve-in-cluster'
@@ -15,10 +15,10 @@ export function printResolution(resolution: ClusterResolution, asker: Asker): st
     `${title}\n`,
     `${headline(resolution)}\n`,
     resolution.attempts.length === 0 ? '' : printAttempts(resolution.attempts),
-    section('perhaps', asker.hints),
+    section(resolution.blocked === undefined ? 'suggestions' : 'fix', asker.hints),
     section('answers', answers.map(printRecord)),
     section(
-      'cheaper',
+      'to send fewer queries',
       advice.map(({ sentence }) => sentence),
     ),
     section(`resolv.conf (${asker.policy})`, confLines(resolution)),
@@ -37,6 +37,7 @@ function section(title: string, lines: readonly string[]): string {
 }
 
 function headline(resolution: ClusterResolution): string {
+  if (resolution.blocked !== undefined) return `${labels.failed}  ${plainText(resolution.blocked)}`
   return `${labels[resolution.outcome]}  ${sentenceOf(resolution)}; ${costOf(resolution)}`
 }
 
@@ -109,7 +110,7 @@ function printAttempts(attempts: readonly Attempt[]): string {
     attempt.name,
     attempt.type,
     ...(isRepeated ? [`${attempt.sends}×`] : []),
-    describeHeard(attempt),
+    attempt.isAssumed === true ? 'unknown' : describeHeard(attempt),
     attempt.because,
   ])
   return printTable(header, rows).replaceAll(/^(?=.)/gm, '  ')

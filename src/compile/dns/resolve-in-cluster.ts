@@ -40,6 +40,8 @@ export type ClusterResolution = {
   readonly attempts: readonly Attempt[]
   readonly queries: number
   readonly answers: readonly DnsRecord[]
+  /** Why no query reaches a nameserver. */
+  readonly blocked?: string
   readonly found?: string
   readonly seconds: number
   readonly passes?: number

@@ -13,7 +13,7 @@ export const findingCodes = {
   },
   'endpointslices.no-slices-read': {
     severity: 'warning',
-    meaning: 'The slices of the input are asked for and it holds none, so its Services have no endpoints.',
+    meaning: '--slices input is set, but the input has no EndpointSlices.',
   },
   'endpointslices.node-missing': {
     severity: 'warning',
@@ -37,7 +37,7 @@ export const findingCodes = {
   },
   'endpointslices.topology-hints-disabled': {
     severity: 'warning',
-    meaning: 'Topology mode Auto is asked for but no hints can be given; traffic goes to all zones.',
+    meaning: 'Topology mode Auto cannot assign hints, so traffic goes to all zones.',
   },
   'endpointslices.unknown-traffic-distribution': {
     severity: 'warning',

@@ -187,7 +187,7 @@ function noteNoPods(service: Service, { findings }: Controller): void {
   const wanted = Object.entries(service.selector ?? {}).map(([key, value]) => `${key}=${value}`)
   findings.push(
     findingAt(service.meta, 'endpointslices.no-pods', {
-      message: `no pod of namespace ${service.meta.namespace} with an address has ${wanted.join(', ')}`,
+      message: `no pod in namespace ${service.meta.namespace} with an address has ${wanted.join(', ')}`,
       path: 'spec.selector',
     }),
   )

@@ -68,7 +68,9 @@ export function optionOf(rule: Rule, match: string, flag: string): Option | unde
   return undefined
 }
 
-/** The rule's comment, joined when it has several. */
+/** The first comment of the rule. Calico puts a hash there and the description after it. */
 export function commentOf(rule: Rule): string | undefined {
-  return optionOf(rule, 'comment', '--comment')?.values[0]
+  const first = optionOf(rule, 'comment', '--comment')?.values[0]
+  if (first?.startsWith('cali:') !== true) return first
+  return optionOf({ clauses: rule.clauses.toReversed() }, 'comment', '--comment')?.values[0]
 }

@@ -19,11 +19,11 @@ export const findingCodes = {
   },
   'services.headless-exposed': {
     severity: 'warning',
-    meaning: 'A headless Service has external addresses or node ports; kube-proxy makes no rules for any of them.',
+    meaning: 'A headless Service has external addresses or node ports; kube-proxy writes no rules for any of them.',
   },
   'services.no-cluster-ip': {
     severity: 'warning',
-    meaning: 'A Service has no cluster IP yet, so kube-proxy passes it over.',
+    meaning: 'A Service has no cluster IP yet, so kube-proxy ignores it.',
   },
   'services.address-without-family': {
     severity: 'warning',
@@ -35,20 +35,19 @@ export const findingCodes = {
   },
   'services.port-replaced': {
     severity: 'warning',
-    meaning: 'A later port of the Service has the same name and protocol; kube-proxy keeps that one alone.',
+    meaning: 'A later port of the Service has the same name and protocol; kube-proxy uses only that one.',
   },
   'services.slice-port-without-number': {
     severity: 'warning',
-    meaning: 'A slice port has no name or no number; kube-proxy passes it over.',
+    meaning: 'A slice port has no name or no number; kube-proxy ignores it.',
   },
   'services.endpoint-of-other-family': {
     severity: 'warning',
-    meaning: 'An endpoint address is not of the family that its slice states; kube-proxy passes it over.',
+    meaning: 'An endpoint address is not of the family that its slice states; kube-proxy ignores it.',
   },
   'services.hints-ignored': {
     severity: 'info',
-    meaning:
-      'Some ready endpoints have topology hints and others have none, or none is for this node: hints do not count.',
+    meaning: 'kube-proxy ignores topology hints because an endpoint lacks them or none is for this node.',
   },
   'services.no-health-check-port': {
     severity: 'warning',

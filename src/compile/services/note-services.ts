@@ -13,7 +13,7 @@ export function noteSkipped(service: Service, why: SkipReason, findings: Finding
   switch (why) {
     case 'other-proxy': {
       const proxy = service.meta.labels[proxyNameLabel] ?? ''
-      const message = `label ${proxyNameLabel}="${proxy}" leaves it to another proxy: kube-proxy makes no rules`
+      const message = `label ${proxyNameLabel}="${proxy}" leaves it to another proxy: kube-proxy writes no rules`
       findings.push(findingAt(service.meta, 'services.other-proxy', { message, path: 'metadata.labels' }))
       return
     }
@@ -27,7 +27,7 @@ export function noteSkipped(service: Service, why: SkipReason, findings: Finding
       noteHeadless(service, findings)
       return
     case 'no-cluster-ip': {
-      const message = 'it has no cluster IP, so kube-proxy passes it over'
+      const message = 'it has no cluster IP, so kube-proxy ignores it'
       findings.push(findingAt(service.meta, 'services.no-cluster-ip', { message, path: 'spec.clusterIP' }))
       return
     }
@@ -46,7 +46,7 @@ function noteHeadless(service: Service, findings: Finding[]): void {
     ...service.ports.flatMap(({ nodePort }) => (nodePort === 0 ? [] : [`node port ${nodePort}`])),
   ]
   if (exposed.length === 0) return
-  const message = `it is headless, so kube-proxy makes no rules at all, not even for ${listOf(exposed)}`
+  const message = `it is headless, so kube-proxy writes no rules at all, not even for ${listOf(exposed)}`
   findings.push(findingAt(service.meta, 'services.headless-exposed', { message }))
 }
 
@@ -85,7 +85,7 @@ export function keptPorts(service: Service, findings: Finding[]): readonly Servi
     const later = last.get(`${name}/${protocol}`)?.port
     const alike =
       name === '' ? `is unnamed, as is the later port ${later}` : `is named "${name}", as is the later port ${later}`
-    const message = `port ${port.port}/${protocol} ${alike}/${protocol}: kube-proxy keeps that one alone`
+    const message = `port ${port.port}/${protocol} ${alike}/${protocol}: kube-proxy uses only that one`
     const path = `spec.ports[${at}].name`
     const hint = 'give each port its own name'
     findings.push(findingAt(service.meta, 'services.port-replaced', { message, path, hint }))
@@ -120,7 +120,7 @@ export function* noteHiddenSlices(
     const service = services.get(`${slice.meta.namespace}/${slice.meta.labels[serviceNameLabel]}`)
     const isOfFamily = slice.addressType === (family === 'ipv4' ? 'IPv4' : 'IPv6')
     if (service === undefined || isHidden(service) || service.clusterIPs[0] === 'None' || !isOfFamily) continue
-    const message = `a label hides the slice from kube-proxy: its endpoints do not count for ${service.meta.name}`
+    const message = `a label hides the slice from kube-proxy: its endpoints are not used for ${service.meta.name}`
     findings.push(findingAt(slice.meta, 'services.hidden-slice', { message, path: 'metadata.labels' }))
   }
 }

@@ -41,7 +41,7 @@ describe('planServices', () => {
       {
         code: 'services.port-replaced',
         path: 'spec.ports[0].name',
-        message: 'port 80/TCP is named "a", as is the later port 82/TCP: kube-proxy keeps that one alone',
+        message: 'port 80/TCP is named "a", as is the later port 82/TCP: kube-proxy uses only that one',
       },
     ])
     const unnamed = plan([serviceOf('shop/web', { ports: [portOf(80), portOf(443)] })])

@@ -1,12 +1,17 @@
 /** Runs every check on every object, and lowers the findings that a healthy cluster also has to notes. */
+
 import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { listOf } from '#base/text'
 import { proxySettingsOf } from '#compile/node/node-iptables'
 import { adoptFinding } from '#explain/adopt-finding'
 import { checkRoute } from '#explain/check-routes'
 import { givenSlices, selectedPods } from '#explain/cluster-index'
 import type { ExplainFinding } from '#explain/explanation'
+import { explainFinding } from '#explain/findings'
 import { groupByCause, type Problem } from '#explain/group-by-cause'
+import { printEntry, proxyEntries } from '#explain/proxy-entries'
+import { canHide } from '#model/gap'
 import { keyOf, type Meta, refOf, selects } from '#model/meta'
 import type { Pod } from '#model/pod'
 import { trafficPolicyGapKind } from '#model/pod-attachment'
@@ -31,7 +36,7 @@ export function* findProblems(context: Context, namespace?: string): Steps<reado
   const lint = lintFindings(context)
   const general = [context, ...context.rules, proxySettingsOf(cluster)].flatMap(({ findings }) => findings)
   const routes = [...cluster.routes.values()].flatMap((route) => checkRoute(cluster, route))
-  const found: Found[] = [...general, ...lint, ...routes]
+  const found: Found[] = [...general, ...lint, ...routes, ...deletedServices(context)]
     .filter(({ object }) => isInScope(object?.namespace))
     .map((finding) => ({ problem: asProblem(finding) }))
   const hasUnseenClients = new Set(
@@ -47,6 +52,32 @@ export function* findProblems(context: Context, namespace?: string): Steps<reado
     }
   }
   return found
+}
+
+/** Only a complete list of Services proves that one was deleted. Such a list includes default/kubernetes. */
+function deletedServices({ cluster: { services, gaps }, rules }: Context): readonly Finding[] {
+  const spansNamespaces = [...services.values()].some(({ meta }) => meta.namespace !== 'default')
+  if (
+    !services.has('default/kubernetes') ||
+    !spansNamespaces ||
+    [...gaps.values()].some((gap) => canHide(gap, ['Service']))
+  )
+    return []
+  return rules.flatMap((dump) =>
+    [...proxyEntries(dump)]
+      .filter(([key]) => !services.has(key))
+      .map(([key, entries]) => {
+        const [namespace = '', name = ''] = key.split('/')
+        const staleNode = dump.node ?? `the node of ${listOf(dump.files)}`
+        return explainFinding('explain.stale-destination', {
+          about: { kind: 'Service', namespace, name },
+          message: `${staleNode} has rules for ${listOf(entries.map(printEntry), 4)}, but the Service is not in the input`,
+          evidence: [],
+          hint: 'if the Service was deleted, read the log of kube-proxy on that node, and restart it if it does not sync',
+          staleNode,
+        })
+      }),
+  )
 }
 
 export function asProblem(finding: Finding): Problem {

@@ -10,6 +10,7 @@ import { gapFinding } from '../coverage/coverage'
 import { hidesPods } from '../coverage/object-gaps'
 import { hidesPolicy } from '../coverage/policy-gaps'
 import type { PolicyEngine } from '../environment/detect-environment'
+import { isNodeLocalDns } from '../environment/engine-settings'
 import type { Report } from '../report'
 import { policiesOf, policyFindings } from './policies'
 
@@ -18,7 +19,10 @@ export function queryLint(context: Context): Report<readonly Finding[]> & { read
   const findings = policyFindings(context)
   const problems = [
     ...findings.filter(isAboutPolicies),
-    ...lintPolicies(policiesOf(context).base),
+    ...lintPolicies(
+      policiesOf(context).base,
+      environment.nodeLocalDns.value.filter((address) => isNodeLocalDns(context, address)),
+    ),
     ...lintTrafficPolicies(cluster),
   ]
   // An invalid policy is already among the problems, and TrafficPolicy has its own lint.

@@ -2,10 +2,12 @@
 
 import type { Finding } from '#base/finding'
 import { canonicalIp, explainBadIp } from '#base/ip'
+import { listOf } from '#base/text'
 import type { DnsServer } from '#compile/dns/build-dns-server'
 import { buildDnsServer } from '#compile/dns/build-dns-server'
 import { chooseClusterDomain, usualClusterDomain } from '#compile/dns/cluster-domain'
 import { explainBadName, reverseName } from '#compile/dns/domain-name'
+import { dnsFinding } from '#compile/dns/findings'
 import { resolutionJson } from '#compile/dns/print-resolution-json'
 import type { ClusterResolution, Outcome } from '#compile/dns/resolve-in-cluster'
 import { resolveInCluster } from '#compile/dns/resolve-in-cluster'
@@ -22,6 +24,7 @@ import { backendGaps, isBrokenConfig, lookUp } from '../coverage/object-gaps'
 import { slicesOf } from '../environment/endpoint-slices'
 import { badRequest } from '../query-error'
 import type { Report, Status } from '../report'
+import { dnsAccess } from './dns-access'
 import type { Asker, ResolverRequest } from './pod-resolver'
 import { formAsker, nodeResolvConfOf } from './pod-resolver'
 
@@ -65,7 +68,15 @@ export function queryDns(context: Context, request: DnsRequest): DnsReport {
     isService: (other) => isServiceName(other, cluster),
     ...(type !== undefined && { type }),
   })
-  const gaps = dnsGaps(context, resolved, clusterDomain)
+  const { blocked, fixes = [], ...access } = dnsAccess(context, request.pod, resolved)
+  if (blocked !== undefined) {
+    const { lookup, settings, asks } = resolved
+    const none = { attempts: [], answers: [], advice: [], unsure: [], queries: 0, seconds: 0 }
+    const resolution: ClusterResolution = { lookup, settings, asks, ...none, outcome: 'failed', blocked }
+    const result = { ...resolutionJson(resolution, fixes), coverage: coverageOf(context, []) }
+    return { result, status: 'failed', findings, resolution, asker, hints: fixes }
+  }
+  const gaps = [...dnsGaps(context, resolved, clusterDomain), ...(access.gaps ?? [])]
   const { hints, findings: typos } = gaps.length > 0 ? { hints: [], findings: [] } : suggestNames(resolved, cluster)
   const resolution: ClusterResolution = {
     ...resolved,
@@ -80,14 +91,28 @@ export function queryDns(context: Context, request: DnsRequest): DnsReport {
   const { evidence } = environment.nodeLocalDns
   const assumptions =
     evidence === undefined ? [] : [`NodeLocal DNSCache (${evidence}) gives the same responses as CoreDNS`]
+  if (access.assumption !== undefined) assumptions.push(access.assumption)
   return {
     result: { ...resolutionJson(resolution, hints), coverage: coverageOf(context, gaps, assumptions) },
     status: statuses[resolution.outcome],
-    findings: [...findings, ...noteResolver(resolved), ...typos],
+    findings: [...findings, ...noteResolver(resolved), ...typos, ...wildcardRisk(resolved)],
     resolution,
     asker,
     hints,
   }
+}
+
+function wildcardRisk({ attempts, lookup }: ClusterResolution): readonly Finding[] {
+  const domains = lookup.conf.searches.filter(
+    (domain) =>
+      !domain.endsWith(lookup.clusterDomain) &&
+      attempts.some(({ name, isAssumed }) => isAssumed === true && name === `${lookup.name}.${domain}.`),
+  )
+  if (domains.length === 0) return []
+  const message = `the response for ${lookup.name} under ${listOf(domains)} is unknown, and a wildcard record there would capture the name`
+  return [
+    dnsFinding('dns.search-domain-unknown', { message, hint: 'use the full name with a trailing dot, or lower ndots' }),
+  ]
 }
 
 export type PreparedDns = {

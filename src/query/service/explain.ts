@@ -100,8 +100,10 @@ export function diagnoseService(
   const [gap] = coverage.gaps
   const isBroken = findings.some(({ severity }) => severity === 'error')
   const key = explanation.service
+  const doubt =
+    gap?.message ?? (explanation.isUndecided ? 'the given rules or policies do not determine the result' : undefined)
   const sentence =
-    gap === undefined || isBroken ? writeSentence({ key }, layers) : `${key}: unknown, because ${gap.message}.`
+    doubt === undefined || isBroken ? writeSentence({ key }, layers) : `${key}: unknown, because ${doubt}.`
   const repeated = new Set(findings.map(({ code, message }) => `${code} ${message}`))
   return {
     result: { service: key, sentence, layers, findings, coverage },

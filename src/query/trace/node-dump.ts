@@ -87,8 +87,20 @@ function isNftJson(text: string): boolean {
   return /^\s*\{\s*"nftables"/.test(text.slice(0, 1000))
 }
 
+/** nft 1.0.6 omits the dynamic flag from JSON. A set that a rule updates has it. */
+function markDynamicSets(table: Table): Table {
+  const sets = new Map(table.sets)
+  for (const { rules } of table.chains.values()) {
+    for (const statement of rules.flatMap(({ statements }) => statements)) {
+      const set = statement.kind === 'set-update' ? sets.get(statement.set) : undefined
+      if (set?.flags.includes('dynamic') === false) sets.set(set.name, { ...set, flags: ['dynamic', ...set.flags] })
+    }
+  }
+  return { ...table, sets }
+}
+
 function addNft(draft: Draft, parsed: NftParse): void {
-  for (const [key, table] of parsed.ruleset.tables) draft.nftTables.set(key, table)
+  for (const [key, table] of parsed.ruleset.tables) draft.nftTables.set(key, markDynamicSets(table))
   draft.findings.push(...parsed.findings)
 }
 

@@ -7,7 +7,8 @@ import type { Gap } from '#model/gap'
 import { canHide } from '#model/gap'
 import type { Packet } from '#model/packet'
 import type { Trace } from '#model/trace'
-import { traceRuleset } from '#trace/trace-ruleset'
+import { nearestAllow } from '#trace/nearest-allow'
+import { type RulesetTraceInput, traceRuleset } from '#trace/trace-ruleset'
 import type { HiddenRule } from '#verify/survey-entry'
 import type { SurveyRow } from '#verify/survey-services'
 import { surveyRules } from '#verify/survey-services'
@@ -45,16 +46,23 @@ export function queryTrace(
   const packet = tracePacket(context, request)
   const { destination, destinationPort } = packet
   const rules = traceRules(context, request, [destination.family])
-  const { value, findings } = traceRuleset({
+  const input: RulesetTraceInput = {
     ...rules.input,
     packet,
     ...(request.nodeLocal === true && { isNodeLocal: true }),
     ...(request.localSource === true && { isLocalSource: true }),
+  }
+  const { value, findings } = traceRuleset({
+    ...input,
     ...(request.simulate !== undefined && { simulate: { count: request.simulate, seed: request.seed ?? 1 } }),
   })
+  const nearest = nearestAllow(input, value)
   const objectGaps = rules.dump === undefined ? destinationGaps(context, destination, destinationPort) : []
   const result = coverTrace(context, rules, {
-    trace: value,
+    trace:
+      nearest === undefined
+        ? value
+        : { ...value, verdict: { ...value.verdict, because: [...value.verdict.because, nearest] } },
     ground: groundOf(context, rules, destination.family),
     objectGaps,
   })

@@ -3,7 +3,7 @@ import type { Clause, Option, Rule } from '#compile/iptables/rule'
 
 export function describeRule(rule: Rule): string {
   const parts = rule.clauses.map(describeClause).filter((part) => part !== '')
-  return parts.length === 0 ? 'it takes every packet' : `it asks for ${parts.join(', ')}`
+  return parts.length === 0 ? 'matches all' : `matches ${parts.join(', ')}`
 }
 
 function describeClause(clause: Clause): string {
@@ -45,6 +45,8 @@ const words: Readonly<Record<string, string>> = {
   '--ctstate': 'connection state',
   '--state': 'connection state',
   '--mark': 'mark',
+  '--limit': 'limit',
+  '--limit-burst': 'burst',
   '--src-type': 'source of type',
   '--dst-type': 'destination of type',
   '--probability': 'a chance of',

@@ -1,6 +1,6 @@
 /** What one statement does with the packets that came to it. */
 
-import type { Expression, Verdict } from '#compile/nftables/expression'
+import type { Element, Expression, Verdict } from '#compile/nftables/expression'
 import type { Statement } from '#compile/nftables/statement'
 import { unreadTarget } from '#compile/nftables/statement'
 import { type Path, untrack, withHop } from '../path'
@@ -121,10 +121,24 @@ function applyVerdictMap(
   if (elements === undefined || elements === 'missing') return byAbsentMap(statement, part, place)
   const { hits, misses, isAbsent } = lookup(part, statement.key, { elements, viewOf: nftView(place) })
   const led = hits.flatMap(({ part: own, element }) =>
-    isVerdict(element.data) ? [{ verdict: element.data, part: own }] : [],
+    isVerdict(element.data)
+      ? [{ verdict: element.data, part: { ...own, path: noteElement(own.path, statement.data, element) } }]
+      : [],
   )
   const leaves = isAbsent ? [part] : misses
   return { ...nothing, led, leaves }
+}
+
+/** The rule of a verdict map is the same for every packet. Only the element shows why one is dropped. */
+function noteElement(path: Path, map: Expression, { key, data, comment }: Element): Path {
+  const isRefusal = data?.kind === 'drop' || (data?.kind === 'goto' && data.target === 'reject-chain')
+  if (!isRefusal || map.kind !== 'reference') return path
+  const parts = (key.kind === 'concat' ? key.parts : [key]).map((part) =>
+    part.kind === 'value' ? part.value : `(${part.kind})`,
+  )
+  const element = `element ${parts.join(' . ')} of @${map.set}`
+  const meaning = map.set.startsWith('no-endpoint-') ? ` has no ${data.kind === 'drop' ? 'local ' : ''}endpoints` : ''
+  return { ...path, refusedBy: comment === undefined ? element : `${comment}${meaning} (${element})` }
 }
 
 /** Where a map that is not told leads is not known; what none of its elements takes goes on. */

@@ -71,14 +71,18 @@ function dynamicQuestion(match: Match, part: Part, at: At): Matched | undefined 
   const name = match.right.set
   const isDynamic = at.sets.get(name)?.flags.includes('dynamic') ?? false
   if (!isDynamic) return undefined
+  const timeout = at.sets.get(name)?.timeoutMilliseconds
+  const affinity = name.startsWith('affinity-') && timeout !== undefined && { affinity: { seconds: timeout / 1000 } }
   const parted = split(part, [
-    (path) =>
-      askPacket(at.viewOf(path), {
+    (path) => {
+      const test = askPacket(at.viewOf(path), {
         key: `set:${name}`,
         what: `the client is in set ${name}`,
         not: `the client is not in set ${name}`,
         subject: 'packet',
-      }),
+      })
+      return test.kind === 'ask' ? { ...test, question: { ...test.question, ...affinity } } : test
+    },
   ])
   const goesOn = parted.holds === undefined ? [] : [parted.holds]
   return match.operator === '!=' ? { goesOn: parted.fails, leaves: goesOn } : { goesOn, leaves: parted.fails }

@@ -72,7 +72,7 @@ function stopReason(leaf: Leaf, share: number): Reason {
   if (place?.kind === 'note') return { code: 'trace.dropped-by-routing', sentence: `${part}${place.because}` }
   if (place?.rule === undefined)
     return { code: 'trace.dropped-by-policy', sentence: `${part}the policy of ${where} is DROP` }
-  const comment = commentOf(place.rule)
+  const comment = leaf.outcome.path.refusedBy ?? commentOf(place.rule)
   const did = leaf.outcome.kind === 'rejected' ? 'rejected' : 'dropped'
   const says = comment === undefined ? '' : `: ${comment}`
   return withRule(`trace.${did}-by-rule`, `${part}${did} in ${where}${says}`, place.rule, place.table)
@@ -103,9 +103,17 @@ function allowedReasons(leaves: readonly Leaf[], targets: readonly Target[], not
   const isLocal = leaves.some((leaf) => leaf.outcome.delivered === 'local')
   const first: Reason = isLocal
     ? { code: 'trace.delivered', sentence: 'delivered to this node: a process must listen there' }
-    : { code: 'trace.routed', sentence: 'no rule translates or stops it; it leaves by routing' }
+    : { code: 'trace.routed', sentence: routedSentence(leaves) }
   const sentence = notes.untouched()
   return sentence === undefined ? [first] : [first, { code: 'trace.no-service-rule', sentence }]
+}
+
+function routedSentence(leaves: readonly Leaf[]): string {
+  const sources = leaves.flatMap(({ outcome: { path } }) =>
+    path.sourceNat === undefined ? [] : (path.sourceNat.to ?? 'an address of the node'),
+  )
+  if (sources.length === 0) return 'no rule translates or stops it; it leaves by routing'
+  return `no rule stops it; it ${sources.length < leaves.length ? 'can leave' : 'leaves'} as ${[...new Set(sources)].join(' or ')} (SNAT)`
 }
 
 function untranslatedShare(leaves: readonly Leaf[]): number {

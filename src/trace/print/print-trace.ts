@@ -1,5 +1,5 @@
 /** A trace as text for a terminal: verdict, targets, source translation, other answers, hops. */
-import { countOf, printTable } from '#base/text'
+import { countOf, plainText, printTable } from '#base/text'
 import type { Branch, Hop, Masquerade, Reason, Target, Trace } from '#model/trace'
 
 export type TracePrinting = {
@@ -19,7 +19,10 @@ export function printTrace(trace: Trace, printing: TracePrinting): string {
     (trace.branches ?? []).length === 0 ? '' : printBranches(trace.branches ?? []),
     printHops(trace.hops, printing.isWide),
   ]
-  return parts.filter((part) => part !== '').join('\n')
+  return parts
+    .filter((part) => part !== '')
+    .join('\n')
+    .replaceAll(/[^\n]+/g, plainText)
 }
 
 function printVerdict(trace: Trace): string {
@@ -32,7 +35,7 @@ function printVerdict(trace: Trace): string {
 }
 
 function printReason(reason: Reason): string {
-  return reason.line === undefined ? reason.sentence : `${reason.sentence} (line ${reason.line})`
+  return plainText(reason.line === undefined ? reason.sentence : `${reason.sentence} (line ${reason.line})`)
 }
 
 export function printShare(share: number): string {

@@ -5,15 +5,15 @@ import type { PolicySource } from '#compile/policy/policy-rule'
 export const lintFindings = {
   'policy.other-semantics': {
     severity: 'warning',
-    meaning: 'Policies of Cilium are in the input and Kubernetes’ semantics are asked for, which know nothing of them.',
+    meaning: 'The input has Cilium policies, which Kubernetes semantics ignore.',
   },
   'policy.no-workloads': {
     severity: 'warning',
-    meaning: 'Of two inputs to compare one holds no workload, so that all connections of the other differ.',
+    meaning: 'One of two compared inputs has no workloads, so every connection differs.',
   },
   'policy.selects-nothing': {
     severity: 'warning',
-    meaning: 'The subject of a policy matches no pod (and no node) of the input, so that the policy does nothing.',
+    meaning: 'A policy selects no pod or node. A note if its pods use the host network or may be created later.',
   },
   'policy.peer-matches-nothing': {
     severity: 'warning',
@@ -21,7 +21,7 @@ export const lintFindings = {
   },
   'policy.undecided-peer': {
     severity: 'info',
-    meaning: 'Whom a peer of a rule matches the input cannot tell; answers that depend on it are unknown.',
+    meaning: 'A peer cannot be resolved from the input, so results that depend on it are unknown.',
   },
   'policy.namespace-unlabelled': {
     severity: 'warning',
@@ -29,8 +29,7 @@ export const lintFindings = {
   },
   'policy.isolates-by-accident': {
     severity: 'warning',
-    meaning:
-      'A policy with rules for one direction closes the other one whole, because policyTypes names it, or is missing.',
+    meaning: 'A policy with rules for one direction also denies the other direction through policyTypes.',
   },
   'policy.rules-without-type': {
     severity: 'warning',
@@ -38,24 +37,23 @@ export const lintFindings = {
   },
   'policy.no-policy-types': {
     severity: 'info',
-    meaning: 'A NetworkPolicy does not say its policyTypes; the API server fills them in by the rules there are.',
+    meaning: 'A NetworkPolicy omits policyTypes, so the API server derives them from its rules.',
   },
   'policy.no-namespace': {
     severity: 'info',
-    meaning: 'A policy does not say its namespace, so that it lands wherever kubectl points; it is read as in default.',
+    meaning: 'A policy omits its namespace. Portolan assumes default.',
   },
   'policy.no-protocol': {
     severity: 'info',
-    meaning: 'A port of a rule does not say its protocol, which makes it TCP.',
+    meaning: 'A port omits its protocol, so it matches only TCP.',
   },
   'policy.no-such-port': {
     severity: 'warning',
-    meaning:
-      'A rule names a port that no container of the pods it is about has; for a number that is a hint, for a name it means no connection.',
+    meaning: 'No selected container declares a port of the rule. An undeclared named port matches nothing.',
   },
   'policy.dns-blocked': {
     severity: 'warning',
-    meaning: 'Pods that may send somewhere cannot ask the cluster’s DNS over UDP or TCP.',
+    meaning: 'Pods with egress rules cannot reach cluster DNS over UDP or TCP.',
   },
   'policy.redundant-rule': {
     severity: 'info',
@@ -63,12 +61,11 @@ export const lintFindings = {
   },
   'policy.shadowed-rule': {
     severity: 'warning',
-    meaning: 'What goes before it decides all that a rule matches, in another way; the rule never has any effect.',
+    meaning: 'An earlier rule with a different action matches all of the traffic, so this rule has no effect.',
   },
   'policy.overlapping-ranges': {
     severity: 'warning',
-    meaning:
-      'Of two ranges of addresses in one rule one holds the other, or lets in what the other makes an exception of.',
+    meaning: 'One CIDR in a rule contains another, or allows what the other excepts.',
   },
   'policy.empty-rule': {
     severity: 'warning',
@@ -81,7 +78,7 @@ export const lintFindings = {
   },
   'policy.all-blocked': {
     severity: 'info',
-    meaning: 'Policies close a direction of pods whole: no rule allows anything.',
+    meaning: 'Policies deny all traffic of some pods in one direction.',
   },
   'policy.all-allowed': {
     severity: 'info',

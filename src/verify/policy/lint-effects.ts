@@ -28,7 +28,7 @@ export function lintEffects(context: LintContext): readonly Finding[] {
       const who = `${countOf(names.length, 'pod')} (${listOf(names.sort(), 3)})`
       const message =
         code === 'policy.all-blocked'
-          ? `all ${direction} of ${who} is closed: no rule allows any`
+          ? `all ${direction} of ${who} is denied: no rule allows any`
           : `all ${direction} of ${who} is open: a rule allows everything`
       return lintFinding(code, policy.source, { message, path: policy.subject.path })
     })
@@ -72,8 +72,8 @@ function lintElement({ meta }: CiliumPolicy, section: string, element: CiliumEle
   if (given.length === 0) {
     const direction = section.startsWith('ingress') ? 'ingress' : 'egress'
     const message = section.endsWith('Deny')
-      ? 'the rule has no members: in Cilium it denies nothing'
-      : `the rule has no members: in Cilium it allows nothing, and closes ${direction} but for other rules`
+      ? 'the rule is empty: in Cilium it denies nothing'
+      : `the rule is empty: in Cilium it allows nothing, and closes ${direction} but for other rules`
     const everybody = section.startsWith('ingress') ? 'fromEntities: [all]' : 'toEntities: [all]'
     const hint = `write ${everybody} to mean everybody, or leave the rule out`
     return [lintFinding('policy.empty-rule', source, { message, path, hint })]
@@ -81,7 +81,7 @@ function lintElement({ meta }: CiliumPolicy, section: string, element: CiliumEle
   const empty = given.filter(([name, value]) => name in peerFields && Array.isArray(value) && value.length === 0)
   return empty.map(([name]) =>
     lintFinding('policy.empty-peers', source, {
-      message: `${section.startsWith('ingress') ? 'from' : 'to'}${peerFields[name]} is an empty list, and so matches nobody`,
+      message: `${section.startsWith('ingress') ? 'from' : 'to'}${peerFields[name]} is an empty list, and so matches nothing`,
       path,
       hint: 'leave it out to match everybody, or fill it in',
     }),

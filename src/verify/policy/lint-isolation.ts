@@ -21,7 +21,7 @@ export function lintIsolation({ networkPolicies, ciliumPolicies }: Cluster): rea
     ]),
     ...unplaced.map(({ meta }) =>
       lintFinding('policy.no-namespace', sourceOf({ meta }), {
-        message: 'the policy has no namespace; it is read as one of namespace default',
+        message: 'the policy has no namespace; namespace default is assumed',
         path: 'metadata.namespace',
         hint: 'add metadata.namespace',
       }),
@@ -41,7 +41,7 @@ function lintTypes(policy: NetworkPolicy): readonly Finding[] {
     lintFinding('policy.no-policy-types', sourceOf(policy), {
       message,
       path: 'spec.policyTypes',
-      hint: `write policyTypes: [${types}] if that is meant`,
+      hint: `write policyTypes: [${types}] to make that explicit`,
     }),
   ]
 }
@@ -63,12 +63,12 @@ function lintDirection(policy: NetworkPolicy, direction: Direction): readonly Fi
   }
   // A policy without any rule is one that is meant to close what it closes.
   if (!isNamed || hasRules || policy[other].length === 0) return []
-  const cause = hasPolicyTypes ? `policyTypes names ${type}` : `policyTypes is missing, which stands for ${type} too`
+  const cause = hasPolicyTypes ? `policyTypes names ${type}` : `policyTypes is missing, which implies ${type}`
   return [
     lintFinding('policy.isolates-by-accident', sourceOf(policy), {
-      message: `${cause}, and there is no ${direction} rule: the selected pods are closed for ${direction}, ${nothing}`,
+      message: `${cause}, and there is no ${direction} rule: the selected pods default to deny for ${direction}, so ${nothing}`,
       path: hasPolicyTypes ? 'spec.policyTypes' : 'spec',
-      hint: `write policyTypes: [${directionWords[other].type}] if ${direction} is to stay open`,
+      hint: `write policyTypes: [${directionWords[other].type}] if ${direction} should stay open`,
     }),
   ]
 }
@@ -78,9 +78,9 @@ function lintProtocols(policy: NetworkPolicy): readonly Finding[] {
   const bare = rules.flatMap(({ ports }) => ports.filter(({ assumesProtocol }) => assumesProtocol === true))
   return bare.map((port) =>
     lintFinding('policy.no-protocol', sourceOf(policy), {
-      message: `the port ${describePort(port)} has no protocol, and so is one of TCP alone`,
+      message: `the port ${describePort(port)} has no protocol, so it matches only TCP`,
       path: port.path,
-      hint: 'write protocol: TCP if that is meant',
+      hint: 'write protocol: TCP to make that explicit',
     }),
   )
 }

@@ -12,14 +12,14 @@ import { lintSelectors } from './lint-selectors'
 import { lintShadows } from './lint-shadows'
 
 /** Sorted by object, then by the place in it. */
-export function lintPolicies(world: PolicyWorld): readonly Finding[] {
+export function lintPolicies(world: PolicyWorld, nodeLocalDns: readonly string[] = []): readonly Finding[] {
   const context = lintContext(world)
   const { cluster } = world
   const findings = [
     ...lintSelectors(context),
     ...lintIsolation(cluster),
     ...lintPorts(context),
-    ...lintDns(context),
+    ...lintDns(context, nodeLocalDns),
     ...lintShadows(context),
     ...lintRanges(cluster),
     ...lintEffects(context),

@@ -43,10 +43,10 @@ function lintPort({ source }: CompiledPolicy, port: PortMatch, pods: readonly Po
   const known = own.length === 0 ? 'they declare no ports' : `they have ${listOf(own, 5)}`
   const shown = isNumber ? printPortRange(port.range) : `"${port.name}"`
   const protocol = port.protocol ?? 'any protocol'
-  const outcome = isNumber ? '' : ', so that it leads nowhere'
+  const outcome = isNumber ? '' : ', so the port matches nothing'
   const message = `no container of the pods has port ${shown} over ${protocol}${outcome}: ${known}`
   const hint = isNumber
-    ? 'after a Service has translated, the port is that of the container'
+    ? 'use the container port (targetPort), not the Service port'
     : 'write a name that the containers declare'
   return [lintFinding('policy.no-such-port', source, { message, path: port.path, hint })]
 }

@@ -63,7 +63,7 @@ function lintRule(meta: Meta, ranges: readonly Range[]): readonly Finding[] {
       (other, place) => place !== at && holds(other, inner) && (place < at || !holds(inner, other)),
     )
     if (outer !== undefined) {
-      const message = `${printPrefix(inner.cidr)} lies in ${printPrefix(outer.cidr)} of the same rule, and adds nothing`
+      const message = `${printPrefix(inner.cidr)} is contained in ${printPrefix(outer.cidr)} of the same rule, and adds nothing`
       return [
         lintFinding('policy.overlapping-ranges', source, { message, path: inner.path, hint: 'delete one of them' }),
       ]
@@ -73,7 +73,7 @@ function lintRule(meta: Meta, ranges: readonly Range[]): readonly Finding[] {
       return other === undefined ? [] : [{ hole, other }]
     })
     return spoilt.map(({ hole, other }) => {
-      const message = `the exception ${printPrefix(hole)} has no effect where ${printPrefix(other.cidr)} of the same rule lets it in again`
+      const message = `the exception ${printPrefix(hole)} has no effect where ${printPrefix(other.cidr)} of the same rule allows it`
       return lintFinding('policy.overlapping-ranges', source, {
         message,
         path: inner.path,

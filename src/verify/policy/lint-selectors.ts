@@ -47,7 +47,7 @@ function lintSubject(
   const expected = expectedMiss(world.cluster, policy, subject, 'policy.selects-nothing')
   if (expected !== undefined) return [expected]
   const message = `${describeSubject(subject)}, so the policy does nothing`
-  const hint = 'correct the selector, or add the pods that it is about to the input'
+  const hint = 'correct the selector, or add the intended pods to the input'
   return [lintFinding('policy.selects-nothing', source, { message, path: subject.path, hint })]
 }
 
@@ -93,7 +93,7 @@ function expectedMiss(
 }
 
 function describeSubject(subject: SubjectMatch): string {
-  if (subject.kind === 'own') return `nothing in the input is among ${subject.text}`
+  if (subject.kind === 'own') return `nothing in the input matches ${subject.text}`
   if (subject.kind === 'nodes') return `no node has ${printSelector(subject.selector)}`
   return `no pod in ${describeNamespaces(subject.namespaces)} ${describePods(subject.pods)}`
 }
@@ -113,7 +113,7 @@ function describePods(pods: LabelSelector): string {
 function lintPeers(context: LintContext, policy: CompiledPolicy, peers: readonly PeerMatch[]): readonly Finding[] {
   const unknown = peers.flatMap((peer) => {
     if (peer.kind !== 'unknown') return []
-    const message = `whom the peer matches is unknown: ${peer.why}`
+    const message = `the peer cannot be resolved: ${peer.why}`
     const hint = peer.isMissingObject === true ? { hint: 'add it to the input' } : {}
     return [lintFinding('policy.undecided-peer', policy.source, { message, path: peer.path, ...hint })]
   })
@@ -140,7 +140,7 @@ function lintPeer({ world }: LintContext, policy: CompiledPolicy, peer: PeerMatc
   const expected = expectedMiss(world.cluster, policy, peer, 'policy.peer-matches-nothing')
   if (expected !== undefined) return [expected]
   const message = `${describePeer(peer)}, so the peer matches nothing`
-  const hint = 'correct the selector, or add what it is about to the input'
+  const hint = 'correct the selector, or add the intended peers to the input'
   return [lintFinding('policy.peer-matches-nothing', policy.source, { message, path: peer.path, hint })]
 }
 
@@ -148,7 +148,7 @@ function describePeer(peer: PeerMatch): string {
   if (peer.kind === 'pods') return `no pod in ${describeNamespaces(peer.namespaces)} ${describePods(peer.pods)}`
   if (peer.kind === 'nodes') return `no node has ${printSelector(peer.selector)}`
   return peer.kind === 'own'
-    ? `nothing in the input is among ${peer.title ?? peer.text}`
+    ? `nothing in the input matches ${peer.title ?? peer.text}`
     : 'nothing in the input is selected'
 }
 
@@ -173,9 +173,9 @@ function lintNamespaces(
 /** `name: web` is asked for time and again where only `kubernetes.io/metadata.name: web` is there by itself. */
 function hintOf({ matchLabels }: LabelSelector, names: readonly string[]): string {
   const [pair] = Object.entries(matchLabels)
-  if (pair === undefined) return 'label the namespace that is meant'
+  if (pair === undefined) return 'label the intended namespace'
   const [key, value] = pair
   return names.includes(value)
     ? `write kubernetes.io/metadata.name: ${value}, which every namespace has, or run kubectl label namespace ${value} ${key}=${value}`
-    : `label the namespace that is meant: kubectl label namespace NAME ${key}=${value}`
+    : `label the intended namespace: kubectl label namespace NAME ${key}=${value}`
 }

@@ -22,7 +22,7 @@ export function lintShadows(context: LintContext): readonly Finding[] {
         ? because.rule.path
         : `${printRef(because.policy.source.object)} ${because.rule.path}`
     const message = isIsolated
-      ? `${where} isolates the pods, so that no connection comes as far as this rule`
+      ? `${where} isolates the pods, so no connection reaches this rule`
       : isShadowed
         ? `${where} decides all that this rule matches, and ${pastOf(because.rule)} it`
         : `${where} ${pastOf(because.rule)} all that this rule does`

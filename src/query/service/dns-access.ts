@@ -1,0 +1,61 @@
+/** Whether network policy lets a pod reach its nameservers. */
+import { listOf } from '#base/text'
+import type { ClusterResolution } from '#compile/dns/resolve-in-cluster'
+import type { Gap } from '#model/gap'
+import type { Context } from '../context'
+import { hidesPolicy } from '../coverage/policy-gaps'
+import { isNodeLocalDns } from '../environment/engine-settings'
+import { type EvaluateReport, queryEvaluate } from '../policy/evaluate'
+import { policiesOf } from '../policy/policies'
+import { QueryError } from '../query-error'
+
+export type DnsAccess = {
+  readonly blocked?: string
+  readonly fixes?: readonly string[]
+  readonly gaps?: readonly Gap[]
+  readonly assumption?: string
+}
+
+export function dnsAccess(
+  context: Context,
+  pod: string | undefined,
+  { lookup, attempts }: ClusterResolution,
+): DnsAccess {
+  const hasPolicies =
+    policiesOf(context).base.policies.length > 0 || context.gaps.some((gap) => hidesPolicy(context, gap))
+  if (!hasPolicies || attempts.length === 0) return {}
+  const assume = (reason: string): DnsAccess => ({ assumption: `network policy allows the queries (${reason})` })
+  if (pod === undefined) return assume('add --pod to check')
+  const { nameservers, options } = lookup.conf
+  const protocol = lookup.libc === 'glibc' && options.includes('use-vc') ? 'tcp' : 'udp'
+  const reports = nameservers.flatMap((to): readonly EvaluateReport[] => {
+    const isKnown =
+      isNodeLocalDns(context, to) ||
+      [...context.cluster.services.values()].some(({ clusterIPs }) => clusterIPs.includes(to))
+    if (!isKnown && lookup.clusterDns.includes(to)) return []
+    try {
+      return [queryEvaluate(context, { source: pod, to, port: 53, protocol })]
+    } catch (error) {
+      if (error instanceof QueryError) return []
+      throw error
+    }
+  })
+  if (reports.some(({ result }) => result.allowed === true)) return {}
+  if (reports.length === 0 || reports.length < nameservers.length)
+    return assume('the input lacks the DNS Service or its pods')
+  const answers = reports.flatMap((report) => report.answers.map(({ answer }) => answer))
+  const denial = answers
+    .flatMap(({ egress, ingress }) => [egress, ingress])
+    .find(({ decision }) => decision === 'denied')
+  if (denial !== undefined && answers.every(({ allowed }) => allowed === false)) {
+    const cache = nameservers.some((address) => isNodeLocalDns(context, address)) ? 'NodeLocal DNSCache at ' : ''
+    return {
+      blocked: `queries to ${cache}${listOf(nameservers)} time out: ${denial.because[0].sentence}`,
+      fixes: denial.changes,
+    }
+  }
+  if (denial !== undefined)
+    return { assumption: `the query goes to a reachable DNS pod; policy blocks others: ${denial.because[0].sentence}` }
+  const gaps = reports.flatMap(({ result }) => result.coverage.gaps).filter(({ reason }) => reason !== 'unreadable')
+  return gaps.length > 0 ? { gaps } : assume('the policies could not be evaluated')
+}
