@@ -1,10 +1,19 @@
 /** The lock of a data directory: one process opens it, and a second one is told which. */
+
 import { linkSync, readFileSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
+import { join } from 'node:path'
 import { Failure } from '#base/failure'
+import { takeKernelLock } from './kernel-lock'
 
 /** Who holds the lock: the start of the process tells it from a later one of the same number, as after a restart in a container. */
-type Owner = { readonly pid: number; readonly started: string; readonly host: string }
+type Owner = {
+  readonly pid: number
+  readonly started: string
+  readonly host: string
+  /** Set if the owner also holds the kernel lock. */
+  readonly bootId?: string | undefined
+}
 
 export type DirectoryLock = { readonly release: () => void }
 
@@ -12,23 +21,43 @@ export type DirectoryLock = { readonly release: () => void }
 const touchMillis = 10_000
 const silentMillis = 60_000
 
-/** The lock lies beside the directory, so that moving the directory aside does not move it. */
+/** The lock is inside the directory, so every path and mount that leads there finds the same lock. */
 export function lockDirectory(directory: string): DirectoryLock {
-  const path = `${directory}.lock`
-  const mine: Owner = { pid: process.pid, started: startOf(process.pid) ?? '', host: hostname() }
+  // Earlier releases keep their lock next to the directory.
+  const oldPath = `${directory}.lock`
+  const oldOwner = readOwner(oldPath)
+  if (oldOwner !== undefined && isLiving(oldOwner, oldPath)) throw locked(directory, oldPath, oldOwner)
+  const path = join(directory, 'portolan.lock')
+  const attempt = takeKernelLock(directory)
+  if (attempt.kind === 'busy') throw locked(directory, undefined, readOwner(path))
+  const kernel = attempt.kind === 'held' ? attempt : undefined
+  const mine: Owner = {
+    pid: process.pid,
+    started: startOf(process.pid) ?? '',
+    host: hostname(),
+    bootId: kernel?.bootId,
+  }
   const draft = `${path}.${process.pid}`
   try {
-    writeFileSync(draft, `${JSON.stringify(mine)}\n`)
+    // An owner on this kernel would still hold the kernel lock, whichever container it runs in.
+    if (kernel !== undefined && readOwner(path)?.bootId === kernel.bootId) rmSync(path)
+    writeFileSync(draft, `${JSON.stringify(mine)}\n`, { flush: true })
     take(path, draft, directory)
+  } catch (error) {
+    kernel?.release()
+    throw error
   } finally {
     rmSync(draft, { force: true })
   }
-  const timer = setInterval(() => touch(path), touchMillis)
-  timer.unref()
+  const timer = setInterval(() => touch(path), touchMillis).unref()
+  let isHeld = true
   return {
     release: () => {
+      if (!isHeld) return
+      isHeld = false
       clearInterval(timer)
       if (isSame(readOwner(path), mine)) rmSync(path, { force: true })
+      kernel?.release()
     },
   }
 }
@@ -67,7 +96,7 @@ function readOwner(path: string): Owner | undefined {
   try {
     const owner: Partial<Owner> = JSON.parse(readFileSync(path, 'utf8'))
     if (typeof owner.pid !== 'number') return undefined
-    return { pid: owner.pid, started: owner.started ?? '', host: owner.host ?? '' }
+    return { pid: owner.pid, started: owner.started ?? '', host: owner.host ?? '', bootId: owner.bootId }
   } catch {
     return undefined
   }
@@ -116,11 +145,11 @@ function isSame(left: Owner | undefined, right: Owner): boolean {
   return left?.pid === right.pid && left.started === right.started && left.host === right.host
 }
 
-function locked(directory: string, path: string, owner: Owner | undefined): Failure {
-  const holder = owner === undefined ? 'a process that its lock does not name' : `process ${owner.pid} on ${owner.host}`
+function locked(directory: string, path: string | undefined, owner: Owner | undefined): Failure {
+  const holder = owner === undefined ? 'another process' : `process ${owner.pid} on ${owner.host}`
   return new Failure(
     'data-directory-locked',
-    `the data directory ${directory} is in use by ${holder}; stop it, or give this one a directory of its own. ` +
-      `If nothing runs there, remove ${path}.`,
+    `the data directory ${directory} is in use by ${holder}; stop that process or use another directory` +
+      (path === undefined ? '' : `. If it is not running, remove ${path}`),
   )
 }

@@ -1,110 +1,124 @@
-/** Opens the data directory of the embedded database, under its lock; one that does not open is moved aside, not tried for ever. */
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statfsSync, statSync } from 'node:fs'
-import { dirname, resolve } from 'node:path'
+/** Opens the data directory of the embedded database under its lock. Existing data is replaced only on request. */
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { Failure } from '#base/failure'
 import { type DirectoryLock, lockDirectory } from './directory-lock'
 import { openEmbedded } from './embedded-engine'
 import type { Engine } from './engine'
+import { syncDirectory, syncTree } from './sync-files'
 
 export type OpenedDirectory = { readonly engine: Engine; readonly notices: readonly string[] }
 
-export async function openDirectory(given: string): Promise<OpenedDirectory> {
-  const directory = resolve(given)
-  refuseForeign(directory)
-  const lock = prepare(directory)
-  try {
-    const { engine, notices } = await openOrMoveAside(directory)
-    return { engine: { ...engine, close: () => engine.close().finally(lock.release) }, notices }
-  } catch (error) {
-    lock.release()
-    throw error
-  }
-}
-
-const durability =
-  'the embedded database survives a killed process, not a power cut or a crashed machine: what the system had not yet written is lost, ' +
-  'and the directory may then not open. Use --database postgres://… where that matters.'
-
-function prepare(directory: string): DirectoryLock {
-  try {
-    mkdirSync(dirname(directory), { recursive: true })
-    return lockDirectory(directory)
-  } catch (error) {
-    if (error instanceof Failure) throw error
-    const reason = error instanceof Error ? error.message : String(error)
-    throw new Failure('database-refused', `the data directory ${directory} cannot be written: ${reason}`, error)
-  }
-}
-
-/** What PGlite makes there; a kill while it begins may leave some of it. */
-const ownNames = /^(PG_VERSION|base|global|pg_\w+(\.conf)?|postgresql(\.auto)?\.conf|postmaster\.pid|lost\+found)$/
-/** The major version of PostgreSQL that PGlite 0.5 is. */
+const databaseNames = /^(PG_VERSION|base|global|pg_\w+(\.conf)?|postgresql(\.auto)?\.conf|postmaster\.pid)$/
+const otherNames = /^(lost\+found|portolan\.(lock.*|initializing)|unreadable-.+)$/
+/** The PostgreSQL major version of PGlite 0.5. */
 const ownVersion = '18'
+/** A WAL segment is 16 MB. */
+const minFreeBytes = 20_000_000
+/** PostgreSQL needs these even when they are empty, and some backup tools copy only files. */
+const emptyDirectories =
+  `pg_commit_ts pg_dynshmem pg_logical/mappings pg_logical/snapshots pg_notify pg_replslot pg_serial
+  pg_snapshots pg_stat pg_stat_tmp pg_subtrans pg_tblspc pg_twophase pg_wal/archive_status pg_wal/summaries`.split(
+    /\s+/,
+  )
 
-/**
- * A directory full of something else is a mistake in the command line, and none of our business to write to or to move: a
- * folder of manifests with its `base`, the data of a PostgreSQL server, or of another version of the embedded one.
- */
-function refuseForeign(directory: string): void {
-  if (!existsSync(directory)) return
-  if (!statSync(directory).isDirectory()) {
-    throw new Failure('database-refused', `${directory} is a file; give a directory`)
+export async function openDirectory(given: string, resetsUnreadable: boolean): Promise<OpenedDirectory> {
+  let lock: DirectoryLock | undefined
+  try {
+    if (!existsSync(given)) {
+      mkdirSync(given, { recursive: true })
+      await syncDirectory(dirname(resolve(given)))
+    }
+    const directory = realpathSync(given)
+    refuseForeign(directory)
+    lock = lockDirectory(directory)
+    const { engine, notices } = await openLocked(directory, resetsUnreadable)
+    return { engine: { ...engine, close: () => engine.close().finally(lock?.release) }, notices }
+  } catch (error) {
+    lock?.release()
+    if (error instanceof Failure) throw error
+    const advice = 'check the path, its permissions and the free space'
+    throw new Failure(
+      'database-refused',
+      `cannot use the data directory ${given}: ${reasonOf(error)}; ${advice}`,
+      error,
+    )
   }
+}
+
+/** A mistyped path must not damage manifests, or the data of a PostgreSQL server. */
+function refuseForeign(directory: string): void {
+  if (!statSync(directory).isDirectory())
+    throw new Failure('database-refused', `${directory} is a file; give a directory`)
   const names = readdirSync(directory)
-  const foreign = names.filter((name) => !ownNames.test(name))
+  const foreign = names.filter((name) => !databaseNames.test(name) && !otherNames.test(name))
   if (foreign.length > 0) {
     throw new Failure(
       'database-refused',
-      `the directory ${directory} holds other files (${foreign.slice(0, 3).join(', ')}); give an empty one or one that does not exist`,
+      `the directory ${directory} holds other files (${foreign.slice(0, 3).join(', ')}); use an empty or new directory`,
     )
   }
-  const version = names.includes('PG_VERSION') ? readFileSync(`${directory}/PG_VERSION`, 'utf8').trim() : ''
+  const version = names.includes('PG_VERSION') ? readFileSync(join(directory, 'PG_VERSION'), 'utf8').trim() : ''
   if (version === '' || version === ownVersion) return
   throw new Failure(
     'database-refused',
-    `the directory ${directory} is of PostgreSQL ${version}, and the embedded database is ${ownVersion}; give another directory`,
+    `${directory} holds PostgreSQL ${version} data, but the embedded database is version ${ownVersion}; use another directory`,
   )
 }
 
-/** What ails the machine and not the directory, which will open when that is mended. */
-function isPassing(directory: string, reason: string): boolean {
-  if (
-    /No space left|Permission denied|Read-only|Too many open files|out of memory|E(NOSPC|ACCES|PERM|ROFS|MFILE|NOMEM)\b/i.test(
-      reason,
-    )
-  ) {
-    return true
-  }
-  const { bavail, bsize } = statfsSync(directory)
-  return bavail * bsize < leastFreeBytes
-}
-
-/** A segment of the write-ahead log has 16 MB. */
-const leastFreeBytes = 20_000_000
-
-async function openOrMoveAside(directory: string): Promise<OpenedDirectory> {
-  const wasThere = existsSync(`${directory}/PG_VERSION`) || existsSync(`${directory}/base`)
+async function openLocked(directory: string, resetsUnreadable: boolean): Promise<OpenedDirectory> {
+  if (databaseFiles(directory).length === 0 || existsSync(markerOf(directory)))
+    return { engine: await create(directory), notices: [] }
   try {
-    return { engine: await openChecked(directory), notices: [durability] }
+    // Without this file PGlite would create a new database over the existing one.
+    statSync(join(directory, 'PG_VERSION'))
+    for (const name of emptyDirectories) mkdirSync(join(directory, name), { recursive: true })
+    return { engine: await openSynced(directory), notices: [] }
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
-    if (!wasThere) throw asRefusal(directory, error)
-    if (isPassing(directory, reason))
-      throw asRefusal(directory, error, '; make room or mend its permissions: it stays as it is')
-    const aside = `${directory}.unreadable-${new Date().toISOString().replaceAll(/[:.]/g, '-')}`
-    renameSync(directory, aside)
-    const moved =
-      `the data directory ${directory} did not open (${reason}); it was moved to ${aside} and an empty one was begun. ` +
-      'Keep it if what it held is wanted: PostgreSQL 18 tools may read it.'
-    return { engine: await openChecked(directory), notices: [moved, durability] }
+    if (isHostProblem(directory, reasonOf(error))) throw error
+    const problem = `the database in ${directory} did not open (${reasonOf(error)})`
+    if (!resetsUnreadable) {
+      const advice =
+        'Restore a backup with "portolan restore FILE --data NEW_DIR", or add --reset-unreadable-data to set the files aside and start empty'
+      throw new Failure('database-refused', `${problem}. ${advice}`, error)
+    }
+    const aside = join(directory, `unreadable-${new Date().toISOString().replaceAll(/[:.]/g, '-')}`)
+    mkdirSync(aside)
+    for (const name of databaseFiles(directory)) renameSync(join(directory, name), join(aside, name))
+    return {
+      engine: await create(directory),
+      notices: [`${problem}; it was moved to ${aside}, and the broker starts empty`],
+    }
   }
 }
 
-/** A first question finds the directory that opens and then cannot be read. */
-async function openChecked(directory: string): Promise<Engine> {
+/** The marker distinguishes an interrupted first start, which holds no data, from a damaged database. */
+async function create(directory: string): Promise<Engine> {
+  writeFileSync(markerOf(directory), '')
+  await syncDirectory(directory)
+  for (const name of databaseFiles(directory)) rmSync(join(directory, name), { recursive: true })
+  return openSynced(directory)
+}
+
+async function openSynced(directory: string): Promise<Engine> {
   const engine = await openEmbedded(directory)
   try {
     await engine.query({ text: 'select count(*) from pg_class' })
+    // PostgreSQL flushes only its own writes, not files that were just unpacked or copied here.
+    await syncTree(directory)
+    rmSync(markerOf(directory), { force: true })
+    await syncDirectory(directory)
     return engine
   } catch (error) {
     await engine.close().catch(() => undefined)
@@ -112,11 +126,13 @@ async function openChecked(directory: string): Promise<Engine> {
   }
 }
 
-function asRefusal(directory: string, error: unknown, advice = ''): Failure {
-  const reason = error instanceof Error ? error.message : String(error)
-  return new Failure(
-    'database-refused',
-    `the embedded database could not be started in ${directory}: ${reason}${advice}`,
-    error,
-  )
+function isHostProblem(directory: string, reason: string): boolean {
+  const causes =
+    /No space left|Permission denied|Read-only|Too many open files|out of memory|E(NOSPC|ACCES|PERM|ROFS|MFILE|NOMEM)\b/i
+  const { bavail, bsize } = statfsSync(directory)
+  return causes.test(reason) || bavail * bsize < minFreeBytes
 }
+
+const markerOf = (directory: string): string => join(directory, 'portolan.initializing')
+const databaseFiles = (directory: string): string[] => readdirSync(directory).filter((name) => databaseNames.test(name))
+const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))

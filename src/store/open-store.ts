@@ -34,7 +34,7 @@ import { vacuum } from './vacuum'
 
 export type StoreOptions =
   /** `:memory:` keeps nothing. */
-  | { readonly data: string }
+  | { readonly data: string; readonly resetsUnreadable?: boolean }
   | {
       /** `postgres://…` */
       readonly database: string
@@ -47,7 +47,7 @@ export type StoreOptions =
     }
 
 export async function openStore(options: StoreOptions): Promise<Store> {
-  const { engine, notices } = 'data' in options ? await openData(options.data) : await openDatabase(options)
+  const { engine, notices } = 'data' in options ? await openData(options) : await openDatabase(options)
   try {
     await migrate(engine)
     await ensureDays(engine, daysFrom(Date.now() * 1000, daysAhead))
@@ -64,8 +64,8 @@ const healthMillis = 500
 
 type Opened = { readonly engine: Engine; readonly notices: readonly string[] }
 
-async function openData(data: string): Promise<Opened> {
-  if (data !== ':memory:') return openDirectory(data)
+async function openData({ data, resetsUnreadable = false }: Extract<StoreOptions, { data: string }>): Promise<Opened> {
+  if (data !== ':memory:') return openDirectory(data, resetsUnreadable)
   return { engine: await openEmbedded(), notices: ['the database is in memory: nothing outlives the process'] }
 }
 

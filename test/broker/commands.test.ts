@@ -52,7 +52,6 @@ describe('against a broker', () => {
     expect(broker.output()).toMatch(
       /^portolan broker \S+ answers on http:\/\/127\.0\.0\.1:\d+ \(API at .*\/docs\); database: embedded in /m,
     )
-    expect(broker.output()).toMatch(/survives a killed process, not a power cut/)
     expect(broker.output()).not.toContain(token)
   })
 

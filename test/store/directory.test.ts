@@ -1,9 +1,20 @@
 /** The embedded database's directory: one opener, nothing lost at a reopening, and what will not open set aside. */
-import { spawn } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+
+import { execFileSync, spawn } from 'node:child_process'
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { hostname, tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { lockDirectory } from '#store/directory-lock'
 import { openStore } from '#store/open-store'
 import { allFlows, egress, ingest, noon } from './story'
 
@@ -18,12 +29,35 @@ test('a second opener is refused and told who has it; after the first has closed
   expect(refusal).toMatchObject({ code: 'data-directory-locked' })
   expect(String(refusal)).toContain(`process ${process.pid} on ${hostname()}`)
   expect(String(refusal)).toContain(data)
+  const link = join(folder, 'link')
+  symlinkSync(data, link)
+  await expect(openStore({ data: link })).rejects.toMatchObject({ code: 'data-directory-locked' })
+  expect(readdirSync(folder)).toEqual(['flows', 'link'])
   await store.close()
-  const again = await openStore({ data })
+  // As after a backup tool that copies only files.
+  execFileSync('find', [data, '-type', 'd', '-empty', '-delete'])
+  const again = await openStore({ data: link })
   expect(await allFlows(again)).toHaveLength(1)
-  expect(again.notices.join(' ')).toContain('power cut')
   await again.close()
-  expect(readdirSync(folder)).toEqual(['flows'])
+})
+
+test.runIf(process.platform === 'linux')('the lock holds without its file, and ends with a killed container', () => {
+  const data = mkdtempSync(join(folder, 'kernel-'))
+  const file = join(data, 'portolan.lock')
+  const lock = lockDirectory(data)
+  const owner = JSON.parse(readFileSync(file, 'utf8'))
+  rmSync(file)
+  expect(() => lockDirectory(data)).toThrow('is in use')
+  lock.release()
+  writeFileSync(file, JSON.stringify({ ...owner, host: 'other-machine', bootId: 'other' }))
+  expect(() => lockDirectory(data)).toThrow('on other-machine')
+  writeFileSync(file, JSON.stringify({ ...owner, host: 'previous-pod' }))
+  lockDirectory(data).release()
+})
+
+test('a link to a missing volume does not start an empty database', async () => {
+  symlinkSync(join(folder, 'unmounted'), join(folder, 'dangling'))
+  await expect(openStore({ data: join(folder, 'dangling') })).rejects.toMatchObject({ code: 'database-refused' })
 })
 
 test('the lock of a process that is no more is taken over, that of one that lives never', async () => {
@@ -35,28 +69,31 @@ test('the lock of a process that is no more is taken over, that of one that live
   const ended = new Promise((resolve) => sleeper.once('exit', resolve))
   sleeper.kill('SIGKILL')
   await ended
-  const store = await openStore({ data })
-  await store.close()
+  lockDirectory(data).release()
 })
 
-test('a lock of this very number, of a process that started at another time, is stale: containers begin at 1', async () => {
+test('a lock of this very number, of a process that started at another time, is stale: containers begin at 1', () => {
   const data = join(folder, 'container')
-  writeFileSync(`${data}.lock`, JSON.stringify({ pid: process.pid, started: '1', host: hostname() }))
-  const store = await openStore({ data })
-  await store.close()
+  mkdirSync(data)
+  writeFileSync(join(data, 'portolan.lock'), JSON.stringify({ pid: process.pid, started: '1', host: hostname() }))
+  expect(() => lockDirectory(data).release()).not.toThrow()
 })
 
-test('a directory that does not open is moved aside and said, and an empty one begun', async () => {
+test('an interrupted first start is repeated, but a damaged database is set aside only on request', async () => {
   const data = join(folder, 'broken')
+  mkdirSync(join(data, 'base'), { recursive: true })
+  writeFileSync(join(data, 'portolan.initializing'), '')
   const store = await openStore({ data })
   await ingest(store, [egress('8.8.8.8', noon)])
   await store.close()
   truncateSync(join(data, 'global', 'pg_control'), 10)
-  const again = await openStore({ data })
+  await expect(openStore({ data })).rejects.toThrow('--reset-unreadable-data')
+  rmSync(join(data, 'PG_VERSION'))
+  await expect(openStore({ data })).rejects.toThrow('--reset-unreadable-data')
+  const again = await openStore({ data, resetsUnreadable: true })
   expect(await allFlows(again)).toEqual([])
-  expect(again.notices[0]).toMatch(/did not open .* it was moved to .*broken\.unreadable-/)
+  expect(readdirSync(/moved to (\S+),/.exec(again.notices[0] ?? '')?.[1] ?? '')).toContain('base')
   await again.close()
-  expect(readdirSync(folder).filter((name) => name.startsWith('broken.unreadable-'))).toHaveLength(1)
 })
 
 test('what is not ours is neither written to nor moved aside', async () => {

@@ -27,6 +27,7 @@ type BrokerFlags = ObjectFlags & {
   readonly data?: string
   readonly database?: string
   readonly insecure?: true
+  readonly resetUnreadableData?: true
   readonly allowOrigin?: readonly string[]
   readonly logLevel: LogLevel
 } & Readonly<Record<string, unknown>>
@@ -42,6 +43,7 @@ export function addBroker(program: Command, { io, end }: CommandContext): void {
     .option('--listen <ip:port>', 'where to listen; beyond this machine a token is needed', '127.0.0.1:8090')
     .option('--data <dir>', `directory of the embedded database (default: ${defaultData})`)
     .option('--database <url>', 'postgres://… instead; other users see it in ps, DATABASE_URL they do not')
+    .option('--reset-unreadable-data', 'If the embedded database is damaged, set its files aside and start empty')
     .option('--insecure', 'listen beyond this machine although no token is set')
     .option('--allow-origin <origin>', 'a web page of this origin may read answers, * is any; may repeat', gather)
   addFromOption(command)
@@ -157,7 +159,7 @@ function tokensOfFlags(flags: BrokerFlags): readonly GivenToken[] {
 type Place = { readonly options: StoreOptions; readonly name: string }
 
 function chooseDatabase(
-  { data, database }: BrokerFlags,
+  { data, database, resetUnreadableData }: BrokerFlags,
   { poolSize, batchConnections, statementTimeoutMs }: Settings,
 ): Place {
   if (data !== undefined && database !== undefined) {
@@ -167,7 +169,10 @@ function chooseDatabase(
   if (url === undefined || url === '') {
     const directory = data ?? defaultData
     requireFolder(dirname(resolve(directory)), '--data')
-    return { options: { data: directory }, name: `embedded in ${directory}` }
+    return {
+      options: { data: directory, resetsUnreadable: resetUnreadableData === true },
+      name: `embedded in ${directory}`,
+    }
   }
   if (!/^postgres(ql)?:\/\//.test(url)) {
     const source = database === undefined ? 'DATABASE_URL' : '--database'
