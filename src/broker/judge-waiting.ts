@@ -127,7 +127,7 @@ function countOffender(
 
 function verdictOf(flow: StoredFlow, policy: StoredAuditObject, effect: PolicyEffect): NewVerdict {
   const own = { namespace: flow.pod.namespace, pod: flow.pod.name }
-  const { peer } = flow
+  const peer = flow.peer ?? flow.inferredPeer ?? null
   // A Service is no pod.
   const other = { namespace: peer?.namespace ?? null, pod: peer === null || peer.kind === 'service' ? null : peer.name }
   const [source, target] = flow.direction === 'EGRESS' ? [own, other] : [other, own]

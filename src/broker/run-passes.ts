@@ -46,6 +46,7 @@ function planLoops(broker: Broker): readonly Loop[] {
           rows: 'resolved',
           run: (now: Instant) => passes.lateResolve(now, { windowSeconds: settings.lateResolveWindowSeconds }),
         }),
+        { name: 'review-owners', rows: 'changes', run: passes.reviewOwners },
         ...when(settings.staleAliveSeconds > 0, {
           name: 'stale-alive',
           rows: 'died',
@@ -62,6 +63,16 @@ function planLoops(broker: Broker): readonly Loop[] {
       firstAfterMs: settings.auditIntervalSeconds * 1000,
       thenEveryMs: settings.auditIntervalSeconds * 1000,
       passes: [{ name: 'audit', rows: 'judged', run: auditRun(broker) }],
+    },
+    {
+      firstAfterMs: 60_000,
+      thenEveryMs: 60_000,
+      // On the embedded database this would hold up ingest.
+      passes: when(store.engine === 'postgres', {
+        name: 'sum-traffic',
+        rows: 'days',
+        run: (now) => passes.sumTraffic(now),
+      }),
     },
     {
       firstAfterMs: hourMs,

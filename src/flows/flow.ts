@@ -78,6 +78,8 @@ export type StoredFlow = CapturedFields & {
   readonly decision: string
   readonly peer: Peer | null
   readonly outcome: PeerOutcome | null
+  /** For a row without a peer: the IP's owner at the flow's time, which was reported after the late resolution window. */
+  readonly inferredPeer?: Peer
 }
 
 /** One row of a batch that was not stored, by its place and the field that is wrong. */

@@ -62,21 +62,27 @@ export type NobodyReason = 'no-address' | 'not-an-address' | 'loopback' | 'itsel
 
 type Asked = Pick<
   ObservedFlow,
-  'direction' | 'peerAddress' | 'peerPort' | 'peer' | 'outcome' | 'lastSeen' | 'protocol' | 'pod' | 'detail'
+  | 'direction'
+  | 'peerAddress'
+  | 'peerPort'
+  | 'peer'
+  | 'outcome'
+  | 'lastSeen'
+  | 'protocol'
+  | 'pod'
+  | 'detail'
+  | 'inferredPeer'
 >
 
-/** The stamp decides; the address is looked up again only for rows that carry neither a stamp nor why they have none. */
+/** A stored peer is final. Every other row is looked up at the flow's time, because its peer may have been reported since. */
 export function identifyPeer(index: DirectoryIndex, flow: Asked): PeerIdentity {
   const address = flow.peerAddress === null ? '' : canonicalAddress(flow.peerAddress.trim())
   const why = refusal(address, flow)
   if (why !== undefined) return { kind: 'nobody', why }
   const apiServer = identifyApiServer(index, flow, address)
   if (apiServer !== undefined) return apiServer
-  if (flow.peer !== null) return identifyStamped(index, { flow, peer: flow.peer, address })
-  if (flow.outcome === null) return lookUp(index, flow, address)
-  // Somebody held it: nobody who can be named, or somebody of a kind that is not known yet.
-  if (flow.outcome.kind !== 'never-held') return unattributed(index, address)
-  return plainAddress(index, address)
+  const peer = flow.peer ?? flow.inferredPeer
+  return peer === undefined ? lookUp(index, flow, address) : identifyStamped(index, { flow, peer, address })
 }
 
 const loopback = ['127.0.0.0/8', '0.0.0.0/32', '::1/128', '::/128'].flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
@@ -182,11 +188,15 @@ function isEmpty(labels: Labels): boolean {
   return Object.keys(labels).length === 0
 }
 
-/** Of rows that an older version wrote: as the broker would decide at the flow's time, with the same guard. */
+/** Uses the same guard as the broker. */
 function lookUp(index: DirectoryIndex, flow: Asked, address: string): PeerIdentity {
   const answer = chooseHolder(index.holdersByAddress.get(address) ?? [], flow.lastSeen)
   if (answer.kind === 'rejected') return unattributed(index, address)
-  if (answer.kind === 'never-held') return plainAddress(index, address)
+  if (answer.kind === 'never-held') {
+    // The broker may have known an owner that this directory lacks.
+    const hadOwner = flow.outcome !== null && flow.outcome.kind !== 'never-held'
+    return hadOwner ? unattributed(index, address) : plainAddress(index, address)
+  }
   const { holder, peerKind: kind } = answer
   const { namespace, name, uid } = holder
   const workload = holder.kind === 'pod' ? holder.workload : null

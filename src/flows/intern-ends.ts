@@ -1,5 +1,7 @@
 /** The two ends of flows, each kept once: a million rows have few of them, and what is worked out of one holds for all. */
+
 import { canonicalAddress } from './address'
+import { chooseHolder } from './choose-holder'
 import { type DirectoryIndex, findPod, hasSeveral, type KnownPod } from './directory'
 import { isUntranslated } from './flow-detail'
 import type { Labels, Workload } from './holder'
@@ -76,8 +78,9 @@ function buildOwnEnd({ index, counts }: Ends, { pod, lastSeen }: ObservedFlow): 
 /** What an address was depends on the row's own pod and port in a few cases alone: those rows have a key of their own. */
 export function peerEndOf(ends: Ends, flow: ObservedFlow): PeerEnd {
   const { peer, peerAddress } = flow
+  if (peer === null && flow.inferredPeer !== undefined) return peerEndOf(ends, { ...flow, peer: flow.inferredPeer })
   const part = peer === null ? ownPart(ends, flow) : `${ownPart(ends, flow)}${timePart(ends, peer, flow)}`
-  const key = part === '' ? peerKey(flow) : `${peerKey(flow)}${part}`
+  const key = part === '' ? peerKey(ends, flow) : `${peerKey(ends, flow)}${part}`
   const given: Given = peer ?? nobody
   const known = find(ends.peers.get(key), given, peerAddress)
   if (known !== undefined) return known
@@ -85,10 +88,12 @@ export function peerEndOf(ends: Ends, flow: ObservedFlow): PeerEnd {
   return remember(ends.peers, key, { given, address: peerAddress, end })
 }
 
-function peerKey({ peer, outcome, peerAddress, lastSeen }: ObservedFlow): string {
+function peerKey({ index }: Ends, { peer, outcome, peerAddress, lastSeen }: ObservedFlow): string {
   if (peer === null) {
-    if (outcome?.kind === 'never-held') return peerAddress ?? ''
-    return outcome === null ? `at ${lastSeen}` : outcome.kind
+    const holders = index.holdersByAddress.get(canonicalAddress(peerAddress?.trim() ?? ''))
+    if (holders === undefined) return `${peerAddress} ${outcome?.kind}`
+    const owner = chooseHolder(holders, lastSeen)
+    return `${peerAddress} owner ${owner.kind === 'resolved' ? holders.indexOf(owner.holder) : 'none'}`
   }
   if (peer.uid !== null && peer.kind === 'pod') return peer.uid
   return `${peer.kind} ${peer.uid} ${peer.namespace} ${peer.name} ${peer.entity ?? ''}`

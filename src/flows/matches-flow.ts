@@ -71,11 +71,12 @@ function fitsEnd(condition: EndCondition, end: End): boolean {
 
 function ends(flow: StoredFlow, side: Side): readonly End[] {
   const own: End = { ...flow.pod, podName: flow.pod.name }
+  const owner = flow.peer ?? flow.inferredPeer
   const peer: End = {
-    namespace: flow.peer?.namespace ?? null,
-    podName: flow.peer === null || flow.peer.kind === 'service' ? null : flow.peer.name,
-    workload: flow.peer?.workload ?? null,
-    labels: flow.peer?.labels ?? null,
+    namespace: owner?.namespace ?? null,
+    podName: owner === undefined || owner.kind === 'service' ? null : owner.name,
+    workload: owner?.workload ?? null,
+    labels: owner?.labels ?? null,
     address: flow.peerAddress,
   }
   if (side === 'either') return [own, peer]

@@ -25,6 +25,7 @@ export type ObservedFlow = Pick<
   | 'decision'
   | 'outcome'
   | 'detail'
+  | 'inferredPeer'
 > & {
   readonly pod: ObservedPod
   readonly peer: ObservedPeer | null

@@ -33,6 +33,11 @@ export const generateFindings = {
     severity: 'warning',
     meaning: 'The workload’s own pods recorded no flows, so its policy uses only the flows of its peers.',
   },
+  'generate.peer-contradicted': {
+    severity: 'warning',
+    meaning:
+      'The IP history names a different pod than the peer stored with a flow, so a rule may allow the wrong workload.',
+  },
   'generate.nothing-seen': {
     severity: 'warning',
     meaning: 'The workload has no successful flows, so its policy denies everything.',

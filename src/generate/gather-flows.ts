@@ -1,9 +1,11 @@
 /** Gathering flows: what a million rows say of who connected to whom, each thing once, with when it was seen. */
+
 import { type Directory, type DirectoryIndex, indexDirectory, type KnownPod } from '#flows/directory'
 import type { Labels } from '#flows/holder'
 import { connectedPort, type Ends, newEnds, type OwnEnd, ownEndOf, type PeerEnd, peerEndOf } from '#flows/intern-ends'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { isPorted, type PortedProtocol } from '#verify/policy/audit-judge'
+import { type Contradictions, noteContradiction } from './contradicted-peers'
 import { datagramPathOf } from './dropped-datagrams'
 
 /** Every row of the pods of one workload, those of one peer, a direction, a port and a decision; the ends are those of one row. */
@@ -40,10 +42,18 @@ export type Gathering = {
   /** By the kind of the own end, then by all else. */
   readonly facts: Map<number, Fact>[]
   readonly leftOut: Map<LeftOut, number>
+  readonly contradictions: Contradictions
 }
 
 export function startGathering(directory: Directory): Gathering {
-  return { directory, ends: newEnds(indexDirectory(directory)), kinds: newKinds(), facts: [], leftOut: new Map() }
+  return {
+    directory,
+    ends: newEnds(indexDirectory(directory)),
+    kinds: newKinds(),
+    facts: [],
+    leftOut: new Map(),
+    contradictions: new Map(),
+  }
 }
 
 const protocolNumbers = { TCP: 0, UDP: 1, SCTP: 2 } as const
@@ -57,7 +67,7 @@ export function gatherFlows(gathering: Gathering, flows: readonly ObservedFlow[]
   return gathering
 }
 
-function gatherFlow({ ends, kinds, facts }: Gathering, flow: ObservedFlow): LeftOut | undefined {
+function gatherFlow({ ends, kinds, facts, contradictions }: Gathering, flow: ObservedFlow): LeftOut | undefined {
   // A pod of which nothing can be used was recorded all the same.
   const own = ownEndOf(ends, flow)
   const protocol = flow.protocol.toUpperCase()
@@ -67,6 +77,7 @@ function gatherFlow({ ends, kinds, facts }: Gathering, flow: ObservedFlow): Left
   const peer = peerEndOf(ends, flow)
   if (peer.identity.kind === 'nobody') return peer.identity.why
   if (own.namespace === null) return 'no-namespace'
+  noteContradiction(contradictions, ends.index, own, flow)
   const isEgress = flow.direction === 'EGRESS'
   const isAllowed = wasLetThrough(flow)
   const ownKind = kindOfOwn(kinds, own)

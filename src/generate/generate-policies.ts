@@ -1,9 +1,11 @@
 /** From gathered flows to policies, one for each workload, with the proof that they deny none of the flows they came from. */
+
 import type { Finding, ObjectRef } from '#base/finding'
 import { compareText, countOf, listOf } from '#base/text'
 import { allowDns } from './allow-dns'
 import { chooseTargets, type Target, type TargetChoice } from './choose-targets'
 import { collectRules, type TargetRules } from './collect-rules'
+import { contradictionFindings } from './contradicted-peers'
 import { markDroppedDatagrams } from './dropped-datagrams'
 import { generateFinding } from './findings'
 import { hasFqdns } from './fqdn-rules'
@@ -73,7 +75,13 @@ export function generatePolicies(
     { gathering, surroundings, kind },
   )
   const unheld = targets.flatMap((target) => tellUnheld(target, proof))
-  return { policies, findings: [...findings, ...told, ...unheld, ...tellLeftOut(gathering)], proof, known }
+  const contradicted = targets.flatMap((target) => contradictionFindings(gathering.contradictions, target))
+  return {
+    policies,
+    findings: [...findings, ...told, ...unheld, ...contradicted, ...tellLeftOut(gathering)],
+    proof,
+    known,
+  }
 }
 
 /** A policy that holds for none of the pods proves nothing of them. */

@@ -5,7 +5,7 @@
 import { type Instant, microsPerSecond, printDay } from '#flows/instant'
 import { keyLists, readAuditObjects } from './audit-objects'
 import type { AuditObjects, AuditPassDone, AuditPassSettings, JudgedFlows, WaitingFlow } from './audit-store'
-import { arrayText, type Engine, type Session } from './engine'
+import { arrayText, type Engine, type Session, withoutTimeout } from './engine'
 import { hashUuid } from './name-sets'
 import { microsPerDay } from './partitions'
 import { type PassSession, runOnce } from './pass-lock'
@@ -28,8 +28,12 @@ export function auditPass(
     let judge: Awaited<ReturnType<AuditPassSettings['prepare']>> | undefined
     const chunkRows = settings.chunkRows ?? usualChunkRows
     for (let last = 0; ; ) {
-      const waiting = await readWaiting(session, { last, chunkRows, dueBefore: dueBefore(now, settings) })
-      if (waiting.length === 0) break
+      const { waiting, end } = await readWaiting(session, { last, chunkRows, dueBefore: dueBefore(now, settings) })
+      if (end === undefined) break
+      if (waiting.length === 0) {
+        last = end
+        continue
+      }
       judge ??= await settings.prepare(objects)
       const judged = judge(waiting)
       if (!(await record(session, { objects, waiting, judged, now }))) {
@@ -42,7 +46,7 @@ export function auditPass(
       done.judged += waiting.filter(({ flow }) => flow !== undefined).length
       done.lost += waiting.filter(({ flow }) => flow === undefined).length
       done.verdicts += judged.verdicts.length
-      last = waiting.at(-1)?.queueId ?? last
+      last = end
     }
     if (done.judged > 0) await pruneOffenders(session)
     return done
@@ -55,7 +59,8 @@ function dueBefore(now: Instant, { windowSeconds }: AuditPassSettings): Instant 
 
 /**
  * A flow that is seen again and again has a row since the morning and never comes into the queue again: for a new policy the
- * rows of the last 24 hours are put there once. Done here and not when the policy is put, so that flows that were arriving then are there.
+ * rows of the last 24 hours, and the latest row of each older flow of a running pod, are put there once.
+ * Done here and not when the policy is put, so that flows that were arriving then are there.
  */
 async function backfill(session: PassSession, now: Instant): Promise<void> {
   await session.transaction(async (inside) => {
@@ -64,10 +69,17 @@ async function backfill(session: PassSession, now: Instant): Promise<void> {
     })
     const from = rows[0]?.backfill_from ?? null
     if (from === null) return
-    await inside.query({
-      text: `insert into audit_queue (day, flow_key, scope) select f.day, f.flow_key, $2::int8 from flows f
-        where f.day >= $1::date and f.last_seen >= ${instantSql(3)}
-          and not exists (select from audit_queue q where q.day = f.day and q.flow_key = f.flow_key)`,
+    await (await withoutTimeout(inside)).query({
+      text: `with recent as materialized (
+          select day, flow_key from flows where day >= $1::date and last_seen >= ${instantSql(3)}
+        ), older as materialized (
+          select max(day) as day, flow_key from flows
+          where coalesce(pod_uid, pod_namespace || '/' || pod_name) in (select coalesce(uid, namespace || '/' || name) from pods where not is_dead)
+          group by flow_key having max(last_seen) < ${instantSql(3)}
+        ), queued as (
+          insert into audit_queue (day, flow_key, scope) select f.day, f.flow_key, $2::int8 from (table recent union all table older) f
+          where not exists (select from audit_queue q where q.day = f.day and q.flow_key = f.flow_key) returning 1
+        ) select count(*) from queued`,
       values: [printDay(now - microsPerDay), from, now - microsPerDay],
     })
     await inside.query({ text: 'update audit_state set backfill_from = null' })
@@ -81,20 +93,21 @@ type WaitingRow = FlowRow & { readonly queue_id: number; readonly scope: number;
 async function readWaiting(
   session: Session,
   { last, chunkRows, dueBefore: due }: Wanted,
-): Promise<readonly WaitingFlow[]> {
+): Promise<{ readonly waiting: readonly WaitingFlow[]; readonly end: number | undefined }> {
   const { rows } = await session.query<WaitingRow>({
-    text: `select q.queue_id, q.scope, f.flow_id is not null as found, ${flowColumns}
-      from audit_queue q left join flows f on f.day = q.day and f.flow_key = q.flow_key
-      where q.queue_id > $1::int8
-        and (f.flow_id is null or f.peer_kind is not null or f.peer_ip is null or f.first_seen < ${instantSql(2)})
-      order by q.queue_id limit ${Math.trunc(chunkRows)}`,
-    values: [last, due],
+    text: `with queued as materialized (
+        select * from audit_queue where queue_id > $1::int8 order by queue_id limit ${Math.trunc(chunkRows)}
+      ), found as materialized (
+        select q.queue_id, f.* from queued q join flows f on f.day = q.day and f.flow_key = q.flow_key
+      )
+      select q.queue_id, q.scope, f.flow_id is not null as found, ${flowColumns}
+      from queued q left join found f on f.queue_id = q.queue_id order by q.queue_id`,
+    values: [last],
   })
-  return rows.map((row) => ({
-    queueId: row.queue_id,
-    scope: row.scope,
-    flow: row.found ? readFlow(row) : undefined,
-  }))
+  const waiting = rows
+    .filter((row) => row.peer_kind !== null || row.peer_ip === null || row.first_seen < due)
+    .map((row) => ({ queueId: row.queue_id, scope: row.scope, flow: row.found ? readFlow(row) : undefined }))
+  return { waiting, end: rows.at(-1)?.queue_id }
 }
 
 type Chunk = {

@@ -2,8 +2,13 @@
 import type { Value } from './engine'
 
 export class Conditions {
-  readonly values: Value[] = []
+  readonly values: Value[]
   readonly #all: string[] = []
+
+  /** Two WHERE clauses of one statement share their `values`. */
+  constructor(values: Value[] = []) {
+    this.values = values
+  }
 
   /** The parameter's place in the statement. */
   parameter(value: Value): string {

@@ -1,4 +1,5 @@
 /** Flows added up by who the ends are for policies: the pods of one workload with the same labels are one, whichever they were. */
+
 import { Failure } from '#base/failure'
 import type { FlowFilter } from '#flows/filter'
 import type { StoredFlow } from '#flows/flow'
@@ -6,7 +7,8 @@ import type { Instant } from '#flows/instant'
 import { Conditions } from './conditions'
 import { errorCode } from './database-failure'
 import type { Engine } from './engine'
-import { addFilter } from './filter-sql'
+import { addIndexedFilter } from './filter-sql'
+import { hashUuid } from './name-sets'
 import { streamPages } from './paging'
 import { type FlowRow, flowColumns, readFlow, readFlows } from './read-flows'
 
@@ -37,20 +39,22 @@ type AddedRow = FlowRow & {
 /** Undefined where there are too many, or where the statement's time ran out. */
 async function addUp(engine: Engine, filter: FlowFilter): Promise<readonly StoredFlow[] | undefined> {
   const conditions = new Conditions()
-  addFilter(conditions, filter)
+  addIndexedFilter(conditions, filter)
   try {
     const { rows } = await engine.query<AddedRow>({
-      text: `with added as (
-          select max(f.day::text || f.flow_key::text) as one, sum(f.hits)::int8 as hits, min(f.first_seen) as first,
+      text: `with added as materialized (
+          select max(${latestFirst}) as one, sum(f.hits)::int8 as hits, min(f.first_seen) as first,
             max(f.last_seen) as last, sum(f.packets)::int8 as packets, sum(f.bytes)::int8 as bytes
           from (
             select f.*, ${isOwnOfMany} as is_own_of_many, ${isPeerOfMany} as is_peer_of_many
-            from flows f left join edge_ends own on own.end_id = f.pod_end ${conditions.where} offset 0
+            from flows f ${conditions.where}
           ) f
           group by ${groupColumns.join(', ')} limit ${mostConnections + 1}
+        ), found as materialized (
+          select f.*, a.hits as all_hits, a.first, a.last, a.packets as all_packets, a.bytes as all_bytes
+          from added a join flows f on f.day = left(right(a.one, 46), 10)::date and f.flow_key = right(a.one, 36)::uuid
         )
-        select ${flowColumns}, a.hits as all_hits, a.first, a.last, a.packets as all_packets, a.bytes as all_bytes
-        from added a join flows f on f.day = left(a.one, 10)::date and f.flow_key = substr(a.one, 11)::uuid`,
+        select ${flowColumns}, f.all_hits, f.first, f.last, f.all_packets, f.all_bytes from found f`,
       values: conditions.values,
     })
     if (rows.length > mostConnections) return undefined
@@ -70,11 +74,15 @@ async function addUp(engine: Engine, filter: FlowFilter): Promise<readonly Store
   }
 }
 
+/** The latest row represents its group, so that its peer and address belong to the group's last-seen time. */
+const latestFirst = `(encode(timestamptz_send(f.last_seen), 'hex') || f.day::text || f.flow_key::text) collate "C"`
+
 /** An end without labels is nobody that a policy could select. */
 const hasLabels = (column: string): string =>
-  `f.${column} is not null and f.${column} is distinct from (select labels_id from label_sets where labels = '{}')`
+  `f.${column} is not null and f.${column} is distinct from (select labels_id from label_sets where labels_hash = '${hashUuid('{}')}')`
 /** Host-network pods have no labels for policies, and what lies on the node itself is told by its address. */
-const isOwnOfMany = `(own.kind is not distinct from 'pod' and own.workload_name is not null and ${hasLabels('pod_labels_id')})`
+const isOwnOfMany = `(f.pod_end is not null and f.pod_end not in (select end_id from edge_ends where kind <> 'pod' or workload_name is null)
+  and ${hasLabels('pod_labels_id')})`
 const isPeerOfMany = `(f.peer_kind is not distinct from 'pod' and f.peer_workload_name is not null and f.peer_end is not null
   and ${hasLabels('peer_labels_id')} and f.peer_ip !~ '^(127\\.|169\\.254\\.|0\\.0\\.0\\.0$|fe[89ab]|::)')`
 

@@ -22,6 +22,8 @@ const networkCodes = [
 /** Shutting down, starting up, crashed, connection lost, too many connections. */
 const awayStates = /^(57P0[1-5]|08...|53300|58030)$/
 
+const readOnlyReason = 'the database is read-only; connect to the primary, or start the broker with --read-only'
+
 /** Deadlock and serialisation: the same statement may succeed the next time. */
 export function isWorthRetrying(error: unknown): boolean {
   return ['40P01', '40001'].includes(errorCode(error))
@@ -40,11 +42,13 @@ export function asFailure(error: unknown): unknown {
     return new Failure('database-unavailable', `the database cannot be reached: ${error.message}`, error)
   }
   if (isQueueTooLong(error.message)) {
-    return new Failure(
-      'database-unavailable',
-      'the database is too slow for what is asked of it: no connection was free in time',
-      error,
-    )
+    return new Failure('database-unavailable', 'the database is overloaded: no connection was free in time', error)
+  }
+  if (code === '25006') return new Failure('database-unavailable', readOnlyReason, error)
+  if (/CERT|^UNABLE_TO_|^ERR_(TLS|SSL)_/.test(code) || error.message.includes('does not support SSL')) {
+    const advice =
+      'add sslrootcert=CA_FILE to the database URL, or sslmode=no-verify to skip verification, or sslmode=disable'
+    return new Failure('database-refused', `TLS to the database failed: ${error.message}; ${advice}`, error)
   }
   if (code === '57014') {
     return new Failure('database-unavailable', 'the database took longer than the statement timeout allows', error)
@@ -53,7 +57,7 @@ export function asFailure(error: unknown): unknown {
     return new Failure('database-refused', `the database refused: ${error.message}`, error)
   }
   if (/^53...$/.test(code)) {
-    return new Failure('database-unavailable', `the database is out of room: ${error.message}`, error)
+    return new Failure('database-unavailable', `the database is out of resources: ${error.message}`, error)
   }
   return error
 }

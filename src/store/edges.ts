@@ -63,6 +63,8 @@ const foldText = `with taken as (
     select day, from_end, to_end, protocol, port, decision, is_ingress, min(hour) as first_hour, max(hour) as last_hour,
       sum(hits)::int8 as hits, array_agg(hits) as each_hits, array_agg(hour) as each_hour, min(first_seen) as first_seen, max(last_seen) as last_seen
     from hourly group by 1, 2, 3, 4, 5, 6, 7
+  ), changed as (
+    insert into traffic_days as t (day) select distinct day from daily order by 1 on conflict (day) do update set version = t.version + 1
   )
   insert into edges as e (day, from_end, to_end, protocol, port, decision, is_ingress, hits_by_hour, first_seen, last_seen)
   select day, from_end, to_end, protocol, port, decision, is_ingress,
@@ -128,11 +130,7 @@ export async function readEdges(engine: Engine, query: EdgeQuery, page: PageRequ
     `e.day between ${conditions.parameter(printDay(query.since))}::date and ${conditions.parameter(printDay(query.until))}::date`,
   )
   conditions.add(`e.last_seen >= date_trunc('hour', ${since}) and e.first_seen < ${until}`)
-  if (query.decision !== undefined) conditions.equal('e.decision', query.decision.toUpperCase())
-  if (query.namespaces !== undefined) {
-    const inside = `select end_id from edge_ends where namespace = any(${conditions.parameter(arrayText(query.namespaces))}::text[])`
-    conditions.add(`(e.from_end in (${inside}) or e.to_end in (${inside}))`)
-  }
+  addEdgeFilter(conditions, query)
   const place = readCursor(page.cursor, orderParts)
   if (place !== undefined) {
     const [from, to, protocol, port, decision, isIngress] = place.map((part) => conditions.parameter(part))
@@ -156,6 +154,30 @@ export async function readEdges(engine: Engine, query: EdgeQuery, page: PageRequ
     values: conditions.values,
   })
   return pageOf(rows, limit, { row: readEdge, place: (row) => orderColumns.map((column) => row[column]) })
+}
+
+function addEdgeFilter(conditions: Conditions, { decision, namespaces, visibleNamespaces }: EdgeQuery): void {
+  conditions.equal('e.decision', decision?.toUpperCase())
+  for (const list of [namespaces, visibleNamespaces]) {
+    if (list === undefined) continue
+    const inside = `select end_id from edge_ends where namespace = any(${conditions.parameter(arrayText(list))}::text[])`
+    conditions.add(`(e.from_end in (${inside}) or e.to_end in (${inside}))`)
+  }
+}
+
+/** Some senders report a flow only once, so an edge that was last seen long ago can still be in use. */
+export async function countOlderEdges(engine: Engine, query: EdgeQuery): Promise<number> {
+  const conditions = new Conditions()
+  addEdgeFilter(conditions, query)
+  conditions.add('0 < any(e.hits_by_hour)')
+  const { rows } = await engine.query<{ count: number }>({
+    text: `select count(*) from (
+        select case when is_ingress then to_end else from_end end as own_end from edges e ${conditions.where}
+        group by ${orderColumns.join(', ')} having max(last_seen) < date_trunc('hour', ${conditions.instant(query.since)})
+      ) older where own_end in (select end_id from pods where not is_dead)`,
+    values: conditions.values,
+  })
+  return rows[0]?.count ?? 0
 }
 
 function endColumns(side: 'from' | 'to'): string {

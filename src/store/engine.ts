@@ -10,6 +10,8 @@ export type Statement = {
   readonly values?: readonly Value[]
   /** Statements with a name are planned once a connection, where the engine can. */
   readonly name?: string
+  /** Exempt from the client-side deadline. */
+  readonly isLong?: boolean
 }
 
 export type Answer<Row> = { readonly rows: readonly Row[]; readonly affected: number }
@@ -49,6 +51,16 @@ export async function inTransaction<Result>(
     await session.query({ text: 'rollback' }).catch(() => undefined)
     throw error
   }
+}
+
+/** For maintenance whose duration grows with the data: lifts the timeouts until the current transaction ends. */
+export async function withoutTimeout(session: Session): Promise<Session> {
+  await session.query({ text: 'set local statement_timeout = 0' })
+  return withoutDeadline(session)
+}
+
+export function withoutDeadline(session: Session): Session {
+  return { query: (statement) => session.query({ ...statement, isLong: true }) }
 }
 
 /** A list as PostgreSQL reads it; quicker than what the drivers write, and the same for both. */

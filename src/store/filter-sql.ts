@@ -1,7 +1,7 @@
 /** `matchesFlow` of flows in SQL: a filter's terms as conditions on `flows f`. */
 import { parsePrefix, printPrefix } from '#base/prefix'
 import { canonicalAddress } from '#flows/address'
-import type { FlowCondition, FlowFilter, LabelRequirement, Side } from '#flows/filter'
+import type { FilterTerm, FlowCondition, FlowFilter, LabelRequirement, Side } from '#flows/filter'
 import { printDay } from '#flows/instant'
 import type { Conditions } from './conditions'
 import { arrayText } from './engine'
@@ -30,7 +30,7 @@ const pod: EndColumns = {
 }
 const peer: EndColumns = {
   namespace: 'f.peer_namespace',
-  podName: `case when f.peer_kind <> 'service' then f.peer_name end`,
+  podName: `case when coalesce(f.peer_kind, f.inferred_kind) <> 'service' then f.peer_name end`,
   workloadKind: 'f.peer_workload_kind',
   workloadName: 'f.peer_workload_name',
   labels: 'f.peer_labels_id',
@@ -49,6 +49,50 @@ export function addFilter(conditions: Conditions, filter: FlowFilter): void {
     const options = anyOf.map((condition) => `coalesce(${conditionSql(conditions, condition)}, false)`)
     const any = options.length === 0 ? 'false' : options.join(' or ')
     conditions.add(isNegated === true ? `not (${any})` : `(${any})`)
+  }
+}
+
+/** From most to least selective. */
+const indexedFields = ['reporter', 'ip', 'workload', 'pod', 'namespace', 'decision']
+const maxIndexScans = 40
+
+/**
+ * Equalities on indexed columns, of which every matching row meets at least one. The conditions of `addFilter` are
+ * opaque to the planner, so these alone choose the index.
+ */
+export function indexScans(on: Conditions, { terms }: FlowFilter): readonly string[] {
+  const rank = ({ anyOf }: FilterTerm): number => Math.max(...anyOf.map(({ field }) => indexedFields.indexOf(field)))
+  const [best] = terms
+    .filter(({ anyOf, isNegated }) => !isNegated && anyOf.length * 2 <= maxIndexScans && anyOf.every(indexKeyOf))
+    .sort((left, right) => rank(left) - rank(right) || left.anyOf.length - right.anyOf.length)
+  const scans = (best?.anyOf ?? []).flatMap((condition) => {
+    const [value = '', ...columns] = indexKeyOf(condition) ?? []
+    return columns.map((column) => `${column} = ${on.parameter(value)}`)
+  })
+  return scans.length === 0 ? ['true'] : scans
+}
+
+/** For queries that read every matching row. */
+export function addIndexedFilter(conditions: Conditions, filter: FlowFilter): void {
+  addFilter(conditions, filter)
+  conditions.add(`(${indexScans(conditions, filter).join(' or ')})`)
+}
+
+function indexKeyOf(condition: FlowCondition): readonly [value: string, ...columns: string[]] | undefined {
+  switch (condition.field) {
+    case 'reporter':
+      return [condition.name, pod.podName]
+    case 'ip':
+      return [canonicalAddress(condition.address), pod.address, peer.address]
+    case 'workload':
+      return [condition.name, pod.workloadName, peer.workloadName]
+    case 'namespace':
+    case 'pod':
+      return condition.namespace === undefined ? undefined : [condition.namespace, pod.namespace, peer.namespace]
+    case 'decision':
+      return [condition.decision.toUpperCase(), 'f.decision']
+    default:
+      return undefined
   }
 }
 

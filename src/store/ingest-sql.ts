@@ -10,6 +10,8 @@ const reportedColumns = `l.place, l.seen, l.day, l.hits, l.flow_id, l.own_port, 
   l.pod_name, l.pod_uid, l.pod_ip, l.pod_workload_kind, l.pod_workload_name, l.direction, l.protocol, l.peer_ip, l.decision, l.peer_range,
   l.packets, l.bytes, l.detail`
 
+const ownPodColumns = ['pod_end', 'pod_labels_id', 'pod_workload_kind', 'pod_workload_name']
+
 const sentColumns = {
   flow_id: 'uuid',
   time: 'int8',
@@ -33,7 +35,11 @@ const sentRows = `select generate_series(1, cardinality($1::uuid[])) as place, $
     const one = `unnest($${index + 1}::${type}[])`
     return column === 'time' ? `timestamptz 'epoch' + ${one} * interval '1 microsecond' as seen` : `${one} as ${column}`
   })
-  .join(', ')}, unnest($20::int8[]) as packets, unnest($21::int8[]) as bytes, unnest($22::text[])::jsonb as detail`
+  .join(', ')}, unnest($20::int8[]) as packets, unnest($21::int8[]) as bytes, unnest($22::text[])::jsonb as detail,
+  unnest($23::uuid[]) as receipt`
+
+/** The receipt of a row that repeats an earlier row of its batch. It is never accepted. */
+export const repeatedReceipt = '0'.repeat(32)
 
 /** For an upsert into `flows`: adds up the counters, which stay null if neither row has them. */
 export function addVolumeSql(row: string): string {
@@ -47,7 +53,8 @@ export function addVolumeSql(row: string): string {
 /**
  * Parameters: fourteen lists of equal length, one element a row, then the batch's key or null, the time of now in microseconds,
  * the bad rows as JSON, whether the keys of the rows written are wanted, and the digest of the batch that the key stands for.
- * The last three lists hold packets, bytes and details, and are empty if no row has them.
+ * The next three lists hold packets, bytes and details, and are empty if no row has them.
+ * The last list holds a receipt for each row with a sender's ID. A row with a known receipt is a retry, and is skipped.
  *
  * Rows are written in the order of their keys, so that two batches that share rows wait for each other and do not deadlock.
  * A row learns the end of the pod that observed it as soon as that is reported: the late pass moves its hits from there.
@@ -55,10 +62,14 @@ export function addVolumeSql(row: string): string {
 export const ingestText = `
 with replay as (
   select answer from ingest_batches where batch_key = $15::text
+), accepted as (
+  insert into flow_receipts select receipt, timestamptz 'epoch' + $16::int8 * interval '1 microsecond'
+  from unnest($23::uuid[]) receipt where receipt <> '${repeatedReceipt}' and not exists (select from replay)
+  order by receipt on conflict do nothing returning receipt
 ), arrived as (
   select i.*, (i.seen at time zone 'UTC')::date as day, case when i.direction = 'EGRESS' then i.peer_port end as target_port
   from (${sentRows}) i
-  where not exists (select from replay)
+  where not exists (select from replay) and (i.receipt is null or i.receipt in (select receipt from accepted))
 ), reported as (
   select distinct on (l.place) l.*, coalesce(l.sent_uid, p.uid) as pod_uid,
     p.workload_kind as pod_workload_kind, p.workload_name as pod_workload_name, p.labels_id as pod_labels_id, p.end_id as pod_end
@@ -89,7 +100,7 @@ with replay as (
     coalesce(all_packets, packets), coalesce(all_bytes, bytes), detail
   from firsts left join repeats on repeated_key = flow_key and repeated_day = day order by flow_key, day
   on conflict (day, flow_key) do update set hits = f.hits + excluded.hits, is_repeated = true, ${addVolumeSql('f')},
-    pod_end = coalesce(f.pod_end, excluded.pod_end),
+    ${ownPodColumns.map((column) => `${column} = coalesce(f.${column}, excluded.${column})`).join(', ')},
     first_seen = least(f.first_seen, excluded.first_seen), last_seen = greatest(f.last_seen, excluded.last_seen)
   returning f.day, f.flow_key, f.is_repeated
 ), rolled as (
@@ -98,7 +109,7 @@ with replay as (
   insert into audit_queue (day, flow_key) select w.day, w.flow_key from written w
   where not w.is_repeated and exists (select from audit_objects)
 ), counted as (
-  select count(*) filter (where not is_repeated) as stored, (select count(*) from keyed) as arrived from written
+  select count(*) filter (where not is_repeated) as stored, cardinality($1::uuid[]) as arrived from written
 ), remembered as (
   insert into ingest_batches (batch_key, answer, stored_at)
   select $15::text, jsonb_build_object('stored', c.stored, 'merged', c.arrived - c.stored, 'bad', $17::jsonb, 'digest', $19::text),
@@ -106,5 +117,5 @@ with replay as (
   from counted c where $15::text is not null and not exists (select from replay)
 )
 select c.stored, c.arrived - c.stored as merged, (select answer from replay) as replay,
-  case when $18::boolean then (select array_agg(w.day::text || ' ' || w.flow_key) from (select * from written limit 2000) w) end as written
+  case when $18::boolean then (select array_agg(w.day::text || ' ' || w.flow_key) from written w) end as written
 from counted c`

@@ -8,7 +8,7 @@ import type { BadRow, IncomingFlow } from '#flows/flow'
 import { type Instant, printDay } from '#flows/instant'
 import { errorCode, isBadValue, isWorthRetrying } from './database-failure'
 import { arrayText, type Engine, type Session, type Statement } from './engine'
-import { ingestText } from './ingest-sql'
+import { ingestText, repeatedReceipt } from './ingest-sql'
 import { hashUuid, jsonOrNull } from './name-sets'
 import { ensureDays } from './partitions'
 import type { FlowBatch, IngestAnswer, IngestLimits } from './store'
@@ -219,8 +219,22 @@ function statementFor(placed: readonly Placed[], settings: Settings, bad: readon
       captured((flow) => flow.packets ?? null),
       captured((flow) => flow.bytes ?? null),
       captured((flow) => jsonOrNull(flow.detail)),
+      receiptsOf(placed),
     ],
   }
+}
+
+/** A receipt covers the whole row, because a sender may give one ID to different flows. */
+function receiptsOf(placed: readonly Placed[]): string {
+  const seen = new Set<string>()
+  const receipts = placed.map(({ flow }) => {
+    if (!flow.id) return null
+    const receipt = hashUuid(JSON.stringify(flow))
+    if (seen.has(receipt)) return repeatedReceipt
+    seen.add(receipt)
+    return receipt
+  })
+  return arrayText(seen.size === 0 ? [] : receipts)
 }
 
 function isUuid(text: string): boolean {

@@ -1,6 +1,6 @@
 /** The late pass: flows that came before their peer's pod was reported get their peer, once, within a window. */
 import { type Instant, microsPerSecond, printDay } from '#flows/instant'
-import { edgeBatchSql } from './edge-batch-sql'
+import { moveEdgesSql } from './edge-batch-sql'
 import type { Engine } from './engine'
 import { chosenHolder, flowKeySql, stampColumns } from './holder-sql'
 import { addVolumeSql } from './ingest-sql'
@@ -112,7 +112,7 @@ with chunk as (
   update flows f set peer_outcome = c.peer_outcome, rejected_reason = c.rejected_reason, rejected_kind = c.rejected_kind,
     rejected_namespace = c.rejected_namespace, rejected_name = c.rejected_name, peer_end = c.peer_end
   from changed c
-  where f.day = c.day and f.flow_key = c.flow_key and c.peer_kind is null and ${waiting}
+  where f.day = c.day and f.flow_key = c.flow_key and c.peer_kind is null and f.inferred_kind is null and ${waiting}
   returning f.day, f.first_seen, f.last_seen, f.hits, f.pod_namespace, f.pod_name, f.pod_end, f.direction, f.protocol, f.own_port,
     f.peer_port, f.decision, c.old_end, f.peer_end
 ), moved as (
@@ -122,13 +122,7 @@ with chunk as (
   select day, first_seen, last_seen, hits, pod_namespace, pod_name, pod_end, direction, protocol, own_port, peer_port, decision,
     old_end, peer_end from explained
 ), rolled as (
-  ${edgeBatchSql(`(
-    select m.pod_end, m.pod_namespace, m.pod_name, m.direction, m.protocol, m.own_port, m.peer_port, m.decision, side.end_id as peer_end,
-      side.seen, side.hits
-    from moved m cross join lateral (values (m.old_end, m.first_seen, -m.hits), (m.peer_end, m.first_seen, m.hits),
-      (m.peer_end, m.last_seen, 0)) side(end_id, seen, hits)
-    where m.old_end is not null and m.old_end <> m.peer_end
-  ) s`)}
+  ${moveEdgesSql('(select *, pod_end as old_pod_end from moved)')}
 )
 select (select count(*) from chunk) as examined, (select count(*) from stamped) as resolved,
   (select count(*) from stamped where is_repeated) as merged, last.seen as time, last.flow_id as id, last.flow_key as key

@@ -31,10 +31,14 @@ export function makeLiveEvents(engine: Engine, database?: string): LiveEvents {
   const listeners = new Set<Listener>()
   const deliver = makeDelivery(engine, listeners)
   const presence = makePresence(engine, database)
-  const hearing = makeHearing(database, (text) => {
-    const message = parseMessage(text)
-    if (message !== undefined && message.from !== self) deliver(unpack(message), message.missed)
-  })
+  const hearing = makeHearing(
+    database,
+    (text) => {
+      const message = parseMessage(text)
+      if (message !== undefined && message.from !== self) deliver(unpack(message), message.missed)
+    },
+    () => deliver([], Number.POSITIVE_INFINITY),
+  )
   const publish = (keys: readonly string[]): void => {
     if (listeners.size > 0) deliver(keys, 0)
     if (presence.isAnyone()) void notify(engine, self, keys).catch(() => undefined)
@@ -98,6 +102,8 @@ function makePresence(engine: Engine, database: string | undefined): { readonly 
       const now = performance.now()
       if (asked === 0 || now - asked > presenceMillis) {
         asked = now
+        // Ingest does not wait for the result, so it assumes a listener until the result arrives.
+        isThere = true
         void ask().catch(() => undefined)
       }
       return isThere
@@ -109,6 +115,7 @@ function makePresence(engine: Engine, database: string | undefined): { readonly 
 function makeHearing(
   database: string | undefined,
   onMessage: (text: string) => void,
+  onReconnect: () => void,
 ): { readonly start: () => Promise<void>; readonly stop: () => Promise<void> } {
   let current: { readonly close: () => Promise<void> } | undefined
   let timer: NodeJS.Timeout | undefined
@@ -120,7 +127,7 @@ function makeHearing(
   }
   const again = (): void => {
     current = undefined
-    timer = setTimeout(() => void open().catch(again), 1000)
+    timer = setTimeout(() => void open().then(onReconnect, again), 1000)
     timer.unref()
   }
   return {

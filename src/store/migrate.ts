@@ -2,7 +2,7 @@
 import { Migrator } from 'kysely'
 import { Failure } from '#base/failure'
 import { asFailure } from './database-failure'
-import type { Engine } from './engine'
+import { type Engine, withoutDeadline } from './engine'
 import { kyselyOf } from './kysely-dialect'
 import { migrations } from './migrations'
 
@@ -13,7 +13,7 @@ export async function migrate(engine: Engine, until?: string): Promise<readonly 
     await session.query({ text: 'set statement_timeout = 0' })
     try {
       const migrator = new Migrator({
-        db: kyselyOf(session),
+        db: kyselyOf(withoutDeadline(session)),
         provider: { getMigrations: async () => ({ ...migrations }) },
       })
       const { error, results } =

@@ -1,6 +1,8 @@
 /** The schema, as the steps that lead to it. A released step never changes; there is no way back. */
+
 import { type Kysely, type Migration, sql } from 'kysely'
 import { agentSchema } from './agents/schema'
+import { scaleSchema } from './scale-schema'
 
 /** In the order of their names. */
 export const migrations: Readonly<Record<string, Migration>> = {
@@ -14,6 +16,7 @@ export const migrations: Readonly<Record<string, Migration>> = {
   '08-long-offenders': { up: (database) => runAll(database, longOffenders) },
   '09-edges-by-batch': { up: (database) => runAll(database, edgesByBatch) },
   '10-agents': { up: (database) => runAll(database, agentSchema) },
+  '11-scale': { up: (database) => runAll(database, scaleSchema) },
 }
 
 async function runAll(database: Kysely<unknown>, statements: readonly string[]): Promise<void> {

@@ -10,13 +10,13 @@ export async function labelsId(session: Session, labels: Labels | null | undefin
   if (labels === null || labels === undefined) return null
   const text = jsonText(stableLabels(labels))
   const { rows } = await session.query<{ labels_id: number }>({
-    text: `with given as (insert into label_sets (labels_hash, labels) values ($1::uuid, $2::jsonb)
-        on conflict (labels_hash) do nothing returning labels_id)
-      select labels_id from given union all select labels_id from label_sets where labels_hash = $1::uuid`,
+    text: `with known as (select labels_id from label_sets where labels_hash = $1::uuid and unused_since is null),
+      given as (insert into label_sets (labels_hash, labels) select $1::uuid, $2::jsonb where not exists (select from known)
+        on conflict (labels_hash) do update set unused_since = null returning labels_id)
+      select labels_id from given union all select labels_id from known`,
     values: [hashUuid(text), text],
   })
-  // Another transaction may have just made it: then it is there for the next statement.
-  return rows[0]?.labels_id ?? labelsId(session, labels)
+  return rows[0]?.labels_id ?? null
 }
 
 export async function endId(session: Session, end: EdgeEnd): Promise<number> {
@@ -26,14 +26,15 @@ export async function endId(session: Session, end: EdgeEnd): Promise<number> {
 
 /** Their numbers, in the same order. */
 export async function endIds(session: Session, ends: readonly EdgeEnd[]): Promise<readonly number[]> {
-  const { rows } = await session.query<{ end_id: number | null }>({
+  const { rows } = await session.query<{ end_id: number }>({
     text: `with asked as (
         select * from unnest($1::uuid[], $2::text[], $3::text[], $4::text[], $5::text[], $6::text[]) with ordinality
           as a (end_hash, kind, namespace, workload_kind, workload_name, name, place)
       ), given as (
         insert into edge_ends (end_hash, kind, namespace, workload_kind, workload_name, name)
-        select distinct on (end_hash) end_hash, kind, namespace, workload_kind, workload_name, name from asked order by end_hash
-        on conflict (end_hash) do nothing returning end_hash, end_id
+        select distinct on (end_hash) end_hash, kind, namespace, workload_kind, workload_name, name from asked a
+        where not exists (select from edge_ends e where e.end_hash = a.end_hash and e.unused_since is null) order by end_hash
+        on conflict (end_hash) do update set unused_since = null returning end_hash, end_id
       )
       select coalesce(given.end_id, known.end_id) as end_id
       from asked left join given using (end_hash) left join edge_ends known using (end_hash) order by place`,
@@ -46,9 +47,7 @@ export async function endIds(session: Session, ends: readonly EdgeEnd[]): Promis
       arrayText(ends.map(({ name }) => name)),
     ],
   })
-  const ids = rows.flatMap(({ end_id }) => end_id ?? [])
-  // Another transaction may have just made one: then it is there for the next statement.
-  return ids.length === ends.length ? ids : endIds(session, ends)
+  return rows.map(({ end_id }) => end_id)
 }
 
 export function hashUuid(text: string): string {

@@ -1,12 +1,14 @@
 /** Opens the store: a directory of its own, in memory, or a PostgreSQL by its URL. */
-import { Failure } from '#base/failure'
+
 import type { Instant } from '#flows/instant'
 import { listAgents, storeReport } from './agents/store-report'
 import { hasAuditPolicies, putAuditObjects, readAuditObjects, removeAuditObjects } from './audit-objects'
 import { auditPass } from './audit-pass'
 import { readAuditSummary } from './audit-summary'
+import { checkServer, checkUrl, requireCurrentSchema } from './check-server'
 import { streamConnections } from './connections'
-import { foldEdges, readEdges } from './edges'
+import { distribute } from './distribute'
+import { countOlderEdges, foldEdges, readEdges } from './edges'
 import { openEmbedded } from './embedded-engine'
 import type { Engine } from './engine'
 import { watchHealth } from './health'
@@ -29,8 +31,11 @@ import { readServices, serviceByAddress, serviceByName } from './read-services'
 import { trafficReads } from './read-traffic'
 import { readVerdicts } from './read-verdicts'
 import { retain } from './retain'
+import { reviewOwners } from './review-owners'
 import type { Store, StorePasses } from './store'
+import { sumTraffic } from './traffic-rollup'
 import { vacuum } from './vacuum'
+import { watchWrites } from './write-health'
 
 export type StoreOptions =
   /** `:memory:` keeps nothing. */
@@ -44,14 +49,28 @@ export type StoreOptions =
       readonly batchConnections?: number
       /** 0: none. 30 000 when absent. */
       readonly statementTimeoutMillis?: number
+      readonly isReadOnly?: boolean
+      /** Shards the flows over Citus workers. */
+      readonly distributes?: boolean
     }
 
 export async function openStore(options: StoreOptions): Promise<Store> {
-  const { engine, notices } = 'data' in options ? await openData(options) : await openDatabase(options)
+  const { engine, notices } = await openEngine(options)
+  return storeOf(engine, notices, 'database' in options ? options.database : undefined)
+}
+
+/** Connects and brings the schema up to date. */
+async function openEngine(options: StoreOptions): Promise<Opened> {
+  const { engine, notices } = 'data' in options ? await openData(options) : openDatabase(options)
   try {
-    await migrate(engine)
-    await ensureDays(engine, daysFrom(Date.now() * 1000, daysAhead))
-    return storeOf(engine, notices, 'database' in options ? options.database : undefined)
+    if ('database' in options && ((await checkServer(engine)).isReadOnly || options.isReadOnly)) {
+      await requireCurrentSchema(engine)
+    } else {
+      await migrate(engine)
+      await ensureDays(engine, daysFrom(Date.now() * 1000, daysAhead))
+    }
+    if ('database' in options && options.distributes) await distribute(engine)
+    return { engine, notices }
   } catch (error) {
     await engine.close().catch(() => undefined)
     throw error
@@ -69,35 +88,27 @@ async function openData({ data, resetsUnreadable = false }: Extract<StoreOptions
   return { engine: await openEmbedded(), notices: ['the database is in memory: nothing outlives the process'] }
 }
 
-async function openDatabase(options: Extract<StoreOptions, { database: string }>): Promise<Opened> {
+function openDatabase(options: Extract<StoreOptions, { database: string }>): Opened {
+  checkUrl(options.database)
   const engine = openPostgres({
     database: options.database,
     poolSize: options.poolSize ?? 8,
     batchConnections: options.batchConnections ?? 2,
     statementTimeoutMillis: options.statementTimeoutMillis ?? 30_000,
   })
-  try {
-    const { rows } = await engine.query<{ version: number }>({
-      text: `select current_setting('server_version_num')::int as version`,
-    })
-    const version = Math.trunc((rows[0]?.version ?? 0) / 10_000)
-    if (version >= 15) return { engine, notices: [] }
-    throw new Failure('database-refused', `PostgreSQL ${version} is too old: Portolan needs 15 or later`)
-  } catch (error) {
-    await engine.close().catch(() => undefined)
-    throw error
-  }
+  return { engine, notices: [] }
 }
 
 /** Of a database whose schema is up to date. */
 export function storeOf(opened: Engine, notices: readonly string[], database: string | undefined): Store {
   const { engine, health } = watchHealth(opened)
+  const writes = watchWrites(engine)
   const events = makeLiveEvents(engine, database)
   return {
     engine: engine.kind,
     notices,
     ingest: async (batch) => {
-      const { keys, ...answer } = await ingest(engine, batch, events.isWanted())
+      const { keys, ...answer } = await writes.observe(ingest(engine, batch, events.isWanted()))
       if (keys.length > 0) events.publish(keys)
       return answer
     },
@@ -121,6 +132,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
     serviceByAddress: (address) => serviceByAddress(engine, address),
     serviceByName: (namespace, name) => serviceByName(engine, namespace, name),
     edges: (query, page) => readEdges(engine, query, page),
+    olderEdges: (query) => countOlderEdges(engine, query),
     verdicts: (query, limit) => readVerdicts(engine, query, limit),
     traffic: trafficReads(engine),
     audit: {
@@ -132,7 +144,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
     },
     agents: {
       report: async (post) => {
-        const { keys, ...result } = await storeReport(engine, post, events.isWanted())
+        const { keys, ...result } = await writes.observe(storeReport(engine, post, events.isWanted()))
         if (keys.length > 0) events.publish(keys)
         return result
       },
@@ -141,6 +153,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
     passes: passesOf(engine),
     listen: events.listen,
     health: (waitMillis) => health(waitMillis ?? healthMillis),
+    writeProblem: writes.problem,
     poolGauges: engine.gauges,
     lost: engine.lost,
     close: async () => {
@@ -153,6 +166,8 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
 function passesOf(engine: Engine): StorePasses {
   return {
     lateResolve: (now, settings) => lateResolve(engine, now, settings),
+    reviewOwners: () => reviewOwners(engine),
+    sumTraffic: (now, minRows) => sumTraffic(engine, now, minRows),
     sweepStale: (now, settings) => sweepStale(engine, now, settings),
     retain: (now, settings) => retain(engine, now, settings),
     foldEdges: () => foldEdges(engine),

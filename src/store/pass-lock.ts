@@ -13,6 +13,7 @@ const lockNumbers = {
   vacuum: 6,
   'ensure-partitions': 7,
   audit: 8,
+  'sum-traffic': 9,
 } as const
 
 export type LockName = keyof typeof lockNumbers

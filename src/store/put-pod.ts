@@ -1,9 +1,11 @@
 /** Takes a report of a pod: which incarnation it speaks of, what it changes, and who has gone since. */
+
 import { canonicalAddresses } from '#flows/address'
 import type { Instant } from '#flows/instant'
 import { arrayText, type Engine, type Session } from './engine'
 import { endId, hashUuid, jsonOrNull, jsonText, labelsId } from './name-sets'
 import { instantSql, type PodRow, podColumns, readPod } from './pod-rows'
+import { noteOwnerChange } from './review-owners'
 import type { PodPost, StoredPod } from './store'
 
 /** The report with its addresses canonical, blanks gone and its time settled. */
@@ -30,7 +32,7 @@ function settle(post: PodPost, now: Instant): Report {
     addresses: canonicalAddresses(post.addresses),
     hostAddresses: canonicalAddresses(post.hostAddresses ?? []),
   }
-  return { ...known, seenAt: Math.min(seenAt ?? now, now), hash: hashUuid(jsonText(known)) }
+  return { ...known, seenAt: Math.min(seenAt ?? now, post.finishedAt ?? now, now), hash: hashUuid(jsonText(known)) }
 }
 
 /** The usual report says what the last one said, of a pod that lives: then only the time of the report changes. */
@@ -65,7 +67,9 @@ async function record(session: Session, report: Report): Promise<PodRow> {
   await holdAddresses(session, told, after)
   await endPredecessors(session, told, after)
   await noteNode(session, told, after)
-  return successor === undefined ? after : endReplaced(session, after, successor)
+  await noteOwnerChange(session, after.addresses, after.name)
+  if (report.finishedAt !== undefined) return endPod(session, after, after.last_seen, 'marked')
+  return successor === undefined ? after : endPod(session, after, successor, 'replaced')
 }
 
 /**
@@ -81,18 +85,23 @@ function successorOf(known: readonly PodRow[], report: Report, before: number | 
   return later.length === 0 ? undefined : Math.min(...later)
 }
 
-async function endReplaced(session: Session, { pod_id }: PodRow, at: Instant): Promise<PodRow> {
+async function endPod(
+  session: Session,
+  { pod_id }: PodRow,
+  at: Instant,
+  reason: 'marked' | 'replaced',
+): Promise<PodRow> {
   const { rows } = await session.query<PodRow>({
     text: `with p as (
-        update pods set is_dead = true, died_at = ${instantSql(2)}, death_reason = 'replaced',
+        update pods set is_dead = true, died_at = ${instantSql(2)}, death_reason = $3,
           allowed_until = greatest(last_seen, ${instantSql(2)})
         where pod_id = $1::int8 returning *
       ), held as (
-        update pod_addresses set is_dead = true, died_at = ${instantSql(2)}, death_reason = 'replaced',
+        update pod_addresses set is_dead = true, died_at = ${instantSql(2)}, death_reason = $3,
           allowed_until = greatest(last_seen, ${instantSql(2)})
         where pod_id = $1::int8 and not is_dead
       ) select ${podColumns} from p`,
-    values: [pod_id, at],
+    values: [pod_id, at, reason],
   })
   return rows[0] as PodRow
 }

@@ -1,9 +1,11 @@
 /** Takes a report of a Service, or of its deletion: which addresses and node ports are its own from now on. */
+
 import { canonicalAddress } from '#flows/address'
 import type { Instant } from '#flows/instant'
 import { arrayText, type Engine, type Session } from './engine'
 import { endId, hashUuid, jsonOrNull, jsonText, labelsId } from './name-sets'
 import { instantSql } from './pod-rows'
+import { noteOwnerChange } from './review-owners'
 import { readService, type ServiceRow, serviceColumns } from './service-rows'
 import type { NodePort, ServicePost, ServiceTarget, StoredService } from './store'
 
@@ -59,6 +61,12 @@ async function record(session: Session, report: Report): Promise<ServiceRow> {
     values: [report.namespace, report.name],
   })
   const same = living.rows.find((row) => row.uid === null || report.uid === null || row.uid === report.uid)
+  if (same?.content_hash !== report.hash)
+    await noteOwnerChange(
+      session,
+      report.addresses.map(({ address }) => address),
+      null,
+    )
   const successor = same === undefined ? successorOf(living.rows, report) : undefined
   if (successor !== undefined) return recordEarlier(session, report, successor)
   for (const { service_id } of living.rows.filter((row) => row !== same)) {

@@ -6,7 +6,7 @@ import type { Labels, PeerKind, RejectionReason } from '#flows/holder'
 import type { Instant } from '#flows/instant'
 import { Conditions } from './conditions'
 import { arrayText, type Session } from './engine'
-import { addFilter } from './filter-sql'
+import { addFilter, indexScans } from './filter-sql'
 import { limitOf, pageOf, readCursor } from './paging'
 import { readWorkload } from './pod-rows'
 import type { Page, PageRequest } from './store'
@@ -32,6 +32,7 @@ export type FlowRow = {
   readonly peer_port: number | null
   readonly decision: string
   readonly peer_kind: PeerKind | null
+  readonly inferred_kind: PeerKind | null
   readonly peer_namespace: string | null
   readonly peer_name: string | null
   readonly peer_uid: string | null
@@ -52,7 +53,7 @@ export type FlowRow = {
 export const flowColumns = `f.day, f.flow_key, f.flow_id, f.first_seen, f.last_seen, f.hits, f.pod_namespace, f.pod_name, f.pod_uid, f.pod_ip,
   f.pod_workload_kind, f.pod_workload_name, f.direction, f.protocol, f.own_port, f.peer_ip, f.peer_port, f.decision, f.peer_kind,
   f.peer_namespace, f.peer_name, f.peer_uid, f.peer_workload_kind, f.peer_workload_name, f.peer_resolved_at, f.peer_outcome,
-  f.rejected_reason, f.rejected_kind, f.rejected_namespace, f.rejected_name, f.packets, f.bytes, f.detail,
+  f.rejected_reason, f.rejected_kind, f.rejected_namespace, f.rejected_name, f.packets, f.bytes, f.detail, f.inferred_kind,
   (select l.labels from label_sets l where l.labels_id = f.pod_labels_id) as pod_labels,
   (select l.labels from label_sets l where l.labels_id = f.peer_labels_id) as peer_labels`
 
@@ -65,10 +66,17 @@ export async function readFlows(session: Session, filter: FlowFilter, page: Page
   if (place !== undefined) {
     const [id, key] = [place[1], place[2]].map((part) => `${conditions.parameter(String(part))}::uuid`)
     conditions.add(`(f.first_seen, f.flow_id, f.flow_key) < (${conditions.instant(Number(place[0]))}, ${id}, ${key})`)
+    conditions.add(`f.first_seen <= ${conditions.instant(Number(place[0]))}`)
   }
+  // One ordered index scan per alternative: a single scan with OR would read and sort every match.
+  const firstRows = `order by f.first_seen desc, f.flow_id desc, f.flow_key desc limit ${limit + 1}`
+  const scans = indexScans(conditions, filter).map(
+    (scan) => `(select * from flows f ${conditions.where || 'where true'} and ${scan} ${firstRows})`,
+  )
   const { rows } = await session.query<FlowRow>({
-    text: `select ${flowColumns} from flows f ${conditions.where}
-      order by f.first_seen desc, f.flow_id desc, f.flow_key desc limit ${limit + 1}`,
+    text: `with found as materialized (
+        select distinct on (f.first_seen, f.flow_id, f.flow_key) * from (${scans.join(' union all ')}) f ${firstRows}
+      ) select ${flowColumns} from found f ${firstRows}`,
     values: conditions.values,
   })
   return pageOf(rows, limit, { row: readFlow, place: (row) => [row.first_seen, row.flow_id, row.flow_key] })
@@ -78,8 +86,9 @@ export async function readFlows(session: Session, filter: FlowFilter, page: Page
 export async function flowsByKeys(session: Session, keys: readonly string[]): Promise<readonly StoredFlow[]> {
   if (keys.length === 0) return []
   const { rows } = await session.query<FlowRow>({
-    text: `select ${flowColumns} from unnest($1::date[], $2::uuid[]) wanted(day, flow_key)
-      join flows f on f.day = wanted.day and f.flow_key = wanted.flow_key order by f.first_seen, f.flow_id`,
+    text: `with found as materialized (
+        select f.* from unnest($1::date[], $2::uuid[]) wanted(day, flow_key) join flows f on f.day = wanted.day and f.flow_key = wanted.flow_key
+      ) select ${flowColumns} from found f order by f.first_seen, f.flow_id`,
     values: [arrayText(keys.map((key) => key.slice(0, 10))), arrayText(keys.map((key) => key.slice(11)))],
   })
   return rows.map(readFlow)
@@ -106,7 +115,8 @@ export function readFlow(row: FlowRow): StoredFlow {
     peerAddress: row.peer_ip,
     peerPort: row.peer_port,
     decision: row.decision,
-    peer: readPeer(row),
+    peer: row.peer_kind && readPeer(row, row.peer_kind),
+    ...(row.inferred_kind && { inferredPeer: readPeer(row, row.inferred_kind) }),
     outcome: readOutcome(row),
     ...(row.packets !== null && { packets: row.packets }),
     ...(row.bytes !== null && { bytes: row.bytes }),
@@ -114,10 +124,9 @@ export function readFlow(row: FlowRow): StoredFlow {
   }
 }
 
-function readPeer(row: FlowRow): Peer | null {
-  if (row.peer_kind === null) return null
+function readPeer(row: FlowRow, kind: PeerKind): Peer {
   return {
-    kind: row.peer_kind,
+    kind,
     namespace: row.peer_namespace ?? '',
     name: row.peer_name ?? '',
     uid: row.peer_uid,

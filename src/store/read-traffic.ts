@@ -2,12 +2,16 @@
 import type { FlowFilter } from '#flows/filter'
 import type { Instant } from '#flows/instant'
 import type { TrafficEnd, TrafficSum } from '#query/map/observed-map'
-import { Conditions } from './conditions'
 import type { Session } from './engine'
-import { addFilter } from './filter-sql'
+import { trafficSource } from './traffic-rollup'
 
 export type TrafficFilter = Required<FlowFilter>
-export type TrafficSums = { readonly sums: readonly TrafficSum[]; readonly isTruncated: boolean }
+export type TrafficSums = {
+  readonly sums: readonly TrafficSum[]
+  readonly isTruncated: boolean
+  /** Set if flows that arrived after this time are not included yet. */
+  readonly asOf: Instant | undefined
+}
 export type TrafficHour = { readonly hour: Instant; readonly connections: number; readonly dropped: number }
 
 export type TrafficReads = {
@@ -20,9 +24,6 @@ export function trafficReads(session: Session): TrafficReads {
   return { sums: (filter, limit) => readSums(session, filter, limit), hours: (filter) => readHours(session, filter) }
 }
 
-/** The key of the hourly rollup, from a flow row. */
-const edgeKey = `f.day, f.pod_end, f.peer_end, f.direction = 'INGRESS' as is_ingress, f.protocol,
-  coalesce(case f.direction when 'INGRESS' then f.own_port else f.peer_port end, 0) as port, f.decision`
 const isSameEdge = `e.day = g.day and e.is_ingress = g.is_ingress and e.protocol = g.protocol and e.port = g.port and e.decision = g.decision
   and e.from_end = case when g.is_ingress then g.peer_end else g.pod_end end
   and e.to_end = case when g.is_ingress then g.pod_end else g.peer_end end`
@@ -57,19 +58,12 @@ type SumRow = readonly [
  * edge's hourly counts inside the range. One JSON value is much faster to decode than thousands of rows.
  */
 async function readSums(session: Session, filter: TrafficFilter, limit: number): Promise<TrafficSums> {
-  const conditions = new Conditions()
-  addFilter(conditions, filter)
+  const { tables, conditions, asOf } = await trafficSource(session, filter)
   const [since, until] = [conditions.instant(filter.since), conditions.instant(filter.until)]
   const { rows } = await session.query<{ readonly sums: Text; readonly ends: Text; readonly total: number }>({
-    text: `with grouped as (
-        select ${edgeKey},
-          case when f.pod_end is null then coalesce(f.pod_namespace, '') || '/' || f.pod_name end as own_name,
-          case when f.peer_kind is null and (f.peer_range <> 'internet' or f.peer_outcome = 'rejected') then f.peer_ip end,
-          f.detail - '{node,failure,rule}'::text[] as detail,
-          array_agg(f.pod_ip) as own_ips, array_agg(f.peer_ip) as peer_ips,
-          sum(f.hits)::float8 as hits, sum(f.bytes)::float8 as bytes, min(f.first_seen) as first, max(f.last_seen) as last
-        from flows f ${conditions.where} group by 1, 2, 3, 4, 5, 6, 7, 8, 9, 10
-        order by f.decision = 'DROP' desc, hits desc limit ${conditions.parameter(limit)}::int4
+    text: `with ${tables}, grouped as (
+        select *, first_seen as first, last_seen as last from sums
+        order by decision = 'DROP' desc, hits desc limit ${conditions.parameter(limit)}::int4
       ), scaled as materialized (
         select g.*, case when first >= ${since} and last < ${until} then 1 else coalesce((
           select coalesce(sum(e.hits_by_hour[slot]) filter (where ${hourStart} > ${since} - interval '1 hour' and ${hourStart} < ${until}), 0)
@@ -78,7 +72,7 @@ async function readSums(session: Session, filter: TrafficFilter, limit: number):
         ), 1) end as share from grouped g
       )
       select (
-        select json_agg(json_build_array(pod_end, own_name, peer_end, ${distinct('own_ips')}, ${distinct('peer_ips')}, is_ingress, protocol, port,
+        select json_agg(json_build_array(pod_end, own_name, peer_end, own_ips, peer_ips, is_ingress, protocol, port,
           decision = 'DROP', greatest(1, round(hits * least(1, share))), round(bytes * least(1, share)), detail))::text
         from scaled where share > 0 or first >= ${since} or last < ${until}
       ) as sums, (
@@ -91,11 +85,9 @@ async function readSums(session: Session, filter: TrafficFilter, limit: number):
   return {
     sums: parseSums(JSON.parse(row?.sums ?? '[]'), JSON.parse(row?.ends ?? '[]')),
     isTruncated: row?.total === limit,
+    asOf,
   }
 }
-
-const distinct = (list: string): string =>
-  `case when cardinality(${list}) <= 20 then ${list} else array(select distinct unnest(${list}) limit 20) end`
 
 function parseSums(sums: readonly SumRow[], endRows: readonly EndRow[]): readonly TrafficSum[] {
   const ends = new Map<number | null, TrafficEnd>(
@@ -136,17 +128,16 @@ function unreportedPod(key: string): TrafficEnd {
  * hour takes the larger of the two sides and adds the traffic with outside peers.
  */
 async function readHours(session: Session, filter: TrafficFilter): Promise<readonly TrafficHour[]> {
-  const conditions = new Conditions()
-  addFilter(conditions, filter)
+  const { tables, conditions } = await trafficSource(session, filter)
   const total = (where: string): string => {
     const sum = (side: string): string => `coalesce(sum(hits) filter (where ${where} and ${side}), 0)`
     return `round(greatest(${sum('is_inside and is_ingress')}, ${sum('is_inside and not is_ingress')}) + ${sum('not is_inside')})::int8`
   }
   const { rows } = await session.query<TrafficHour>({
-    text: `with grouped as (
-        select ${edgeKey}, coalesce(f.peer_kind in ('pod', 'service'), false) as is_inside, sum(f.hits)::float8 as hits,
-          min(f.first_seen) as first, max(f.last_seen) as last
-        from flows f ${conditions.where} group by 1, 2, 3, 4, 5, 6, 7, 8
+    text: `with ${tables}, grouped as (
+        select day, pod_end, peer_end, is_ingress, protocol, port, decision, is_inside, sum(hits) as hits,
+          min(first_seen) as first, max(last_seen) as last
+        from sums group by 1, 2, 3, 4, 5, 6, 7, 8
       ), spread as (
         select coalesce(h.hour, date_trunc('hour', last, 'UTC')) as hour, g.hits * coalesce(h.share, 1) as hits, is_inside, is_ingress, decision
         from grouped g left join lateral (

@@ -1,36 +1,44 @@
 /** Retention: days of flows are dropped whole, after what is still being seen is carried to a day that stays. */
+
 import { type Instant, microsPerSecond, printDay } from '#flows/instant'
 import { errorCode } from './database-failure'
-import type { Engine, Session } from './engine'
-import { addVolumeSql } from './ingest-sql'
-import { dropDay, ensureDays, listDays, lockForPartitions, microsPerDay } from './partitions'
+import { isDistributed } from './distribute'
+import { type Engine, type Session, withoutTimeout } from './engine'
+import { mergeFlowsSql, valueColumns } from './merge-flows-sql'
+import { dropDay, ensureDays, listDays, lockForPartitions, microsPerDay, partitionName } from './partitions'
 import { type PassSession, runOnce } from './pass-lock'
 import { instantSql } from './pod-rows'
+import { pruneNames } from './prune-names'
 import type { PassAnswer, RetentionSettings } from './store'
 
 type Done = { readonly droppedDays: readonly string[]; readonly carriedFlows: number; readonly deletedPods: number }
 
 /** A batch's answer is kept as long as a client may still repeat the batch. */
 const replaySeconds = 86_400
+const receiptSeconds = 3600
 
 export function retain(engine: Engine, now: Instant, settings: RetentionSettings): Promise<PassAnswer<Done>> {
   return runOnce(engine, 'retain', async (session) => {
     const batchRows = Math.min(100_000, Math.max(100, settings.batchRows ?? 5000))
-    const { droppedDays, carriedFlows } = await retainFlows(session, now, settings.flowDays)
+    // The embedded database has no concurrent readers, and Citus cannot detach concurrently.
+    const detaches = engine.kind === 'postgres' && !(await isDistributed(session))
+    const { droppedDays, carriedFlows } = await retainFlows(session, now, settings.flowDays, detaches)
     const deletedPods = await retainPods(session, now, { days: settings.podDays, batchRows })
     await deleteSome(session, 'ingest_batches', `stored_at < ${instantSql(1)}`, {
       values: [now - replaySeconds * microsPerSecond],
       batchRows,
     })
     await deleteSome(session, 'agents', `last_report < ${instantSql(1)}`, { values: [now - microsPerDay], batchRows })
-    if (settings.flowDays > 0) {
-      const values = [printDay(now - settings.flowDays * microsPerDay)]
-      await deleteSome(session, 'edges', 'day < $1::date', { values, batchRows })
-    }
+    await deleteSome(session, 'flow_receipts', `stored_at < ${instantSql(1)}`, {
+      values: [now - receiptSeconds * microsPerSecond],
+      batchRows,
+    })
+    if (settings.flowDays > 0) await retainEdges(session, printDay(now - settings.flowDays * microsPerDay))
     if ((settings.verdictDays ?? 0) > 0) {
       const values = [now - (settings.verdictDays ?? 0) * microsPerDay]
       await deleteSome(session, 'audit_verdicts', `observed_at < ${instantSql(1)}`, { values, batchRows })
     }
+    await pruneNames(session, now)
     return { droppedDays, carriedFlows, deletedPods }
   })
 }
@@ -39,34 +47,82 @@ async function retainFlows(
   session: PassSession,
   now: Instant,
   flowDays: number,
+  detaches: boolean,
 ): Promise<Pick<Done, 'droppedDays' | 'carriedFlows'>> {
   const droppedDays: string[] = []
   let carriedFlows = 0
-  if (flowDays <= 0) return { droppedDays, carriedFlows }
+  if (!(await dropExpired(session)) || flowDays <= 0) return { droppedDays, carriedFlows }
   const cutoff = printDay(now - flowDays * microsPerDay)
   const today = printDay(now)
   await ensureDays(session, [today])
   for (const day of await listDays(session)) {
     if (day >= cutoff) continue
-    const carried = await dropAfterCarrying(session, day, today)
+    const carried = await unlessLocked(expireDay(session, day, today, detaches))
     if (carried === undefined) break
     carriedFlows += carried
     droppedDays.push(day)
+    if (!(await dropExpired(session))) break
   }
   return { droppedDays, carriedFlows }
 }
 
-/** Undefined when a long read holds the partition: ingest must not wait behind us, so the next pass tries again. */
-async function dropAfterCarrying(session: PassSession, day: string, today: string): Promise<number | undefined> {
+/** Returns the number of carried flows. Recording the day in the same transaction prevents carrying them twice. */
+function expireDay(session: PassSession, day: string, today: string, detaches: boolean): Promise<number> {
+  return session.transaction(async (timed) => {
+    const inside = await withoutTimeout(timed)
+    await lockForPartitions(inside)
+    await inside.query({ text: `set local lock_timeout = '1s'` })
+    const carried = await carry(inside, day, today)
+    if (detaches) await inside.query({ text: 'insert into expired_days values ($1::date)', values: [day] })
+    else await dropDay(inside, day)
+    await inside.query({ text: 'delete from traffic_sums where day = $1::date', values: [day] })
+    await inside.query({ text: 'delete from traffic_days where day = $1::date', values: [day] })
+    if (carried > 0) await inside.query({ text: 'update traffic_days set version = version + 1' })
+    return carried
+  })
+}
+
+/** Detaching concurrently never blocks ingest. Returns false if a long read, such as a backup, is still in the way. */
+async function dropExpired(session: Session): Promise<boolean> {
+  const { rows } = await session.query<{ day: string; is_pending: boolean | null }>({
+    text: `select day, inhdetachpending as is_pending from expired_days
+      left join pg_inherits on inhrelid = to_regclass('flows_' || to_char(day, 'YYYYMMDD'))`,
+  })
+  if (rows.length === 0) return true
+  const dropAll = async (): Promise<true> => {
+    for (const { day, is_pending } of rows) {
+      const detach = `alter table flows detach partition ${partitionName(day)} ${is_pending ? 'finalize' : 'concurrently'}`
+      if (is_pending !== null) await session.query({ text: detach })
+      await dropDay(session, day)
+      await session.query({ text: 'delete from expired_days where day = $1::date', values: [day] })
+    }
+    return true
+  }
+  await session.query({ text: `set lock_timeout = '3s'` })
+  return (await unlessLocked(dropAll()).finally(() => session.query({ text: 'reset lock_timeout' }))) ?? false
+}
+
+/** An expired edge stays as long as a carried flow was first or last seen on its day. */
+async function retainEdges(session: PassSession, cutoff: string): Promise<void> {
+  const text = `with carried as materialized (
+      select distinct (first_seen at time zone 'UTC')::date as first_day, (last_seen at time zone 'UTC')::date as last_day,
+        case direction when 'INGRESS' then peer_end else pod_end end as from_end,
+        case direction when 'INGRESS' then pod_end else peer_end end as to_end, direction = 'INGRESS' as is_ingress, protocol, decision,
+        coalesce(case direction when 'INGRESS' then own_port else peer_port end, 0) as port
+      from flows where first_seen < ($1::date::timestamp at time zone 'UTC')
+    ), deleted as (
+      delete from edges e where e.day < $1::date and not exists (
+        select from carried c where e.day in (c.first_day, c.last_day)
+          and (c.from_end, c.to_end, c.is_ingress, c.protocol, c.port, c.decision) = (e.from_end, e.to_end, e.is_ingress, e.protocol, e.port, e.decision)
+      ) returning 1
+    ) select count(*) from deleted`
+  await session.transaction(async (inside) => (await withoutTimeout(inside)).query({ text, values: [cutoff] }))
+}
+
+/** Undefined after a lock timeout. The next run tries again. */
+async function unlessLocked<Result>(work: Promise<Result>): Promise<Result | undefined> {
   try {
-    return await session.transaction(async (inside) => {
-      await lockForPartitions(inside)
-      await inside.query({ text: `set local lock_timeout = '5s'` })
-      await inside.query({ text: 'set local statement_timeout = 0' })
-      const carried = await carry(inside, day, today)
-      await dropDay(inside, day)
-      return carried
-    })
+    return await work
   } catch (error) {
     if (errorCode(error) === '55P03') return undefined
     throw error
@@ -80,39 +136,36 @@ async function dropAfterCarrying(session: PassSession, day: string, today: strin
  * become one row there.
  */
 async function carry(session: Session, day: string, today: string): Promise<number> {
-  const newer = (await listDays(session)).filter((one) => one > day)
-  const { affected } = await session.query({
-    text: `insert into flows as f (${carriedColumns}, day)
-      select ${carriedColumns}, coalesce((
-          select max(d.day) from unnest($2::date[]) d(day)
-          where exists (select from flows n where n.day = d.day and n.flow_key = o.flow_key)
-        ), $3::date)
-      from flows o
-      where o.day = $1::date
-        and exists (select from pods p where (not p.is_dead or p.death_reason = 'stale') and p.namespace = o.pod_namespace and p.name = o.pod_name
-          and (o.pod_uid is null or p.uid is null or p.uid = o.pod_uid)
-          and (p.started_at is null or p.started_at <= o.last_seen))
-        and not (coalesce(o.peer_kind in ('pod', 'service'), false) and exists (
-          select from flows n where n.day > $1::date and n.pod_name = o.pod_name and n.pod_namespace = o.pod_namespace
-            and (n.pod_uid is null or o.pod_uid is null or n.pod_uid = o.pod_uid)
-            and n.direction = o.direction and n.protocol = o.protocol and n.decision = o.decision
-            and case o.direction when 'INGRESS' then n.own_port is not distinct from o.own_port
-              else n.peer_port is not distinct from o.peer_port end
-            and n.peer_kind in ('pod', 'service') and n.peer_namespace = o.peer_namespace
-            and coalesce(n.peer_workload_name, n.peer_name) = coalesce(o.peer_workload_name, o.peer_name)
-            and n.first_seen > o.first_seen))
-      order by flow_key
-      on conflict (day, flow_key) do update set hits = f.hits + excluded.hits, is_repeated = true, ${addVolumeSql('f')},
-        first_seen = least(f.first_seen, excluded.first_seen), last_seen = greatest(f.last_seen, excluded.last_seen)`,
-    values: [day, `{${newer.join(',')}}`, today],
+  const service = `pod_namespace, pod_name, pod_uid, direction, protocol, decision, peer_namespace,
+    coalesce(case direction when 'INGRESS' then own_port else peer_port end, -1), coalesce(peer_workload_name, peer_name)`
+  const { rows } = await session.query<{ count: number }>({
+    text: `with expired as materialized (
+        select * from flows where day = $1::date
+      ), running as materialized (
+        select * from expired o where exists (
+          select from pods p where (not p.is_dead or p.death_reason = 'stale') and p.namespace = o.pod_namespace and p.name = o.pod_name
+            and (o.pod_uid is null or p.uid is null or p.uid = o.pod_uid) and (p.started_at is null or p.started_at <= o.last_seen))
+      ), newer(namespace, name, uid, direction, protocol, decision, peer_namespace, port, peer, first_seen) as materialized (
+        select ${service}, max(first_seen) from flows
+        where day > $1::date and peer_kind in ('pod', 'service') and pod_name in (select distinct pod_name from running)
+        group by 1, 2, 3, 4, 5, 6, 7, 8, 9
+      ), kept as materialized (
+        select * from running o where not exists (
+          select from newer n where o.peer_kind in ('pod', 'service') and n.first_seen > o.first_seen
+            and (n.namespace, n.name, n.direction, n.protocol, n.decision, n.peer_namespace)
+              = (o.pod_namespace, o.pod_name, o.direction, o.protocol, o.decision, o.peer_namespace)
+            and (n.uid is null or o.pod_uid is null or n.uid = o.pod_uid) and n.peer = coalesce(o.peer_workload_name, o.peer_name)
+            and n.port = coalesce(case o.direction when 'INGRESS' then o.own_port else o.peer_port end, -1))
+      ), latest as materialized (
+        select flow_key, max(day) as day from flows where day > $1::date and flow_key in (select flow_key from kept) group by flow_key
+      ), carried as materialized (
+        select coalesce(latest.day, $2::date) as day, flow_key, ${valueColumns} from kept left join latest using (flow_key)
+      ), merged as (${mergeFlowsSql('carried')} returning f.day)
+      select count(*) from merged`,
+    values: [day, today],
   })
-  return affected
+  return rows[0]?.count ?? 0
 }
-
-const carriedColumns = `flow_key, flow_id, first_seen, last_seen, hits, pod_namespace, pod_name, pod_uid, pod_ip, direction, protocol,
-  own_port, peer_ip, peer_port, decision, peer_range, is_repeated, pod_workload_kind, pod_workload_name, pod_labels_id, peer_kind,
-  peer_namespace, peer_name, peer_uid, peer_workload_kind, peer_workload_name, peer_resolved_at, peer_labels_id, peer_outcome,
-  rejected_reason, rejected_kind, rejected_namespace, rejected_name, pod_end, peer_end, packets, bytes, detail`
 
 /** Dead pods, deleted Services, and node addresses that no pod has shown for as long. */
 async function retainPods(
@@ -130,7 +183,7 @@ async function retainPods(
 /** In batches, so that no lock is held for long. */
 async function deleteSome(
   session: Session,
-  table: 'pods' | 'services' | 'node_addresses' | 'ingest_batches' | 'edges' | 'agents' | 'audit_verdicts',
+  table: 'pods' | 'services' | 'node_addresses' | 'ingest_batches' | 'flow_receipts' | 'agents' | 'audit_verdicts',
   condition: string,
   { values, batchRows }: { readonly values: readonly (string | number)[]; readonly batchRows: number },
 ): Promise<number> {

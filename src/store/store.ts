@@ -59,6 +59,8 @@ export type Store = {
   readonly edges: (query: EdgeQuery, page: PageRequest) => Promise<Page<Edge>>
   /** Newest first. */
   readonly verdicts: (query: VerdictQuery, limit: number) => Promise<readonly StoredVerdict[]>
+  /** Edges of running workloads that were last seen before the query's range. */
+  readonly olderEdges: (query: EdgeQuery) => Promise<number>
   readonly traffic: TrafficReads
   readonly audit: AuditStore
   readonly agents: AgentStore
@@ -67,6 +69,8 @@ export type Store = {
   readonly listen: (onEvent: (event: StoreEvent) => void | Promise<void>) => Promise<() => Promise<void>>
   /** Never throws; `waitMillis` bounds how long it may take (500 when absent). */
   readonly health: (waitMillis?: number) => Promise<StoreHealth>
+  /** Why flows cannot be stored, if they cannot. Never throws. */
+  readonly writeProblem: () => Promise<string | undefined>
   readonly poolGauges: () => { readonly idle: number; readonly waiting: number; readonly max: number }
   /** Resolves when the database has ended for good: nothing more can be kept by this process. */
   readonly lost: Promise<Failure>
@@ -117,6 +121,8 @@ export type PodPost = {
   readonly selectorLabels?: Labels | null
   /** The compacted object, kept and answered as it is. */
   readonly record?: unknown
+  /** Set for a pod that has finished: the last time at which it is known to have run. */
+  readonly finishedAt?: Instant
   /** When the sender saw it; the time of arrival when absent or ahead of it. */
   readonly seenAt?: Instant
 }
@@ -218,6 +224,8 @@ export type EdgeQuery = {
   readonly until: Instant
   /** Edges with an end in one of these. */
   readonly namespaces?: readonly string[]
+  /** A second such list, for access control. */
+  readonly visibleNamespaces?: readonly string[] | undefined
   readonly decision?: string
 }
 
@@ -249,7 +257,7 @@ export type PageRequest = { readonly limit: number; readonly cursor?: Cursor }
 
 export type Page<Row> = { readonly rows: readonly Row[]; readonly next?: Cursor }
 
-/** New rows and rows seen again; `missed` counts those left out because there were too many at once. */
+/** New rows and rows seen again; `missed` counts those left out because there were too many at once; infinite if unknown. */
 export type StoreEvent = { readonly kind: 'flows'; readonly flows: readonly StoredFlow[]; readonly missed: number }
 
 export type StoreHealth = { readonly reachable: boolean; readonly schemaReady: boolean }
@@ -262,6 +270,9 @@ export type StorePasses = {
     now: Instant,
     settings: { readonly windowSeconds: number; readonly chunkRows?: number },
   ) => Promise<PassAnswer<{ readonly examined: number; readonly resolved: number; readonly merged: number }>>
+  readonly reviewOwners: () => Promise<PassAnswer<{ readonly changes: number }>>
+  /** Refreshes the map's rollup of each changed day that has more than `minRows` flows. */
+  readonly sumTraffic: (now: Instant, minRows?: number) => Promise<PassAnswer<{ readonly days: number }>>
   readonly sweepStale: (
     now: Instant,
     settings: { readonly staleSeconds: number },

@@ -14,6 +14,13 @@ const tables = [
   'audit_queue',
   'audit_verdicts',
   'flows',
+  'flow_receipts',
+  'owner_changes',
+  'label_sets',
+  'edge_ends',
+  'agents',
+  'held_flows',
+  'traffic_days',
 ]
 
 export function vacuum(engine: Engine): Promise<PassAnswer<{ readonly vacuumed: boolean }>> {

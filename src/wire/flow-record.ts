@@ -99,6 +99,11 @@ export const FlowRecord = Type.Object(
       labels: nullableObject('labels that outlive a roll-out, as they were'),
       resolvedAt: nullableText('when this was decided'),
       outcome: Type.Union([Outcome, Type.Null()], { description: 'null on rows of older versions' }),
+      inferred: Type.Optional(
+        Type.Object(Nearest.properties, {
+          description: "If kind is null: the IP's owner at the flow's time, reported after the late resolution window",
+        }),
+      ),
       dnsName: Type.Optional(nullableText('The name that the pod resolved to this address')),
     }),
     ...Captured.properties,
@@ -109,7 +114,7 @@ export const FlowRecord = Type.Object(
 export type FlowRecord = Static<typeof FlowRecord>
 
 export function printFlowRecord(flow: StoredFlow): FlowRecord {
-  const { pod, peer, detail } = flow
+  const { pod, peer, detail, inferredPeer: late } = flow
   return {
     id: flow.id,
     firstSeen: printInstant(flow.firstSeen),
@@ -138,6 +143,7 @@ export function printFlowRecord(flow: StoredFlow): FlowRecord {
       labels: peer?.labels ?? null,
       resolvedAt: peer === null ? null : printInstant(peer.resolvedAt),
       outcome: flow.outcome === null ? null : printOutcome(flow.outcome),
+      ...(late && { inferred: { kind: late.kind, namespace: late.namespace, name: late.name } }),
       dnsName: detail?.dnsName ?? null,
     },
     node: detail?.node ?? null,

@@ -78,6 +78,7 @@ export type ReadPod = {
   readonly selectorLabels: Labels | null
   readonly record: JsonObject | null
   readonly seenAt?: Instant
+  readonly finishedAt?: Instant
 }
 
 /** `started_at` of the post, or of the manifest before it is cut down. */
@@ -86,6 +87,9 @@ export function readPostedPod(post: PostedPod): ReadPod {
   const metadata = objectIn(manifest, 'metadata')
   const status = objectIn(manifest, 'status')
   const seenAt = parseInstant(post.time_stamp?.trim() ?? '')
+  const startedAt =
+    parseInstant(post.started_at?.trim() ?? '') ?? parseInstant(textIn(status, 'startTime') ?? '') ?? null
+  const finishedAt = finishTimeOf(status, startedAt)
   const listed = (post.pod_ips ?? []).filter((address) => typeof address === 'string')
   return {
     namespace: blankAsNull(post.pod_namespace) ?? textIn(metadata, 'namespace') ?? '',
@@ -94,7 +98,8 @@ export function readPostedPod(post: PostedPod): ReadPod {
     addresses: [post.pod_ip ?? '', ...listed],
     hostAddresses: hostAddressesOf(status),
     nodeName: blankAsNull(post.node_name) ?? textIn(objectIn(manifest, 'spec'), 'nodeName'),
-    startedAt: parseInstant(post.started_at?.trim() ?? '') ?? parseInstant(textIn(status, 'startTime') ?? '') ?? null,
+    startedAt,
+    ...(finishedAt !== undefined && { finishedAt }),
     isHostNetwork: post.host_network ?? hostNetworkOf(manifest),
     labels: labelsOf(metadata?.labels),
     workload: workloadOf(post) ?? ownerIn(metadata),
@@ -103,6 +108,16 @@ export function readPostedPod(post: PostedPod): ReadPod {
     record: compactPod(manifest),
     ...(seenAt !== undefined && { seenAt }),
   }
+}
+
+/** A finished pod keeps its IP in its status but no longer owns it. Without container times, only its start is certain. */
+function finishTimeOf(status: JsonObject | undefined, startedAt: Instant | null): Instant | undefined {
+  if (status?.phase !== 'Succeeded' && status?.phase !== 'Failed') return undefined
+  const containers = [status.initContainerStatuses, status.containerStatuses].flat().filter(isJsonObject)
+  const times = containers.flatMap(
+    (one) => parseInstant(textIn(objectIn(objectIn(one, 'state'), 'terminated'), 'finishedAt') ?? '') ?? [],
+  )
+  return times.reduce((latest, time) => Math.max(latest, time), startedAt ?? 0)
 }
 
 /** What `StoredPod` has of these, without knowing the store. */
@@ -117,6 +132,7 @@ export type PrintablePod = {
   readonly identity: string | null
   readonly selectorLabels: Labels | null
   readonly record: unknown
+  readonly stableLabels?: Labels | null
   readonly lastSeen: Instant
   readonly isDead: boolean
 }
@@ -131,8 +147,8 @@ export function printPodRecord(pod: PrintablePod): PodRecord {
     time_stamp: printNaive(pod.lastSeen),
     node_name: pod.nodeName ?? '',
     is_dead: pod.isDead,
-    pod_identity: pod.identity,
-    workload_selector_labels: pod.selectorLabels,
+    pod_identity: pod.identity ?? pod.workload?.name ?? null,
+    workload_selector_labels: pod.selectorLabels ?? (pod.workload && pod.stableLabels) ?? null,
     workload_kind: pod.workload?.kind ?? null,
     workload_name: pod.workload?.name ?? null,
     host_network: pod.isHostNetwork,
@@ -145,14 +161,17 @@ function compactPod(manifest: JsonObject | null): JsonObject | null {
   if (manifest === null) return null
   const { hostNetwork } = objectIn(manifest, 'spec') ?? {}
   return {
-    ...(isJsonObject(manifest.metadata) && { metadata: withoutManagedFields(manifest.metadata) }),
+    ...(isJsonObject(manifest.metadata) && { metadata: compactMetadata(manifest.metadata) }),
     ...(hostNetwork !== undefined && { spec: { hostNetwork } }),
   }
 }
 
-export function withoutManagedFields(metadata: JsonObject): JsonObject {
+/** kubectl's last-applied annotation repeats the whole manifest, including environment values. */
+export function compactMetadata(metadata: JsonObject): JsonObject {
   const { managedFields: _managedFields, ...kept } = metadata
-  return kept
+  if (!isJsonObject(kept.annotations)) return kept
+  const { 'kubectl.kubernetes.io/last-applied-configuration': _lastApplied, ...annotations } = kept.annotations
+  return { ...kept, annotations }
 }
 
 /** An absent field is false, an absent manifest is not known. */

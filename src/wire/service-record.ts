@@ -2,7 +2,7 @@
 import Type, { type Static } from 'typebox'
 import type { Labels, ServiceAddressKind } from '#flows/holder'
 import { type Instant, parseInstant, printNaive } from '#flows/instant'
-import { labelsOf, objectIn, textIn, withoutManagedFields } from './pod-record'
+import { compactMetadata, labelsOf, objectIn, textIn } from './pod-record'
 import { isJsonObject, isPort, type JsonObject, nullableObject, nullableText } from './schema-parts'
 import { blankAsNull } from './traffic-row'
 
@@ -122,7 +122,7 @@ function textsIn(values: readonly unknown[]): readonly string[] {
 function compactService(manifest: JsonObject | null): JsonObject | null {
   if (manifest === null) return null
   const { status: _status, metadata, ...kept } = manifest
-  return { ...(isJsonObject(metadata) ? { metadata: withoutManagedFields(metadata) } : {}), ...kept }
+  return { ...(isJsonObject(metadata) ? { metadata: compactMetadata(metadata) } : {}), ...kept }
 }
 
 export type PrintableService = {

@@ -1,10 +1,10 @@
 /** The two databases that every suite of the broker runs on. */
 import { afterAll, beforeAll, describe } from 'vitest'
 import { findPostgres } from '../store/postgres'
-import { createDatabase, type TestDatabase } from '../store/shared-postgres'
+import { citusUrl, createCitusDatabase, createDatabase, type TestDatabase } from '../store/shared-postgres'
 import { openBroker, type TestBroker, type TestBrokerOptions } from './running-broker'
 
-const engines = ['embedded', 'postgres'] as const
+const engines = ['embedded', 'postgres', ...(citusUrl ? ['Citus'] : [])]
 
 /** A suite for each engine, with a broker of its own whose clock stands still; skipped, with the reason, where there is no PostgreSQL. */
 export function describeBroker(options: TestBrokerOptions, suite: (broker: () => TestBroker) => void): void {
@@ -16,7 +16,8 @@ export function describeBroker(options: TestBrokerOptions, suite: (broker: () =>
       let server: TestDatabase | undefined
       let broker: TestBroker | undefined
       beforeAll(async () => {
-        server = engine === 'postgres' ? await createDatabase() : undefined
+        server =
+          engine === 'embedded' ? undefined : await (engine === 'Citus' ? createCitusDatabase() : createDatabase())
         broker = await openBroker({ ...options, ...(server !== undefined && { database: server.url() }) })
       }, 60_000)
       afterAll(async () => {

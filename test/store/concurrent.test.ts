@@ -97,7 +97,7 @@ describePostgres('large batches that take long', (opened) => {
       expect(busy.poolGauges().waiting).toBe(1)
       await expect(second).rejects.toMatchObject({
         code: 'database-unavailable',
-        message: expect.stringMatching(/too slow for what is asked of it: no connection was free in time$/),
+        message: expect.stringMatching(/overloaded: no connection was free in time$/),
       })
       await session.query({ text: 'commit' })
       expect(await first).toMatchObject({ stored: 100 })

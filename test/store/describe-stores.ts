@@ -1,5 +1,7 @@
 /** Runs one suite on both databases: the embedded one in memory, and a PostgreSQL of its own, or why there is none. */
+
 import { afterAll, beforeAll, beforeEach, describe } from 'vitest'
+import { distribute } from '#store/distribute'
 import { openEmbedded } from '#store/embedded-engine'
 import type { Engine } from '#store/engine'
 import { migrate } from '#store/migrate'
@@ -7,7 +9,7 @@ import { storeOf } from '#store/open-store'
 import { openPostgres } from '#store/postgres-engine'
 import type { Store } from '#store/store'
 import { findPostgres } from './postgres'
-import { createDatabase, type TestDatabase } from './shared-postgres'
+import { citusUrl, createCitusDatabase, createDatabase, type TestDatabase } from './shared-postgres'
 
 export type OpenStore = {
   readonly engine: Engine
@@ -16,7 +18,7 @@ export type OpenStore = {
   readonly postgres: TestDatabase | undefined
 }
 
-type Kind = 'embedded' | 'postgres'
+type Kind = 'embedded' | 'postgres' | 'citus'
 
 /** Opened once a file: opening is what takes longest. */
 const openedStores = new Map<Kind, OpenStore>()
@@ -30,6 +32,7 @@ afterAll(async () => {
 export function describeStores(title: string, suite: (opened: () => OpenStore) => void): void {
   describe(`${title}, embedded`, () => onStore('embedded', suite))
   describePostgres(`${title}, PostgreSQL`, suite)
+  if (citusUrl) describe(`${title}, Citus`, () => onStore('citus', suite))
 }
 
 export function describePostgres(title: string, suite: (opened: () => OpenStore) => void): void {
@@ -58,18 +61,20 @@ function onStore(kind: Kind, suite: (opened: () => OpenStore) => void): void {
 }
 
 async function open(kind: Kind): Promise<OpenStore> {
-  const postgres = kind === 'postgres' ? await createDatabase() : undefined
+  const postgres = kind === 'embedded' ? undefined : await (kind === 'citus' ? createCitusDatabase() : createDatabase())
   const engine =
     postgres === undefined
       ? await openEmbedded()
       : openPostgres({ database: postgres.url(), poolSize: 8, batchConnections: 4, statementTimeoutMillis: 30_000 })
   await migrate(engine)
+  if (kind === 'citus') await distribute(engine)
   return { engine, postgres, store: storeOf(engine, [], postgres?.url()) }
 }
 
 async function empty(engine: Engine): Promise<void> {
   await engine.query({
     text: `truncate flows, pods, pod_addresses, node_addresses, services, service_addresses, node_ports, ingest_batches, edge_batches,
+      owner_changes, flow_receipts, traffic_days, traffic_sums, agents, held_flows,
       edges, label_sets, audit_objects, audit_queue, audit_sets, audit_counters, audit_offenders, audit_verdicts restart identity cascade`,
   })
   await engine.query({ text: 'delete from edge_ends where end_id > 3' })

@@ -13,11 +13,42 @@ export async function setup() {
   return server.remove
 }
 
-export async function createDatabase(): Promise<TestDatabase> {
-  const serverUrl = process.env.PORTOLAN_TEST_POSTGRES_URL
-  const name = `test_${randomBytes(8).toString('hex')}`
-  const client = new pg.Client(serverUrl)
-  await client.connect()
-  await client.query(`create database ${name}`).finally(() => client.end())
+export const citusUrl = process.env.PORTOLAN_TEST_CITUS_URL
+
+export async function createDatabase(
+  serverUrl = process.env.PORTOLAN_TEST_POSTGRES_URL ?? '',
+  name = `test_${randomBytes(8).toString('hex')}`,
+): Promise<TestDatabase> {
+  await runSql(serverUrl, `create database ${name}`)
   return { url: (database = name) => new URL(`/${database}`, serverUrl).href }
+}
+
+/** Creates a database on the coordinator and on each of its workers. Use a disposable cluster: nothing is removed. */
+export async function createCitusDatabase(): Promise<TestDatabase> {
+  const name = `test_${randomBytes(8).toString('hex')}`
+  const coordinator = await createDatabase(citusUrl, name)
+  await runSql(coordinator.url(), 'create extension citus')
+  for (const { nodename, nodeport, groupid } of await runSql(
+    citusUrl ?? '',
+    'select * from pg_dist_node order by groupid',
+  )) {
+    if (groupid !== 0) {
+      const worker = await createDatabase(
+        Object.assign(new URL(citusUrl ?? ''), { host: `${nodename}:${nodeport}` }).href,
+        name,
+      )
+      await runSql(worker.url(), 'create extension citus')
+    }
+    await runSql(
+      coordinator.url(),
+      `select ${groupid === 0 ? 'citus_set_coordinator_host' : 'citus_add_node'}('${nodename}', ${nodeport})`,
+    )
+  }
+  return coordinator
+}
+
+export async function runSql(url: string, text: string) {
+  const client = new pg.Client(url)
+  await client.connect()
+  return (await client.query(text).finally(() => client.end())).rows
 }

@@ -79,6 +79,7 @@ function nameOfPod({ pod }: FlowRecord): string {
 
 /** A Service and a node say so; a pod is what an end usually is. */
 function nameOfPeer({ peer }: FlowRecord): string {
+  if (peer.inferred) return `${peer.inferred.namespace}/${peer.inferred.name} (inferred)`
   if (peer.kind === null) return peer.dnsName ? `${peer.dnsName} (${peer.address})` : (peer.address ?? '?')
   const name = peer.namespace ? `${peer.namespace}/${peer.name}` : `${peer.name}`
   return peer.kind === 'pod' ? name : `${name} (${peer.kind})`
@@ -101,6 +102,7 @@ function notesOf(flow: FlowRecord): string {
 
 function whyUnnamed({ peer }: FlowRecord): string {
   const { outcome } = peer
+  if (peer.inferred) return 'the owner was reported late'
   if (outcome === null || outcome.kind === 'resolved') return ''
   if (outcome.kind === 'never-held') return 'nobody is known to have held it'
   return `${outcome.nearest?.namespace}/${outcome.nearest?.name} ${outcome.reason}`

@@ -1,0 +1,100 @@
+/** Applies newly reported pods and Services to the flows, of any age, that were stored without them. */
+import { moveEdgesSql } from './edge-batch-sql'
+import { arrayText, type Engine, type Session, withoutTimeout } from './engine'
+import { chosenHolder, flowKeySql, stampColumns } from './holder-sql'
+import { mergeFlowsSql, valueColumns } from './merge-flows-sql'
+import { runOnce } from './pass-lock'
+import type { PassAnswer } from './store'
+
+const changesAtOnce = 100
+
+export async function noteOwnerChange(
+  session: Session,
+  addresses: readonly string[],
+  podName: string | null,
+): Promise<void> {
+  await session.query({
+    text: 'insert into owner_changes (addresses, pod_name) values ($1::text[], $2)',
+    values: [arrayText(addresses), podName],
+  })
+}
+
+/** Shares the lock of late resolution, which moves the same rows. */
+export function reviewOwners(engine: Engine): Promise<PassAnswer<{ readonly changes: number }>> {
+  return runOnce(engine, 'late-resolve', async (session) => {
+    for (let changes = 0; ; ) {
+      const taken = await session.transaction(async (inside) => reviewSome(await withoutTimeout(inside)))
+      changes += taken
+      if (taken < changesAtOnce) return { changes }
+    }
+  })
+}
+
+async function reviewSome(session: Session): Promise<number> {
+  const { rows } = await session.query<{ addresses: string[]; pod_name: string | null }>({
+    text: `delete from owner_changes where change_id = any(array(select change_id from owner_changes order by 1 limit ${changesAtOnce}))
+      returning addresses, pod_name`,
+  })
+  if (rows.length === 0) return 0
+  // As in late resolution: statistics underestimate these rows, and a nested loop over them is quadratic.
+  await session.query({ text: 'set local enable_nestloop = off' })
+  const adopt = { text: adoptText, values: [arrayText(rows.flatMap(({ pod_name }) => pod_name ?? []))] }
+  // Rows that get the same key are merged one per round.
+  for (let moved = 1; moved > 0; ) moved = (await session.query<{ moved: number }>(adopt)).rows[0]?.moved ?? 0
+  await session.query({ text: inferText, values: [arrayText(rows.flatMap(({ addresses }) => addresses))] })
+  return rows.length
+}
+
+const withoutPod = 'f.pod_name = any($1::text[]) and f.pod_end is null'
+const podColumns = ['pod_uid', 'pod_workload_kind', 'pod_workload_name', 'pod_labels_id', 'pod_end']
+const adoptedColumns = valueColumns.replace(/\w+/g, (column) => `${podColumns.includes(column) ? 'k' : 'f'}.${column}`)
+
+/** A flow that arrived before its own pod gets the pod's identity, and with the UID a new key. */
+const adoptText = `with orphans as materialized (
+    select * from flows f where ${withoutPod}
+  ), matched as materialized (
+    select f.day, f.flow_key as old_key, ${adoptedColumns} from orphans f cross join lateral (
+      select p.uid, p.workload_kind, p.workload_name, p.labels_id, p.end_id from pods p
+      where p.namespace = f.pod_namespace and p.name = f.pod_name and (f.pod_uid is null or p.uid = f.pod_uid)
+        and (p.started_at is null or p.started_at <= f.last_seen) and p.end_id is not null
+      order by p.started_at desc nulls last, p.is_dead, p.last_seen desc limit 1
+    ) k(${podColumns})
+  ), keyed as materialized (
+    select distinct on (1, 2) day, ${flowKeySql('m')} as new_key, old_key, ${podColumns} from matched m
+  ), taken as (
+    delete from flows f using keyed k where f.day = k.day and f.flow_key = k.old_key and ${withoutPod}
+    returning f.day, k.new_key as flow_key, k.old_key, ${adoptedColumns}, f.pod_end as old_pod_end, f.peer_end as old_end
+  ), merged as (
+    ${mergeFlowsSql('taken')} returning f.day, f.flow_key, f.flow_id
+  ), unqueued as (
+    delete from audit_queue q using taken t where q.day = t.day and q.flow_key = t.old_key returning t.day, t.flow_key, t.flow_id, q.scope
+  ), requeued as (
+    insert into audit_queue (day, flow_key, scope) select day, flow_key, scope from unqueued join merged using (day, flow_key, flow_id)
+  ), rolled as (${moveEdgesSql('taken')})
+  select count(*) as moved from merged`
+
+const withoutPeer = 'f.peer_ip = any($1::text[]) and f.peer_kind is null'
+const peerColumns = [
+  'peer_namespace',
+  'peer_name',
+  'peer_uid',
+  'peer_workload_kind',
+  'peer_workload_name',
+  'peer_labels_id',
+  'peer_end',
+]
+
+/** The row keeps its key and its outcome. Storing the lookup's result lets filters, edges and the map use it. */
+const inferText = `with unresolved as materialized (
+    select day, flow_key, peer_ip, peer_range, protocol, last_seen as seen, peer_end as old_end,
+      case when direction = 'EGRESS' then peer_port end as target_port
+    from flows f where ${withoutPeer}
+  ), found as materialized (
+    select l.day, l.flow_key, l.old_end, ${stampColumns} from unresolved l ${chosenHolder}
+  ), inferred as (
+    update flows f set inferred_kind = a.peer_kind, ${peerColumns.map((column) => `${column} = a.${column}`)}
+    from found a where f.day = a.day and f.flow_key = a.flow_key and ${withoutPeer} and a.peer_kind is not null
+      and (f.peer_name, f.peer_uid) is distinct from (a.peer_name, a.peer_uid)
+    returning f.*, f.pod_end as old_pod_end, a.old_end
+  ), rolled as (${moveEdgesSql('inferred')})
+  select count(*) from inferred`

@@ -1,0 +1,67 @@
+/** Whether flows can be stored. A database can respond to queries and still be read-only, full, or missing a shard. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Failure } from '#base/failure'
+import { errorCode } from './database-failure'
+import type { Engine } from './engine'
+
+export type WriteHealth = {
+  readonly observe: <Result extends { readonly stored: number; readonly merged: number }>(
+    write: Promise<Result>,
+  ) => Promise<Result>
+  /** Why flows cannot be stored, if they cannot. */
+  readonly problem: () => Promise<string | undefined>
+}
+
+const freshMillis = 1000
+const waitMillis = 500
+const stuckMillis = 5000
+/** An unready broker receives no writes that could clear a failure, so the failure expires. */
+const failureMillis = 30_000
+
+export function watchWrites(engine: Engine): WriteHealth {
+  let storedAt = Number.NEGATIVE_INFINITY
+  let failure: { readonly at: number; readonly reason: string } | undefined
+  let probed: string | undefined
+  let running: { readonly since: number; readonly done: Promise<void> } | undefined
+  const runProbe = async (): Promise<void> => {
+    probed = await probe(engine).catch((error: Error) => error.message)
+    running = undefined
+  }
+  return {
+    observe: async (write) => {
+      try {
+        const result = await write
+        if (result.stored + result.merged === 0) return result
+        storedAt = performance.now()
+        failure = undefined
+        probed = undefined
+        return result
+      } catch (error) {
+        if (!(error instanceof Failure)) throw error
+        const code = errorCode(error.cause)
+        if (code !== '') storedAt = Number.NEGATIVE_INFINITY
+        // A full disk, an I/O error, a blocked write or a missing privilege: the probe does not see these.
+        if (/^(53100|58030|57014|42501)$/.test(code)) failure = { at: performance.now(), reason: error.message }
+        throw error
+      }
+    },
+    problem: async () => {
+      const now = performance.now()
+      if (failure !== undefined && now - failure.at < failureMillis) return failure.reason
+      if (engine.kind === 'embedded' || now - storedAt < freshMillis) return undefined
+      running ??= { since: now, done: runProbe() }
+      if (now - running.since > stuckMillis) return 'the database does not respond on the connections that store flows'
+      await Promise.race([running.done, sleep(waitMillis, undefined, { ref: false })])
+      return probed
+    },
+  }
+}
+
+function probe(engine: Engine): Promise<string | undefined> {
+  return engine.bulk.transaction(async (session) => {
+    // The first statement fails on a read-only database, the second if a shard is unreachable.
+    await session.query({ text: 'delete from held_flows where false' })
+    await session.query({ text: `select count(*) from flows where day = current_date and first_seen = 'infinity'` })
+    return undefined
+  })
+}

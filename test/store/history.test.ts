@@ -1,0 +1,155 @@
+/** Late reports, retries, rollups and pruning. */
+import { expect, test } from 'vitest'
+import { knownPod } from '#broker/directory-records'
+import { emptyDirectory } from '#flows/directory'
+import { gatherFlows, startGathering } from '#generate/gather-flows'
+import { generatePolicies } from '#generate/generate-policies'
+import { printPodAnswer } from '#wire/owner-record'
+import { readPostedPod } from '#wire/pod-record'
+import { describeStores } from './describe-stores'
+import { allFlows, day, egress, ingest, noon, peerOf, putPod, second } from './story'
+
+const page = { limit: 100 }
+const lastDay = { since: noon - day, until: noon + second, terms: [] }
+
+describeStores('history', (opened) => {
+  const pod = (name: string, address: string, more = {}) =>
+    putPod(opened().store, `shop/${name}`, address, {
+      uid: name,
+      labels: { app: name },
+      workload: { kind: 'Deployment', name },
+      ...more,
+    })
+  const ofWorkload = async (name: string) =>
+    (await opened().store.flows({ terms: [{ anyOf: [{ field: 'workload', side: 'either', name }] }] }, page)).rows
+  async function edges(since = lastDay.since) {
+    await opened().store.passes.foldEdges(noon)
+    const { rows } = await opened().store.edges({ ...lastDay, since }, page)
+    return rows.map(({ from, to, hits }) => `${from.workload?.name} > ${to.workload?.name ?? to.kind} ${hits}`)
+  }
+  async function generate() {
+    const { store } = opened()
+    const gathering = startGathering({
+      ...emptyDirectory,
+      pods: (await store.pods({}, page)).rows.map((one) => knownPod(printPodAnswer(one))),
+    })
+    for await (const flows of store.streamConnections({ terms: [] })) gatherFlows(gathering, flows)
+    const { policies, findings } = generatePolicies(gathering, { kind: 'networkpolicy', choice: {} })
+    return { text: policies.map(({ text }) => text).join(), codes: findings.map(({ code }) => code) }
+  }
+
+  test('a pod reported after the late window is the peer in policies, filters, edges and the map', async () => {
+    const { store } = opened()
+    await pod('web', '10.0.0.1')
+    await ingest(store, [egress('10.0.0.8', noon - 700 * second), egress('10.0.0.9', noon - 800 * second)])
+    await pod('db', '10.0.0.8')
+    await pod('younger', '10.0.0.9', { startedAt: noon })
+    const { text } = await generate()
+    expect(text).toContain('app: db')
+    expect(text).not.toMatch(/10\.0\.0\.8|app: younger/)
+    await store.passes.reviewOwners()
+    expect(await ofWorkload('db')).toMatchObject([{ peer: null, inferredPeer: { name: 'db' } }])
+    expect(await ofWorkload('younger')).toEqual([])
+    expect(await edges()).toEqual(['web > private-network 1', 'web > db 1'])
+    expect((await store.traffic.sums(lastDay, 10)).sums.map(({ peer }) => peer.workload?.name)).toContain('db')
+  })
+
+  test('flows that arrive before their own pod merge with later ones', async () => {
+    const { store } = opened()
+    const own = { namespace: 'shop', name: 'web', address: null }
+    await ingest(store, [
+      egress('8.8.8.8', noon),
+      egress('8.8.8.8', noon, { pod: own }),
+      egress('8.8.4.4', noon - 1, { pod: { ...own, uid: 'web' } }),
+    ])
+    await pod('web', '10.0.0.1')
+    await ingest(store, [egress('8.8.8.8', noon)])
+    await store.passes.reviewOwners()
+    expect(await ofWorkload('web')).toMatchObject([{ hits: 3 }, { hits: 1 }])
+    expect(await allFlows(store)).toHaveLength(2)
+    expect(await edges()).toEqual(['web > internet 4'])
+  })
+
+  test('a finished pod owns its IP only until its containers exited', async () => {
+    const { store } = opened()
+    const containerStatuses = [{ state: { terminated: { finishedAt: '2026-07-23T11:10:00Z' } } }]
+    const status = { phase: 'Succeeded', startTime: '2026-07-23T11:00:00Z', containerStatuses }
+    const job = readPostedPod({ pod_name: 'job', pod_namespace: 'shop', pod_ip: '10.0.0.9', pod_obj: { status } })
+    for (const now of [noon, noon + second]) await store.putPod(job, now)
+    await ingest(store, [egress('10.0.0.9', noon), egress('10.0.0.9', '2026-07-23T11:05:00')])
+    expect((await allFlows(store)).map(peerOf)).toEqual([null, 'pod shop/job'])
+  })
+
+  test('a stored peer that the IP history contradicts stays, with a finding', async () => {
+    await pod('web', '10.0.0.1')
+    await pod('old', '10.0.0.7')
+    await ingest(opened().store, [egress('10.0.0.7', noon)])
+    await pod('next', '10.0.0.7', { startedAt: noon + second })
+    expect((await generate()).codes).not.toContain('generate.peer-contradicted')
+    await pod('new', '10.0.0.7', { startedAt: noon - second })
+    expect(await generate()).toEqual({
+      text: expect.stringContaining('app: old'),
+      codes: expect.arrayContaining(['generate.peer-contradicted']),
+    })
+  })
+
+  test('a flow reported once is counted as omitted, is audited, and keeps its edge through retention', async () => {
+    const { store } = opened()
+    await pod('web', '10.0.0.1')
+    await ingest(store, [egress('8.8.8.8', noon - 3 * day)])
+    expect([await edges(), await store.olderEdges(lastDay)]).toEqual([[], 1])
+    await store.audit.put(
+      [{ kind: 'NetworkPolicy', namespace: 'shop', name: 'deny', uid: 'u', semantics: 'k8s', manifest: {} }],
+      { isWhole: true, now: noon },
+    )
+    const prepare = async () => () => ({ verdicts: [], sets: [], policies: [], offenders: [] })
+    expect(await store.passes.audit(noon, { windowSeconds: 0, prepare })).toMatchObject({ done: { judged: 1 } })
+    await store.passes.retain(noon, { flowDays: 1, podDays: 1 })
+    expect(await edges(noon - 30 * day)).toEqual(['web > internet 1'])
+  })
+
+  test('a row that is sent again with its ID is counted once', async () => {
+    const { store } = opened()
+    const [first, other] = [egress('8.8.8.8', noon, { id: 'a' }), egress('8.8.8.8', noon, { id: 'b' })]
+    await Promise.all([ingest(store, [first, first]), ingest(store, [first, other])])
+    expect(await ingest(store, [other])).toMatchObject({ stored: 0, merged: 1 })
+    expect(await allFlows(store)).toMatchObject([{ hits: 2 }])
+  })
+
+  test('the rollup gives the same map as the flows, and reports when it is behind', async () => {
+    const { store } = opened()
+    await pod('web', '10.0.0.1')
+    await ingest(store, [egress('8.8.8.8', noon, { hits: 5, bytes: 9 }), egress('10.9.9.9', noon - day, { hits: 2 })])
+    await edges()
+    const read = (namespace: string) =>
+      store.traffic.sums({ ...lastDay, terms: [{ anyOf: [{ field: 'namespace', side: 'either', namespace }] }] }, 10)
+    const before = await read('shop')
+    expect(await store.passes.sumTraffic(noon, 0)).toMatchObject({ done: { days: 2 } })
+    expect([await read('shop'), (await read('other')).sums]).toEqual([before, []])
+    expect(await store.traffic.hours(lastDay)).toContainEqual({ hour: noon, connections: 5, dropped: 0 })
+    await ingest(store, [egress('8.8.8.8', noon)])
+    await edges()
+    expect(await read('shop')).toEqual({ ...before, asOf: noon })
+    await store.passes.sumTraffic(noon + day, 0)
+    expect(await read('shop')).toMatchObject({ sums: [{ connections: 6 }, { connections: 2 }], asOf: undefined })
+  })
+
+  test('label sets and edge ends are deleted once no pod or flow uses them', async () => {
+    const { store, engine } = opened()
+    for (const [index, name] of ['web', 'idle', 'back'].entries()) {
+      await pod(name, `10.0.0.${index + 1}`)
+      await store.markDead({ name }, noon)
+    }
+    await ingest(store, [egress('8.8.8.8', noon)])
+    await edges()
+    async function namesAfter(days: number) {
+      await store.passes.retain(noon + days * day, { flowDays: 5, podDays: 1 })
+      const text = `select labels ->> 'app' as name from label_sets union all select workload_name from edge_ends where end_id > 3 order by 1`
+      return (await engine.query({ text })).rows.map(({ name }) => name)
+    }
+    expect(await namesAfter(2)).toHaveLength(6)
+    await pod('back', '10.0.0.3')
+    expect(await namesAfter(4)).toEqual(['back', 'back', 'web', 'web'])
+    expect(await namesAfter(6)).toEqual(['back', 'back'])
+  })
+})

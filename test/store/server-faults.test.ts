@@ -1,0 +1,105 @@
+/** PostgreSQL servers that are silent, read-only, locked or configured unusually. */
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { expect, onTestFinished, test } from 'vitest'
+import { openStore } from '#store/open-store'
+import { describePostgres } from './describe-stores'
+import { createDatabase, runSql } from './shared-postgres'
+import { allFlows, day, egress, ingest, noon, putPod } from './story'
+
+const flow = egress('8.8.8.8', noon)
+const patiently = { timeout: 30_000 }
+
+async function open(database: string, more = {}) {
+  const store = await openStore({ database, ...more })
+  onTestFinished(store.close)
+  return store
+}
+
+const setDefault = (url: string, setting: string) =>
+  runSql(new URL('/postgres', url).href, `alter database ${new URL(url).pathname.slice(1)} set ${setting}`)
+
+describePostgres('PostgreSQL faults', (opened) => {
+  const url = () => opened().postgres?.url() ?? ''
+
+  test('one timeout replaces every silent connection', async () => {
+    const sockets: Socket[] = []
+    const proxy = createServer((client) => {
+      const server = connect(Number(new URL(url()).port), '127.0.0.1')
+      client.pipe(server).pipe(client)
+      for (const socket of [client, server]) sockets.push(socket.on('error', () => {}))
+    }).listen(0, '127.0.0.1')
+    await once(proxy, 'listening')
+    onTestFinished(() => {
+      proxy.close()
+      for (const socket of sockets) socket.destroy()
+    })
+    const store = await open(Object.assign(new URL(url()), { port: (proxy.address() as AddressInfo).port }).href, {
+      statementTimeoutMillis: 3000,
+    })
+    const burst = () => Promise.all([1, 2, 3, 4].map(() => ingest(store, [flow])))
+    await burst()
+    for (const socket of sockets) socket.unpipe()
+    await expect(ingest(store, [flow])).rejects.toThrow('did not respond')
+    await burst()
+    expect(await allFlows(store)).toMatchObject([{ hits: 8 }])
+  })
+
+  test('an unusable URL is an error that names the fix', async () => {
+    await expect(open('postgres://u@127.0.0.1:1,127.0.0.1:2/flows')).rejects.toMatchObject({
+      code: 'usage.bad-argument',
+    })
+    await expect(open(`${url()}?sslrootcert=/missing.pem`)).rejects.toMatchObject({ code: 'usage.bad-argument' })
+    await expect(open(`${url()}?sslmode=verify-full`)).rejects.toThrow('sslrootcert')
+  })
+
+  test('database defaults do not change results, and a read-only database is reported until it is writable', async () => {
+    const own = (await createDatabase()).url()
+    await setDefault(own, `datestyle = 'SQL, DMY'`)
+    await setDefault(own, `default_transaction_isolation = 'repeatable read'`)
+    const store = await open(own)
+    await Promise.all(
+      [1, 2, 3, 4, 5, 6].map((n) => putPod(store, `shop/p${n}`, `10.1.0.${n}`, { labels: { app: 'same' } })),
+    )
+    await ingest(store, [flow])
+    await setDefault(own, 'default_transaction_read_only = on')
+    const replica = await open(own)
+    expect(await allFlows(replica)).toMatchObject([{ firstSeen: noon }])
+    await expect.poll(replica.writeProblem, patiently).toContain('read-only')
+    await expect(ingest(replica, [flow])).rejects.toMatchObject({ code: 'database-unavailable' })
+    await setDefault(own, 'default_transaction_read_only = off')
+    await expect.poll(replica.writeProblem, patiently).toBeUndefined()
+  })
+
+  test('retention behind a long read does not block ingest, and carries flows once', async () => {
+    const { store, engine } = opened()
+    await putPod(store, 'shop/web', '10.0.0.1')
+    await ingest(store, [flow, egress('8.8.8.8', noon - 5 * day)])
+    const retain = () => store.passes.retain(noon, { flowDays: 1, podDays: 0 })
+    await engine.transaction(async (dump) => {
+      await dump.query({ text: 'lock flows in access share mode' })
+      const running = retain()
+      await expect
+        .poll(() => runSql(url(), 'select 1 from pg_inherits where inhdetachpending'), patiently)
+        .toHaveLength(1)
+      await runSql(url(), 'begin; lock flows in row exclusive mode nowait; commit')
+      await running
+    })
+    await retain()
+    expect(await allFlows(store)).toMatchObject([{ hits: 2 }])
+    expect(await runSql(url(), `select to_regclass('flows_20260718') as name`)).toEqual([{ name: null }])
+  })
+
+  test('the first flow reaches another broker, and a reconnect is reported as missed events', async () => {
+    const [reader, writer] = [await open(`${url()}?application_name=x`), await open(url())]
+    const events: unknown[] = []
+    await reader.listen(({ flows, missed }) => void events.push([flows.length, missed]))
+    await ingest(writer, [flow])
+    await expect.poll(() => events, patiently).toEqual([[1, 0]])
+    await runSql(
+      url(),
+      `select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'portolan-listen' and datname = current_database()`,
+    )
+    await expect.poll(() => events.at(-1), patiently).toEqual([0, Number.POSITIVE_INFINITY])
+  })
+})
