@@ -9,6 +9,7 @@ import type { App } from './app'
 import { addAuditRoutes, takeYaml } from './audit-routes'
 import { addAuditRunRoute } from './audit-run-route'
 import { auditSlots } from './audit-slots'
+import { addBackupRoute } from './backup-route'
 import type { Broker } from './broker'
 import { buildServer } from './build-server'
 import type { Clock } from './clock'
@@ -109,6 +110,7 @@ function addRoutes(app: App, broker: Broker): void {
   addFlowReads(app, broker)
   addStreamRoute(app, broker)
   addOwnerRoutes(app, broker)
+  addBackupRoute(app, broker)
   app.register(async (inner) => {
     const scope = inner as App
     takeYaml(scope)

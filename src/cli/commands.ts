@@ -33,6 +33,8 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     agent: async () => (await import('./agent/agent')).addAgent,
     controller: async () => (await import('./agent/controller')).addController,
     broker: async () => (await import('./broker/broker')).addBroker,
+    backup: async () => (await import('./broker/backup')).addBackup,
+    restore: async () => (await import('./broker/restore')).addRestore,
   },
   Other: {
     completion: async () => (await import('./completion')).addCompletion,

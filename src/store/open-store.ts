@@ -5,6 +5,7 @@ import { listAgents, storeReport } from './agents/store-report'
 import { hasAuditPolicies, putAuditObjects, readAuditObjects, removeAuditObjects } from './audit-objects'
 import { auditPass } from './audit-pass'
 import { readAuditSummary } from './audit-summary'
+import { writeBackup } from './backup/write-backup'
 import { checkServer, checkUrl, requireCurrentSchema } from './check-server'
 import { streamConnections } from './connections'
 import { distribute } from './distribute'
@@ -60,7 +61,7 @@ export async function openStore(options: StoreOptions): Promise<Store> {
 }
 
 /** Connects and brings the schema up to date. */
-async function openEngine(options: StoreOptions): Promise<Opened> {
+export async function openEngine(options: StoreOptions): Promise<Opened> {
   const { engine, notices } = 'data' in options ? await openData(options) : openDatabase(options)
   try {
     if ('database' in options && ((await checkServer(engine)).isReadOnly || options.isReadOnly)) {
@@ -154,6 +155,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
     listen: events.listen,
     health: (waitMillis) => health(waitMillis ?? healthMillis),
     writeProblem: writes.problem,
+    backup: (write) => writeBackup(engine, write),
     poolGauges: engine.gauges,
     lost: engine.lost,
     close: async () => {

@@ -71,6 +71,8 @@ export type Store = {
   readonly health: (waitMillis?: number) => Promise<StoreHealth>
   /** Why flows cannot be stored, if they cannot. Never throws. */
   readonly writeProblem: () => Promise<string | undefined>
+  /** Passes the lines of a consistent backup to `write`. Run one at a time. */
+  readonly backup: (write: (line: string) => Promise<void>) => Promise<void>
   readonly poolGauges: () => { readonly idle: number; readonly waiting: number; readonly max: number }
   /** Resolves when the database has ended for good: nothing more can be kept by this process. */
   readonly lost: Promise<Failure>

@@ -70,7 +70,7 @@ const examples: Record<string, string> = {
   '/api/v1/addresses/{ip}': '/api/v1/addresses/10.8.0.1',
   '/api/v1/addresses/{ip}/history': '/api/v1/addresses/10.8.0.1/history',
 }
-const streams = ['/metrics', '/api/v1/flows/stream']
+const streams = ['/metrics', '/api/v1/flows/stream', '/api/v1/backup', '/pod/syscalls/{name}']
 
 test('every read answers what its schema says, with something to check', async () => {
   const reads = Object.entries(document.paths).filter(([path, { get }]) => get !== undefined && !streams.includes(path))

@@ -1,40 +1,36 @@
 /** `portolan broker`: receives pods, Services and flows, says who each flow's peer was, and serves the answers until interrupted. */
-import { dirname, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { systemClock } from '#broker/clock'
 import { hidePasswords, type Logger, type LogLevel, openLog } from '#broker/log'
-import { type GivenFlags, numberSettings, readSettings, type SettingName, type Settings } from '#broker/settings'
+import { type GivenFlags, numberSettings, readSettings, type SettingName } from '#broker/settings'
 import { refuseOpenDoor, startBroker } from '#broker/start-broker'
 import { buildTokenBook, type GivenToken, type Scope, tokenFlags, tokensOfEnvironment } from '#broker/tokens'
 import type { ObjectFeed } from '#sources/object-feed'
-import { openStore, type StoreOptions } from '#store/open-store'
+import { openStore } from '#store/open-store'
 import type { Store } from '#store/store'
 import type { CommandContext, ExitCode } from '../command'
 import { meansCluster, type ObjectFlags } from '../input/read-inputs-objects'
-import { requireFolder } from '../input/require-folder'
 import type { Io } from '../io'
 import { addFromOption } from '../options'
 import { openFeed } from '../ui/open-feed'
 import { version } from '../version'
+import { type ChosenDatabase, chooseDatabase, type DatabaseFlags, defaultData } from './choose-database'
 import { readToken } from './read-token'
 import { interruption, parseListen } from './serving'
 
-type BrokerFlags = ObjectFlags & {
-  readonly watchCluster?: true
-  readonly listen: string
-  readonly data?: string
-  readonly database?: string
-  readonly insecure?: true
-  readonly resetUnreadableData?: true
-  readonly allowOrigin?: readonly string[]
-  readonly logLevel: LogLevel
-} & Readonly<Record<string, unknown>>
+type BrokerFlags = ObjectFlags &
+  DatabaseFlags & {
+    readonly watchCluster?: true
+    readonly listen: string
+    readonly insecure?: true
+    readonly allowOrigin?: readonly string[]
+    readonly logLevel: LogLevel
+  } & Readonly<Record<string, unknown>>
 
 const settingNames = Object.keys(numberSettings) as readonly SettingName[]
 const scopes = Object.keys(tokenFlags) as readonly Scope[]
-const defaultData = 'portolan-data'
 
 export function addBroker(program: Command, { io, end }: CommandContext): void {
   const command = program
@@ -156,39 +152,11 @@ function tokensOfFlags(flags: BrokerFlags): readonly GivenToken[] {
   })
 }
 
-type Place = { readonly options: StoreOptions; readonly name: string }
-
-function chooseDatabase(
-  { data, database, resetUnreadableData }: BrokerFlags,
-  { poolSize, batchConnections, statementTimeoutMs }: Settings,
-): Place {
-  if (data !== undefined && database !== undefined) {
-    throw new Failure('usage.bad-argument', '--data and --database are two places for one database; leave one out')
-  }
-  const url = database ?? (data === undefined ? process.env.DATABASE_URL?.trim() : undefined)
-  if (url === undefined || url === '') {
-    const directory = data ?? defaultData
-    requireFolder(dirname(resolve(directory)), '--data')
-    return {
-      options: { data: directory, resetsUnreadable: resetUnreadableData === true },
-      name: `embedded in ${directory}`,
-    }
-  }
-  if (!/^postgres(ql)?:\/\//.test(url)) {
-    const source = database === undefined ? 'DATABASE_URL' : '--database'
-    throw new Failure('usage.bad-argument', `${source} ${hidePasswords(url)}: write postgres://user@host:5432/name`)
-  }
-  return {
-    options: { database: url, poolSize, batchConnections, statementTimeoutMillis: statementTimeoutMs },
-    name: hidePasswords(url),
-  }
-}
-
 const mostTries = 10
 const pauseMs = 2000
 
 /** A database that starts beside the broker may take a while. */
-async function openPatiently({ options, name }: Place, log: Logger): Promise<Store> {
+async function openPatiently({ options, name }: ChosenDatabase, log: Logger): Promise<Store> {
   for (let tries = 1; ; tries++) {
     try {
       return await openStore(options)
@@ -201,7 +169,7 @@ async function openPatiently({ options, name }: Place, log: Logger): Promise<Sto
   }
 }
 
-function startLine(url: string, { name }: Place, { engine }: Store): string {
+function startLine(url: string, { name }: ChosenDatabase, { engine }: Store): string {
   const kind = engine === 'postgres' ? 'PostgreSQL ' : ''
   return `portolan broker ${version} answers on ${url} (API at ${url}/docs); database: ${kind}${name}\n`
 }

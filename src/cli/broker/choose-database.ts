@@ -1,0 +1,49 @@
+/** The database that a command's flags and DATABASE_URL select. */
+import { dirname, resolve } from 'node:path'
+import { Failure } from '#base/failure'
+import { hidePasswords } from '#broker/log'
+import { readSettings, type Settings } from '#broker/settings'
+import type { StoreOptions } from '#store/open-store'
+import { requireFolder } from '../input/require-folder'
+
+export type DatabaseFlags = {
+  readonly data?: string
+  readonly database?: string
+  readonly distribute?: true
+  readonly readOnly?: true
+  readonly resetUnreadableData?: true
+}
+
+export type ChosenDatabase = { readonly options: StoreOptions; readonly name: string }
+
+export const defaultData = 'portolan-data'
+
+export function chooseDatabase(
+  { data, database, distribute, readOnly, resetUnreadableData }: DatabaseFlags,
+  { poolSize, batchConnections, statementTimeoutMs }: Settings = readSettings({}).settings,
+): ChosenDatabase {
+  if (data !== undefined && database !== undefined)
+    throw new Failure('usage.bad-argument', '--data and --database cannot be combined; leave one out')
+  if (distribute && readOnly)
+    throw new Failure('usage.bad-argument', '--distribute and --read-only cannot be combined; leave one out')
+  const url = database ?? (data === undefined ? process.env.DATABASE_URL?.trim() || undefined : undefined)
+  if (url === undefined) {
+    if (distribute || readOnly)
+      throw new Failure('usage.bad-argument', `${distribute ? '--distribute' : '--read-only'} requires --database URL`)
+    const directory = data ?? defaultData
+    requireFolder(dirname(resolve(directory)), '--data')
+    return {
+      options: { data: directory, resetsUnreadable: resetUnreadableData === true },
+      name: `embedded in ${directory}`,
+    }
+  }
+  if (!/^postgres(ql)?:\/\//.test(url)) {
+    const source = database === undefined ? 'DATABASE_URL' : '--database'
+    throw new Failure('usage.bad-argument', `${source} ${hidePasswords(url)}: write postgres://user@host:5432/name`)
+  }
+  const pool = { poolSize, batchConnections, statementTimeoutMillis: statementTimeoutMs }
+  return {
+    options: { database: url, ...pool, distributes: distribute === true, isReadOnly: readOnly === true },
+    name: hidePasswords(url),
+  }
+}

@@ -1,0 +1,39 @@
+/**
+ * The backup format: gzip-compressed JSON lines. A header is followed by chunks of rows and a trailer. Values are in
+ * PostgreSQL's text form, which is the same on every engine.
+ */
+import Type, { type Static } from 'typebox'
+import type { Session } from '../engine'
+
+export const formatName = 'portolan-backup'
+export const formatVersion = 1
+/** Schemas whose rows load into the current tables unchanged, oldest first. A new migration must extend or convert. */
+export const restorableSchemas: readonly string[] = ['11-scale']
+
+/** Referenced tables come first. */
+export const backupTables =
+  `label_sets edge_ends pods pod_addresses node_addresses services service_addresses node_ports
+  owner_changes flows flow_receipts ingest_batches edge_batches edges agents held_flows
+  audit_objects audit_state audit_queue audit_sets audit_counters audit_offenders audit_verdicts`.split(/\s+/)
+/** Rebuilt after a restore. */
+export const derivedTables = ['traffic_days', 'traffic_sums', 'expired_days']
+
+export const Header = Type.Object({ format: Type.Literal(formatName), version: Type.Number(), schema: Type.String() })
+export const Chunk = Type.Object({
+  table: Type.String(),
+  columns: Type.Array(Type.String()),
+  rows: Type.Array(Type.Array(Type.Union([Type.String(), Type.Null()]))),
+})
+export const Trailer = Type.Object({ totalRows: Type.Number() })
+export type Chunk = Static<typeof Chunk>
+
+export type Column = { readonly name: string; readonly type: string; readonly isIdentity: boolean }
+
+export async function readColumns(session: Session, table: string): Promise<readonly Column[]> {
+  const { rows } = await session.query<Column>({
+    text: `select attname::text as name, format_type(atttypid, atttypmod) as type, attidentity <> '' as "isIdentity"
+      from pg_attribute where attrelid = to_regclass($1) and attnum > 0 and not attisdropped order by attnum`,
+    values: [table],
+  })
+  return rows
+}

@@ -1,0 +1,68 @@
+/** Loads a backup in one transaction. */
+import { Failure } from '#base/failure'
+import { isBadValue } from '../database-failure'
+import { arrayText, type Engine, type Session, withoutTimeout } from '../engine'
+import { ensureDays } from '../partitions'
+import { backupTables, type Chunk, derivedTables, readColumns } from './format'
+import { readChunks, type VerifiedBackup } from './read-backup'
+
+export async function restoreBackup(engine: Engine, { path, days }: VerifiedBackup, replaces: boolean): Promise<void> {
+  if (!replaces) await requireEmpty(engine)
+  await ensureDays(engine, days)
+  try {
+    await engine.transaction(async (inside) => {
+      const session = await withoutTimeout(inside)
+      const tables = [...backupTables, ...derivedTables]
+      await session.query({ text: `lock table ${tables}` })
+      if (!replaces) await requireEmpty(session)
+      await session.query({ text: `truncate ${tables} restart identity` })
+      for await (const chunk of readChunks(path)) await insertChunk(session, chunk)
+      for (const table of backupTables) await finishTable(session, table)
+      await session.query({
+        text: 'insert into traffic_days (day) select unnest($1::date[])',
+        values: [arrayText(days)],
+      })
+    })
+  } catch (error) {
+    if (!isBadValue(error)) throw error
+    throw new Failure(
+      'input.unreadable',
+      `the database rejected a row of ${path}, and nothing was restored: ${String(error)}`,
+      error,
+    )
+  }
+}
+
+async function requireEmpty(session: Session): Promise<void> {
+  for (const table of ['flows', 'pods', 'services', 'audit_objects', 'audit_verdicts', 'held_flows']) {
+    if ((await session.query({ text: `select 1 from ${table} limit 1` })).rows.length === 0) continue
+    throw new Failure(
+      'database-refused',
+      `the database already has data (${table}); restore into an empty one, or add --replace to delete its contents`,
+    )
+  }
+}
+
+/** Names and types in the statement come from the catalog, never from the file. */
+async function insertChunk(session: Session, { table, columns, rows }: Chunk): Promise<void> {
+  const known = (await readColumns(session, table)).filter(({ name }) => columns.includes(name))
+  if (known.length !== columns.length || known.length === 0)
+    throw new Failure('input.unreadable', `the backup has unknown columns in ${table}; nothing was restored`)
+  await session.query({
+    text: `insert into ${table} (${known.map(({ name }) => `"${name}"`)}) overriding system value
+      select ${known.map(({ type }, index) => `unnest($${index + 1}::text[])::${type}`)}`,
+    values: known
+      .map(({ name }) => columns.indexOf(name))
+      .map((index) => arrayText(rows.map((row) => row[index] ?? null))),
+  })
+}
+
+async function finishTable(session: Session, table: string): Promise<void> {
+  for (const { name, isIdentity } of await readColumns(session, table)) {
+    if (isIdentity)
+      await session.query({
+        text: `select setval(pg_get_serial_sequence('${table}', '${name}'), max(${name})) from ${table}`,
+      })
+  }
+  await session.query({ text: `analyze ${table}` })
+}
