@@ -67,6 +67,14 @@ broker:
   listenAddress: "[::]"
   # Let the web UI read Services, workloads and policies from the Kubernetes API.
   readCluster: true
+  # Accept Kubernetes tokens: people see their own namespaces, and each agent can report only for its node.
+  # Requires Kubernetes 1.30 or later. Use it with TLS. The static tokens keep working.
+  kubernetesAuth: false
+  tls:
+    # A kubernetes.io/tls Secret whose certificate is valid for portolan-broker.NAMESPACE.svc. Renewal needs no restart.
+    existingSecret: ""
+    # The key in that Secret with the CA certificate, for the agents and the controller.
+    caKey: ca.crt
   service:
     type: ClusterIP
     port: 8090
@@ -74,6 +82,8 @@ broker:
     # A Secret that holds a postgres:// URL. By default the broker uses its embedded database.
     existingSecret: ""
     key: url
+    # Shard flows over Citus workers. The URL must lead to the coordinator.
+    distribute: false
   # The volume of the embedded database. helm uninstall keeps it.
   persistence:
     enabled: true

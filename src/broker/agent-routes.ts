@@ -13,7 +13,7 @@ export function addAgentRoutes(app: App, { store, clock, settings, metrics }: Br
     '/api/v1/agents/:node/reports',
     {
       // Each agent sends one request at a time, and all agents of a cluster can share one token.
-      config: { access: 'ingest', rateLimit: false },
+      config: { access: 'ingest', rateLimit: false, allowsOwnNode: true },
       schema: {
         tags: ['v1'],
         summary: "Store a node's pods, flows and agent status; without a report, only return the time",
@@ -22,16 +22,18 @@ export function addAgentRoutes(app: App, { store, clock, settings, metrics }: Br
         response: { 200: ReportReceipt },
       },
     },
-    async ({ params: { node }, body: { report, state, clockOffset } }) => {
+    async ({ params: { node }, body: { report: sent, state, clockOffset }, caller }) => {
       const now = clock.now()
-      if (report === undefined) return { time: now, rejected: 0 }
+      if (sent === undefined) return { time: now, rejected: 0 }
+      const report = caller?.node === undefined ? sent : await store.agents.keepOwnPods(node, sent)
       const limits = ingestLimits(settings)
       const { stored, merged, bad } = await store.agents.report({ node, report, state, clockOffset, now, limits })
       metrics.flowRows.inc({ outcome: 'stored' }, stored)
       metrics.flowRows.inc({ outcome: 'merged' }, merged)
-      metrics.flowRows.inc({ outcome: 'refused' }, bad.length)
-      const [first] = bad
-      return { time: now, rejected: bad.length, ...(first && { reason: `${first.field}: ${first.message}` }) }
+      const rejected = bad.length + sent.flows.length - report.flows.length
+      metrics.flowRows.inc({ outcome: 'refused' }, rejected)
+      const reason = bad[0] ? `${bad[0].field}: ${bad[0].message}` : 'the pod runs on another node'
+      return { time: now, rejected, ...(rejected > 0 && { reason }) }
     },
   )
   app.get(

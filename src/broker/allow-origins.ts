@@ -1,22 +1,31 @@
-/** Which web pages of other origins may read answers: those that were named, and none by default. */
+/** Cross-origin access from web pages. By default no other origin may read or write. */
+import cors from '@fastify/cors'
+import { sendProblem } from './answer-problem'
 import type { App } from './app'
 
-const headers = 'Authorization, Content-Type, Idempotency-Key, Last-Event-ID'
-
-/** Before the guard: a preflight carries no token. */
-export function addAllowedOrigins(app: App, origins: readonly string[]): void {
-  if (origins.length === 0) return
-  app.addHook('onRequest', async (request, reply) => {
-    const { origin } = request.headers
-    reply.header('Vary', 'Origin')
-    if (origin === undefined || !(origins.includes('*') || origins.includes(origin))) return undefined
-    reply.header('Access-Control-Allow-Origin', origins.includes('*') ? '*' : origin)
-    if (request.method !== 'OPTIONS') return undefined
-    return reply
-      .header('Access-Control-Allow-Methods', 'GET, POST, OPTIONS')
-      .header('Access-Control-Allow-Headers', headers)
-      .header('Access-Control-Max-Age', '3600')
-      .code(204)
-      .send()
+/** Runs before the token check, because a preflight has no token. */
+export async function addAllowedOrigins(app: App, origins: readonly string[]): Promise<void> {
+  const allowsAny = origins.includes('*')
+  if (origins.length > 0) {
+    await app.register(cors, {
+      origin: allowsAny ? '*' : [...origins],
+      methods: ['GET', 'POST', 'PUT', 'DELETE', 'OPTIONS'],
+      allowedHeaders: ['Authorization', 'Content-Type', 'Idempotency-Key', 'Last-Event-ID'],
+      maxAge: 3600,
+      strictPreflight: false,
+    })
+  }
+  // A browser sends a text/plain POST without a preflight. It cannot add a token that way.
+  app.addHook('onRequest', async ({ method, headers, host }, reply) => {
+    const { origin, authorization } = headers
+    if (method === 'GET' || method === 'HEAD' || origin === undefined || authorization?.match(/^Bearer /i))
+      return undefined
+    const isOwn = headers['sec-fetch-site'] === 'same-origin' || origin.replace(/^https?:\/\//, '') === host
+    if (isOwn || allowsAny || origins.includes(origin)) return undefined
+    return sendProblem(
+      reply,
+      'not-allowed',
+      `requests from the origin ${origin} are not allowed; add it with --allow-origin`,
+    )
   })
 }

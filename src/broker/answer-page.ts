@@ -19,6 +19,8 @@ export type List<Row> = {
   /** Absent: pages are asked for one after the other. */
   readonly stream?: () => AsyncIterable<readonly Row[]>
   readonly print: (row: Row) => unknown
+  /** More fields for a JSON page. */
+  readonly summary?: () => Promise<object>
   readonly log: Logger
 }
 
@@ -38,7 +40,7 @@ export async function answerPage<Row>(request: Asked, reply: FastifyReply, list:
     })
   }
   const page = await list.page({ limit: readLimit(limit, limitRule), ...(cursor !== undefined && { cursor }) })
-  return reply.send({ items: page.rows.map(list.print), next: page.next ?? null })
+  return reply.send({ items: page.rows.map(list.print), next: page.next ?? null, ...(await list.summary?.()) })
 }
 
 async function* everyPage<Row>(list: List<Row>, start: string | undefined): AsyncGenerator<readonly Row[]> {

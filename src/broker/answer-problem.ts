@@ -52,6 +52,8 @@ const failureProblems: Readonly<Partial<Record<FailureCode, ProblemCode>>> = {
   'usage.not-found': 'not-found',
   'database-unavailable': 'unavailable',
   'database-refused': 'unavailable',
+  'cluster.unreachable': 'unavailable',
+  'cluster.refused': 'unavailable',
 }
 
 /** The rate limit throws the body that it was given. */

@@ -16,4 +16,5 @@ export type Broker = {
   readonly live: LiveFlows
   readonly audits: AuditSlots
   readonly version: string
+  readonly isReadOnly: boolean
 }

@@ -1,5 +1,9 @@
 /** The HTTP server: limits, guard, problems, documentation, and then the routes. */
+
 import type { Socket } from 'node:net'
+import { Server as TlsServer } from 'node:tls'
+import compress from '@fastify/compress'
+import helmet from '@fastify/helmet'
 import rateLimit from '@fastify/rate-limit'
 import swagger from '@fastify/swagger'
 import swaggerUi from '@fastify/swagger-ui'
@@ -8,10 +12,11 @@ import Fastify, { type FastifyBaseLogger, type FastifySchemaCompiler, LogControl
 import type { TSchema } from 'typebox'
 import { Compile } from 'typebox/compile'
 import { buildProblem, problemMediaType } from '#wire/problem'
-import { type Guard, mayPass } from './access'
+import { type Guard, mayPass, recheckWhileOpen } from './access'
 import { addAllowedOrigins } from './allow-origins'
 import { answerError, sendProblem } from './answer-problem'
 import type { App } from './app'
+import { type Certificate, watchCertificate } from './certificate'
 import { documentRoute } from './document-route'
 import type { Logger } from './log'
 import type { Metrics } from './metrics'
@@ -25,10 +30,19 @@ export type ServerParts = {
   readonly version: string
   /** Web pages of these origins may read answers; none by default. */
   readonly allowedOrigins: readonly string[]
+  readonly certificate?: Certificate | undefined
+  /** IPs and CIDRs whose X-Forwarded-For header names the client. */
+  readonly trustedProxies?: readonly string[] | undefined
 }
 
 export async function buildServer(parts: ServerParts, addRoutes: (app: App) => void): Promise<App> {
-  const { settings, log } = parts
+  const { settings, log, certificate, trustedProxies } = parts
+  const http = {
+    headersTimeout: settings.headerTimeoutSeconds * 1000,
+    connectionsCheckingInterval: 1000,
+    maxHeaderSize: 16_384,
+  }
+  const tls: object = certificate ? { https: { ...http, ...certificate, handshakeTimeout: http.headersTimeout } } : {}
   const app: App = Fastify({
     loggerInstance: log as FastifyBaseLogger,
     logController: new LogController({ disableRequestLogging: true }),
@@ -40,11 +54,9 @@ export async function buildServer(parts: ServerParts, addRoutes: (app: App) => v
     forceCloseConnections: 'idle',
     onProtoPoisoning: 'remove',
     onConstructorPoisoning: 'ignore',
-    http: {
-      headersTimeout: settings.headerTimeoutSeconds * 1000,
-      connectionsCheckingInterval: 1000,
-      maxHeaderSize: 16_384,
-    },
+    http,
+    ...tls,
+    trustProxy: trustedProxies?.join() ?? false,
     routerOptions: { maxParamLength: 1024 },
     frameworkErrors: (error, request, reply) => {
       answerError(error, request, reply)
@@ -52,16 +64,25 @@ export async function buildServer(parts: ServerParts, addRoutes: (app: App) => v
     clientErrorHandler: (error, socket) => refuseOnSocket(error, socket),
   }).withTypeProvider<TypeBoxTypeProvider>()
   app.server.maxConnections = settings.maxConnections
+  if (certificate && app.server instanceof TlsServer) watchCertificate(app.server, certificate, log)
   app.setValidatorCompiler(compileValidator as FastifySchemaCompiler<TSchema>)
   // Answers are built from our own types: their schemas document them, and tests hold them to it.
   app.setSerializerCompiler(() => (value) => JSON.stringify(value))
   app.setErrorHandler((error, request, reply) => answerError(error, request, reply))
   takeJsonAlone(app)
   if (parts.metrics !== undefined) countRequests(app, parts.metrics)
-  addAllowedOrigins(app, parts.allowedOrigins)
+  // The UI's pages set their own policy. HSTS would also apply to other ports of the host, such as port-forwards.
+  await app.register(helmet, {
+    contentSecurityPolicy: false,
+    strictTransportSecurity: false,
+    crossOriginOpenerPolicy: false,
+  })
+  await app.register(compress, { globalDecompression: false, encodings: ['gzip'], zlibOptions: { level: 1 } })
+  await addAllowedOrigins(app, parts.allowedOrigins)
   await limitRate(app, settings)
   app.addHook('preParsing', async (request, reply, payload) => {
-    if (!mayPass(parts.guard, request, reply)) return reply as never
+    if (!(await mayPass(parts.guard, request, reply))) return reply as never
+    recheckWhileOpen(parts.guard, request, reply)
     return payload
   })
   refuseUnreadable(app)

@@ -74,6 +74,18 @@ function addConnections(app: App, broker: Broker): void {
   )
 }
 
+const EdgePage = Type.Object(
+  {
+    ...listPage(EdgeRecord, '').properties,
+    olderEdges: Type.Optional(
+      Type.Integer({
+        description: 'First page only: edges of running workloads that were last seen before the time range',
+      }),
+    ),
+  },
+  { description: 'Edges of the map.' },
+)
+
 const secondsPerDay = 86_400
 
 function addEdges(app: App, { store, clock, log }: Broker): void {
@@ -97,7 +109,7 @@ function addEdges(app: App, { store, clock, log }: Broker): void {
         tags,
         summary: 'Who talks to whom, workload to workload and port by port',
         querystring: closedQuery(parameters),
-        response: { 200: listPage(EdgeRecord, 'Edges of the map.'), 400: Problem },
+        response: { 200: EdgePage, 400: Problem },
       },
     },
     async (request, reply) => {
@@ -111,10 +123,13 @@ function addEdges(app: App, { store, clock, log }: Broker): void {
       const edges = {
         since,
         until,
+        visibleNamespaces: request.caller?.namespaces,
         ...(namespaces !== undefined && { namespaces }),
         ...(query.verdict !== undefined && { decision: query.verdict.toUpperCase() }),
       }
-      return answerPage(request, reply, { page: (page) => store.edges(edges, page), print: printEdge, log })
+      const summary = async (): Promise<object> =>
+        query.cursor === undefined ? { olderEdges: await store.olderEdges(edges) } : {}
+      return answerPage(request, reply, { page: (page) => store.edges(edges, page), summary, print: printEdge, log })
     },
   )
 }

@@ -9,7 +9,7 @@ import { numberSettings, type Settings } from './settings'
 const secondsPerDay = 86_400
 
 export async function ingestBatch(
-  { store, clock, settings, metrics }: Broker,
+  { store, clock, settings, metrics, log }: Broker,
   rows: readonly unknown[],
   idempotencyKey: string | undefined,
 ): Promise<BatchAnswer> {
@@ -37,6 +37,7 @@ export async function ingestBatch(
     metrics.flowRows.inc({ outcome: 'stored' }, answer.stored)
     metrics.flowRows.inc({ outcome: 'merged' }, answer.merged)
     metrics.flowRows.inc({ outcome: 'refused' }, bad.length)
+    if (bad.length > 0) log.warn({ rejected: bad.length, first: bad[0] }, 'flows were rejected')
   }
   return { stored: answer.stored, merged: answer.merged, refused: bad.length, bad, replay: answer.isReplay }
 }

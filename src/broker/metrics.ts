@@ -1,5 +1,7 @@
 /** What the broker tells Prometheus: the names of the compatible API, and its own under `portolan_broker_`. */
-import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client'
+
+import { Counter, Gauge, Histogram, Registry } from 'prom-client'
+import { addProcessMetrics } from '#sources/process-metrics'
 
 export type DatabaseState = { readonly isReachable: boolean; readonly isSchemaReady: boolean }
 
@@ -19,7 +21,7 @@ export type Metrics = ReturnType<typeof buildMetrics>
 
 export function buildMetrics(sources: MetricSources) {
   const registry = new Registry()
-  collectDefaultMetrics({ register: registry })
+  addProcessMetrics(registry, 10)
   addDatabaseGauges(registry, sources)
   addAuditGauges(registry, sources)
   gauge(registry, 'broker_uptime_seconds', 'Seconds since the broker started.', sources.uptimeSeconds)

@@ -61,6 +61,7 @@ function addPods(app: App, { store, log }: Broker): void {
         ...(namespace !== undefined && { namespace }),
         ...(name !== undefined && { name }),
         ...(node !== undefined && { nodeName: node }),
+        visibleNamespaces: request.caller?.namespaces,
         ...(dead !== undefined && { isDead: dead === 'true' }),
       }
       return answerPage(request, reply, {
@@ -116,6 +117,7 @@ function addServices(app: App, { store, log }: Broker): void {
       const query = {
         ...(namespace !== undefined && { namespace }),
         ...(name !== undefined && { name }),
+        visibleNamespaces: request.caller?.namespaces,
         ...(deleted === 'true' && { withDeleted: true }),
       }
       return answerPage(request, reply, {

@@ -22,6 +22,25 @@ export function addPodRoutes(app: App, broker: Broker): void {
   addPodWrites(app, broker)
   addPodReads(app, broker)
   addPodByAddress(app, broker)
+  addSyscalls(app)
+}
+
+/** Portolan records no system calls, but kguardian's controller would retry a 404 forever. */
+function addSyscalls(app: App): void {
+  const post = {
+    tags,
+    summary: 'Accept and discard system calls',
+    body: Type.Unknown(),
+    response: { 200: Type.Integer() },
+  }
+  app.post('/pod/syscalls', { config: { access: 'ingest' }, schema: post }, async () => 0)
+  const get = {
+    tags,
+    summary: 'Return an empty list of system calls',
+    params: Type.Object({ name: Type.String() }),
+    response: { 200: Type.Array(Type.Unknown()) },
+  }
+  app.get('/pod/syscalls/:name', { config: { access: 'read' }, schema: get }, async () => [])
 }
 
 function addPodWrites(app: App, { store, clock, log }: Broker): void {
@@ -91,8 +110,13 @@ function addPodReads(app: App, { store, log }: Broker): void {
       config: { access: 'read' },
       schema: { tags, summary: 'Every pod, the newest of each name', response: { 200: Type.Array(PodRecord) } },
     },
-    async (_request, reply) =>
-      streamAnswer(reply, { pages: newestOfEachName(store.streamPods({})), print: printPodRecord, as: 'array', log }),
+    async (request, reply) =>
+      streamAnswer(reply, {
+        pages: newestOfEachName(store.streamPods({ visibleNamespaces: request.caller?.namespaces })),
+        print: printPodRecord,
+        as: 'array',
+        log,
+      }),
   )
   app.get(
     '/pod/list/:node',
@@ -105,8 +129,11 @@ function addPodReads(app: App, { store, log }: Broker): void {
         response: { 200: Type.Array(PodRecord) },
       },
     },
-    async ({ params: { node } }) => {
-      const pods = await takeRows(store.streamPods({ nodeName: node, isDead: false }), mostOfANode)
+    async ({ params: { node } }, { request }) => {
+      const pods = await takeRows(
+        store.streamPods({ nodeName: node, isDead: false, visibleNamespaces: request.caller?.namespaces }),
+        mostOfANode,
+      )
       return pods.map(printPodRecord)
     },
   )

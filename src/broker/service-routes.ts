@@ -53,9 +53,9 @@ export function addServiceRoutes(app: App, { store, clock, log }: Broker): void 
         response: { 200: Type.Array(ServiceRecord) },
       },
     },
-    async (_request, reply) =>
+    async (request, reply) =>
       streamAnswer(reply, {
-        pages: oneForEachAddress(store.streamServices({})),
+        pages: oneForEachAddress(store.streamServices({ visibleNamespaces: request.caller?.namespaces })),
         print: ({ service, address }) => printServiceRecord(service, address),
         as: 'array',
         log,

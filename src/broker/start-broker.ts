@@ -1,7 +1,9 @@
 /** A broker, from its settings to an open port, and its orderly end. */
 
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Failure } from '#base/failure'
 import { printEndpoint } from '#base/ip'
+import type { ClusterClient } from '#sources/cluster-client'
 import type { ObjectFeed } from '#sources/object-feed'
 import type { Store } from '#store/store'
 import { type Guard, isLoopbackAddress, isLoopbackName } from './access'
@@ -11,9 +13,10 @@ import { addAuditRunRoute } from './audit-run-route'
 import { auditSlots } from './audit-slots'
 import { addBackupRoute } from './backup-route'
 import type { Broker } from './broker'
-import { buildServer } from './build-server'
+import { buildServer, type ServerParts } from './build-server'
 import type { Clock } from './clock'
 import { addFlowReads } from './flow-routes'
+import { kubernetesAuth } from './kubernetes-auth'
 import { buildLiveFlows } from './live-flows'
 import type { Logger } from './log'
 import { buildMetrics, type MetricSources } from './metrics'
@@ -30,12 +33,16 @@ import { addTrafficRoutes } from './traffic-routes'
 import { addUiRoutes } from './ui/ui-routes'
 import { addVerdictRoutes } from './verdict-routes'
 
-export type BrokerOptions = {
+export type BrokerOptions = Pick<ServerParts, 'certificate' | 'trustedProxies'> & {
   readonly listen: Listen
   /** Opened by the caller; closed by the broker when it ends. */
   readonly store: Store
   readonly settings: Settings
   readonly tokens: TokenBook
+  /** The cluster whose tokens are accepted. Closed by the caller. */
+  readonly authCluster?: ClusterClient | undefined
+  /** Rejects writes and runs no background jobs. */
+  readonly isReadOnly?: boolean | undefined
   /** Beyond this machine without a token. */
   readonly isInsecure: boolean
   readonly allowedOrigins: readonly string[]
@@ -56,6 +63,8 @@ export type RunningBroker = {
 
 /** Audits of recorded flows at once. */
 const mostAudits = 2
+/** How long a background job may delay shutdown. Closing the store then rolls it back. */
+const jobGraceMs = 10_000
 
 export async function startBroker(options: BrokerOptions): Promise<RunningBroker> {
   refuseOpenDoor(options)
@@ -66,7 +75,17 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   const metrics = buildMetrics(
     metricSources(options, { openStreams: live.count, server: () => app?.server, freeAudits: audits.available }),
   )
-  const broker: Broker = { store, clock, settings, log, metrics, live, audits, version: options.version }
+  const broker: Broker = {
+    store,
+    clock,
+    settings,
+    log,
+    metrics,
+    live,
+    audits,
+    version: options.version,
+    isReadOnly: options.isReadOnly === true,
+  }
   const server = await buildServer(
     {
       settings,
@@ -75,6 +94,8 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
       guard: guardOf(options),
       version: options.version,
       allowedOrigins: options.allowedOrigins,
+      certificate: options.certificate,
+      trustedProxies: options.trustedProxies,
     },
     (routes) => {
       addRoutes(routes, broker)
@@ -89,13 +110,16 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   )
   app = server
   const port = await openPort(server, options.listen)
-  const passes = startPasses(broker)
+  const passes = options.isReadOnly ? undefined : startPasses(broker)
   return {
-    url: `http://${printEndpoint(options.listen.address, port)}`,
+    url: `${options.certificate ? 'https' : 'http'}://${printEndpoint(options.listen.address, port)}`,
     port,
     stop: async () => {
       await live.end()
-      await Promise.all([closeServer(server), passes.stop()])
+      await Promise.all([
+        closeServer(server),
+        Promise.race([passes?.stop(), sleep(jobGraceMs, undefined, { ref: false })]),
+      ])
       await store.close()
     },
   }
@@ -124,18 +148,24 @@ export function refuseOpenDoor({
   listen,
   tokens,
   isInsecure,
-}: Pick<BrokerOptions, 'listen' | 'tokens' | 'isInsecure'>): void {
-  if (isLoopbackAddress(listen.address) || !tokens.isOpen || isInsecure) return
+  authCluster,
+}: Pick<BrokerOptions, 'listen' | 'tokens' | 'isInsecure' | 'authCluster'>): void {
+  if (isLoopbackAddress(listen.address) || !tokens.isOpen || isInsecure || authCluster) return
   throw new Failure(
     'usage.bad-argument',
     `${listen.address} can be reached from other machines, and no token is set; set BROKER_TOKEN_INGEST and ` +
-      'BROKER_TOKEN_READ, or say --insecure if everybody may read and write',
+      'BROKER_TOKEN_READ, add --kubernetes-auth, or add --insecure to let anyone read and write',
   )
 }
 
-function guardOf({ listen, tokens }: BrokerOptions): Guard {
-  const isPrivate = tokens.isOpen && isLoopbackAddress(listen.address)
-  return { tokens, hostsAllowed: isPrivate ? isLoopbackName : undefined }
+function guardOf({ listen, tokens, authCluster, store, isReadOnly }: BrokerOptions): Guard {
+  const isPrivate = tokens.isOpen && !authCluster && isLoopbackAddress(listen.address)
+  return {
+    tokens,
+    isReadOnly,
+    identify: authCluster && kubernetesAuth(authCluster, store.namespaces),
+    hostsAllowed: isPrivate ? isLoopbackName : undefined,
+  }
 }
 
 type Openings = {

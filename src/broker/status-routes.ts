@@ -4,7 +4,12 @@ import { word } from '#wire/schema-parts'
 import type { App } from './app'
 import type { Broker } from './broker'
 
-const Health = Type.Object({ status: Type.String(), database: Type.String(), schema: Type.String() })
+const Health = Type.Object({
+  status: Type.String(),
+  database: Type.String(),
+  schema: Type.String(),
+  reason: Type.Optional(Type.String({ description: 'Why flows cannot be stored' })),
+})
 
 /** The shape that front ends of the compatible API read: there is no check for newer versions here. */
 const Version = Type.Object({
@@ -23,7 +28,7 @@ const Environment = Type.Object({
   nodes: Type.Integer({ description: 'those that living pods are on' }),
 })
 
-export function addStatusRoutes(app: App, { store, metrics, version }: Broker): void {
+export function addStatusRoutes(app: App, { store, metrics, version, isReadOnly }: Broker): void {
   app.get(
     '/health',
     {
@@ -32,12 +37,14 @@ export function addStatusRoutes(app: App, { store, metrics, version }: Broker): 
     },
     async (_request, reply) => {
       const { reachable, schemaReady } = await store.health()
-      const isWell = reachable && schemaReady
+      const reason = reachable && !isReadOnly ? await store.writeProblem() : undefined
+      const isWell = reachable && schemaReady && reason === undefined
       if (!isWell) reply.code(503).header('Retry-After', 5)
       return {
         status: isWell ? 'ok' : 'unavailable',
         database: reachable ? 'reachable' : 'away',
         schema: schemaReady ? 'ready' : 'not ready',
+        ...(reason !== undefined && { reason }),
       }
     },
   )

@@ -1,4 +1,5 @@
 /** Flows on the compatible paths, and the same batch under /api/v1 with its whole answer. */
+
 import type { FastifyReply, FastifyRequest, FastifySchemaCompiler } from 'fastify'
 import Type from 'typebox'
 import { everyFlow } from '#flows/filter'
@@ -9,6 +10,7 @@ import { addAgentRoutes } from './agent-routes'
 import { refuseFields, sendProblem } from './answer-problem'
 import type { App } from './app'
 import type { Broker } from './broker'
+import { visibleFlows } from './caller'
 import { ingestBatch } from './ingest-batch'
 import { readLimit, takeRows, wholeNumber } from './read-limit'
 
@@ -135,8 +137,10 @@ function addTrafficReads(app: App, { store }: Broker): void {
         response: { 200: Type.Array(TrafficRow), 400: Problem },
       },
     },
-    async ({ query }) =>
-      (await takeRows(store.streamFlows(everyFlow), readLimit(query.limit, limitRule))).map(printTrafficRow),
+    async ({ query }, { request }) =>
+      (await takeRows(store.streamFlows(visibleFlows(request, everyFlow)), readLimit(query.limit, limitRule))).map(
+        printTrafficRow,
+      ),
   )
   app.get(
     '/pod/traffic/:name',
@@ -150,10 +154,13 @@ function addTrafficReads(app: App, { store }: Broker): void {
         response: { 200: Type.Array(TrafficRow) },
       },
     },
-    async ({ params: { name }, query: { namespace } }) => {
+    async ({ params: { name }, query: { namespace } }, { request }) => {
       const given = blankAsNull(namespace)
       const reporter = { field: 'reporter' as const, name, ...(given !== null && { namespace: given }) }
-      const rows = await takeRows(store.streamFlows({ terms: [{ anyOf: [reporter] }] }), limitRule.most)
+      const rows = await takeRows(
+        store.streamFlows(visibleFlows(request, { terms: [{ anyOf: [reporter] }] })),
+        limitRule.most,
+      )
       return rows.map(printTrafficRow)
     },
   )

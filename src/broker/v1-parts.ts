@@ -1,10 +1,12 @@
 /** What the routes under /api/v1 have in common: closed queries, times and the filter of flows. */
+
 import type { FastifyReply } from 'fastify'
 import Type, { type TProperties } from 'typebox'
 import type { FlowFilter } from '#flows/filter'
 import { flowQueryParameters, parseFlowQuery, type Query } from '#wire/flow-query'
 import { sendProblem } from './answer-problem'
 import type { Broker } from './broker'
+import { visibleFlows } from './caller'
 
 export const v1Read = { access: 'read' as const }
 
@@ -18,7 +20,7 @@ export const flowParameters = flowQueryParameters() as TProperties
 export function readFlowFilter(query: unknown, { clock }: Broker, reply: FastifyReply): FlowFilter | undefined {
   const { filter, errors } = parseFlowQuery(query as Query, clock.now())
   const [first] = errors
-  if (first === undefined) return filter
+  if (first === undefined) return visibleFlows(reply.request, filter)
   sendProblem(reply, 'bad-request', `${first.field} ${first.message}`, errors)
   return undefined
 }

@@ -1,5 +1,5 @@
 /** Builds a statement's conditions with its parameters numbered as they come. */
-import type { Value } from './engine'
+import { arrayText, type Value } from './engine'
 
 export class Conditions {
   readonly values: Value[]
@@ -27,6 +27,10 @@ export class Conditions {
   /** Adds `column = value` unless there is nothing to compare with. */
   equal(column: string, value: Value | undefined): void {
     if (value !== undefined) this.add(`${column} = ${this.parameter(value)}`)
+  }
+
+  oneOf(column: string, values: readonly string[] | undefined): void {
+    if (values !== undefined) this.add(`${column} = any(${this.parameter(arrayText(values))}::text[])`)
   }
 
   get where(): string {

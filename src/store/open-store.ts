@@ -1,6 +1,7 @@
 /** Opens the store: a directory of its own, in memory, or a PostgreSQL by its URL. */
 
 import type { Instant } from '#flows/instant'
+import { keepOwnPods } from './agents/keep-own-pods'
 import { listAgents, storeReport } from './agents/store-report'
 import { hasAuditPolicies, putAuditObjects, readAuditObjects, removeAuditObjects } from './audit-objects'
 import { auditPass } from './audit-pass'
@@ -27,7 +28,7 @@ import { openPostgres } from './postgres-engine'
 import { putPod } from './put-pod'
 import { deleteService, putService } from './put-service'
 import { readFlows } from './read-flows'
-import { podAt, podByName, podByUid, readExtent, readPods } from './read-pods'
+import { podAt, podByName, podByUid, readExtent, readNamespaces, readPods } from './read-pods'
 import { readServices, serviceByAddress, serviceByName } from './read-services'
 import { trafficReads } from './read-traffic'
 import { readVerdicts } from './read-verdicts'
@@ -124,6 +125,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
     streamPods: (query) => streamPages((page) => readPods(engine, query, page)),
     podByName: (name, namespace) => podByName(engine, name, namespace),
     extent: () => readExtent(engine),
+    namespaces: () => readNamespaces(engine),
     podByUid: (uid) => podByUid(engine, uid),
     podAt: (address, at) => podAt(engine, address, at),
     holderAt: (address, at, target) => holderAt(engine, address, at, target),
@@ -149,6 +151,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
         if (keys.length > 0) events.publish(keys)
         return result
       },
+      keepOwnPods: (node, report) => keepOwnPods(engine, node, report),
       list: () => listAgents(engine),
     },
     passes: passesOf(engine),

@@ -11,6 +11,7 @@ export async function readPods(session: Session, query: PodQuery, page: PageRequ
   const limit = limitOf(page)
   const conditions = new Conditions()
   conditions.equal('p.namespace', query.namespace)
+  conditions.oneOf('p.namespace', query.visibleNamespaces)
   conditions.equal('p.name', query.name)
   conditions.equal('p.node_name', query.nodeName)
   conditions.equal('p.workload_kind', query.workload?.kind)
@@ -75,6 +76,13 @@ export async function readExtent(session: Session): Promise<ClusterExtent> {
     nodes: row?.nodes ?? 0,
     families: [...(row?.ipv4 === true ? (['ipv4'] as const) : []), ...(row?.ipv6 === true ? (['ipv6'] as const) : [])],
   }
+}
+
+export async function readNamespaces(session: Session): Promise<readonly string[]> {
+  const { rows } = await session.query<{ namespace: string }>({
+    text: `select distinct namespace from edge_ends where namespace <> '' order by 1`,
+  })
+  return rows.map(({ namespace }) => namespace)
 }
 
 async function one(

@@ -14,6 +14,7 @@ export async function readServices(
   const limit = limitOf(page)
   const conditions = new Conditions()
   conditions.equal('s.namespace', query.namespace)
+  conditions.oneOf('s.namespace', query.visibleNamespaces)
   conditions.equal('s.name', query.name)
   if (query.withDeleted !== true) conditions.add('s.deleted_at is null')
   const place = readCursor(page.cursor, ['text', 'text', 'whole'])

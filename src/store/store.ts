@@ -43,6 +43,8 @@ export type Store = {
   readonly podByName: (name: string, namespace?: string) => Promise<StoredPod | undefined>
   /** How many nodes living pods are on, and the families of their addresses. */
   readonly extent: () => Promise<ClusterExtent>
+  /** Every namespace with a pod, a Service or an edge, sorted. */
+  readonly namespaces: () => Promise<readonly string[]>
   readonly podByUid: (uid: string) => Promise<StoredPod | undefined>
   /** With a time: the pod that the guard lets through. Without: the living first, then by last seen. */
   readonly podAt: (address: string, at?: Instant) => Promise<StoredPod | undefined>
@@ -199,7 +201,10 @@ export type ServiceTarget = { readonly namespace: string; readonly name: string;
 /** The port that was connected to, where the direction tells; only then can a node port be told. */
 export type PortTarget = { readonly protocol: string; readonly port: number }
 
-export type PodQuery = {
+/** For access control: only objects in these namespaces. */
+type Visibility = { readonly visibleNamespaces?: readonly string[] | undefined }
+
+export type PodQuery = Visibility & {
   readonly namespace?: string
   readonly name?: string
   readonly nodeName?: string
@@ -210,7 +215,11 @@ export type PodQuery = {
 
 export type ClusterExtent = { readonly nodes: number; readonly families: readonly ('ipv4' | 'ipv6')[] }
 
-export type ServiceQuery = { readonly namespace?: string; readonly name?: string; readonly withDeleted?: boolean }
+export type ServiceQuery = Visibility & {
+  readonly namespace?: string
+  readonly name?: string
+  readonly withDeleted?: boolean
+}
 
 /** An end of an edge: a workload, a bare pod, a Service, or what stands for everything that is none. */
 export type EdgeEnd = {

@@ -94,14 +94,15 @@ describe.skipIf(!found.ok)('postgres', () => {
       await openBroker({ database: server.url() }),
       await openBroker({ database: server.url() }),
     ] as const
-    const batch = Array.from({ length: 100 }, (_, index) =>
-      flowPost({ pod: 'same', peer: `203.0.113.${index}`, time: '2026-09-10T11:00:00' }),
-    )
+    const batch = () =>
+      Array.from({ length: 100 }, (_, index) =>
+        flowPost({ pod: 'same', peer: `203.0.113.${index}`, time: '2026-09-10T11:00:00' }),
+      )
     const rounds = 5
     const stored = await Promise.all(
       Array.from({ length: rounds }, (_, round) =>
         brokers.map((broker) =>
-          broker.send<number>('/pod/traffic/batch', round % 2 === 0 ? batch : batch.toReversed()),
+          broker.send<number>('/pod/traffic/batch', round % 2 === 0 ? batch() : batch().toReversed()),
         ),
       ).flat(),
     )

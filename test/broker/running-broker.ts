@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openLog } from '../../src/broker/log'
 import { readSettings, type Settings } from '../../src/broker/settings'
-import { type RunningBroker, startBroker } from '../../src/broker/start-broker'
+import { type BrokerOptions, type RunningBroker, startBroker } from '../../src/broker/start-broker'
 import { buildTokenBook, type GivenToken } from '../../src/broker/tokens'
 import type { ObjectFeed } from '../../src/sources/object-feed'
 import { openStore } from '../../src/store/open-store'
@@ -25,7 +25,7 @@ export type TestBroker = {
   readonly stop: () => Promise<void>
 }
 
-export type TestBrokerOptions = {
+export type TestBrokerOptions = Pick<BrokerOptions, 'authCluster' | 'certificate' | 'trustedProxies' | 'isReadOnly'> & {
   readonly now?: string
   readonly objects?: ObjectFeed
   readonly settings?: Partial<Settings>
@@ -43,9 +43,9 @@ export async function openBroker(options: TestBrokerOptions = {}): Promise<TestB
   const clock = manualClock(options.now ?? '2026-09-10T12:00:00')
   const lines: string[] = []
   const broker = await startBroker({
+    ...options,
     listen: { address: '127.0.0.1', port: 0 },
     store,
-    objects: options.objects,
     settings: { ...readSettings({}).settings, ...options.settings },
     tokens: buildTokenBook(options.tokens ?? []),
     isInsecure: false,

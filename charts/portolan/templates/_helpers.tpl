@@ -7,7 +7,7 @@
 {{- end -}}
 
 {{- define "portolan.brokerUrl" -}}
-http://{{ include "portolan.name" . }}-broker.{{ .Release.Namespace }}.svc:{{ int .Values.broker.service.port }}
+http{{ if .Values.broker.tls.existingSecret }}s{{ end }}://{{ include "portolan.name" . }}-broker.{{ .Release.Namespace }}.svc:{{ int .Values.broker.service.port }}
 {{- end -}}
 
 {{- define "portolan.image" -}}
@@ -20,6 +20,13 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 - name: {{ index . 1 }}
   valueFrom:
     secretKeyRef: {name: {{ include "portolan.tokenSecret" (first .) | quote }}, key: {{ last . }}}
+{{- end -}}
+
+{{/* Clients of the broker get the CA certificate from its Secret, but not the private key. */}}
+{{- define "portolan.caVolume" -}}
+{{- with .Values.broker.tls -}}
+- {name: broker-ca, secret: {secretName: {{ quote .existingSecret }}, items: [{key: {{ quote .caKey }}, path: ca.crt}]}}
+{{- end -}}
 {{- end -}}
 
 {{/* The next four templates take (list $ COMPONENT). */}}

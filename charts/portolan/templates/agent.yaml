@@ -38,6 +38,9 @@ spec:
             {{- if $capture.enabled }}
             - --broker={{ include "portolan.brokerUrl" . }}
             - --spool=/host/spool
+            {{- if .Values.broker.kubernetesAuth }}
+            - --token-file=/broker-token/token
+            {{- end }}
             {{- with $capture.hubbleFile }}
             - {{ printf "--hubble-file=/host/hubble/%s" (base .) | quote }}
             {{- end }}
@@ -53,7 +56,12 @@ spec:
           env:
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: NODE_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
+            {{- if not .Values.broker.kubernetesAuth }}
             {{- include "portolan.tokenEnv" (list . "PORTOLAN_TOKEN" "ingest") | nindent 12 }}
+            {{- end }}
+            {{- if .Values.broker.tls.existingSecret }}
+            - {name: NODE_EXTRA_CA_CERTS, value: /broker-ca/ca.crt}
+            {{- end }}
             {{- range .Values.agent.extraEnv }}
             - {{ toJson . }}
             {{- end }}
@@ -63,6 +71,12 @@ spec:
           {{- include "portolan.probes" . | nindent 10 }}
           {{- include "portolan.agentContext" . | nindent 10 }}
           volumeMounts:
+            {{- if .Values.broker.tls.existingSecret }}
+            - {name: broker-ca, mountPath: /broker-ca, readOnly: true}
+            {{- end }}
+            {{- if .Values.broker.kubernetesAuth }}
+            - {name: broker-token, mountPath: /broker-token, readOnly: true}
+            {{- end }}
             {{- if $capture.enabled }}
             - {name: spool, mountPath: /host/spool}
             {{- if $capture.hubbleFile }}
@@ -73,6 +87,12 @@ spec:
             {{- include "portolan.enforcementMounts" . | nindent 12 }}
             {{- end }}
       volumes:
+        {{- if .Values.broker.tls.existingSecret }}
+        {{- include "portolan.caVolume" . | nindent 8 }}
+        {{- end }}
+        {{- if .Values.broker.kubernetesAuth }}
+        - {name: broker-token, projected: {sources: [{serviceAccountToken: {audience: portolan, path: token}}]}}
+        {{- end }}
         {{- if $capture.enabled }}
         - {name: spool, hostPath: {path: {{ quote $capture.spoolDir }}, type: DirectoryOrCreate}}
         {{- with $capture.hubbleFile }}

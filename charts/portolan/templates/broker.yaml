@@ -3,6 +3,9 @@
 {{- if and $embedded (gt (int $broker.replicas) 1) }}
 {{- fail "broker.replicas above 1 requires PostgreSQL: set broker.database.existingSecret" }}
 {{- end }}
+{{- if and $embedded $broker.database.distribute }}
+{{- fail "broker.database.distribute requires Citus: set broker.database.existingSecret" }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -12,7 +15,7 @@ spec:
   # Only one process can open the embedded database.
   strategy: {type: {{ ternary "Recreate" "RollingUpdate" $embedded }}}
   {{- include "portolan.podTemplate" (list . "broker") | nindent 2 }}
-      automountServiceAccountToken: {{ $broker.readCluster }}
+      automountServiceAccountToken: {{ or $broker.readCluster $broker.kubernetesAuth }}
       securityContext: {fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch}
       containers:
         - name: broker
@@ -26,6 +29,16 @@ spec:
             {{- end }}
             {{- if $broker.readCluster }}
             - --watch-cluster
+            {{- end }}
+            {{- if .Values.broker.kubernetesAuth }}
+            - --kubernetes-auth
+            {{- end }}
+            {{- if $broker.database.distribute }}
+            - --distribute
+            {{- end }}
+            {{- if .Values.broker.tls.existingSecret }}
+            - --tls-cert-file=/tls/tls.crt
+            - --tls-key-file=/tls/tls.key
             {{- end }}
             {{- range $broker.extraArgs }}
             - {{ quote . }}
@@ -61,16 +74,22 @@ spec:
           livenessProbe:
             tcpSocket: {port: http}
           readinessProbe:
-            httpGet: {path: /health, port: http}
+            httpGet: {path: /health, port: http, scheme: HTTP{{ if .Values.broker.tls.existingSecret }}S{{ end }}}
             timeoutSeconds: 5
           {{- include "portolan.restrictedContext" . | nindent 10 }}
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
+            {{- if .Values.broker.tls.existingSecret }}
+            - {name: tls, mountPath: /tls, readOnly: true}
+            {{- end }}
             {{- if $embedded }}
             - {name: data, mountPath: /data}
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
+        {{- if .Values.broker.tls.existingSecret }}
+        - {name: tls, secret: {secretName: {{ quote .Values.broker.tls.existingSecret }}}}
+        {{- end }}
         {{- if and $embedded $broker.persistence.enabled }}
         - name: data
           persistentVolumeClaim:

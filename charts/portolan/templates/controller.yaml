@@ -19,6 +19,9 @@ spec:
           env:
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             {{- include "portolan.tokenEnv" (list . "PORTOLAN_TOKEN" "ingest") | nindent 12 }}
+            {{- if .Values.broker.tls.existingSecret }}
+            - {name: NODE_EXTRA_CA_CERTS, value: /broker-ca/ca.crt}
+            {{- end }}
             {{- range .Values.controller.extraEnv }}
             - {{ toJson . }}
             {{- end }}
@@ -27,3 +30,9 @@ spec:
           resources: {{ toJson .Values.controller.resources }}
           {{- include "portolan.probes" . | nindent 10 }}
           {{- include "portolan.restrictedContext" . | nindent 10 }}
+      {{- if .Values.broker.tls.existingSecret }}
+          volumeMounts:
+            - {name: broker-ca, mountPath: /broker-ca, readOnly: true}
+      volumes:
+        {{- include "portolan.caVolume" . | nindent 8 }}
+      {{- end }}

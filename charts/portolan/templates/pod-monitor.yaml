@@ -12,5 +12,18 @@ spec:
       app.kubernetes.io/name: portolan
       app.kubernetes.io/instance: {{ quote .Release.Name }}
   podMetricsEndpoints:
-    - {port: http, path: /metrics, interval: {{ quote .Values.podMonitor.interval }}}
+    - port: http
+      path: /metrics
+      interval: {{ quote .Values.podMonitor.interval }}
+    {{- if .Values.broker.tls.existingSecret }}
+      relabelings: [{action: drop, sourceLabels: [__meta_kubernetes_pod_container_name], regex: broker}]
+    - port: http
+      path: /metrics
+      interval: {{ quote .Values.podMonitor.interval }}
+      relabelings: [{action: keep, sourceLabels: [__meta_kubernetes_pod_container_name], regex: broker}]
+      scheme: https
+      tlsConfig:
+        serverName: {{ include "portolan.name" . }}-broker.{{ .Release.Namespace }}.svc
+        ca: {secret: {name: {{ quote .Values.broker.tls.existingSecret }}, key: {{ quote .Values.broker.tls.caKey }}}}
+    {{- end }}
 {{- end }}

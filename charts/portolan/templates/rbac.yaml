@@ -23,6 +23,9 @@ metadata:
   {{- include "portolan.clusterMetadata" (list . "agent") | nindent 2 }}
 rules:
   - {apiGroups: [""], resources: [pods], verbs: [get, list, watch]}
+  {{- if .Values.broker.kubernetesAuth }}
+  - {apiGroups: [portolan.dev], resources: [brokers], verbs: [report]}
+  {{- end }}
   {{- if .Values.agent.capture.enabled }}
   - {apiGroups: [""], resources: [nodes], verbs: [get]}
   - {apiGroups: [apps], resources: [replicasets], verbs: [get]}
@@ -116,4 +119,22 @@ rules:
   - apiGroups: [portolan.dev, galactic.datumapis.com]
     resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices, edgeattachments]
     verbs: [list, watch]
+{{- end }}
+{{- if .Values.broker.kubernetesAuth }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  {{- include "portolan.clusterMetadata" (list . "broker-auth") | nindent 2 }}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:auth-delegator"}
+subjects:
+  - {kind: ServiceAccount, name: {{ $name }}-broker, namespace: {{ quote .Release.Namespace }}}
+---
+# Bound to nobody. Grant it with a ClusterRoleBinding.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  {{- include "portolan.clusterMetadata" (list . "broker-admin") | nindent 2 }}
+rules:
+  - {apiGroups: [portolan.dev], resources: [brokers], verbs: [admin]}
 {{- end }}

@@ -1,7 +1,10 @@
 /** The network map in its three modes. */
+
 import Type from 'typebox'
 import { Failure } from '#base/failure'
+import { countOf } from '#base/text'
 import { emptyDirectory, indexDirectory } from '#flows/directory'
+import { printInstant } from '#flows/instant'
 import { allowedMap } from '#query/map/allowed-map'
 import type { NetworkMap } from '#query/map/network-map'
 import { observedMap } from '#query/map/observed-map'
@@ -41,18 +44,31 @@ export function addMapRoute(app: App, backend: UiBackend): void {
     const filter = readTrafficFilter({ ...others, namespace, since, until }, requireBroker(backend), reply)
     if (filter === undefined) return reply
     const observed = await readObserved(backend, filter)
-    return mode === 'observed' ? observed : allowedMap(requireObjects(backend).context, [namespace].flat(), observed)
+    const namespaces = [namespace].flat()
+    const map = mode === 'observed' ? observed : allowedMap(requireObjects(backend).context, namespaces, observed)
+    const edges = {
+      ...filter,
+      ...(namespaces.length > 0 && { namespaces }),
+      visibleNamespaces: request.caller?.namespaces,
+    }
+    const older = Object.keys(others).length === 0 ? await requireBroker(backend).store.olderEdges(edges) : 0
+    const note = `Outside this time range: ${countOf(older, 'older edge')} of running workloads.`
+    return older === 0 ? map : { ...map, notes: [...map.notes, note] }
   })
 }
 
 async function readObserved(backend: UiBackend, filter: TrafficFilter): Promise<NetworkMap> {
-  const { sums, isTruncated } = await requireBroker(backend).store.traffic.sums(filter, maxSums)
+  const { sums, isTruncated, asOf } = await requireBroker(backend).store.traffic.sums(filter, maxSums)
   // Reading every pod is slow, and only these peers need a lookup.
   const needsDirectory = sums.some(
     ({ peer, detail }) => peer.kind === 'private-network' || (peer.kind === 'service' && detail?.backend === undefined),
   )
   const map = observedMap(sums, needsDirectory ? await backend.directory() : indexDirectory(emptyDirectory))
-  return isTruncated
-    ? { ...map, notes: ['Showing only drops and the busiest traffic. Add a filter or narrow the time range.'] }
-    : map
+  const notes = [
+    ...(isTruncated ? ['Showing only drops and the busiest traffic. Add a filter or narrow the time range.'] : []),
+    ...(asOf === undefined
+      ? []
+      : [`Summarized at ${printInstant(asOf).slice(11, 19)} UTC. Choose a range under 3 hours to see newer flows.`]),
+  ]
+  return { ...map, notes }
 }

@@ -37,7 +37,13 @@ export function addUiRoutes(app: App, parts: UiParts): void {
       config: v1Read,
       schema: { tags: ['ui'], summary: 'List workloads, Services and nodes', response: { 200: TargetList } },
     },
-    async () => listTargets(await backend.directory()),
+    async ({ caller }) => {
+      const all = listTargets(await backend.directory())
+      const allowed = caller?.namespaces
+      if (allowed === undefined) return all
+      const isVisible = (target: string): boolean => allowed.includes(target.split('/')[0] ?? '')
+      return { workloads: all.workloads.filter(isVisible), services: all.services.filter(isVisible), nodes: [] }
+    },
   )
   addMapRoute(app, backend)
   addPathRoute(app, backend)

@@ -1,26 +1,28 @@
 /** `portolan broker`: receives pods, Services and flows, says who each flow's peer was, and serves the answers until interrupted. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { systemClock } from '#broker/clock'
 import { hidePasswords, type Logger, type LogLevel, openLog } from '#broker/log'
 import { type GivenFlags, numberSettings, readSettings, type SettingName } from '#broker/settings'
-import { refuseOpenDoor, startBroker } from '#broker/start-broker'
+import { type BrokerOptions, refuseOpenDoor, startBroker } from '#broker/start-broker'
 import { buildTokenBook, type GivenToken, type Scope, tokenFlags, tokensOfEnvironment } from '#broker/tokens'
 import type { ObjectFeed } from '#sources/object-feed'
 import { openStore } from '#store/open-store'
 import type { Store } from '#store/store'
 import type { CommandContext, ExitCode } from '../command'
-import { meansCluster, type ObjectFlags } from '../input/read-inputs-objects'
+import { meansCluster } from '../input/read-inputs-objects'
 import type { Io } from '../io'
 import { addFromOption } from '../options'
 import { openFeed } from '../ui/open-feed'
 import { version } from '../version'
+import { type AccessFlags, addAccessOptions, certificateOf, connectAuthCluster } from './access-options'
 import { type ChosenDatabase, chooseDatabase, type DatabaseFlags, defaultData } from './choose-database'
 import { readToken } from './read-token'
 import { interruption, parseListen } from './serving'
 
-type BrokerFlags = ObjectFlags &
+type BrokerFlags = AccessFlags &
   DatabaseFlags & {
     readonly watchCluster?: true
     readonly listen: string
@@ -40,9 +42,11 @@ export function addBroker(program: Command, { io, end }: CommandContext): void {
     .option('--data <dir>', `directory of the embedded database (default: ${defaultData})`)
     .option('--database <url>', 'postgres://… instead; other users see it in ps, DATABASE_URL they do not')
     .option('--reset-unreadable-data', 'If the embedded database is damaged, set its files aside and start empty')
+    .option('--distribute', 'Shard flows over Citus workers; converts an existing database')
+    .option('--read-only', 'Serve queries only, for example from a PostgreSQL replica')
     .option('--insecure', 'listen beyond this machine although no token is set')
     .option('--allow-origin <origin>', 'a web page of this origin may read answers, * is any; may repeat', gather)
-  addFromOption(command)
+  addFromOption(addAccessOptions(command))
     .option('--watch-cluster', 'Watch policies, Services, pods and nodes for the web UI')
     .option('--kubeconfig <file>', 'Kubeconfig of the cluster to watch (implies --watch-cluster)')
     .option('--context <name>', 'Kubeconfig context to watch (implies --watch-cluster)')
@@ -62,11 +66,13 @@ export function addBroker(program: Command, { io, end }: CommandContext): void {
         .default('info'),
     )
     .action(async (flags: BrokerFlags) => {
+      const authCluster = await connectAuthCluster(io, flags)
       const objects = await openObjects(io, flags)
       try {
-        end(await runBroker(io, flags, objects))
+        end(await runBroker(io, flags, { objects, authCluster }))
       } finally {
         objects?.close()
+        authCluster?.close()
       }
     })
 }
@@ -95,13 +101,18 @@ async function openObjects(io: Io, flags: BrokerFlags): Promise<ObjectFeed | und
   return isWanted ? openFeed(io, flags, { waits: false }) : undefined
 }
 
-async function runBroker(io: Io, flags: BrokerFlags, objects: ObjectFeed | undefined): Promise<ExitCode> {
+async function runBroker(
+  io: Io,
+  flags: BrokerFlags,
+  { objects, authCluster }: Pick<BrokerOptions, 'objects' | 'authCluster'>,
+): Promise<ExitCode> {
   const listen = parseListen(flags.listen)
   const log = openLog(io.err, flags.logLevel)
   const { settings, warnings } = readSettings(process.env, flagsOf(flags))
   const tokens = buildTokenBook([...tokensOfEnvironment(process.env), ...tokensOfFlags(flags)])
   for (const warning of [...warnings, ...tokens.warnings]) log.warn(warning)
-  refuseOpenDoor({ listen, tokens, isInsecure: flags.insecure === true })
+  refuseOpenDoor({ listen, tokens, authCluster, isInsecure: flags.insecure === true })
+  const certificate = certificateOf(flags)
   const place = chooseDatabase(flags, settings)
   const interrupted = interruption()
   const store = await openPatiently(place, log)
@@ -110,6 +121,10 @@ async function runBroker(io: Io, flags: BrokerFlags, objects: ObjectFeed | undef
       listen,
       store,
       objects,
+      authCluster,
+      certificate,
+      trustedProxies: flags.trustProxy,
+      isReadOnly: flags.readOnly,
       settings,
       tokens,
       isInsecure: flags.insecure === true,

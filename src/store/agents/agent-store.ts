@@ -5,6 +5,8 @@ import type { AgentState, NodeReport } from '#wire/agent-report'
 
 export type AgentStore = {
   readonly report: (post: AgentPost) => Promise<ReportResult>
+  /** The report without the pods that are known to run on other nodes, and without their flows. */
+  readonly keepOwnPods: (node: string, report: NodeReport) => Promise<NodeReport>
   /** Sorted by node name. */
   readonly list: () => Promise<readonly StoredAgent[]>
 }

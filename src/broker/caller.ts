@@ -1,0 +1,28 @@
+/** The sender of a request, and what it may do. */
+import type { FastifyRequest } from 'fastify'
+import type { FlowFilter } from '#flows/filter'
+import type { Scope } from './tokens'
+
+export type Caller = {
+  readonly scopes: readonly Scope[]
+  /** Set for an agent: it may report for this node. */
+  readonly node?: string
+  /** Set if the caller may read only these namespaces. */
+  readonly namespaces?: readonly string[]
+}
+
+/** Undefined for an invalid token. */
+export type IdentifyCaller = (token: string) => Promise<Caller | undefined>
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** Absent if the route or the broker needs no token. */
+    caller?: Caller
+  }
+}
+
+/** Narrows a filter to the flows with an end in one of the caller's namespaces. */
+export function visibleFlows({ caller }: Pick<FastifyRequest, 'caller'>, filter: FlowFilter): FlowFilter {
+  const anyOf = caller?.namespaces?.map((namespace) => ({ field: 'namespace', side: 'either', namespace }) as const)
+  return anyOf === undefined ? filter : { ...filter, terms: [...filter.terms, { anyOf }] }
+}

@@ -1,0 +1,46 @@
+/** The broker's options for TLS, proxies and Kubernetes tokens. */
+import { type Command, InvalidArgumentError } from 'commander'
+import { Failure } from '#base/failure'
+import { parseIp } from '#base/ip'
+import { parsePrefix } from '#base/prefix'
+import { type Certificate, readCertificate } from '#broker/certificate'
+import type { ClusterClient } from '#sources/cluster-client'
+import type { ObjectFlags } from '../input/read-inputs-objects'
+import type { Io } from '../io'
+
+export type AccessFlags = ObjectFlags & {
+  readonly tlsCertFile?: string
+  readonly tlsKeyFile?: string
+  readonly trustProxy?: readonly string[]
+  readonly kubernetesAuth?: true
+}
+
+export function addAccessOptions(command: Command): Command {
+  return command
+    .option('--tls-cert-file <file>', 'Serve HTTPS with this PEM certificate, reloaded when it changes')
+    .option('--tls-key-file <file>', 'PEM private key of the certificate')
+    .option('--trust-proxy <cidr>', 'Use X-Forwarded-For from this IP or CIDR for rate limits (repeatable)', addProxy)
+    .option('--kubernetes-auth', 'Accept Kubernetes tokens and authorize them with RBAC')
+}
+
+function addProxy(text: string, before: readonly string[] = []): readonly string[] {
+  if ((parseIp(text) ?? parsePrefix(text)) !== undefined && !/\/0+$/.test(text)) return [...before, text]
+  throw new InvalidArgumentError("Specify the proxy's IP, or a CIDR narrower than /0.")
+}
+
+export function certificateOf({ tlsCertFile, tlsKeyFile }: AccessFlags): Certificate | undefined {
+  if (tlsCertFile !== undefined && tlsKeyFile !== undefined) return readCertificate(tlsCertFile, tlsKeyFile)
+  if (tlsCertFile === undefined && tlsKeyFile === undefined) return undefined
+  throw new Failure('usage.bad-argument', '--tls-cert-file and --tls-key-file must be used together')
+}
+
+export async function connectAuthCluster(io: Io, flags: AccessFlags): Promise<ClusterClient | undefined> {
+  if (flags.kubernetesAuth === undefined) return undefined
+  const { connectCluster } = await import('#sources/cluster-client')
+  const client = await connectCluster({ ...flags, environment: process.env, say: (message) => io.err(`${message}\n`) })
+  if (client !== undefined) return client
+  throw new Failure(
+    'cluster.bad-config',
+    '--kubernetes-auth found no cluster; set KUBECONFIG, or run in a pod with a service account',
+  )
+}

@@ -1,0 +1,220 @@
+/** Kubernetes tokens against a real API server, with the chart's RBAC rules. */
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type ClusterClient, connectCluster } from '#sources/cluster-client'
+import { flowPost, podPost, servicePost } from '../broker/messages'
+import { openBroker, type TestBroker } from '../broker/running-broker'
+import { chartPath } from './chart'
+import { describeLab } from './describe-lab'
+import { type Lab, startLab } from './lab'
+
+const staticToken = 'a-static-admin-token'
+const bearer = (token: string) => ({ Authorization: `Bearer ${token}` })
+const time = '2026-09-10T11:00:00'
+const hiddenFlow = { pod: 'hidden-db', namespace: 'hidden', ip: '10.66.0.1', peer: '10.66.0.2', time }
+const ownFlow = { pod: 'web', namespace: 'default', ip: '10.1.0.1', peer: '203.0.113.1', time }
+
+describeLab('broker access with Kubernetes tokens', () => {
+  let lab: Lab
+  let broker: TestBroker
+  let authCluster: ClusterClient | undefined
+  const send = (path: string, body: unknown) => broker.send(path, body, bearer(staticToken))
+  const tokenOf = async (account: string, spec = {}): Promise<string> =>
+    (await lab.api('POST', `/api/v1/namespaces/default/serviceaccounts/${account}/token`, { spec })).status.token
+  const agentToken = () =>
+    tokenOf('portolan-agent', {
+      audiences: ['portolan'],
+      boundObjectRef: { apiVersion: 'v1', kind: 'Pod', name: 'agent' },
+    })
+
+  beforeAll(async () => {
+    lab = await startLab({ controllers: false })
+    const values = '--set=broker.kubernetesAuth=true,broker.readCluster=false,broker.tls.existingSecret=tls'
+    await lab.apply(await lab.hub.run(['helm', 'template', 'portolan', chartPath, values]))
+    const apiVersion = 'rbac.authorization.k8s.io/v1'
+    const bind = (kind: string, name: string, role: string) => ({
+      apiVersion,
+      kind,
+      metadata: { name },
+      roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: role },
+      subjects: [{ kind: 'ServiceAccount', namespace: 'default', name }],
+    })
+    await lab.apply([
+      ...['developer', 'viewer', 'operator', 'nobody'].map((name) => ({
+        apiVersion: 'v1',
+        kind: 'ServiceAccount',
+        metadata: { name },
+      })),
+      {
+        apiVersion,
+        kind: 'ClusterRole',
+        metadata: { name: 'pods' },
+        rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['list'] }],
+      },
+      bind('RoleBinding', 'developer', 'pods'),
+      bind('ClusterRoleBinding', 'viewer', 'pods'),
+      bind('ClusterRoleBinding', 'operator', 'portolan-broker-admin'),
+      {
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name: 'agent' },
+        spec: { nodeName: 'node-a', serviceAccountName: 'portolan-agent', containers: [{ name: 'a', image: 'a' }] },
+      },
+    ])
+    authCluster = await connectCluster({
+      kubeconfig: lab.kubeconfigFor({ token: await tokenOf('portolan-broker') }),
+      environment: {},
+      say: () => {},
+    })
+    broker = await openBroker({
+      authCluster,
+      tokens: [{ source: 'test', value: staticToken, scopes: ['admin', 'ingest', 'read'] }],
+    })
+    const running = { start: '2026-09-01T00:00:00Z', seen: time }
+    await send('/pod/spec', podPost({ ...running, name: 'web', namespace: 'default', ip: '10.1.0.1' }))
+    await send('/svc/spec', servicePost({ name: 'web', namespace: 'default', ip: '10.96.0.9' }))
+    await send('/api/v1/flows', [
+      flowPost(ownFlow),
+      flowPost({ pod: 'client', namespace: 'partner', type: 'EGRESS', peer: '10.1.0.1', time }),
+    ])
+    await broker.store.passes.foldEdges(0)
+  })
+  afterAll(async () => {
+    await broker?.stop()
+    authCluster?.close()
+    await lab?.stop()
+  })
+
+  /** Calls every operation that needs a token, as JSON and as NDJSON, with parameters that name the hidden namespace. */
+  async function walk(token: string) {
+    const { paths } = await broker.read<{ paths: Record<string, Record<string, { security: unknown[] }>> }>(
+      '/openapi.json',
+    )
+    const values: Record<string, string> = { namespace: 'hidden', name: 'hidden-db', ip: '10.66.0.1', node: 'node-b' }
+    const operations = Object.entries(paths).flatMap(([path, methods]) =>
+      Object.entries(methods).flatMap(([method, { security }]) => (security.length > 0 ? [{ path, method }] : [])),
+    )
+    const results: Record<string, string> = {}
+    for (const { path, method } of operations) {
+      for (const query of [
+        '',
+        '?namespace=hidden',
+        '?namespace=default',
+        '?namespace=default&namespace=hidden',
+        '?mode=allowed',
+      ]) {
+        for (const type of ['json', 'x-ndjson']) {
+          const url = `${broker.url}${path.replace(/\{(\w+)\}/g, (_, name) => values[name] ?? name)}${query}`
+          const response = await fetch(url, { method, headers: { ...bearer(token), Accept: `application/${type}` } })
+          const body = response.ok && path.endsWith('/stream') ? await response.body?.cancel() : await response.text()
+          results[`${method} ${path}${query} ${type}`] = `${response.status} ${body}`
+        }
+      }
+    }
+    return results
+  }
+
+  test('data in another namespace changes no response of any route for a namespaced user', async () => {
+    const token = await tokenOf('developer')
+    const before = await walk(token)
+    await send(
+      '/pod/spec',
+      podPost({
+        name: 'hidden-db',
+        namespace: 'hidden',
+        uid: 'db',
+        ip: '10.66.0.1',
+        node: 'node-b',
+        start: '2026-09-01T00:00:00Z',
+        seen: time,
+      }),
+    )
+    await send('/svc/spec', servicePost({ name: 'hidden-db', namespace: 'hidden', ip: '10.66.0.2' }))
+    await send('/api/v1/flows', [
+      flowPost(hiddenFlow),
+      flowPost({ ...hiddenFlow, port: '1', time: '2026-09-05T00:00:00' }),
+    ])
+    await broker.store.passes.foldEdges(0)
+    // Expires the cached list of pods.
+    broker.clock.set('2026-09-10T12:02:00')
+    const after = await walk(await tokenOf('developer'))
+    expect(after).toEqual(before)
+    expect(
+      Object.entries(after).filter(([call, result]) => !call.startsWith('get') && !result.startsWith('403')),
+    ).toEqual([])
+    for (const path of ['flows', 'edges', 'map', 'connections?namespace=default'])
+      expect(after[`get /api/v1/${path} json`]).toMatch(/^200 .*partner/s)
+    for (const path of ['flows', 'edges', 'map', 'targets', 'pods']) {
+      expect(JSON.stringify(await broker.read(`/api/v1/${path}`, bearer(await tokenOf('viewer'))))).toContain(
+        'hidden-db',
+      )
+    }
+  })
+
+  test('the live stream filters both replayed and new flows', async () => {
+    const response = await broker.get('/api/v1/flows/stream?since=-24h', bearer(await tokenOf('developer')))
+    await send('/api/v1/flows', [flowPost(hiddenFlow)])
+    await send('/api/v1/flows', [flowPost({ ...ownFlow, peer: '203.0.113.99' })])
+    let text = ''
+    for await (const chunk of response.body ?? []) {
+      text += Buffer.from(chunk)
+      if (text.includes('203.0.113.99')) break
+    }
+    expect(text).toMatch(/partner.*203\.0\.113\.99/s)
+    expect(text).not.toContain('hidden')
+  })
+
+  test("an agent can do nothing but report its own node's pods", async () => {
+    const token = await agentToken()
+    expect(Object.entries(await walk(token)).filter(([, result]) => !result.startsWith('403'))).toEqual([])
+    const now = broker.clock.now()
+    const foreign = { namespace: 'hidden', name: 'hidden-db' }
+    const flows = [{ ...foreign, uid: 'db' }, foreign, { namespace: 'default', name: 'web' }].map((pod) => ({
+      pod: { ...pod, address: '10.1.0.1' },
+      direction: 'EGRESS',
+      protocol: 'TCP',
+      decision: 'ALLOW',
+      peer: '203.0.113.7',
+      port: 77,
+      time: now,
+      starts: [0],
+    }))
+    const pods = [
+      { ...foreign, uid: 'db', addresses: [], hostNetwork: false, labels: {}, startedAt: now, endedAt: now },
+    ]
+    const state = {
+      version: '1',
+      source: 'bpf',
+      mode: 'off',
+      pods: 1,
+      interfaces: 1,
+      queuedReports: 0,
+      lost: {},
+      problems: [],
+    }
+    const body = {
+      clockOffset: 0,
+      state,
+      report: { stream: 's', sequence: 1, through: now, pendingAddresses: [], hasAllPods: false, pods, flows },
+    }
+    expect(await broker.send('/api/v1/agents/node-a/reports', body, bearer(token))).toMatchObject({ rejected: 2 })
+    expect(await broker.read('/api/v1/flows?port=77', bearer(staticToken))).toMatchObject({
+      items: [{ pod: { name: 'web' } }],
+    })
+    expect(await broker.store.podByUid('db')).toMatchObject({ nodeName: 'node-b', isDead: false })
+  })
+
+  test('RBAC decides the scope, and static tokens work without the API server', async () => {
+    const status = async (path: string, token: string) => {
+      const response = await broker.get(`/api/v1/${path}`, bearer(token))
+      await response.arrayBuffer()
+      return response.status
+    }
+    expect(await status('backup', await tokenOf('operator'))).toBe(200)
+    expect(await status('backup', await tokenOf('viewer'))).toBe(403)
+    expect(await status('flows', await tokenOf('nobody'))).toBe(403)
+    expect(await status('flows', await tokenOf('viewer', { audiences: ['another-service'] }))).toBe(401)
+    const unseen = await tokenOf('viewer')
+    await lab.stopApiServer()
+    expect([await status('flows', unseen), await status('flows', staticToken)]).toEqual([503, 200])
+  })
+})
