@@ -81,8 +81,7 @@ function refusalOf({ scopes, node, namespaces }: Caller, request: FastifyRequest
   }
   if (access === 'read' && namespaces?.length === 0)
     return 'this token may not list pods in any namespace that the broker has data for'
-  if (!scopes.some((scope) => scope === access))
-    return `the token does not have the scope ${access ?? 'of this path'}`
+  if (!scopes.some((scope) => scope === access)) return `the token does not have the scope ${access ?? 'of this path'}`
   return namespaces && namespaceRefusal(request, namespaces)
 }
 

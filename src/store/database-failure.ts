@@ -38,7 +38,7 @@ export function isBadValue(error: unknown): boolean {
 export function asFailure(error: unknown): unknown {
   if (error instanceof Failure || !(error instanceof Error)) return error
   const code = errorCode(error)
-  if (awayStates.test(code) || networkCodes.includes(code) || isLostConnection(error.message)) {
+  if (awayStates.test(code) || networkCodes.includes(code) || isLostConnection(error.message) || isLostWorker(error)) {
     return new Failure('database-unavailable', `the database cannot be reached: ${error.message}`, error)
   }
   if (isQueueTooLong(error.message)) {
@@ -60,6 +60,11 @@ export function asFailure(error: unknown): unknown {
     return new Failure('database-unavailable', `the database is out of resources: ${error.message}`, error)
   }
   return error
+}
+
+/** Citus 13 reports a worker that fails during a transaction as an internal error. */
+function isLostWorker(error: Error): boolean {
+  return errorCode(error) === 'XX000' && 'file' in error && error.file === 'remote_transaction.c'
 }
 
 /** Sentences of `pg` 8.23 and pg-pool that carry no code. */

@@ -1,6 +1,8 @@
 /** Passes run once at a time: by an advisory lock among brokers of one PostgreSQL, by a list of names in one process. */
 import { type Engine, inTransaction, type Session } from './engine'
-import type { PassAnswer } from './store'
+
+/** The result of a job, unless another broker is running it. */
+export type PassAnswer<Done> = { readonly kind: 'done'; readonly done: Done } | { readonly kind: 'held-elsewhere' }
 
 /** Advisory locks are numbers; these are this product's in a database that others may share. */
 const lockClass = 1_886_351_476

@@ -1,4 +1,5 @@
 /** The store: what the broker keeps and asks, the same of the embedded database and of PostgreSQL. */
+
 import type { Failure } from '#base/failure'
 import type { FlowFilter } from '#flows/filter'
 import type { BadRow, IncomingFlow, StoredFlow } from '#flows/flow'
@@ -14,9 +15,11 @@ import type {
 import type { Instant } from '#flows/instant'
 import type { AgentStore } from './agents/agent-store'
 import type { AuditPassDone, AuditPassSettings, AuditStore, StoredVerdict } from './audit-store'
+import type { PassAnswer } from './pass-lock'
 import type { TrafficReads } from './read-traffic'
 
 export type { StoredVerdict } from './audit-store'
+export type { PassAnswer } from './pass-lock'
 
 export type Store = {
   readonly engine: 'embedded' | 'postgres'
@@ -272,9 +275,6 @@ export type Page<Row> = { readonly rows: readonly Row[]; readonly next?: Cursor 
 export type StoreEvent = { readonly kind: 'flows'; readonly flows: readonly StoredFlow[]; readonly missed: number }
 
 export type StoreHealth = { readonly reachable: boolean; readonly schemaReady: boolean }
-
-/** What a pass did, or that another broker is doing it now. */
-export type PassAnswer<Done> = { readonly kind: 'done'; readonly done: Done } | { readonly kind: 'held-elsewhere' }
 
 export type StorePasses = {
   readonly lateResolve: (

@@ -4,9 +4,8 @@ import { type Instant, microsPerSecond, printDay } from '#flows/instant'
 import { Conditions } from './conditions'
 import { arrayText, type Engine, type Session, withoutTimeout } from './engine'
 import { addFilter, addIndexedFilter } from './filter-sql'
-import { runOnce } from './pass-lock'
+import { type PassAnswer, runOnce } from './pass-lock'
 import { instantSql } from './pod-rows'
-import type { PassAnswer } from './store'
 
 const busyDayRows = 50_000
 /** After summing a day, the job waits this many times as long as that took. */
