@@ -7,7 +7,7 @@ import { readLimit, wholeNumber } from './read-limit'
 import { streamAnswer, wantsLines } from './stream-answer'
 
 export const pageParameters = {
-  limit: wholeNumber('1 to 1000, 100 when absent; with lines: how many at most, all when absent'),
+  limit: wholeNumber('1 to 1000, default 100; unlimited by default with NDJSON'),
   cursor: Type.Optional(Type.String({ maxLength: 2000, description: '`next` of the page before' })),
 }
 

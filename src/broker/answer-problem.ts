@@ -35,7 +35,7 @@ function send(reply: FastifyReply, problem: Problem): FastifyReply {
 /** The one place where failures of the broker's requests become answers. */
 export function answerError(error: unknown, request: FastifyRequest, reply: FastifyReply): FastifyReply {
   const problem = problemOf(error, request)
-  if (problem.code === 'bug') request.log.error({ err: error }, 'a request failed in a way that was not foreseen')
+  if (problem.code === 'bug') request.log.error({ err: error }, 'unexpected error in a request')
   else if (problem.status >= 500) request.log.warn({ reason: reasonOf(error) }, problem.detail)
   return send(reply, problem)
 }
@@ -44,7 +44,7 @@ function problemOf(error: unknown, request: FastifyRequest): Problem {
   if (error instanceof Failure) return buildProblem(failureProblems[error.code] ?? 'bug', error.message)
   if (isFastifyError(error)) return problemOfFastify(error, request)
   if (isProblem(error)) return error
-  return buildProblem('bug', 'this is a bug of the broker; its log says more')
+  return buildProblem('bug', 'internal error; see the broker’s log')
 }
 
 const failureProblems: Readonly<Partial<Record<FailureCode, ProblemCode>>> = {
@@ -68,7 +68,7 @@ function isFastifyError(error: unknown): error is FastifyError {
 const fastifyProblems: Readonly<Record<string, { readonly code: ProblemCode; readonly detail: string }>> = {
   FST_ERR_CTP_BODY_TOO_LARGE: {
     code: 'too-large',
-    detail: 'the body is longer than this broker takes; send less at once',
+    detail: 'the body exceeds --body-limit; send smaller requests',
   },
   FST_ERR_CTP_INVALID_MEDIA_TYPE: {
     code: 'not-json',
@@ -76,20 +76,20 @@ const fastifyProblems: Readonly<Record<string, { readonly code: ProblemCode; rea
   },
   FST_ERR_CTP_INVALID_CONTENT_LENGTH: {
     code: 'bad-request',
-    detail: 'the body is not as long as Content-Length says; send it whole',
+    detail: 'the body length does not match Content-Length',
   },
   FST_ERR_CTP_EMPTY_JSON_BODY: { code: 'bad-request', detail: 'the body is empty; send JSON' },
   FST_ERR_CTP_INVALID_JSON_BODY: { code: 'bad-request', detail: 'the body is not JSON' },
-  FST_ERR_MAX_PARAM_LENGTH: { code: 'bad-request', detail: 'a part of the path is longer than any name' },
+  FST_ERR_MAX_PARAM_LENGTH: { code: 'bad-request', detail: 'a path segment is too long' },
   FST_ERR_BAD_URL: { code: 'bad-request', detail: 'the path is not a valid URL path; check its % escapes' },
-  FST_ERR_HANDLER_TIMEOUT: { code: 'unavailable', detail: 'the answer took too long; ask for less, or later' },
+  FST_ERR_HANDLER_TIMEOUT: { code: 'unavailable', detail: 'the request timed out; narrow the query or retry later' },
 }
 
 function problemOfFastify(error: FastifyError, request: FastifyRequest): Problem {
   if (error.validation !== undefined) {
     const part = error.validationContext === 'querystring' ? 'query' : (error.validationContext ?? '')
     const errors = fieldErrors(error.validation as readonly SchemaError[], part)
-    const first = errors[0] === undefined ? 'the request is not as the schema wants it' : sentenceOf(errors[0])
+    const first = errors[0] === undefined ? 'the request does not match the schema' : sentenceOf(errors[0])
     return buildProblem(part === 'body' ? 'wrong-fields' : 'bad-request', first, errors)
   }
   // What is refused before routing has no route.
@@ -101,7 +101,7 @@ function problemOfFastify(error: FastifyError, request: FastifyRequest): Problem
   if (error instanceof SyntaxError || error.statusCode === 400) {
     return buildProblem('bad-request', `the body is not JSON: ${error.message}`)
   }
-  return buildProblem('bug', 'this is a bug of the broker; its log says more')
+  return buildProblem('bug', 'internal error; see the broker’s log')
 }
 
 /** By which names people send YAML. */

@@ -23,7 +23,7 @@ const tags = ['v1']
 const config = { access: 'admin' as const }
 
 export const semanticsParameters = {
-  semantics: Type.Optional(word(semanticsWords, 'how policies are read: k8s when absent')),
+  semantics: Type.Optional(word(semanticsWords, 'Policy semantics. Defaults to k8s')),
   cilium: Type.Optional(word(ciliumVersions, 'with semantics=cilium: its version, 1.18 when absent')),
 }
 
@@ -50,7 +50,7 @@ export function addAuditRoutes(app: App, broker: Broker): void {
     '/api/v1/audit/summary',
     {
       config: v1Read,
-      schema: { tags, summary: 'What the policies in audit mode have come to', response: { 200: AuditSummaryRecord } },
+      schema: { tags, summary: 'Get the results of the audit policies', response: { 200: AuditSummaryRecord } },
     },
     async () => printAuditSummary(await broker.store.audit.summary()),
   )
@@ -60,7 +60,7 @@ function addWhole(app: App, { store, clock }: Broker): void {
   const path = '/api/v1/audit/policies'
   app.get(
     path,
-    { config: v1Read, schema: { tags, summary: 'Policies in audit mode', response: { 200: AuditPolicyList } } },
+    { config: v1Read, schema: { tags, summary: 'List audit policies', response: { 200: AuditPolicyList } } },
     async () => printList(await store.audit.objects()),
   )
   app.put(
@@ -69,7 +69,7 @@ function addWhole(app: App, { store, clock }: Broker): void {
       config,
       schema: {
         tags,
-        summary: 'Put policies into audit mode, in place of all that are there; what is unchanged keeps its counters',
+        summary: 'Replace all audit policies; unchanged ones keep their counters',
         querystring: closedQuery(semanticsParameters),
         body: Manifests,
         response: { 200: AuditPolicyList, 422: Problem },
@@ -85,7 +85,7 @@ function addWhole(app: App, { store, clock }: Broker): void {
     path,
     {
       config,
-      schema: { tags, summary: 'Take all policies out of audit mode', response: { 200: removedAnswer } },
+      schema: { tags, summary: 'Delete all audit policies', response: { 200: removedAnswer } },
     },
     async () => ({ removed: await store.audit.remove('all') }),
   )
@@ -109,7 +109,7 @@ function addOne(app: App, { store, clock }: Broker): void {
       config: v1Read,
       schema: {
         tags,
-        summary: 'A policy in audit mode, with its manifest',
+        summary: 'Get an audit policy with its manifest',
         params: oneParams,
         querystring: kindQuery,
         response: { 200: AuditPolicyWhole, 404: Problem, 409: Problem },
@@ -126,7 +126,7 @@ function addOne(app: App, { store, clock }: Broker): void {
       config,
       schema: {
         tags,
-        summary: 'Put one policy into audit mode; other objects of the manifest may be what it reads',
+        summary: 'Add or replace one audit policy, with the objects that it refers to',
         params: oneParams,
         querystring: closedQuery(semanticsParameters),
         body: Manifests,
@@ -152,7 +152,7 @@ function addOne(app: App, { store, clock }: Broker): void {
       config,
       schema: {
         tags,
-        summary: 'Take one policy out of audit mode; its verdicts stay until retention',
+        summary: 'Delete one audit policy; its verdicts stay until retention',
         params: oneParams,
         querystring: kindQuery,
         response: { 200: removedAnswer, 404: Problem, 409: Problem },

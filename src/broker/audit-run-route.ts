@@ -25,7 +25,7 @@ export function addAuditRunRoute(app: App, broker: Broker): void {
       handlerTimeout: longestMs,
       schema: {
         tags: ['v1'],
-        summary: 'Try policies on recorded flows: which would be denied, by which policy, with whom',
+        summary: 'Evaluate policies against recorded flows',
         querystring: closedQuery({ ...flowParameters, ...semanticsParameters }),
         body: Manifests,
         response: { 200: AuditReportRecord, 400: Problem, 422: Problem, 503: Problem },
@@ -44,7 +44,7 @@ export function addAuditRunRoute(app: App, broker: Broker): void {
       const release = broker.audits.take()
       if (release === undefined) {
         broker.metrics.auditDropped.inc()
-        return sendProblem(reply, 'unavailable', 'as many audits as this broker does at once are running; try again')
+        return sendProblem(reply, 'unavailable', 'too many audits are running; try again')
       }
       try {
         const report = await runAudit(broker, reply, { filter, world: worldOf(read.objects, text) })

@@ -106,7 +106,7 @@ function refuseUnreadable(app: App): void {
   app.addHook('preParsing', async (request, reply, payload) => {
     const encoding = request.headers['content-encoding']?.trim().toLowerCase() ?? ''
     if (encoding === '' || encoding === 'identity') return payload
-    sendProblem(reply, 'not-json', `the body is written in ${encoding}; send it as it is, without Content-Encoding`)
+    sendProblem(reply, 'not-json', `the encoding ${encoding} is not supported; send the body without Content-Encoding`)
     return reply as never
   })
   app.addHook('preValidation', async (request, reply) => {
@@ -142,7 +142,7 @@ async function limitRate(app: App, { requestsPerMinute }: Settings): Promise<voi
   }
   app.setNotFoundHandler(requestsPerMinute > 0 ? { preHandler: app.rateLimit() } : {}, (request, reply) => {
     const [path] = request.url.split('?')
-    sendProblem(reply, 'not-found', `${request.method} ${path} is not served here; /docs lists what is`)
+    sendProblem(reply, 'not-found', `${request.method} ${path} is not a route; see /docs`)
   })
 }
 
@@ -156,7 +156,7 @@ async function addDocumentation(app: App, version: string): Promise<void> {
       info: {
         title: 'Portolan broker',
         version,
-        description: 'Flows of a cluster, each with the peer that held the address at that moment.',
+        description: 'Network flows of a Kubernetes cluster, with the peer that owned each IP at the time.',
       },
       components: { securitySchemes: { token: { type: 'http', scheme: 'bearer' } } },
     },
@@ -171,7 +171,7 @@ function refuseOnSocket(error: NodeJS.ErrnoException, socket: Socket): void {
   if (error.code === 'ECONNRESET' || !socket.writable) return void socket.destroy()
   const problem =
     error.code === 'ERR_HTTP_REQUEST_TIMEOUT'
-      ? buildProblem('timed-out', 'the request did not arrive in time; send it faster')
+      ? buildProblem('timed-out', 'timed out while receiving the request')
       : error.code === 'HPE_HEADER_OVERFLOW'
         ? buildProblem('header-too-large', 'the request’s header is too long; send less than 16 KiB')
         : buildProblem('bad-request', 'this is not an HTTP request')

@@ -51,7 +51,7 @@ function withMediaTypes(status: number, answer: unknown): unknown {
   if (!isJsonObject(answer) || answer.content !== undefined) return answer
   const { description } = answer
   const written = (types: Readonly<Record<string, unknown>>) => ({
-    description: typeof description === 'string' ? description : 'The answer.',
+    description: typeof description === 'string' ? description : 'Success.',
     content: Object.fromEntries(Object.entries(types).map(([type, schema]) => [type, { schema }])),
   })
   if (isProblem(answer)) return written({ [problemMediaType]: answer })

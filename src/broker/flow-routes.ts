@@ -28,7 +28,7 @@ function addFlows(app: App, broker: Broker): void {
       config: v1Read,
       schema: {
         tags,
-        summary: 'Flows, newest first; repeated filters are alternatives, different ones must all hold',
+        summary: 'List flows, newest first',
         querystring: closedQuery({ ...flowParameters, ...pageParameters }),
         response: { 200: listPage(FlowRecord, 'Flows, newest first.'), 400: Problem },
       },
@@ -55,11 +55,11 @@ function addConnections(app: App, broker: Broker): void {
       config: v1Read,
       schema: {
         tags,
-        summary: 'Flows added up for policies, as JSON lines: pods of one workload with the same labels count as one',
+        summary: 'List flows as JSON lines, merged by workload and labels',
         querystring: closedQuery(flowParameters),
         response: {
           200: {
-            description: 'One of the rows for each, with the hits and times of all of them, a line each.',
+            description: 'The latest flow of each group, with the hits and times of the whole group.',
             content: { [ndjsonMediaType]: { schema: FlowRecord } },
           },
           400: Problem,
@@ -107,7 +107,7 @@ function addEdges(app: App, { store, clock, log }: Broker): void {
       config: v1Read,
       schema: {
         tags,
-        summary: 'Who talks to whom, workload to workload and port by port',
+        summary: 'List traffic by workload and port',
         querystring: closedQuery(parameters),
         response: { 200: EdgePage, 400: Problem },
       },

@@ -31,14 +31,14 @@ export function buildMetrics(sources: MetricSources) {
     new Counter({ name: `portolan_broker_${name}`, help, labelNames: [...labelNames], registers: [registry] })
   return {
     registry,
-    flowRows: count('flow_rows_total', 'Flow rows received, by what became of them.', ['outcome']),
+    flowRows: count('flow_rows_total', 'Flow rows received, by outcome.', ['outcome']),
     batches: count('batches_total', 'Batches received, by whether they were repeated.', ['kind']),
     refusals: count('refusals_total', 'Requests refused, by problem code.', ['code']),
     droppedStreams: count('dropped_streams_total', 'Live streams cut off because their client was too slow.'),
     liveFlows: count('live_flows_total', 'Flows that live streams were offered.'),
     auditDropped: new Counter({
       name: 'broker_audit_dropped_total',
-      help: 'Audits refused because others were running, and flows that were gone before they were judged.',
+      help: 'Rejected audit requests, and flows that expired before evaluation.',
       registers: [registry],
     }),
     passRuns: count('pass_runs_total', 'Background passes, by name and outcome.', ['pass', 'outcome']),
@@ -74,7 +74,7 @@ function addDatabaseGauges(registry: Registry, sources: MetricSources): void {
     Number((await state()).isSchemaReady),
   )
   gauge(registry, 'broker_db_pool_idle', 'Database connections that wait for work.', () => sources.pool().idle)
-  gauge(registry, 'broker_db_pool_max', 'Database connections there may be.', () => sources.pool().most)
+  gauge(registry, 'broker_db_pool_max', 'Maximum database connections.', () => sources.pool().most)
   gauge(
     registry,
     'portolan_broker_db_waiting',

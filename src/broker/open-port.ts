@@ -25,7 +25,7 @@ export async function openPort(app: App, { address, port }: Listen): Promise<num
 }
 
 function adviceFor(code: string | undefined): string | undefined {
-  if (code === 'EADDRINUSE') return 'something listens there already; end it, or choose another port with --listen'
+  if (code === 'EADDRINUSE') return 'the port is in use; stop the other process, or choose another port with --listen'
   if (code === 'EACCES') return 'ports below 1024 need privileges; choose another with --listen'
   if (code === 'EADDRNOTAVAIL') return 'this machine does not have the address; choose another with --listen'
   return undefined

@@ -50,7 +50,7 @@ function addPods(app: App, { store, log }: Broker): void {
       config: v1Read,
       schema: {
         tags,
-        summary: 'Pods, every incarnation, by namespace and name',
+        summary: 'List pod instances',
         querystring: closedQuery(parameters),
         response: { 200: listPage(PodAnswer, 'Pods.'), 400: Problem },
       },
@@ -78,7 +78,7 @@ function addPods(app: App, { store, log }: Broker): void {
       config: v1Read,
       schema: {
         tags,
-        summary: 'The newest pod of a name',
+        summary: 'Get the newest pod with a name',
         params: nameParams,
         response: { 200: PodAnswer, 404: Problem },
       },
@@ -107,7 +107,7 @@ function addServices(app: App, { store, log }: Broker): void {
       config: v1Read,
       schema: {
         tags,
-        summary: 'Services, by namespace and name',
+        summary: 'List Services',
         querystring: closedQuery(parameters),
         response: { 200: listPage(ServiceAnswer, 'Services.'), 400: Problem },
       },
@@ -132,7 +132,7 @@ function addServices(app: App, { store, log }: Broker): void {
     '/api/v1/services/:namespace/:name',
     {
       config: v1Read,
-      schema: { tags, summary: 'A Service', params: nameParams, response: { 200: ServiceAnswer, 404: Problem } },
+      schema: { tags, summary: 'Get a Service', params: nameParams, response: { 200: ServiceAnswer, 404: Problem } },
     },
     async ({ params: { namespace, name } }, reply) => {
       const service = await store.serviceByName(namespace, name)
@@ -149,7 +149,7 @@ function addServiceDeletion(app: App, { store, clock }: Broker): void {
       config: { access: 'ingest' },
       schema: {
         tags,
-        summary: 'Report that a Service is no more',
+        summary: 'Report a deleted Service',
         body: PostedDeletion,
         response: { 200: Type.Object({ deleted: Type.Integer() }), 422: Problem },
       },
@@ -169,13 +169,13 @@ function addAddresses(app: App, { store, clock, log }: Broker): void {
       config: v1Read,
       schema: {
         tags,
-        summary: 'Who had an address at a time, and why that is known',
+        summary: 'Look up the owner of an IP at a given time',
         params,
         querystring: closedQuery({
           at: timeParameter('now when absent'),
           port: Type.Optional(
             Type.String({
-              description: 'that was connected to: on a node’s address it may be the node port of a Service',
+              description: 'Destination port, to look up a NodePort',
             }),
           ),
           protocol: Type.Optional(Type.String({ maxLength: 20, description: 'TCP when absent; only with a port' })),
@@ -189,8 +189,7 @@ function addAddresses(app: App, { store, clock, log }: Broker): void {
       const port = query.port === undefined ? undefined : parsePort(String(query.port)) || undefined
       if (query.port !== undefined && port === undefined)
         return refuseQuery(reply, 'port', 'must be a port from 1 to 65535')
-      if (query.protocol !== undefined && port === undefined)
-        return refuseQuery(reply, 'protocol', 'is asked with a port')
+      if (query.protocol !== undefined && port === undefined) return refuseQuery(reply, 'protocol', 'requires a port')
       const given = (query.at as string | undefined)?.trim() ?? ''
       const at = given === '' ? clock.now() : parseTimeOrAge(given, clock.now())
       if (at === undefined) return refuseTime(reply, 'at')
@@ -204,10 +203,10 @@ function addAddresses(app: App, { store, clock, log }: Broker): void {
       config: v1Read,
       schema: {
         tags,
-        summary: 'Everybody who had an address, newest first',
+        summary: 'List the owners of an IP, newest first',
         params,
         querystring: closedQuery(pageParameters),
-        response: { 200: listPage(OwnershipRecord, 'Times of holding.'), 400: Problem },
+        response: { 200: listPage(OwnershipRecord, 'Ownership periods.'), 400: Problem },
       },
     },
     async (request, reply) => {

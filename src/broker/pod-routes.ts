@@ -79,9 +79,9 @@ function addPodWrites(app: App, { store, clock, log }: Broker): void {
       config: { access: 'ingest' },
       schema: {
         tags,
-        summary: 'Report that a pod is no more',
+        summary: 'Report a terminated pod',
         body: PostedDeath,
-        response: { 200: Type.Integer({ description: 'pods that became dead' }), 422: Problem },
+        response: { 200: Type.Integer({ description: 'Pods marked as terminated' }), 422: Problem },
       },
     },
     async ({ body }, reply) => {
@@ -108,7 +108,7 @@ function addPodReads(app: App, { store, log }: Broker): void {
     '/pod/info',
     {
       config: { access: 'read' },
-      schema: { tags, summary: 'Every pod, the newest of each name', response: { 200: Type.Array(PodRecord) } },
+      schema: { tags, summary: 'List the newest pod of each name', response: { 200: Type.Array(PodRecord) } },
     },
     async (request, reply) =>
       streamAnswer(reply, {
@@ -124,7 +124,7 @@ function addPodReads(app: App, { store, log }: Broker): void {
       config: { access: 'read' },
       schema: {
         tags,
-        summary: 'The living pods of a node',
+        summary: 'List the running pods of a node',
         params: Type.Object({ node: Type.String() }),
         response: { 200: Type.Array(PodRecord) },
       },
@@ -143,9 +143,11 @@ function addPodReads(app: App, { store, log }: Broker): void {
       config: { access: 'read' },
       schema: {
         tags,
-        summary: 'The newest pod of a name',
+        summary: 'Get the newest pod with a name',
         params: Type.Object({ name: Type.String() }),
-        querystring: Type.Object({ namespace: Type.Optional(Type.String({ description: 'of any when absent' })) }),
+        querystring: Type.Object({
+          namespace: Type.Optional(Type.String({ description: 'Defaults to all namespaces' })),
+        }),
         response: { 200: PodRecord, 404: Type.String() },
       },
     },
@@ -181,7 +183,7 @@ function addPodByAddress(app: App, { store }: Broker): void {
       config: { access: 'read' },
       schema: {
         tags,
-        summary: 'The pod that has an address, or had it at a time',
+        summary: 'Look up a pod by IP and time',
         params: Type.Object({ ip: Type.String() }),
         querystring: Type.Object({
           at: Type.Optional(
@@ -196,7 +198,9 @@ function addPodByAddress(app: App, { store }: Broker): void {
       const at = given === null ? undefined : parseInstant(given.trim())
       const text = reply.type('text/plain').serializer(String)
       if (given !== null && at === undefined) {
-        return text.code(400).send(`at=${given} is no time; write 2026-07-23T10:00:00Z, any offset, or UTC without one`)
+        return text
+          .code(400)
+          .send(`at=${given} is not a valid time; write 2026-07-23T10:00:00Z, any offset, or UTC without one`)
       }
       const pod = await store.podAt(canonicalAddress(ip), at)
       if (pod === undefined) return text.code(404).send(noDataFound)

@@ -128,11 +128,11 @@ async function runPass({ clock, metrics, log }: Broker, { name, run, rows }: Pas
     if (answer.kind === 'done') {
       const count: unknown = rows === undefined ? 0 : (answer.done as Readonly<Record<string, unknown>>)[rows]
       if (typeof count === 'number') metrics.passRows.inc({ pass: name }, count)
-      log.debug({ pass: name, ...answer.done }, 'a pass is done')
+      log.debug({ pass: name, ...answer.done }, 'background job finished')
     }
   } catch (error) {
     metrics.passRuns.inc({ pass: name, outcome: 'failed' })
-    log.warn({ pass: name, err: error }, 'a pass failed; it is tried again at its next turn')
+    log.warn({ pass: name, err: error }, 'background job failed; it will run again')
   }
   metrics.passSeconds.inc({ pass: name }, Math.max(0, (clock.now() - started) / microsPerSecond))
 }

@@ -49,7 +49,7 @@ export function addServiceRoutes(app: App, { store, clock, log }: Broker): void 
       config: { access: 'read' },
       schema: {
         tags,
-        summary: 'Every Service, one record for each cluster address',
+        summary: 'List Services, one record per ClusterIP',
         response: { 200: Type.Array(ServiceRecord) },
       },
     },
@@ -67,7 +67,7 @@ export function addServiceRoutes(app: App, { store, clock, log }: Broker): void 
       config: { access: 'read' },
       schema: {
         tags,
-        summary: 'The Service that has an address',
+        summary: 'Look up a Service by IP',
         params: Type.Object({ ip: Type.String() }),
         response: { 200: ServiceRecord, 404: Type.String() },
       },

@@ -8,7 +8,7 @@ test('39: an interval below the floor is the floor, blanks are trimmed, and what
   expect(read(' 120\n').settings.lateResolveIntervalSeconds).toBe(120)
   expect(read(' 120\n').warnings).toEqual([])
   expect(read('soon').settings.lateResolveIntervalSeconds).toBe(60)
-  expect(read('soon').warnings).toEqual(['PEER_LATE_RESOLVE_INTERVAL_SECS is "soon", no whole number; 60 is used'])
+  expect(read('soon').warnings).toEqual(['PEER_LATE_RESOLVE_INTERVAL_SECS is "soon", not a whole number; 60 is used'])
   expect(read('').warnings).toEqual([])
 })
 

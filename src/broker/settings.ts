@@ -19,7 +19,7 @@ export const numberSettings = {
     fallback: 60,
     least: 5,
     most: 86_400,
-    meaning: 'seconds between two late-resolve passes and stale-alive sweeps',
+    meaning: 'Seconds between runs of late peer resolution and the stale pod check',
   },
   lateResolveWindowSeconds: {
     environment: 'PEER_LATE_RESOLVE_WINDOW_SECS',
@@ -28,7 +28,7 @@ export const numberSettings = {
     least: 1,
     most: 86_400,
     zeroIsOff: true,
-    meaning: 'seconds for which a flow without a peer is looked up again; 0 never looks again',
+    meaning: 'Seconds during which an unknown peer is looked up again and stored; 0 disables',
   },
   staleAliveSeconds: {
     environment: 'PEER_STALE_ALIVE_SECS',
@@ -37,7 +37,7 @@ export const numberSettings = {
     least: 1,
     most: 31_536_000,
     zeroIsOff: true,
-    meaning: 'seconds without a post after which a pod counts as dead; 0 never',
+    meaning: 'Seconds without a report before a pod is considered terminated; 0 disables',
   },
   flowRetentionDays: {
     environment: 'POD_TRAFFIC_RETENTION_DAYS',
@@ -46,7 +46,7 @@ export const numberSettings = {
     least: 1,
     most: 3650,
     zeroIsOff: true,
-    meaning: 'days that flows are kept after they were last seen; 0 keeps them',
+    meaning: 'Days to keep flows after they were last seen; 0 keeps them forever',
   },
   verdictRetentionDays: {
     environment: 'AUDIT_VERDICTS_RETENTION_DAYS',
@@ -55,7 +55,7 @@ export const numberSettings = {
     least: 1,
     most: 3650,
     zeroIsOff: true,
-    meaning: 'days that dead pods and audit verdicts are kept; 0 keeps verdicts, and dead pods for 7 days',
+    meaning: 'Days to keep audit verdicts and terminated pods; 0 keeps verdicts forever and pods for 7 days',
   },
   retentionIntervalSeconds: {
     environment: 'POD_TRAFFIC_RETENTION_INTERVAL_SECS',
@@ -63,7 +63,7 @@ export const numberSettings = {
     fallback: 3600,
     least: 60,
     most: 86_400,
-    meaning: 'seconds between two retention passes; the first comes a minute after the start',
+    meaning: 'Seconds between retention runs; the first is one minute after start',
   },
   retentionBatchRows: {
     environment: 'POD_TRAFFIC_RETENTION_BATCH',
@@ -71,7 +71,7 @@ export const numberSettings = {
     fallback: 5000,
     least: 100,
     most: 100_000,
-    meaning: 'rows that retention removes in one statement',
+    meaning: 'Rows that retention deletes per statement',
   },
   foldIntervalSeconds: {
     environment: 'BROKER_FOLD_INTERVAL_SECS',
@@ -79,7 +79,7 @@ export const numberSettings = {
     fallback: 15,
     least: 5,
     most: 3600,
-    meaning: 'seconds between two foldings of new flows into the edges of the map',
+    meaning: 'Seconds between updates of the edge rollup',
   },
   auditIntervalSeconds: {
     environment: 'BROKER_AUDIT_INTERVAL_SECS',
@@ -87,7 +87,7 @@ export const numberSettings = {
     fallback: 15,
     least: 1,
     most: 3600,
-    meaning: 'seconds between two passes that judge new flows by the policies in audit mode',
+    meaning: 'Seconds between evaluations of new flows against audit policies',
   },
   futureToleranceSeconds: {
     environment: 'BROKER_FUTURE_TOLERANCE_SECS',
@@ -95,7 +95,7 @@ export const numberSettings = {
     fallback: 300,
     least: 0,
     most: 86_400,
-    meaning: 'seconds that a flow may lie ahead of the broker’s clock; later ones are refused by name',
+    meaning: 'Seconds that a flow may be ahead of the broker’s clock before it is rejected',
   },
   statementTimeoutMs: {
     environment: 'DB_STATEMENT_TIMEOUT_MS',
@@ -104,7 +104,7 @@ export const numberSettings = {
     least: 100,
     most: 3_600_000,
     zeroIsOff: true,
-    meaning: 'milliseconds after which the database ends a statement; 0 never',
+    meaning: 'PostgreSQL statement timeout in milliseconds; the broker disconnects 3 s later; 0 disables both',
   },
   poolSize: {
     environment: 'DB_POOL_SIZE',
@@ -112,7 +112,7 @@ export const numberSettings = {
     fallback: 8,
     least: 2,
     most: 200,
-    meaning: 'connections to PostgreSQL, besides those for large batches, health and live events',
+    meaning: 'PostgreSQL connections, excluding those for large batches, health checks and live events',
   },
   batchConnections: {
     environment: 'DB_BATCH_CONNECTIONS',
@@ -120,7 +120,7 @@ export const numberSettings = {
     fallback: 2,
     least: 1,
     most: 100,
-    meaning: 'batches of 100 rows and more that PostgreSQL stores at once; the others wait their turn',
+    meaning: 'PostgreSQL connections for batches of 100 or more flows',
   },
   bodyLimitBytes: {
     environment: 'BROKER_BODY_LIMIT_BYTES',
@@ -128,7 +128,7 @@ export const numberSettings = {
     fallback: 16_777_216,
     least: 65_536,
     most: 268_435_456,
-    meaning: 'bytes that a request body may have; longer ones get 413',
+    meaning: 'Maximum request body in bytes; larger requests get 413',
   },
   batchLimitRows: {
     environment: 'BROKER_BATCH_LIMIT_ROWS',
@@ -136,7 +136,7 @@ export const numberSettings = {
     fallback: 10_000,
     least: 1,
     most: 100_000,
-    meaning: 'rows that a batch may have; longer ones get 413',
+    meaning: 'Maximum flows per batch; larger batches get 413',
   },
   requestTimeoutSeconds: {
     environment: 'BROKER_REQUEST_TIMEOUT_SECS',
@@ -144,7 +144,7 @@ export const numberSettings = {
     fallback: 30,
     least: 1,
     most: 3600,
-    meaning: 'seconds for a request to arrive, and for its answer to begin',
+    meaning: 'Seconds allowed to receive a request, and to start its response',
   },
   headerTimeoutSeconds: {
     environment: 'BROKER_HEADER_TIMEOUT_SECS',
@@ -152,7 +152,7 @@ export const numberSettings = {
     fallback: 10,
     least: 1,
     most: 600,
-    meaning: 'seconds for a request’s header to arrive; slower clients are cut off',
+    meaning: 'Seconds allowed to receive the request headers',
   },
   maxConnections: {
     environment: 'BROKER_MAX_CONNECTIONS',
@@ -160,7 +160,7 @@ export const numberSettings = {
     fallback: 12_000,
     least: 10,
     most: 1_000_000,
-    meaning: 'connections at once; further ones are closed',
+    meaning: 'Maximum open client connections',
   },
   requestsPerMinute: {
     environment: 'BROKER_REQUESTS_PER_MINUTE',
@@ -169,7 +169,7 @@ export const numberSettings = {
     least: 1,
     most: 10_000_000,
     zeroIsOff: true,
-    meaning: 'requests a minute from one address; more get 429; 0 is no limit',
+    meaning: 'Requests per minute from one IP before it gets 429; 0 disables the limit',
   },
   maxStreams: {
     environment: 'BROKER_MAX_STREAMS',
@@ -177,7 +177,7 @@ export const numberSettings = {
     fallback: 256,
     least: 1,
     most: 100_000,
-    meaning: 'live streams at once; further ones get 503',
+    meaning: 'Maximum open live streams; further requests get 503',
   },
   streamBufferBytes: {
     environment: 'BROKER_STREAM_BUFFER_BYTES',
@@ -185,7 +185,7 @@ export const numberSettings = {
     fallback: 1_048_576,
     least: 16_384,
     most: 67_108_864,
-    meaning: 'bytes that may wait for one live stream; a client slower than that is dropped',
+    meaning: 'Bytes buffered for a live stream before its client is disconnected',
   },
   heartbeatSeconds: {
     environment: 'BROKER_HEARTBEAT_SECS',
@@ -193,7 +193,7 @@ export const numberSettings = {
     fallback: 15,
     least: 1,
     most: 600,
-    meaning: 'seconds between two signs of life in a live stream',
+    meaning: 'Seconds between heartbeats in a live stream',
   },
 } as const satisfies Readonly<Record<string, NumberSetting>>
 
@@ -234,7 +234,7 @@ function readNumber(
   const trimmed = text?.trim() ?? ''
   if (trimmed === '') return { value: fallback }
   if (!/^\d{1,15}$/.test(trimmed)) {
-    return { value: fallback, warning: `${source} is ${JSON.stringify(text)}, no whole number; ${fallback} is used` }
+    return { value: fallback, warning: `${source} is ${JSON.stringify(text)}, not a whole number; ${fallback} is used` }
   }
   const number = Number(trimmed)
   if (number === 0 && zeroIsOff === true) return { value: 0 }

@@ -23,9 +23,9 @@ const Version = Type.Object({
 
 const Environment = Type.Object({
   cni: Type.String({ description: 'unknown: agents do not report it' }),
-  ip_family: word(['ipv4', 'ipv6', 'dual', 'unknown'], 'of the living pods’ addresses; unknown while there are none'),
+  ip_family: word(['ipv4', 'ipv6', 'dual', 'unknown'], 'IP family of the running pods'),
   policy_enforcement: Type.String({ description: 'unknown: agents do not report it' }),
-  nodes: Type.Integer({ description: 'those that living pods are on' }),
+  nodes: Type.Integer({ description: 'Nodes with running pods' }),
 })
 
 export function addStatusRoutes(app: App, { store, metrics, version, isReadOnly }: Broker): void {
@@ -33,7 +33,11 @@ export function addStatusRoutes(app: App, { store, metrics, version, isReadOnly 
     '/health',
     {
       config: { access: 'open', rateLimit: false },
-      schema: { tags: ['compatible'], summary: 'Whether the database answers', response: { 200: Health, 503: Health } },
+      schema: {
+        tags: ['compatible'],
+        summary: 'Check whether flows can be stored',
+        response: { 200: Health, 503: Health },
+      },
     },
     async (_request, reply) => {
       const { reachable, schemaReady } = await store.health()
@@ -85,7 +89,7 @@ export function addStatusRoutes(app: App, { store, metrics, version, isReadOnly 
       config: { access: 'read' },
       schema: {
         tags: ['compatible'],
-        summary: 'What is known of the cluster; unknown is what front ends take for no hint',
+        summary: 'Get the node count and IP family',
         response: { 200: Environment },
       },
     },

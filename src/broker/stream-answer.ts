@@ -30,7 +30,7 @@ export async function streamAnswer<Row>(reply: FastifyReply, streaming: Streamin
     await pipeline(Readable.from(printPages(first, pages, streaming), { highWaterMark: 1 }), reply.raw)
   } catch (error) {
     // The status is long gone: a connection that breaks off tells the client that the answer is not whole.
-    streaming.log.warn({ err: error }, 'an answer broke off')
+    streaming.log.warn({ err: error }, 'a response was interrupted')
     reply.raw.destroy()
   }
   return reply

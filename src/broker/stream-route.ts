@@ -28,7 +28,7 @@ export function addStreamRoute(app: App, broker: Broker): void {
       exposeHeadRoute: false,
       schema: {
         tags: ['v1'],
-        summary: 'Flows as they arrive, as server-sent events; Last-Event-ID or since goes on from a time',
+        summary: 'Stream flows as server-sent events; resume with Last-Event-ID or since',
         querystring: closedQuery(flowParameters),
         headers: Type.Object({ 'last-event-id': Type.Optional(Type.String()) }),
         response: {
@@ -45,7 +45,7 @@ export function addStreamRoute(app: App, broker: Broker): void {
         return sendProblem(
           reply,
           'unavailable',
-          `${broker.settings.maxStreams} live streams are open, and no more may be; try later`,
+          `${broker.settings.maxStreams} live streams are open, which is the limit; try later`,
         )
       }
       const since = resumeTime(request.headers['last-event-id']) ?? filter.since

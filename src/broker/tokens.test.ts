@@ -35,9 +35,7 @@ test('one token in two places is an error that names both and shows it in neithe
 
 test('a short token is told, and one that no header can carry is refused', () => {
   const book = buildTokenBook([{ source: 'BROKER_TOKEN_READ', value: 'short', scopes: ['read'] }])
-  expect(book.warnings).toEqual([
-    'BROKER_TOKEN_READ has fewer than 16 characters and can be guessed; take a longer one',
-  ])
+  expect(book.warnings).toEqual(['BROKER_TOKEN_READ has fewer than 16 characters and can be guessed; use a longer one'])
   expect(() => buildTokenBook([{ source: '--token-read', value: 'a b', scopes: ['read'] }])).toThrow(
     /--token-read has characters/,
   )

@@ -52,7 +52,7 @@ export function buildTokenBook(given: readonly GivenToken[]): TokenBook {
     isOpen: given.length === 0,
     warnings: given
       .filter(({ value }) => value.length < shortest)
-      .map(({ source }) => `${source} has fewer than ${shortest} characters and can be guessed; take a longer one`),
+      .map(({ source }) => `${source} has fewer than ${shortest} characters and can be guessed; use a longer one`),
     scopesOf: (token) => {
       const digest = digestOf(token)
       // Every known token is compared, so that the time tells nothing of which one came near.
@@ -85,7 +85,7 @@ function refuseUnsendable(given: readonly GivenToken[]): void {
     if (/^[\x21-\x7e]+$/.test(value)) continue
     throw new Failure(
       'usage.bad-argument',
-      `${source} has characters that an Authorization header cannot carry; take printable ASCII without blanks`,
+      `${source} has characters that an Authorization header cannot carry; use printable ASCII without spaces`,
     )
   }
 }

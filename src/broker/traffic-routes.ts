@@ -77,7 +77,7 @@ export function addTrafficRoutes(app: App, broker: Broker): void {
       schema: {
         tags: ['v1'],
         headers: idempotencyHeaders,
-        summary: 'Store a batch, and learn what became of each bad row',
+        summary: 'Store a batch and list its rejected rows',
         body: batchBody,
         response: { 200: BatchAnswer, 413: Problem },
       },
@@ -98,7 +98,7 @@ async function takeBatch(
   const rows = request.body as readonly unknown[]
   const most = broker.settings.batchLimitRows
   if (rows.length > most) {
-    sendProblem(reply, 'too-large', `the batch has ${rows.length} rows, and ${most} is the most; send it in parts`)
+    sendProblem(reply, 'too-large', `the batch has ${rows.length} rows, and the limit is ${most}; send it in parts`)
     return undefined
   }
   return ingestOnce(broker, rows, request, reply)
@@ -132,7 +132,7 @@ function addTrafficReads(app: App, { store }: Broker): void {
       config: { access: 'read' },
       schema: {
         tags: ['compatible'],
-        summary: 'The newest flows',
+        summary: 'List the newest flows',
         querystring: Type.Object({ limit: wholeNumber('1 to 20000; 5000 when absent') }),
         response: { 200: Type.Array(TrafficRow), 400: Problem },
       },
@@ -148,7 +148,7 @@ function addTrafficReads(app: App, { store }: Broker): void {
       config: { access: 'read' },
       schema: {
         tags: ['compatible'],
-        summary: 'The newest flows of pods of one name, in any namespace',
+        summary: 'List the newest flows of a pod',
         params: Type.Object({ name: Type.String() }),
         querystring: Type.Object({ namespace: Type.Optional(Type.String({ description: 'only of this one' })) }),
         response: { 200: Type.Array(TrafficRow) },

@@ -20,7 +20,7 @@ export function addVerdictRoutes(app: App, { store }: Broker): void {
       config: { access: 'read' },
       schema: {
         tags: ['compatible'],
-        summary: 'What watched policies would have done, newest first',
+        summary: 'List audit verdicts, newest first',
         querystring: Type.Object({
           policy: Type.Optional(Type.String({ description: 'its name; blank: any' })),
           namespace: Type.Optional(Type.String({ description: 'of the policy; blank: cluster-scoped ones alone' })),

@@ -31,5 +31,5 @@ function explain(error: unknown): unknown {
   const failure = asFailure(error)
   if (failure instanceof Failure) return failure
   const reason = error instanceof Error ? error.message : String(error)
-  return new Failure('database-refused', `the schema could not be brought up to date: ${reason}`, error)
+  return new Failure('database-refused', `the schema migration failed: ${reason}`, error)
 }

@@ -30,7 +30,7 @@ export function readCursor(cursor: Cursor | undefined, kinds: readonly PartKind[
   if (cursor === undefined) return undefined
   const place = parse(cursor)
   if (place?.length !== kinds.length || !kinds.every((kind, part) => partChecks[kind](place[part]))) {
-    throw new Failure('usage.bad-argument', 'the cursor is not one that an earlier page gave')
+    throw new Failure('usage.bad-argument', 'invalid cursor; use the value of next from the previous page')
   }
   return place
 }

@@ -14,8 +14,8 @@ export const AuditPolicyRecord = Type.Object(
   {
     ...identity,
     uid: Type.String({ description: 'the manifest’s, or made from kind, namespace and name' }),
-    semantics: Type.String({ description: 'k8s, cilium-1.18, …; empty of an object that is no policy' }),
-    generation: Type.Integer({ description: 'of all policies, when this one came or changed last' }),
+    semantics: Type.String({ description: 'k8s, cilium-1.18, …; empty for other objects' }),
+    generation: Type.Integer({ description: 'The generation in which this policy last changed' }),
     updatedAt: Type.String({ format: 'date-time' }),
   },
   { description: 'A policy in audit mode, or an object that such policies read.' },
@@ -35,7 +35,7 @@ export const AuditPolicyWhole = Type.Object(
 )
 
 const flowCounts = {
-  evaluated: Type.Integer({ description: 'flows that were judged; of a policy those that it holds for' }),
+  evaluated: Type.Integer({ description: 'Evaluated flows; for a policy, those that it applies to' }),
   allowed: Type.Integer(),
   wouldDeny: Type.Integer(),
 }
@@ -44,8 +44,8 @@ const SetRecord = Type.Object({
   semantics: Type.String(),
   flows: Type.Object({
     ...flowCounts,
-    unknown: Type.Integer({ description: 'nobody can tell' }),
-    dropped: Type.Integer({ description: 'dropped when they were seen, and not judged' }),
+    unknown: Type.Integer({ description: 'Flows with an unknown verdict' }),
+    dropped: Type.Integer({ description: 'Dropped flows, which are not evaluated' }),
   }),
   judgedAt: nullableText('the last time'),
 })
@@ -59,17 +59,17 @@ const Offender = Type.Object({
 export const AuditSummaryRecord = Type.Object(
   {
     generation: Type.Integer(),
-    waiting: Type.Integer({ description: 'flows that are not judged yet' }),
-    sets: Type.Array(SetRecord, { description: 'policies that are judged together' }),
+    waiting: Type.Integer({ description: 'Flows waiting for evaluation' }),
+    sets: Type.Array(SetRecord, { description: 'Policies that are evaluated together' }),
     policies: Type.Array(
       Type.Object({
         ...AuditPolicyRecord.properties,
         flows: Type.Object(flowCounts),
-        offenders: Type.Array(Offender, { description: 'the 25 that most denied flows are with' }),
+        offenders: Type.Array(Offender, { description: 'The 25 peers with the most denied flows' }),
       }),
     ),
   },
-  { description: 'What the policies in audit mode have come to so far.' },
+  { description: 'Results of the audit policies.' },
 )
 
 const counts = { flows: Type.Integer(), hits: Type.Integer({ description: 'sightings' }) }

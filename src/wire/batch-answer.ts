@@ -4,7 +4,7 @@ import Type, { type Static } from 'typebox'
 export const BatchAnswer = Type.Object(
   {
     stored: Type.Integer({ description: 'flows that are new' }),
-    merged: Type.Integer({ description: 'sightings that were added to a flow that was there' }),
+    merged: Type.Integer({ description: 'Rows merged into an existing flow, including retries' }),
     refused: Type.Integer({ description: 'rows that were not stored; `bad` names them' }),
     bad: Type.Array(
       Type.Object({
@@ -17,7 +17,7 @@ export const BatchAnswer = Type.Object(
       description: 'the Idempotency-Key was seen before: nothing was stored, this is the first answer',
     }),
   },
-  { description: 'What became of a batch.' },
+  { description: 'The result of storing a batch.' },
 )
 
 export type BatchAnswer = Static<typeof BatchAnswer>

@@ -9,12 +9,12 @@ export const WorkloadRecord = Type.Unsafe<{ readonly kind: string; readonly name
   type: ['object', 'null'],
   properties: { kind: { type: 'string' }, name: { type: 'string' } },
   required: ['kind', 'name'],
-  description: 'the controller that the pod belongs to in the end; null of a bare pod',
+  description: 'The top-level controller; null for a bare pod',
 })
 
 const portNumber = Type.Unsafe<number | null>({
   type: ['integer', 'null'],
-  description: '0 or null: the client’s, or not told',
+  description: '0 or null for a client port or an unreported port',
 })
 
 const Nearest = Type.Object({
@@ -27,14 +27,11 @@ const Outcome = Type.Object(
   {
     kind: word(['resolved', 'rejected', 'never-held'], 'what the look-up found'),
     reason: Type.Optional(
-      word(
-        ['started-after', 'start-unknown', 'ended-before', 'end-unknown'],
-        'why the nearest one cannot have been it',
-      ),
+      word(['started-after', 'start-unknown', 'ended-before', 'end-unknown'], 'Why the nearest candidate was rejected'),
     ),
     nearest: Type.Optional(Nearest),
   },
-  { description: 'why the peer is who it is, or nobody' },
+  { description: 'The result of the peer lookup' },
 )
 
 const counter = (description: string): Type.TUnsafe<number | null> =>
@@ -86,17 +83,17 @@ export const FlowRecord = Type.Object(
       address: nullableText('its address'),
       port: portNumber,
       workload: WorkloadRecord,
-      labels: nullableObject('labels that outlive a roll-out'),
+      labels: nullableObject('Labels that survive a rollout'),
     }),
     peer: Type.Object({
       address: nullableText('as it was seen'),
       port: portNumber,
-      kind: nullableWord(['pod', 'node', 'service'], 'null: nobody is known to have held the address then'),
+      kind: nullableWord(['pod', 'node', 'service'], 'Null if the IP had no known owner when the flow was stored'),
       namespace: nullableText('its namespace'),
       name: nullableText('its name'),
       uid: nullableText('its uid'),
       workload: WorkloadRecord,
-      labels: nullableObject('labels that outlive a roll-out, as they were'),
+      labels: nullableObject('Labels that survive a rollout, as they were'),
       resolvedAt: nullableText('when this was decided'),
       outcome: Type.Union([Outcome, Type.Null()], { description: 'null on rows of older versions' }),
       inferred: Type.Optional(
@@ -108,7 +105,7 @@ export const FlowRecord = Type.Object(
     }),
     ...Captured.properties,
   },
-  { description: 'Every sighting of one flow on one UTC day.' },
+  { description: 'All observations of one flow on one UTC day.' },
 )
 
 export type FlowRecord = Static<typeof FlowRecord>

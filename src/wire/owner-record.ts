@@ -14,25 +14,25 @@ export const PodAnswer = Type.Object(
   {
     namespace: Type.String(),
     name: Type.String(),
-    uid: nullableText('null: the sender did not tell'),
+    uid: nullableText('Null if not reported'),
     addresses: Type.Array(Type.String()),
     node: nullableText('the node it runs on'),
     workload: WorkloadRecord,
     hostNetwork: nullableFlag('null: not known'),
-    labels: nullableObject('labels that outlive a roll-out'),
+    labels: nullableObject('Labels that survive a rollout'),
     allLabels: Type.Optional(
       Type.Record(Type.String(), Type.String(), {
         description: 'All labels of the pod. Absent if the sender did not post the Pod object.',
       }),
     ),
-    startedAt: nullableText('null: not known, and then it is never taken for a peer'),
+    startedAt: nullableText('Null if unknown; such a pod is never a peer'),
     firstSeen: Type.String(),
     lastSeen: Type.String({ description: 'the last time it was posted' }),
     dead: Type.Boolean(),
-    diedAt: nullableText('when it was marked dead, or taken for dead'),
+    diedAt: nullableText('When it terminated or became stale'),
     deathReason: nullableText('marked, stale, replaced or address-left'),
   },
-  { description: 'One incarnation of a pod.' },
+  { description: 'One pod instance (UID).' },
 )
 
 const ServicePortRecord = Type.Object({
@@ -49,7 +49,7 @@ export const ServiceAnswer = Type.Object(
   {
     namespace: Type.String(),
     name: Type.String(),
-    uid: nullableText('null: the sender did not tell'),
+    uid: nullableText('Null if not reported'),
     addresses: Type.Array(
       Type.Object({
         address: Type.String(),
@@ -57,13 +57,13 @@ export const ServiceAnswer = Type.Object(
       }),
     ),
     nodePorts: Type.Array(Type.Object({ protocol: Type.String(), port: Type.Integer() })),
-    ports: Type.Array(ServicePortRecord, { description: 'spec.ports; empty where the sender did not tell' }),
+    ports: Type.Array(ServicePortRecord, { description: 'spec.ports; empty if not reported' }),
     selector: nullableObject('spec.selector'),
-    labels: nullableObject('labels that outlive a roll-out'),
+    labels: nullableObject('Labels that survive a rollout'),
     createdAt: nullableText('null: not known'),
     firstSeen: Type.String(),
     lastSeen: Type.String(),
-    deletedAt: nullableText('null: it is there'),
+    deletedAt: nullableText('Null unless deleted'),
   },
   { description: 'A Service.' },
 )
@@ -75,13 +75,13 @@ const HolderRecord = Type.Object(
     name: Type.String(),
     uid: nullableText('its uid'),
     workload: WorkloadRecord,
-    addressKind: Type.Union([Type.String(), Type.Null()], { description: 'of a Service: how it came by the address' }),
+    addressKind: Type.Union([Type.String(), Type.Null()], { description: 'For a Service: the kind of address' }),
     since: nullableText('when it started, or was created; null: not known'),
-    until: nullableText('when it died or was deleted; null: it is alive'),
+    until: nullableText('When it terminated or was deleted, or null'),
     lastSeen: nullableText('the last time it was posted'),
     dead: Type.Boolean(),
   },
-  { description: 'Somebody who held an address.' },
+  { description: 'An IP owner.' },
 )
 
 export const AddressAnswer = Type.Object(
@@ -92,10 +92,10 @@ export const AddressAnswer = Type.Object(
     because: Type.String({ description: 'one sentence' }),
     reason: nullableText('started-after, start-unknown, ended-before or end-unknown'),
     holder: Type.Union([HolderRecord, Type.Null()], {
-      description: 'who held it; of a rejected answer the nearest one',
+      description: 'The owner, or the nearest candidate if the lookup was rejected',
     }),
   },
-  { description: 'Who held an address at a time, and why.' },
+  { description: 'The owner of an IP at a given time, with the reason.' },
 )
 
 export const OwnershipRecord = Type.Object(
@@ -108,12 +108,12 @@ export const OwnershipRecord = Type.Object(
     workload: WorkloadRecord,
     addressKind: nullableText('of a Service: cluster, external, load-balancer or node-port'),
     heldFrom: nullableText('null: not known'),
-    heldUntil: nullableText('null: it still holds it'),
+    heldUntil: nullableText('Null for the current owner'),
     lastSeen: Type.String(),
     dead: Type.Boolean(),
     deathReason: nullableText('marked, stale, replaced, address-left or deleted'),
   },
-  { description: 'A time in which somebody held an address.' },
+  { description: 'A period of IP ownership.' },
 )
 
 export type PodAnswer = Static<typeof PodAnswer>

@@ -25,7 +25,7 @@ export const PostedPod = Type.Object(
     host_network: Type.Optional(nullableFlag('whether it has its node’s address; the manifest’s when absent')),
     started_at: Type.Optional(nullableText('status.startTime; the manifest’s when absent')),
   },
-  { description: 'A pod that is alive, posted again and again.' },
+  { description: 'A running pod. Post it periodically.' },
 )
 
 export const PodRecord = Type.Object(
@@ -45,7 +45,7 @@ export const PodRecord = Type.Object(
     host_network: nullableFlag('null: not known'),
     started_at: nullableText('UTC; null: not known'),
   },
-  { description: 'A pod, dead or alive.' },
+  { description: 'A running or terminated pod.' },
 )
 
 export const PostedDeath = Type.Object(
@@ -53,9 +53,9 @@ export const PostedDeath = Type.Object(
     pod_name: Type.String({ description: 'blank: nothing is marked' }),
     pod_ip: Type.Optional(nullableText('must be the pod’s; blank: the name alone decides')),
     pod_namespace: Type.Optional(nullableText('of any namespace when absent')),
-    pod_uid: Type.Optional(nullableText('of this incarnation alone')),
+    pod_uid: Type.Optional(nullableText('Limits the request to this pod instance')),
   },
-  { description: 'A pod that is no more.' },
+  { description: 'A terminated pod.' },
 )
 
 export type PostedPod = Static<typeof PostedPod>

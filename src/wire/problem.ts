@@ -10,11 +10,11 @@ const FieldError = Type.Object({
 
 export const Problem = Type.Object(
   {
-    type: Type.String({ description: 'about:blank, as the title says all there is to the status' }),
+    type: Type.String({ description: 'Always about:blank' }),
     title: Type.String(),
     status: Type.Integer(),
-    code: Type.String({ description: 'a stable word for programs' }),
-    detail: Type.String({ description: 'the thing, the fact, the next step' }),
+    code: Type.String({ description: 'A stable error code' }),
+    detail: Type.String({ description: 'The problem and how to fix it' }),
     errors: Type.Optional(Type.Array(FieldError)),
   },
   { description: 'Why a request was refused.' },

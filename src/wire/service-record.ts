@@ -34,7 +34,7 @@ export const PostedDeletion = Type.Object(
     name: Type.String({ minLength: 1 }),
     uid: Type.Optional(Type.String({ minLength: 1, description: 'this Service and no later one of its name' })),
   },
-  { description: 'A Service that is no more.' },
+  { description: 'A deleted Service.' },
 )
 
 export type PostedService = Static<typeof PostedService>

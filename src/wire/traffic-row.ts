@@ -28,11 +28,11 @@ export const PostedTrafficRow = Type.Object(
 )
 
 const peerFields = {
-  peer_kind: nullableWord(['pod', 'node', 'service'], 'null: nobody is known to have held the address then'),
+  peer_kind: nullableWord(['pod', 'node', 'service'], 'Null if the IP had no known owner when the flow was stored'),
   peer_namespace: nullableText('the peer’s namespace'),
   peer_name: nullableText('the pod’s or Service’s name; of a node the host-network pod’s'),
   peer_uid: nullableText('its uid'),
-  peer_workload_kind: nullableText('Deployment, StatefulSet, CronJob, …; null of a bare pod and of a Service'),
+  peer_workload_kind: nullableText('Deployment, StatefulSet, CronJob, …; null for a bare pod or a Service'),
   peer_workload_name: nullableText('its name'),
   peer_resolved_at: nullableText('when the broker decided this'),
 }

@@ -13,9 +13,9 @@ export const VerdictRecord = Type.Object(
     policy_namespace: Type.String({ description: 'empty: the policy is cluster-scoped' }),
     policy_name: Type.String(),
     direction: word(policyDirections, 'of the policy'),
-    src_namespace: nullableText('of the pod that connects'),
+    src_namespace: nullableText('Of the source pod'),
     src_pod: nullableText('its name'),
-    dst_namespace: nullableText('of the pod that is connected to'),
+    dst_namespace: nullableText('Of the destination pod'),
     dst_pod: nullableText('its name'),
     dst_port: Type.Integer(),
     protocol: Type.String(),
@@ -23,7 +23,7 @@ export const VerdictRecord = Type.Object(
     observed_at: Type.String({ description: 'UTC' }),
     verdict: word(verdictWords, 'what the policy would have done'),
   },
-  { description: 'What a policy that is only watched would have done to a flow.' },
+  { description: 'The verdict of an audit policy for one flow.' },
 )
 
 export type VerdictRecord = Static<typeof VerdictRecord>

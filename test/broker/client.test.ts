@@ -114,9 +114,9 @@ describe('what cannot be staged here', () => {
   test.each([
     ['UND_ERR_HEADERS_TIMEOUT', 'it did not begin to answer in time'],
     ['UND_ERR_BODY_TIMEOUT', 'it stopped in the middle of its answer'],
-    ['UND_ERR_CONNECT_TIMEOUT', 'the connection was not taken in time'],
-    ['ENETUNREACH', 'no way leads to its network'],
-    ['DEPTH_ZERO_SELF_SIGNED_CERT', 'its certificate is signed by nobody that is trusted here'],
+    ['UND_ERR_CONNECT_TIMEOUT', 'the connection timed out'],
+    ['ENETUNREACH', 'there is no route to its network'],
+    ['DEPTH_ZERO_SELF_SIGNED_CERT', 'its certificate is not signed by a trusted CA'],
     ['ERR_TLS_CERT_ALTNAME_INVALID', 'its certificate is for other names'],
     ['ERR_SSL_TLSV1_ALERT_INTERNAL_ERROR', 'TLS failed (ERR_SSL_TLSV1_ALERT_INTERNAL_ERROR)'],
   ])('%s', (code, why) => {

@@ -14,9 +14,11 @@ import { flowPost, podPost } from './messages'
 import { openBroker } from './running-broker'
 
 const root = join(fileURLToPath(import.meta.url), '../../..')
-const page = readFileSync(join(root, 'docs/guides/run-the-broker.md'), 'utf8')
+const page = ['configuration', 'http-api']
+  .map((name) => readFileSync(join(root, `docs/reference/${name}.md`), 'utf8'))
+  .join('')
 
-test('docs/guides/run-the-broker.md lists every setting with its default and bounds, and no other', () => {
+test('the reference lists every setting with its default and bounds, and no other', () => {
   const rows = Object.values(numberSettings).map((setting) => {
     const zero = 'zeroIsOff' in setting ? '0, ' : ''
     const { environment, flag, fallback, least, most, meaning } = setting
@@ -25,14 +27,14 @@ test('docs/guides/run-the-broker.md lists every setting with its default and bou
   expect(page.split('\n').filter((line) => /^\| `[A-Z_]+` \|/.test(line))).toEqual(rows)
 })
 
-test('docs/guides/run-the-broker.md names every token variable and every filter', () => {
+test('the reference names every token variable and every filter', () => {
   for (const name of Object.keys(tokenVariables)) expect(page).toContain(`\`${name}\``)
   for (const { name } of filterNames()) {
     if (!/^(not|from|to)\./.test(name)) expect(page).toContain(`\`${name}\``)
   }
 })
 
-test('docs/guides/run-the-broker.md names every route, and the OpenAPI document describes each request and answer', async () => {
+test('the reference names every route, and the OpenAPI document describes each request and answer', async () => {
   const broker = await openBroker()
   type Operation = { summary?: string; responses: object; requestBody?: object; parameters?: object[] }
   const { openapi, paths } = await broker.read<{ openapi: string; paths: Record<string, Record<string, Operation>> }>(

@@ -51,7 +51,7 @@ describe('with tokens', () => {
     expect(await asked(bearer('wrong'))).toEqual([
       401,
       'Bearer error="invalid_token"',
-      expect.stringMatching(/^the token is none that this broker knows; /),
+      expect.stringMatching(/^the token is invalid or expired/),
     ])
   })
 
@@ -132,6 +132,7 @@ describe('with tokens', () => {
       'post /api/v1/services/delete',
       'post /pod/mark_dead',
       'post /pod/spec',
+      'post /pod/syscalls',
       'post /pod/traffic',
       'post /pod/traffic/batch',
       'post /svc/spec',
@@ -139,6 +140,7 @@ describe('with tokens', () => {
     expect(found.admin?.sort()).toEqual([
       'delete /api/v1/audit/policies',
       'delete /api/v1/audit/policies/{namespace}/{name}',
+      'get /api/v1/backup',
       'put /api/v1/audit/policies',
       'put /api/v1/audit/policies/{namespace}/{name}',
     ])

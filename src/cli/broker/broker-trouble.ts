@@ -9,11 +9,11 @@ const troubles: Readonly<Record<string, Trouble>> = {
   ECONNREFUSED: { why: 'nothing listens there' },
   ENOTFOUND: { why: 'its name is not known', remedy: others },
   EAI_AGAIN: { why: 'its name cannot be looked up now', remedy: 'check DNS, or write an address' },
-  EHOSTUNREACH: { why: 'no way leads to its address', remedy: others },
-  ENETUNREACH: { why: 'no way leads to its network', remedy: others },
-  ETIMEDOUT: { why: 'the connection was not taken in time', remedy: others },
-  UND_ERR_CONNECT_TIMEOUT: { why: 'the connection was not taken in time', remedy: others },
-  UND_ERR_HEADERS_TIMEOUT: { why: 'it did not begin to answer in time', remedy: 'ask again, or ask for less' },
+  EHOSTUNREACH: { why: 'there is no route to its address', remedy: others },
+  ENETUNREACH: { why: 'there is no route to its network', remedy: others },
+  ETIMEDOUT: { why: 'the connection timed out', remedy: others },
+  UND_ERR_CONNECT_TIMEOUT: { why: 'the connection timed out', remedy: others },
+  UND_ERR_HEADERS_TIMEOUT: { why: 'it did not begin to answer in time', remedy: 'retry, or narrow the query' },
   UND_ERR_BODY_TIMEOUT: { why: 'it stopped in the middle of its answer', remedy: 'ask again' },
   ECONNRESET: { why: 'the connection was reset' },
   EPIPE: { why: 'the connection was closed' },
@@ -24,15 +24,15 @@ const troubles: Readonly<Record<string, Trouble>> = {
 }
 
 const untrusted: Trouble = {
-  why: 'its certificate is signed by nobody that is trusted here',
-  remedy: 'name the authority’s file in NODE_EXTRA_CA_CERTS',
+  why: 'its certificate is not signed by a trusted CA',
+  remedy: 'set NODE_EXTRA_CA_CERTS to the CA certificate',
 }
 
 /** `patienceMs` is how long it was waited for an answer to begin. */
 export function troubleOf(base: string, error: unknown, patienceMs: number): Trouble {
   if (!(error instanceof Error)) return { why: oneLine(String(error)) }
   if (error.name === 'AbortError') {
-    return { why: `it did not begin to answer within ${patienceMs / 1000} s`, remedy: 'ask again, or ask for less' }
+    return { why: `it did not begin to answer within ${patienceMs / 1000} s`, remedy: 'retry, or narrow the query' }
   }
   const { cause } = error
   // fetch keeps the reason in the cause, and of several addresses in the cause's list.

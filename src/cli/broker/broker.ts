@@ -38,22 +38,22 @@ export function addBroker(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('broker')
     .description('Run the flow storage and query server')
-    .option('--listen <ip:port>', 'where to listen; beyond this machine a token is needed', '127.0.0.1:8090')
-    .option('--data <dir>', `directory of the embedded database (default: ${defaultData})`)
-    .option('--database <url>', 'postgres://… instead; other users see it in ps, DATABASE_URL they do not')
+    .option('--listen <ip:port>', 'Listen address; beyond loopback a token is required', '127.0.0.1:8090')
+    .option('--data <dir>', `Directory of the embedded database (default: ${defaultData})`)
+    .option('--database <url>', 'PostgreSQL URL (or DATABASE_URL, which is not visible in ps)')
     .option('--reset-unreadable-data', 'If the embedded database is damaged, set its files aside and start empty')
     .option('--distribute', 'Shard flows over Citus workers; converts an existing database')
     .option('--read-only', 'Serve queries only, for example from a PostgreSQL replica')
-    .option('--insecure', 'listen beyond this machine although no token is set')
-    .option('--allow-origin <origin>', 'a web page of this origin may read answers, * is any; may repeat', gather)
+    .option('--insecure', 'Listen beyond loopback without any token')
+    .option('--allow-origin <origin>', 'Allow web pages of this origin, or * for all (repeatable)', gather)
   addFromOption(addAccessOptions(command))
     .option('--watch-cluster', 'Watch policies, Services, pods and nodes for the web UI')
     .option('--kubeconfig <file>', 'Kubeconfig of the cluster to watch (implies --watch-cluster)')
     .option('--context <name>', 'Kubeconfig context to watch (implies --watch-cluster)')
   for (const scope of scopes) {
     command
-      .option(`--token-${scope} <token>`, `a token that may ${doings[scope]}; other users see it in ps`)
-      .option(`--token-${scope}-file <file>`, `the same, read from a file (or BROKER_TOKEN_${scope.toUpperCase()})`)
+      .option(`--token-${scope} <token>`, `Token that may ${doings[scope]} (visible in ps)`)
+      .option(`--token-${scope}-file <file>`, `File with the ${scope} token (or BROKER_TOKEN_${scope.toUpperCase()})`)
   }
   for (const name of settingNames) {
     const { flag, meaning, environment, fallback } = numberSettings[name]
@@ -89,7 +89,7 @@ function gather(value: string, before: readonly string[] = []): readonly string[
 
 function asNumber(text: string): string {
   if (/^\d{1,15}$/.test(text)) return text
-  throw new InvalidArgumentError(`"${text}" is no whole number.`)
+  throw new InvalidArgumentError(`"${text}" is not a whole number.`)
 }
 
 async function openObjects(io: Io, flags: BrokerFlags): Promise<ObjectFeed | undefined> {
@@ -136,7 +136,7 @@ async function runBroker(
     io.out(startLine(broker.url, place, store))
     for (const notice of store.notices) io.out(`${notice}\n`)
     const ending = await Promise.race([interrupted, store.lost])
-    if (typeof ending === 'string') log.info({ signal: ending }, 'the broker ends')
+    if (typeof ending === 'string') log.info({ signal: ending }, 'the broker is stopping')
     await broker.stop()
     if (typeof ending === 'string') return 0
     throw new Failure(ending.code, `${ending.message}; what was acknowledged is kept, start the broker again`, ending)
@@ -178,7 +178,10 @@ async function openPatiently({ options, name }: ChosenDatabase, log: Logger): Pr
     } catch (error) {
       const isAway = error instanceof Failure && error.code === 'database-unavailable'
       if (!isAway || tries === mostTries) throw error
-      log.warn({ database: name, tries, reason: hidePasswords(error.message) }, 'the database is away; trying again')
+      log.warn(
+        { database: name, tries, reason: hidePasswords(error.message) },
+        'the database is unavailable; trying again',
+      )
       await sleep(pauseMs)
     }
   }
