@@ -1,8 +1,10 @@
 /** What Prometheus scrapes of an agent: the series of traffic policy, read anew each time, and those of the process. */
-import { collectDefaultMetrics, Gauge, Registry } from 'prom-client'
+
+import { Gauge, Registry } from 'prom-client'
 import { metricFamilies } from '#enforce/metric-series'
 import { printFamilies } from '#enforce/metric-text'
 import type { NodeView } from '#enforce/node-view'
+import { addProcessMetrics } from '#sources/process-metrics'
 
 export type ReadView = () => NodeView | Promise<NodeView>
 
@@ -15,8 +17,7 @@ export type MetricsRegistry = {
 
 export function buildMetricsRegistry(readView: ReadView, version: string, extra?: () => string): MetricsRegistry {
   const registry = new Registry()
-  // Every 10 ms, as it is by itself, measuring how late the event loop is would be all that an idle agent does.
-  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: 200 })
+  addProcessMetrics(registry)
   const info = new Gauge({
     name: 'portolan_agent_info',
     help: 'Always 1: the node that the agent speaks for, and its version.',

@@ -1,24 +1,9 @@
 /** Sums the flows that match a filter: by workload for the map, and by hour for the histogram. */
-import type { FlowFilter } from '#flows/filter'
-import type { Instant } from '#flows/instant'
+
 import type { TrafficEnd, TrafficSum } from '#query/map/observed-map'
 import type { Session } from './engine'
 import { trafficSource } from './traffic-rollup'
-
-export type TrafficFilter = Required<FlowFilter>
-export type TrafficSums = {
-  readonly sums: readonly TrafficSum[]
-  readonly isTruncated: boolean
-  /** Set if flows that arrived after this time are not included yet. */
-  readonly asOf: Instant | undefined
-}
-export type TrafficHour = { readonly hour: Instant; readonly connections: number; readonly dropped: number }
-
-export type TrafficReads = {
-  /** Dropped traffic first, then the busiest. */
-  readonly sums: (filter: TrafficFilter, limit: number) => Promise<TrafficSums>
-  readonly hours: (filter: TrafficFilter) => Promise<readonly TrafficHour[]>
-}
+import type { TrafficFilter, TrafficHour, TrafficReads, TrafficSums } from './traffic-store'
 
 export function trafficReads(session: Session): TrafficReads {
   return { sums: (filter, limit) => readSums(session, filter, limit), hours: (filter) => readHours(session, filter) }

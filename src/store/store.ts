@@ -16,7 +16,7 @@ import type { Instant } from '#flows/instant'
 import type { AgentStore } from './agents/agent-store'
 import type { AuditPassDone, AuditPassSettings, AuditStore, StoredVerdict } from './audit-store'
 import type { PassAnswer } from './pass-lock'
-import type { TrafficReads } from './read-traffic'
+import type { TrafficReads } from './traffic-store'
 
 export type { StoredVerdict } from './audit-store'
 export type { PassAnswer } from './pass-lock'

@@ -1,6 +1,6 @@
 /** The flow filter of a UI request. The time range defaults to the last 24 hours. */
 import type { FastifyReply } from 'fastify'
-import type { TrafficFilter } from '#store/read-traffic'
+import type { TrafficFilter } from '#store/traffic-store'
 import type { Broker } from '../broker'
 import { readFlowFilter } from '../v1-parts'
 

@@ -1,7 +1,8 @@
 /** Runs the controller in a cluster: the elected leader writes conditions and reports Services. */
+
 import { randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
-import { collectDefaultMetrics, Gauge, Registry } from 'prom-client'
+import { Gauge, Registry } from 'prom-client'
 import { systemClock } from '#agent/agent-clock'
 import { serveRegistry } from '#agent/metrics-server'
 import { type LogLevel, openLog } from '#broker/log'
@@ -10,6 +11,7 @@ import { type Election, electLeader } from '#controller/elect-leader'
 import { type BrokerTarget, reportServices } from '#controller/report-services'
 import { startController } from '#controller/start-controller'
 import type { ClusterClient } from '#sources/cluster-client'
+import { addProcessMetrics } from '#sources/process-metrics'
 import { brokerToken, parseBrokerUrl } from '../broker/broker-address'
 import type { ExitCode } from '../command'
 import type { Io } from '../io'
@@ -63,7 +65,7 @@ function brokerOf({ broker, ...flags }: LeaderFlags): BrokerTarget | undefined {
 async function serveMetrics(listen: Listen, election: Election): Promise<(() => Promise<void>) | undefined> {
   if (listen === 'none') return undefined
   const register = new Registry()
-  collectDefaultMetrics({ register, eventLoopMonitoringPrecision: 200 })
+  addProcessMetrics(register)
   const help = '1 while this controller holds the Lease, otherwise 0.'
   const leader = new Gauge({ name: 'portolan_controller_leader', help, registers: [register] })
   const scrape = (): Promise<string> => {
