@@ -112,7 +112,8 @@ function answerGiven(view: ServiceView, family: Family, ruleset: NodeRuleset): N
   const findings = isNftProxy ? told.filter((one) => one.code !== 'ruleset.no-kube-proxy') : told
   const hasFamily = rules.rulesets.length > 0 || hasNftRules(ruleset, family)
   const isElsewhere = !hasFamily || ruleset.isIncomplete === true || hasServicesElsewhere(ruleset, findings)
-  const answers = isElsewhere ? [] : traceNode(rules, base.destinations, chooseSources(view, family, node))
+  const destinations = base.destinations.filter(({ kind }) => ruleset.isIpvs !== true || kind === 'cluster IP')
+  const answers = isElsewhere ? [] : traceNode(rules, destinations, chooseSources(view, family, node))
   return { ...base, given: { ruleset, rules, answers, hasFamily, isElsewhere, findings } }
 }
 

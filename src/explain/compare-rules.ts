@@ -102,7 +102,7 @@ export function addressesOf({ trace }: Answer): ReadonlySet<string> {
 /** In iptables kube-proxy names the Service in the rule that refuses for want of endpoints; in nftables the table is its own. */
 function isOwnRefusal({ trace, destination }: Answer): boolean {
   const [reason] = trace.verdict.because
-  return reason.rule?.includes(destination.name) === true || isInProxyTable(reason)
+  return reason.rule?.includes(destination.name) === true || isInProxyTable(reason) || reason.at?.chain === 'IPVS'
 }
 
 function isInProxyTable({ at }: Reason): boolean {

@@ -66,6 +66,7 @@ export function pairsOf({
   given,
   expected,
 }: NodeAnswers): readonly { readonly actual: Answer; readonly wanted: Answer }[] {
+  if (given?.ruleset.isIpvs === true) return []
   return (given?.answers ?? []).flatMap((actual) => {
     const wanted = expected.find((one) => one.destination === actual.destination && one.from === actual.from)
     const both = wanted !== undefined && actual.trace.targets.length > 0 && wanted.trace.targets.length > 0

@@ -24,6 +24,8 @@ export type NodeRuleset = {
   readonly signs: RulesetParse['signs']
   /** Part of the rules is missing from what was read: that nothing takes a packet shows nothing then. */
   readonly isIncomplete?: boolean
+  /** The rules represent an IPVS table, so only the backends of ClusterIPs can be compared. */
+  readonly isIpvs?: boolean
 }
 
 export type ExplainInput = {

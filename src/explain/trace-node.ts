@@ -79,7 +79,7 @@ function hostOf(address: string): string | undefined {
 }
 
 /** A rule of an endpoint that notes its client: iptables' list of the chain, or the affinity set of nftables mode. */
-const notesClient = /-m recent --set --name KUBE-SEP-|update @affinity-/
+const notesClient = /(?:-m recent --set --name|recent: SET name:) KUBE-SEP-|update @affinity-/
 
 /** Whether the rules remember clients, and for how long where they say it. */
 export function memoryOf({ trace }: Answer): {

@@ -2,7 +2,9 @@
  * Flows files: JSON lines, an array, or pages of the broker's API, in either shape of its rows, and what Hubble prints. Text may
  * come in chunks; a row that is cut short costs itself alone.
  */
+
 import type { Finding, Parsed } from '#base/finding'
+import { isShellLine } from '#base/shell-line'
 import { type FlowFindingCode, flowFinding } from './findings'
 import type { ObservedFlow } from './observed-flow'
 import { isBrokerRow, readBrokerRow } from './read-flows-file-broker'
@@ -12,6 +14,8 @@ import { type RecordedFlow, readRecordedFlow, settleReplies } from './recorded-f
 
 export type RowsFileReader<T> = {
   readonly add: (chunk: string) => readonly T[]
+  /** The number of characters since the last complete object. */
+  readonly backlog: () => number
   /** What was found, once all chunks were added. */
   readonly end: () => readonly Finding[]
 }
@@ -41,6 +45,9 @@ type ReadRow<T> = (row: Row, line: number, reading: RowReading) => T | undefined
 type Scan = {
   /** Text of a row whose end is still to come. */
   pending: string
+  backlog: number
+  /** The start of the line that is being skipped. */
+  skipped: string
   depth: number
   isInText: boolean
   isEscaped: boolean
@@ -67,6 +74,8 @@ export function flowsFileReader(file: string): FlowsFileReader {
 function rowsFileReader<T>(file: string, read: ReadRow<T>): RowsFileReader<T> {
   const scan: Scan = {
     pending: '',
+    backlog: 0,
+    skipped: '',
     depth: 0,
     isInText: false,
     isEscaped: false,
@@ -82,7 +91,9 @@ function rowsFileReader<T>(file: string, read: ReadRow<T>): RowsFileReader<T> {
       scanChunk(scan, chunk, { flows, reading, read })
       return flows
     },
+    backlog: () => scan.backlog,
     end: () => {
+      endSkippedLine(scan, reading)
       if (scan.depth > 0) tellCut(reading, scan.startLine)
       return [...reading.findings, ...countMore(reading)]
     },
@@ -96,6 +107,7 @@ const [newline, quote, backslash, open, close] = [10, 34, 92, 123, 125]
 /** Braces alone are counted: whatever stands between two objects at the outside is brackets, commas and blanks. */
 function scanChunk<T>(scan: Scan, chunk: string, sink: Sink<T>): void {
   let start = 0
+  scan.backlog += chunk.length
   for (let at = 0; at < chunk.length; at++) {
     const code = chunk.charCodeAt(at)
     if (scan.isInText && code !== newline) {
@@ -105,11 +117,11 @@ function scanChunk<T>(scan: Scan, chunk: string, sink: Sink<T>): void {
     const isAtLineStart = scan.isAtLineStart
     scan.isAtLineStart = code === newline
     if (code === newline) {
+      endSkippedLine(scan, sink.reading)
       scan.line++
-      scan.isSkipping = false
       // No JSON text holds a bare line break.
       if (scan.isInText) abandon(scan, sink.reading)
-    } else if (scan.isSkipping) continue
+    } else if (scan.isSkipping) skip(scan, code)
     else if (code === open) {
       // No row inside of another begins at a line's start.
       if (scan.depth > 0 && isAtLineStart) abandon(scan, sink.reading)
@@ -119,11 +131,12 @@ function scanChunk<T>(scan: Scan, chunk: string, sink: Sink<T>): void {
       }
       scan.depth++
     } else if (scan.depth === 0) {
-      if (!isBetween(code)) refuse(scan, sink.reading)
+      if (!isBetween(code)) skip(scan, code)
     } else if (code === quote) scan.isInText = true
     else if (code === close && --scan.depth === 0) {
       takeObject(scan.pending + chunk.slice(start, at + 1), scan.startLine, sink)
       scan.pending = ''
+      scan.backlog = chunk.length - at
     }
   }
   if (scan.depth > 0) scan.pending += chunk.slice(start)
@@ -148,8 +161,16 @@ function abandon(scan: Scan, reading: Reading): void {
   scan.pending = ''
 }
 
-function refuse(scan: Scan, reading: Reading): void {
+function skip(scan: Scan, code: number): void {
   scan.isSkipping = true
+  if (scan.skipped.length < 400) scan.skipped += String.fromCharCode(code)
+}
+
+function endSkippedLine(scan: Scan, reading: Reading): void {
+  const isHarmless = !scan.isSkipping || isShellLine(scan.skipped.trimEnd())
+  scan.isSkipping = false
+  scan.skipped = ''
+  if (isHarmless) return
   tell(reading, 'flows.not-json', {
     line: scan.line,
     message: 'here is no JSON object; the rest of the line is left out',

@@ -15,6 +15,14 @@ export const manifestFindings = {
     severity: 'warning',
     meaning: 'Something that is no Kubernetes object stands among the objects; it is left out.',
   },
+  'manifest.skipped-line': {
+    severity: 'info',
+    meaning: 'A kubectl warning or log line among the objects was skipped.',
+  },
+  'manifest.unknown-field': {
+    severity: 'warning',
+    meaning: 'A Service has a misspelled field, which the API server drops or rejects.',
+  },
   'manifest.no-kind': { severity: 'error', meaning: 'An object without a kind is left out.' },
   'manifest.no-name': { severity: 'error', meaning: 'An object without metadata.name is left out.' },
   'manifest.no-api-version': {

@@ -7,11 +7,12 @@ import { dumpGaps } from './gaps/dump-format'
 import { unparsableGap } from './gaps/unparsable-text'
 import { type Gathered, gatherObjects } from './text/flatten-lists'
 import { parseDocument } from './text/parse-document'
-import { type JsonRefusal, parseJson } from './text/parse-json'
+import { type JsonRefusal, type JsonText, parseJson } from './text/parse-json'
 import type { YamlProblem } from './text/parse-yaml'
 import type { RawObject } from './text/raw-object'
 import { recogniseText } from './text/recognise-text'
 import { splitYaml, type YamlDocument } from './text/split-yaml'
+import { stripNoise } from './text/strip-noise'
 
 /** Why nothing of a text is used: `foreign` is readable but no Kubernetes object, `cut-short` would give half an answer. */
 export type Refusal = { readonly reason: 'empty' | 'foreign' | 'broken' | 'cut-short'; readonly message: string }
@@ -36,19 +37,30 @@ export function parseManifestText(marked: string, file: string): ParsedText {
   return gaps.length === 0 ? result : { ...result, gaps }
 }
 
-function parseInto(text: string, file: string, gathered: Gathered): ParsedText {
+function parseInto(original: string, file: string, gathered: Gathered): ParsedText {
+  const clean = /^\s*[[{]/.test(original) ? parseJson(original) : undefined
+  if (clean !== undefined && 'length' in clean) return gatherJson(clean, file, gathered)
+  const { text, findings, gaps } = stripNoise(original, file)
+  const result = parseStripped(text, file, gathered)
+  for (const gap of gaps) gathered.gaps.push(gap)
+  return { ...result, findings: [...findings, ...result.findings] }
+}
+
+function gatherJson(values: readonly JsonText[], file: string, gathered: Gathered): ParsedText {
+  for (const { value, line } of values) {
+    gatherObjects({ value, origin: line === undefined ? { file } : { file, line } }, gathered)
+  }
+  return parsed(gathered, file)
+}
+
+function parseStripped(text: string, file: string, gathered: Gathered): ParsedText {
   const first = firstCharacter(text)
   if (first === '') return refuse('empty', `it is empty; ${remedy}`)
   const known = recogniseText(text)
   if (known?.isError === true) gathered.gaps.push(unparsableGap('', { file }))
   if (known !== undefined) return refuse(known.isError ? 'broken' : 'foreign', known.message)
   const json = first === '{' || first === '[' ? parseJson(text) : undefined
-  if (json !== undefined && 'length' in json) {
-    for (const { value, line } of json) {
-      gatherObjects({ value, origin: line === undefined ? { file } : { file, line } }, gathered)
-    }
-    return parsed(gathered, file)
-  }
+  if (json !== undefined && 'length' in json) return gatherJson(json, file, gathered)
   if (json?.isCut) {
     return refuse('cut-short', `the JSON ends too early, at ${json.place} (${json.reason}); write the whole file again`)
   }

@@ -11,14 +11,42 @@ export const mostBytes = constants.MAX_STRING_LENGTH
 /** `foreign` says what stands there instead of text, and what to do. */
 export type Decoded =
   | { readonly kind: 'text'; readonly text: string }
-  | { readonly kind: 'foreign'; readonly message: string }
+  | { readonly kind: 'foreign'; readonly message: string; readonly archive?: Archive }
+
+/** `maxBytes` limits the total size of the extracted files. */
+export type Archive = { readonly format: 'tar' | 'zip'; readonly bytes: Buffer; readonly maxBytes: number }
 
 /** `name` is what a sentence calls the input, `remedy` what to do about one that is too large. */
 export type Named = { readonly name: string; readonly remedy: string }
 
 /** Throws `Failure` for gzip data that is damaged or too large. */
 export async function decodeText(bytes: Buffer, named: Named): Promise<Decoded> {
-  return startsWith(bytes, [0x1f, 0x8b]) ? decodePlain(await unpack(bytes, named)) : decodePlain(bytes)
+  const maxBytes = Math.min(mostBytes, Math.max(alwaysUnpackedBytes, bytes.length * maxExpansion))
+  const plain = isGzip(bytes) ? await unpack(bytes, named, maxBytes) : bytes
+  const decoded = decodePlain(plain)
+  const format = packingOf(plain)?.format
+  return format === undefined || decoded.kind === 'text'
+    ? decoded
+    : { ...decoded, archive: { format, bytes: plain, maxBytes } }
+}
+
+const alwaysUnpackedBytes = 8e6
+const maxExpansion = 200
+
+export function isGzip(bytes: Buffer): boolean {
+  return startsWith(bytes, [0x1f, 0x8b])
+}
+
+export function packingOf(bytes: Buffer): Packing | undefined {
+  return packings.find(({ magic, at = 0 }) => startsWith(bytes.subarray(at), magic))
+}
+
+export function expandsTooFar({ name, remedy }: Named, maxBytes: number): Failure {
+  if (maxBytes === mostBytes) return tooLarge(name, remedy)
+  return new Failure(
+    'input.too-large',
+    `${name} expands to more than ${maxExpansion} times its size; unpack it first if that is expected`,
+  )
 }
 
 export function tooLarge(name: string, remedy: string): Failure {
@@ -29,12 +57,12 @@ export function tooLarge(name: string, remedy: string): Failure {
   )
 }
 
-async function unpack(bytes: Buffer, { name, remedy }: Named): Promise<Buffer> {
+export async function unpack(bytes: Buffer, { name, remedy }: Named, maxBytes: number): Promise<Buffer> {
   try {
-    return await promisify(gunzip)(bytes, { maxOutputLength: mostBytes })
+    return await promisify(gunzip)(bytes, { maxOutputLength: maxBytes })
   } catch (error) {
     const code = codeOf(error)
-    if (code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge(name, remedy)
+    if (code === 'ERR_BUFFER_TOO_LARGE') throw expandsTooFar({ name, remedy }, maxBytes)
     const fact = code === 'Z_BUF_ERROR' ? 'the gzip data ends too early' : 'its gzip data is damaged'
     throw new Failure('input.unreadable', `${name} cannot be read: ${fact}; write the file again`, error)
   }
@@ -43,7 +71,7 @@ async function unpack(bytes: Buffer, { name, remedy }: Named): Promise<Buffer> {
 function decodePlain(bytes: Buffer): Decoded {
   if (startsWith(bytes, [0xff, 0xfe])) return decodeUtf16(bytes, 'utf-16le')
   if (startsWith(bytes, [0xfe, 0xff])) return decodeUtf16(bytes, 'utf-16be')
-  const packed = packings.find(({ magic, at = 0 }) => startsWith(bytes.subarray(at), magic))
+  const packed = packingOf(bytes)
   if (packed !== undefined) return foreign(`is ${packed.what}, not text; unpack it and give the files in it`)
   if (bytes.subarray(0, 8192).includes(0)) return refuseNulls(bytes)
   if (!isUtf8(bytes)) return refuseEncoding(bytes)
@@ -59,14 +87,19 @@ function decodeUtf16(bytes: Buffer, encoding: 'utf-16le' | 'utf-16be'): Decoded 
   }
 }
 
-type Packing = { readonly magic: readonly number[]; readonly at?: number; readonly what: string }
+type Packing = {
+  readonly magic: readonly number[]
+  readonly at?: number
+  readonly what: string
+  readonly format?: Archive['format']
+}
 
 const packings: readonly Packing[] = [
-  { magic: [0x50, 0x4b, 0x03, 0x04], what: 'a zip archive' },
+  { magic: [0x50, 0x4b, 0x03, 0x04], what: 'a zip archive', format: 'zip' },
   { magic: [0x28, 0xb5, 0x2f, 0xfd], what: 'compressed with zstd' },
   { magic: [0xfd, 0x37, 0x7a, 0x58, 0x5a], what: 'compressed with xz' },
   { magic: [0x42, 0x5a, 0x68, 0x39], what: 'compressed with bzip2' },
-  { magic: [0x75, 0x73, 0x74, 0x61, 0x72], at: 257, what: 'a tar archive' },
+  { magic: [0x75, 0x73, 0x74, 0x61, 0x72], at: 257, what: 'a tar archive', format: 'tar' },
 ]
 
 function refuseNulls(bytes: Buffer): Decoded {

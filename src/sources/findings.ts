@@ -6,6 +6,7 @@ export const sourceFindings = {
     severity: 'error',
     meaning: 'A file of a folder cannot be read, and is left out; the others are used.',
   },
+  'source.rendered': { severity: 'info', meaning: 'A directory was rendered with kubectl kustomize or helm template.' },
   'source.foreign-file': {
     severity: 'warning',
     meaning: 'A file of a folder is empty or holds no Kubernetes objects, and is left out.',

@@ -10,7 +10,7 @@ import { explainError } from './explain-error'
  */
 export type FolderFiles = { readonly files: readonly string[]; readonly ignored: readonly string[] }
 
-const wantedName = /\.(?:ya?ml|json|gz)$/i
+export const wantedName = /\.(?:ya?ml|json|gz)$/i
 
 export async function listFolder(folder: string): Promise<FolderFiles> {
   const found = { files: [], ignored: [] }

@@ -1,10 +1,12 @@
 /** Reading a text piece by piece: a file too large to hold, a pipe, or standard input (`-`), packed or not. */
+
 import { createReadStream } from 'node:fs'
 import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import { Failure } from '#base/failure'
+import { decodeText, isGzip, packingOf } from './decode-text'
 import { explainError } from './explain-error'
-import { kindOfPath, progressOf, type ReadOptions } from './read-text'
+import { kindOfPath, membersOf, progressOf, type ReadOptions, readStream, textOf } from './read-text'
 import { codeOf, reasonOf } from './system-error'
 
 /** Throws `Failure` when the path cannot be read, or holds no text, at whatever place that shows. */
@@ -13,9 +15,16 @@ export async function* readChunks(path: string, options: ReadOptions = {}): Asyn
   const progress = progressOf(options)
   const bytes = path === '-' ? (options.stdin ?? process.stdin) : await openFile(path)
   let size = 0
-  const decoder = new TextDecoder('utf-8', { fatal: true })
   try {
-    for await (const chunk of unpack(bytes)) {
+    const { head, whole } = await peek(unpack(bytes))
+    if (packingOf(head) !== undefined) {
+      const named = { name, remedy: 'extract the files first' }
+      const decoded = await decodeText(await readStream(whole, named, progress), named)
+      for (const member of await membersOf({ name, size, decoded })) yield `${textOf(member)}\n`
+      return
+    }
+    const decoder = new TextDecoder(byteOrderMarks[head.toString('hex', 0, 2)] ?? 'utf-8', { fatal: true })
+    for await (const chunk of whole) {
       size += chunk.length
       const done = size
       progress.tell(() => `reading ${name}: ${Math.floor(done / 1e6)} MB so far`)
@@ -34,14 +43,27 @@ async function openFile(path: string): Promise<AsyncIterable<Uint8Array>> {
   return createReadStream(path, { highWaterMark: 1024 * 1024 })
 }
 
-/** The first bytes tell whether it is gzip. */
-async function* unpack(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+const byteOrderMarks: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' }
+
+/** One tar header, which is enough to recognize every format. */
+const headBytes = 512
+
+async function peek(
+  bytes: AsyncIterable<Uint8Array>,
+): Promise<{ readonly head: Buffer; readonly whole: AsyncIterable<Uint8Array> }> {
   const source = bytes[Symbol.asyncIterator]()
-  const first = await source.next()
-  if (first.done === true) return
-  const whole = rejoin(first.value, source)
-  const isPacked = first.value[0] === 0x1f && first.value[1] === 0x8b
-  if (!isPacked) {
+  let head = Buffer.alloc(0)
+  while (head.length < headBytes) {
+    const next = await source.next()
+    if (next.done === true) break
+    head = Buffer.concat([head, next.value])
+  }
+  return { head, whole: rejoin(head, source) }
+}
+
+async function* unpack(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const { head, whole } = await peek(bytes)
+  if (!isGzip(head)) {
     yield* whole
     return
   }

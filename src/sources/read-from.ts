@@ -1,6 +1,6 @@
 /** Reading a cluster from files, folders and standard input, as `--from` names them. */
 
-import { basename } from 'node:path'
+import { basename, relative } from 'node:path'
 import { Failure } from '#base/failure'
 import type { Finding, Parsed } from '#base/finding'
 import { countOf, listOf } from '#base/text'
@@ -10,9 +10,10 @@ import type { RawObject } from '#manifests/text/raw-object'
 import type { Cluster } from '#model/cluster'
 import type { Gap } from '#model/gap'
 import { sourceFinding } from './findings'
-import { listFolder } from './list-folder'
+import { listFolder, wantedName } from './list-folder'
 import type { Progress } from './progress'
-import { kindOfPath, megabytes, progressOf, type ReadOptions, readPath } from './read-text'
+import { kindOfPath, megabytes, membersOf, progressOf, type Read, type ReadOptions, readPath } from './read-text'
+import { isRenderRoot, refuseUnrendered, renderDirectory } from './render-directory'
 
 /** Where objects come from. Files and folders are such sources; a live API can be one. */
 export type ObjectSource = (progress: Progress) => Promise<ParsedText>
@@ -65,12 +66,14 @@ export async function readSources(sources: readonly ObjectSource[], progress: Pr
 export function sourceAt(path: string, options: ReadOptions): ObjectSource {
   return async (progress) => {
     const isFolder = path !== '-' && (await kindOfPath(path)) === 'folder'
+    if (!isFolder && isRenderRoot(path)) return renderDirectory(path, options.namespace)
     return isFolder ? readFolder(path, options, progress) : readSingle(path, options, progress)
   }
 }
 
 async function readSingle(path: string, options: ReadOptions, progress: Progress): Promise<ParsedText> {
   const read = await readPath(path, options, progress)
+  if (isArchive(read)) return joinFiles(read.name, await parseArchive(read, progress))
   if (read.decoded.kind === 'foreign') throw new Failure('input.unreadable', `${read.name} ${read.decoded.message}`)
   const parsed = parse(read.decoded.text, { ...read, file: path }, progress)
   if (parsed.refusal !== undefined) throw refusalOf(parsed.refusal, read.name)
@@ -80,13 +83,36 @@ async function readSingle(path: string, options: ReadOptions, progress: Progress
 /** One bad file does not spoil a folder, but a file that is cut short does: half of it would give a wrong answer. */
 async function readFolder(folder: string, options: ReadOptions, progress: Progress): Promise<ParsedText> {
   const { files, ignored } = await listFolder(folder)
+  const all = [...files, ...ignored]
+  const root = all.findLast((file) => isRenderRoot(file) && relative(folder, file) === basename(file))
+  if (root !== undefined) return renderDirectory(root, options.namespace)
+  refuseUnrendered(folder, all, 'name the ones that you deploy')
+  const texts: ParsedText[] = []
+  for (const file of files) texts.push(parseMember(await readPath(file, options, progress), progress))
+  return joinFiles(folder, texts, ignored)
+}
+
+function isArchive({ decoded }: Read): boolean {
+  return decoded.kind === 'foreign' && decoded.archive !== undefined
+}
+
+async function parseArchive(read: Read, progress: Progress): Promise<readonly ParsedText[]> {
+  const members = await membersOf(read, wantedName)
+  refuseUnrendered(
+    read.name,
+    members.map(({ name }) => name),
+    'extract the archive',
+  )
+  return members.map((member) => parseMember(member, progress))
+}
+
+function joinFiles(folder: string, texts: readonly ParsedText[], ignored: readonly string[] = []): ParsedText {
   const objects: RawObject[] = []
   const findings: Finding[] = []
   const emptyLists: Finding[] = []
   const gaps: Gap[] = []
   let used = 0
-  for (const file of files) {
-    const read = await readMember(file, options, progress)
+  for (const read of texts) {
     if (read.refusal === undefined) used++
     for (const gap of read.gaps ?? []) gaps.push(gap)
     for (const object of read.value) objects.push(object)
@@ -107,8 +133,8 @@ function isEmptyList({ code, path }: Finding): boolean {
   return code === 'manifest.no-objects' && path === 'items'
 }
 
-async function readMember(file: string, options: ReadOptions, progress: Progress): Promise<ParsedText> {
-  const read = await readPath(file, options, progress)
+function parseMember(read: Read, progress: Progress): ParsedText {
+  const file = read.name
   if (read.decoded.kind === 'foreign')
     return leaveOut(file, { reason: 'foreign', message: `it ${read.decoded.message}` })
   const parsed = parse(read.decoded.text, { ...read, file }, progress)

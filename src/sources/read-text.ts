@@ -1,10 +1,12 @@
 /** Reading one text: a file, a pipe, or standard input (`-`), packed or not. */
+
 import { createReadStream } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
 import { Failure } from '#base/failure'
 import { type Decoded, decodeText, mostBytes, type Named, tooLarge } from './decode-text'
 import { explainError } from './explain-error'
 import { type Progress, startProgress } from './progress'
+import { readArchive } from './read-archive'
 
 export type ReadOptions = {
   readonly stdin?: AsyncIterable<Uint8Array>
@@ -14,6 +16,8 @@ export type ReadOptions = {
   readonly now?: () => number
   /** What to do about an input that is too large; that of objects unless given. */
   readonly remedy?: string
+  /** The release namespace for a Helm chart. */
+  readonly namespace?: string | undefined
 }
 
 const objectsRemedy = 'split it into several files, or take fewer kinds or namespaces with kubectl get'
@@ -24,7 +28,20 @@ export type Read = { readonly name: string; readonly size: number; readonly deco
 /** Throws `Failure` when the path cannot be read or holds no text. */
 export async function readText(path: string, options: ReadOptions = {}): Promise<string> {
   const remedy = 'check that it is the file that was meant, or cut out the part that is needed'
-  const { name, decoded } = await readPath(path, { ...options, remedy }, progressOf(options))
+  const read = await readPath(path, { ...options, remedy }, progressOf(options))
+  const [only, ...others] = await membersOf(read)
+  if (only !== undefined && others.length === 0) return textOf(only)
+  throw new Failure('input.unreadable', `${read.name} must contain exactly one file; extract the one that you need`)
+}
+
+/** The files of an archive, or the input itself. */
+export async function membersOf(read: Read, wanted?: RegExp): Promise<readonly Read[]> {
+  const { name, decoded } = read
+  if (decoded.kind === 'text' || decoded.archive === undefined) return [read]
+  return readArchive(decoded.archive, { name, remedy: 'extract the files that you need' }, wanted)
+}
+
+export function textOf({ name, decoded }: Read): string {
   if (decoded.kind === 'text') return decoded.text
   throw new Failure('input.unreadable', `${name} ${decoded.message}`)
 }
@@ -101,7 +118,7 @@ async function readWhole(path: string, { remedy }: Named, progress: Progress): P
   }
 }
 
-async function readStream(
+export async function readStream(
   stream: AsyncIterable<Uint8Array>,
   { name, remedy }: Named,
   progress: Progress,

@@ -206,7 +206,7 @@ function judgeMain(grouped: Grouped, notes: Notes): ReturnType<typeof judge> {
 function remedyFor(groups: readonly Group[]): string {
   const keys = groups.flatMap((group) => group.whens.flat().map((one) => one.question.key))
   if (keys.some((key) => key.startsWith('destination-local:'))) return ' (say --node-ip or --node-local)'
-  if (keys.some((key) => key.startsWith('out:'))) return ' (say --out-interface)'
+  if (keys.some((key) => key.startsWith('out:'))) return ' (use portolan trace with --out-interface)'
   return keys.some((key) => key === 'source:local') ? ' (say --node-ip)' : ''
 }
 

@@ -9,6 +9,7 @@ import { verifyFinding } from './findings'
 /** The makers whose chains a ruleset shows, by the chain names they use. */
 const makers: readonly { readonly name: string; readonly chain: RegExp }[] = [
   { name: 'kube-proxy', chain: /^KUBE-(SVC|SEP|SERVICES|NODEPORTS|EXT|FW|XLB|SVL)/ },
+  { name: 'IPVS', chain: /^IPVS$/ },
   { name: 'kube-router', chain: /^KUBE-(ROUTER|POD-FW|NWPLCY)/ },
   { name: 'Calico', chain: /^cali-/ },
   { name: 'Cilium', chain: /^CILIUM_/ },

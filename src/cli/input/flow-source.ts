@@ -90,6 +90,8 @@ function refuseBoth({ flows = [], since, until }: FlowSourceFlags, objects: read
   throw new Failure('usage.bad-argument', 'standard input (-) is named twice, but can be read once; name it once')
 }
 
+const maxFlowCharacters = 64e6
+
 async function readFiles(
   io: Io,
   files: readonly string[],
@@ -103,6 +105,12 @@ async function readFiles(
     for await (const chunk of readChunks(file, { stdin: io.stdin, say: (sentence) => io.err(`${sentence}\n`) })) {
       const flows = reader.add(chunk)
       count += flows.length
+      if (reader.backlog() > maxFlowCharacters) {
+        throw new Failure(
+          'input.too-large',
+          `${file} has more than ${maxFlowCharacters / 1e6} MB without a complete JSON object; use one flow per line`,
+        )
+      }
       isBlank &&= chunk.trim() === ''
       take(flows)
     }

@@ -37,6 +37,10 @@ export const findingCodes = {
     severity: 'warning',
     meaning: 'A member of an ipset cannot be read, or its set was not created before.',
   },
+  'ruleset.ipvs-listing': {
+    severity: 'info',
+    meaning: 'An IPVS table is traced as equivalent DNAT rules, without the firewall, masquerading or persistence.',
+  },
   'ruleset.loop': { severity: 'error', meaning: 'A chain leads back to itself, which the kernel refuses.' },
 } as const satisfies FindingTable
 

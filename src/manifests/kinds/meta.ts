@@ -82,7 +82,11 @@ function mendLabels(map: Fields): Labels {
     else if (typeof value === 'number' || typeof value === 'boolean') {
       labels[label] = String(value)
       const message = `${value} stands where text is wanted; it is read as "${value}"`
-      report(map, label, { code: 'manifest.bad-label', message, hint: `put it in quotes: "${value}"` })
+      const hint =
+        typeof value === 'boolean'
+          ? 'quote the value: kubectl reads true, false, yes, no, on and off as booleans'
+          : `put it in quotes: "${value}"`
+      report(map, label, { code: 'manifest.bad-label', message, hint })
     } else {
       map.reading.hasLostField = true
       report(map, label, { code: 'manifest.bad-label', message: wrongType(value, 'text') })

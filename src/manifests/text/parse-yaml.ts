@@ -1,5 +1,5 @@
 /** One YAML document as the API server's tools read it, or why it cannot be read. */
-import { CORE_SCHEMA, defineScalarTag, intCoreTag, load, mergeTag, YAMLException } from 'js-yaml'
+import { boolCoreTag, CORE_SCHEMA, defineScalarTag, intCoreTag, load, mergeTag, YAMLException } from 'js-yaml'
 import type { YamlDocument } from './split-yaml'
 
 export type YamlProblem = {
@@ -18,8 +18,19 @@ const intTag = defineScalarTag<number>('tag:yaml.org,2002:int', {
   identify: () => false,
 })
 
+/** kubectl also reads the booleans of YAML 1.1. */
+const boolTag = defineScalarTag<boolean>('tag:yaml.org,2002:bool', {
+  implicit: true,
+  implicitFirstChars: [...'tTfFyYnNoO'],
+  resolve: (source, isExplicit, tagName) => {
+    if (/^(?:[yY]es|YES|[oO]n|ON)$/.test(source)) return true
+    return /^(?:[nN]o|NO|[oO]ff|OFF)$/.test(source) ? false : boolCoreTag.resolve(source, isExplicit, tagName)
+  },
+  identify: () => false,
+})
+
 /** kubectl honours merge keys (`<<`) too. */
-const schema = CORE_SCHEMA.withTags(mergeTag, intTag)
+const schema = CORE_SCHEMA.withTags(mergeTag, intTag, boolTag)
 
 /** Aliases share what they name, but readers walk it once for each: a few hundred are plenty for people. */
 const limits = { maxDepth: 100, maxAliases: 200, maxTotalMergeKeys: 10_000 }
@@ -37,11 +48,31 @@ export function parseYaml(document: YamlDocument): { readonly value: unknown } |
       hint: 'take it as JSON (kubectl get -o json), or split it',
     }
   }
+  if (hasTooManyValues(document.text)) {
+    const reason = `it has more than ${maxValues} lines and list items, the limit for one YAML document`
+    return {
+      line: document.contentLine,
+      reason,
+      text: '',
+      hint: 'use JSON (kubectl get -o json), or split the document',
+    }
+  }
   try {
     return { value: load(document.text, { schema, ...limits }) }
   } catch (error) {
     return explain(document, error)
   }
+}
+
+/** js-yaml needs hundreds of bytes for each value, however short its text is. */
+const maxValues = 1_000_000
+
+function hasTooManyValues(text: string): boolean {
+  if (text.length <= maxValues) return false
+  const separator = /[\n,[{]|- /g
+  let count = 0
+  while (count <= maxValues && separator.test(text)) count++
+  return count > maxValues
 }
 
 function explain(document: YamlDocument, error: unknown): YamlProblem {
@@ -67,7 +98,8 @@ function reword(reason: string, line: string, text: string): { readonly reason: 
     return { reason: `it is nested more than ${limits.maxDepth} levels deep`, hint: 'check how the file was made' }
   }
   if (reason.includes('null byte')) return { reason: 'it holds a null byte', hint: 'give YAML or JSON text' }
-  if (reason.includes('duplicated mapping key')) return { reason: 'a key stands twice in one map', hint: 'delete one' }
+  if (reason.includes('duplicated mapping key'))
+    return { reason: 'a key stands twice in one map', hint: 'delete one, or put --- between two objects' }
   return { reason, hint: 'mend the line, or take the object afresh with kubectl get -o yaml' }
 }
 

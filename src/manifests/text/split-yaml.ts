@@ -9,13 +9,21 @@ export function splitYaml(text: string): readonly YamlDocument[] {
   let line = 1
   for (let start = 0; start < text.length; ) {
     const end = nextMarker(text, start)
-    const part = text.slice(start, end)
-    const skipped = linesBeforeContent(part)
-    if (skipped !== undefined) documents.push({ text: part, line, contentLine: line + skipped })
-    line += countLineEnds(part)
+    for (const part of splitAppendedLists(text.slice(start, end))) {
+      const skipped = linesBeforeContent(part)
+      if (skipped !== undefined) documents.push({ text: part, line, contentLine: line + skipped })
+      line += countLineEnds(part)
+    }
     start = end
   }
   return documents
+}
+
+/** `kubectl get -o yaml >> FILE` appends a List without a `---` before it. */
+function splitAppendedLists(document: string): readonly string[] {
+  const kinds = document.match(/^kind: \w+/gm) ?? []
+  const isAppended = kinds.length > 1 && kinds.some((line) => line.endsWith('List'))
+  return isAppended ? document.split(/^(?=apiVersion: )/m) : [document]
 }
 
 /** The offset of the next line that begins a document, or the end of the text. */

@@ -11,6 +11,7 @@ import { type MatrixOptions, type MatrixStream, streamMatrix } from '#verify/pol
 import { hasUnknownPorts } from '#verify/policy/connection-text'
 import type { Matrix, MatrixEnd, MatrixRow } from '#verify/policy/matrix'
 import { betweenParties } from '#verify/policy/matrix-lanes'
+import { noteAssumedAddresses } from '#verify/policy/note-assumed-addresses'
 import { ownerOf } from '#verify/policy/pod-owner'
 import type { PlainRow } from '#verify/policy/print-matrix'
 import type { Context } from '../context'
@@ -89,7 +90,10 @@ export function openMatrix(context: Context, request: MatrixRequest): OpenMatrix
   return {
     workloads,
     batches: covered(),
-    finish: () => ({ status: gaps.size > 0 ? 'unknown' : 'ok', findings: [...findings, ...[...gaps].map(gapFinding)] }),
+    finish: () => ({
+      status: gaps.size > 0 ? 'unknown' : 'ok',
+      findings: [...findings, ...noteAssumedAddresses(base), ...[...gaps].map(gapFinding)],
+    }),
   }
 }
 

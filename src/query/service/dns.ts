@@ -143,7 +143,9 @@ export function prepareDns(context: Context, request: ResolverRequest): Prepared
     server: server.value,
     asker,
     clusterDomain: domain.value,
-    findings: [context, slices, server, domain, asker].flatMap((part) => part.findings),
+    findings: [context, slices, server, domain, asker]
+      .flatMap((part) => part.findings)
+      .filter(({ code }) => code !== 'endpointslices.no-pods'),
   }
 }
 

@@ -2,9 +2,12 @@
 
 import type { Finding } from '#base/finding'
 import { listOf } from '#base/text'
+import { rulesetFinding } from '#compile/iptables/findings'
 import { joinRulesets } from '#compile/iptables/join-rulesets'
 import type { IpSet } from '#compile/iptables/parse-ipset'
 import { isIpsetText, parseIpset, setTwice, withoutIpset } from '#compile/iptables/parse-ipset'
+import { isIpvsListing, parseIpvs } from '#compile/iptables/parse-ipvs'
+import { isVerboseListing, type Listing, parseListing } from '#compile/iptables/parse-listing'
 import type { RulesetParse } from '#compile/iptables/parse-save'
 import { parseSave } from '#compile/iptables/parse-save'
 import type { Ruleset } from '#compile/iptables/rule'
@@ -31,6 +34,13 @@ export function parseNodeDump(
   { node, ignoreUnsupported }: DumpOptions = {},
 ): NodeDump {
   const draft: Draft = { rulesets: [], nftTables: new Map(), signs: new Set(), sets: new Map(), findings: [] }
+  const isIpvs = texts.some(({ text }) => isIpvsListing(text))
+  if (isIpvs && texts.length > 1) {
+    throw new QueryError(
+      'input.not-a-ruleset',
+      'ipvsadm output cannot be combined with other rules of the same node; pass each in a separate run',
+    )
+  }
   // Text copied from a web page has no-break spaces.
   for (const { name, text } of texts) addText(draft, text.replaceAll('\u00a0', ' '), name)
   const { nftTables, findings, ...rest } = draft
@@ -43,6 +53,7 @@ export function parseNodeDump(
   }
   const rules = {
     ...rest,
+    ...(isIpvs && { isIpvs }),
     files,
     ...(node !== undefined && { node }),
     ...(nftTables.size > 0 && { nft: { tables: nftTables } }),
@@ -58,7 +69,12 @@ export function parseNodeDump(
 
 function addText(draft: Draft, text: string, path: string): void {
   if (isNftJson(text)) addNft(draft, parseNftJson(text, path))
-  else if (!isIpsetText(text)) addRules(draft, text, path)
+  else if (isIpvsListing(text)) {
+    addListing(draft, parseIpvs(text), path, 'ipvsadm -Ln')
+    const message =
+      'IPVS is shown as equivalent DNAT rules with average shares; the firewall, masquerading and persistence are not checked'
+    draft.findings.push(rulesetFinding('ruleset.ipvs-listing', { message, file: path, line: 1 }))
+  } else if (!isIpsetText(text)) addRules(draft, text, path)
   else {
     addSets(draft, text, path)
     const rest = withoutIpset(text)
@@ -72,6 +88,15 @@ type Draft = {
   readonly signs: Set<'list-output' | 'nft-text' | 'legacy-present' | 'nft-present'>
   readonly sets: Map<string, IpSet>
   readonly findings: Finding[]
+}
+
+function addListing(draft: Draft, listing: Listing, path: string, command: string): void {
+  if ('problem' in listing)
+    throw new QueryError(
+      'input.not-a-ruleset',
+      `${path} cannot be used: ${listing.problem}; use the complete output of ${command}`,
+    )
+  draft.findings.push(...joinRulesets(draft.rulesets, listing.rulesets, path))
 }
 
 function addSets(draft: Draft, text: string, path: string): void {
@@ -107,6 +132,11 @@ function addNft(draft: Draft, parsed: NftParse): void {
 /** A node's file may hold both; what one parser passes over as foreign is the other's. */
 function addRules(draft: Draft, text: string, path: string): void {
   const saved = parseSave(text, path)
+  if (saved.rulesets.length === 0 && saved.signs.has('list-output') && isVerboseListing(text)) {
+    for (const sign of saved.signs) draft.signs.add(sign)
+    addListing(draft, parseListing(text), path, 'iptables-save or iptables -L -n -v')
+    return
+  }
   const isNft = saved.signs.has('nft-text') || /^\s*(add|create) table /m.test(text)
   const listed = isNft ? parseNftList(text, path) : undefined
   const hasTables = (listed?.ruleset.tables.size ?? 0) > 0
@@ -130,7 +160,7 @@ function refuseOther(path: string, text: string, parsed: RulesetParse): void {
   if (parsed.signs.has('list-output')) {
     throw new QueryError(
       'input.not-a-ruleset',
-      `${name} is the output of iptables -L, which leaves out parts of the rules; run iptables-save instead`,
+      `${name} is the output of iptables -L, which leaves out parts of the rules; run iptables-save or iptables -L -n -v instead`,
     )
   }
   const what = text.trim() === '' ? 'is empty' : 'holds no rules of iptables or nftables'

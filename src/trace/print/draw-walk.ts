@@ -1,4 +1,5 @@
 /** A walk as a Mermaid sequence diagram: a lifeline for each program of each node, arrows where the packet goes on. */
+import { plainText } from '#base/text'
 import type { Leg, Walk, WalkPlace } from '#model/walk'
 import { packetText } from './print-walk'
 
@@ -42,7 +43,7 @@ function drawLeg({ steps, verdict, drop }: Leg, names: ReadonlyMap<string, strin
 
 /** What Mermaid would read as its own: ends of statements, entities, comments and tags. */
 function safe(text: string): string {
-  return text
+  return plainText(text)
     .replaceAll('#', '#35;')
     .replaceAll(/;(?<!#35;)/g, ',')
     .replaceAll('%%', '%')

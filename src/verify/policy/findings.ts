@@ -7,6 +7,10 @@ export const lintFindings = {
     severity: 'warning',
     meaning: 'The input has Cilium policies, which Kubernetes semantics ignore.',
   },
+  'policy.assumed-address': {
+    severity: 'warning',
+    meaning: 'A CIDR in a policy contains the placeholder address of a pod that has no real address in the input.',
+  },
   'policy.no-workloads': {
     severity: 'warning',
     meaning: 'One of two compared inputs has no workloads, so every connection differs.',

@@ -1,0 +1,86 @@
+/** Measures `check` and `policy matrix` as whole processes on large inputs. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { bigCluster } from './big-cluster'
+import type { Row } from './print-rows'
+
+type Usage = { readonly seconds: number; readonly cpuSeconds: number; readonly megabytes: number }
+
+export async function benchCheck(rounds: number, folder: string): Promise<readonly Row[]> {
+  const measure = async (command: string, items: readonly object[]): Promise<Usage> => {
+    const file = join(folder, 'check.json')
+    writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'List', items }, undefined, 4))
+    const runs: Usage[] = []
+    for (let round = 0; round < rounds; round++) runs.push(await run([...command.split(' '), '--from', file]))
+    const median = (key: keyof Usage): number =>
+      runs.map((one) => one[key]).sort((a, b) => a - b)[rounds >> 1] ?? Number.NaN
+    return { seconds: median('seconds'), cpuSeconds: median('cpuSeconds'), megabytes: median('megabytes') }
+  }
+  const workloads = (policies: number): readonly object[] =>
+    cluster(5000, 1, policies).filter(({ kind }) => kind !== 'Service')
+  return [
+    row(
+      'check of 10,000 pods, 2,000 Services and 1,000 policies, against a tenth',
+      '5 s, 600 MB, ratio 12',
+      await measure('check -o json', cluster(2000, 5, 1000)),
+      await measure('check -o json', cluster(200, 5, 100)),
+    ),
+    // Without Services, endpoints only reads the input.
+    row(
+      'matrix of 5,000 workloads with a policy each, against reading the input',
+      '2',
+      await measure('policy matrix', workloads(5000)),
+      await measure('endpoints', workloads(5000)),
+    ),
+    row(
+      'matrix of 5,000 workloads without policies, into a pipe',
+      '500 MB',
+      await measure('policy matrix', workloads(0)),
+    ),
+  ]
+}
+
+function cluster(services: number, podsPerService: number, policies: number): readonly { readonly kind: string }[] {
+  const app = (index: number): object => ({ matchLabels: { app: `app-${index % services}` } })
+  const policy = (index: number): object => ({
+    apiVersion: 'networking.k8s.io/v1',
+    kind: 'NetworkPolicy',
+    metadata: { name: `app-${index}`, namespace: `team-${index % 50}` },
+    spec: { podSelector: app(index), ingress: [{ from: [{ podSelector: app(index + 50) }], ports: [{ port: 8080 }] }] },
+  })
+  return [
+    ...JSON.parse(bigCluster({ services, podsPerService })).items,
+    ...Array.from({ length: policies }, (_, index) => policy(index)),
+  ]
+}
+
+const reportUsage = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))'
+
+async function run(args: readonly string[]): Promise<Usage> {
+  const start = performance.now()
+  const child = spawn(process.execPath, ['--import', reportUsage, 'bin/portolan.js', ...args])
+  child.stdout.resume()
+  const [errors, [code]] = await Promise.all([child.stderr.toArray(), once(child, 'close')])
+  const stderr = errors.join('').trim()
+  if (code !== 0) throw new Error(`portolan ${args.join(' ')} exited with ${code}: ${stderr.slice(-1000)}`)
+  const usage: NodeJS.ResourceUsage = JSON.parse(stderr.slice(stderr.lastIndexOf('\n') + 1))
+  return {
+    seconds: (performance.now() - start) / 1000,
+    cpuSeconds: (usage.userCPUTime + usage.systemCPUTime) / 1e6,
+    megabytes: Math.round(usage.maxRSS / 1024),
+  }
+}
+
+function row(title: string, target: string, own: Usage, baseline?: Usage): Row {
+  const time = ({ seconds, cpuSeconds }: Usage): string => `${seconds.toFixed(2)} s (CPU ${cpuSeconds.toFixed(2)} s)`
+  return [
+    title,
+    time(own),
+    baseline ? time(baseline) : '',
+    baseline ? (own.seconds / baseline.seconds).toFixed(2) : '',
+    target,
+    `${own.megabytes} MB`,
+  ]
+}

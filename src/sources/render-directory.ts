@@ -1,0 +1,69 @@
+/** Renders a Kustomize or Helm directory with the user's own kubectl or helm. Plugins stay off. */
+import { execFile } from 'node:child_process'
+import { basename, dirname, resolve } from 'node:path'
+import { promisify } from 'node:util'
+import { Failure } from '#base/failure'
+import { listOf, plainText } from '#base/text'
+import { type ParsedText, parseManifestText } from '#manifests/parse-text'
+import { mostBytes } from './decode-text'
+import { sourceFinding } from './findings'
+import { codeOf, reasonOf } from './system-error'
+
+const timeoutSeconds = 120
+
+export function isRenderRoot(file: string): boolean {
+  return /^(?:kustomization\.ya?ml|Kustomization|Chart\.yaml)$/.test(basename(file))
+}
+
+/** Overlays are alternatives, and their patches are not objects, so they cannot be read together. */
+export function refuseUnrendered(name: string, files: readonly string[], nextStep: string): void {
+  const roots = files.filter(isRenderRoot).map((file) => dirname(file))
+  if (roots.length === 0) return
+  throw new Failure(
+    'input.not-objects',
+    `${name} contains Kustomize or Helm directories (${listOf(roots, 5)}); ${nextStep}, or pipe kubectl kustomize DIR or helm template DIR to --from -`,
+  )
+}
+
+/** `root` is the path of the kustomization or of Chart.yaml. */
+export async function renderDirectory(root: string, namespace = 'default'): Promise<ParsedText> {
+  const directory = dirname(root)
+  const release =
+    basename(resolve(directory))
+      .toLowerCase()
+      .slice(0, 53)
+      .match(/[a-z\d]+/g)
+      ?.join('-') ?? 'release'
+  const [tool, ...args]: readonly [string, ...string[]] =
+    basename(root) === 'Chart.yaml'
+      ? ['helm', 'template', release, `--namespace=${namespace}`, '--skip-tests']
+      : ['kubectl', 'kustomize']
+  const quoted = /^[\w./-]+$/.test(directory) ? directory : `'${directory.replaceAll("'", "'\\''")}'`
+  const command = [tool, ...args, quoted].join(' ')
+  // An absolute path cannot be mistaken for a flag or a remote repository.
+  const { stdout } = await promisify(execFile)(tool, [...args, resolve(directory)], {
+    env: { ...process.env, HELM_NO_PLUGINS: '1', KUBERC: 'off' },
+    maxBuffer: mostBytes,
+    timeout: timeoutSeconds * 1000,
+  }).catch((error: { readonly stderr?: string; readonly killed?: boolean }) => {
+    const reason =
+      error.killed === true ? `no result after ${timeoutSeconds} s` : error.stderr?.trim() || reasonOf(error)
+    const message =
+      codeOf(error) === 'ENOENT'
+        ? `${directory} must be rendered, but ${tool} is not on the PATH; run ${command} and pass its output to --from`
+        : `${command} failed: ${plainText(reason.slice(-1000).replaceAll(/\s+/g, ' '))}`
+    throw new Failure('input.unreadable', message, error)
+  })
+  const parsed = parseManifestText(stdout, `output of ${command}`)
+  if (parsed.refusal !== undefined)
+    throw new Failure('input.not-objects', `the output of ${command} cannot be used: ${parsed.refusal.message}`)
+  const note = sourceFinding('source.rendered', {
+    message: `rendered with ${command}`,
+    hint: 'for other options, render it yourself and pass - as the path',
+  })
+  return {
+    ...parsed,
+    value: parsed.value.map((object) => ({ ...object, origin: { file: root } })),
+    findings: [note, ...parsed.findings],
+  }
+}

@@ -1,0 +1,118 @@
+/** Seeded mutations of valid input give a result or an input error. `npm run fuzz:model` runs 20 times as many. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { runInNewContext } from 'node:vm'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { parseDump } from '#compile/cilium/parse-dump'
+import { parseConntrack } from '#explain/parse-conntrack'
+import { readFlowsFile, readHubbleFile } from '#flows/read-flows-file'
+import { answerMessage } from '#nameserver/answer-message'
+import { analyze, parseInputs } from '#query/analyze'
+import { QueryError } from '#query/query-error'
+import { prepareDns } from '#query/service/dns'
+import { runWords } from './run-words'
+import { base, object, withBase, yamlOf } from './support/query-objects'
+
+const seed = Number(process.env.PORTOLAN_SEED ?? 1)
+const numRuns = 60 * Number(process.env.PORTOLAN_FUZZ_FACTOR ?? 1)
+const read = (path: string) => readFileSync(path, 'utf8')
+const tokens = [
+  '',
+  ...'{}[]"\\:,/!-*@#\n\0\u00c0\u00ff',
+  '-1',
+  '0',
+  'null',
+  '9'.repeat(25),
+  '__proto__',
+  'constructor',
+  '{'.repeat(300),
+  ' '.repeat(3000),
+]
+const mutations = fc.array(
+  fc.noBias(fc.tuple(fc.nat(), fc.constantFrom('word', 0, 1, 20, 500), fc.oneof(fc.constantFrom(...tokens), fc.nat()))),
+  { minLength: 1, maxLength: 5 },
+)
+
+const trace = (text: string) => analyze({ rulesets: [{ name: 'rules', text }] }).trace({ to: '10.96.0.20:80' })
+const nft = async (...flags: string[]) =>
+  (await runWords(['nftables', '-f', 'samples/outage/cluster.yaml', ...flags])).out
+const { server } = prepareDns(parseInputs({ manifests: [{ name: 'cluster', text: yamlOf(base) }] }), {})
+const listing = ['INPUT', 'FORWARD', 'OUTPUT'].map(
+  (chain) => `Chain ${chain} (policy DROP 0 packets, 0 bytes)
+ pkts bytes target prot opt in out source destination
+ 0 0 ACCEPT 6 -- * * !10.0.0.0/8 0.0.0.0/0 /* web */ tcp dpt:80 ctstate NEW mark match 0x1/0x1
+`,
+)
+const corefile = `.:53 {
+  rewrite name regex (.*)\\.example {1}.shop.svc.cluster.local
+  hosts {
+    192.0.2.1 a.example
+    fallthrough
+  }
+  kubernetes cluster.local 10.96.0.0/12 {
+    pods insecure
+    ttl 30
+  }
+  forward . /etc/resolv.conf
+  cache 30
+}`
+
+type Target = [name: string, valid: string, run: (text: string) => unknown]
+
+const targets: Target[] = [
+  ['iptables-save', read('samples/outage/node-a.save'), trace],
+  ['iptables -L', listing.join('\n'), trace],
+  [
+    'ipvsadm',
+    'Prot LocalAddress:Port Scheduler\nTCP 10.96.0.20:80 wrr\n -> 10.0.0.1:80 Masq 1 0 0\n -> 10.0.0.2:80 Masq 2 0 0\n',
+    trace,
+  ],
+  ['nft', await nft(), trace],
+  ['nft JSON', await nft('--format', 'json'), trace],
+  [
+    'manifests',
+    read('samples/outage/cluster.yaml'),
+    (text) => analyze({ manifests: [{ name: 'objects', text }] }).check(),
+  ],
+  [
+    'Corefile',
+    corefile,
+    (text) =>
+      withBase([object('v1', 'ConfigMap', 'kube-system/coredns', { data: { Corefile: text } })]).dns({
+        name: 'backend.example',
+      }),
+  ],
+  ['conntrack', read('samples/outage/conntrack.txt'), (text) => parseConntrack(text, 'table')],
+  ['broker flows', read('samples/flows/shop.jsonl'), (text) => readFlowsFile(text)],
+  ['Hubble flows', read('samples/flows/hubble.jsonl'), (text) => [readFlowsFile(text), readHubbleFile(text)]],
+  [
+    'DNS messages',
+    '\0\x01\x01\0\0\x01\0\0\0\0\0\0\x07backend\x04shop\x03svc\x07cluster\x05local\0\0\x01\0\x01',
+    (text) => answerMessage(Buffer.from(text, 'latin1'), { address: '127.0.0.1', transport: 'udp' }, server),
+  ],
+  ...readdirSync('samples/cilium-dump').map(
+    (file): Target => [file, read(`samples/cilium-dump/${file}`), (text) => parseDump([{ file, text }])],
+  ),
+]
+
+test.each(targets)(`mutated %s does not crash or hang (seed ${seed})`, (_, valid, run) => {
+  expect(run(valid)).toBeDefined()
+  const survives = fc.property(mutations, (edits) => {
+    const text = edits.reduce((current, [position, removed, inserted]) => {
+      const at = position % (current.length + 1)
+      const patch = typeof inserted === 'string' ? inserted : valid.slice(inserted % valid.length).slice(0, 60)
+      const rest = current.slice(at)
+      return (
+        current.slice(0, at) +
+        (typeof removed === 'string' ? rest.replace(/(?<=\W)\w+/, () => patch) : patch + rest.slice(removed))
+      )
+    }, valid)
+    try {
+      // A test timeout cannot interrupt synchronous code, but this one can.
+      runInNewContext('run(text)', { run, text }, { timeout: 30_000 })
+    } catch (error) {
+      if (!(error instanceof QueryError)) throw error
+    }
+  })
+  fc.assert(survives, { seed, numRuns, endOnFailure: true })
+})
