@@ -1,4 +1,5 @@
 /** The performance table: each row's two sides measured in turn, in one run, as medians of several rounds. */
+
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { cpus, tmpdir, totalmem } from 'node:os'
@@ -6,6 +7,7 @@ import { join } from 'node:path'
 import { runPreflight } from '#kernel/preflight'
 import { benchAgent } from './bench-agent'
 import { benchBroker } from './bench-broker'
+import { benchCheck } from './bench-check'
 import { benchDatapath } from './bench-datapath'
 import { benchEnforcement } from './bench-enforcement'
 import { benchFlows } from './bench-flows'
@@ -112,7 +114,7 @@ async function benchRules(): Promise<readonly (readonly string[])[]> {
   return [
     row(`objects → slices → rules (${megabytes} MB of JSON)`, of(rules, 'slices', 'rules'), '2', peaks),
     row('the same, and the parsed JSON → objects', of(rules, 'objects', 'slices', 'rules'), '', ''),
-    row('whole file → printed rules', of(rules, 'parse', 'objects', 'slices', 'rules', 'print'), '', ''),
+    row('whole file → printed rules', of(rules, 'parse', 'objects', 'slices', 'rules', 'print'), '3', ''),
     nftRow,
   ]
 }
@@ -179,6 +181,7 @@ async function benchAgentHere(): Promise<readonly (readonly string[])[]> {
 
 const benches = {
   rules: benchRules,
+  check: () => benchCheck(Math.min(rounds, 3), folder),
   trace: benchTrace,
   flows: () => benchFlows({ rounds, file: (name) => join(folder, name), run: runTask, say }),
   policies: () => benchPolicies({ rounds, file: (name) => join(folder, name), run: runTask, say }),

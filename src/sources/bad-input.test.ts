@@ -47,7 +47,7 @@ describe('input that cannot be read at all ends in one sentence with place and r
     [
       'duplicate-keys.yaml',
       'input.not-objects',
-      'line 6: this part of the YAML cannot be read: a key stands twice in one map; delete one',
+      'line 6: this part of the YAML cannot be read: a key stands twice in one map; delete one, or put --- between two objects',
     ],
     [
       'values.yaml',

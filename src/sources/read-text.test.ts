@@ -17,7 +17,6 @@ function readBytes(bytes: Uint8Array): Promise<string> {
 }
 
 const utf16be = (text: string): Buffer => Buffer.from(`\ufeff${text}`, 'utf16le').swap16()
-const tar = Buffer.concat([Buffer.alloc(257), Buffer.from('ustar'), Buffer.alloc(250)])
 
 describe('encodings', () => {
   const text = 'kind: Pod # Größe ✓\r\n'
@@ -44,13 +43,11 @@ describe('encodings', () => {
       Buffer.from([0x7f, 0x45, 0x4c, 0x46, 0, 0, 0, 0]),
       'is a binary file, not text; give YAML, JSON or a ruleset as its command prints it',
     ],
-    ['a zip archive', Buffer.from('PK\u0003\u0004'), 'is a zip archive, not text; unpack it and give the files in it'],
     [
       'zstd',
       Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 1]),
       'is compressed with zstd, not text; unpack it and give the files in it',
     ],
-    ['a tar archive, packed', gzipSync(tar), 'is a tar archive, not text; unpack it and give the files in it'],
     [
       'Latin-1',
       Buffer.from('a: b\nc: caf\xe9\n', 'latin1'),

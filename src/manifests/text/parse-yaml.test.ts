@@ -19,14 +19,14 @@ describe('reading one YAML document', () => {
     expect(parse('base: &b {x: 1, y: 2}\nown: {<<: *b, y: 3}')).toMatchObject({ value: { own: { x: 1, y: 3 } } })
   })
 
-  test('words that are only sometimes truth values stay text', () => {
-    expect(parse('a: yes\nb: off\nc: true')).toEqual({ value: { a: 'yes', b: 'off', c: true } })
+  test('YAML 1.1 booleans are read as kubectl reads them', () => {
+    expect(parse('a: yes\nb: off\nc: true')).toEqual({ value: { a: true, b: false, c: true } })
   })
 
   test.each([
     ['a:\n\tb: 1\n', 2, 'a line is indented with a tab, which YAML forbids', 'replace the tab with blanks'],
     ['a:\n  b: 1\n \tc: 2\n', 3, 'a line is indented with a tab, which YAML forbids', 'replace the tab with blanks'],
-    ['a: 1\na: 2\n', 2, 'a key stands twice in one map', 'delete one'],
+    ['a: 1\na: 2\n', 2, 'a key stands twice in one map', 'delete one, or put --- between two objects'],
     [`a: ${'['.repeat(200)}`, 1, 'it is nested more than 100 levels deep', 'check how the file was made'],
   ])('%j is refused at line %d: %s', (text, line, reason, hint) => {
     expect(parse(text)).toMatchObject({ line, reason, hint })

@@ -1,4 +1,5 @@
 /** `check --apply`: the findings, connections and recorded traffic that a set of manifests would change. */
+
 import { type Finding, printRef } from '#base/finding'
 import { countOf, listOf } from '#base/text'
 import type { Problem } from '#explain/group-by-cause'
@@ -6,8 +7,10 @@ import { type Directory, emptyDirectory, joinDirectories } from '#flows/director
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { applyObjects } from '#manifests/apply-objects'
 import type { ParsedText } from '#manifests/parse-text'
+import { namedPorts, type Pod } from '#model/pod'
 import { startAudit } from '#verify/policy/audit'
 import { type AuditJudge, judgeFlow } from '#verify/policy/audit-judge'
+import { givenLabels } from '#verify/policy/pod-owner'
 import { type Context, createContext } from '../context'
 import { gapFinding } from '../coverage/coverage'
 import { unusedOptions } from '../environment/engine-settings'
@@ -75,7 +78,10 @@ export function* queryChange({ before, after }: Change, request: CheckRequest, r
   const audit = replay?.audit
   // Recorded traffic shows which of the closed connections are in use.
   const hasTraffic = audit !== undefined && audit.allowed.flows + audit.denied.flows > 0
-  const effects = [...(hasTraffic ? [] : closed), ...(replay === undefined ? [] : trafficFindings(after, replay))]
+  const effects = [
+    ...(hasTraffic && !changesPodIdentity(before, after) ? [] : closed),
+    ...(replay === undefined ? [] : trafficFindings(after, replay)),
+  ]
   const found = [
     ...next.filter((one) => isNew(one) || isGap(one.problem)),
     ...effects.map((finding) => ({ problem: asProblem(finding) })),
@@ -92,6 +98,16 @@ export function* queryChange({ before, after }: Change, request: CheckRequest, r
       }),
     },
   }
+}
+
+/** Recorded flows carry the old labels and ports, so they cannot clear a change to those. */
+function changesPodIdentity(before: Context, after: Context): boolean {
+  const identity = (pod: Pod): string =>
+    JSON.stringify([givenLabels(pod), namedPorts(pod), pod.hostNetwork, pod.serviceAccountName ?? 'default'])
+  return [...after.cluster.pods].some(([key, pod]) => {
+    const old = before.cluster.pods.get(key) ?? pod
+    return old !== pod && identity(old) !== identity(pod)
+  })
 }
 
 /** Messages name pods and addresses that a change can alter, so only a finding without an object is compared by message. */

@@ -185,6 +185,16 @@ describe('check with a change', () => {
     expect(codes(cluster.check())).toEqual([])
   })
 
+  test('recorded flows do not clear a label change that closes a connection', () => {
+    const client = pod('shop/web', '10.244.1.5')
+    client.metadata.labels = { app: 'renamed' }
+    const result = withBase([allow('api', { podSelector: app('web') })]).check({
+      apply: files(client),
+      flows: flowsFrom('shop/web'),
+    })
+    expect(codes(result)).toContain('change.connection-closed')
+  })
+
   test('lists resolved problems and does not fail on existing ones', () => {
     const result = withBase([service('cart'), service('typo')]).check({ apply: files(deployment('cart')) })
     expect(result).toMatchObject({ status: 'ok', change: { existing: 1, resolved: [{ object: { name: 'cart' } }] } })

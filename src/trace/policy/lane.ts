@@ -1,4 +1,5 @@
 /** One direction between two classes: which policies hold for the subject, and which of their rules match the peer. */
+import { groupBy } from '#base/group-by'
 import type { CompiledPolicy, Direction, Match, PeerMatch, PolicyRule } from '#compile/policy/policy-rule'
 import type { Nearness, PartyClass } from './party'
 import type { NumberedRule, PolicyWorld, SubjectPolicies } from './policy-world'
@@ -18,7 +19,26 @@ export function layLane(world: PolicyWorld, direction: Direction, ends: LaneEnds
   return { direction, ...ends, policies, matched, portNames }
 }
 
-/** Of a class that is met for the first time every policy is asked, and never again. */
+type NumberedPolicy = readonly [number, CompiledPolicy]
+
+const policyIndexes = new WeakMap<PolicyWorld, ReadonlyMap<string, readonly NumberedPolicy[]>>()
+
+/** A superset of the policies that select the subject, in order. Each is indexed by its namespace and one required label. */
+function candidatePolicies(world: PolicyWorld, { kind, namespace, labels }: PartyClass): Iterable<NumberedPolicy> {
+  if (world.semantics.name !== 'k8s' || kind !== 'pod') return world.policies.entries()
+  const index =
+    policyIndexes.get(world) ??
+    groupBy(world.policies.entries(), ([, { subject }]) =>
+      subject.kind === 'pods' && 'name' in subject.namespaces
+        ? `${subject.namespaces.name} ${Object.entries(subject.pods.matchLabels)[0] ?? ''}`
+        : '',
+    )
+  policyIndexes.set(world, index)
+  const keys = ['', `${namespace} `, ...Object.entries(labels).map((label) => `${namespace} ${label}`)]
+  return keys.flatMap((key) => index.get(key) ?? []).sort(([a], [b]) => a - b)
+}
+
+/** Computed once for each class. */
 export function policiesFor(world: PolicyWorld, direction: Direction, subject: PartyClass): SubjectPolicies {
   const known = world.memory.subjects[direction]
   const found = known[subject.id]
@@ -27,7 +47,7 @@ export function policiesFor(world: PolicyWorld, direction: Direction, subject: P
     policy.direction === direction && world.semantics.matchSubject(policy.subject, subject)
   const policies: CompiledPolicy[] = []
   const numbers: number[] = []
-  for (const [number, policy] of world.policies.entries()) {
+  for (const [number, policy] of candidatePolicies(world, subject)) {
     if (!holds(policy)) continue
     policies.push(policy)
     numbers.push(number)

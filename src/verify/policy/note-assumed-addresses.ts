@@ -12,13 +12,18 @@ export function noteAssumedAddresses({ cluster, policies, semantics }: PolicyWor
     .filter(({ meta: { assumed } }) => assumed.includes('*') || assumed.includes('status.podIPs'))
     .flatMap(({ meta, podIPs }) => podIPs.flatMap((text) => parseIp(text) ?? []).map((ip) => ({ meta, ip })))
   return policies.flatMap((policy) =>
-    semantics.rangesOf([policy]).flatMap((range) => {
-      const pod = range.length === 0 ? undefined : pods.find(({ ip }) => containsIp(range, ip))
-      if (pod === undefined) return []
-      return lintFinding('policy.assumed-address', policy.source, {
-        message: `${printPrefix(range)} contains the placeholder address of pod ${keyOf(pod.meta)}, so the real result can differ`,
-        hint: 'add the real pods to the input',
-      })
-    }),
+    policy.rules
+      .flatMap(({ peers }) => (peers === 'any' ? [] : peers))
+      .flatMap((peer) => {
+        if (peer.kind !== 'addresses' || peer.cidr.length === 0) return []
+        const pod = pods.find(
+          ({ ip }) => containsIp(peer.cidr, ip) && !peer.except.some((range) => containsIp(range, ip)),
+        )
+        if (pod === undefined) return []
+        return lintFinding('policy.assumed-address', policy.source, {
+          message: `${printPrefix(peer.cidr)} contains the placeholder address of pod ${keyOf(pod.meta)}, so the real result can differ`,
+          hint: 'add the real pods to the input',
+        })
+      }),
   )
 }
