@@ -220,7 +220,7 @@ type Draft = { -readonly [Key in keyof ProxySettings]?: ProxySettings[Key] }
 export function settingsOf(options: Partial<ProxyOptions>): Partial<ProxySettings> {
   const draft: Draft = {}
   if (options.masqueradeAll === true) draft.masqueradeAll = true
-  if (options.iptablesMasqueradeBit !== undefined) draft.masqueradeBit = options.iptablesMasqueradeBit
+  if (options.iptablesMasqueradeBit !== undefined) draft.iptablesMasqueradeBit = options.iptablesMasqueradeBit
   if (options.iptablesLocalhostNodeports !== undefined) draft.localhostNodePorts = options.iptablesLocalhostNodeports
   if (options.nodeportAddresses !== undefined) draft.nodePortAddresses = options.nodeportAddresses
   if (options.conntrackTcpBeLiberal === true) draft.conntrackTcpBeLiberal = true

@@ -109,7 +109,9 @@ function planService(service: Service, clusterIP: string, planner: Planner): rea
   const slices = planner.slices.get(`${service.meta.namespace}/${service.meta.name}`) ?? []
   notePorts(service, slices, findings)
   const isFamily = (ip: string): boolean => familyOf(ip) === family
-  const loadBalancerSourceRanges = service.loadBalancerSourceRanges.filter(isFamily)
+  const ranges = service.loadBalancerSourceRanges.filter(isFamily)
+  const isOpen = planner.settings.omitsOpenFirewall && ranges.some((cidr) => cidr.endsWith('/0'))
+  const loadBalancerSourceRanges = isOpen ? [] : ranges
   const shared = {
     service,
     clusterIP,

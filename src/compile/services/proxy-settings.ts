@@ -15,6 +15,10 @@ export type ProxySettings = {
   readonly masqueradeAll: boolean
   /** 0 to 31: the bit of the packet mark that asks for masquerading. */
   readonly masqueradeBit: number
+  /** `--iptables-masquerade-bit`. It overrides `masqueradeBit`, but only in iptables mode. */
+  readonly iptablesMasqueradeBit?: number
+  /** Since 1.34, a /0 in loadBalancerSourceRanges disables the firewall chain. */
+  readonly omitsOpenFirewall: boolean
   readonly localhostNodePorts: boolean
   /** CIDRs, or `primary` alone; empty for the back-end's own default. */
   readonly nodePortAddresses: readonly string[]
@@ -36,6 +40,7 @@ export const defaultSettings: ProxySettings = {
   mode: 'iptables',
   masqueradeAll: false,
   masqueradeBit: 14,
+  omitsOpenFirewall: true,
   localhostNodePorts: true,
   nodePortAddresses: [],
   detectLocal: { kind: 'ClusterCIDR', cidrs: [] },
@@ -47,6 +52,6 @@ export const defaultSettings: ProxySettings = {
 }
 
 /** The mark as kube-proxy writes it, with eight digits: `0x00004000`. */
-export function printMasqueradeMark({ masqueradeBit }: ProxySettings): string {
-  return `0x${(2 ** masqueradeBit).toString(16).padStart(8, '0')}`
+export function printMasqueradeMark({ masqueradeBit, iptablesMasqueradeBit = masqueradeBit }: ProxySettings): string {
+  return `0x${(2 ** iptablesMasqueradeBit).toString(16).padStart(8, '0')}`
 }

@@ -8,11 +8,17 @@ import { queryFinding } from '../findings'
 
 /** The renderers apply these on top of the kube-proxy ConfigMap. */
 export function proxySettings({ cluster, environment, options }: Context): Partial<ProxySettings> {
-  const { podCidrs, kubeProxyMode } = environment
-  const isFromArgs = podCidrs.source === 'input' && proxySettingsOf(cluster).value.detectLocal === undefined
+  const { podCidrs, kubeProxyMode, kubeProxyVersion } = environment
+  const configured = proxySettingsOf(cluster).value
+  const isBefore134 = Number(kubeProxyVersion.value.split('.')[1]) < 34
+  const isFromArgs = podCidrs.source === 'input' && configured.detectLocal === undefined
   return {
     ...(kubeProxyMode.source === 'option' && { mode: kubeProxyMode.value }),
     ...(isFromArgs && { detectLocal: { kind: 'ClusterCIDR', cidrs: podCidrs.value } }),
+    ...(isBefore134 && {
+      omitsOpenFirewall: false,
+      preferSameTrafficDistribution: configured.preferSameTrafficDistribution ?? false,
+    }),
     ...options.kubeProxy,
   }
 }
