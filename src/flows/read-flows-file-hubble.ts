@@ -1,4 +1,5 @@
 /** Flows as `hubble observe -o json` prints them (flow/flow.proto of Cilium 1.18), with or without the wrapping `{"flow": …}`. */
+
 import type { PeerOutcome } from './flow'
 import type { Labels, Workload } from './holder'
 import type { ObservedFlow, ObservedPeer, PeerEntity } from './observed-flow'
@@ -15,6 +16,7 @@ import {
   tellMissingPort,
   textIn,
 } from './read-flows-file-row'
+import { replyOf } from './recorded-flow-hubble'
 
 const otherEntries = ['lost_events', 'node_status', 'agent_event', 'debug_event']
 
@@ -37,9 +39,10 @@ export function readHubbleRow(entry: Row, reading: RowReading): ObservedFlow | u
   const flow = rowIn(entry, 'flow') ?? entry
   const time = instantIn(flow, 'time') ?? instantIn(entry, 'time')
   const decision = decisions[textIn(flow, 'verdict') ?? '']
-  const direction = directionOf(textIn(flow, 'traffic_direction'))
+  const direction = directionOf(flow)
   if (flow === entry && !('verdict' in flow)) return passOver(reading)
-  if (flow.is_reply === true || flow.Type === 'L7' || decision === undefined) return passOver(reading)
+  if (replyOf(flow).isReply === true || flow.Type === 'L7' || flow.Type === 'SOCK' || decision === undefined)
+    return passOver(reading)
   if (time === undefined) return lacks('its time', reading)
   if (direction === undefined) return passOver(reading)
   const [protocol, ports] = layer4(flow)
@@ -82,8 +85,16 @@ const decisions: Readonly<Record<string, string>> = {
   ERROR: 'DROP',
 }
 
-function directionOf(text: string | null): 'INGRESS' | 'EGRESS' | undefined {
-  return text === 'INGRESS' || text === 'EGRESS' ? text : undefined
+/**
+ * The direction at the pod where the flow was observed. A trace event can carry the direction of the other end, but only
+ * endpoints on the observing node have an `ID`.
+ */
+function directionOf(flow: Row): 'INGRESS' | 'EGRESS' | undefined {
+  const text = textIn(flow, 'traffic_direction')
+  if (text !== 'INGRESS' && text !== 'EGRESS') return undefined
+  const [isSourceLocal, isTargetLocal] = ['source', 'destination'].map((side) => Number(rowIn(flow, side)?.ID) > 0)
+  if (textIn(flow, 'trace_observation_point') === null || isSourceLocal === isTargetLocal) return text
+  return isSourceLocal ? 'EGRESS' : 'INGRESS'
 }
 
 function layer4(flow: Row): readonly [string, Row] {

@@ -36,15 +36,16 @@ export type RecordedFlow = {
   readonly node?: string
 }
 
-/** Undefined for what is no packet of layers 3 and 4: requests of layer 7, lost events, events of the agent. */
+/** Undefined for entries that are not L3/L4 packets: L7 requests, socket events, lost events and agent events. */
 export function readRecordedFlow(entry: Row, line: number, reading: RowReading): RecordedFlow | undefined {
   const flow = rowIn(entry, 'flow') ?? entry
   const verdict = hubbleVerdicts.find((one) => one === textIn(flow, 'verdict'))
-  if (verdict === undefined || flow.Type === 'L7' || flow.l7 !== undefined) return passOver(reading)
+  if (verdict === undefined || flow.Type === 'L7' || flow.Type === 'SOCK' || flow.l7 !== undefined)
+    return passOver(reading)
   const [source, destination] = (['source', 'destination'] as const).map((side) => endOf(flow, side))
   if (source === undefined || destination === undefined) return lacks('its two addresses', reading)
   const layer = layer4(flow)
-  if (layer === undefined) return lacks('a protocol that can be walked (TCP, UDP, SCTP, ICMP)', reading)
+  if (layer === undefined) return lacks('a supported protocol (TCP, UDP, SCTP, ICMP)', reading)
   const direction = textIn(flow, 'traffic_direction')
   const point = textIn(flow, 'trace_observation_point')
   const node = textIn(flow, 'node_name') ?? textIn(entry, 'node_name')
@@ -66,7 +67,7 @@ export function readRecordedFlow(entry: Row, line: number, reading: RowReading):
 }
 
 /** A first packet of TCP and its answer tell it by their flags. */
-function replyOf(flow: Row): Pick<RecordedFlow, 'isReply'> {
+export function replyOf(flow: Row): Pick<RecordedFlow, 'isReply'> {
   if (typeof flow.is_reply === 'boolean') return { isReply: flow.is_reply }
   if (flow.reply === true) return { isReply: true }
   const flags = rowIn(rowIn(rowIn(flow, 'l4'), 'TCP'), 'flags')
