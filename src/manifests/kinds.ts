@@ -8,7 +8,12 @@ import type { WorkloadKind } from '#model/workload'
 import { assume, type Draft, keep, keepAs, keepWorkload } from './draft'
 import { cidrsAt } from './kinds/addresses'
 import { parseCidrGroup, parseCiliumEndpoint, parseCiliumIdentity, parseCiliumNode } from './kinds/cilium-identities'
-import { parseCiliumEndpointSlice, parseEgressGatewayPolicy, parseLocalRedirectPolicy } from './kinds/cilium-network'
+import {
+  parseCiliumEndpointSlice,
+  parseEgressGatewayPolicy,
+  parseEnvoyConfig,
+  parseLocalRedirectPolicy,
+} from './kinds/cilium-network'
 import { parseCiliumPolicy } from './kinds/cilium-policy'
 import { parseConfigMap } from './kinds/config-map'
 import { parseEndpointSlice } from './kinds/endpoint-slice'
@@ -65,6 +70,8 @@ export const kinds: ReadonlyMap<string, KindRow> = new Map<string, KindRow>([
   ['CiliumEndpointSlice', { groups: ['cilium.io'], isNamespaced: false, add: addCiliumEndpointSlice }],
   ['CiliumEgressGatewayPolicy', { groups: ['cilium.io'], isNamespaced: false, add: addEgressGatewayPolicy }],
   ['CiliumLocalRedirectPolicy', { groups: ['cilium.io'], isNamespaced: true, add: addLocalRedirectPolicy }],
+  ['CiliumEnvoyConfig', { groups: ['cilium.io'], isNamespaced: true, add: addEnvoyConfig }],
+  ['CiliumClusterwideEnvoyConfig', { groups: ['cilium.io'], isNamespaced: false, add: addEnvoyConfig }],
   ['TrafficPolicy', trafficRow(parseTrafficPolicy, (draft) => draft.trafficPolicies)],
   ['TrafficPolicyBinding', trafficRow(parseTrafficPolicyBinding, (draft) => draft.trafficPolicyBindings)],
   ['VPCAttachment', trafficRow(parseVpcAttachment, (draft) => draft.vpcAttachments)],
@@ -205,6 +212,10 @@ function addEgressGatewayPolicy(root: Fields, meta: Meta, draft: Draft): void {
 function addLocalRedirectPolicy(root: Fields, meta: Meta, draft: Draft): void {
   const policy = parseLocalRedirectPolicy(root, placedMeta(root, meta))
   if (policy !== undefined) keep(draft, draft.localRedirectPolicies, policy)
+}
+
+function addEnvoyConfig(root: Fields, meta: Meta, draft: Draft): void {
+  keep(draft, draft.envoyConfigs, parseEnvoyConfig(root, meta))
 }
 
 function addServiceCidr(root: Fields, meta: Meta, draft: Draft): void {

@@ -48,3 +48,10 @@ export type CiliumLocalRedirectPolicy = {
   readonly backends: LabelSelector
   readonly ports: readonly RedirectPort[]
 }
+
+/** A CiliumEnvoyConfig or CiliumClusterwideEnvoyConfig, reduced to the Services that it redirects to Envoy. */
+export type CiliumEnvoyConfig = {
+  readonly meta: Meta
+  /** An empty `ports` means every port. */
+  readonly services: readonly { readonly namespace: string; readonly name: string; readonly ports: readonly number[] }[]
+}

@@ -91,6 +91,7 @@ export const ciliumEntities = [
   'all',
   'world',
   'cluster',
+  'cluster-mesh',
   'host',
   'init',
   'ingress',

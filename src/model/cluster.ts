@@ -1,6 +1,6 @@
 /** A cluster: a parsed, immutable set of objects, each kind keyed by `namespace/name`. */
 
-import type { CiliumEgressGatewayPolicy, CiliumLocalRedirectPolicy } from './cilium-network'
+import type { CiliumEgressGatewayPolicy, CiliumEnvoyConfig, CiliumLocalRedirectPolicy } from './cilium-network'
 import type {
   CiliumCidrGroup,
   CiliumEndpointObject,
@@ -43,6 +43,7 @@ export type Cluster = {
   readonly ciliumEndpoints: ReadonlyMap<string, CiliumEndpointObject>
   readonly ciliumNodes: ReadonlyMap<string, CiliumNodeObject>
   readonly egressGatewayPolicies: ReadonlyMap<string, CiliumEgressGatewayPolicy>
+  readonly envoyConfigs: ReadonlyMap<string, CiliumEnvoyConfig>
   readonly localRedirectPolicies: ReadonlyMap<string, CiliumLocalRedirectPolicy>
   readonly trafficPolicies: ReadonlyMap<string, TrafficPolicy>
   readonly trafficPolicyBindings: ReadonlyMap<string, TrafficPolicyBinding>
@@ -84,6 +85,7 @@ export function openObjects(): OpenObjects {
     ciliumEndpoints: new Map(),
     ciliumNodes: new Map(),
     egressGatewayPolicies: new Map(),
+    envoyConfigs: new Map(),
     localRedirectPolicies: new Map(),
     trafficPolicies: new Map(),
     trafficPolicyBindings: new Map(),

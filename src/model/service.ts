@@ -42,6 +42,7 @@ export type Service = {
   readonly healthCheckNodePort: number
   readonly publishNotReadyAddresses: boolean
   readonly trafficDistribution?: string
+  readonly loadBalancerClass?: string
   readonly externalName?: string
 }
 

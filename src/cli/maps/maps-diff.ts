@@ -18,6 +18,7 @@ import { readClusterInput } from '../input/read-inputs'
 import type { Io } from '../io'
 import { asText, collect } from '../options'
 import { printFindings } from '../print-findings'
+import { warnOfDetectedVersion } from './cilium-version-option'
 import { addMapsInputOptions, type MapsInputOptions, nodeOf } from './maps-options'
 
 type DiffOptions = MapsInputOptions & {
@@ -44,10 +45,11 @@ const rank: Readonly<Record<Severity, number>> = { error: 0, warning: 1, info: 2
 
 async function runDiff(io: Io, options: DiffOptions): Promise<ExitCode> {
   if (options.output === 'mermaid')
-    throw new Failure('usage.bad-argument', 'differences are not drawn; use -o text or -o json')
+    throw new Failure('usage.bad-argument', 'maps diff has no Mermaid output; use -o text or -o json')
   const node = nodeOf(options)
   const input = await readClusterInput(io, options, { command: 'maps diff' })
   requireNode(input.cluster, node)
+  warnOfDetectedVersion(io, input.context)
   const files = await readDumps(io, { dump: options.dump, node }, input.cluster)
   const states = files.filter(isStateDump)
   const dump = parseDump(files.filter((file) => !states.includes(file)))
@@ -71,12 +73,12 @@ async function runDiff(io: Io, options: DiffOptions): Promise<ExitCode> {
 }
 
 function noMap(paths: readonly string[], files: readonly DumpFile[], findings: readonly Finding[]): string {
-  return `${paths.join(', ')} holds no map of Cilium's${whatThereIs(paths, files, findings)}; it should hold the output of cilium-dbg bpf … list, or of bpftool map dump in files named after their maps`
+  return `${paths.join(', ')} contains no Cilium map${whatThereIs(paths, files, findings)}; expected the output of cilium-dbg bpf … list, or of bpftool map dump in files named after their maps`
 }
 
 function whatThereIs(paths: readonly string[], files: readonly DumpFile[], findings: readonly Finding[]): string {
   const cut = findings.find(({ code }) => code === 'maps.dump-cut')?.origin
-  if (cut !== undefined) return `: ${printOrigin(cut)} ends in the middle, before the first whole row`
+  if (cut !== undefined) return `: ${printOrigin(cut)} is truncated before its first entry`
   if (files.length === 0) return ': it is empty'
   const names = files.filter(({ file }) => !paths.includes(file)).map(({ file }) => basename(file))
   return names.length === 0 ? '' : ` in ${listOf(names, 3)}`
@@ -120,8 +122,9 @@ async function readDump(io: Io, file: string, isFolder: boolean): Promise<string
 type Compared = { readonly compared: number; readonly isWhole: boolean }
 
 function printText(findings: readonly Finding[], { compared, isWhole }: Compared): string {
-  const how = isWhole ? '' : ' as far as they can be read'
-  const what = findings.length === 0 ? 'all as the objects imply' : countOf(findings.length, 'difference')
-  const summary = `${countOf(compared, 'map')} of the dump compared${how}: ${what}\n`
+  const differences = findings.filter(({ severity }) => severity !== 'info').length
+  const isPartial = !isWhole || findings.some(({ code }) => code === 'maps-diff.not-compared')
+  const result = differences === 0 ? 'no differences' : countOf(differences, 'difference')
+  const summary = `Compared ${countOf(compared, 'map')}${isPartial ? ' in part' : ''}: ${result}\n`
   return `${findings.map((finding) => `${printFinding(finding)}\n`).join('')}${summary}`
 }

@@ -1,9 +1,11 @@
 /** Options that `maps` and `maps diff` share: the objects, the node and the version. */
-import { type Command, InvalidArgumentError, Option } from 'commander'
+
+import { type Command, InvalidArgumentError } from 'commander'
 import { Failure } from '#base/failure'
 import { canonicalIp, explainBadIp } from '#base/ip'
-import { type CiliumVersion, ciliumVersions } from '#model/cilium-version'
+import type { CiliumVersion } from '#model/cilium-version'
 import { addObjectOptions, addSlicesOption, type FromOptions } from '../options'
+import { ciliumVersionOption } from './cilium-version-option'
 
 export type MapsInputOptions = FromOptions & {
   readonly node?: string
@@ -14,9 +16,7 @@ export type MapsInputOptions = FromOptions & {
 export function addMapsInputOptions(command: Command): Command {
   return addSlicesOption(addObjectOptions(command))
     .option('--node <name>', 'Node name')
-    .addOption(
-      new Option('--cilium <version>', 'Cilium version (default: detected, else 1.18)').choices([...ciliumVersions]),
-    )
+    .addOption(ciliumVersionOption(command))
     .option('--device <name=ip[,ip]>', 'Device addresses that the Node object does not list; may repeat', asDevices)
 }
 
@@ -36,5 +36,5 @@ export function asDevices(
 /** Maps differ from node to node. The option is not mandatory for commander, which would ask it of subcommands as well. */
 export function nodeOf({ node }: MapsInputOptions): string {
   if (node !== undefined) return node
-  throw new Failure('usage.bad-argument', 'maps are those of a node; name it with --node')
+  throw new Failure('usage.bad-argument', '--node is required, because maps differ between nodes')
 }

@@ -19,6 +19,7 @@ import { readClusterInput } from '../input/read-inputs'
 import { requireFolder } from '../input/require-folder'
 import type { Io } from '../io'
 import { printFindings } from '../print-findings'
+import { warnOfDetectedVersion } from './cilium-version-option'
 import { addMapsDiff } from './maps-diff'
 import { addMapsInputOptions, type MapsInputOptions, nodeOf } from './maps-options'
 
@@ -54,6 +55,7 @@ async function runMaps(io: Io, name: string | undefined, options: MapsOptions): 
   const node = nodeOf(options)
   const input = await readClusterInput(io, options, { command: 'maps' })
   requireNode(input.cluster, node)
+  warnOfDetectedVersion(io, input.context)
   const maps = nodeMaps(input.cluster, {
     node,
     slices: input.slices,

@@ -1,7 +1,7 @@
 /** The options that select and configure the policy engine. */
 
 import { type Command, Option } from 'commander'
-import { ciliumVersions } from '#model/cilium-version'
+import { ciliumVersionOption } from '../maps/cilium-version-option'
 import { addCoverageOption } from '../options'
 
 export function addPolicyWorldOptions(command: Command): Command {
@@ -9,9 +9,7 @@ export function addPolicyWorldOptions(command: Command): Command {
     .addOption(
       new Option('--semantics <which>', 'Policy engine (default: detected, else k8s)').choices(['k8s', 'cilium']),
     )
-    .addOption(
-      new Option('--cilium <version>', 'Cilium version (default: detected, else 1.18)').choices([...ciliumVersions]),
-    )
+    .addOption(ciliumVersionOption(command))
     .addOption(
       new Option('--enforcement <mode>', 'Cilium: enable-policy (default: cilium-config, else default)').choices([
         'default',

@@ -3,7 +3,7 @@ import type { Finding } from '#base/finding'
 import { type Family, familyOf } from '#base/ip'
 import { type CiliumOptions, type CiliumSettings, settingsOf } from '#compile/policy/cilium-options'
 import { badWords, readFlag } from '#compile/policy/config-words'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { Cluster, ConfigMap } from '#model/cluster'
 import { refOf } from '#model/meta'
 import { nodeIps } from '#model/node'
@@ -18,6 +18,12 @@ export type DatapathSettings = {
   readonly tunnelProtocol: string
   /** Node ports, external addresses and host ports are Cilium's own. */
   readonly replacesKubeProxy: boolean
+  readonly lbMode: 'snat' | 'dsr' | 'hybrid'
+  /** `bpf-lb-mode-annotation`: a Service can choose its own forwarding mode. */
+  readonly hasModeAnnotation: boolean
+  readonly hasWildcardFrontends: boolean
+  /** LB-IPAM serves the Services that have no loadBalancerClass. */
+  readonly isLbIpamDefault: boolean
   readonly usesMaglev: boolean
   readonly maglevSize: number
   /** Twelve bytes. */
@@ -48,6 +54,8 @@ export function datapathSettings(cluster: Cluster, options: CiliumOptions = {}):
   const findings: Finding[] = [...tellWords(config)]
   const data = config?.data ?? {}
   const flag = (key: string, otherwise: boolean): boolean => readFlag(data[key]) ?? otherwise
+  const mode = data['bpf-lb-mode'] || data['node-port-mode']
+  const isAlwaysOn = supports(policy.version, 'affinityAndRangesAlwaysOn')
   const isProxy = replacement(config)
   const settings: DatapathSettings = {
     policy,
@@ -55,13 +63,17 @@ export function datapathSettings(cluster: Cluster, options: CiliumOptions = {}):
     isTunnel: data['routing-mode'] !== 'native',
     tunnelProtocol: data['tunnel-protocol'] === 'geneve' ? 'geneve' : 'vxlan',
     replacesKubeProxy: isProxy || flag('enable-node-port', false),
+    lbMode: mode === 'dsr' || mode === 'hybrid' ? mode : 'snat',
+    hasModeAnnotation: supports(policy.version, 'dsrFlag') && flag('bpf-lb-mode-annotation', false),
+    hasWildcardFrontends: supports(policy.version, 'wildcardFrontends') && flag('bpf-lb-enable-wildcard-entries', true),
+    isLbIpamDefault: (data['default-lb-service-ipam'] ?? 'lbipam') === 'lbipam',
     usesMaglev: data['bpf-lb-algorithm'] === 'maglev' || data['node-port-algorithm'] === 'maglev',
     ...maglevOf(config, findings),
-    hasAffinity: flag('enable-session-affinity', isProxy),
+    hasAffinity: isAlwaysOn || flag('enable-session-affinity', isProxy),
     hasExternalClusterIp: flag('bpf-lb-external-clusterip', false),
-    checksSourceRanges: flag('enable-svc-source-range-check', true),
+    checksSourceRanges: isAlwaysOn || flag('enable-svc-source-range-check', true),
     checksRangesOfAllTypes: flag('bpf-lb-source-range-all-types', false),
-    tellsProtocols: isAtLeast(policy.version, '1.17') && flag('bpf-lb-proto-diff', true),
+    tellsProtocols: supports(policy.version, 'serviceProtocols') && flag('bpf-lb-proto-diff', true),
     hasServiceTopology: flag('enable-service-topology', false),
     hasEgressGateway: flag('enable-egress-gateway', flag('enable-ipv4-egress-gateway', config === undefined)),
     hasIpMasqAgent: flag('enable-ip-masq-agent', false),

@@ -4,11 +4,13 @@ import type { Origin } from '#base/finding'
 import { type Ip, printEndpoint, printIp } from '#base/ip'
 import { prefixOf, printPrefix } from '#base/prefix'
 import { prefixRange } from '#compile/policy/cilium-port-prefix'
+import { type CiliumVersion, ciliumVersions } from '#model/cilium-version'
 import { gatewayText } from './dump-egress'
 import type { FoundKind, FoundRow } from './found-map'
+import { joinServices, type ServicePart } from './join-services'
+import { policyLayout } from './map-layouts'
 import { protocolName } from './node-maps'
 import { nodeText } from './parse-cells'
-import { joinServices } from './parse-dump-table'
 import { getBe16, getIp, getU16, getU32 } from './read-bytes'
 import { printServiceFlags } from './service-flags'
 
@@ -40,7 +42,7 @@ export type RawMap = {
   readonly bad: readonly RawRow[]
   readonly endpoint?: number
   readonly family?: 'ipv4' | 'ipv6'
-  readonly era?: string
+  readonly versions?: readonly CiliumVersion[]
 }
 
 /** Undefined for a map that is not compared. Slots of services name backends by number, which their map translates. */
@@ -62,22 +64,22 @@ export function decodeRaw(
     return decoded === undefined ? [] : [{ ...decoded, origin: row.origin }]
   })
   const endpoint = decoder.kind === 'policy' ? Number(/(\d+)$/.exec(name)?.[1]) : undefined
-  const era = eraOf(name, rows[0]?.value.length)
+  const versions = endpoint === undefined ? [] : policyVersions(name, endpoint, rows[0]?.value.length)
   return {
     kind: decoder.kind,
     rows: found,
     bad,
     ...ofFamily,
     ...(endpoint !== undefined && { endpoint }),
-    ...(era !== undefined && { era }),
+    ...(versions.length > 0 && { versions }),
   }
 }
 
-/** Values of policy maps have changed with every version. */
-function eraOf(name: string, size: number | undefined): string | undefined {
-  if (!name.startsWith('cilium_policy_') || size === undefined) return undefined
-  if (size === 12) return name.startsWith('cilium_policy_v3_') ? '1.19' : '1.18'
-  return size === 24 ? '1.16' : size === 8 ? '1.17' : undefined
+function policyVersions(name: string, endpoint: number, size: number | undefined): readonly CiliumVersion[] {
+  return ciliumVersions.filter((version) => {
+    const layout = policyLayout(version, endpoint, 0)
+    return layout.name === name && layout.valueSize === size
+  })
 }
 
 /** Addresses and ports by the numbers of backends. */
@@ -100,7 +102,7 @@ function backendOf(value: Uint8Array): string | undefined {
 
 function decodeServices(rows: readonly RawRow[], backends: ReadonlyMap<number, string>): Pick<RawMap, 'rows' | 'bad'> {
   const bad: RawRow[] = []
-  const parts = rows.flatMap((row) => {
+  const parts = rows.flatMap((row): readonly ServicePart[] => {
     const { key, value, origin } = row
     const at = key.length === 12 ? 4 : key.length === 24 ? 16 : undefined
     if (at === undefined || value.length !== 12) {
@@ -109,22 +111,16 @@ function decodeServices(rows: readonly RawRow[], backends: ReadonlyMap<number, s
     }
     const address = printEndpoint(printIp(getIp(key, 0, at === 4 ? 'ipv4' : 'ipv6')), getBe16(key, at))
     const frontend = `${address}/${protocolName(key[at + 4] ?? 0)}${key[at + 5] === 1 ? '/i' : ''}`
-    if (getU16(key, at + 2) === 0)
-      return [{ frontend, flags: printServiceFlags(getU16(value, 8)), number: getBe16(value, 6), origin }]
+    const slot = getU16(key, at + 2)
+    if (slot === 0) {
+      const flags = printServiceFlags(getU16(value, 8))
+      return [{ frontend, flags, count: getU16(value, 4), number: getBe16(value, 6), origin }]
+    }
     const id = getU32(value, 0)
     const backend = backends.get(id)
-    if (backend !== undefined) return [{ frontend, backend, origin }]
-    return backends.size === 0 ? [{ frontend, origin }] : [{ frontend, lost: String(id), origin }]
+    return [{ frontend, slot, origin, ...(backend === undefined ? { lost: String(id) } : { backend }) }]
   })
-  // Without the map of backends slots say nothing that another node's would.
-  const found = joinServices(parts).map((row) =>
-    backends.size > 0 ? row : { ...row, fields: withoutBackends(row.fields) },
-  )
-  return { rows: found, bad }
-}
-
-function withoutBackends({ backends: _, ...fields }: FoundRow['fields']): FoundRow['fields'] {
-  return fields
+  return { rows: joinServices(parts, backends.size > 0 ? 'bpf' : 'ids'), bad }
 }
 
 function decodeLxc({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
@@ -219,5 +215,9 @@ function decodeRange({ key }: RawRow): Omit<FoundRow, 'origin'> | undefined {
   const family = key.length === 12 ? 'ipv4' : key.length === 24 ? 'ipv6' : undefined
   return family === undefined
     ? undefined
-    : { key: printPrefix(prefixOf(getIp(key, 8, family), Math.max(0, getU32(key, 0) - 32))), fields: {} }
+    : {
+        key: printPrefix(prefixOf(getIp(key, 8, family), Math.max(0, getU32(key, 0) - 32))),
+        fields: {},
+        number: getBe16(key, 4),
+      }
 }

@@ -1,7 +1,7 @@
 /** Maps by address as bytes and text: cilium_lxc, cilium_ipcache, cilium_tunnel_map and cilium_node_map_v2. Mirrors pkg/maps, Cilium 1.16 to 1.19. */
 import { type Ip, printIp } from '#base/ip'
 import { printPrefix } from '#base/prefix'
-import { type CiliumVersion, isAtLeast } from '#model/cilium-version'
+import { type CiliumVersion, supports } from '#model/cilium-version'
 import { type DumpedMap, pairs, type UntoldBytes } from './dumped-map'
 import { ipcacheLayout, lxcLayout, nodeMapLayout, tunnelLayout } from './map-layouts'
 import type { NodeMaps } from './node-maps'
@@ -58,7 +58,7 @@ export function lxcText({ endpointId, identity, flags }: LxcRow, version: Cilium
     `ifindex=${'0'.padEnd(3)}`,
     `mac=${noMac}`,
     `nodemac=${noMac}`,
-    ...(isAtLeast(version, '1.18') ? [`parent_ifindex=${'0'.padEnd(3)}`] : []),
+    ...(supports(version, 'parentIfindex') ? [`parent_ifindex=${'0'.padEnd(3)}`] : []),
   ]
   return parts.join(' ').trimEnd()
 }
@@ -85,7 +85,7 @@ function ipcacheKey({ prefix }: IpcacheRow): Uint8Array {
 }
 
 function ipcacheValue({ identity, tunnel, key, flags }: IpcacheRow, version: CiliumVersion): Uint8Array {
-  const isWide = isAtLeast(version, '1.18')
+  const isWide = supports(version, 'ipcacheV2')
   const bytes = new Uint8Array(isWide ? 24 : 12)
   putU32(bytes, 0, identity)
   if (tunnel !== undefined) putIp(bytes, 4, tunnel)
@@ -95,7 +95,7 @@ function ipcacheValue({ identity, tunnel, key, flags }: IpcacheRow, version: Cil
 }
 
 export function ipcacheText({ identity, tunnel, key, flags }: IpcacheRow, version: CiliumVersion): string {
-  const end = isAtLeast(version, '1.17') ? `flags=${ipcacheFlagText(flags)}` : 'nodeid=0'
+  const end = supports(version, 'ipcacheFlags') ? `flags=${ipcacheFlagText(flags)}` : 'nodeid=0'
   return `identity=${identity} encryptkey=${key} tunnelendpoint=${tunnel === undefined ? '0.0.0.0' : printIp(tunnel)} ${end}`
 }
 

@@ -1,7 +1,7 @@
 /** Egress gateway and masquerade maps as bytes and text. Mirrors pkg/maps/egressmap, pkg/maps/ipmasq and cilium-dbg, Cilium 1.16 to 1.19. */
 import { type Family, type Ip, isSameIp, printIp } from '#base/ip'
 import { printPrefix } from '#base/prefix'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import { type DumpedMap, type DumpedRow, pairs } from './dumped-map'
 import { egressLayout, ipMasqLayout } from './map-layouts'
 import type { NodeMaps } from './node-maps'
@@ -12,7 +12,7 @@ export function dumpEgress(maps: NodeMaps): readonly DumpedMap[] {
   const { settings } = maps
   if (!settings.hasEgressGateway) return []
   return settings.families
-    .filter((family) => family === 'ipv4' || isAtLeast(settings.policy.version, '1.18'))
+    .filter((family) => family === 'ipv4' || supports(settings.policy.version, 'ipv6EgressGateway'))
     .map((family) => dumpFamily(maps, family))
 }
 

@@ -1,5 +1,5 @@
 /** All maps of a node as bytes and text, in the order of a packet's way; those that traffic fills come last and are empty. */
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import { dumpIpcache, dumpLxc, dumpNodeIds, dumpTunnels } from './dump-addresses'
 import { dumpEgress, dumpIpMasq } from './dump-egress'
 import { dumpPolicyMaps } from './dump-policy-maps'
@@ -12,7 +12,7 @@ import { putU32 } from './struct-bytes'
 
 export function dumpMaps(maps: NodeMaps): readonly DumpedMap[] {
   const { settings } = maps
-  const hasTunnelMap = settings.isTunnel && !isAtLeast(settings.policy.version, '1.18')
+  const hasTunnelMap = settings.isTunnel && !supports(settings.policy.version, 'podCidrsInIpcache')
   return [
     dumpLxc(maps),
     dumpIpcache(maps),

@@ -1,7 +1,8 @@
 /** Policy maps as bytes and text, as each version lays them out. Mirrors pkg/maps/policymap and bpf/lib/policy.h, Cilium 1.16 to 1.19. */
 
 import { reservedIdentities } from '#compile/identities/identities'
-import { type Label, printLabel } from '#compile/identities/label'
+import { type Label, labelSet, printLabel, reservedLabel } from '#compile/identities/label'
+import { aggregateNumbers } from '#compile/identities/numbers'
 import {
   type PolicyEntry,
   type PolicyKey,
@@ -11,7 +12,7 @@ import {
   proxyPortPriority,
 } from '#compile/policy/cilium-policy-entry'
 import { prefixRange } from '#compile/policy/cilium-port-prefix'
-import { type CiliumVersion, isAtLeast } from '#model/cilium-version'
+import { type CiliumVersion, supports } from '#model/cilium-version'
 import type { DumpedMap, DumpedRow, UntoldBytes } from './dumped-map'
 import { policyLayout } from './map-layouts'
 import { type RowSource, sourceOf } from './map-source'
@@ -40,7 +41,7 @@ function dumpPolicyMap(
       source: policySource(row.entry),
     }),
   )
-  const hasCookie = isAtLeast(version, '1.18')
+  const hasCookie = supports(version, 'policyCookie')
   const header = [
     'POLICY',
     'DIRECTION',
@@ -71,13 +72,14 @@ function dumpPolicyMap(
 
 function untoldBytes(version: CiliumVersion): readonly UntoldBytes[] {
   const port = { from: 0, to: 2, what: 'proxy port' }
-  if (isAtLeast(version, '1.18')) return [port, { from: 8, to: 12, what: 'cookie' }]
-  return isAtLeast(version, '1.17') ? [port] : [port, { from: 8, to: 24, what: 'packets and bytes' }]
+  if (supports(version, 'policyCookie')) return [port, { from: 8, to: 12, what: 'cookie' }]
+  return supports(version, 'policyStatsMap') ? [port] : [port, { from: 8, to: 24, what: 'packets and bytes' }]
 }
 
-function labelsByNumber({ identities }: NodeWorld): ReadonlyMap<number, readonly Label[]> {
+export function labelsByNumber({ identities }: NodeWorld): ReadonlyMap<number, readonly Label[]> {
   const known = [
-    ...reservedIdentities(identities.settings.isDualStack),
+    ...reservedIdentities(),
+    ...Object.entries(aggregateNumbers).map(([name, number]) => ({ number, labels: labelSet([reservedLabel(name)]) })),
     ...identities.table.values(),
     ...identities.prefixes.identities,
   ]
@@ -87,20 +89,20 @@ function labelsByNumber({ identities }: NodeWorld): ReadonlyMap<number, readonly
 /** The value of a row in its version's layout. */
 export function policyValueBytes({ entry, proxyPort, cookie }: PolicyMapRow, version: CiliumVersion): Uint8Array {
   const { key, isDeny, auth } = entry
-  if (!isAtLeast(version, '1.17')) {
+  if (!supports(version, 'policyMapV2')) {
     const bytes = new Uint8Array(24)
     putBe16(bytes, 0, proxyPort)
     bytes[2] = (isDeny ? 1 : 0) | (key.length === 0 ? 2 : 0) | (key.length <= 8 ? 4 : 0)
     bytes[3] = auth.type
     return bytes
   }
-  const bytes = new Uint8Array(isAtLeast(version, '1.18') ? 12 : 8)
+  const bytes = new Uint8Array(supports(version, 'policyCookie') ? 12 : 8)
   putBe16(bytes, 0, proxyPort)
   bytes[2] = (isDeny ? 1 : 0) | (key.length << 3)
   bytes[3] = auth.type | (auth.isExplicit ? 0x80 : 0)
-  if (isAtLeast(version, '1.19')) putU32(bytes, 4, precedenceOf(entry))
+  if (supports(version, 'policyPrecedence')) putU32(bytes, 4, precedenceOf(entry))
   else bytes[4] = proxyPortPriority(entry)
-  if (isAtLeast(version, '1.18')) putU32(bytes, 8, cookie)
+  if (supports(version, 'policyCookie')) putU32(bytes, 8, cookie)
   return bytes
 }
 
@@ -110,12 +112,12 @@ export function portText({ protocol, port, length }: PolicyKey, version: CiliumV
   const name = protocolName(protocol)
   if (length <= 8) return name
   if (length === 24) return `${port}/${name}`
-  if (!isAtLeast(version, '1.17')) return `0x${port.toString(16)}/${length - 8}/${name}`
+  if (!supports(version, 'policyMapV2')) return `0x${port.toString(16)}/${length - 8}/${name}`
   const { from, to } = prefixRange({ port, bits: length - 8 })
   return `${from}-${to}/${name}`
 }
 
-const authNames: readonly string[] = ['disabled', 'spire', 'always-fail']
+export const authNames: readonly string[] = ['disabled', 'spire', 'always-fail']
 
 export function policyKeyText(key: PolicyKey, version: CiliumVersion): string {
   return `${key.direction === 'ingress' ? 'Ingress' : 'Egress'}: ${key.identity} ${portText(key, version)}`
@@ -126,7 +128,7 @@ export function policyValueText({ entry, proxyPort }: PolicyMapRow, version: Cil
     entry.isDeny ? 'Deny' : 'Allow',
     proxyPort === 0 ? '' : `proxy port ${proxyPort}`,
     entry.auth.type === 0 ? '' : `auth ${authNames[entry.auth.type] ?? entry.auth.type}`,
-    isAtLeast(version, '1.19') ? `precedence 0x${precedenceOf(entry).toString(16)}` : '',
+    supports(version, 'policyPrecedence') ? `precedence 0x${precedenceOf(entry).toString(16)}` : '',
   ]
   return parts.filter((part) => part !== '').join(', ')
 }
@@ -140,7 +142,7 @@ function linesOf(
   const { key, isDeny, auth } = entry
   const texts = key.identity === 0 ? ['ANY'] : (labels ?? []).map(printLabel).map((text) => text.replace(/:$/, ''))
   const [first = String(key.identity), ...others] = texts
-  const counters = isAtLeast(version, '1.17') ? ['-', '-'] : ['0', '0']
+  const counters = supports(version, 'policyStatsMap') ? ['-', '-'] : ['0', '0']
   const line = [
     isDeny ? 'Deny' : 'Allow',
     key.direction === 'ingress' ? 'Ingress' : 'Egress',
@@ -150,7 +152,7 @@ function linesOf(
     authNames[auth.type] ?? String(auth.type),
     ...counters,
     String(key.length),
-    ...(isAtLeast(version, '1.18') ? [String(cookie)] : []),
+    ...(supports(version, 'policyCookie') ? [String(cookie)] : []),
   ]
   return [line, ...others.map((text) => ['', '', text])]
 }
@@ -167,14 +169,14 @@ function jsonOf({ entry, proxyPort, cookie }: PolicyMapRow, version: CiliumVersi
       DestPortNetwork: swap(key.port),
     },
     ProxyPortNetwork: swap(proxyPort),
-    Flags: (isDeny ? 1 : 0) | (isAtLeast(version, '1.17') ? key.length << 3 : 0),
+    Flags: (isDeny ? 1 : 0) | (supports(version, 'policyMapV2') ? key.length << 3 : 0),
     AuthRequirement: auth.type | (auth.isExplicit ? 0x80 : 0),
-    ...(isAtLeast(version, '1.19')
+    ...(supports(version, 'policyPrecedence')
       ? { Precedence: precedenceOf(entry) }
-      : isAtLeast(version, '1.17')
+      : supports(version, 'policyMapV2')
         ? { ProxyPortPriority: proxyPortPriority(entry) }
         : { Packets: 0, Bytes: 0 }),
-    ...(isAtLeast(version, '1.18') && { Cookie: cookie }),
+    ...(supports(version, 'policyCookie') && { Cookie: cookie }),
   }
 }
 

@@ -1,7 +1,7 @@
 /** The load balancer's maps as bytes and text. Mirrors pkg/maps/lbmap and cilium-dbg/cmd/bpf_lb_list.go, Cilium 1.16 to 1.19. */
 import { type Family, type Ip, printEndpoint, printIp } from '#base/ip'
 import { printPrefix } from '#base/prefix'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import { type DumpedMap, type DumpedRow, pairs } from './dumped-map'
 import type { BackendRow, ServiceRow } from './lb-rows'
 import { affinityMatchLayout, type LbMapName, lbLayout } from './map-layouts'
@@ -62,7 +62,7 @@ function serviceRows(maps: NodeMaps, service: ServiceRow): readonly DumpedRow[] 
     valueBytes: masterValue(service),
     source,
   }
-  const slots = service.slots.map((backend, index): DumpedRow => {
+  const slots = [...service.slots, ...(service.inactiveSlots ?? [])].map((backend, index): DumpedRow => {
     const slot = index + 1
     return {
       key: serviceText(maps, service, slot),
@@ -88,7 +88,7 @@ export function serviceText(
 ): string {
   const address = printEndpoint(printIp(ip), port)
   const inner = scope === 'internal' ? '/i' : ''
-  if (!isAtLeast(settings.policy.version, '1.17')) return `${address}${inner}`
+  if (!supports(settings.policy.version, 'serviceProtocols')) return `${address}${inner}`
   return `${address}/${protocolName(protocol)}${inner} (${slot})`
 }
 
@@ -109,12 +109,20 @@ function serviceKey({ ip, port, protocol, scope }: ServiceRow, slot: number): Ui
 }
 
 /** The timeout takes the low 24 bits, the service's own algorithm the rest. */
-function masterValue({ affinitySeconds = 0, algorithm, slots, revNat, flags }: ServiceRow): Uint8Array {
+function masterValue({
+  affinitySeconds = 0,
+  algorithm,
+  slots,
+  inactiveSlots = [],
+  revNat,
+  flags,
+}: ServiceRow): Uint8Array {
   const bytes = new Uint8Array(12)
   putU32(bytes, 0, ((algorithm << 24) | (affinitySeconds & 0xffffff)) >>> 0)
   putU16(bytes, 4, slots.length)
   putBe16(bytes, 6, revNat)
   putU16(bytes, 8, flags)
+  putU16(bytes, 10, inactiveSlots.length)
   return bytes
 }
 
@@ -135,7 +143,7 @@ function backendRow({ settings }: NodeMaps, backend: BackendRow): DumpedRow {
   putBe16(valueBytes, at, port)
   valueBytes[at + 2] = protocol
   valueBytes[at + 3] = state === 'active' ? 0 : 1
-  const hasPort = !isAtLeast(settings.policy.version, '1.18')
+  const hasPort = !supports(settings.policy.version, 'backendTextWithoutPort')
   const address = hasPort ? printEndpoint(printIp(ip), port) : bracketed(ip)
   return { key: String(id), value: `${protocolName(protocol)}://${address}`, keyBytes, valueBytes, source }
 }

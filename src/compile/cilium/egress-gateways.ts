@@ -2,7 +2,7 @@
 import { type Family, type Ip, parseIp, printIp } from '#base/ip'
 import { compareText } from '#base/text'
 import type { CiliumEgressGatewayPolicy, EgressGateway } from '#model/cilium-network'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import { refOf } from '#model/meta'
 import { matchesSelector } from '#model/selector'
 import { mapsFinding } from './findings'
@@ -35,7 +35,7 @@ export function gatewaysOf(
 }
 
 function listed(world: NodeWorld, { gateways, meta }: CiliumEgressGatewayPolicy): readonly EgressGateway[] {
-  if (gateways.length === 0 || isAtLeast(world.settings.policy.version, '1.18')) return gateways
+  if (gateways.length === 0 || supports(world.settings.policy.version, 'multipleEgressGateways')) return gateways
   world.findings.push(
     mapsFinding('maps.egress-invalid', {
       message: `Cilium ${world.settings.policy.version} does not know egressGateways, which came with 1.18`,

@@ -1,19 +1,21 @@
 /** Rows of a real node in one form, whichever command printed them: what `cilium-dbg`, `bpftool` and our own maps have in common. */
+
 import type { Origin } from '#base/finding'
+import type { CiliumVersion } from '#model/cilium-version'
 
 export const foundKinds = {
   lxc: 'cilium_lxc',
   ipcache: 'the ipcache',
   policy: 'a policy map',
-  services: 'the services',
-  backends: 'the backends',
-  reverseNat: 'reverse NAT',
-  sourceRanges: 'the source ranges',
+  services: 'the Service map',
+  backends: 'the backend map',
+  reverseNat: 'the reverse NAT map',
+  sourceRanges: 'the source range map',
   egress: 'the egress gateway map',
   tunnels: 'the tunnel map',
-  ipMasq: 'the ranges without masquerading',
-  identities: 'the list of identities',
-  endpoints: 'the list of endpoints',
+  ipMasq: 'the ip-masq-agent map',
+  identities: 'the identity list',
+  endpoints: 'the endpoint list',
   nodeIds: 'the node map',
   maglev: 'the Maglev tables',
   affinityMatch: 'the affinity members',
@@ -29,6 +31,18 @@ export type FoundRow = {
   readonly number?: number
   /** Of a Maglev table: the backend of each row. */
   readonly table?: readonly number[]
+  readonly frontend?: FoundFrontend
+}
+
+export type FoundFrontend = {
+  /** From `service list`, which shows the agent's state: no flags, and a node port only at the wildcard address. */
+  readonly isAgentView: boolean
+  /** The type, then the flags. Absent if slot 0 is missing. */
+  readonly flags?: readonly string[]
+  /** In slot order. Absent if the dump has backend IDs but not their addresses. */
+  readonly backends?: readonly string[]
+  /** The number of backends that get new connections. `bpf lb list` does not print it. */
+  readonly count?: number
 }
 
 export type FoundMap = {
@@ -43,6 +57,6 @@ export type FoundMap = {
   /** Rows that cannot be read: what is not in it may be one of them. */
   readonly unread?: number
   readonly origin: Origin
-  /** The release that lays it out so, where it tells. */
-  readonly era?: string
+  /** The releases that use this layout, if the dump shows it. */
+  readonly versions?: readonly CiliumVersion[]
 }

@@ -1,7 +1,9 @@
 /** The addresses that a node answers for Services: which frontends a Service port has. Mirrors pkg/k8s/watchers and pkg/loadbalancer, Cilium 1.16 to 1.19. */
+
 import { type Family, type Ip, parseIp, printIp } from '#base/ip'
 import { containsIp, type Prefix, parsePrefix } from '#base/prefix'
 import type { ServicePortPlan } from '#compile/services/service-plan'
+import { supports } from '#model/cilium-version'
 import type { DatapathSettings } from './datapath-settings'
 import type { NodeWorld } from './node-world'
 import { nodeAddresses } from './render-lxc'
@@ -31,13 +33,21 @@ export function frontendsOf(
     return ip === undefined ? [] : [{ type, ip, port, isSurrogate: false, path }]
   }
   const cluster = at('ClusterIP', clusterIP, `spec.clusterIPs[${service.clusterIPs.indexOf(clusterIP)}]`)
-  if (!settings.replacesKubeProxy) return wanted(plan, cluster)
+  const external = externalIPs.flatMap((text) =>
+    at('ExternalIPs', text, `spec.externalIPs[${service.externalIPs.indexOf(text)}]`),
+  )
+  if (!settings.replacesKubeProxy) {
+    return wanted(
+      plan,
+      supports(settings.policy.version, 'externalIpsBesideKubeProxy') ? [...cluster, ...external] : cluster,
+    )
+  }
   const nodePorts =
     nodePort === 0 ? [] : addressesOfNode('NodePort', nodePort, { nodeIps, path: `spec.ports[${index}].nodePort` })
   return wanted(plan, [
     ...cluster,
     ...nodePorts.filter(({ ip }) => ip.family === cluster[0]?.ip.family),
-    ...externalIPs.flatMap((text) => at('ExternalIPs', text, `spec.externalIPs[${service.externalIPs.indexOf(text)}]`)),
+    ...external,
     ...loadBalancerVIPs.flatMap((text) => {
       const place = service.loadBalancerIngress.findIndex(({ ip }) => ip === text)
       return at('LoadBalancer', text, `status.loadBalancer.ingress[${place}].ip`)
@@ -47,9 +57,8 @@ export function frontendsOf(
 
 function wanted({ service }: ServicePortPlan, all: readonly FrontendAddress[]): readonly FrontendAddress[] {
   const limit = service.meta.annotations[typeAnnotation]
-  if (limit === undefined) return all
-  const types = limit.split(',').map((text) => text.trim())
-  return all.filter(({ type }) => types.includes(type) || (type === 'ExternalIPs' && types.includes('LoadBalancer')))
+  if (limit !== 'ClusterIP' && limit !== 'NodePort' && limit !== 'LoadBalancer') return all
+  return all.filter(({ type }) => type === limit || type === 'ExternalIPs')
 }
 
 type NodePortPlace = { readonly nodeIps: readonly Ip[]; readonly path: string }

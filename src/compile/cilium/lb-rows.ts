@@ -33,6 +33,8 @@ export type ServiceRow = {
   readonly algorithm: number
   readonly affinitySeconds?: number
   readonly slots: readonly BackendRow[]
+  /** Terminating backends. They follow `slots`, outside the count, and get no new connections. */
+  readonly inactiveSlots?: readonly BackendRow[]
   readonly source: RowSource
 }
 

@@ -1,8 +1,10 @@
 /** CiliumLocalRedirectPolicy: frontends that go to pods of the same node. Mirrors pkg/loadbalancer/redirectpolicy, Cilium 1.16 to 1.19. */
+
 import { type Ip, parseIp } from '#base/ip'
 import { compareText } from '#base/text'
 import type { CiliumLocalRedirectPolicy, RedirectPort } from '#model/cilium-network'
 import { keyOf, refOf } from '#model/meta'
+import { namedPorts } from '#model/pod'
 import { matchesSelector } from '#model/selector'
 import type { Protocol, Service } from '#model/service'
 import { mapsFinding } from './findings'
@@ -13,11 +15,11 @@ export type Redirect = {
   readonly ip: Ip
   readonly port: number
   readonly protocol: Protocol
-  /** Pods of the node by address and port; empty where none of them is selected. */
+  /** Pods of the node by address and port. */
   readonly backends: readonly { readonly ip: Ip; readonly port: number; readonly pod: PodEndpoint }[]
 }
 
-/** A policy for a Service without a pod on the node leaves the Service as it is; one for an address then has no backends. */
+/** A policy has no effect on a node where it selects no ready pod. */
 export function localRedirects(world: NodeWorld): readonly Redirect[] {
   const policies = [...world.cluster.localRedirectPolicies.values()].sort((a, b) =>
     compareText(keyOf(a.meta), keyOf(b.meta)),
@@ -48,10 +50,12 @@ function redirectsOf(world: NodeWorld, policy: CiliumLocalRedirectPolicy): reado
   return frontendsOf(world, policy).flatMap(({ ip, port, protocol, name }) => {
     const target = targetPort(policy.ports, { name, protocol })
     if (target === undefined) return []
-    const backends = pods.flatMap((pod) =>
-      pod.ips.filter((one) => one.ip.family === ip.family).map((one) => ({ ip: one.ip, port: target, pod })),
-    )
-    if (backends.length === 0 && policy.frontend.kind === 'service') return []
+    const backends = pods.flatMap((pod) => {
+      const declared = policy.ports.length > 1 ? namedPorts(pod.pod) : []
+      const own = declared.find((one) => one.name === name && one.protocol === protocol)?.port ?? target
+      return pod.ips.filter((one) => one.ip.family === ip.family).map((one) => ({ ip: one.ip, port: own, pod }))
+    })
+    if (backends.length === 0) return []
     return [{ policy, ip, port, protocol, backends }]
   })
 }

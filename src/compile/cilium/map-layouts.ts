@@ -1,7 +1,7 @@
 /** Every map of a node by version: its name, kind, sizes and who fills it. Mirrors pkg/maps and bpf/lib, Cilium 1.16 to 1.19. */
 import type { Family } from '#base/ip'
 import type { MapType } from '#compile/bpf/map-shape'
-import { type CiliumVersion, isAtLeast } from '#model/cilium-version'
+import { type CiliumVersion, supports } from '#model/cilium-version'
 import type { DatapathSettings } from './datapath-settings'
 import type { Component } from './map-source'
 
@@ -30,7 +30,7 @@ export function lxcLayout(): MapLayout {
 }
 
 export function ipcacheLayout(version: CiliumVersion): MapLayout {
-  const isWide = isAtLeast(version, '1.18')
+  const isWide = supports(version, 'ipcacheV2')
   return {
     name: isWide ? 'cilium_ipcache_v2' : 'cilium_ipcache',
     ...trie(24, isWide ? 24 : 12, 512_000),
@@ -41,16 +41,16 @@ export function ipcacheLayout(version: CiliumVersion): MapLayout {
 }
 
 export function policyMapName(version: CiliumVersion, endpointId: number): string {
-  const prefix = isAtLeast(version, '1.19')
+  const prefix = supports(version, 'aggregateIdentities')
     ? 'cilium_policy_v3_'
-    : isAtLeast(version, '1.17')
+    : supports(version, 'policyMapV2')
       ? 'cilium_policy_v2_'
       : 'cilium_policy_'
   return `${prefix}${String(endpointId).padStart(5, '0')}`
 }
 
 export function policyLayout(version: CiliumVersion, endpointId: number, maxEntries: number): MapLayout {
-  const valueSize = isAtLeast(version, '1.18') ? 12 : isAtLeast(version, '1.17') ? 8 : 24
+  const valueSize = supports(version, 'policyCookie') ? 12 : supports(version, 'policyStatsMap') ? 8 : 24
   return {
     name: policyMapName(version, endpointId),
     ...trie(12, valueSize, maxEntries),
@@ -218,7 +218,7 @@ export function trafficLayouts({ families, policy, hasAffinity }: DatapathSettin
       'cilium_auth_map',
       traffic('hash', [12, 8, 524_288], 'pairs that have authenticated', 'cilium-dbg bpf auth list'),
     ),
-    ...(isAtLeast(version, '1.17')
+    ...(supports(version, 'policyStatsMap')
       ? [of('cilium_policystats', traffic('lruPerCpuHash', [12, 16, 65536], 'packets and bytes by policy entry'))]
       : []),
   ]

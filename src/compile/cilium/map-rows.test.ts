@@ -39,7 +39,7 @@ test('M3: egress that is not enforced is one key of 40 bits', () => {
   const { map, name } = ingressOfB(ports({ port: '8080', protocol: 'TCP' }))
   const last = map(name).rows.at(-1)
   expect(hex(last?.keyBytes)).toBe('280000000000000001000000')
-  expect(hex(last?.valueBytes)).toBe('000000000000000000000000')
+  expect(hex(last?.valueBytes)).toBe('0000000000000000')
 })
 
 test('M4: the type of ICMP stands where a port would', () => {
@@ -48,7 +48,9 @@ test('M4: the type of ICMP stands where a port would', () => {
     ingress: [{ fromEntities: ['world'], icmps: [{ fields: [{ type: 8, family: 'IPv4' }] }] }],
   }
   const { rows } = ingressOfB(spec)
-  expect(rows.map(({ keyBytes }) => hex(keyBytes))).toEqual(['400000000200000000010008'])
+  expect(rows.map(({ keyBytes }) => hex(keyBytes))).toEqual(
+    ['02', '09', '0a'].map((world) => `40000000${world}00000000010008`),
+  )
 })
 
 test.each([
@@ -226,10 +228,10 @@ test('M19: affinity of 600 seconds stands in the frontend’s row, and each back
   ])
 })
 
-test('a load balancer’s address has a row for ports that no Service has, from 1.18 on', () => {
-  const rows = (version: '1.17' | '1.18') => askMaps([balanced({})], { version }).texts('cilium_lb4_services_v2')
-  expect(rows('1.18').at(-1)).toBe('203.0.113.80:0/ANY (0) → 0.0.0.0:0 (0) (0) [LoadBalancer]')
-  expect(rows('1.17').filter((text) => text.includes('ANY'))).toEqual([])
+test('a load balancer’s address has a row for ports that no Service has, from 1.19 on', () => {
+  const rows = (version: '1.18' | '1.19') => askMaps([balanced({})], { version }).texts('cilium_lb4_services_v2')
+  expect(rows('1.19').at(-1)).toBe('203.0.113.80:0/ANY (0) → 0.0.0.0:0 (0) (0) [LoadBalancer, non-routable]')
+  expect(rows('1.18').filter((text) => text.includes('ANY'))).toEqual([])
 })
 
 test('P13 and P14: the value of a redirection has its proxy’s port, and port 0 is the protocol alone', () => {
@@ -276,6 +278,6 @@ test('values of a policy map in the layout of each version', () => {
     hex(ingressOfB(deny, { version }).rows.at(0)?.valueBytes)
   expect(value('1.16')).toBe(`00000700${'0'.repeat(40)}`)
   expect(value('1.17')).toBe('0000010000000000')
-  expect(value('1.18')).toBe('000001000000000001000000')
+  expect(value('1.18')).toBe('0000010000000000')
   expect(value('1.19')).toBe('00000100ffffffff01000000')
 })

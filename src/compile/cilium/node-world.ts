@@ -19,7 +19,7 @@ import { mapsFinding } from './findings'
 /** What a node told beside the objects: its numbers are its own, and no object holds them. */
 export type Learned = {
   readonly identities: readonly GivenIdentity[]
-  /** Numbers of endpoints by address. */
+  /** Endpoint IDs by address. The key of the host endpoint is `host`. */
   readonly endpointIds: ReadonlyMap<string, number>
   /** Numbers of prefixes, as they are printed. */
   readonly prefixNumbers: ReadonlyMap<string, number>
@@ -77,12 +77,17 @@ export function nodeWorld(cluster: Cluster, options: WorldOptions): NodeWorld {
   const compilation = compileCilium(cluster, settings.policy)
   const identities = ciliumIdentities(cluster, compilation, learned.identities)
   const found: Finding[] = [...findings, ...compilation.findings]
+  const isApiServerHost = cluster.nodes.get(node)?.addresses.some(({ address }) => identities.apiServers.has(address))
   const pods = podEndpoints(identities, found)
   return {
     cluster,
     settings,
     identities: { ...identities, prefixes: renumber(identities.prefixes, learned) },
-    maker: policyMaker({ ...identities, prefixes: renumber(identities.prefixes, learned) }, compilation.policies),
+    maker: policyMaker(
+      { ...identities, prefixes: renumber(identities.prefixes, learned) },
+      compilation.policies,
+      isApiServerHost,
+    ),
     node,
     slices,
     pods,
@@ -198,7 +203,11 @@ function localEndpoints({ cluster, node, pods, learned, settings }: LocalFacts):
       { id: known ?? free(), isNumbered: known === undefined, kind, identity, ips, title: kind, ...(meta && { meta }) },
     ]
   })
-  return [...ofPods, ...ofNode, ...(settings.policy.hasHostFirewall ? [hostEndpoint(cluster, node, free)] : [])]
+  return [
+    ...ofPods,
+    ...ofNode,
+    ...(settings.policy.hasHostFirewall ? [hostEndpoint(cluster, node, learned.endpointIds.get('host'), free)] : []),
+  ]
 }
 
 function toldId(cluster: Cluster, { pod, ips }: PodEndpoint, { endpointIds }: Learned): number | undefined {
@@ -209,11 +218,11 @@ function toldId(cluster: Cluster, { pod, ips }: PodEndpoint, { endpointIds }: Le
     : undefined
 }
 
-function hostEndpoint(cluster: Cluster, node: string, free: () => number): LocalEndpoint {
+function hostEndpoint(cluster: Cluster, node: string, id: number | undefined, free: () => number): LocalEndpoint {
   const meta = cluster.nodes.get(node)?.meta
   return {
-    id: free(),
-    isNumbered: true,
+    id: id ?? free(),
+    isNumbered: id === undefined,
     kind: 'host',
     identity: identityNumbers.host,
     ips: [],

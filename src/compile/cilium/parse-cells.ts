@@ -1,7 +1,9 @@
 /** Cells of the tables that `cilium-dbg` prints, as rows in one form. */
+
 import { type Ip, parseEndpoint, parseIp, printEndpoint, printIp } from '#base/ip'
 import { parsePrefixOrIp, printPrefix } from '#base/prefix'
 import type { FoundRow } from './found-map'
+import { printServiceFlags } from './service-flags'
 
 type Fields = FoundRow['fields']
 export type Cell = Omit<FoundRow, 'origin'>
@@ -69,19 +71,43 @@ export type ServiceLine = {
   readonly number?: number
   readonly backend?: string
   readonly lost?: string
+  readonly slot?: number
+  readonly count?: number
+  /** The backend state that `service list` prints. */
+  readonly state?: string
 }
 
 export function serviceLine(key: string, value: string): ServiceLine | undefined {
   const frontend = frontendText(key)
   if (frontend === undefined) return undefined
   const lost = /backend (\d+) not found/.exec(value)
-  if (lost !== null) return { frontend, lost: String(lost[1]) }
+  if (lost !== null) return { frontend, lost: String(lost[1]), ...slotOf(/\((\d+)\)$/.exec(key.trim())?.[1]) }
   const found = /^(\S+) \((\d+)\)(?: \((\d+)\))?(?: \[([^\]]*)\])?/.exec(value.trim())
   if (found === null) return undefined
-  const [, address = '', id, , flags] = found
+  const [, address = '', id, slot, flags] = found
   if (flags !== undefined) return { frontend, flags, number: Number(id) }
   const backend = frontendText(address)
-  return backend === undefined ? undefined : { frontend, backend: backend.replace(/\/ANY$/, '') }
+  return backend === undefined
+    ? undefined
+    : { frontend, backend: backend.replace(/\/i$/, '').replace(/\/ANY$/, ''), ...slotOf(slot) }
+}
+
+function slotOf(text: string | undefined): Pick<ServiceLine, 'slot'> {
+  return text === undefined ? {} : { slot: Number(text) }
+}
+
+/** A Service entry of `cilium-dbg map get`: `BACKEND_ID COUNT[INACTIVE] (REVNAT_ID) [FLAGS FLAGS2]`. */
+export function cachedServiceLine(key: string, value: string): ServiceLine | undefined {
+  const frontend = frontendText(key)
+  const [, count, id, low, high] = /^\d+ (\d+)(?:\[\d+\])? \((\d+)\) \[(0x\w+) (0x\w+)\]/.exec(value) ?? []
+  if (frontend === undefined || count === undefined) return undefined
+  if (/\([1-9]\d*\)$/.test(key)) return { frontend }
+  return {
+    frontend,
+    count: Number(count),
+    number: Number(id),
+    flags: printServiceFlags(Number(low) | (Number(high) << 8)),
+  }
 }
 
 /** `10.96.0.50:80/TCP/i (1)` without its slot; a protocol that is not told counts as any. */
@@ -89,12 +115,17 @@ export function frontendText(text: string): string | undefined {
   const [, address = '', protocol = 'ANY', scope = ''] =
     /^(\S+?)(?:\/([A-Z]+))?(\/i)?(?: \(\d+\))?$/.exec(text.trim()) ?? []
   const end = parseEndpoint(address)
-  return end?.port === undefined ? undefined : `${printEndpoint(printIp(end.ip), end.port)}/${protocol}${scope}`
+  return end?.port === undefined
+    ? undefined
+    : `${printEndpoint(printIp(end.ip), end.port)}/${protocol === 'NONE' ? 'ANY' : protocol}${scope}`
 }
 
 export function rangeCell(key: string): Cell | undefined {
   const prefix = parsePrefixOrIp(key.trim().split(' ')[0] ?? '')
-  return prefix === undefined ? undefined : { key: printPrefix(prefix), fields: {} }
+  const id = /\((\d+)\)/.exec(key)?.[1]
+  return prefix === undefined
+    ? undefined
+    : { key: printPrefix(prefix), fields: {}, ...(id !== undefined && { number: Number(id) }) }
 }
 
 export function egressCell(cells: {

@@ -1,10 +1,13 @@
 /** JSON of `cilium-dbg … -o json` and `bpftool -j map dump`, recognised by its shape. */
+
 import type { Origin } from '#base/finding'
 import { parseIp, printEndpoint, printIp } from '#base/ip'
 import { protocolNumbers } from '#compile/policy/cilium-policy-entry'
 import { prefixRange } from '#compile/policy/cilium-port-prefix'
 import type { RawRow } from './decode-raw'
+import { authNames } from './dump-policy-maps'
 import type { FoundKind, FoundMap, FoundRow } from './found-map'
+import { joinServices } from './join-services'
 import { protocolName } from './node-maps'
 import {
   addressCell,
@@ -19,7 +22,6 @@ import {
   serviceLine,
   tunnelCell,
 } from './parse-cells'
-import { joinServices } from './parse-dump-table'
 import { parseRawJson } from './raw-rows'
 
 type Json = Readonly<Record<string, unknown>>
@@ -131,7 +133,14 @@ function parseList(items: readonly Json[], at: JsonFile): JsonDump | undefined {
     )
   if ('EndpointID' in first) return parseAll(items, at)
   if (inside(first, 'spec', 'frontend-address') !== undefined)
-    return mapOf('services', joinServices(items.flatMap((item) => serviceParts(item, origin))), at)
+    return mapOf(
+      'services',
+      joinServices(
+        items.flatMap((item) => serviceParts(item, origin)),
+        'agent',
+      ),
+      at,
+    )
   if (inside(first, 'status', 'networking') !== undefined)
     return mapOf(
       'endpoints',
@@ -182,12 +191,14 @@ function policyRow(item: Json, origin: Origin): readonly FoundRow[] {
   const ports = length <= 40 ? 'ANY' : length <= 48 ? name : from === to ? `${from}/${name}` : `${from}-${to}/${name}`
   const direction = number('TrafficDirection') === 1 ? 'Egress' : 'Ingress'
   const flags = Number(text(item.Flags))
+  const auth = text(item.AuthRequirement) || text(item.AuthType)
   const proxy = text(item.ProxyPortNetwork) || text(item.ProxyPort)
   return [
     {
       key: `${direction} ${identity} ${ports}`,
       fields: {
         ...(!Number.isNaN(flags) && 'Flags' in item && { verdict: (flags & 1) === 1 ? 'Deny' : 'Allow' }),
+        ...(auth !== '' && { auth: authNames[Number(auth) & 0x7f] ?? auth }),
         ...(proxy !== '' && { proxy: proxy === '0' ? 'no' : 'yes' }),
       },
       origin,
@@ -199,13 +210,13 @@ function serviceParts(item: Json, origin: Origin): Parameters<typeof joinService
   const spec = inside(item, 'spec')
   const frontend = endText(inside(spec, 'frontend-address'))
   if (frontend === undefined) return []
-  const backends = list(inside(spec, 'backend-addresses')).flatMap((one) => endText(one) ?? [])
+  const backends = list(inside(spec, 'backend-addresses')).flatMap((one) => {
+    const backend = endText(one)?.replace(/\/ANY$/, '')
+    return backend === undefined ? [] : [{ frontend, backend, state: text(inside(one, 'state')), origin }]
+  })
   const flags = text(inside(spec, 'flags', 'type'))
   const id = Number(text(inside(spec, 'id')))
-  return [
-    { frontend, origin, ...(flags !== '' && { flags }), ...(id > 0 && { number: id }) },
-    ...backends.map((backend) => ({ frontend, backend: backend.replace(/\/ANY$/, ''), origin })),
-  ]
+  return [{ frontend, origin, ...(flags !== '' && { flags }), ...(id > 0 && { number: id }) }, ...backends]
 }
 
 function endText(value: unknown): string | undefined {
@@ -219,6 +230,7 @@ function endText(value: unknown): string | undefined {
 
 function endpointRows(item: Json, origin: Origin): readonly FoundRow[] {
   const identity = text(inside(item, 'status', 'identity', 'id'))
+  if (identity === '1') return [{ key: 'host', fields: { id: text(item.id), identity }, origin }]
   return list(inside(item, 'status', 'networking', 'addressing')).flatMap((pair) =>
     ['ipv4', 'ipv6'].flatMap((family) => {
       const ip = parseIp(text(inside(pair, family)))

@@ -1,10 +1,14 @@
 /** Tables of `cilium-dbg` by their header: columns are found by name, so that unknown ones do no harm. */
+
 import type { Origin } from '#base/finding'
+import { ciliumVersions, supports } from '#model/cilium-version'
 import type { FoundKind, FoundMap, FoundRow } from './found-map'
+import { joinServices, type ServicePart } from './join-services'
 import {
   addressCell,
   backendCell,
   type Cell,
+  cachedServiceLine,
   egressCell,
   ipcacheCell,
   lxcCell,
@@ -99,7 +103,10 @@ const readers: readonly Reader[] = [
 export function parseTable({ file, lines, firstLine, isCut, endpoint }: TableText): TableParse | undefined {
   for (const [at, header] of lines.entries()) {
     const columns = columnsOf(header)
-    const reader = readers.find(({ titles }) => titles.every((title) => columns.some(({ name }) => name === title)))
+    const isCache = columns[0]?.name === 'Key'
+    const reader = isCache
+      ? cacheReader(cellsOf(lines[at + 1] ?? '', columns))
+      : readers.find(({ titles }) => titles.every((title) => columns.some(({ name }) => name === title)))
     if (reader === undefined) continue
     const bad: number[] = []
     const body = lines.slice(at + 1, isCut ? -1 : undefined).flatMap((text, index): readonly Line[] => {
@@ -113,21 +120,42 @@ export function parseTable({ file, lines, firstLine, isCut, endpoint }: TableTex
     const map = {
       kind,
       rows,
-      isCut,
+      // The agent's cache of cilium_lxc can lack the host's addresses.
+      isCut: isCut || (isCache && kind === 'lxc'),
       unread: bad.length,
       origin: { file, line: firstLine + at },
       ...(endpoint !== undefined && { endpoint }),
-      ...eraOf(lines[at + 1]),
+      ...versionsOf(lines[at + 1]),
     }
     return { maps: [map], badLines: bad }
   }
   return undefined
 }
 
-function eraOf(line: string | undefined): { readonly era?: string } {
-  if (line === undefined) return {}
-  if (/ nodeid=\d/.test(line)) return { era: '1.16' }
-  return {}
+function versionsOf(line = ''): Pick<FoundMap, 'versions'> {
+  return / nodeid=\d/.test(line) ? { versions: ciliumVersions.filter((one) => !supports(one, 'ipcacheFlags')) } : {}
+}
+
+/** `cilium-dbg map get` prints one header for every map, so the first entry identifies the map. */
+function cacheReader({ Key: key, Value: value }: Line['cells']): Reader | undefined {
+  if (key === undefined || value === undefined) return undefined
+  const titles = ['Key', 'Value'] as const
+  const byId =
+    (read: (text: string) => Cell | undefined) =>
+    (id: string, text: string): Cell | undefined => {
+      const cell = /^\d+$/.test(id) ? read(text) : undefined
+      return cell === undefined ? undefined : { ...cell, ...numberOf(id) }
+    }
+  if (cachedServiceLine(key, value) !== undefined)
+    return { kind: 'services', titles, read: serviceRows(...titles, 'ids') }
+  const parsers = [
+    ['ipcache', ipcacheCell],
+    ['lxc', lxcCell],
+    ['backends', byId(backendCell)],
+    ['reverseNat', byId(addressCell)],
+  ] as const
+  const found = parsers.find(([, read]) => read(key, value) !== undefined)
+  return found === undefined ? undefined : pairReader(found[0], titles, found[1])
 }
 
 type Column = { readonly name: string; readonly from: number }
@@ -164,36 +192,17 @@ function pairReader(
 }
 
 /** A key that is empty is the one above. */
-function serviceRows(key: string, value: string): Reader['read'] {
+function serviceRows(key: string, value: string, view: 'bpf' | 'ids' = 'bpf'): Reader['read'] {
   return (lines, bad) => {
     let last = ''
     const parts = lines.flatMap(({ cells, origin }) => {
       last = cells[key] === '' ? last : (cells[key] ?? '')
-      const line = serviceLine(last, cells[value] ?? '')
+      const line = (view === 'ids' ? cachedServiceLine : serviceLine)(last, cells[value] ?? '')
       if (line === undefined) bad.push(origin.line ?? 0)
       return line === undefined ? [] : [{ ...line, origin }]
     })
-    return joinServices(parts)
+    return joinServices(parts, view)
   }
-}
-
-type ServicePart = NonNullable<ReturnType<typeof serviceLine>> & { readonly origin: Origin }
-
-/** A frontend with its type, flags and all its backends. */
-export function joinServices(parts: readonly ServicePart[]): readonly FoundRow[] {
-  const groups = new Map<string, ServicePart[]>()
-  for (const part of parts) groups.set(part.frontend, [...(groups.get(part.frontend) ?? []), part])
-  return [...groups].map(([key, own]) => {
-    const flags = own.find((part) => part.flags !== undefined)?.flags
-    const backends = own.flatMap(({ backend, lost }) => backend ?? (lost === undefined ? [] : `lost backend ${lost}`))
-    const [type] = flags?.split(', ') ?? []
-    return {
-      key,
-      fields: { ...(type !== undefined && { type }), backends: [...new Set(backends)].sort().join(' ') },
-      ...numberOf(own.find(({ number }) => number !== undefined)?.number),
-      origin: own[0]?.origin ?? { file: '' },
-    }
-  })
 }
 
 function numberOf(told: string | number | undefined): Pick<FoundRow, 'number'> {
@@ -212,11 +221,12 @@ function serviceListRows(lines: readonly Line[], bad: number[]): readonly FoundR
       return []
     }
     const head = frontend === '' ? [] : [{ frontend: key, flags: last.type, ...numberOf(cells.ID), origin }]
+    const state = /\(([a-z-]+)\)/.exec(backend)?.[1] ?? ''
     const address = /=> (\S+)/.exec(backend)?.[1]
     const found = address === undefined ? undefined : serviceLine(last.frontend, `${address} (0) (1)`)
-    return [...head, ...(found === undefined ? [] : [{ ...found, origin }])]
+    return [...head, ...(found === undefined ? [] : [{ ...found, state, origin }])]
   })
-  return joinServices(parts)
+  return joinServices(parts, 'agent')
 }
 
 /** Labels stand one a line, the first beside the other cells. */
@@ -246,7 +256,9 @@ function endpointRows(lines: readonly Line[]): readonly FoundRow[] {
   return lines.flatMap(({ cells, origin }) => {
     const { ENDPOINT: id = '', IDENTITY: identity = '', IPv4: ipv4 = '', IPv6: ipv6 = '' } = cells
     if (!/^\d+$/.test(id)) return []
-    return [ipv4, ipv6].filter((ip) => ip !== '').map((ip) => ({ key: ip, fields: { id, identity }, origin }))
+    return (identity === '1' ? ['host'] : [ipv4, ipv6])
+      .filter((ip) => ip !== '')
+      .map((ip) => ({ key: ip, fields: { id, identity }, origin }))
   })
 }
 

@@ -50,7 +50,7 @@ function addRaw(
   }
   const { bad, ...map } = decoded
   if (bad.length > 0) {
-    const message = `${countOf(bad.length, 'row')} of ${name} ${bad.length === 1 ? 'has' : 'have'} sizes that no known version has`
+    const message = `skipped ${countOf(bad.length, 'entry', 'entries')} of ${name} with an unknown key or value size`
     findings.push(mapsFinding('maps.dump-bad-row', { message, origin: bad[0]?.origin ?? { file } }))
   }
   maps.push({ ...map, isCut, unread: unread + bad.length, origin: { file } })
@@ -60,7 +60,7 @@ function addRaw(
 function parseFile({ file, text }: DumpFile, draft: Draft): boolean {
   const body = unwrap(text)
   const trimmed = body.text.trim()
-  if (trimmed === '' || /^(?:No entries found|Policy stats empty|Cannot find|no maps found)/.test(trimmed)) return true
+  if (trimmed === '' || /^(?:No entries found|Cannot find|no maps found)/.test(trimmed)) return true
   const isJson = /^[[{]/.test(trimmed)
   return isJson ? parseJsonText(file, trimmed, draft) : parseLines(file, body, draft)
 }
@@ -72,7 +72,7 @@ function tellUnknown(files: readonly DumpFile[]): readonly Finding[] {
   return [
     ...own.map(({ file }) =>
       mapsFinding('maps.dump-unknown', {
-        message: 'this is the output of no command that is compared',
+        message: 'skipped: not the output of a supported command',
         origin: { file },
       }),
     ),
@@ -80,8 +80,7 @@ function tellUnknown(files: readonly DumpFile[]): readonly Finding[] {
       ? []
       : [
           mapsFinding('maps.dump-unknown', {
-            message:
-              `${countOf(parts.length, 'file')} of the folder ${parts.length === 1 ? 'is' : 'are'} no dump that is compared, this one ${parts.length === 1 ? '' : 'the first'}`.trimEnd(),
+            message: `skipped ${countOf(parts.length, 'file')} in the directory that no supported command printed`,
             origin: { file: first.file },
           }),
         ]),
@@ -135,9 +134,9 @@ function tryJson(text: string): unknown {
 
 function cutShort(origin: Origin): Finding {
   return mapsFinding('maps.dump-cut', {
-    message: 'the dump ends in the middle: what it holds is compared, and nothing is called missing',
+    message: 'the dump is truncated, so missing entries are not reported',
     origin,
-    hint: 'take it anew, and check that the disk is not full',
+    hint: 'dump the map again, and check that the disk is not full',
   })
 }
 
@@ -152,6 +151,10 @@ function parseLines(file: string, { text, firstLine, isCut }: Body, draft: Draft
   for (const [index, from] of starts.entries()) {
     const part = lines.slice(from, starts[index + 1])
     const endpoint = Number(/^Endpoint ID: *(\d+)/.exec(part[0] ?? '')?.[1] ?? endpointOf(file))
+    if (part.some((line) => line.startsWith('Policy stats empty'))) {
+      found = true
+      draft.maps.push({ kind: 'policy', endpoint, rows: [], isCut: false, origin: { file, line: firstLine + from } })
+    }
     const isLast = index === starts.length - 1
     const table = parseTable({
       file,
@@ -172,7 +175,7 @@ function parseLines(file: string, { text, firstLine, isCut }: Body, draft: Draft
 function tellLines(file: string, bad: readonly number[], { findings }: Draft): void {
   const [line] = bad
   if (line === undefined) return
-  const message = `${countOf(bad.length, 'line')} cannot be read and ${bad.length === 1 ? 'is' : 'are'} left out`
+  const message = `skipped ${countOf(bad.length, 'line')} that cannot be parsed`
   findings.push(mapsFinding('maps.dump-bad-row', { message, origin: { file, line } }))
 }
 

@@ -6,7 +6,7 @@ import { type EndpointSelector, endpointSelector, selectsLabels } from '#compile
 import type { LabelSet } from '#compile/identities/label'
 import { networkPolicyPeer } from '#compile/policy/cilium-selectors'
 import type { CiliumEgressGatewayPolicy, EgressSelector } from '#model/cilium-network'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import { refOf } from '#model/meta'
 import { matchesSelector } from '#model/selector'
 import { type ChosenGateway, gatewaysOf } from './egress-gateways'
@@ -96,14 +96,14 @@ function rowsOf(world: NodeWorld, policy: CiliumEgressGatewayPolicy): readonly E
 
 /** Rows of IPv6 came with 1.18. */
 function families({ settings }: NodeWorld): readonly Family[] {
-  const hasIpv6 = isAtLeast(settings.policy.version, '1.18')
+  const hasIpv6 = supports(settings.policy.version, 'ipv6EgressGateway')
   return settings.families.filter((family) => family === 'ipv4' || hasIpv6)
 }
 
 /** What the agent refuses of a policy that the API server took. */
 function isInvalid({ findings, settings }: NodeWorld, policy: CiliumEgressGatewayPolicy): boolean {
   const { gateway, selectors, meta } = policy
-  const gateways = isAtLeast(settings.policy.version, '1.18') ? policy.gateways : []
+  const gateways = supports(settings.policy.version, 'multipleEgressGateways') ? policy.gateways : []
   const both = [...(gateway === undefined ? [] : [gateway]), ...gateways].find(
     (one) => one.interface !== undefined && one.egressIp !== undefined,
   )

@@ -3,7 +3,7 @@ import { type Family, type Ip, parseIp, printIp } from '#base/ip'
 import { hostPrefix, type Prefix, parsePrefix, printPrefix } from '#base/prefix'
 import { compareText } from '#base/text'
 import { identityNumbers } from '#compile/identities/numbers'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import { type Meta, refOf } from '#model/meta'
 import { mapsFinding } from './findings'
 import { type RowSource, sourceOf } from './map-source'
@@ -54,7 +54,7 @@ export function renderIpcache(world: NodeWorld): readonly IpcacheRow[] {
 
 /** With native routing the node stands there all the same, and a datapath built without encapsulation passes it over. */
 function flagsOf({ settings }: NodeWorld, tunnel: Ip | undefined): number {
-  if (!isAtLeast(settings.policy.version, '1.18') || tunnel === undefined) return 0
+  if (!supports(settings.policy.version, 'ipcacheV2') || tunnel === undefined) return 0
   return ipcacheFlags.hasTunnel | (tunnel.family === 'ipv6' ? ipcacheFlags.ipv6Tunnel : 0)
 }
 
@@ -75,7 +75,7 @@ export function worldNumber(isDualStack: boolean, family: Family): number {
 /** From 1.18 on: until a pod's own row is there, its packets find its node by the range. */
 function fallbackRows(world: NodeWorld): readonly Facts[] {
   const { settings, node } = world
-  if (!settings.isTunnel || !isAtLeast(settings.policy.version, '1.18')) return []
+  if (!settings.isTunnel || !supports(settings.policy.version, 'podCidrsInIpcache')) return []
   return podRanges(world).flatMap(({ prefix, name, meta, path }) => {
     const tunnel = tunnelAddress(world, name)
     if (name === node || tunnel === undefined) return []
@@ -129,7 +129,7 @@ function nodeRows(world: NodeWorld): readonly Facts[] {
       const isReached = !isOwn && hasTunnel(world, type)
       return {
         prefix: hostPrefix(ip),
-        identity: isOwn ? identityNumbers.host : remoteNumber(world, name),
+        identity: isOwn ? identityNumbers.host : remoteNumber(world, name, ip),
         ...(isReached && { tunnel, key: encryptionKey(world, name) }),
         source,
       }
@@ -143,11 +143,11 @@ function hasTunnel({ settings }: NodeWorld, type: string): boolean {
   return type === 'CiliumInternalIP' || settings.encryptsNodes || (settings.isTunnel && settings.policy.hasHostFirewall)
 }
 
-function remoteNumber({ identities, settings }: NodeWorld, name: string): number {
-  const { cluster, apiServers, nodeNumbers } = identities
+function remoteNumber({ identities, settings }: NodeWorld, name: string, ip: Ip): number {
+  const { apiServers, nodeNumbers } = identities
   const own = settings.policy.hasNodeLabels || settings.policy.cidrMatchesNodes ? nodeNumbers.get(name) : undefined
   if (own !== undefined) return own
-  const isServer = nodeAddresses({ cluster }, name).some(({ ip }) => apiServers.has(printIp(ip)))
+  const isServer = apiServers.has(printIp(ip))
   return identityNumbers[isServer ? 'kube-apiserver' : 'remote-node']
 }
 
@@ -203,7 +203,7 @@ function tellLost({ findings }: NodeWorld, meta: Meta, nodeName: string): void {
 export function tunnelAddress(world: Pick<NodeWorld, 'cluster' | 'settings'>, name: string): Ip | undefined {
   const own = nodeAddresses(world, name).filter(({ type }) => type === 'InternalIP')
   const ipv4 = own.find(({ ip }) => ip.family === 'ipv4')?.ip
-  if (ipv4 !== undefined || !isAtLeast(world.settings.policy.version, '1.18')) return ipv4
+  if (ipv4 !== undefined || !supports(world.settings.policy.version, 'ipcacheV2')) return ipv4
   return own[0]?.ip
 }
 

@@ -2,7 +2,7 @@
 import { type Ip, printIp } from '#base/ip'
 import { overlaps, type Prefix, printPrefix } from '#base/prefix'
 import { compareText } from '#base/text'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import { refOf } from '#model/meta'
 import { mapsFinding } from './findings'
 import { type RowSource, sourceOf } from './map-source'
@@ -26,7 +26,7 @@ export type RouteRow = {
 /** Up to 1.17; later the ipcache holds the ranges. */
 export function renderTunnels(world: NodeWorld): readonly TunnelRow[] {
   const { settings, node } = world
-  if (!settings.isTunnel || isAtLeast(settings.policy.version, '1.18')) return []
+  if (!settings.isTunnel || supports(settings.policy.version, 'podCidrsInIpcache')) return []
   const rows = new Map<string, TunnelRow>()
   for (const { prefix, name, meta, path } of podRanges(world)) {
     const nodeIp = tunnelAddress(world, name)

@@ -1,9 +1,13 @@
 /** The policy map of each endpoint of a node. Mirrors pkg/maps/policymap, Cilium 1.16 to 1.19. */
+
 import { compareText } from '#base/text'
 import { type LabelSet, labelSet, printLabelSet, reservedLabel } from '#compile/identities/label'
-import { identityNumbers, reservedLabels } from '#compile/identities/numbers'
+import { aggregateNumbers, identityNumbers, reservedLabels } from '#compile/identities/numbers'
 import { endpointPolicyMap, openRulesOf, type PolicyEndpoint } from '#compile/policy/cilium-endpoint-map'
+import { unmodeledPolicyFeature } from '#compile/policy/cilium-options'
 import type { PolicyEntry } from '#compile/policy/cilium-policy-entry'
+import type { PolicyMap } from '#compile/policy/cilium-policy-map'
+import { supports } from '#model/cilium-version'
 import { refOf } from '#model/meta'
 import { namedPorts } from '#model/pod'
 import { mapsFinding } from './findings'
@@ -28,12 +32,14 @@ export type EndpointPolicy = {
 const firstProxyPort = 10000
 
 export function renderPolicyMaps(world: NodeWorld): readonly EndpointPolicy[] {
+  const unmodeled = unmodeledPolicyFeature(world.cluster, world.settings.policy.version)
+  if (unmodeled !== undefined) world.findings.push(mapsFinding('maps.policy-open', { message: unmodeled }))
   const built = new Map<string, readonly PolicyEntry[]>()
   const maps = world.endpoints.map((endpoint) => {
     const asked = policyEndpoint(world, endpoint)
     const text = `${asked.kind} ${printLabelSet(asked.labels)} ${JSON.stringify(asked.ports)}`
     if (!built.has(text)) tellOpen(world, asked)
-    const entries = built.get(text) ?? sortEntries(endpointPolicyMap(world.maker, asked).entries)
+    const entries = built.get(text) ?? sortEntries(withAggregates(endpointPolicyMap(world.maker, asked)))
     built.set(text, entries)
     return { endpoint, entries }
   })
@@ -50,6 +56,15 @@ export function policyEndpoint({ cluster, node }: NodeWorld, { kind, pod }: Loca
   }
   const labels: LabelSet = kind === 'pod' ? (pod?.labels ?? labelSet([])) : reservedLabels(kind)
   return { kind: 'endpoints', labels, ports: pod === undefined ? [] : namedPorts(pod.pod) }
+}
+
+/** With aggregates, identity 0 covers only the reserved identities, so its entries are repeated for each aggregate. */
+function withAggregates({ entries, byIdentity, version }: PolicyMap): readonly PolicyEntry[] {
+  if (!supports(version, 'aggregateIdentities')) return entries
+  const copies = Object.values(aggregateNumbers).flatMap((identity) =>
+    (byIdentity.get(0) ?? []).map((entry) => ({ ...entry, key: { ...entry.key, identity } })),
+  )
+  return [...entries, ...copies]
 }
 
 function sortEntries(entries: readonly PolicyEntry[]): readonly PolicyEntry[] {

@@ -1,9 +1,10 @@
 /** The load balancer's maps of a node: services with their slots, backends, reverse NAT, Maglev tables, affinity and source ranges. Mirrors pkg/loadbalancer and pkg/maps/lbmap, Cilium 1.16 to 1.19. */
+
 import { type Family, type Ip, printIp } from '#base/ip'
 import { type Prefix, parsePrefix } from '#base/prefix'
 import { planServices, proxyNodeOf } from '#compile/services/plan-services'
 import type { ServicePlan, ServicePortPlan } from '#compile/services/service-plan'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import { refOf } from '#model/meta'
 import { mapsFinding } from './findings'
 import { type FrontendAddress, frontendsOf, nodePortIps } from './frontends'
@@ -12,8 +13,10 @@ import { type BackendRow, type Lb, type ServiceRow, startLb } from './lb-rows'
 import { localRedirects } from './local-redirects'
 import { type RowSource, sourceOf } from './map-source'
 import type { NodeWorld } from './node-world'
-import { backendsOf, type PortBackend, slotsOf } from './service-backends'
+import { nodeAddresses } from './render-lxc'
+import { backendsOf, inZone, type PortBackend, splitAddresses, usableBackends } from './service-backends'
 import { type FrontendType, flagsOfFrontend, serviceFlags } from './service-flags'
+import { allowsWildcard, hasDsrFlag, isExposedOnNode, isProxied } from './service-options'
 
 export type SourceRangeRow = { readonly revNat: number; readonly prefix: Prefix; readonly source: RowSource }
 
@@ -27,9 +30,10 @@ export function renderServices(world: NodeWorld): LbMaps {
   const lb = startLb(world)
   const redirected = addRedirects(world, lb)
   const nodeIps = { ipv4: nodePortIps(world, 'ipv4'), ipv6: nodePortIps(world, 'ipv6') }
-  for (const plan of portPlans(world)) addPort(world, lb, { plan, redirected, nodeIps })
+  const plans = portPlans(world).filter(({ service }) => isExposedOnNode(world, service))
+  for (const plan of plans) addPort(world, lb, { plan, redirected, nodeIps })
   for (const one of hostPortFrontends(world, lb)) lb.addFrontend(one)
-  addWildcards(world, lb)
+  if (world.settings.hasWildcardFrontends) addWildcards(world, lb, plans)
   return { services: lb.services, backends: [...lb.backends.values()], sourceRanges: lb.sourceRanges }
 }
 
@@ -37,7 +41,7 @@ export function renderServices(world: NodeWorld): LbMaps {
 function portPlans(world: NodeWorld): readonly ServicePortPlan[] {
   const node = proxyNodeOf(world.cluster, world.node)
   const plans = world.settings.families.map((family): ServicePlan => {
-    const { value, findings } = planServices(world.cluster, world.slices, { family, node })
+    const { value, findings } = planServices(world.cluster, world.slices.map(splitAddresses), { family, node })
     world.findings.push(...findings.filter(({ code }) => /^services\.(?:slice-port|endpoint-of)/.test(code)))
     return value
   })
@@ -60,10 +64,9 @@ type PortFacts = {
 
 function addPort(world: NodeWorld, lb: Lb, { plan, redirected, nodeIps }: PortFacts): void {
   const { settings } = world
-  const backends = backendsOf(plan, settings.hasServiceTopology)
+  const backends = backendsOf(plan, settings)
   const family = plan.clusterIP.includes(':') ? 'ipv6' : 'ipv4'
-  tellEmpty(world, plan, backends)
-  // One that ends keeps its row, and its connections with it, though no slot names it.
+  if (!isProxied(world, plan)) tellEmpty(world, plan, usableBackends(backends))
   for (const backend of backends) lb.backendOf(backend, plan.servicePort.protocol)
   for (const frontend of frontendsOf(plan, nodeIps[family], settings)) {
     const protocol = lb.protocolOf(plan.servicePort.protocol)
@@ -74,13 +77,9 @@ function addPort(world: NodeWorld, lb: Lb, { plan, redirected, nodeIps }: PortFa
 
 type Scope = 'external' | 'internal'
 
-function policiesFor({ isExternalLocal, isInternalLocal }: ServicePortPlan, type: FrontendType) {
-  return { isExternalLocal: isExternalLocal && type !== 'ClusterIP', isInternalLocal }
-}
-
 /** Two rows where inside and outside traffic have different backends; a ClusterIP is met from inside alone. */
 function scopesOf(plan: ServicePortPlan, { type }: FrontendAddress): readonly Scope[] {
-  const { isExternalLocal, isInternalLocal } = policiesFor(plan, type)
+  const { isExternalLocal, isInternalLocal } = plan
   return isExternalLocal !== isInternalLocal && type !== 'ClusterIP' ? ['external', 'internal'] : ['external']
 }
 
@@ -94,29 +93,38 @@ type ScopeFacts = {
 function addScope(world: NodeWorld, lb: Lb, { plan, frontend, backends, scope }: ScopeFacts): void {
   const { settings } = world
   const { type, ip, port, isSurrogate, path } = frontend
-  const { isExternalLocal, isInternalLocal } = policiesFor(plan, type)
+  const { isExternalLocal, isInternalLocal } = plan
   const isLocalOnly = type === 'ClusterIP' || scope === 'internal' ? isInternalLocal : isExternalLocal
   const ranges = rangesOf(world, plan, type)
   const { meta } = plan.service
+  const { protocol } = plan.servicePort
+  const eligible = isLocalOnly ? backends.filter(({ endpoint }) => endpoint.isLocal) : inZone(backends, plan, settings)
+  const usable = usableBackends(eligible)
+  const inactive = eligible.filter((one) => one.state === 'terminating' && !usable.includes(one))
+  const modeFlags =
+    (isProxied(world, plan) ? serviceFlags.l7 : 0) | (hasDsrFlag(world, protocol, plan.service) ? serviceFlags.dsr : 0)
   const row = lb.addFrontend({
     type,
     ip,
     port,
-    protocol: plan.servicePort.protocol,
+    protocol,
     scope,
     isSurrogate,
-    flags: flagsOfFrontend({
-      type,
-      isExternalLocal,
-      isInternalLocal,
-      hasAffinity: settings.hasAffinity && plan.affinitySeconds !== undefined,
-      isRoutable: !isSurrogate && (type !== 'ClusterIP' || settings.hasExternalClusterIp),
-      hasSourceRanges: ranges.length > 0,
-      deniesSources: meta.annotations['service.cilium.io/src-ranges-policy'] === 'deny',
-    }),
+    flags:
+      modeFlags |
+      flagsOfFrontend({
+        type,
+        isExternalLocal,
+        isInternalLocal,
+        hasAffinity: settings.hasAffinity && plan.affinitySeconds !== undefined,
+        isRoutable: !isSurrogate && (type !== 'ClusterIP' || settings.hasExternalClusterIp),
+        hasSourceRanges: ranges.length > 0,
+        deniesSources: meta.annotations['service.cilium.io/src-ranges-policy'] === 'deny',
+      }),
     ...(settings.hasAffinity && plan.affinitySeconds !== undefined && { affinitySeconds: plan.affinitySeconds }),
     algorithm: algorithmOf(meta.annotations['service.cilium.io/lb-algorithm']),
-    slots: slotsOf(backends, isLocalOnly).map((one) => lb.backendOf(one, plan.servicePort.protocol)),
+    slots: usable.map((one) => lb.backendOf(one, protocol)),
+    inactiveSlots: inactive.map((one) => lb.backendOf(one, protocol)),
     source: sourceOf('services', meta, { path }),
   })
   for (const { prefix, path: at } of ranges) {
@@ -124,13 +132,14 @@ function addScope(world: NodeWorld, lb: Lb, { plan, frontend, backends, scope }:
   }
 }
 
-/** Ranges guard load balancer addresses alone, unless all types are asked for. */
 function rangesOf(
   { settings }: NodeWorld,
   { service, clusterIP }: ServicePortPlan,
   type: FrontendType,
 ): readonly { readonly prefix: Prefix; readonly path: string }[] {
-  if (!settings.checksSourceRanges || !(type === 'LoadBalancer' || settings.checksRangesOfAllTypes)) return []
+  const isGuarded =
+    type === 'LoadBalancer' || (type === 'ExternalIPs' && supports(settings.policy.version, 'externalIpSourceRanges'))
+  if (!settings.checksSourceRanges || !(isGuarded || settings.checksRangesOfAllTypes)) return []
   const isIpv6 = clusterIP.includes(':')
   return service.loadBalancerSourceRanges.flatMap((text, index) => {
     const prefix = parsePrefix(text)?.prefix
@@ -191,24 +200,26 @@ function addRedirects(world: NodeWorld, lb: Lb): ReadonlySet<string> {
       slots,
       source: sourceOf('redirects', policy.meta, { path }),
     })
-    taken.add(`${printIp(ip)} ${port} ${lb.protocolOf(protocol)}`)
+    // A policy that matches by address cannot override a Service's frontend.
+    if (policy.frontend.kind === 'service') taken.add(`${printIp(ip)} ${port} ${lb.protocolOf(protocol)}`)
   }
   return taken
 }
 
-/** From 1.18 on: other ports of a load balancer's address are dropped here, and not sent to the gateway and back. */
-function addWildcards(world: NodeWorld, lb: Lb): void {
-  if (!isAtLeast(world.settings.policy.version, '1.18')) return
-  const seen = new Set<string>()
+/** A wildcard frontend drops traffic to the unused ports of a Service IP. The node's own addresses never get one. */
+function addWildcards(world: NodeWorld, lb: Lb, plans: readonly ServicePortPlan[]): void {
+  const managed = plans.filter(({ service }) => allowsWildcard(world, service))
+  const pending = new Set(managed.flatMap(({ clusterIP, loadBalancerVIPs }) => [clusterIP, ...loadBalancerVIPs]))
+  for (const { ip } of nodeAddresses(world, world.node)) pending.delete(printIp(ip))
+  for (const address of [...world.devices.values()].flat()) pending.delete(address)
   for (const { type, ip, source } of [...lb.services]) {
-    if ((type !== 'LoadBalancer' && type !== 'ExternalIPs') || seen.has(printIp(ip))) continue
-    seen.add(printIp(ip))
-    lb.services.push(wildcard(type, ip, source))
+    if ((type === 'LoadBalancer' || type === 'ClusterIP') && pending.delete(printIp(ip)))
+      lb.services.push(wildcard(type, ip, source))
   }
 }
 
 function wildcard(type: FrontendType, ip: Ip, source: RowSource): ServiceRow {
-  const flags = (type === 'LoadBalancer' ? serviceFlags.loadBalancer : serviceFlags.externalIps) | serviceFlags.routable
+  const flags = type === 'LoadBalancer' ? serviceFlags.loadBalancer : 0
   const note = 'ports of this address that no Service has'
   const plain = {
     scope: 'external',

@@ -69,7 +69,7 @@ export function printServiceFlags(flags: number): string {
     has(serviceFlags.twoScopes) && 'two-scopes',
     has(serviceFlags.affinity) && 'sessionAffinity',
     !has(serviceFlags.routable) && 'non-routable',
-    ranges && (denies ? 'check source-range deny' : 'check source-range'),
+    ranges && (denies ? 'check source-range, deny' : 'check source-range'),
     has(serviceFlags.nat46) && '46x64',
     has(serviceFlags.l7) && 'l7-load-balancer',
     has(serviceFlags.loopback) && (type === 'HostPort' ? 'loopback' : 'delegate-if-local'),

@@ -16,9 +16,16 @@ export function entitySelectors(name: EntityName, clusterName: string): readonly
   if (name === 'all') return [wildcardSelector]
   if (name === 'world') return ['world', 'world-ipv4', 'world-ipv6'].map(reserved)
   if (name === 'cluster') return [...clusterParts.map(reserved), ofCluster(clusterName)]
+  if (name === 'cluster-mesh') return [...clusterParts.map(reserved), ofAnyCluster]
   return [reserved(name)]
 }
 
+const ofAnyCluster = addRequirement(wildcardSelector, {
+  source: 'k8s',
+  key: clusterKey,
+  operator: 'Exists',
+  values: [],
+})
 const clusterParts = ['host', 'remote-node', 'init', 'ingress', 'health', 'unmanaged', 'kube-apiserver']
 
 function reserved(name: string): EndpointSelector {

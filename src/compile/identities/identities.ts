@@ -48,9 +48,7 @@ export function reservedIdentity(name: ReservedName): Identity {
   return { number: identityNumbers[name], labels: reservedLabels(name), isGiven: false }
 }
 
-/** Those that a selector can meet, in the order of their numbers; `unknown` is nobody's. */
-export function reservedIdentities(isDualStack: boolean): readonly Identity[] {
-  return reservedNames
-    .filter((name) => name !== 'unknown' && (isDualStack || !name.startsWith('world-')))
-    .map(reservedIdentity)
+/** Selectors match all of these, including world-ipv4 and world-ipv6 in a single-stack cluster. */
+export function reservedIdentities(): readonly Identity[] {
+  return reservedNames.filter((name) => name !== 'unknown').map(reservedIdentity)
 }

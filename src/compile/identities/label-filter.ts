@@ -3,7 +3,7 @@
  * A label is left out where a pattern with `!` matches, unless one without matches more of it than the shortest of those;
  * one configured pattern without `!` leaves out all that no pattern without `!` matches.
  */
-import { type CiliumVersion, defaultCiliumVersion, isAtLeast } from '#model/cilium-version'
+import { type CiliumVersion, defaultCiliumVersion, supports } from '#model/cilium-version'
 import type { Label } from './label'
 
 type Pattern = { readonly source: string; readonly regexp: RegExp; readonly isExcluding: boolean }
@@ -22,7 +22,9 @@ function defaultsOf(version: CiliumVersion): readonly string[] {
     String.raw`io\.cilium\.k8s\.namespace\.labels`,
     String.raw`app\.kubernetes\.io`,
     String.raw`io\.cilium\.k8s\.policy\.cluster`,
-    ...(isAtLeast(version, '1.18') ? [String.raw`io\.cilium\.k8s\.policy\.serviceaccount`] : []),
+    ...(supports(version, 'serviceAccountAlwaysInIdentity')
+      ? [String.raw`io\.cilium\.k8s\.policy\.serviceaccount`]
+      : []),
     String.raw`!io\.kubernetes`,
     String.raw`!kubernetes\.io`,
     String.raw`!statefulset\.kubernetes\.io/pod-name`,
@@ -39,7 +41,7 @@ function defaultsOf(version: CiliumVersion): readonly string[] {
     '!controller-uid',
     '!etcd_node',
     // Since Kubernetes 1.35 pods have those of their node.
-    ...(isAtLeast(version, '1.18') ? [String.raw`!topology\.kubernetes\.io`] : []),
+    ...(supports(version, 'topologyLabelsFiltered') ? [String.raw`!topology\.kubernetes\.io`] : []),
   ]
 }
 

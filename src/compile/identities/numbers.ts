@@ -47,3 +47,19 @@ export function scopeOf(number: number): 'reserved' | 'cluster' | 'local' | 'rem
 export function isInCluster(number: number): boolean {
   return number !== 2 && number !== 9 && number !== 10 && scopeOf(number) !== 'local'
 }
+
+/** In a policy map, each of these stands for a whole scope of identities. Mirrors pkg/policy/aggregate.go, Cilium 1.20. */
+export const aggregateNumbers = {
+  'aggregate-cluster': 11,
+  'aggregate-cluster-mesh': 12,
+  'aggregate-world': 13,
+  'aggregate-remote-node': 14,
+} as const
+
+export function aggregateOf(number: number, clusterId: number, mostClusters: 255 | 511): number {
+  if (number < 100) return 0
+  if (scopeOf(number) === 'remote-node') return aggregateNumbers['aggregate-remote-node']
+  if (scopeOf(number) === 'local') return aggregateNumbers['aggregate-world']
+  const isOwnCluster = number >>> (mostClusters === 511 ? 15 : 16) === clusterId
+  return aggregateNumbers[isOwnCluster ? 'aggregate-cluster' : 'aggregate-cluster-mesh']
+}

@@ -15,7 +15,7 @@ import type {
   CiliumSpec,
 } from '#model/cilium-policy'
 import { ciliumSections } from '#model/cilium-policy'
-import { isAtLeast } from '#model/cilium-version'
+import { ciliumCapabilities, supports } from '#model/cilium-version'
 import type { LabelSelector } from '#model/selector'
 import { type AgentFault, firstFault, type Place } from './cilium-fault'
 import type { CiliumSettings } from './cilium-options'
@@ -32,7 +32,7 @@ export function faultOf(policy: CiliumPolicy, settings: CiliumSettings): AgentFa
 function specFault(spec: CiliumSpec, isClusterwide: boolean, settings: CiliumSettings): AgentFault | undefined {
   const { path, endpointSelector, nodeSelector, sections } = spec
   const isEmpty = ciliumSections.every((section) => (sections[section] ?? []).length === 0)
-  if (isEmpty && isAtLeast(settings.version, '1.17')) {
+  if (isEmpty && supports(settings.version, 'emptyRuleRejected')) {
     const why = 'from 1.17 on a rule needs an element in one of its sections'
     return { path, why, hint: `to deny everything write ${path}.ingress: [{}]` }
   }
@@ -57,11 +57,15 @@ function elementFault(element: CiliumElement, place: Place): AgentFault | undefi
   if (kinds.length > 1) {
     return { path, why: `${kinds.join(' and ')} in one element is not supported`, hint: 'write one element for each' }
   }
-  if (requires.length > 0 && isAtLeast(settings.version, '1.19')) {
+  if (requires.length > 0 && supports(settings.version, 'requiresRemoved')) {
     return { path, why: 'fromRequires and toRequires are gone from 1.19 on, and its API server refuses them' }
   }
-  if (services.length > 0 && toPorts.length > 0 && !isAtLeast(settings.version, '1.17')) {
+  if (services.length > 0 && toPorts.length > 0 && !supports(settings.version, 'toServicesWithPorts')) {
     return { path, why: 'up to 1.16 toServices cannot stand beside toPorts' }
+  }
+  const mesh = element.entities?.find(({ text }) => text === 'cluster-mesh')
+  if (mesh !== undefined && !supports(settings.version, 'clusterMeshEntity')) {
+    return { path: mesh.path, why: `the entity cluster-mesh requires Cilium ${ciliumCapabilities.clusterMeshEntity}` }
   }
   if (nodes.length > 0 && !settings.hasNodeLabels) {
     const why = 'fromNodes and toNodes work only with enable-node-selector-labels'
@@ -139,7 +143,7 @@ function cidrFault(path: string, text: string): AgentFault | undefined {
 /** Here a range needs its length. */
 function cidrRuleFault(rule: CidrRule, settings: CiliumSettings): AgentFault | undefined {
   const { path, cidr, groupSelector } = rule
-  if (groupSelector !== undefined && !isAtLeast(settings.version, '1.17')) {
+  if (groupSelector !== undefined && !supports(settings.version, 'cidrGroupSelector')) {
     return { path, why: 'up to 1.16 there is no cidrGroupSelector' }
   }
   if (groupSelector !== undefined) return labelSelectorFault(`${path}.cidrGroupSelector`, groupSelector)

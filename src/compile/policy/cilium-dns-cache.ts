@@ -5,7 +5,7 @@
 
 import { canonicalIp } from '#base/ip'
 import type { FqdnSelector } from '#model/cilium-policy'
-import { type CiliumVersion, isAtLeast } from '#model/cilium-version'
+import { type CiliumVersion, supports } from '#model/cilium-version'
 
 /** Names in lower case without the dot at the end, and their canonical addresses. */
 export type DnsCache = ReadonlyMap<string, readonly string[]>
@@ -62,7 +62,7 @@ export function matchesName({ matchName, matchPattern }: FqdnSelector, name: str
   if (matchPattern === undefined) return false
   const pattern = plainName(matchPattern)
   if (pattern === '*') return true
-  const isDeep = pattern.startsWith('**.') && isAtLeast(version, '1.19')
+  const isDeep = pattern.startsWith('**.') && supports(version, 'multiLabelFqdnWildcard')
   const rest = (isDeep ? pattern.slice(3) : pattern).replaceAll('.', '[.]').replaceAll(/\*+/g, '[-a-z0-9_]*')
   return new RegExp(`^${isDeep ? '([-a-z0-9_]+[.])+' : ''}${rest}$`).test(plainName(name))
 }

@@ -1,8 +1,11 @@
 /** The whole policy map of one endpoint: the entries for every identity that the input knows of. */
+
 import { selectsLabels } from '#compile/identities/endpoint-selector'
 import { type LabelSet, namespaceKey } from '#compile/identities/label'
+import { supports } from '#model/cilium-version'
 import type { NamedPort } from '#model/pod'
 import type { CiliumIdentities } from './cilium-identities'
+import { identityPortNames } from './cilium-identity-ports'
 import { type KnownPeer, type KnownPeers, knownPeers, mayMatch } from './cilium-known-peers'
 import { clusterPortNames } from './cilium-named-ports'
 import type { PolicyEntry } from './cilium-policy-entry'
@@ -29,7 +32,12 @@ export type PolicyMaker = {
 
 type NumberedPolicy = { readonly policy: CompiledPolicy; readonly number: number }
 
-export function policyMaker(identities: CiliumIdentities, policies: readonly CompiledPolicy[]): PolicyMaker {
+/** On a node that runs the API server, the host identity also has the kube-apiserver label. */
+export function policyMaker(
+  identities: CiliumIdentities,
+  policies: readonly CompiledPolicy[],
+  isApiServerHost = false,
+): PolicyMaker {
   const byPlace = new Map<string, NumberedPolicy[]>()
   for (const [number, policy] of policies.entries()) {
     const key = `${policy.direction} ${namespaceOf(policy)}`
@@ -37,7 +45,7 @@ export function policyMaker(identities: CiliumIdentities, policies: readonly Com
     if (there === undefined) byPlace.set(key, [{ policy, number }])
     else there.push({ policy, number })
   }
-  return { identities, policies: byPlace, peers: knownPeers(identities) }
+  return { identities, policies: byPlace, peers: knownPeers(identities, isApiServerHost) }
 }
 
 function namespaceOf({ subject }: CompiledPolicy): string {
@@ -63,7 +71,10 @@ function policiesNear(
 export function endpointPolicyMap(maker: PolicyMaker, endpoint: PolicyEndpoint): PolicyMap {
   const entries = (['ingress', 'egress'] as const).flatMap((direction) => {
     const subject = subjectIn(maker, endpoint, direction)
-    const ofRules = subject.candidates.flatMap((candidate) => entriesFor(maker, subject, candidate))
+    const ofRules = subject.candidates.flatMap((candidate) => [
+      ...entriesFor(maker, subject, candidate),
+      ...peerNamedEntries(maker, subject, candidate),
+    ])
     return [...ownEntries(subject), ...ofRules]
   })
   return buildPolicyMap(entries, maker.identities.settings.version)
@@ -80,6 +91,18 @@ export function openRulesOf(
   return peer === undefined ? [] : openRules(subjectIn(maker, endpoint, direction), peer)
 }
 
+/** The entries that toFQDNs rules and unresolved groups add for each identity that they match at run time. */
+export function dynamicEntries(maker: PolicyMaker, endpoint: PolicyEndpoint): readonly PolicyEntry[] {
+  return (['ingress', 'egress'] as const).flatMap((direction) => {
+    const subject = subjectIn(maker, endpoint, direction)
+    const rules = subject.candidates.filter(({ rule }) => mayBeOpen(rule))
+    return ruleEntries(
+      subject,
+      rules.map((one) => ({ ...one, match: 'maybe', identity: 0 })),
+    )
+  })
+}
+
 type Subject = SubjectRules & { readonly candidates: readonly Candidate[] }
 
 function subjectIn(maker: PolicyMaker, endpoint: PolicyEndpoint, direction: Direction): Subject {
@@ -94,7 +117,7 @@ function subjectIn(maker: PolicyMaker, endpoint: PolicyEndpoint, direction: Dire
     direction,
     policies: own,
     candidates: own.flatMap((policy) => policy.rules.map((rule) => ({ policy, rule, isCertain: false }))),
-    namedPorts: direction === 'ingress' ? endpoint.ports : clusterPortNames(identities.cluster).ports,
+    namedPorts: direction === 'ingress' ? endpoint.ports : sharedPortNames(identities),
     settings: identities.settings,
     isOnNode: endpoint.kind !== 'host',
   }
@@ -111,6 +134,31 @@ function entriesFor({ peers }: PolicyMaker, subject: Subject, candidate: Candida
     if (wanted[0]?.identity === 0) break
   }
   return entries
+}
+
+function sharedPortNames({ cluster, settings }: CiliumIdentities): readonly NamedPort[] {
+  return supports(settings.version, 'namedPortsPerPeer') ? [] : clusterPortNames(cluster).ports
+}
+
+/** Named egress ports, in releases that resolve them for each selected identity. */
+function peerNamedEntries(
+  { identities, peers }: PolicyMaker,
+  subject: Subject,
+  candidate: Candidate,
+): readonly PolicyEntry[] {
+  const { rule } = candidate
+  if (subject.direction === 'ingress' || !supports(subject.settings.version, 'namedPortsPerPeer')) return []
+  if (rule.ports === 'any' || !rule.ports.some(({ kind }) => kind === 'named')) return []
+  return (rule.peers === 'any' ? peers.all : peersFor(rule, peers)).flatMap(({ identity }) => {
+    const namedPorts = identityPortNames(identities).get(identity.labels.text)
+    if (namedPorts === undefined) return []
+    const asked = { ...subject, candidates: [candidate], namedPorts }
+    const wanted = wantedRules(asked, identity).filter(({ match }) => match === 'yes')
+    return ruleEntries(
+      asked,
+      wanted.map((one) => ({ ...one, identity: identity.number })),
+    )
+  })
 }
 
 function peersFor(rule: PolicyRule, peers: KnownPeers): readonly KnownPeer[] {

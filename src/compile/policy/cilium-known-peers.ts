@@ -1,7 +1,10 @@
 /** Every identity that the input knows of, found by its labels: a rule is asked of those alone that it may match. */
+
 import { containsPrefix, type Prefix } from '#base/prefix'
 import type { EndpointSelector, Requirement } from '#compile/identities/endpoint-selector'
 import { reservedIdentities } from '#compile/identities/identities'
+import { labelSet, reservedLabel } from '#compile/identities/label'
+import { identityNumbers } from '#compile/identities/numbers'
 import type { CiliumIdentities, PeerIdentity } from './cilium-identities'
 import { peerOf } from './cilium-rule'
 import type { PeerMatch } from './policy-rule'
@@ -17,8 +20,8 @@ export type KnownPeers = {
   readonly narrow: ReadonlyMap<number, readonly KnownPeer[]>
 }
 
-export function knownPeers(identities: CiliumIdentities): KnownPeers {
-  const all = listPeers(identities)
+export function knownPeers(identities: CiliumIdentities, isApiServerHost: boolean): KnownPeers {
+  const all = listPeers(identities, isApiServerHost)
   const byLabel = new Map<string, KnownPeer[]>()
   const narrow = new Map<number, KnownPeer[]>()
   for (const peer of all) {
@@ -80,8 +83,13 @@ function withLabel({ key, operator, values }: Requirement, { byLabel }: KnownPee
   return [...new Set(values.flatMap((value) => byLabel.get(`${key}=${value}`) ?? []))]
 }
 
-function listPeers({ settings, table, prefixes }: CiliumIdentities): readonly KnownPeer[] {
-  const known = [...reservedIdentities(settings.isDualStack), ...table.values()].map(
+function listPeers({ table, prefixes }: CiliumIdentities, isApiServerHost: boolean): readonly KnownPeer[] {
+  const reserved = reservedIdentities().map((one) =>
+    isApiServerHost && one.number === identityNumbers.host
+      ? { ...one, labels: labelSet(['host', 'kube-apiserver'].map(reservedLabel)) }
+      : one,
+  )
+  const known = [...reserved, ...table.values()].map(
     ({ number, labels }): KnownPeer => ({ identity: { number, labels, names: [], title: `identity ${number}` } }),
   )
   const ofPrefixes = prefixes.identities.map(

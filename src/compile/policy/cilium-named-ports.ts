@@ -46,7 +46,7 @@ function gatherNames({ pods }: Cluster): ClusterPortNames {
   }
 }
 
-function keyOfName({ protocol, name }: NamedPort): string {
+export function keyOfName({ protocol, name }: NamedPort): string {
   return `${protocol} ${name.toLowerCase()}`
 }
 
@@ -56,7 +56,7 @@ export function isNamed({ known }: ClusterPortNames, port: NamedPort): boolean {
 }
 
 /** The agent has names of ports with the addresses of pods (pkg/ipcache, pkg/k8s/watchers/pod.go). */
-function isInIpcache({ hostNetwork, podIPs, phase }: Pod): boolean {
+export function isInIpcache({ hostNetwork, podIPs, phase }: Pod): boolean {
   return !hostNetwork && podIPs.length > 0 && phase !== 'Succeeded' && phase !== 'Failed'
 }
 

@@ -1,6 +1,7 @@
 /** How Cilium is configured, as far as policies depend on it: what is asked for, then the ConfigMap cilium-config, then defaults. */
 
-import { type CiliumVersion, defaultCiliumVersion } from '#model/cilium-version'
+import type { Family } from '#base/ip'
+import { type CiliumVersion, defaultCiliumVersion, supports } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 import type { DnsCache } from './cilium-dns-cache'
 import { readEnforcement, readFlag } from './config-words'
@@ -18,6 +19,10 @@ export type CiliumSettings = {
   /** `allow-localhost`: under Kubernetes `auto` means always. */
   readonly allowsLocalhost: boolean
   readonly isDualStack: boolean
+  /** The IP family of a single-stack cluster; absent if the input does not show it. */
+  readonly family?: Family
+  /** `policy-default-local-cluster`; absent for the default of the release. */
+  readonly defaultsToLocalCluster?: boolean
   /** `policy-cidr-match-mode` lists `nodes`. */
   readonly cidrMatchesNodes: boolean
   /** `enable-node-selector-labels`, without which fromNodes and toNodes are refused. */
@@ -47,6 +52,22 @@ export function settingsOf(cluster: Cluster, options: CiliumOptions = {}): Ciliu
   return { ...defaults(cluster), ...configured(cluster), ...options }
 }
 
+/** Why no policy verdict for a pod can be computed, if the cluster enables a feature that the model lacks. */
+export function unmodeledPolicyFeature(cluster: Cluster, version: CiliumVersion): string | undefined {
+  if (supports(version, 'clusterNetworkPolicy') && enforcesClusterPolicies(cluster)) {
+    return `Cilium ${version} enforces ClusterNetworkPolicy in this cluster, and Portolan does not model how it combines with other policies`
+  }
+  if (supports(version, 'cidrMatchesPods') && ciliumConfig(cluster)?.['policy-cidr-match-mode']?.includes('pods')) {
+    return 'policy-cidr-match-mode includes pods, which Portolan does not model'
+  }
+  return undefined
+}
+
+export function enforcesClusterPolicies(cluster: Cluster): boolean {
+  const hasAny = [...cluster.tierPolicies.values()].some(({ meta }) => meta.kind === 'ClusterNetworkPolicy')
+  return hasAny && readFlag(ciliumConfig(cluster)?.['enable-k8s-cluster-network-policy']) === true
+}
+
 function defaults(cluster: Cluster): CiliumSettings {
   return {
     version: defaultCiliumVersion,
@@ -55,7 +76,7 @@ function defaults(cluster: Cluster): CiliumSettings {
     clusterId: 0,
     mostClusters: 255,
     allowsLocalhost: true,
-    isDualStack: hasBothFamilies(cluster),
+    ...podFamilies(cluster),
     cidrMatchesNodes: false,
     hasNodeLabels: false,
     hasHostFirewall: false,
@@ -85,6 +106,8 @@ function configured(cluster: Cluster): CiliumOptions {
     mostClusters: data['max-connected-clusters'] === '511' ? 511 : undefined,
     allowsLocalhost: localhost === undefined ? undefined : localhost !== 'policy',
     isDualStack: families.includes(undefined) ? undefined : families.every((on) => on === true),
+    family: families[0] === false ? 'ipv6' : families[1] === false ? 'ipv4' : undefined,
+    defaultsToLocalCluster: flag('policy-default-local-cluster'),
     cidrMatchesNodes: data['policy-cidr-match-mode']?.split(/[\s,]+/).includes('nodes'),
     hasNodeLabels: flag('enable-node-selector-labels'),
     hasHostFirewall: flag('enable-host-firewall'),
@@ -118,7 +141,7 @@ function withoutUndefined(
 }
 
 /** Pods tell which families the cluster has. */
-function hasBothFamilies(cluster: Cluster): boolean {
+function podFamilies(cluster: Cluster): Pick<CiliumSettings, 'isDualStack' | 'family'> {
   let hasIpv4 = false
   let hasIpv6 = false
   for (const { podIPs } of cluster.pods.values()) {
@@ -126,7 +149,7 @@ function hasBothFamilies(cluster: Cluster): boolean {
       if (ip.includes(':')) hasIpv6 = true
       else hasIpv4 = true
     }
-    if (hasIpv4 && hasIpv6) return true
+    if (hasIpv4 && hasIpv6) return { isDualStack: true }
   }
-  return false
+  return { isDualStack: false, ...((hasIpv4 || hasIpv6) && { family: hasIpv4 ? 'ipv4' : 'ipv6' }) }
 }

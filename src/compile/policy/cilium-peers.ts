@@ -11,18 +11,18 @@ import {
   printPrefix,
 } from '#base/prefix'
 import { listOf } from '#base/text'
-import { addRequirement, endpointSelector } from '#compile/identities/endpoint-selector'
+import { addRequirement, type EndpointSelector, endpointSelector } from '#compile/identities/endpoint-selector'
 import { entitySelectors, isEntity } from '#compile/identities/entities'
 import { worldName } from '#compile/identities/prefix-identities'
 import type { CidrRule, CiliumElement, CiliumText, ServiceRef } from '#model/cilium-policy'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 import { serviceNameLabel } from '#model/endpoint-slice'
 import { keyOf } from '#model/meta'
 import { matchesSelector } from '#model/selector'
 import type { Service } from '#model/service'
 import type { CiliumSettings } from './cilium-options'
-import { ownPeer, peerOf } from './cilium-rule'
+import { exceptionsOf, ownPeer, peerOf } from './cilium-rule'
 import { inNamespace, peerSelector, type SelectorScope } from './cilium-selectors'
 import type { PeerMatch } from './policy-rule'
 
@@ -44,7 +44,7 @@ export function peersOf(element: CiliumElement, context: PeerContext): 'any' | r
     ...(endpoints ?? []).map(({ path: at, selector }) =>
       ownPeer(at, { kind: 'endpoints', selector: peerSelector(selector, context.scope) }),
     ),
-    ...(cidrs ?? []).flatMap((cidr) => prefixPeers(cidr.path, parsePrefixOrIp(cidr.text), context)),
+    ...(cidrs ?? []).flatMap((cidr) => prefixPeers(cidr.path, parsePrefixOrIp(cidr.text), context.settings)),
     ...(cidrSets ?? []).flatMap((rule) => cidrRulePeers(rule, context)),
     ...(entities ?? []).flatMap((entity) => entityPeers(entity, context)),
     ...(nodes ?? []).map(({ path: at, selector }) =>
@@ -78,7 +78,7 @@ function entityPeers({ path, text }: CiliumText, { settings }: PeerContext): rea
 
 function cidrRulePeers(rule: CidrRule, context: PeerContext): readonly PeerMatch[] {
   const except = rule.except.flatMap(({ text }) => parsePrefix(text)?.prefix ?? [])
-  if (rule.cidr !== undefined) return rangePeers(rule.path, parsePrefix(rule.cidr)?.prefix, except, context)
+  if (rule.cidr !== undefined) return cidrSetPeers(rule.path, parsePrefix(rule.cidr)?.prefix, except, context.settings)
   const groups = [...context.cluster.cidrGroups.values()].filter(({ meta }) => {
     if (rule.groupRef !== undefined) return meta.name === rule.groupRef
     return rule.groupSelector !== undefined && matchesSelector(rule.groupSelector, meta.labels)
@@ -88,26 +88,34 @@ function cidrRulePeers(rule: CidrRule, context: PeerContext): readonly PeerMatch
     return [{ kind: 'unknown', path: rule.path, why, isOutside: true, isMissingObject: true }]
   }
   const peers = groups.flatMap(({ cidrs }) =>
-    cidrs.flatMap(({ text }) => rangePeers(rule.path, parsePrefixOrIp(text), except, context)),
+    cidrs.flatMap(({ text }) => cidrSetPeers(rule.path, parsePrefixOrIp(text), except, context.settings)),
   )
   if (peers.length > 0) return peers
   const why = groups.length === 0 ? 'no CiliumCIDRGroup has these labels' : 'the CiliumCIDRGroup has no ranges'
   return [{ kind: 'nobody', path: rule.path, why }]
 }
 
-function rangePeers(
+/** A member of a CIDRSet, or an ipBlock. */
+export function cidrSetPeers(
   path: string,
   cidr: Prefix | undefined,
   except: readonly Prefix[],
-  context: PeerContext,
+  settings: CiliumSettings,
 ): readonly PeerMatch[] {
   if (cidr === undefined) return []
   const title = except.length === 0 ? undefined : rangeTitle(cidr, except)
-  return subtractPrefixes(cidr, except).flatMap((prefix) => prefixPeers(path, prefix, context, title))
+  if (!supports(settings.version, 'cidrExceptIdentities')) {
+    return subtractPrefixes(cidr, except).flatMap((prefix) => prefixPeers(path, prefix, settings, title))
+  }
+  const inside = ownPeer(path, { kind: 'prefix', prefix: cidr, except }, title)
+  if (cidr.length > 0) return [inside]
+  const selector = worldSelector(cidr, settings, supports(settings.version, 'cidrSetChecksFamily'))
+  const world = ownPeer(path, { kind: 'labels', selector, except }, title)
+  return settings.cidrMatchesNodes && except.length > 0 ? [world, inside] : [world]
 }
 
 /** Cut into many prefixes it is still one range to whoever wrote it. */
-export function rangeTitle(cidr: Prefix, except: readonly Prefix[]): string {
+function rangeTitle(cidr: Prefix, except: readonly Prefix[]): string {
   return `addresses in ${printPrefix(cidr)} but ${listOf(except.map(printPrefix))}`
 }
 
@@ -115,14 +123,22 @@ export function rangeTitle(cidr: Prefix, except: readonly Prefix[]): string {
 function prefixPeers(
   path: string,
   prefix: Prefix | undefined,
-  { settings }: PeerContext,
+  settings: CiliumSettings,
   title?: string,
 ): readonly PeerMatch[] {
   if (prefix === undefined) return []
   if (prefix.length > 0) return [ownPeer(path, { kind: 'prefix', prefix }, title)]
-  const world = worldName(prefix.ip, settings.isDualStack)
-  const isWorld = { source: 'reserved', key: world, operator: 'Exists', values: [] } as const
-  return [ownPeer(path, { kind: 'labels', selector: { requirements: [isWorld] } })]
+  return [ownPeer(path, { kind: 'labels', selector: worldSelector(prefix, settings, true) })]
+}
+
+/** In a single-stack cluster, the /0 of the other family selects a label that no address has. */
+function worldSelector(
+  { ip }: Prefix,
+  { isDualStack, family = ip.family }: CiliumSettings,
+  checksFamily: boolean,
+): EndpointSelector {
+  const key = worldName(ip, isDualStack || (checksFamily && family !== ip.family))
+  return { requirements: [{ source: 'reserved', key, operator: 'Exists', values: [] }] }
 }
 
 /** What is left of a range without others, as the fewest prefixes. */
@@ -165,7 +181,7 @@ function servicePeers(ref: ServiceRef, context: PeerContext): readonly PeerMatch
 function peersOfService(path: string, service: Service, context: PeerContext): readonly PeerMatch[] {
   const { meta, selector } = service
   if (selector !== undefined) {
-    if (!isAtLeast(context.settings.version, '1.17')) {
+    if (!supports(context.settings.version, 'toServicesWithSelector')) {
       return [
         { kind: 'nobody', path, why: `up to 1.16 only Services without selector count, and ${keyOf(meta)} has one` },
       ]
@@ -198,6 +214,6 @@ export function prefixesOf(peers: 'any' | readonly PeerMatch[]): readonly Prefix
   return peers.flatMap((peer) => {
     if (peer.kind !== 'own') return []
     const detail = peerOf(peer)
-    return detail.kind === 'prefix' ? [detail.prefix] : []
+    return [...(detail.kind === 'prefix' ? [detail.prefix] : []), ...exceptionsOf(detail)]
   })
 }

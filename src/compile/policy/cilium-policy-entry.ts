@@ -3,8 +3,8 @@
  * pkg/policy/types and pkg/maps/policymap, Cilium 1.16 to 1.19.
  */
 import type { CiliumVersion } from '#model/cilium-version'
-import { isAtLeast } from '#model/cilium-version'
-import type { Direction, PolicyProtocol, PolicyRule, PolicySource } from './policy-rule'
+import { supports } from '#model/cilium-version'
+import type { Direction, PolicyRule, PolicySource, RuleProtocol } from './policy-rule'
 
 /**
  * `identity` 0 is any peer, `protocol` 0 any protocol. `length` is how many bits of protocol and port count: 0 none, 8 the
@@ -40,7 +40,7 @@ export type PolicyEntry = {
 
 export const noAuth: AuthRequirement = { type: 0, isExplicit: false }
 
-export const protocolNumbers: Readonly<Record<PolicyProtocol, number>> = {
+export const protocolNumbers: Readonly<Record<RuleProtocol, number>> = {
   TCP: 6,
   UDP: 17,
   SCTP: 132,
@@ -48,6 +48,11 @@ export const protocolNumbers: Readonly<Record<PolicyProtocol, number>> = {
   ICMPv6: 58,
   VRRP: 112,
   IGMP: 2,
+  IPIP: 4,
+  IPV6: 41,
+  GRE: 47,
+  ESP: 50,
+  AH: 51,
 }
 
 /** Priorities of redirects that no listener sets. */
@@ -115,7 +120,7 @@ export function coversKey(outer: PolicyKey, inner: PolicyKey): boolean {
 
 /** How an entry stands against those it covers: one that covers a weaker one keeps it out of the map. */
 export function coveringStrength(entry: PolicyEntry, version: CiliumVersion): number {
-  if (isAtLeast(version, '1.19')) return precedenceOf(entry)
+  if (supports(version, 'policyPrecedence')) return precedenceOf(entry)
   if (entry.isDeny) return Number.POSITIVE_INFINITY
-  return isAtLeast(version, '1.18') ? proxyPortPriority(entry) : 0
+  return supports(version, 'redirectCoversAllow') ? proxyPortPriority(entry) : 0
 }

@@ -2,7 +2,9 @@
  * What the datapath finds in a policy map for a packet, by version. Mirrors bpf/lib/policy.h: up to 1.16 six steps, 1.17
  * and 1.18 two lookups settled by deny, redirect and length, from 1.19 on by precedence.
  */
-import { type CiliumVersion, isAtLeast } from '#model/cilium-version'
+import { aggregateOf } from '#compile/identities/numbers'
+import { type CiliumVersion, supports } from '#model/cilium-version'
+import type { CiliumSettings } from './cilium-options'
 import { coversPort, type PolicyEntry, type PolicyKey, precedenceOf, proxyPortPriority } from './cilium-policy-entry'
 import type { PolicyMap } from './cilium-policy-map'
 
@@ -15,9 +17,9 @@ export type PolicyLookup = {
 }
 
 /** `packet` is a key of full length. Undefined: nothing matches, and the packet is dropped. */
-export function lookUpPolicy(map: PolicyMap, packet: PolicyKey): PolicyLookup | undefined {
+export function lookUpPolicy(map: PolicyMap, packet: PolicyKey, wildcard = 0): PolicyLookup | undefined {
   const own = packet.identity === 0 ? undefined : longestMatch(map.byIdentity.get(packet.identity), packet)
-  const open = longestMatch(map.byIdentity.get(0), packet)
+  const open = longestMatch(map.byIdentity.get(wildcard), packet)
   if (own === undefined || open === undefined) {
     const chosen = own ?? open
     return chosen === undefined ? undefined : { chosen, authType: chosen.auth.type }
@@ -25,6 +27,11 @@ export function lookUpPolicy(map: PolicyMap, packet: PolicyKey): PolicyLookup | 
   const chosen = choose(own, open, map.version)
   const other = chosen === own ? open : own
   return { chosen, other, authType: authTypeOf(chosen, other, map.version) }
+}
+
+/** The identity of the datapath's second lookup in a node's policy map. */
+export function wildcardFor(identity: number, { version, clusterId, mostClusters }: CiliumSettings): number {
+  return supports(version, 'aggregateIdentities') ? aggregateOf(identity, clusterId, mostClusters) : 0
 }
 
 /** A packet that says its protocol and port in full. */
@@ -43,8 +50,8 @@ function longestMatch(entries: readonly PolicyEntry[] | undefined, packet: Polic
 }
 
 function choose(own: PolicyEntry, open: PolicyEntry, version: CiliumVersion): PolicyEntry {
-  if (isAtLeast(version, '1.19')) return chooseByPrecedence(own, open)
-  if (isAtLeast(version, '1.17')) return chooseByDeny(own, open)
+  if (supports(version, 'policyPrecedence')) return chooseByPrecedence(own, open)
+  if (supports(version, 'policyMapV2')) return chooseByDeny(own, open)
   return step(own) <= step(open) ? own : open
 }
 
@@ -70,6 +77,7 @@ function chooseByPrecedence(own: PolicyEntry, open: PolicyEntry): PolicyEntry {
 
 /** From 1.17 on an entry that says nothing itself takes the stronger demand of the other one. */
 function authTypeOf(chosen: PolicyEntry, other: PolicyEntry, version: CiliumVersion): number {
-  if (chosen.isDeny || chosen.auth.isExplicit || other.isDeny || !isAtLeast(version, '1.17')) return chosen.auth.type
+  if (chosen.isDeny || chosen.auth.isExplicit || other.isDeny || !supports(version, 'policyMapV2'))
+    return chosen.auth.type
   return Math.max(chosen.auth.type, other.auth.type)
 }

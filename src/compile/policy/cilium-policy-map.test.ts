@@ -160,7 +160,7 @@ describe('lookups', () => {
     const denied = ciliumVersions.map(
       (version) => lookUpPolicy(buildPolicyMap(entries, version), packet)?.chosen.isDeny,
     )
-    expect(denied).toEqual([false, true, true, true])
+    expect(denied).toEqual([false, true, true, true, true])
   })
 
   test('an entry for everybody with a longer port is chosen before a peer’s whole entry from 1.17 on', () => {
@@ -175,7 +175,7 @@ describe('lookups', () => {
     const parsers = ciliumVersions.map(
       (version) => lookUpPolicy(buildPolicyMap(entries, version), packet)?.chosen.redirect?.parser,
     )
-    expect(parsers).toEqual([undefined, undefined, 'http', 'http'])
+    expect(parsers).toEqual([undefined, undefined, 'http', 'http', 'http'])
   })
 
   test('authentication is inherited from a broader entry of the same peer', () => {

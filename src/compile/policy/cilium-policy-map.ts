@@ -2,7 +2,7 @@
  * From entries as rules ask for them to the entries that Cilium puts into an endpoint's policy map. The outcome does not
  * depend on their order. Mirrors pkg/policy/mapstate.go, Cilium 1.16 to 1.19.
  */
-import { type CiliumVersion, isAtLeast } from '#model/cilium-version'
+import { type CiliumVersion, supports } from '#model/cilium-version'
 import {
   type AuthRequirement,
   coveringStrength,
@@ -24,7 +24,7 @@ export type PolicyMap = {
 
 export function buildPolicyMap(wanted: Iterable<PolicyEntry>, version: CiliumVersion): PolicyMap {
   const merged = mergeSameKeys(wanted, version)
-  const all = isAtLeast(version, '1.17') ? merged : mergeSameKeys([...merged, ...spelledDenies(merged)], version)
+  const all = supports(version, 'policyMapV2') ? merged : mergeSameKeys([...merged, ...spelledDenies(merged)], version)
   const kept = dropCovered(all, version)
   const entries = inheritAuth(elideRedundant(kept), version)
   return { version, entries, byIdentity: groupByIdentity(entries) }
@@ -42,7 +42,7 @@ function mergeSameKeys(entries: Iterable<PolicyEntry>, version: CiliumVersion): 
 
 /** A deny beats an allow; of two allows the stronger redirect stays, and the stronger authentication. */
 function mergeEntries(a: PolicyEntry, b: PolicyEntry, version: CiliumVersion): PolicyEntry {
-  const isByPriority = isAtLeast(version, '1.19') && a.priority !== b.priority
+  const isByPriority = supports(version, 'policyPrecedence') && a.priority !== b.priority
   if (isByPriority) return precedenceOf(a) > precedenceOf(b) ? a : b
   if (a.isDeny !== b.isDeny) return a.isDeny ? a : b
   const origins = [...a.origins, ...b.origins.filter((one) => !a.origins.some(({ rule }) => rule === one.rule))]
@@ -100,7 +100,7 @@ function isKeptOutBy(entry: PolicyEntry, rival: PolicyEntry, { version, hasAuth 
   if (isSame && rival.key.length === entry.key.length) return false
   const difference = coveringStrength(rival, version) - coveringStrength(entry, version)
   // Up to 1.16 a deny of another policy stays beside the one that covers it, which changes no answer.
-  if (rival.isDeny && entry.isDeny) return isAtLeast(version, '1.17') && !(difference < 0)
+  if (rival.isDeny && entry.isDeny) return supports(version, 'policyMapV2') && !(difference < 0)
   if (rival.isDeny) return difference > 0
   return difference > 0 && (isSame || !hasAuth)
 }
@@ -126,7 +126,7 @@ function isSameValue(a: PolicyEntry, b: PolicyEntry): boolean {
 function inheritAuth(entries: readonly PolicyEntry[], version: CiliumVersion): readonly PolicyEntry[] {
   const explicit = entries.filter(({ auth, isDeny }) => auth.isExplicit && !isDeny)
   if (explicit.length === 0) return entries
-  const crossesIdentities = !isAtLeast(version, '1.17')
+  const crossesIdentities = !supports(version, 'policyMapV2')
   const inherited = entries.map((entry) => {
     if (entry.isDeny || entry.auth.isExplicit) return entry
     const covering = explicit.filter(({ key }) => {
@@ -162,7 +162,7 @@ function authenticatedPorts(entries: readonly PolicyEntry[], explicit: readonly 
   )
 }
 
-function groupByIdentity(entries: readonly PolicyEntry[]): ReadonlyMap<number, readonly PolicyEntry[]> {
+export function groupByIdentity(entries: readonly PolicyEntry[]): ReadonlyMap<number, readonly PolicyEntry[]> {
   const groups = new Map<number, PolicyEntry[]>()
   for (const entry of entries) {
     const group = groups.get(entry.key.identity)

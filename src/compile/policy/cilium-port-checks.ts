@@ -1,7 +1,9 @@
 /** What the agent refuses in `toPorts`: ports, rules of layer 7 and listeners. Mirrors pkg/policy/api/rule_validation.go. */
+
 import type { CiliumPort, L7Rules, PortRule } from '#model/cilium-policy'
-import { isAtLeast } from '#model/cilium-version'
+import { type CiliumCapability, ciliumCapabilities, supports } from '#model/cilium-version'
 import { type AgentFault, firstFault, type Place } from './cilium-fault'
+import { tunnelProtocols } from './policy-rule'
 
 const most = 40
 
@@ -21,7 +23,8 @@ export function portsFault(rule: PortRule, place: Place): AgentFault | undefined
   if (ports.length > most) return { path, why: `${ports.length} ports, where ${most} is the most` }
   const fault = firstFault(
     ports,
-    (port) => portFault(port, hasDns) ?? protocolFault(port, { hasRules, hasDns, serverNames }),
+    (port) =>
+      versionFault(port, place) ?? portFault(port, hasDns) ?? protocolFault(port, { hasRules, hasDns, serverNames }),
   )
   if (fault !== undefined) return fault
   if (listener !== undefined && isIngress) return { path, why: 'a listener is for egress alone' }
@@ -32,7 +35,10 @@ export function portsFault(rule: PortRule, place: Place): AgentFault | undefined
 /** From 1.19 on the host's own DNS requests may be looked into. */
 function isHostDns({ rules }: PortRule, { section, settings }: Place): boolean {
   return (
-    section === 'egress' && isAtLeast(settings.version, '1.19') && rules?.dns !== undefined && rules.http === undefined
+    section === 'egress' &&
+    supports(settings.version, 'hostDnsRules') &&
+    rules?.dns !== undefined &&
+    rules.http === undefined
   )
 }
 
@@ -63,7 +69,18 @@ function portFault({ path, port, endPort, protocol }: CiliumPort, hasDns: boolea
 }
 
 export function isPortless(protocol: string | undefined): boolean {
-  return protocol === 'VRRP' || protocol === 'IGMP'
+  return capabilityOf(protocol) !== undefined
+}
+
+function capabilityOf(protocol: string | undefined): CiliumCapability | undefined {
+  if (protocol === 'VRRP' || protocol === 'IGMP') return 'vrrpAndIgmp'
+  return tunnelProtocols.some((one) => one === protocol) ? 'tunnelProtocols' : undefined
+}
+
+function versionFault({ path, protocol }: CiliumPort, { settings }: Place): AgentFault | undefined {
+  const capability = capabilityOf(protocol)
+  if (capability === undefined || supports(settings.version, capability)) return undefined
+  return { path, why: `protocol ${protocol} requires Cilium ${ciliumCapabilities[capability]}` }
 }
 
 type L7Facts = { readonly hasRules: boolean; readonly hasDns: boolean; readonly serverNames: readonly string[] }

@@ -9,7 +9,7 @@ import {
 import { type AuthRequirement, type ProxyRedirect, parserPriorities } from './cilium-policy-entry'
 import { isPortless, isPortName, portNumber } from './cilium-port-checks'
 import type { CiliumRuleDetail } from './cilium-rule'
-import { everyPort, type PolicyProtocol, type PortMatch, type RuleConsequence } from './policy-rule'
+import { everyPort, type PortMatch, type RuleConsequence, type RuleProtocol, tunnelProtocols } from './policy-rule'
 
 /** Part of an element whose ports all have the same consequences. */
 export type PortGroup = {
@@ -90,14 +90,15 @@ function parserOf(rules: PortRule['rules']): string | undefined {
   return (rules.l7proto ?? '') === '' ? undefined : 'l7proto'
 }
 
-const protocols = ['TCP', 'UDP', 'SCTP', 'VRRP', 'IGMP'] as const satisfies readonly PolicyProtocol[]
+const protocols = ['TCP', 'UDP', 'SCTP', 'VRRP', 'IGMP', ...tunnelProtocols] as const satisfies readonly RuleProtocol[]
 
 /** Port 0 is the whole protocol, no protocol is each one with ports, and an end that is not above the port is none. */
 export function portMatches({ path, port = '0', endPort = 0, protocol = 'ANY' }: CiliumPort): readonly PortMatch[] {
   const known = protocols.find((one) => one === protocol)
   const of = known === undefined ? {} : { protocol: known }
   if (known !== undefined && isPortless(known)) return [{ kind: 'range', path, ...of, range: everyPort }]
-  if (isPortName(port)) return [{ kind: 'named', path, ...of, name: port.toLowerCase() }]
+  if (isPortName(port))
+    return [{ kind: 'named', path, ...of, name: port.toLowerCase(), ...(endPort > 0 && { endPort }) }]
   const from = portNumber(port)
   if (from === undefined) return []
   if (from === 0 && endPort === 0) return [{ kind: 'range', path, ...of, range: everyPort }]
@@ -115,5 +116,7 @@ function icmpMatch({
 }): readonly PortMatch[] {
   const number = icmpNumber(family, type)
   if (number === undefined) return []
-  return [{ kind: 'range', path, protocol: family === 'IPv6' ? 'ICMPv6' : 'ICMP', range: { from: number, to: number } }]
+  // The agent stores the type as a port, and port 0 is the wildcard.
+  const range = number === 0 ? everyPort : { from: number, to: number }
+  return [{ kind: 'range', path, protocol: family === 'IPv6' ? 'ICMPv6' : 'ICMP', range }]
 }

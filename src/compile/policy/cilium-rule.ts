@@ -23,9 +23,9 @@ export type CiliumSubject = {
 export type CiliumPeer =
   /** What the subject requires counts for these alone. */
   | { readonly kind: 'endpoints'; readonly selector: EndpointSelector }
-  | { readonly kind: 'labels'; readonly selector: EndpointSelector }
+  | { readonly kind: 'labels'; readonly selector: EndpointSelector; readonly except?: readonly Prefix[] }
   /** Identities of prefixes that lie in it. */
-  | { readonly kind: 'prefix'; readonly prefix: Prefix }
+  | { readonly kind: 'prefix'; readonly prefix: Prefix; readonly except?: readonly Prefix[] }
   | { readonly kind: 'name'; readonly fqdn: FqdnSelector }
 
 export type CiliumRuleDetail = { readonly redirect?: ProxyRedirect; readonly auth?: AuthRequirement }
@@ -40,13 +40,20 @@ export function ownPeer(path: string, peer: CiliumPeer, title?: string): OwnMatc
   return { kind: 'own', path, text: printPeer(peer), detail: peer, ...(title !== undefined && { title }) }
 }
 
+const noExceptions: readonly Prefix[] = []
+
+export function exceptionsOf(peer: CiliumPeer): readonly Prefix[] {
+  return (peer.kind === 'prefix' || peer.kind === 'labels' ? peer.except : undefined) ?? noExceptions
+}
+
 export function printPeer(peer: CiliumPeer): string {
+  const except = exceptionsOf(peer).length === 0 ? '' : ` except ${exceptionsOf(peer).map(printPrefix).join(', ')}`
   switch (peer.kind) {
     case 'endpoints':
     case 'labels':
-      return `identities with ${printSelector(peer.selector)}`
+      return `identities with ${printSelector(peer.selector)}${except}`
     case 'prefix':
-      return `addresses in ${printPrefix(peer.prefix)}`
+      return `addresses in ${printPrefix(peer.prefix)}${except}`
     case 'name':
       return `addresses learned for ${printFqdn(peer.fqdn)}`
     default:

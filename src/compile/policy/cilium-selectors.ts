@@ -2,6 +2,7 @@
  * Endpoint selectors as the agent completes them with the policy's namespace. Mirrors pkg/k8s/apis/cilium.io/utils and
  * pkg/policy/k8s, Cilium 1.16 to 1.19.
  */
+
 import {
   addRequirement,
   type EndpointSelector,
@@ -9,14 +10,15 @@ import {
   hasKey,
   type Requirement,
 } from '#compile/identities/endpoint-selector'
-import { namespaceKey, namespaceLabelPrefix } from '#compile/identities/label'
-import { type CiliumVersion, isAtLeast } from '#model/cilium-version'
+import { clusterKey, namespaceKey, namespaceLabelPrefix } from '#compile/identities/label'
+import { supports } from '#model/cilium-version'
 import type { LabelSelector } from '#model/selector'
+import type { CiliumSettings } from './cilium-options'
 
 export type SelectorScope = {
   /** Empty for a clusterwide policy. */
   readonly namespace: string
-  readonly version: CiliumVersion
+  readonly settings: CiliumSettings
   /** The subject names `reserved:init`, whose pods have no namespace yet. */
   readonly matchesInit: boolean
 }
@@ -27,7 +29,7 @@ const sources = ['k8s', 'any']
 export function peerSelector(selector: LabelSelector, scope: SelectorScope): EndpointSelector {
   const plain = endpointSelector(selector)
   if (hasKey(plain, ['reserved'], () => true)) return plain
-  return scopedSelector(plain, scope)
+  return inLocalCluster(scopedSelector(plain, scope), scope.settings)
 }
 
 /** A member of fromRequires or toRequires, which `reserved:` keys do not free of a namespace. */
@@ -35,12 +37,12 @@ export function requiredSelector(selector: LabelSelector, scope: SelectorScope):
   return scopedSelector(endpointSelector(selector), scope)
 }
 
-function scopedSelector(plain: EndpointSelector, { namespace, version, matchesInit }: SelectorScope): EndpointSelector {
+function scopedSelector(plain: EndpointSelector, { namespace, matchesInit }: SelectorScope): EndpointSelector {
   if (hasKey(plain, sources, (key) => key === namespaceKey)) return plain
   if (namespace === '') return matchesInit ? plain : addRequirement(plain, anyNamespace)
-  // From 1.18 on a namespace that is named by its labels is not tied to the policy's own.
+  // A peer selected by namespace labels is not limited to the policy's namespace.
   const namesLabels = hasKey(plain, sources, (key) => key.startsWith(namespaceLabelPrefix))
-  return namesLabels && isAtLeast(version, '1.18') ? plain : addRequirement(plain, inNamespace(namespace))
+  return namesLabels ? plain : addRequirement(plain, inNamespace(namespace))
 }
 
 /** Another `k8s:` namespace among matchLabels is overwritten; one that is written otherwise stays, so that nothing matches. */
@@ -63,13 +65,28 @@ export function networkPolicyPeer(
   namespaceSelector: LabelSelector | undefined,
   namespace: string,
 ): EndpointSelector {
-  const pods = endpointSelector(podSelector ?? { matchLabels: {}, matchExpressions: [] }, 'k8s')
-  if (namespaceSelector === undefined) return addRequirement(pods, inNamespace(namespace))
+  const selector = podSelector ?? { matchLabels: {}, matchExpressions: [] }
+  if (namespaceSelector === undefined) return networkPolicyPods(selector, namespace)
+  const pods = endpointSelector(selector, 'k8s')
   const namespaces = endpointSelector(namespaceSelector, 'k8s').requirements.map((one) => ({
     ...one,
     key: `${namespaceLabelPrefix}${one.key}`,
   }))
   return addRequirement(pods, ...(namespaces.length === 0 ? [anyNamespace] : namespaces))
+}
+
+/** The agent overwrites a namespace key in the matchLabels of a NetworkPolicy. */
+export function networkPolicyPods(selector: LabelSelector, namespace: string): EndpointSelector {
+  const { [namespaceKey]: _, ...matchLabels } = selector.matchLabels
+  return addRequirement(endpointSelector({ ...selector, matchLabels }, 'k8s'), inNamespace(namespace))
+}
+
+/** Applies `policy-default-local-cluster` to a peer selector that names no cluster. */
+export function inLocalCluster(selector: EndpointSelector, settings: CiliumSettings): EndpointSelector {
+  const { version, clusterName, defaultsToLocalCluster = supports(version, 'localClusterByDefault') } = settings
+  if (!defaultsToLocalCluster || !supports(version, 'localClusterOption')) return selector
+  if (hasKey(selector, sources, (key) => key === clusterKey)) return selector
+  return addRequirement(selector, { source: 'k8s', key: clusterKey, operator: 'In', values: [clusterName] })
 }
 
 export function inNamespace(namespace: string): Requirement {

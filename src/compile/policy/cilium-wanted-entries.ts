@@ -10,8 +10,8 @@ import type { PeerIdentity } from './cilium-identities'
 import type { CiliumSettings } from './cilium-options'
 import { noAuth, type PolicyEntry, type PolicyKey, protocolNumbers } from './cilium-policy-entry'
 import { portPrefixes } from './cilium-port-prefix'
-import { type CiliumPeer, detailOf, peerOf, subjectOf } from './cilium-rule'
-import type { CompiledPolicy, Direction, Match, PeerMatch, PolicyProtocol, PolicyRule, PortMatch } from './policy-rule'
+import { type CiliumPeer, detailOf, exceptionsOf, peerOf, subjectOf } from './cilium-rule'
+import type { CompiledPolicy, Direction, Match, PeerMatch, PolicyRule, PortMatch, RuleProtocol } from './policy-rule'
 
 /** All that the entries of one subject in one direction rest on. */
 export type SubjectRules = {
@@ -134,6 +134,7 @@ export function hasPrefix({ prefix, number }: PeerIdentity): boolean {
 }
 
 export function matchesIdentity(wanted: CiliumPeer, { labels, prefix }: PeerIdentity): boolean {
+  if (prefix !== undefined && exceptionsOf(wanted).some((one) => containsPrefix(one, prefix))) return false
   if (wanted.kind === 'prefix') return prefix !== undefined && containsPrefix(wanted.prefix, prefix)
   return wanted.kind !== 'name' && selectsLabels(wanted.selector, labels)
 }
@@ -208,19 +209,19 @@ type PortKey = Pick<PolicyKey, 'protocol' | 'port' | 'length'>
 export function portKeys(ports: PolicyRule['ports'], named: readonly NamedPort[]): readonly PortKey[] {
   if (ports === 'any') return [{ protocol: 0, port: 0, length: 0 }]
   return ports.flatMap((match) => {
-    const protocols: readonly PolicyProtocol[] =
-      match.protocol === undefined ? ['TCP', 'UDP', 'SCTP'] : [match.protocol]
+    const protocols: readonly RuleProtocol[] = match.protocol === undefined ? ['TCP', 'UDP', 'SCTP'] : [match.protocol]
     return protocols.flatMap((protocol) => keysOf(match, protocol, named))
   })
 }
 
 /** Types of ICMP are whole ports. */
-function keysOf(match: PortMatch, protocol: PolicyProtocol, named: readonly NamedPort[]): readonly PortKey[] {
+function keysOf(match: PortMatch, protocol: RuleProtocol, named: readonly NamedPort[]): readonly PortKey[] {
   const number = protocolNumbers[protocol]
   if (match.kind === 'named') {
     return named
       .filter(({ name, protocol: other }) => name.toLowerCase() === match.name && other === protocol)
-      .map(({ port }) => ({ protocol: number, port, length: 24 }))
+      .flatMap(({ port }) => portPrefixes({ from: port, to: match.endPort ?? port }))
+      .map(({ port, bits }) => ({ protocol: number, port, length: 8 + bits }))
   }
   const isIcmp = protocol === 'ICMP' || protocol === 'ICMPv6'
   if (isIcmp && match.range.from === match.range.to) return [{ protocol: number, port: match.range.from, length: 24 }]

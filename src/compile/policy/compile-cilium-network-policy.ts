@@ -2,14 +2,12 @@
  * NetworkPolicy as Cilium reads it: ranges mean what is outside the cluster, and rules of a direction count even where
  * policyTypes does not list it. Mirrors pkg/k8s/network_policy.go, Cilium 1.16 to 1.19.
  */
-import { addRequirement, endpointSelector } from '#compile/identities/endpoint-selector'
-import { worldName } from '#compile/identities/prefix-identities'
 import { refOf } from '#model/meta'
 import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicyRule } from '#model/network-policy'
 import type { CiliumSettings } from './cilium-options'
-import { rangeTitle, subtractPrefixes } from './cilium-peers'
+import { cidrSetPeers } from './cilium-peers'
 import { ownPeer, ownSubject } from './cilium-rule'
-import { inNamespace, networkPolicyPeer } from './cilium-selectors'
+import { inLocalCluster, networkPolicyPeer, networkPolicyPods } from './cilium-selectors'
 import {
   type CompiledPolicy,
   type Direction,
@@ -31,7 +29,7 @@ export function compileCiliumNetworkPolicy(policy: NetworkPolicy, settings: Cili
 
 function compileDirection(policy: NetworkPolicy, direction: Direction, settings: CiliumSettings): CompiledPolicy {
   const { meta, podSelector } = policy
-  const selector = addRequirement(endpointSelector(podSelector, 'k8s'), inNamespace(meta.namespace))
+  const selector = networkPolicyPods(podSelector, meta.namespace)
   const subject = { kind: 'endpoints' as const, selector, requires: [], requiresDeny: [], seenNames: [] }
   return {
     source: { object: refOf(meta), origin: meta.origin, path: 'spec' },
@@ -55,23 +53,13 @@ function compileRule(rule: NetworkPolicyRule, namespace: string, settings: Ciliu
   }
 }
 
-function compilePeer(
-  peer: NetworkPolicyPeer,
-  namespace: string,
-  { isDualStack }: CiliumSettings,
-): readonly PeerMatch[] {
+function compilePeer(peer: NetworkPolicyPeer, namespace: string, settings: CiliumSettings): readonly PeerMatch[] {
   const { path } = peer
   if (peer.kind === 'selectors') {
     const selector = networkPolicyPeer(peer.podSelector, peer.namespaceSelector, namespace)
-    return [ownPeer(path, { kind: 'endpoints', selector })]
+    return [ownPeer(path, { kind: 'endpoints', selector: inLocalCluster(selector, settings) })]
   }
-  const title = peer.except.length === 0 ? undefined : rangeTitle(peer.cidr, peer.except)
-  return subtractPrefixes(peer.cidr, peer.except).map((prefix) => {
-    if (prefix.length > 0) return ownPeer(path, { kind: 'prefix', prefix }, title)
-    const world = worldName(prefix.ip, isDualStack)
-    const isWorld = { source: 'reserved', key: world, operator: 'Exists', values: [] } as const
-    return ownPeer(path, { kind: 'labels', selector: { requirements: [isWorld] } })
-  })
+  return cidrSetPeers(path, peer.cidr, peer.except, settings)
 }
 
 function compilePort({ path, protocol, port, endPort }: NetworkPolicyPort): PortMatch {

@@ -1,7 +1,7 @@
 /** CiliumNetworkPolicy and CiliumClusterwideNetworkPolicy as rules. Mirrors pkg/policy and pkg/k8s/apis, Cilium 1.16 to 1.19. */
 import { endpointSelector, type Requirement, wildcardSelector } from '#compile/identities/endpoint-selector'
 import type { CiliumElement, CiliumPolicy, CiliumSection, CiliumSpec, FqdnSelector } from '#model/cilium-policy'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 import { refOf } from '#model/meta'
 import type { CiliumSettings } from './cilium-options'
@@ -38,7 +38,7 @@ function compileDirection(context: SpecContext, direction: Direction): readonly 
   if (allows.length + denies.length === 0) return []
   const scope: SelectorScope = {
     namespace: policy.isClusterwide ? '' : policy.meta.namespace,
-    version: settings.version,
+    settings,
     matchesInit: matchesInit(spec.endpointSelector?.selector),
   }
   const peers: PeerContext = { cluster, settings, scope }
@@ -70,7 +70,7 @@ function subjectIn({ spec, settings }: SpecContext, direction: Direction, scope:
       : endpoints === undefined
         ? wildcardSelector
         : subjectSelector(endpoints.selector, scope.namespace)
-  const hasRequires = !isAtLeast(settings.version, '1.19')
+  const hasRequires = !supports(settings.version, 'requiresRemoved')
   return {
     kind: nodes === undefined ? 'endpoints' : 'host',
     selector,

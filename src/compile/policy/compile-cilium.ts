@@ -1,4 +1,5 @@
 /** All that Cilium enforces in a cluster: policies as rules, the prefixes they name, and what it refuses or ignores. */
+
 import type { Finding } from '#base/finding'
 import { parseIp } from '#base/ip'
 import { hostPrefix, type Prefix } from '#base/prefix'
@@ -6,13 +7,14 @@ import { compareText } from '#base/text'
 import { reservedLabel } from '#compile/identities/label'
 import type { PrefixFacts } from '#compile/identities/prefix-identities'
 import type { FqdnSelector } from '#model/cilium-policy'
+import { supports } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 import { serviceNameLabel } from '#model/endpoint-slice'
 import { type Meta, refOf } from '#model/meta'
 import { faultOf } from './cilium-agent-checks'
 import { matchesName } from './cilium-dns-cache'
 import { clusterPortNames, whyDisputed } from './cilium-named-ports'
-import type { CiliumSettings } from './cilium-options'
+import { type CiliumSettings, enforcesClusterPolicies } from './cilium-options'
 import { prefixesOf } from './cilium-peers'
 import { peerOf } from './cilium-rule'
 import { compileCiliumNetworkPolicy } from './compile-cilium-network-policy'
@@ -37,7 +39,7 @@ export function compileCilium(cluster: Cluster, settings: CiliumSettings): Ciliu
     if (fault === undefined) return compileCiliumPolicy(policy, cluster, settings)
     findings.push(
       policyFinding('policy.agent-refuses', {
-        message: `the API server takes this object, but the agent of Cilium ${settings.version} refuses it, so that nothing of it is enforced: ${fault.why}`,
+        message: `Cilium ${settings.version} rejects this policy, so none of its rules are enforced: ${fault.why}`,
         ...placeOf(policy.meta),
         path: fault.path,
         ...(fault.hint !== undefined && { hint: fault.hint }),
@@ -49,7 +51,7 @@ export function compileCilium(cluster: Cluster, settings: CiliumSettings): Ciliu
     compileCiliumNetworkPolicy(policy, settings),
   )
   const policies = [...plain, ...own]
-  findings.push(...disputedNames(policies, cluster))
+  if (!supports(settings.version, 'namedPortsPerPeer')) findings.push(...disputedNames(policies, cluster))
   const apiServers = apiServerAddresses(cluster)
   return { settings, policies, prefixes: prefixFacts(policies, settings, apiServers), apiServers, findings }
 }
@@ -80,16 +82,19 @@ function disputedNames(policies: readonly CompiledPolicy[], cluster: Cluster): r
 }
 
 function ignoredTiers(cluster: Cluster, { version }: CiliumSettings): readonly Finding[] {
-  return byName(cluster.tierPolicies.values()).map(({ meta }) =>
-    policyFinding('policy.not-read', {
-      message: `Cilium ${version} does not read ${meta.kind}, so that nothing of it is enforced`,
-      ...placeOf(meta),
-      hint:
-        meta.kind === 'ClusterNetworkPolicy'
-          ? 'Cilium reads the kind from 1.20 on; until then write a CiliumClusterwideNetworkPolicy'
-          : 'write a CiliumClusterwideNetworkPolicy, or a ClusterNetworkPolicy for Cilium 1.20',
-    }),
-  )
+  const isEnforced = supports(version, 'clusterNetworkPolicy') && enforcesClusterPolicies(cluster)
+  return byName(cluster.tierPolicies.values())
+    .filter(({ meta }) => !isEnforced || meta.kind !== 'ClusterNetworkPolicy')
+    .map(({ meta }) =>
+      policyFinding('policy.not-read', {
+        message: `Cilium ${version} does not read ${meta.kind}, so that nothing of it is enforced`,
+        ...placeOf(meta),
+        hint:
+          meta.kind === 'ClusterNetworkPolicy'
+            ? 'use Cilium 1.20 with enable-k8s-cluster-network-policy, or write a CiliumClusterwideNetworkPolicy'
+            : 'write a CiliumClusterwideNetworkPolicy, or a ClusterNetworkPolicy for Cilium 1.20',
+      }),
+    )
 }
 
 /** Endpoints of the Service `default/kubernetes`. */

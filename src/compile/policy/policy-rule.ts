@@ -6,9 +6,13 @@ import type { LabelSelector } from '#model/selector'
 
 export type Direction = 'ingress' | 'egress'
 
-/** Of ICMP the port is the type; VRRP and IGMP, which Cilium alone knows, have none. */
+/** The protocols that port tables cover. For ICMP the port is the type. VRRP and IGMP have no ports. */
 export const policyProtocols = ['TCP', 'UDP', 'SCTP', 'ICMP', 'ICMPv6', 'VRRP', 'IGMP'] as const
 export type PolicyProtocol = (typeof policyProtocols)[number]
+
+/** Cilium rules can name these, and policy maps hold them. Queries cannot name them. */
+export const tunnelProtocols = ['GRE', 'IPIP', 'IPV6', 'ESP', 'AH'] as const
+export type RuleProtocol = PolicyProtocol | (typeof tunnelProtocols)[number]
 
 /** Whether a peer is matched; `maybe` where the input cannot tell. */
 export type Match = 'yes' | 'no' | 'maybe'
@@ -113,7 +117,14 @@ export type PeerMatch =
 
 /** `protocol` is absent where every protocol with ports is meant. */
 export type PortMatch =
-  | { readonly kind: 'range'; readonly path: string; readonly protocol?: PolicyProtocol; readonly range: PortRange }
-  | { readonly kind: 'named'; readonly path: string; readonly protocol?: PolicyProtocol; readonly name: string }
+  | { readonly kind: 'range'; readonly path: string; readonly protocol?: RuleProtocol; readonly range: PortRange }
+  | {
+      readonly kind: 'named'
+      readonly path: string
+      readonly protocol?: RuleProtocol
+      readonly name: string
+      /** Cilium only: the range runs from the named port to this one. */
+      readonly endPort?: number
+    }
 
 export const everyPort: PortRange = { from: 0, to: 65535 }

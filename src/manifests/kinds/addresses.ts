@@ -13,15 +13,20 @@ export function addressAt(fields: Fields, key: string): string | undefined {
   return address
 }
 
-export function addressesAt(fields: Fields, key: string): string[] {
+export function addressesAt(fields: Fields, key: string, normalize = (value: unknown): unknown => value): string[] {
   const addresses: string[] = []
   const items = itemsAt(fields, key)
   for (let index = 0; index < items.length; index++) {
-    const address = canonicalOf(items[index])
+    const address = canonicalOf(normalize(items[index]))
     if (address !== undefined) addresses.push(address)
     else reportBadAddress(fields, `${key}[${index}]`, items[index])
   }
   return addresses
+}
+
+/** The API server accepts leading zeros in `externalIPs`, and kube-proxy reads the octets as decimal. */
+export function withoutLeadingZeros(value: unknown): unknown {
+  return typeof value === 'string' && /^\d+(?:\.\d+){3}$/.test(value) ? value.split('.').map(Number).join('.') : value
 }
 
 /** The addresses of a list whose entries hold one each: `podIPs: [{ip: …}]`. */

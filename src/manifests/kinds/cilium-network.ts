@@ -1,7 +1,8 @@
-/** Reading CiliumEgressGatewayPolicy, CiliumLocalRedirectPolicy and CiliumEndpointSlice. */
+/** Reading CiliumEgressGatewayPolicy, CiliumLocalRedirectPolicy, CiliumEnvoyConfig and CiliumEndpointSlice. */
 import { parseIp, printIp } from '#base/ip'
 import type {
   CiliumEgressGatewayPolicy,
+  CiliumEnvoyConfig,
   CiliumLocalRedirectPolicy,
   EgressGateway,
   EgressSelector,
@@ -24,7 +25,7 @@ import {
   tellUnknown,
 } from './cilium-fields'
 import { checkVersion } from './cilium-policy'
-import { type Fields, has, mapAt, mapsAt, nameAt, numberAt, pathOf, plainNameAt } from './fields'
+import { type Fields, has, itemsAt, mapAt, mapsAt, nameAt, numberAt, pathOf, plainNameAt } from './fields'
 import type { Writable } from './writable'
 
 /** Undefined for a policy that no cluster holds. */
@@ -152,4 +153,13 @@ export function parseCiliumEndpointSlice(root: Fields, meta: Meta): readonly Cil
     if (number !== undefined) endpoint.identity = number
     return [endpoint]
   })
+}
+
+export function parseEnvoyConfig(root: Fields, meta: Meta): CiliumEnvoyConfig {
+  const services = mapsAt(mapAt(root, 'spec'), 'services').map((entry) => ({
+    namespace: plainNameAt(entry, 'namespace') ?? (meta.namespace || 'default'),
+    name: plainNameAt(entry, 'name') ?? '',
+    ports: itemsAt(entry, 'ports').filter((port) => typeof port === 'number'),
+  }))
+  return { meta, services }
 }

@@ -267,5 +267,5 @@ describe('refused by the agent', () => {
 test('a refused policy enforces nothing', () => {
   const asked = askCilium([ingress({ fromEndpoints: [{}], fromEntities: ['world'] })])
   expect(asked.world.policies).toEqual([])
-  expect(asked.findings.map(({ message }) => message).join()).toContain('so that nothing of it is enforced')
+  expect(asked.findings.map(({ message }) => message).join()).toContain('none of its rules are enforced')
 })

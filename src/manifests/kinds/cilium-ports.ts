@@ -25,7 +25,7 @@ import { type Fields, has, pathOf, report } from './fields'
 import type { Writable } from './writable'
 
 const most = 40
-const portProtocols = ['TCP', 'UDP', 'SCTP', 'VRRP', 'IGMP', 'ANY'] as const
+const portProtocols = ['TCP', 'UDP', 'SCTP', 'VRRP', 'IGMP', 'GRE', 'IPIP', 'IPV6', 'ESP', 'AH', 'ANY'] as const
 /** Of the CRD: the number is held at the start alone, so that more may follow it, which the agent then refuses. */
 const portPattern =
   /^(6553[0-5]|655[0-2][0-9]|65[0-4][0-9]{2}|6[0-4][0-9]{3}|[1-5][0-9]{4}|[0-9]{1,4})|([a-zA-Z0-9]-?)*[a-zA-Z](-?[a-zA-Z0-9])*$/

@@ -1,9 +1,10 @@
 /** Services, with the defaults that the API server applies to what is left out. */
+
 import { type Family, familyOf } from '#base/ip'
 import { describeValue, isRecord } from '#manifests/text/raw-object'
 import type { Labels, Meta } from '#model/meta'
 import type { LoadBalancerIngress, Service, ServiceType, TrafficPolicy } from '#model/service'
-import { addressAt, addressesAt, cidrsAt } from './addresses'
+import { addressAt, addressesAt, cidrsAt, withoutLeadingZeros } from './addresses'
 import {
   type Bounds,
   type Fields,
@@ -49,7 +50,7 @@ export function parseService(root: Fields, meta: Meta): ServiceText {
     clusterIPs,
     ipFamilies: type === 'ExternalName' ? [] : parseFamilies(spec, clusterIPs),
     ports: parseServicePorts(spec, type !== 'ExternalName' && clusterIPs[0] !== 'None'),
-    externalIPs: addressesAt(spec, 'externalIPs'),
+    externalIPs: addressesAt(spec, 'externalIPs', withoutLeadingZeros),
     loadBalancerIngress: parseIngress(root),
     loadBalancerSourceRanges: cidrsAt(spec, 'loadBalancerSourceRanges'),
     externalTrafficPolicy: wordAt(spec, 'externalTrafficPolicy', trafficPolicies, 'Cluster counts') ?? 'Cluster',
@@ -75,6 +76,8 @@ function fillOptional(spec: Fields, service: Writable<Service>): void {
   const externalName = nameAt(spec, 'externalName')
   if (Object.keys(selector).length > 0) service.selector = selector
   if (affinitySeconds !== undefined) service.affinitySeconds = affinitySeconds
+  const loadBalancerClass = nameAt(spec, 'loadBalancerClass')
+  if (loadBalancerClass !== undefined) service.loadBalancerClass = loadBalancerClass
   if (trafficDistribution !== undefined) service.trafficDistribution = trafficDistribution
   if (externalName !== undefined) service.externalName = externalName
 }

@@ -7,11 +7,12 @@ import { policyMapName } from '#compile/cilium/map-layouts'
 import type { LocalEndpoint } from '#compile/cilium/node-world'
 import { type PolicyMapRow, policyEndpoint } from '#compile/cilium/render-policy-maps'
 import { openRulesOf } from '#compile/policy/cilium-endpoint-map'
+import { unmodeledPolicyFeature } from '#compile/policy/cilium-options'
 import type { PolicyEntry, PolicyKey } from '#compile/policy/cilium-policy-entry'
-import { lookUpPolicy, type PolicyLookup, packetKey } from '#compile/policy/cilium-policy-lookup'
+import { lookUpPolicy, type PolicyLookup, packetKey, wildcardFor } from '#compile/policy/cilium-policy-lookup'
 import { buildPolicyMap } from '#compile/policy/cilium-policy-map'
 import type { OpenRule } from '#compile/policy/open-rules'
-import { type CiliumVersion, isAtLeast } from '#model/cilium-version'
+import { type CiliumVersion, supports } from '#model/cilium-version'
 import type { Reason } from '#model/trace'
 import type { MapLookup, WalkPlace } from '#model/walk'
 import { icmpCodeOf, numbers } from './flow-packet'
@@ -46,12 +47,16 @@ export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, questio
   }
   const port = packet.icmpType ?? packet.port
   const key = packetKey({ direction, identity, protocol: numbers[packet.protocol], port })
-  const lookup = lookUpPolicy(table.map, key)
   const { version } = settings.policy
+  const unmodeled = unmodeledPolicyFeature(draft.net.cluster, version)
+  if (unmodeled !== undefined) return { ending: unknown(draft, at, 'cilium.not-modeled', unmodeled) }
+  const wildcard = wildcardFor(identity, settings.policy)
+  const lookup = lookUpPolicy(table.map, key, wildcard)
   const lookups = lookupsOf(table, lookup, {
     version,
     name: policyMapName(version, endpoint.id),
     question,
+    wildcard,
     port: portText(key, version),
   })
   const who = `${draft.net.identityName(identity)} (identity ${identity})`
@@ -200,6 +205,7 @@ type LookupTexts = {
   readonly version: CiliumVersion
   readonly name: string
   readonly question: PolicyQuestion
+  readonly wildcard: number
   readonly port: string
 }
 
@@ -207,11 +213,11 @@ type LookupTexts = {
 function lookupsOf(
   { rows }: PolicyTable,
   lookup: PolicyLookup | undefined,
-  { version, name, question, port }: LookupTexts,
+  { version, name, question, wildcard, port }: LookupTexts,
 ): readonly MapLookup[] {
   const { identity, direction } = question
   const found = lookup === undefined ? [] : [lookup.chosen, ...(lookup.other === undefined ? [] : [lookup.other])]
-  const both = [identity, 0].map((number): MapLookup => {
+  const both = [identity, wildcard].map((number): MapLookup => {
     const key = `${direction === 'ingress' ? 'Ingress' : 'Egress'}: ${number} ${port}`
     const row = found.map((entry) => rows.get(entry)).find((one) => one?.entry.key.identity === number)
     return row === undefined
@@ -219,7 +225,7 @@ function lookupsOf(
       : { map: name, key, value: rowText(row, version), ...placeOf(policySource(row.entry)) }
   })
   // Until 1.16 the first of six steps that finds something decides, and later ones are not made.
-  return isAtLeast(version, '1.17') || both.some(({ value }) => value !== undefined) === false
+  return supports(version, 'policyMapV2') || both.some(({ value }) => value !== undefined) === false
     ? both
     : both.filter(({ value }) => value !== undefined)
 }

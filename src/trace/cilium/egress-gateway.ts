@@ -3,7 +3,7 @@ import { type Ip, isSameIp, printIp } from '#base/ip'
 import { listOf } from '#base/text'
 import { excludedRange, gatewayNotFound } from '#compile/cilium/render-egress'
 import { identityNumbers, isInCluster } from '#compile/identities/numbers'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { WalkPlace } from '#model/walk'
 import { end, type Next } from './next'
 import { type NodeTables, worldOf } from './node-tables'
@@ -63,7 +63,7 @@ export function requestGateway(
 
 export function hasGateways({ net }: Draft, source: Ip): boolean {
   if (!net.settings.hasEgressGateway) return false
-  return source.family === 'ipv4' || isAtLeast(net.settings.policy.version, '1.18')
+  return source.family === 'ipv4' || supports(net.settings.policy.version, 'ipv6EgressGateway')
 }
 
 /** At the gateway, out of the tunnel: the packet is not for this node, and a row lends it an address. */

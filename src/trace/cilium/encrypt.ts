@@ -2,7 +2,7 @@
 import { printIp } from '#base/ip'
 import { containsIp, printPrefix } from '#base/prefix'
 import { hostFlag } from '#compile/cilium/render-lxc'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { MapLookup, WalkPlace } from '#model/walk'
 import { isRemoteNode } from './find-service'
 import type { Wrapping } from './flow-packet'
@@ -32,7 +32,7 @@ export function encrypt(draft: Draft, node: NodeTables, at: WalkPlace): Ending |
       : { kind: 'ESP', source, destination: peer }
   const { wrappings } = packet
   // IPsec encrypted the inner packet until 1.17, and the tunnel's since.
-  const isInside = encryption === 'ipsec' && !isAtLeast(net.settings.policy.version, '1.18')
+  const isInside = encryption === 'ipsec' && !supports(net.settings.policy.version, 'tunnelInsideIpsec')
   draft.packet = { ...packet, wrappings: isInside ? [wrapping, ...wrappings] : [...wrappings, wrapping] }
   const how =
     encryption === 'wireguard'

@@ -3,7 +3,7 @@ import { type Ip, isSameIp } from '#base/ip'
 import type { ServiceRow } from '#compile/cilium/lb-rows'
 import { serviceFlags } from '#compile/cilium/service-flags'
 import { identityNumbers, scopeOf } from '#compile/identities/numbers'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { MapLookup } from '#model/walk'
 import type { CiliumNet } from './cilium-net'
 import { type FlowPacket, numbers } from './flow-packet'
@@ -34,7 +34,7 @@ function findByKey(node: NodeTables, frontend: Frontend, isEastWest: boolean): S
 /** From 1.17 on by its protocol, then by any, for rows that tell none; before, by any. */
 function findInScope(node: NodeTables, frontend: Frontend, scope: ServiceKey['scope']): ServiceFound {
   const { version } = node.maps.settings.policy
-  const protocols = isAtLeast(version, '1.17') ? [frontend.protocol, 0] : [0]
+  const protocols = supports(version, 'serviceProtocols') ? [frontend.protocol, 0] : [0]
   const lookups: MapLookup[] = []
   for (const protocol of protocols) {
     const { row, lookup } = node.service({ ...frontend, protocol, scope })

@@ -1,9 +1,10 @@
 /** A pod sends: its source address, its Service, its connection, its policy, and where the packet goes. Mirrors cil_from_container of bpf/bpf_lxc.c, Cilium 1.16 to 1.19. */
+
 import { isSameIp, printIp } from '#base/ip'
 import type { ServiceRow } from '#compile/cilium/lb-rows'
 import type { LocalEndpoint } from '#compile/cilium/node-world'
 import { serviceFlags } from '#compile/cilium/service-flags'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { MapLookup, WalkPlace } from '#model/walk'
 import { askPolicy } from './ask-policy'
 import { requestGateway } from './egress-gateway'
@@ -13,7 +14,7 @@ import { end, type Next } from './next'
 import { type NodeTables, worldOf } from './node-tables'
 import { reverseFromBackend } from './reverse-nat'
 import { backToClient, isOwnRange, tunnelTo } from './routes'
-import { noBackend, selectBackend } from './select-backend'
+import { noBackend, selectBackend, toL7Balancer } from './select-backend'
 import { isBalancedAtSocket, serviceText } from './socket-lb'
 import { ctFlags } from './state-rows'
 import { type CtAnswer, createCt, ctSentence, lookUpCt } from './state-tables'
@@ -56,6 +57,7 @@ function balance(draft: Draft, node: NodeTables, at: WalkPlace, endpoint: LocalE
     return plain
   }
   tell(draft, at, ['found the Service', serviceText(row.type, row.slots.length)], { lookups })
+  if (hasFlag(row, serviceFlags.l7)) return toL7Balancer(draft, at)
   if (row.slots.length === 0) return noBackend(draft, at, row)
   const backend = selectBackend(draft, node, at, { service: row, place: 'pod' })
   if (backend === undefined) return noBackend(draft, at, row)
@@ -179,7 +181,7 @@ function route(
   const local = node.lxc(packet.destination)
   if (local.row !== undefined) return toLocal(draft, node, at, { endpoint, lookup: local.lookup, isHairpin })
   const { version } = net.settings.policy
-  if (!isAtLeast(version, '1.18') && !isReply) {
+  if (!supports(version, 'egressGatewayAtNic') && !isReply) {
     const gateway = requestGateway(draft, node, at, { identity, own: endpoint.identity })
     if (gateway !== undefined) return gateway
   }

@@ -1,6 +1,6 @@
 /** Errors of ICMP and translated connections. Mirrors snat_v4_nat, snat_v4_rev_nat and their twins of IPv6 in bpf/lib/nat.h, Cilium 1.16 to 1.19. */
 import { printIp } from '#base/ip'
-import { type CiliumVersion, isAtLeast } from '#model/cilium-version'
+import { type CiliumVersion, supports } from '#model/cilium-version'
 import type { WalkInner, WalkPlace } from '#model/walk'
 import {
   addressText,
@@ -118,11 +118,11 @@ function endsOf(inside: WalkInner): Readonly<Record<'source' | 'destination', st
 function translatesBack(packet: FlowPacket, version: CiliumVersion): boolean | undefined {
   const code = icmpCodeOf(packet)
   if (packet.protocol === 'ICMP') {
-    if (packet.icmpType === 3) return code === 4 || (isAtLeast(version, '1.17') && code <= 15)
-    return packet.icmpType === 11 && code <= 1 && isAtLeast(version, '1.18')
+    if (packet.icmpType === 3) return code === 4 || (supports(version, 'natIcmpUnreachable') && code <= 15)
+    return packet.icmpType === 11 && code <= 1 && supports(version, 'natIcmpTimeExceeded')
   }
   if (packet.icmpType === 2) return true
-  return isAtLeast(version, '1.19') && (packet.icmpType === 1 || packet.icmpType === 3) ? undefined : false
+  return supports(version, 'natIcmpv6Inbound') && (packet.icmpType === 1 || packet.icmpType === 3) ? undefined : false
 }
 
 /** The same out of the node, where what is not known is dropped; errors of ICMPv6 since 1.18 (#38068, #39505). */
@@ -130,11 +130,11 @@ function refusedOut(packet: FlowPacket, version: CiliumVersion): 143 | 145 | 168
   const code = icmpCodeOf(packet)
   const type = packet.icmpType
   if (packet.protocol === 'ICMP') {
-    if (type === 3) return code === 4 || (isAtLeast(version, '1.17') && code <= 15) ? undefined : 143
-    if (type !== 11 || !isAtLeast(version, '1.18')) return 168
+    if (type === 3) return code === 4 || (supports(version, 'natIcmpUnreachable') && code <= 15) ? undefined : 143
+    if (type !== 11 || !supports(version, 'natIcmpTimeExceeded')) return 168
     return code <= 1 ? undefined : 143
   }
-  if (!isAtLeast(version, '1.18')) return 168
+  if (!supports(version, 'natIcmpv6Outbound')) return 168
   if (type === 2) return undefined
   if (type === 1) return code <= 6 ? undefined : 145
   if (type === 3) return code <= 1 ? undefined : 145

@@ -3,7 +3,7 @@ import { isSameIp, parseEndpoint, printEndpoint, printIp } from '#base/ip'
 import { containsIp } from '#base/prefix'
 import { podRanges } from '#compile/cilium/render-ipcache'
 import { identityNumbers } from '#compile/identities/numbers'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { WalkInner, WalkPlace } from '#model/walk'
 import { askPolicy } from './ask-policy'
 import { requestGateway } from './egress-gateway'
@@ -115,7 +115,7 @@ function hostFirewall(draft: Draft, node: NodeTables, at: WalkPlace, identity: n
 
 /** From 1.18 on the egress gateway is asked for here. */
 function toGateway(draft: Draft, node: NodeTables, at: WalkPlace, own: number): Next | undefined {
-  if (!isAtLeast(draft.net.settings.policy.version, '1.18')) return undefined
+  if (!supports(draft.net.settings.policy.version, 'egressGatewayAtNic')) return undefined
   const { packet } = draft
   if (isReply(stateOf(draft, node), packet)) return undefined
   const there = node.ipcache(packet.destination).row

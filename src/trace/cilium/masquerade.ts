@@ -4,7 +4,7 @@ import { containsIp, printPrefix } from '#base/prefix'
 import { podRanges } from '#compile/cilium/render-ipcache'
 import { hostFlag } from '#compile/cilium/render-lxc'
 import { isInCluster } from '#compile/identities/numbers'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { MapLookup, WalkPlace } from '#model/walk'
 import { isRemoteNode } from './find-service'
 import { type FlowPacket, isIcmp, rewritePlace, rewriteSource } from './flow-packet'
@@ -198,7 +198,7 @@ function reverseOf(packet: FlowPacket, ip: Ip, port: number): FlowPacket {
 
 /** Into the range: by remainder until 1.16, by proportion since. */
 function mapPort({ net }: Draft, value: number): number {
-  if (isAtLeast(net.settings.policy.version, '1.17')) {
+  if (supports(net.settings.policy.version, 'proportionalSnatPorts')) {
     return lowestPort + Math.floor((value * (highestPort - lowestPort + 1)) / 65536)
   }
   return (value % (highestPort - lowestPort)) + lowestPort

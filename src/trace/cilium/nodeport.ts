@@ -1,8 +1,9 @@
 /** Services met from outside: ranges, backends, and the ways to a backend of another node; and answers to translated connections. Mirrors bpf/lib/nodeport.h, Cilium 1.16 to 1.19. */
+
 import { type Ip, printEndpoint, printIp } from '#base/ip'
 import type { BackendRow, ServiceRow } from '#compile/cilium/lb-rows'
 import { serviceFlags } from '#compile/cilium/service-flags'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { WalkPlace } from '#model/walk'
 import { answerThroughGateway } from './egress-gateway'
 import { findService, findWildcard, hasFlag } from './find-service'
@@ -13,7 +14,7 @@ import { end, type Next } from './next'
 import { type NodeTables, worldOf } from './node-tables'
 import { reverseFromBackend } from './reverse-nat'
 import { backToClient } from './routes'
-import { noBackend, selectBackend } from './select-backend'
+import { noBackend, selectBackend, toL7Balancer } from './select-backend'
 import { serviceText } from './socket-lb'
 import { ctFlags } from './state-rows'
 import { createCt, lookUpCt, lookUpNat, natTable } from './state-tables'
@@ -27,7 +28,9 @@ export function balanceAtNic(draft: Draft, node: NodeTables, at: WalkPlace): Bal
   if (isIcmp(packet.protocol)) return undefined
   const { row, lookups } = findService(node, packet, false)
   if (row === undefined) {
-    const wild = isAtLeast(node.maps.settings.policy.version, '1.18') ? findWildcard(node, packet) : { lookups: [] }
+    const wild = supports(node.maps.settings.policy.version, 'wildcardFrontends')
+      ? findWildcard(node, packet)
+      : { lookups: [] }
     const all = [...lookups, ...wild.lookups]
     if (wild.row !== undefined) {
       tell(draft, at, ['found the address', 'it is a Service’s, and no Service has this port'], { lookups: all })
@@ -40,6 +43,7 @@ export function balanceAtNic(draft: Draft, node: NodeTables, at: WalkPlace): Bal
   tell(draft, at, ['found the Service', serviceText(row.type, row.slots.length)], { lookups })
   const refused = checkRange(draft, node, at, row)
   if (refused !== undefined) return next(refused)
+  if (hasFlag(row, serviceFlags.l7) && hasFlag(row, serviceFlags.routable)) return next(toL7Balancer(draft, at))
   return forward(draft, node, at, row)
 }
 
@@ -91,7 +95,7 @@ function forward(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceRow)
   if (!isLocal && hasFlag(row, serviceFlags.hostPort)) {
     return next(drop(draft, at, 134, { sentence: 'a host port has its pod on the same node', ...blame(row) }))
   }
-  const isDsr = !isLocal && usesDsr(draft)
+  const isDsr = !isLocal && usesDsr(draft, row)
   const written = rewriteDestination(draft.packet, backend, rewritePlace(at))
   tellRewrite(draft, at, ['rewrote the destination', `policy at the backend sees port ${backend.port}`], written)
   if (!isDsr) trackNodePort(draft, node, row)
@@ -102,7 +106,8 @@ function forward(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceRow)
   }
 }
 
-function usesDsr({ net, packet }: Draft): boolean {
+function usesDsr({ net, packet }: Draft, row: ServiceRow): boolean {
+  if (net.settings.hasModeAnnotation) return hasFlag(row, serviceFlags.dsr)
   if (net.path.mode === 'snat') return false
   return net.path.mode === 'dsr' || packet.protocol === 'TCP'
 }
@@ -225,7 +230,7 @@ export function recordDirect(draft: Draft, node: NodeTables, at: WalkPlace): boo
     sourceIdentity: worldOf(node, dsr.ip),
     nat,
   })
-  const where = isAtLeast(node.maps.settings.policy.version, '1.18')
+  const where = supports(node.maps.settings.policy.version, 'dsrInConntrack')
     ? 'in the conntrack entry'
     : `in ${natTable(dsr.ip.family)}`
   tell(draft, at, [

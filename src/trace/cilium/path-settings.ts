@@ -3,7 +3,7 @@ import { type Family, type Ip, parseIp } from '#base/ip'
 import { type Prefix, parsePrefix } from '#base/prefix'
 import type { DatapathSettings } from '#compile/cilium/datapath-settings'
 import { readFlag } from '#compile/policy/config-words'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 
 export type ForwardingMode = 'snat' | 'dsr' | 'hybrid'
@@ -71,7 +71,9 @@ function loopbacksOf(
   { policy: { version } }: DatapathSettings,
 ): PathSettings['loopbacks'] {
   const ipv4 = parseIp(told('ipv4-service-loopback-address') ?? '169.254.42.1')
-  const ipv6 = isAtLeast(version, '1.19') ? parseIp(told('ipv6-service-loopback-address') ?? 'fe80::1') : undefined
+  const ipv6 = supports(version, 'ipv6ServiceLoopback')
+    ? parseIp(told('ipv6-service-loopback-address') ?? 'fe80::1')
+    : undefined
   return { ...(ipv4 && { ipv4 }), ...(ipv6 && { ipv6 }) }
 }
 

@@ -25,7 +25,7 @@ test('lines of cilium-dbg bpf ct list and nat list are read, of every version', 
   )
   expect(codes).toEqual(['path.state-unread'])
   expect(rows).toEqual([
-    'TCP OUT 10.244.1.10:43210 -> 10.96.0.50:80 service Flags=0x0010 [ SeenNonSyn ] RevNAT=5 SourceSecurityID=1001 BackendID=2',
+    'TCP SVC 10.244.1.10:43210 -> 10.96.0.50:80 Flags=0x0010 [ SeenNonSyn ] RevNAT=5 SourceSecurityID=1001 BackendID=2',
     'TCP IN 10.244.1.10:43210 -> 10.244.1.20:8080 Flags=0x0013 [ RxClosing TxClosing SeenNonSyn ] RevNAT=0 SourceSecurityID=1001',
     'ICMP OUT 10.244.1.10:0 -> 10.244.1.20:0 related Flags=0x0000 [ ] RevNAT=0 SourceSecurityID=1001',
     'TCP OUT 10.244.1.10:34567 -> 8.8.8.8:443 XLATE_SRC 192.168.1.10:40001 NeedsCT=0',

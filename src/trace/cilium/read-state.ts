@@ -112,9 +112,10 @@ type Tuple = Pick<CtRow, 'protocol' | 'direction' | 'source' | 'sourcePort' | 'd
 /** `TCP OUT 10.244.1.10:43210 -> 10.244.1.20:8080 …`. */
 function readLine(state: NodeState, line: string): boolean {
   const text = line.trim()
-  const [, name = '', direction, from = '', to = '', rest = ''] =
-    /^(\S+) (OUT|IN) (\S+) -> (\S+)\s*(.*)$/.exec(text) ?? []
+  const [, name = '', kind, from = '', to = '', rest = ''] =
+    /^(\S+) (OUT|IN|SVC) (\S+) -> (\S+)\s*(.*)$/.exec(text) ?? []
   const protocol = protocols[name]
+  const direction = kind === 'SVC' ? 'OUT' : kind
   const [source, destination] = [endpointOf(from), endpointOf(to)]
   if (protocol === undefined || (direction !== 'OUT' && direction !== 'IN')) return readOther(state, text)
   if (source === undefined || destination === undefined) return false
@@ -130,7 +131,7 @@ function readLine(state: NodeState, line: string): boolean {
   if (target !== undefined) return readNat(state, tuple, { target, rest })
   // A line that is cut short could be another connection's.
   if (!rest.includes('Flags=0x')) return false
-  putCt(state, ctOf(tuple, rest))
+  putCt(state, ctOf(tuple, rest, kind === 'SVC'))
   return true
 }
 
@@ -155,10 +156,11 @@ function readNat(
   return true
 }
 
-function ctOf(tuple: Tuple, rest: string): CtRow {
+function ctOf(tuple: Tuple, rest: string, isSvc: boolean): CtRow {
   const number = (name: string): number => Number(new RegExp(`${name}=(\\d+)`).exec(rest)?.[1] ?? 0)
   const nat = endpointOf(/NatAddr=(\S+)/.exec(rest)?.[1] ?? '')
-  const isService = /(?:^|\s)service\s/.test(` ${rest} `)
+  // Cilium before 1.16 and saved paths write `OUT … service`.
+  const isService = isSvc || /(?:^|\s)service\s/.test(` ${rest} `)
   return {
     ...tuple,
     isService,

@@ -1,6 +1,6 @@
 /** Answers of backends get back the frontend's address. Mirrors nodeport_rev_dnat of bpf/lib/nodeport.h and lb4_rev_nat of bpf/lib/lb.h, Cilium 1.16 to 1.19. */
 import { printEndpoint, printIp } from '#base/ip'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { WalkPlace } from '#model/walk'
 import { isIcmp, reversePacket, rewritePlace, rewriteSource } from './flow-packet'
 import type { NodeTables } from './node-tables'
@@ -18,7 +18,9 @@ export function reverseFromBackend(draft: Draft, node: NodeTables, at: WalkPlace
     value: (row.flags & ctFlags.dsr) !== 0 ? 'DSR' : `NodePort RevNAT=${row.revNat}`,
   }
   if ((row.flags & ctFlags.dsr) !== 0 && row.nat !== undefined) {
-    const told = isAtLeast(node.maps.settings.policy.version, '1.18') ? 'the conntrack entry' : 'the SNAT entry'
+    const told = supports(node.maps.settings.policy.version, 'dsrInConntrack')
+      ? 'the conntrack entry'
+      : 'the SNAT entry'
     const why = `${told} keeps what the client sent to: ${printEndpoint(printIp(row.nat.ip), row.nat.port)}`
     tellRewrite(draft, at, ['restored the frontend', why], {
       ...rewriteSource(draft.packet, row.nat, rewritePlace(at)),

@@ -1,7 +1,7 @@
 /** Which node is behind an address: by the tunnel's rows, by routes, and on the wire. */
 import type { Ip } from '#base/ip'
 import { containsIp } from '#base/prefix'
-import { isAtLeast } from '#model/cilium-version'
+import { supports } from '#model/cilium-version'
 import type { MapLookup, WalkPlace } from '#model/walk'
 import type { Next } from './next'
 import { type NodeTables, worldOf } from './node-tables'
@@ -13,7 +13,8 @@ export type TunnelFound = { readonly to?: Ip; readonly lookups: readonly MapLook
 export function tunnelTo(node: NodeTables, destination: Ip): TunnelFound {
   const { row, lookup } = node.ipcache(destination)
   if (row?.tunnel !== undefined && (row.flags & 1) === 0) return { to: row.tunnel, lookups: [lookup] }
-  if (isAtLeast(node.maps.settings.policy.version, '1.18') || !node.maps.settings.isTunnel) return { lookups: [lookup] }
+  if (supports(node.maps.settings.policy.version, 'podCidrsInIpcache') || !node.maps.settings.isTunnel)
+    return { lookups: [lookup] }
   const range = node.tunnel(destination)
   return range.row === undefined
     ? { lookups: [lookup, range.lookup] }

@@ -11,7 +11,7 @@ import { numbers } from './flow-packet'
 import type { NodeTables } from './node-tables'
 import { affinityKey, affinityTable, createCt, lookUpService } from './state-tables'
 import { hashTuple } from './tuple-hash'
-import { type Draft, drop, type Ending, reject, stateOf, tell } from './walk-draft'
+import { type Draft, drop, type Ending, reject, stateOf, tell, unknown } from './walk-draft'
 
 export type Choice = {
   readonly service: ServiceRow
@@ -190,4 +190,10 @@ export function noBackend(draft: Draft, at: WalkPlace, { source }: ServiceRow): 
   const sentence =
     'the Service has no backend for it; the sender gets an ICMP error (service-no-backend-response=reject)'
   return reject(draft, at, 158, { sentence, ...blame })
+}
+
+/** Ends the path at a frontend that redirects to Envoy, whose routes are in no map. */
+export function toL7Balancer(draft: Draft, at: WalkPlace): Ending {
+  const sentence = 'Cilium redirects this Service to Envoy (l7-load-balancer), which selects the backend per request'
+  return unknown(draft, at, 'cilium.l7-load-balancer', sentence)
 }

@@ -1,10 +1,12 @@
 /** Load balancing at sockets: the destination is the backend before there is a packet. Mirrors bpf/bpf_sock.c, Cilium 1.16 to 1.19. */
+
 import { printEndpoint, printIp } from '#base/ip'
+import { serviceFlags } from '#compile/cilium/service-flags'
 import type { WalkPlace } from '#model/walk'
-import { findAtSocket, isSkippedAtSocket } from './find-service'
+import { findAtSocket, hasFlag, isSkippedAtSocket } from './find-service'
 import { isIcmp, rewriteDestination } from './flow-packet'
 import type { NodeTables } from './node-tables'
-import { selectBackend } from './select-backend'
+import { selectBackend, toL7Balancer } from './select-backend'
 import { type Draft, type Ending, stateOf, tell, tellRewrite } from './walk-draft'
 
 /** `pod` is absent for a process of the host. An ending where connect fails. */
@@ -25,6 +27,7 @@ export function atSocket(draft: Draft, node: NodeTables, owner: SocketOwner): En
     })
     return undefined
   }
+  if (hasFlag(row, serviceFlags.l7)) return toL7Balancer(draft, at)
   const { source } = row
   if (row.slots.length === 0) {
     const sentence = 'the Service has no backends: connect fails with EHOSTUNREACH, and no packet is sent'

@@ -2,7 +2,7 @@
 import { type Family, type Ip, printEndpoint, printIp } from '#base/ip'
 import { compareText } from '#base/text'
 import { printHex } from '#compile/cilium/struct-bytes'
-import { type CiliumVersion, isAtLeast } from '#model/cilium-version'
+import { type CiliumVersion, supports } from '#model/cilium-version'
 import type { MapLookup, StateRow } from '#model/walk'
 import { type FlowPacket, isError, isIcmp, type NewEnd } from './flow-packet'
 import { ctKeyBytes, natKeyBytes } from './state-bytes'
@@ -129,7 +129,8 @@ export function tupleText(tuple: StateTuple & { readonly direction: Direction })
 }
 
 function ctKey(row: CtRow): string {
-  return `${tupleText(row)}${row.isRelated ? ' related' : ''}${row.isService ? ' service' : ''}`
+  const tuple = tupleText(row)
+  return `${row.isService ? tuple.replace(` ${row.direction} `, ' SVC ') : tuple}${row.isRelated ? ' related' : ''}`
 }
 
 /** Without lifetime and counters, which time and traffic make. */
@@ -147,7 +148,7 @@ function ctText(row: CtRow): string {
 }
 
 function natText(row: NatRow, version: CiliumVersion): string {
-  const need = isAtLeast(version, '1.17') ? 'NeedsCT' : 'HostLocal'
+  const need = supports(version, 'natNeedsCtField') ? 'NeedsCT' : 'HostLocal'
   const what = row.direction === 'OUT' ? 'XLATE_SRC' : 'XLATE_DST'
   return `${tupleText(row)} ${what} ${printEndpoint(printIp(row.to.ip), row.to.port)} ${need}=${row.needsCt ? 1 : 0}`
 }
@@ -212,7 +213,7 @@ function lookupOf(
   kind: Kind,
   row: CtRow | undefined,
 ): MapLookup {
-  const key = `${tupleText(tuple)}${kind.isRelated ? ' related' : ''}${kind.isService ? ' service' : ''}`
+  const key = ctKey(blankRow(tuple, tuple.direction, kind))
   const map = ctTable({ ...tuple, isRelated: kind.isRelated })
   return row === undefined ? { map, key } : { map, key, value: ctText(row).slice(ctKey(row).length + 1) }
 }

@@ -28,7 +28,7 @@ test('S1: a Service leaves a SERVICE row and a row with RevNAT, and the answer c
   const { fate, back, rows, end, backEnd, walk } = preparePath([server, fromClient]).walk('A', '10.96.0.50:80', toC)
   expect([fate, back]).toEqual(['allowed', 'allowed'])
   expect(rows('node-a')).toEqual([
-    'TCP OUT 10.244.1.10:43210 -> 10.96.0.50:80 service Flags=0x0000 [ ] RevNAT=1 SourceSecurityID=0 BackendID=2',
+    'TCP SVC 10.244.1.10:43210 -> 10.96.0.50:80 Flags=0x0000 [ ] RevNAT=1 SourceSecurityID=0 BackendID=2',
     'TCP OUT 10.244.1.10:43210 -> 10.244.2.30:8080 Flags=0x0000 [ ] RevNAT=1 SourceSecurityID=1001',
   ])
   expect([end, backEnd]).toEqual(['10.244.1.10:43210 → 10.244.2.30:8080', '10.96.0.50:80 → 10.244.1.10:43210'])
@@ -117,8 +117,8 @@ const withAddress: Raw = { ...balancer, status: { loadBalancer: { ingress: [{ ip
 
 test('S5: a port that no Service has at a load balancer’s address is 158 from outside', () => {
   const at = { entryNode: 'node-a' }
-  expect(preparePath([withAddress]).walk(client, '192.0.2.80:81', at).fate).toBe('158')
-  expect(preparePath([withAddress], { version: '1.17' }).walk(client, '192.0.2.80:81', at).fate).toBe('unknown')
+  expect(preparePath([withAddress], { version: '1.19' }).walk(client, '192.0.2.80:81', at).fate).toBe('158')
+  expect(preparePath([withAddress], { version: '1.18' }).walk(client, '192.0.2.80:81', at).fate).toBe('unknown')
 })
 
 test('S6: a ClusterIP is not for the outside: 174', () => {

@@ -198,6 +198,7 @@ describe('ports and what follows', () => {
         ['A', protocol, 'allowed'],
         ['A', 'TCP 80', '133'],
       ],
+      { version: '1.19' },
     )
   })
 

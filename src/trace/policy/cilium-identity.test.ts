@@ -129,11 +129,11 @@ describe('selectors', () => {
   })
 
   test.each([
-    ['1.16', ['host']],
-    ['1.17', ['host']],
+    ['1.16', ['D', 'host']],
+    ['1.17', ['D', 'host']],
     ['1.18', ['D', 'host']],
     ['1.19', ['D', 'host']],
-  ] as const)('I8: labels of a namespace free a selector of the policy’s own from 1.18 on: %s', (version, expected) => {
+  ] as const)('I8: labels of a namespace free a selector of the policy’s own: %s', (version, expected) => {
     const policy = from({ matchLabels: { 'k8s:io.cilium.k8s.namespace.labels.team': 'blue' } })
     expect(reaching(policy, { version })).toEqual(expected)
   })

@@ -80,7 +80,12 @@ function nodeIdentities(
   const addresses = [...(node === undefined ? [] : nodeIps(node)), ...(ip === undefined ? [] : [printIp(ip)])]
   const isApiServer = addresses.some((address) => context.apiServers.has(address))
   const host = reservedPeer('host', isApiServer ? [reservedLabel('kube-apiserver')] : [])
-  const remote = remoteNode(context, { node, ip, isApiServer })
+  // On other nodes, only the API server's endpoint address has its identity.
+  const remote = remoteNode(context, {
+    node,
+    ip,
+    isApiServer: ip === undefined ? isApiServer : context.apiServers.has(printIp(ip)),
+  })
   if (nearness === 'same-node') return [host]
   return nearness === 'perhaps-same-node' ? [host, remote] : [remote]
 }
@@ -128,7 +133,8 @@ function entityIdentities(context: IdentityContext, name: string): readonly Peer
     'kube-apiserver',
   ]
   if (name === 'world') return outside.map((one) => reservedPeer(one))
-  if (name === 'cluster') return [...inside.map((one) => reservedPeer(one)), ...allPods(context)]
+  if (name === 'cluster' || name === 'cluster-mesh')
+    return [...inside.map((one) => reservedPeer(one)), ...allPods(context)]
   if (name === 'all') return [...outside, ...inside].map((one) => reservedPeer(one)).concat(allPods(context))
   const reserved = reservedNames.find((one) => one === name)
   return reserved === undefined ? [] : [reservedPeer(reserved)]

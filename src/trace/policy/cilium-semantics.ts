@@ -2,13 +2,19 @@
  * Cilium's semantics: rules become entries of a policy map, which the datapath looks up as its version does. Where a party
  * may have several identities, each is judged, and the answer is theirs if they agree.
  */
+
 import type { Finding } from '#base/finding'
 import { selectsLabels } from '#compile/identities/endpoint-selector'
 import { type Label, labelSet, reservedLabel } from '#compile/identities/label'
 import { identityNumbers } from '#compile/identities/numbers'
 import type { PeerIdentity } from '#compile/policy/cilium-identities'
 import { type ClusterPortNames, clusterPortNames, isNamed, whyDisputed } from '#compile/policy/cilium-named-ports'
-import { type CiliumOptions, type CiliumSettings, settingsOf } from '#compile/policy/cilium-options'
+import {
+  type CiliumOptions,
+  type CiliumSettings,
+  settingsOf,
+  unmodeledPolicyFeature,
+} from '#compile/policy/cilium-options'
 import { peerOf, subjectOf } from '#compile/policy/cilium-rule'
 import { hasPrefix, matchesIdentity, type SubjectRules } from '#compile/policy/cilium-wanted-entries'
 import { compileCilium } from '#compile/policy/compile-cilium'
@@ -22,6 +28,7 @@ import type {
   PolicyRule,
   SubjectMatch,
 } from '#compile/policy/policy-rule'
+import { supports } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 import type { NamedPort } from '#model/pod'
 import type { Decision, PolicyReason } from './answer'
@@ -45,6 +52,8 @@ export function ciliumSemantics(cluster: Cluster, options: CiliumOptions = {}): 
   const compilation = compileCilium(cluster, settings)
   const identities = identityContext(cluster, compilation)
   const names = clusterPortNames(cluster)
+  const sharesNames = !supports(settings.version, 'namedPortsPerPeer')
+  const unmodeled = unmodeledPolicyFeature(cluster, settings.version)
   const ruleNumbers = numberRules(compilation.policies)
   const casesOf = rememberLast((lane: Lane) => casesIn(lane, identities))
   return {
@@ -59,11 +68,11 @@ export function ciliumSemantics(cluster: Cluster, options: CiliumOptions = {}): 
     matchPeer: (peer, of) => matchPeer(peer, of, identities),
     rangesOf: () => compilation.prefixes.map(({ prefix }) => prefix),
     laneText: (lane) => laneText(lane, casesOf(lane), ruleNumbers),
-    portNames: (direction, target) => (direction === 'egress' ? egressNames(names, target) : undefined),
-    explainName: (name, direction) => explainName(names, name, direction),
+    portNames: (direction, target) => (direction === 'egress' && sharesNames ? egressNames(names, target) : undefined),
+    explainName: (name, direction) => (sharesNames ? explainName(names, name, direction) : undefined),
     ownPorts: (protocol) => ownPorts(protocol, settings),
-    decide: (lane, _rules, at) => exempt(lane, identities)?.decision ?? decideAll(casesOf(lane), at),
-    judge: (lane, _rules, at) => exempt(lane, identities) ?? judge(lane, casesOf(lane), at),
+    decide: (lane, _rules, at) => exempt(lane, identities, unmodeled)?.decision ?? decideAll(casesOf(lane), at),
+    judge: (lane, _rules, at) => exempt(lane, identities, unmodeled) ?? judge(lane, casesOf(lane), at),
     explainSubject: (policy, of) => explainSubject(policy, of, settings),
     explainPeer: (peer, of) => explainPeer(peer, of, identities),
     notes: (source, target, at) => notesOf(source, target, { at, settings }),
@@ -140,7 +149,7 @@ function casesIn(lane: Lane, context: IdentityContext): readonly CiliumCase[] {
 }
 
 /** What no policy of the subject can bear on. */
-function exempt(lane: Lane, { settings }: IdentityContext): Judgement | undefined {
+function exempt(lane: Lane, { settings }: IdentityContext, unmodeled: string | undefined): Judgement | undefined {
   const { subject, nearness, direction } = lane
   const who = describeParty(subject.party)
   if (nearness === 'same-pod') {
@@ -153,6 +162,7 @@ function exempt(lane: Lane, { settings }: IdentityContext): Judgement | undefine
       `${who} is not a Cilium endpoint: no policy applies to its ${direction}`,
     )
   }
+  if (subject.kind === 'pod' && unmodeled !== undefined) return told('unknown', 'cilium.not-modeled', unmodeled)
   const isHost = subject.kind === 'node' || isHostEntity(lane)
   if (isHost && !settings.hasHostFirewall) {
     return told(

@@ -121,7 +121,8 @@ export function describePorts(ports: 'any' | readonly PortMatch[]): string {
 
 function describePort(match: PortMatch): string {
   const protocol = match.protocol ?? 'any protocol,'
-  if (match.kind === 'named') return `${protocol} port "${match.name}"`
+  if (match.kind === 'named')
+    return `${protocol} port "${match.name}"${match.endPort === undefined ? '' : ` to ${match.endPort}`}`
   const { from, to } = match.range
   return from <= 1 && to === 65535
     ? `every ${match.protocol ?? ''} port`.replace('  ', ' ')

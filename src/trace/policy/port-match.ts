@@ -19,7 +19,13 @@ function ruleAt(lane: Lane, matched: MatchedRule, at: LanePoint): RuleAtPort | u
 export function holdsAt(match: PortMatch, { protocol, port }: LanePoint, named: readonly NamedPort[]): boolean {
   if (match.protocol === undefined ? !hasPorts(protocol) : match.protocol !== protocol) return false
   if (match.kind === 'range') return hasPort(match.range, port)
-  return named.some((one) => one.name === match.name && one.protocol === protocol && one.port === port)
+  return named.some(
+    (one) =>
+      one.name === match.name &&
+      one.protocol === protocol &&
+      port >= one.port &&
+      port <= Math.max(one.port, match.endPort ?? 0),
+  )
 }
 
 export function hasPorts(protocol: PolicyProtocol): boolean {
@@ -45,5 +51,6 @@ function addCuts(starts: Set<number>, match: PortMatch, { lane, protocol }: CutC
     starts.add(match.range.from).add(match.range.to + 1)
     return
   }
-  for (const { name, port } of lane.portNames) if (name === match.name) starts.add(port).add(port + 1)
+  for (const { name, port } of lane.portNames)
+    if (name === match.name) starts.add(port).add(Math.max(port, match.endPort ?? 0) + 1)
 }

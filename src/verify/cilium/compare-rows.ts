@@ -1,6 +1,6 @@
 /** Two sets of rows by key: findings for what one has and the other has not, and for fields that differ. */
 import type { Finding } from '#base/finding'
-import { compareText, listOf } from '#base/text'
+import { compareText } from '#base/text'
 import type { FoundMap, FoundRow } from '#compile/cilium/found-map'
 import type { RowSource } from '#compile/cilium/map-source'
 import type { ExpectedRow, ExpectedRows } from './expected-maps'
@@ -14,11 +14,13 @@ export type Comparison = {
 export function compareRows(expected: ExpectedRows, map: FoundMap, comparison: Comparison): readonly Finding[] {
   const pairs = pairRows(expected, map)
   const missing = [...expected].filter(
-    ([key, { family }]) =>
-      !pairs.taken.has(key) && (map.family === undefined || family === undefined || family === map.family),
+    ([key, { family, isOptional }]) =>
+      isOptional !== true &&
+      !pairs.taken.has(key) &&
+      (map.family === undefined || family === undefined || family === map.family),
   )
   return [
-    ...pairs.both.flatMap(([key, row, found]) => compareFields(key, [row, found], { ...comparison, isCut: map.isCut })),
+    ...pairs.both.flatMap(([key, row, found]) => compareFields(key, [row, found], comparison)),
     ...(map.isCut ? [] : missing.map(([key, row]) => missingRow(key, row, { map, comparison }))),
     ...pairs.stale.map((row) => staleRow(row, comparison)),
   ]
@@ -31,7 +33,7 @@ type Pairs = {
 }
 
 /** Keys of a dump may tell less than ours: no protocol before 1.17, and no port of a backend from 1.18 on. */
-function pairRows(expected: ExpectedRows, map: FoundMap): Pairs {
+export function pairRows(expected: ExpectedRows, map: FoundMap): Pairs {
   const byShort = new Map<string, string[]>()
   for (const key of expected.keys())
     for (const short of shortKeys(map.kind, key)) byShort.set(short, [...(byShort.get(short) ?? []), key])
@@ -56,9 +58,8 @@ function shortKeys(kind: FoundMap['kind'], key: string): readonly string[] {
   return []
 }
 
-/** Ports that no Service has, and endpoints of the node itself that no object tells. */
-function isPassedOver(kind: FoundMap['kind'], { key, fields }: FoundRow): boolean {
-  if (kind === 'services') return /:0\/ANY$/.test(key)
+/** No object lists all of the node's own addresses and endpoints. */
+function isPassedOver(kind: FoundMap['kind'], { fields }: FoundRow): boolean {
   if (kind === 'lxc') return fields.host === 'yes' || ['4', '8'].includes(fields.identity ?? '')
   if (kind === 'endpoints') return Number(fields.identity) < 256
   if (kind === 'ipcache') return ['1', '4', '8'].includes(fields.identity ?? '') || isRouter(fields)
@@ -73,61 +74,20 @@ function isRouter({ identity, node }: FoundRow['fields']): boolean {
 function compareFields(
   key: string,
   [row, found]: readonly [ExpectedRow, FoundRow],
-  { title, codes, isCut }: Comparison & Pick<FoundMap, 'isCut'>,
+  { title, codes }: Comparison,
 ): readonly Finding[] {
   return Object.entries(found.fields).flatMap(([name, there]): readonly Finding[] => {
     const wanted = row.fields[name]
     if (wanted === undefined || wanted === there || row.others?.[name]?.includes(there) === true) return []
-    if (name === 'backends') return compareBackends(key, { wanted, there, found, row, isCut })
     const code =
       name === 'node'
         ? 'maps-diff.wrong-node'
         : name === 'identity'
           ? 'maps-diff.wrong-identity'
           : (codes?.differs ?? 'maps-diff.row-differs')
-    const message = `${key} of ${title} has ${name} ${there}, where ${wanted} is implied${byNote(row.source)}`
+    const message = `${key} in ${title} has ${name} ${there}, expected ${wanted}${byNote(row.source)}`
     return [diffFinding(code, { message, ...placeOf(row.source), origin: found.origin })]
   })
-}
-
-type Backends = {
-  readonly wanted: string
-  readonly there: string
-  readonly found: FoundRow
-  readonly row: ExpectedRow
-  readonly isCut: boolean
-}
-
-/** Protocols of backends are told by both or by neither; those of a Service at which a dump ends may be beyond its end. */
-function compareBackends(key: string, { wanted, there, found, row, isCut }: Backends): readonly Finding[] {
-  const hasProtocol = /\/[A-Z]+/.test(wanted) && /\/[A-Z]+/.test(there)
-  const listIn = (text: string): readonly string[] =>
-    text
-      .split(/ (?!backend|\d+$)/)
-      .filter((one) => one !== '')
-      .map((one) => (hasProtocol ? one : one.replace(/\/[A-Z]+$/, '')))
-  const [ours, theirs] = [listIn(wanted), listIn(there)]
-  const stale = theirs.filter((one) => !ours.includes(one))
-  const missing = isCut ? [] : ours.filter((one) => !theirs.includes(one))
-  const place = { ...placeOf(row.source), origin: found.origin }
-  return [
-    ...(stale.length === 0
-      ? []
-      : [
-          diffFinding('maps-diff.stale-backend', {
-            message: `${key} sends to ${listOf(stale)}, which is no ready endpoint of the Service`,
-            ...place,
-          }),
-        ]),
-    ...(missing.length === 0
-      ? []
-      : [
-          diffFinding('maps-diff.backend-missing', {
-            message: `${key} does not send to ${listOf(missing)}, which is a ready endpoint of the Service`,
-            ...place,
-          }),
-        ]),
-  ]
 }
 
 function missingRow(
@@ -147,7 +107,7 @@ function missingRow(
 function staleRow({ key, fields, origin }: FoundRow, { title, codes }: Comparison): Finding {
   const told = fieldText(fields)
   return diffFinding(codes?.stale ?? 'maps-diff.row-stale', {
-    message: `${key} stands in ${title}${told === '' ? '' : ` (${told})`}, and nothing implies it`,
+    message: `${key} in ${title}${told === '' ? '' : ` (${told})`} is stale: it matches no object`,
     origin,
   })
 }
@@ -160,16 +120,16 @@ function fieldText(fields: ExpectedRow['fields']): string {
     .join(', ')
 }
 
-function hintOf({ unread = 0 }: FoundMap): Pick<Finding, 'hint'> {
+export function hintOf({ unread = 0 }: FoundMap): Pick<Finding, 'hint'> {
   if (unread === 0) return {}
-  return { hint: `unless it is ${unread === 1 ? 'the row that' : `one of the ${unread} rows that`} cannot be read` }
+  return { hint: `it may be ${unread === 1 ? 'the entry' : `one of the ${unread} entries`} that could not be parsed` }
 }
 
 /** An object stands before the message; what no object implies is told behind it. */
 function byNote({ object, note }: RowSource): string {
-  return object === undefined ? ` (${note ?? 'by the agent itself'})` : ''
+  return object === undefined ? ` (${note ?? 'added by the agent'})` : ''
 }
 
-function placeOf({ object, path }: RowSource): Pick<Finding, 'object' | 'path'> {
+export function placeOf({ object, path }: RowSource): Pick<Finding, 'object' | 'path'> {
   return { ...(object !== undefined && { object }), ...(path !== undefined && path !== '' && { path }) }
 }

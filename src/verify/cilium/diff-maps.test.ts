@@ -121,8 +121,8 @@ test('an address behind another node, and one with another identity', () => {
       .replace(/(10\.244\.1\.20\/32 +identity=)\d+/, '$19999'),
   )
   expect(texts).toEqual([
-    'maps-diff.wrong-identity: 10.244.1.20/32 of the ipcache has identity 9999, where 1002 is implied',
-    'maps-diff.wrong-node: 10.244.2.30/32 of the ipcache has node 192.168.1.20, where 192.168.1.11 is implied',
+    'maps-diff.wrong-identity: 10.244.1.20/32 in the ipcache has identity 9999, expected 1002',
+    'maps-diff.wrong-node: 10.244.2.30/32 in the ipcache has node 192.168.1.20, expected 192.168.1.11',
   ])
 })
 
@@ -132,7 +132,7 @@ test('a row that nothing implies is stale', () => {
     (text) => `${text}10.244.2.99/32      identity=1003 encryptkey=0 tunnelendpoint=192.168.1.11 flags=hastunnel\n`,
   )
   expect(texts).toEqual([
-    'maps-diff.row-stale: 10.244.2.99/32 stands in the ipcache (identity 1003, node 192.168.1.11), and nothing implies it',
+    'maps-diff.row-stale: 10.244.2.99/32 in the ipcache (identity 1003, node 192.168.1.11) is stale: it matches no object',
   ])
 })
 
@@ -141,8 +141,8 @@ test('a backend that is no endpoint is stale, and one that is not there is missi
     text.replace(/(10\.96\.0\.50.*)10\.244\.2\.30:8080/, '$110.244.2.77:8080'),
   )
   expect(texts).toEqual([
-    'maps-diff.stale-backend: 10.96.0.50:80/TCP sends to 10.244.2.77:8080/TCP, which is no ready endpoint of the Service',
-    'maps-diff.backend-missing: 10.96.0.50:80/TCP does not send to 10.244.2.30:8080/TCP, which is a ready endpoint of the Service',
+    'maps-diff.stale-backend: 10.96.0.50:80/TCP sends traffic to 10.244.2.77:8080/TCP (not a ready endpoint)',
+    'maps-diff.backend-missing: 10.96.0.50:80/TCP sends no traffic to 10.244.2.30:8080/TCP (ready)',
   ])
 })
 
@@ -150,8 +150,8 @@ test('an entry of a policy map that is gone is told with its rule, one too many 
   const name = asked.dumped.find(({ layout }) => layout.holds.includes('business/b'))?.layout.name ?? ''
   const { findings, texts } = changed(name, (text) => text.replace('8088-8089/TCP', '9999/TCP'))
   expect(texts.map((one) => one.split(' (')[0])).toEqual([
-    'maps-diff.policy-missing: Ingress 1001 8088-8089/TCP is missing from the policy map of business/b',
-    'maps-diff.policy-extra: Ingress 1001 9999/TCP stands in the policy map of business/b',
+    'maps-diff.policy-missing: the policy map of business/b lacks "Allow Ingress 1001 8088-8089/TCP": traffic is denied, expected allowed',
+    'maps-diff.policy-extra: the policy map of business/b has "Allow Ingress 1001 9999/TCP": traffic is allowed, expected denied',
   ])
   expect(findings[0]).toMatchObject({
     object: { kind: 'CiliumNetworkPolicy', name: 'server' },
@@ -209,7 +209,7 @@ test('unknown columns and lines that are broken do no harm', () => {
 test('a dump of another version is told, and compared all the same', () => {
   const old = askMaps(objects, { config, version: '1.16' })
   const { texts } = diff([{ file: 'ipcache.txt', text: printMapText(old.map('cilium_ipcache')) }])
-  expect(texts).toContain('maps-diff.other-version: this dump is laid out as Cilium 1.16 does, and 1.18 is asked for')
+  expect(texts).toContain('maps-diff.other-version: this dump has the layout of Cilium 1.16, not 1.18')
   const raw = diff([{ file: 'cilium_ipcache', text: printMapRaw(old.map('cilium_ipcache')) }])
   expect(raw.texts.map((one) => one.split(' ')[1])).toEqual(['10.244.2.0/24'])
 })
@@ -220,11 +220,11 @@ test.each(ciliumVersions)('a policy map as bytes tells that it is of %s', (versi
     .filter(({ layout }) => layout.name.startsWith('cilium_policy_') && layout.name !== 'cilium_policystats')
     .map((map) => ({ file: map.layout.name, text: printMapRaw(map) }))
   const { maps } = parseDump(files)
-  expect(maps.map(({ kind, era }) => [kind, era])).toEqual(files.map(() => ['policy', version]))
+  expect(maps.map(({ versions }) => versions?.includes(version))).toEqual(files.map(() => true))
   const { world } = askMaps([]).maps
   const { findings } = diffMaps(world.cluster, maps, { node: 'node-a', slices: world.slices })
   const told = findings.filter(({ code }) => code === 'maps-diff.other-version').map(({ hint }) => hint)
-  expect(told).toEqual(version === '1.18' ? [] : [`add --cilium ${version}`])
+  expect(told).toEqual(version === '1.17' || version === '1.18' ? [] : [`add --cilium ${version}`])
 })
 
 test('bytes of a size that no version has are told', () => {
@@ -249,7 +249,7 @@ test('lists of the agent: Services, endpoints, identities and addresses', () => 
 4711    k8s:app=gone
 `
   expect(diff([{ file: 'identity-list.txt', text: identities }]).texts).toEqual([
-    'maps-diff.identity-unused: 1 identity no pod of the input has: 4711',
+    'maps-diff.identity-unused: 1 identity not used by any pod in the input: 4711',
   ])
   const endpoints = JSON.stringify([
     { id: 77, status: { identity: { id: 1001 }, networking: { addressing: [{ ipv4: '10.244.1.10' }] } } },
@@ -333,7 +333,9 @@ test('a sysdump’s folder: its files by the names that cilium-bugtool gives the
   expect(maps.map(({ kind }) => kind).sort()).toEqual(
     ['backends', 'ipcache', 'lxc', ...policies.map(() => 'policy'), 'services'].sort(),
   )
-  expect(reading.map(({ message }) => message)).toEqual(['1 file of the folder is no dump that is compared, this one'])
+  expect(reading.map(({ message }) => message)).toEqual([
+    'skipped 1 file in the directory that no supported command printed',
+  ])
 })
 
 test('what is missing beside rows that cannot be read may be one of them', () => {
@@ -344,10 +346,10 @@ test('what is missing beside rows that cannot be read may be one of them', () =>
   )
   expect(raw.findings.map(({ code, hint }) => [code, hint])).toContainEqual([
     'maps-diff.row-missing',
-    'unless it is the row that cannot be read',
+    'it may be the entry that could not be parsed',
   ])
   const short = changed('cilium_ipcache_v2', (text) => text.replace(/ [0-9a-f]{2}$/gm, ''), printMapRaw)
-  expect(short.findings[0]?.hint).toMatch(/^unless it is one of the \d+ rows that cannot be read$/)
+  expect(short.findings[0]?.hint).toMatch(/^it may be one of the \d+ entries that could not be parsed$/)
 })
 
 test('where bpftool counts more rows than stand there the dump is cut, and nothing is called missing', () => {
@@ -363,6 +365,6 @@ test('a dump of another node is told for one', () => {
   )
   const told = found.findings.filter(({ code }) => code === 'maps-diff.other-node')
   expect(told.map(({ message, hint }) => [message, hint])).toEqual([
-    ['the host’s addresses in this dump are those of node-b, and it is compared with node-a', 'add --node node-b'],
+    ['this dump has the host addresses of node-b, not node-a', 'add --node node-b'],
   ])
 })

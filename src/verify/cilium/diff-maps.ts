@@ -1,19 +1,23 @@
 /** A node's dumped maps against those that the objects imply: what is missing, what is stale, what says something else. */
+
 import type { Finding } from '#base/finding'
 import { countOf, listOf } from '#base/text'
-import { type FoundKind, type FoundMap, type FoundRow, foundKinds } from '#compile/cilium/found-map'
+import { type FoundMap, foundKinds } from '#compile/cilium/found-map'
 import { type NodeMaps, nodeMaps } from '#compile/cilium/node-maps'
 import { nodeWorld, type WorldOptions } from '#compile/cilium/node-world'
 import type { DumpFile } from '#compile/cilium/parse-dump'
+import { scopeOf } from '#compile/identities/numbers'
+import { mayBeOpen } from '#compile/policy/open-rules'
 import type { Cluster } from '#model/cluster'
 import { nodeIps } from '#model/node'
-import { type Comparison, compareRows } from './compare-rows'
+import { policyComparer } from './compare-policy'
+import { compareRows } from './compare-rows'
+import { compareBackendMap, compareReverseNat, compareServices, compareSourceRanges } from './compare-services'
 import { compareAffinity, compareMaglev, type NodeNumbers, readNumbers } from './diff-numbered'
 import { diffState } from './diff-state'
-import { expectedRows, policyRows } from './expected-maps'
+import { expectedRows } from './expected-maps'
 import { diffFinding } from './findings'
 import { learnNumbers } from './learn-numbers'
-import { numberLabels } from './number-labels'
 import { tellPressure } from './tell-pressure'
 
 export type MapsDiff = {
@@ -32,9 +36,10 @@ export function diffMaps(
   const learned = learnNumbers(nodeWorld(cluster, options), found)
   const maps = nodeMaps(cluster, { ...options, learned })
   const numbers = readNumbers(found)
+  const dump = { numbers, comparePolicy: policyComparer(maps, found) }
   const findings = [
     ...found.flatMap((map) => tellOtherNode(cluster, map, options.node)),
-    ...found.flatMap((map) => [...compareMap(maps, map, numbers), ...tellPressure(maps, map), ...tellEra(maps, map)]),
+    ...found.flatMap((map) => [...compareMap(maps, map, dump), ...tellPressure(maps, map), ...checkVersion(maps, map)]),
     ...states.flatMap((file) => diffState(maps, file, numbers)),
   ]
   return { maps, findings: dedupe(findings), compared: found.length + states.length }
@@ -45,42 +50,37 @@ function dedupe(findings: readonly Finding[]): readonly Finding[] {
   return [...new Map(findings.map((finding) => [`${finding.code} ${finding.message}`, finding])).values()]
 }
 
-function compareMap(maps: NodeMaps, map: FoundMap, numbers: NodeNumbers): readonly Finding[] {
-  if (map.kind === 'maglev') return compareMaglev(maps, map, numbers)
-  if (map.kind === 'affinityMatch') return compareAffinity(maps, map, numbers)
-  if (map.kind === 'identities') return unusedIdentities(maps, map)
-  if (map.kind === 'policy') return comparePolicy(maps, map)
-  const title = foundKinds[map.kind]
-  return compareRows(expectedRows(maps, map.kind), map, { title, ...commentOf(map.kind) })
+type Dump = { readonly numbers: NodeNumbers; readonly comparePolicy: (map: FoundMap) => readonly Finding[] }
+
+function compareMap(maps: NodeMaps, map: FoundMap, { numbers, comparePolicy }: Dump): readonly Finding[] {
+  const { kind } = map
+  if (kind === 'maglev') return compareMaglev(maps, map, numbers)
+  if (kind === 'affinityMatch') return compareAffinity(maps, map, numbers)
+  if (kind === 'identities') return unusedIdentities(maps, map)
+  if (kind === 'policy') return comparePolicy(map)
+  if (kind === 'services') return compareServices(maps, map)
+  if (kind === 'backends') return compareBackendMap(maps, map)
+  if (kind === 'reverseNat') return compareReverseNat(maps, map, numbers)
+  if (kind === 'sourceRanges') return compareSourceRanges(maps, map, numbers)
+  if (kind === 'ipcache') return compareIpcache(maps, map)
+  const codes = kind === 'egress' ? ({ differs: 'maps-diff.egress-differs' } as const) : {}
+  return compareRows(expectedRows(maps, kind), map, { title: foundKinds[kind], codes })
 }
 
-function commentOf(kind: FoundKind): Pick<Comparison, 'codes'> {
-  if (kind === 'egress') {
-    const code = 'maps-diff.egress-differs'
-    return { codes: { differs: code } }
-  }
-  if (kind === 'backends') return { codes: { missing: 'maps-diff.backend-missing', stale: 'maps-diff.stale-backend' } }
-  return {}
-}
-
-function comparePolicy(maps: NodeMaps, map: FoundMap): readonly Finding[] {
-  const policy = maps.policies.find(({ endpoint }) => endpoint.id === map.endpoint)
-  if (map.endpoint === undefined || Number.isNaN(map.endpoint)) {
-    const message = 'nothing tells whose policy map this is: name the file after its endpoint, as in policy-get-102.txt'
-    return [diffFinding('maps-diff.row-differs', { message, origin: map.origin })]
-  }
-  if (policy === undefined) {
-    const message = `endpoint ${map.endpoint} has a policy map, and no pod of the input on this node has that number`
-    return [diffFinding('maps-diff.row-stale', { message, origin: map.origin })]
-  }
-  const { title } = policy.endpoint
-  const rows = map.rows.map((row): FoundRow => ({ ...row, key: numberLabels(maps.world, row.key) }))
-  const codes = {
-    missing: 'maps-diff.policy-missing',
-    stale: 'maps-diff.policy-extra',
-    differs: 'maps-diff.row-differs',
-  } as const
-  return compareRows(policyRows(policy), { ...map, rows }, { title: `the policy map of ${title}`, codes })
+/** toFQDNs rules and groups add local identities at run time, and each agent numbers node identities itself. */
+function compareIpcache(maps: NodeMaps, map: FoundMap): readonly Finding[] {
+  const expected = expectedRows(maps, 'ipcache')
+  const hasDynamicRules = [...maps.world.maker.policies.values()]
+    .flat()
+    .some(({ policy }) => policy.rules.some(mayBeOpen))
+  const rows = map.rows.flatMap((row) => {
+    const scope = scopeOf(Number(row.fields.identity))
+    const identity = expected.get(row.key)?.fields.identity
+    if (identity === undefined) return scope === 'local' && hasDynamicRules ? [] : [row]
+    const isNode = scope === 'remote-node' && scopeOf(Number(identity)) === scope
+    return [isNode ? { ...row, fields: { ...row.fields, identity } } : row]
+  })
+  return compareRows(expected, { ...map, rows }, { title: foundKinds.ipcache })
 }
 
 /** The agents of a cluster keep an identity for a while after its last pod is gone. */
@@ -91,7 +91,7 @@ function unusedIdentities({ world }: NodeMaps, map: FoundMap): readonly Finding[
     return number >= 256 && number < 0x01000000 && !used.has(number)
   })
   if (unused.length === 0) return []
-  const message = `${countOf(unused.length, 'identity', 'identities')} no pod of the input has: ${listOf(unused.map(({ key }) => key))}`
+  const message = `${countOf(unused.length, 'identity', 'identities')} not used by any pod in the input: ${listOf(unused.map(({ key }) => key))}`
   return [diffFinding('maps-diff.identity-unused', { message, origin: unused[0]?.origin ?? map.origin })]
 }
 
@@ -108,13 +108,13 @@ function tellOtherNode({ nodes, ciliumNodes }: Cluster, map: FoundMap, node: str
   const names = new Set(hosts.flatMap(({ key }) => owners.get(key.replace(/\/\d+$/, '')) ?? []))
   const [other, second] = names
   if (other === undefined || second !== undefined || names.has(node)) return []
-  const message = `the host’s addresses in this dump are those of ${other}, and it is compared with ${node}`
+  const message = `this dump has the host addresses of ${other}, not ${node}`
   return [diffFinding('maps-diff.other-node', { message, origin: map.origin, hint: `add --node ${other}` })]
 }
 
-function tellEra({ settings }: NodeMaps, { era, origin }: FoundMap): readonly Finding[] {
+function checkVersion({ settings }: NodeMaps, { versions = [], origin }: FoundMap): readonly Finding[] {
   const { version } = settings.policy
-  if (era === undefined || era === version) return []
-  const message = `this dump is laid out as Cilium ${era} does, and ${version} is asked for`
-  return [diffFinding('maps-diff.other-version', { message, origin, hint: `add --cilium ${era}` })]
+  if (versions.length === 0 || versions.includes(version)) return []
+  const message = `this dump has the layout of Cilium ${versions.join(' or ')}, not ${version}`
+  return [diffFinding('maps-diff.other-version', { message, origin, hint: `add --cilium ${versions.at(-1)}` })]
 }

@@ -44,7 +44,7 @@ export function compareMaglev(maps: NodeMaps, map: FoundMap, numbers: NodeNumber
   return [
     ...stray.map(({ key, origin }) =>
       diffFinding('maps-diff.row-stale', {
-        message: `a Maglev table of ${key} stands there, and no frontend of the dump has that number`,
+        message: `stale Maglev table ${key}: no frontend in the dump has that ID`,
         origin,
       }),
     ),
@@ -72,8 +72,8 @@ function compareTable({ settings }: NodeMaps, { row, frontend, service, numbers 
     }),
   ]
   if (table.length !== settings.maglevSize) {
-    const hint = 'another maglev-table-size than cilium-config has, or its agent was not restarted'
-    return tell(`the Maglev table of ${frontend} has ${table.length} rows, where ${settings.maglevSize} are set`, hint)
+    const hint = 'restart the agent if bpf-lb-maglev-table-size changed'
+    return tell(`the Maglev table of ${frontend} has ${table.length} entries, expected ${settings.maglevSize}`, hint)
   }
   const ids = idsOf(service, numbers)
   if (ids === undefined) return compareCounts(table, { frontend, service, tell })
@@ -87,8 +87,8 @@ function compareTable({ settings }: NodeMaps, { row, frontend, service, numbers 
   const differing = table.filter((id, at) => id !== own?.[at]).length
   if (differing === 0) return []
   return tell(
-    `${countOf(differing, 'row')} of ${table.length} of the Maglev table of ${frontend} ${differing === 1 ? 'names' : 'name'} another backend than its endpoints imply`,
-    'a backend that came or went, another seed, or other weights',
+    `the Maglev table of ${frontend} has an unexpected backend in ${differing} of ${table.length} entries`,
+    'check for a recent backend change, a different seed or different weights',
   )
 }
 
@@ -110,9 +110,7 @@ type Counting = {
 function compareCounts(table: readonly number[], { frontend, service, tell }: Counting): readonly Finding[] {
   const there = new Set(table).size
   if (there === service.slots.length) return []
-  return tell(
-    `the Maglev table of ${frontend} names ${countOf(there, 'backend')}, where its endpoints are ${service.slots.length}`,
-  )
+  return tell(`the Maglev table of ${frontend} has ${countOf(there, 'backend')}, expected ${service.slots.length}`)
 }
 
 /** Members are pairs of a backend and a Service with affinity. */
@@ -131,11 +129,11 @@ export function compareAffinity(maps: NodeMaps, map: FoundMap, numbers: NodeNumb
     stray.map(({ number, table }) => `backend ${table?.[0]} of Service ${number}`),
     5,
   )
-  const message = `${countOf(stray.length, 'affinity member')} ${stray.length === 1 ? 'is' : 'are'} of no Service with affinity, or of no backend: ${pairs}`
+  const message = `${countOf(stray.length, 'stale affinity entry', 'stale affinity entries')} with no matching backend or session-affinity Service: ${pairs}`
   return [diffFinding('maps-diff.row-stale', { message, origin: first.origin })]
 }
 
-function frontendText({ ip, port, protocol, scope }: ServiceRow): string {
+export function frontendText({ ip, port, protocol, scope }: ServiceRow): string {
   return `${printEndpoint(printIp(ip), port)}/${protocolName(protocol)}${scope === 'internal' ? '/i' : ''}`
 }
 

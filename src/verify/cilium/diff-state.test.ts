@@ -69,7 +69,7 @@ test('M20: the row as JSON has its addresses swapped and its ports in network or
   expect(isStateDump({ file: 'x', text })).toBe(true)
   expect(told(text)).toEqual([])
   expect(told(JSON.stringify([row('10.244.1.10', '10.244.1.99')]))).toEqual([
-    'ct-gone-pod: 1 connection has an end in the pod ranges that no pod of the input has: TCP OUT 10.244.1.10:43210 -> 10.244.1.99:8080',
+    'ct-gone-pod: 1 connection with a pod IP that no pod in the input has: TCP OUT 10.244.1.10:43210 -> 10.244.1.99:8080',
   ])
 })
 
@@ -81,7 +81,7 @@ test('M20: the row as bytes, as bpftool dumps its map', () => {
   expect(isStateDump({ file: 'cilium_lxc', text: 'key: 01  value: 02\nFound 1 element\n' })).toBe(false)
   expect(told(dump('0a f4 01 14'))).toEqual([])
   expect(told(dump('0a f4 01 63'))).toEqual([
-    'ct-gone-pod: 1 connection has an end in the pod ranges that no pod of the input has: TCP OUT 10.244.1.10:43210 -> 10.244.1.99:8080',
+    'ct-gone-pod: 1 connection with a pod IP that no pod in the input has: TCP OUT 10.244.1.10:43210 -> 10.244.1.99:8080',
   ])
 })
 
@@ -89,17 +89,17 @@ test('M23: of two pods with one port towards one destination the second may not 
   const kept = pair('10.244.1.10:40000', '192.168.1.10:40000', '8.8.8.8:443')
   expect(told(kept + pair('10.244.1.20:40000', '192.168.1.10:52417', '8.8.8.8:443'))).toEqual([])
   expect(told(kept + nat('TCP OUT 10.244.1.20:40000 -> 8.8.8.8:443 XLATE_SRC 192.168.1.10:40000'))).toEqual([
-    'nat-collision: 1 translated port stands for several connections, whose answers reach one of them alone: TCP 192.168.1.10:40000 → 8.8.8.8:443 of 10.244.1.10:40000 and 10.244.1.20:40000',
-    'nat-unpaired: 1 translation lacks its twin of the other direction: TCP OUT 10.244.1.20:40000 -> 8.8.8.8:443 XLATE_SRC 192.168.1.10:40000',
+    'nat-collision: 1 SNAT port shared by several connections, so only one of them gets replies: TCP 192.168.1.10:40000 → 8.8.8.8:443 of 10.244.1.10:40000 and 10.244.1.20:40000',
+    'nat-unpaired: 1 SNAT entry without an entry for the opposite direction: TCP OUT 10.244.1.20:40000 -> 8.8.8.8:443 XLATE_SRC 192.168.1.10:40000',
   ])
 })
 
 test('translations of pods that are gone, and behind addresses of others', () => {
   expect(told(pair('10.244.1.99:40000', '192.168.1.10:40000', '8.8.8.8:443'))).toEqual([
-    'nat-gone-pod: 2 translations are for an address in the pod ranges that no pod of the input has: TCP OUT 10.244.1.99:40000 -> 8.8.8.8:443 XLATE_SRC 192.168.1.10:40000 and TCP IN 8.8.8.8:443 -> 192.168.1.10:40000 XLATE_DST 10.244.1.99:40000',
+    'nat-gone-pod: 2 SNAT entries for a pod IP that no pod in the input has: TCP OUT 10.244.1.99:40000 -> 8.8.8.8:443 XLATE_SRC 192.168.1.10:40000 and TCP IN 8.8.8.8:443 -> 192.168.1.10:40000 XLATE_DST 10.244.1.99:40000',
   ])
   const lent = pair('10.244.1.10:40000', '203.0.113.10:40000', '8.8.8.8:443')
-  expect(told(lent)[0]).toMatch(/^nat-foreign-address: 1 translation hides a source behind an address that is neither/)
+  expect(told(lent)[0]).toMatch(/^nat-foreign-address: 1 SNAT entry with an address that is neither/)
   expect(told(lent, [], 'node-gw')).toEqual([])
 })
 
@@ -108,7 +108,7 @@ test('many connections of one address to one destination are short of ports', ()
     pair(`10.244.1.10:${1000 + at}`, `192.168.1.10:${32_768 + at}`, '8.8.8.8:443'),
   )
   expect(told(rows.join(''))).toEqual([
-    'nat-ports-scarce: more than half of the 32768 ports that one address has towards one destination are taken, and 167 drops begin before they all are: TCP 192.168.1.10 → 8.8.8.8:443 has 16385',
+    'nat-ports-scarce: more than half of the 32768 SNAT ports for one destination are in use, and drops (reason 167) start before they run out: TCP 192.168.1.10 → 8.8.8.8:443 has 16385',
   ])
 })
 
@@ -122,17 +122,15 @@ const numbered = parseDump(
 
 test('connections that name a Service or a backend that the node does not have', () => {
   const row = (revNat: number, backend: number) =>
-    `TCP OUT 10.244.1.10:43210 -> 10.96.0.50:80 service expires=9 Packets=0 Bytes=0 RxFlagsSeen=0x00 LastRxReport=0 TxFlagsSeen=0x00 LastTxReport=0 Flags=0x0000 [ ] RevNAT=${revNat} SourceSecurityID=0 BackendID=${backend} \n`
+    `TCP SVC 10.244.1.10:43210 -> 10.96.0.50:80 expires=9 Packets=0 Bytes=0 RxFlagsSeen=0x00 LastRxReport=0 TxFlagsSeen=0x00 LastTxReport=0 Flags=0x0000 [ ] RevNAT=${revNat} SourceSecurityID=0 BackendID=${backend} \n`
   expect(told(row(1, 1), numbered)).toEqual([])
-  expect(told(row(77, 1), numbered)[0]).toContain(
-    'ct-unknown-service: answers of 1 connection cannot be translated back',
-  )
+  expect(told(row(77, 1), numbered)[0]).toContain('ct-unknown-service: 1 connection with an unknown reverse NAT ID')
   expect(told(row(1, 88), numbered)[0]).toContain('to backend 88')
 })
 
 test('a sysdump’s file: the command above, fences around, and rows that cannot be read', () => {
   const text = `# cilium-dbg bpf ct list global\n\n\`\`\`\n${ct('TCP OUT 10.244.1.10:43210 -> 10.244.1.20:8080')}TCP OUT nonsense\n\`\`\`\n`
-  expect(told(text)).toEqual(['state-unread: 1 row of it cannot be read, and is passed over'])
+  expect(told(text)).toEqual(['state-unread: 1 row of it cannot be read, and is skipped'])
 })
 
 test('a Maglev table of other backends, of another size, and of no Service', () => {
@@ -142,10 +140,10 @@ test('a Maglev table of other backends, of another size, and of no Service', () 
     told('', [...numbered, ...parseDump([{ file: 'maglev', text: edit(text) }]).maps])
   expect(of((same) => same)).toEqual([])
   expect(of((same) => same.replaceAll(/\[([12]) /g, '[9 '))[0]).toMatch(
-    /^maglev-differs: 1 row of 251 of the Maglev table of \S+:30080\/TCP names another backend than its endpoints imply$/,
+    /^maglev-differs: the Maglev table of \S+:30080\/TCP has an unexpected backend in 1 of 251 entries$/,
   )
-  expect(of((same) => same.replace(/ \d+\]/, ']'))[0]).toContain('has 250 rows, where 251 are set')
-  expect(of((same) => same.replace(/^\[\d+\]/m, '[99]'))[0]).toContain('a Maglev table of 99 v4 stands there')
+  expect(of((same) => same.replace(/ \d+\]/, ']'))[0]).toContain('has 250 entries, expected 251')
+  expect(of((same) => same.replace(/^\[\d+\]/m, '[99]'))[0]).toContain('stale Maglev table 99 v4')
 })
 
 test('without numbers of backends each of them must have its turn', () => {
@@ -156,7 +154,7 @@ test('without numbers of backends each of them must have its turn', () => {
   const first = text
     .split('\n')
     .map((line) => line.replace(/\[([\d ]+)\]$/, (_, ids) => `[${String(ids).replaceAll('2', '1')}]`))
-  expect(of(first.join('\n'))[0]).toContain('names 1 backend, where its endpoints are 2')
+  expect(of(first.join('\n'))[0]).toContain('has 1 backend, expected 2')
 })
 
 test('nodes that are gone, and ones that are missing, from the node map', () => {
@@ -172,9 +170,9 @@ test('nodes that are gone, and ones that are missing, from the node map', () => 
 test('a folder’s other files are counted, and a file that is named is told', () => {
   const files = ['a', 'b'].map((file) => ({ file, text: 'hello\n', isPart: true }))
   expect(parseDump(files).findings.map(({ message }) => message)).toEqual([
-    '2 files of the folder are no dump that is compared, this one the first',
+    'skipped 2 files in the directory that no supported command printed',
   ])
   expect(parseDump([{ file: 'a', text: 'hello\n' }]).findings.map(({ message }) => message)).toEqual([
-    'this is the output of no command that is compared',
+    'skipped: not the output of a supported command',
   ])
 })

@@ -20,7 +20,7 @@ export function isStateDump({ file, text }: DumpFile): boolean {
   const body = unwrap(text).text.trimStart()
   if (isRawStart(body)) return firstRaw(file, body).some((row) => stateMapOf(file, row) !== undefined)
   if (/^\[\s*\{\s*"Key"\s*:\s*\{/.test(body)) return body.slice(0, 2000).includes('"NextHeader"')
-  return /^(?:TCP|UDP|SCTP|ICMP(?:v6)?) (?:IN|OUT) \S+ -> \S+/im.test(body.slice(0, 4000))
+  return /^(?:TCP|UDP|SCTP|ICMP(?:v6)?) (?:IN|OUT|SVC) \S+ -> \S+/im.test(body.slice(0, 4000))
 }
 
 function isRawStart(body: string): boolean {
@@ -85,8 +85,7 @@ function connectionFindings({ ct }: NodeState, { maps, numbers, origin }: Asked)
       {
         origin,
         text: ctText,
-        say: (count, list) =>
-          `${of(count)} ${count === 1 ? 'has' : 'have'} an end in the pod ranges that no pod of the input has: ${list}`,
+        say: (count, list) => `${of(count)} with a pod IP that no pod in the input has: ${list}`,
       },
     ),
     ...tellMany(
@@ -97,8 +96,7 @@ function connectionFindings({ ct }: NodeState, { maps, numbers, origin }: Asked)
       {
         origin,
         text: (row) => `${ctText(row)} to backend ${row.backendId}`,
-        say: (count, list) =>
-          `${of(count)} to ${count === 1 ? 'a Service keeps a backend' : 'Services keep backends'} that the node no longer has: ${list}`,
+        say: (count, list) => `${of(count)} to a Service backend that the node no longer has: ${list}`,
       },
     ),
     ...tellMany(
@@ -107,8 +105,7 @@ function connectionFindings({ ct }: NodeState, { maps, numbers, origin }: Asked)
       {
         origin,
         text: (row) => `${ctText(row)} RevNAT=${row.revNat}`,
-        say: (count, list) =>
-          `answers of ${of(count)} cannot be translated back, as the node has no Service of that number: ${list}`,
+        say: (count, list) => `${of(count)} with an unknown reverse NAT ID, so replies are not translated: ${list}`,
       },
     ),
   ]
@@ -131,7 +128,7 @@ function translationFindings({ nat }: NodeState, { maps, origin }: Asked): reado
   const isOwn = ownAddresses(maps)
   const forward = rows.filter(({ direction }) => direction === 'OUT')
   const reverse = rows.filter(({ direction }) => direction === 'IN')
-  const of = (count: number): string => countOf(count, 'translation')
+  const of = (count: number): string => countOf(count, 'SNAT entry', 'SNAT entries')
   return [
     ...tellMany(
       'maps-diff.nat-gone-pod',
@@ -139,8 +136,7 @@ function translationFindings({ nat }: NodeState, { maps, origin }: Asked): reado
       {
         origin,
         text: natText,
-        say: (count, list) =>
-          `${of(count)} ${count === 1 ? 'is' : 'are'} for an address in the pod ranges that no pod of the input has: ${list}`,
+        say: (count, list) => `${of(count)} for a pod IP that no pod in the input has: ${list}`,
       },
     ),
     ...tellMany(
@@ -150,7 +146,7 @@ function translationFindings({ nat }: NodeState, { maps, origin }: Asked): reado
         origin,
         text: natText,
         say: (count, list) =>
-          `${of(count)} ${count === 1 ? 'hides' : 'hide'} a source behind an address that is neither the node’s nor an egress address of its own: ${list}`,
+          `${of(count)} with an address that is neither a node IP nor an egress IP of this node: ${list}`,
       },
     ),
     ...collisions(forward, origin),
@@ -183,7 +179,7 @@ function collisions(forward: readonly NatRow[], origin: Origin): readonly Findin
         4,
       )}`,
     say: (count, list) =>
-      `${countOf(count, 'translated port')} ${count === 1 ? 'stands' : 'stand'} for several connections, whose answers reach one of them alone: ${list}`,
+      `${countOf(count, 'SNAT port')} shared by several connections, so only one of them gets replies: ${list}`,
   })
 }
 
@@ -198,7 +194,7 @@ function unpaired(forward: readonly NatRow[], reverse: readonly NatRow[], origin
     origin,
     text: natText,
     say: (count, list) =>
-      `${countOf(count, 'translation')} ${count === 1 ? 'lacks its twin' : 'lack their twins'} of the other direction: ${list}`,
+      `${countOf(count, 'SNAT entry', 'SNAT entries')} without an entry for the opposite direction: ${list}`,
   })
 }
 
@@ -224,7 +220,7 @@ function scarce(forward: readonly NatRow[], origin: Origin): readonly Finding[] 
     origin,
     text: ([place, { length }]) => `${place} has ${length}`,
     say: (_, list) =>
-      `more than half of the ${portCount} ports that one address has towards one destination are taken, and 167 drops begin before they all are: ${list}`,
+      `more than half of the ${portCount} SNAT ports for one destination are in use, and drops (reason 167) start before they run out: ${list}`,
   })
 }
 

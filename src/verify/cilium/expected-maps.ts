@@ -1,39 +1,31 @@
 /** What the objects imply, in the form that dumps are read into. */
-import { printEndpoint, printIp } from '#base/ip'
+import { printIp } from '#base/ip'
 import { printPrefix } from '#base/prefix'
 import { gatewayText } from '#compile/cilium/dump-egress'
-import { portText } from '#compile/cilium/dump-policy-maps'
 import type { FoundKind } from '#compile/cilium/found-map'
 import type { RowSource } from '#compile/cilium/map-source'
-import { type NodeMaps, protocolName } from '#compile/cilium/node-maps'
+import type { NodeMaps } from '#compile/cilium/node-maps'
 import { nodeText } from '#compile/cilium/parse-cells'
-import type { EndpointPolicy } from '#compile/cilium/render-policy-maps'
 
 export type ExpectedRow = {
   readonly fields: Readonly<Record<string, string>>
   readonly family?: 'ipv4' | 'ipv6'
   readonly source: RowSource
+  /** A healthy node may lack the entry. */
+  readonly isOptional?: boolean
   /** Other values that are as right, by field. */
   readonly others?: Readonly<Record<string, readonly string[]>>
 }
 
 export type ExpectedRows = ReadonlyMap<string, ExpectedRow>
 
-export function expectedRows(maps: NodeMaps, kind: FoundKind): ExpectedRows {
-  const readers: Readonly<Record<FoundKind, () => ExpectedRows>> = {
+/** The maps that are compared entry by entry. */
+type PlainKind = Extract<FoundKind, 'lxc' | 'ipcache' | 'egress' | 'tunnels' | 'ipMasq' | 'nodeIds' | 'endpoints'>
+
+export function expectedRows(maps: NodeMaps, kind: PlainKind): ExpectedRows {
+  const readers: Readonly<Record<PlainKind, () => ExpectedRows>> = {
     lxc: () => lxcRows(maps),
     ipcache: () => ipcacheRows(maps),
-    policy: () => new Map(),
-    services: () => serviceRows(maps),
-    backends: () => backendRows(maps),
-    reverseNat: () => reverseRows(maps),
-    sourceRanges: () =>
-      new Map(
-        maps.lb.sourceRanges.map(({ prefix, source }) => [
-          printPrefix(prefix),
-          { fields: {}, family: prefix.ip.family, source },
-        ]),
-      ),
     egress: () => egressRows(maps),
     tunnels: () =>
       new Map(
@@ -49,11 +41,7 @@ export function expectedRows(maps: NodeMaps, kind: FoundKind): ExpectedRows {
           { fields: {}, family: prefix.ip.family, source },
         ]),
       ),
-    identities: () => new Map(),
     nodeIds: () => nodeRows(maps),
-    // By numbers of the node: compared apart.
-    maglev: () => new Map(),
-    affinityMatch: () => new Map(),
     endpoints: () => endpointRows(maps),
   }
   return readers[kind]()
@@ -77,60 +65,6 @@ function ipcacheRows({ ipcache }: NodeMaps): ExpectedRows {
       const node = tunnel === undefined ? 'none' : nodeText(printIp(tunnel))
       return [printPrefix(prefix), { fields: { identity: String(identity), node }, source }]
     }),
-  )
-}
-
-export function policyRows({ rows }: EndpointPolicy): ExpectedRows {
-  return new Map(
-    rows.map(({ entry, proxyPort }) => {
-      const { key, isDeny, auth, origins, note } = entry
-      const [first] = origins
-      const direction = key.direction === 'ingress' ? 'Ingress' : 'Egress'
-      const source: RowSource = {
-        by: 'policy',
-        ...(first !== undefined && { object: first.source.object, origin: first.source.origin, path: first.rule.path }),
-        ...(note !== undefined && { note }),
-      }
-      const fields = {
-        verdict: isDeny ? 'Deny' : 'Allow',
-        proxy: proxyPort === 0 ? 'no' : 'yes',
-        auth: ['disabled', 'spire', 'always-fail'][auth.type] ?? String(auth.type),
-      }
-      return [`${direction} ${key.identity} ${portText(key, '1.18')}`, { fields, source }]
-    }),
-  )
-}
-
-/** Rows for the ports that no Service has are not compared: releases differ in them. */
-function serviceRows({ lb }: NodeMaps): ExpectedRows {
-  return new Map(
-    lb.services
-      .filter(({ isWildcard }) => !isWildcard)
-      .map(({ ip, port, protocol, scope, type, slots, source }) => {
-        const key = `${printEndpoint(printIp(ip), port)}/${protocolName(protocol)}${scope === 'internal' ? '/i' : ''}`
-        const backends = slots.map((one) => {
-          const address = printEndpoint(printIp(one.ip), one.port)
-          return one.protocol === 0 ? address : `${address}/${protocolName(one.protocol)}`
-        })
-        return [key, { fields: { type, backends: [...new Set(backends)].sort().join(' ') }, family: ip.family, source }]
-      }),
-  )
-}
-
-function backendRows({ lb }: NodeMaps): ExpectedRows {
-  return new Map(
-    lb.backends.map(({ ip, port, source }) => [
-      printEndpoint(printIp(ip), port),
-      { fields: {}, family: ip.family, source },
-    ]),
-  )
-}
-
-function reverseRows({ lb }: NodeMaps): ExpectedRows {
-  return new Map(
-    lb.services
-      .filter(({ isWildcard }) => !isWildcard)
-      .map(({ ip, port, source }) => [printEndpoint(printIp(ip), port), { fields: {}, family: ip.family, source }]),
   )
 }
 

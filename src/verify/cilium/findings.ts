@@ -4,90 +4,100 @@ import type { Finding, FindingTable } from '#base/finding'
 export const mapsDiffFindings = {
   'maps-diff.row-missing': {
     severity: 'error',
-    meaning: 'The objects imply a row that a map of the node does not hold.',
+    meaning: 'A map on the node lacks an expected entry.',
   },
   'maps-diff.row-stale': {
     severity: 'error',
-    meaning: 'A map of the node holds a row that nothing in the objects implies.',
+    meaning: 'A map on the node has an entry that matches no object.',
   },
   'maps-diff.row-differs': {
     severity: 'error',
-    meaning: 'A row of a node’s map says something else than the objects.',
+    meaning: 'A map entry on the node has an unexpected value.',
   },
   'maps-diff.wrong-node': {
     severity: 'error',
-    meaning: 'The ipcache sends traffic for an address to another node than the pod’s.',
+    meaning: 'The ipcache sends a pod’s traffic to the wrong node.',
   },
   'maps-diff.wrong-identity': {
     severity: 'error',
-    meaning: 'An address has another identity on the node than its labels imply.',
+    meaning: 'The identity of an address on the node does not match its labels.',
   },
   'maps-diff.stale-backend': {
     severity: 'error',
-    meaning: 'A Service of the node sends to a backend that is none of its endpoints.',
+    meaning: 'The node sends Service traffic to an address that is not a ready endpoint.',
   },
   'maps-diff.backend-missing': {
     severity: 'error',
-    meaning: 'A Service of the node lacks a backend that is one of its endpoints.',
+    meaning: 'The node does not send Service traffic to a ready endpoint.',
   },
-  'maps-diff.policy-missing': { severity: 'error', meaning: 'A policy map lacks an entry that a rule asks for.' },
-  'maps-diff.policy-extra': { severity: 'error', meaning: 'A policy map holds an entry that no rule asks for.' },
+  'maps-diff.policy-missing': {
+    severity: 'error',
+    meaning: 'A policy map lacks an entry, and this changes a verdict.',
+  },
+  'maps-diff.policy-extra': {
+    severity: 'error',
+    meaning: 'A policy map has an unexpected entry that changes a verdict.',
+  },
   'maps-diff.egress-differs': {
     severity: 'error',
-    meaning: 'The egress gateway map sends a pod’s traffic elsewhere than its policy says.',
+    meaning: 'An egress gateway map entry does not match its policy.',
   },
   'maps-diff.identity-unused': {
     severity: 'warning',
-    meaning: 'The node knows an identity that no pod of the input has.',
+    meaning: 'The node has an identity that no pod in the input uses.',
   },
   'maps-diff.maglev-differs': {
     severity: 'error',
-    meaning: 'A Maglev table of the node is another one than the endpoints of its Service imply.',
+    meaning: 'A Maglev table does not match the endpoints of its Service.',
   },
   'maps-diff.ct-gone-pod': {
     severity: 'info',
-    meaning: 'Connections are tracked of a pod address that no pod of the input has: they end by themselves.',
+    meaning: 'Conntrack entries refer to a pod IP that no pod in the input has. They expire on their own.',
   },
   'maps-diff.ct-lost-backend': {
     severity: 'warning',
-    meaning: 'A tracked connection to a Service keeps a backend that the node’s map of backends does not have.',
+    meaning: 'A Service conntrack entry refers to a backend that is not in the backend map.',
   },
   'maps-diff.ct-unknown-service': {
     severity: 'warning',
-    meaning: 'A tracked connection names the reverse NAT of a Service that the node does not have.',
+    meaning: 'A conntrack entry refers to a reverse NAT ID that the node does not have.',
   },
   'maps-diff.nat-gone-pod': {
     severity: 'info',
-    meaning: 'A source translation is of a pod address that no pod of the input has.',
+    meaning: 'An SNAT entry refers to a pod IP that no pod in the input has.',
   },
   'maps-diff.nat-foreign-address': {
     severity: 'error',
-    meaning: 'A source is translated to an address that is not the node’s own.',
+    meaning: 'An SNAT entry uses an address that does not belong to the node.',
   },
   'maps-diff.nat-collision': {
     severity: 'error',
-    meaning: 'Several connections have one translated address and port towards one destination.',
+    meaning: 'Several connections to one destination share an SNAT address and port.',
   },
   'maps-diff.nat-unpaired': {
     severity: 'warning',
-    meaning: 'A source translation stands without its twin of the other direction.',
+    meaning: 'An SNAT entry has no entry for the opposite direction.',
   },
   'maps-diff.nat-ports-scarce': {
     severity: 'warning',
-    meaning: 'Most ports of an address towards one destination are taken by translations.',
+    meaning: 'More than half of the SNAT ports for one address and destination are in use.',
   },
   'maps-diff.state-unread': {
     severity: 'warning',
-    meaning: 'Rows of a dump of connections or translations cannot be read; the others are compared.',
+    meaning: 'Some conntrack or NAT entries cannot be parsed. The rest are compared.',
   },
-  'maps-diff.map-pressure': { severity: 'warning', meaning: 'A map of the node is nearly full.' },
+  'maps-diff.not-compared': {
+    severity: 'info',
+    meaning: 'Part of a dump is skipped because the input does not determine its contents.',
+  },
+  'maps-diff.map-pressure': { severity: 'warning', meaning: 'A map on the node is nearly full.' },
   'maps-diff.other-node': {
     severity: 'error',
-    meaning: 'The host’s addresses in a dump are those of another node than the one that it is compared with.',
+    meaning: 'The dump comes from a different node than --node names.',
   },
   'maps-diff.other-version': {
     severity: 'warning',
-    meaning: 'A dump is laid out as another version of Cilium than the one asked for does.',
+    meaning: 'The dump has the layout of a different Cilium version.',
   },
 } as const satisfies FindingTable
 

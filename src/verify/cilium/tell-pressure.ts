@@ -9,17 +9,15 @@ const nearlyFull = 0.9
 
 export function tellPressure(maps: NodeMaps, map: FoundMap): readonly Finding[] {
   const most = mostRows(maps, map)
-  const count = map.rows.reduce((sum, { fields }) => sum + rowsOf(map, fields), 0)
+  const count = map.rows.reduce(
+    (sum, { frontend }) => sum + 1 + (frontend?.count ?? frontend?.backends?.length ?? 0),
+    0,
+  )
   if (most === undefined || count < nearlyFull * most) return []
-  const message = `${foundKinds[map.kind]} holds ${count} of at most ${most} rows`
+  const message = `${foundKinds[map.kind]} holds ${count} of at most ${most} entries`
   return [
     diffFinding('maps-diff.map-pressure', { message, origin: map.origin, hint: 'raise its size in cilium-config' }),
   ]
-}
-
-/** A frontend and its slots are one row here. */
-function rowsOf({ kind }: FoundMap, { backends }: FoundMap['rows'][number]['fields']): number {
-  return kind === 'services' && backends !== undefined && backends !== '' ? 1 + backends.split(' ').length : 1
 }
 
 function mostRows({ settings }: NodeMaps, { kind }: FoundMap): number | undefined {

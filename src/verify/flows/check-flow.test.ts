@@ -198,7 +198,7 @@ describe('a recorded packet against the objects', () => {
     const source = { namespace: 'business', pod_name: 'c', labels }
     const { check } = seen(netOf([p2]), line('c', 'b', { ...denied, source }))
     expect(check.findings.map(({ code }) => code)).toEqual(['flow-check.other-identity'])
-    expect(check.findings[0]?.message).toContain('k8s:app=client then')
+    expect(check.findings[0]?.message).toContain('k8s:app=client (recorded only)')
   })
 
   test('a pod that is gone is told, and the packet is walked by its address', () => {
@@ -210,7 +210,7 @@ describe('a recorded packet against the objects', () => {
   test('an address that the node took for the world has identity 2 in the record alone', () => {
     const { check } = seen(netOf([p2]), line('c', 'b', { ...denied, source: { identity: 2 } }))
     expect(check.findings.map(({ message }) => message)).toEqual([
-      'TCP 10.244.2.30:43210 → 10.244.1.20:8080: the source had identity 2, where the objects imply 1003',
+      'TCP 10.244.2.30:43210 → 10.244.1.20:8080: the source had identity 2, expected 1003',
     ])
   })
 })

@@ -1,10 +1,13 @@
 /** A recorded flow against the walk of its packet: the same verdict, for the same reason, between the same parties? */
+
 import type { Finding } from '#base/finding'
 import { printEndpoint } from '#base/ip'
 import { listOf } from '#base/text'
+import { identityNumbers } from '#compile/identities/numbers'
 import type { HubbleRow } from '#flows/print-hubble'
 import type { RecordedEnd, RecordedFlow } from '#flows/recorded-flow-hubble'
 import type { Walk } from '#model/walk'
+import { isRemoteNode } from '#trace/cilium/find-service'
 import { isError } from './ask-of-flow'
 import { type FlowCheckCode, flowCheckFinding } from './findings'
 
@@ -37,7 +40,7 @@ export function checkFlow(
   const found = verdictFindings(flow, { own, drop, leg, computed }, tell)
   const ends = endFindings(flow, own, tell)
   if (found.length > 0 && computed !== 'unknown' && isError(flow)) {
-    const sentence = `an error of ICMP is judged by the connection that it is about, which the record does not tell; as one about none it is ${computed} here`
+    const sentence = `the verdict for an ICMP error depends on the packet it quotes, which Hubble does not record; an unrelated error is ${computed}`
     return {
       agrees: false,
       computed: 'unknown',
@@ -64,10 +67,10 @@ function verdictFindings(flow: RecordedFlow, { own, drop, leg, computed }: Compu
   if (leg.verdict.kind === 'unknown') return tell('flow-check.open', `${packetText(flow)}: ${sentence}`)
   const isDropped = flow.verdict === 'DROPPED' || flow.verdict === 'ERROR'
   if (isDropped && drop === undefined) {
-    const hint = 'what the node held then differs from these objects: compare its maps with portolan maps diff'
+    const hint = 'the node’s state differed from these objects: check it with portolan maps diff'
     return tell(
       'flow-check.let-through',
-      `${packetText(flow)} was dropped (${flow.dropReason ?? 'no reason told'}), and is let through here: ${sentence}`,
+      `${packetText(flow)} was dropped (${flow.dropReason ?? 'no reason recorded'}), but the objects allow it: ${sentence}`,
       hint,
     )
   }
@@ -75,13 +78,13 @@ function verdictFindings(flow: RecordedFlow, { own, drop, leg, computed }: Compu
     if (flow.dropReason === undefined || flow.dropReason === drop?.drop_reason_desc) return []
     return tell(
       'flow-check.other-reason',
-      `${packetText(flow)} was dropped for ${flow.dropReason}, and is here for ${computed.replace('DROPPED ', '')}: ${sentence}`,
+      `${packetText(flow)} was dropped for ${flow.dropReason}, but the expected reason is ${computed.replace('DROPPED ', '')}: ${sentence}`,
     )
   }
   if (drop === undefined || isBeforeDrop(flow, own)) return []
   return tell(
     'flow-check.dropped',
-    `${packetText(flow)} was seen ${flow.verdict}${flow.point === undefined ? '' : ` at ${flow.point}`}, and is dropped here: ${sentence}`,
+    `${packetText(flow)} was ${flow.verdict}${flow.point === undefined ? '' : ` at ${flow.point}`}, but is expected to be dropped: ${sentence}`,
   )
 }
 
@@ -103,7 +106,7 @@ function packetText({ protocol, source, destination, sourcePort, port, isReply }
   const [from, to] = isIcmp
     ? [source.address, destination.address]
     : [printEndpoint(source.address, sourcePort), printEndpoint(destination.address, port)]
-  return `${protocol} ${from} → ${to}${isReply === true ? ' (answer)' : ''}`
+  return `${protocol} ${from} → ${to}${isReply === true ? ' (reply)' : ''}`
 }
 
 /** Each end is compared with the row of the walk that has its address. */
@@ -125,18 +128,19 @@ type Side = { readonly flow: RecordedFlow; readonly side: string; readonly tell:
 function endFinding(recorded: RecordedEnd, end: Row, { flow, side, tell }: Side): readonly Finding[] {
   const [was, is] = [recorded.pod, textOf(end.pod_name)].map((name) => (name === '' ? undefined : name))
   if (was !== undefined && was !== is) {
-    const holder = is === undefined ? 'no pod of the input' : `${textOf(end.namespace)}/${is}`
+    const holder = is === undefined ? 'no pod in the input' : `${textOf(end.namespace)}/${is}`
     return tell(
       'flow-check.other-holder',
-      `${packetText(flow)}: the ${side} was ${recorded.namespace}/${was}, and its address is that of ${holder} here`,
+      `${packetText(flow)}: the ${side} was ${recorded.namespace}/${was}, but its address now belongs to ${holder}`,
     )
   }
+  if (isNode(recorded.identity) && isNode(end.identity)) return []
   const labels = labelsOf(end)
   const differing = recorded.labels.length === 0 || labels.length === 0 ? [] : difference(recorded.labels, labels)
   if (differing.length > 0) {
     return tell(
       'flow-check.other-identity',
-      `${packetText(flow)}: the ${side} had other labels than the objects imply: ${listOf(differing, 4)}`,
+      `${packetText(flow)}: the ${side} had unexpected labels: ${listOf(differing, 4)}`,
     )
   }
   const { identity } = end
@@ -144,8 +148,13 @@ function endFinding(recorded: RecordedEnd, end: Row, { flow, side, tell }: Side)
   if (typeof identity !== 'number' || !isNumbered || identity === recorded.identity) return []
   return tell(
     'flow-check.other-identity',
-    `${packetText(flow)}: the ${side} had identity ${recorded.identity}, where the objects imply ${identity}`,
+    `${packetText(flow)}: the ${side} had identity ${recorded.identity}, expected ${identity}`,
   )
+}
+
+/** A node is `host` to itself, and `remote-node` or `kube-apiserver` in the tunnel and on other nodes. */
+function isNode(identity: unknown): boolean {
+  return typeof identity === 'number' && (identity === identityNumbers.host || isRemoteNode(identity))
 }
 
 /** Numbers from here on are drawn by each cluster, and from 2²⁴ on by each node. */
@@ -160,8 +169,8 @@ function difference(recorded: readonly string[], own: readonly string[]): readon
   const isTold = (label: string): boolean => !/^(?:fqdn:|cidr:|reserved:world)/.test(label)
   const [a, b] = [new Set(recorded.filter(isTold)), new Set(own.filter(isTold))]
   return [
-    ...[...a].filter((label) => !b.has(label)).map((label) => `${label} then`),
-    ...[...b].filter((label) => !a.has(label)).map((label) => `${label} now`),
+    ...[...a].filter((label) => !b.has(label)).map((label) => `${label} (recorded only)`),
+    ...[...b].filter((label) => !a.has(label)).map((label) => `${label} (expected only)`),
   ]
 }
 

@@ -4,28 +4,27 @@ import type { Finding, FindingTable } from '#base/finding'
 export const flowCheckFindings = {
   'flow-check.let-through': {
     severity: 'error',
-    meaning:
-      'A packet that was dropped is let through by what the objects imply: the node holds something else, or did.',
+    meaning: 'Hubble recorded a drop for a packet that the objects allow. The node’s state differed from the objects.',
   },
   'flow-check.dropped': {
     severity: 'error',
-    meaning: 'A packet that was let through is dropped by what the objects imply before the place where it was seen.',
+    meaning: 'Hubble recorded a forwarded packet that is expected to be dropped before that observation point.',
   },
   'flow-check.other-reason': {
     severity: 'warning',
-    meaning: 'A packet was dropped, and for another reason than the objects imply.',
+    meaning: 'The recorded drop reason differs from the expected one.',
   },
   'flow-check.other-identity': {
     severity: 'error',
-    meaning: 'An end of a recorded flow had another identity or other labels than the objects imply.',
+    meaning: 'The source or destination of a recorded flow had an unexpected identity or labels.',
   },
   'flow-check.other-holder': {
     severity: 'warning',
-    meaning: 'An address of a recorded flow belongs to another pod now, or to none.',
+    meaning: 'An address in a recorded flow now belongs to another pod, or to no pod.',
   },
   'flow-check.open': {
     severity: 'info',
-    meaning: 'What becomes of a recorded flow’s packet cannot be told from the input.',
+    meaning: 'The input does not determine the verdict for a recorded packet.',
   },
 } as const satisfies FindingTable
 

@@ -43,9 +43,9 @@ function sameText(a: { readonly words: readonly number[] }, b: { readonly words:
 }
 
 function labelsByNumber({ maps: { world } }: NodeTables): ReadonlyMap<number, readonly string[]> {
-  const { table, prefixes, settings } = world.identities
+  const { table, prefixes } = world.identities
   const all: readonly Pick<Identity, 'number' | 'labels'>[] = [
-    ...reservedIdentities(settings.isDualStack),
+    ...reservedIdentities(),
     ...table.values(),
     ...prefixes.identities,
   ]

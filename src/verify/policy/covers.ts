@@ -115,7 +115,8 @@ function coversPort(outer: PortMatch, inner: PortMatch): boolean {
   if (outer.protocol === undefined) {
     if (inner.protocol === 'ICMP' || inner.protocol === 'ICMPv6') return false
   } else if (outer.protocol !== inner.protocol) return false
-  if (outer.kind === 'named') return inner.kind === 'named' && inner.name === outer.name
+  if (outer.kind === 'named')
+    return inner.kind === 'named' && inner.name === outer.name && (inner.endPort ?? 0) <= (outer.endPort ?? 0)
   const { from, to } = outer.range
   // A named port may be any number there is.
   return inner.kind === 'named' ? from <= 1 && to === 65535 : from <= inner.range.from && to >= inner.range.to

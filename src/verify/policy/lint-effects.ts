@@ -47,7 +47,9 @@ export function lintCilium({ world: { cluster } }: LintContext): readonly Findin
   return [...cluster.ciliumPolicies.values()].flatMap((policy) =>
     policy.specs.flatMap(({ sections }) =>
       ciliumSections.flatMap((section) =>
-        (sections[section] ?? []).flatMap((element) => lintElement(policy, section, element)),
+        isDefaultDeny(section, sections[section] ?? [])
+          ? []
+          : (sections[section] ?? []).flatMap((element) => lintElement(policy, section, element)),
       ),
     ),
   )
@@ -63,6 +65,12 @@ const peerFields: Readonly<Record<string, string>> = {
   groups: 'Groups',
   services: 'Services',
   fqdns: 'FQDNs',
+}
+
+/** `ingress: [{}]` and `egress: [{}]` are Cilium's documented way to write default deny. */
+function isDefaultDeny(section: string, [only, ...others]: readonly CiliumElement[]): boolean {
+  if (section.endsWith('Deny') || only === undefined || others.length > 0) return false
+  return Object.entries(only).every(([name, value]) => name === 'path' || value === undefined)
 }
 
 function lintElement({ meta }: CiliumPolicy, section: string, element: CiliumElement): readonly Finding[] {

@@ -29,7 +29,7 @@ function targetsOf(context: LintContext, policy: CompiledPolicy, { peers }: Poli
 /** What containers declare is a hint: pods that declare no port at all tell nothing. */
 function lintPort({ source }: CompiledPolicy, port: PortMatch, pods: readonly Pod[]): readonly Finding[] {
   const declared = pods.flatMap(portsOf)
-  if (pods.length === 0) return []
+  if (pods.length === 0 || port.protocol === 'ICMP' || port.protocol === 'ICMPv6') return []
   const isNumber = port.kind === 'range'
   if (isNumber && (declared.length === 0 || port.range.from !== port.range.to)) return []
   if (declared.some((one) => isSame(port, one))) return []

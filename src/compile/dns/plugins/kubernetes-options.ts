@@ -1,6 +1,7 @@
 /** The options of CoreDNS's kubernetes plugin, with its own defaults. */
+
+import type { LabelTest } from '#model/label-selector'
 import type { Fallthrough } from './fallthrough'
-import type { LabelTest } from './label-selector'
 
 export type PodMode = 'disabled' | 'insecure' | 'verified'
 

@@ -1,9 +1,10 @@
 /** The kubernetes plugin's options from its lines in the Corefile (plugin/kubernetes/setup.go, CoreDNS 1.14). */
+
+import { parseLabelSelector } from '#model/label-selector'
 import type { Directive } from '../corefile/corefile'
 import { zonesOfOrigin } from '../domain-name'
 import { parseFallthrough } from './fallthrough'
 import { defaultOptions, type KubernetesOptions } from './kubernetes-options'
-import { parseLabelSelector } from './label-selector'
 import type { Notes } from './plugin-notes'
 
 type Draft = { -readonly [Key in keyof KubernetesOptions]: KubernetesOptions[Key] }

@@ -1,5 +1,5 @@
-/** Label selectors as text, as the kubernetes plugin's `labels` and `namespace_labels` take them. */
-import type { Labels } from '#model/meta'
+/** Parses label selectors in the string syntax of kubectl. */
+import type { Labels } from './meta'
 
 export type LabelTest = (labels: Labels) => boolean
 

@@ -1,0 +1,47 @@
+/** Per-Service load balancer options that annotations, labels and Envoy configurations set. */
+
+import type { ServicePortPlan } from '#compile/services/service-plan'
+import { supports } from '#model/cilium-version'
+import { parseLabelSelector } from '#model/label-selector'
+import type { Service } from '#model/service'
+import type { NodeWorld } from './node-world'
+
+const nodeKey = 'service.cilium.io/node'
+
+/** The agent ignores a node selector that does not parse. */
+export function isExposedOnNode({ cluster, node, settings }: NodeWorld, { meta }: Service): boolean {
+  const { [nodeKey]: value, 'service.cilium.io/node-selector': selector } = meta.annotations
+  const labels = cluster.nodes.get(node)?.meta.labels ?? {}
+  const { version } = settings.policy
+  if (selector !== undefined && supports(version, 'serviceNodeSelector'))
+    return parseLabelSelector(selector)?.(labels) ?? true
+  return value === undefined || !supports(version, 'serviceNodeLabel') || labels[nodeKey] === value
+}
+
+/** The labels identify Cilium's Ingress and Gateway Services when the input lacks their CiliumEnvoyConfig. */
+export function isProxied({ cluster }: NodeWorld, { service: { meta }, port }: ServicePortPlan): boolean {
+  if (meta.labels['cilium.io/ingress'] === 'true' || 'io.cilium.gateway/owning-gateway' in meta.labels) return true
+  if (meta.annotations['service.cilium.io/lb-l7'] === 'enabled') return true
+  return [...cluster.envoyConfigs.values()].some(({ services }) =>
+    services.some(
+      ({ namespace, name, ports }) =>
+        namespace === meta.namespace && name === meta.name && (ports.length === 0 || ports.includes(port)),
+    ),
+  )
+}
+
+export function hasDsrFlag({ settings }: NodeWorld, protocol: string, service?: Service): boolean {
+  const { lbMode, hasModeAnnotation, policy } = settings
+  const own = hasModeAnnotation
+    ? service?.meta.annotations['service.cilium.io/forwarding-mode']?.toLowerCase()
+    : undefined
+  if (own === 'dsr' || own === 'snat') return own === 'dsr'
+  if (lbMode === 'hybrid') return protocol === 'TCP' && supports(policy.version, 'hybridDsrFlag')
+  return lbMode === 'dsr' && supports(policy.version, 'dsrFlag')
+}
+
+/** Only addresses that Cilium manages get a wildcard frontend. */
+export function allowsWildcard({ settings }: NodeWorld, { loadBalancerClass }: Service): boolean {
+  if (loadBalancerClass === undefined) return settings.isLbIpamDefault
+  return loadBalancerClass === 'io.cilium/bgp-control-plane' || loadBalancerClass === 'io.cilium/l2-announcer'
+}

@@ -1,0 +1,258 @@
+/** Behavior taken from Cilium's source and expected test data. Each list has one result per release, oldest first. */
+import { Readable } from 'node:stream'
+import { describe, expect, test } from 'vitest'
+import { ciliumVersions } from '#model/cilium-version'
+import { askMaps, service, worldConfig } from './cilium/ask-maps'
+import { cnp, exampleWorld } from './policy/ask-cilium'
+import { ask, client, isRefused, server, tcp } from './policy/cilium-cases'
+import { clusterPolicy, networkPolicy, pod, type Raw } from './policy/policy-objects'
+import { runWords } from './run-words'
+
+const perRelease = (holds: (version: (typeof ciliumVersions)[number]) => boolean) =>
+  ciliumVersions.map((one) => (holds(one) ? 'y' : '-')).join('')
+const ingress = (rule: Raw) => cnp('business/p', { ...server, ingress: [rule] })
+const from = (peer: Raw) => networkPolicy('business/p', { podSelector: {}, ingress: [{ from: [peer] }] })
+const object = (apiVersion: string, kind: string, name: string, rest: Raw, namespace = 'business') => ({
+  apiVersion,
+  kind,
+  metadata: { namespace, name },
+  ...rest,
+})
+const run = (line: string, input: unknown) =>
+  runWords(line.split(' '), { stdin: Readable.from([Buffer.from(JSON.stringify(input))]) })
+const runOn = (line: string, objects: Raw[]) =>
+  run(`${line} --from -`, { apiVersion: 'v1', kind: 'List', items: [...exampleWorld, ...objects] })
+const balancer = (spec: Raw = {}, meta: Raw = {}, ip = '192.0.2.80') => ({
+  ...service('business/server', { type: 'LoadBalancer', ...spec }, meta),
+  status: { loadBalancer: { ingress: [{ ip }] } },
+})
+
+describe('policy', () => {
+  test.each([
+    ['::/0 in fromCIDR', ingress({ fromCIDR: ['::/0'] }), '8.8.8.8', 'TCP 80', '-----'],
+    ['::/0 in fromCIDRSet', ingress({ fromCIDRSet: [{ cidr: '::/0' }] }), '8.8.8.8', 'TCP 80', '-yy--'],
+    [
+      'an exception of /0',
+      ingress({ fromCIDRSet: [{ cidr: '0.0.0.0/0', except: ['8.0.0.0/8'] }] }),
+      '8.8.8.8',
+      'TCP 80',
+      '-----',
+    ],
+    ['ICMP type 0', ingress({ icmps: [{ fields: [{ type: 0 }] }] }), 'A', 'ICMP 8', 'yyyyy'],
+    [
+      'a named port with endPort',
+      ingress({ toPorts: [{ ports: [{ port: 'web', endPort: 8090 }] }] }),
+      'A',
+      'TCP 8090',
+      'yyyyy',
+    ],
+    [
+      'a namespace key in a podSelector',
+      from({ podSelector: { matchLabels: { 'io.kubernetes.pod.namespace': 'x' } } }),
+      'A',
+      'TCP 80',
+      'yyyyy',
+    ],
+    [
+      'a negated namespaceSelector',
+      from({ namespaceSelector: { matchExpressions: [{ key: 'a', operator: 'DoesNotExist' }] } }),
+      '8.8.8.8',
+      'TCP 80',
+      'yyy--',
+    ],
+  ])('%s', (_, policy, source, port, allowed) => {
+    expect(perRelease((version) => ask([policy], { version }).at('ingress', source, 'B', port) === 'allowed')).toBe(
+      allowed,
+    )
+  })
+
+  test.each([
+    [{ toPorts: [{ ports: [{ port: '0', protocol: 'VRRP' }] }] }, '---yy'],
+    [{ toPorts: [{ ports: [{ port: '0', protocol: 'GRE' }] }] }, '----y'],
+    [{ fromEntities: ['cluster-mesh'] }, '----y'],
+  ])('releases that accept %j', (rule, accepted) => {
+    expect(perRelease((version) => !isRefused(ingress(rule), { version }))).toBe(accepted)
+  })
+
+  test('1.20 resolves a named egress port for each peer', () => {
+    const objects = [
+      pod('other/e', {}, { ports: [{ name: 'web', containerPort: 81 }] }),
+      cnp('business/p', { ...client, egress: [{ toPorts: [tcp('web')] }] }),
+    ]
+    expect(perRelease((version) => ask(objects, { version }).at('egress', 'A', 'B', 'TCP 8080') === 'allowed')).toBe(
+      '----y',
+    )
+    expect(ask(objects, { version: '1.20' }).map('A')).toContain('Allow Egress 1002 8080/TCP')
+  })
+
+  test.each(['policy eval --semantics cilium --source business/a --to business/b:80', 'path business/a business/b:80'])(
+    'an enforced ClusterNetworkPolicy makes %s unknown',
+    async (line) => {
+      const objects = [
+        clusterPolicy('p', 'Admin', {}),
+        object('v1', 'ConfigMap', 'cilium-config', { data: { 'enable-k8s-cluster-network-policy': 'true' } }),
+      ]
+      expect([
+        (await runOn(`${line} --cilium 1.19`, objects)).code,
+        (await runOn(`${line} --cilium 1.20`, objects)).code,
+      ]).toEqual([0, 3])
+    },
+  )
+
+  test.each([{}, { icmps: [{ fields: [{ type: 8 }] }] }])('lint accepts the rule %j', async (rule) => {
+    const { code, out } = await runOn('policy lint --semantics cilium', [ingress(rule)])
+    expect(code, out).toBe(0)
+  })
+})
+
+describe('maps', () => {
+  const annotated = (key: string, value: string) =>
+    balancer({}, { annotations: { [`service.cilium.io/${key}`]: value } })
+  const external = balancer({ externalIPs: ['192.0.2.9'], loadBalancerSourceRanges: ['10.0.0.0/8'] })
+  const slice = (endpoints: Raw[]) => [
+    service('business/server', { selector: undefined }),
+    {
+      apiVersion: 'discovery.k8s.io/v1',
+      kind: 'EndpointSlice',
+      metadata: { namespace: 'business', name: 's', labels: { 'kubernetes.io/service-name': 'server' } },
+      addressType: 'IPv4',
+      ports: [{ port: 80 }],
+      endpoints,
+    },
+  ]
+  const toPorts = [
+    { name: 'web', port: '80', protocol: 'TCP' },
+    { name: 'dns', port: '53', protocol: 'UDP' },
+  ]
+  const redirect = (ip: string, app: string) =>
+    object('cilium.io/v2', 'CiliumLocalRedirectPolicy', 'r', {
+      spec: {
+        redirectFrontend: { addressMatcher: { ip, toPorts } },
+        redirectBackend: { localEndpointSelector: { matchLabels: { app } }, toPorts },
+      },
+    })
+  const apiServer = (ip: string) =>
+    object('v1', 'Endpoints', 'kubernetes', { subsets: [{ addresses: [{ ip }] }] }, 'default')
+  const router = object(
+    'cilium.io/v2',
+    'CiliumNode',
+    'node-b',
+    { spec: { addresses: [{ type: 'CiliumInternalIP', ip: '10.244.2.1' }] } },
+    '',
+  )
+
+  test.each<[string, Raw[], RegExp, string, Record<string, string>?]>([
+    ['a wildcard frontend for a ClusterIP', [balancer()], /0\.50:0\/ANY.*non-routable/, '---yy'],
+    ['a wildcard frontend for an external IP', [external], /2\.9:0\/ANY/, '-----'],
+    ['a wildcard frontend for a node IP', [balancer({}, {}, '192.168.1.10')], /1\.10:0\/ANY/, '-----'],
+    [
+      'a wildcard frontend for a foreign class',
+      [balancer({ loadBalancerClass: 'example.org/lb' })],
+      /:0\/ANY/,
+      '-----',
+    ],
+    ['Local on a ClusterIP', [balancer({ externalTrafficPolicy: 'Local' })], /ClusterIP, Local/, 'yyyyy'],
+    ['dsr in hybrid mode', [balancer()], /dsr\]/, '---yy', { 'bpf-lb-mode': 'hybrid' }],
+    ['source ranges on an external IP', [external], /ExternalIPs, check source-range/, '----y'],
+    ['an external IP beside kube-proxy', [external], /ExternalIPs/, '---yy', { 'kube-proxy-replacement': 'false' }],
+    ['a Service for nodes with another label', [annotated('node', 'edge')], /ClusterIP/, 'y----'],
+    ['a Service with another node selector', [annotated('node-selector', 'role in (edge)')], /ClusterIP/, 'yy---'],
+    ['the second address of an endpoint', slice([{ addresses: ['10.9.0.1', '10.9.0.2'] }]), /10\.9\.0\.2:80/, 'yyyyy'],
+    ['a redirect without a local pod', [redirect('192.0.2.5', 'none')], /LocalRedirect/, '-----'],
+    ['a redirect to the named port of a pod', [redirect('192.0.2.5', 'server')], /2\.5:80.*1\.20:8080/, 'yyyyy'],
+    [
+      'a Service whose address a redirect names',
+      [balancer(), redirect('10.96.0.50', 'server')],
+      /0\.50:80.*ClusterIP/,
+      'yyyyy',
+    ],
+    ['the router of a control plane node', [apiServer('192.168.1.11'), router], /2\.1\/32 identity=6/, 'yyyyy'],
+    [
+      'the host as kube-apiserver',
+      [apiServer('192.168.1.10'), cnp('business/p', { ...client, egress: [{ toEntities: ['kube-apiserver'] }] })],
+      /Egress: 1 ANY/,
+      'yyyyy',
+    ],
+    [
+      'an identity for a CIDR exception',
+      [ingress({ fromCIDRSet: [{ cidr: '8.0.0.0/8', except: ['8.8.0.0/16'] }] })],
+      /^8\.8\.0\.0\/16/,
+      '-yyyy',
+    ],
+    ['aggregate identities', [], /Ingress: 14 ANY/, '----y'],
+  ])('%s', (_, objects, entry, present, settings) => {
+    const config = { ...worldConfig, 'enable-local-redirect-policy': 'true', ...settings }
+    expect(
+      perRelease((version) =>
+        askMaps(objects, { version, config }).dumped.some(({ rows }) =>
+          rows.some(({ key, value }) => entry.test(`${key} ${value}`)),
+        ),
+      ),
+    ).toBe(present)
+  })
+
+  test('a newer release uses the latest model, with a warning', async () => {
+    const { out, err } = await runOn('maps policy --node node-a --cilium 1.99', [])
+    expect([out, err]).toEqual([
+      expect.stringContaining('cilium_policy_v3_'),
+      expect.stringContaining('warning: using Cilium 1.20'),
+    ])
+  })
+
+  test.each(['internet', 'business/a'])('a path from %s to a Service that Envoy serves is unknown', async (source) => {
+    const envoy = object('cilium.io/v2', 'CiliumEnvoyConfig', 'e', { spec: { services: [{ name: 'server' }] } })
+    for (const objects of [
+      [balancer({ selector: undefined }), envoy],
+      [balancer({ selector: undefined }, { labels: { 'cilium.io/ingress': 'true' } })],
+    ]) {
+      expect(await runOn(`path ${source} 192.0.2.80:80 --datapath cilium`, objects)).toMatchObject({
+        code: 3,
+        out: expect.stringContaining('Envoy'),
+      })
+    }
+  })
+})
+
+describe('Hubble recordings', () => {
+  const flow = {
+    time: '2026-01-01T00:00:00Z',
+    verdict: 'FORWARDED',
+    Type: 'L3_L4',
+    node_name: 'node-a',
+    traffic_direction: 'EGRESS',
+    trace_observation_point: 'TO_ENDPOINT',
+    IP: { source: '10.244.2.30', destination: '10.244.1.10' },
+    l4: { UDP: { source_port: 40000, destination_port: 5353 } },
+    source: { namespace: 'business', pod_name: 'c' },
+    destination: { namespace: 'business', pod_name: 'a', ID: 101 },
+  }
+  const generate = (one: object) =>
+    run('generate ciliumnetworkpolicy -A --flows - --from samples/cilium', { flow: one })
+  const check = (one: object) => run('path --flow - --from samples/cilium', { flow: one })
+
+  test('a flow belongs to the end that observed it', async () => {
+    expect((await generate(flow)).out.match(/workload: Pod\/\w+/g)).toEqual(['workload: Pod/a'])
+  })
+
+  test('the old reply field opens no port', async () => {
+    expect((await generate(flow)).out).toContain('5353')
+    expect((await generate({ ...flow, reply: true })).out).not.toContain('5353')
+  })
+
+  test('a socket event is not a malformed flow', async () => {
+    expect((await check({ ...flow, verdict: 'TRACED', Type: 'SOCK', l4: {} })).err).not.toContain('not-a-flow')
+  })
+
+  test('the host is remote-node in the tunnel', async () => {
+    const source = { identity: 6, labels: ['reserved:remote-node'] }
+    const { out, err } = await check({
+      ...flow,
+      IP: { source: '10.244.1.1', destination: '10.244.2.2' },
+      source,
+      destination: {},
+      trace_observation_point: 'TO_OVERLAY',
+    })
+    expect(out).toContain('10.244.2.2')
+    expect(out + err).not.toContain('other-identity')
+  })
+})

@@ -1,0 +1,16 @@
+/** Compares dump files with the objects of a test. */
+import { expect } from 'vitest'
+import { parseDump } from '#compile/cilium/parse-dump'
+import { diffMaps } from '#verify/cilium/diff-maps'
+import type { AskedMaps } from './ask-maps'
+
+/** Returns the finding codes without their `maps-diff.` prefix. */
+export function diffDump(
+  { maps: { world, settings } }: AskedMaps,
+  files: Readonly<Record<string, string>>,
+): readonly string[] {
+  const dump = parseDump(Object.entries(files).map(([file, text]) => ({ file, text })))
+  expect(dump.findings).toEqual([])
+  const options = { node: world.node, slices: world.slices, cilium: { version: settings.policy.version } }
+  return diffMaps(world.cluster, dump.maps, options).findings.map(({ code }) => code.replace('maps-diff.', ''))
+}
