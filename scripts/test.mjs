@@ -12,6 +12,7 @@ const own = new Set([
   '--fuzz-bpf',
   '--fuzz-broker',
   '--fuzz-iptables',
+  '--fuzz-kube-proxy',
   '--fuzz-policy',
 ])
 /** Which suites each long run is about. */
@@ -62,6 +63,10 @@ function chosenRuns() {
   if (flags.has('--fuzz-broker')) {
     const env = { PORTOLAN_CRASHES: process.env.PORTOLAN_CRASHES ?? '100' }
     return [{ project: 'store', filters: filters.length > 0 ? filters : ['test/broker/crash.test.ts'], env }]
+  }
+  if (flags.has('--fuzz-kube-proxy')) {
+    const env = { PORTOLAN_SEED: chooseSeed(), PORTOLAN_FUZZ_ROUNDS: process.env.PORTOLAN_FUZZ_ROUNDS ?? '5' }
+    return [{ project: 'lab', filters: ['test/lab/kube-proxy.test.ts', ...filters], env }]
   }
   const fuzzed = [...flags].find((flag) => flag.startsWith('--fuzz-'))
   if (fuzzed !== undefined) {

@@ -8,9 +8,10 @@ import { runCommand, toolEnvironment } from '../kernel/run-command'
 
 export const currentRelease = '1.34.3'
 export const oldestRelease = '1.31.4'
-export type Release = typeof currentRelease | typeof oldestRelease
+export const releases = [oldestRelease, '1.32.3', '1.33.4', currentRelease] as const
+export type Release = (typeof releases)[number]
 
-const packages: Record<Release, readonly string[]> = {
+const packages: Partial<Record<Release, readonly string[]>> = {
   [currentRelease]: [
     ...['server', 'node', 'client'].map((part) => `kubernetes-${part}=${currentRelease}`),
     'kubernetes-helm=4.2.0',
@@ -18,7 +19,6 @@ const packages: Record<Release, readonly string[]> = {
     'cni=1.0.1',
     'cni-plugins=1.3.0',
   ],
-  [oldestRelease]: [`kubernetes-server=${oldestRelease}`],
 }
 const programs = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-proxy', 'kubectl', 'helm', 'cnitool']
 const systemTools = ['ip', 'openssl', 'iptables', 'nft', 'conntrack', 'setpriv', 'flock']
@@ -69,6 +69,13 @@ async function install(release: Release): Promise<string> {
   console.warn(`Installing Kubernetes ${release} from conda-forge into ${prefix}`)
   const script =
     '[ -e "$0/.complete" ] || { rm -rf "$0" && micromamba create -y -q -p "$0" -c conda-forge "$@" && touch "$0/.complete"; }'
-  await promisify(execFile)('flock', [`${prefix}.lock`, 'sh', '-c', script, prefix, ...packages[release]])
+  await promisify(execFile)('flock', [
+    `${prefix}.lock`,
+    'sh',
+    '-c',
+    script,
+    prefix,
+    ...(packages[release] ?? [`kubernetes-server=${release}`]),
+  ])
   return prefix
 }
