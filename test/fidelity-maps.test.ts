@@ -7,8 +7,8 @@ import { askMaps, egressPolicy, service, worldConfig } from './cilium/ask-maps'
 import { cnp } from './policy/ask-cilium'
 import { node } from './policy/policy-objects'
 
-const page = readFileSync(join(import.meta.dirname, '..', 'docs', 'fidelity.md'), 'utf8')
-const section = page.slice(page.indexOf("### Cilium's maps"))
+const page = readFileSync(join(import.meta.dirname, '..', 'docs', 'reference', 'compatibility.md'), 'utf8')
+const section = page.slice(page.indexOf('## Cilium maps'))
 const table = section
   .slice(0, section.indexOf('\n\n-'))
   .split('\n')
@@ -46,7 +46,7 @@ test('the table has a column for each version', () => {
   expect(table.map(([title]) => title).slice(1)).toEqual([
     'endpoints',
     'identities by prefix',
-    'pod ranges',
+    'pod CIDRs',
     'policy',
     'port ranges in text',
     'services',
@@ -75,19 +75,23 @@ function has(wanted: RegExp): readonly boolean[] {
 }
 
 test.each([
-  ['the tunnel map goes with 1.18', /^cilium_tunnel_map /, [true, true, false, false]],
-  ['and its ranges are rows of the ipcache', /ipcache\S* 10\.244\.2\.0\/24 identity=9 /, [false, false, true, true]],
-  ['nodeid until 1.16', /^cilium_ipcache .* nodeid=/, [true, false, false, false]],
-  ['flags since', /^cilium_ipcache\S* .* flags=/, [false, true, true, true]],
-  ['flags of the tunnel', /flags=hastunnel/, [false, false, true, true]],
-  ['parent_ifindex', /parent_ifindex/, [false, false, true, true]],
-  ['ranges of ports as base and length', /0x1f90\/13\/TCP/, [true, false, false, false]],
-  ['or as first and last', /8080-8087\/TCP/, [false, true, true, true]],
-  ['protocols of services', /services_v2 10\.96\.0\.50:80\/TCP \(0\)/, [false, true, true, true]],
-  ['a row for other ports of a load balancer', /services_v2 192\.0\.2\.80:0\/ANY/, [false, false, true, true]],
-  ['backends of any protocol', /backends_v3 \d+ ANY:\/\/10\.244\.1\.20:8080/, [true, false, false, false]],
-  ['of TCP, with their ports', /backends_v3 \d+ TCP:\/\/10\.244\.1\.20:8080/, [false, true, false, false]],
-  ['and without', /backends_v3 \d+ TCP:\/\/10\.244\.1\.20(?!:)/, [false, false, true, true]],
+  ['the tunnel map goes with 1.18', /^cilium_tunnel_map /, [true, true, false, false, false]],
+  [
+    'and its ranges are rows of the ipcache',
+    /ipcache\S* 10\.244\.2\.0\/24 identity=9 /,
+    [false, false, true, true, true],
+  ],
+  ['nodeid until 1.16', /^cilium_ipcache .* nodeid=/, [true, false, false, false, false]],
+  ['flags since', /^cilium_ipcache\S* .* flags=/, [false, true, true, true, true]],
+  ['flags of the tunnel', /flags=hastunnel/, [false, false, true, true, true]],
+  ['parent_ifindex', /parent_ifindex/, [false, false, true, true, true]],
+  ['ranges of ports as base and length', /0x1f90\/13\/TCP/, [true, false, false, false, false]],
+  ['or as first and last', /8080-8087\/TCP/, [false, true, true, true, true]],
+  ['protocols of services', /services_v2 10\.96\.0\.50:80\/TCP \(0\)/, [false, true, true, true, true]],
+  ['a row for other ports of a load balancer', /services_v2 192\.0\.2\.80:0\/ANY/, [false, false, false, true, true]],
+  ['backends of any protocol', /backends_v3 \d+ ANY:\/\/10\.244\.1\.20:8080/, [true, false, false, false, false]],
+  ['of TCP, with their ports', /backends_v3 \d+ TCP:\/\/10\.244\.1\.20:8080/, [false, true, false, false, false]],
+  ['and without', /backends_v3 \d+ TCP:\/\/10\.244\.1\.20(?!:)/, [false, false, true, true, true]],
 ])('%s', (_, wanted, versions) => {
   expect(has(wanted)).toEqual(versions)
 })
@@ -97,5 +101,5 @@ test('the egress gateway of IPv6 comes with 1.18', () => {
     const six = dumped.find(({ layout }) => layout.name === 'cilium_egress_gw_policy_v6')?.layout
     return six === undefined ? 'none' : `${six.keySize} → ${six.valueSize}`
   })
-  expect(sizes).toEqual(['none', 'none', '36 → 40', '36 → 40'])
+  expect(sizes).toEqual(['none', 'none', '36 → 40', '36 → 40', '36 → 40'])
 })
