@@ -215,10 +215,10 @@ export async function startBroker(place: readonly string[]) {
     port,
     pid: child.pid,
     peakMegabytes: () => peakMegabytes(child.pid),
-    end: () =>
+    end: (signal: NodeJS.Signals = 'SIGTERM') =>
       new Promise<void>((done) => {
         child.once('exit', () => done())
-        child.kill('SIGTERM')
+        child.kill(signal)
       }),
   }
 }

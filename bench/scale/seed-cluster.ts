@@ -1,0 +1,58 @@
+/** 10,000 pods in 1,000 workloads and 50 namespaces, with realistic names and UIDs, and flows that recur every day. */
+import { edgeBatchSql } from '#store/edge-batch-sql'
+import type { Engine } from '#store/engine'
+import { daysFrom, ensureDays, microsPerDay } from '#store/partitions'
+
+export const podCount = 10_000
+export const workloadOf = (index: number): string => `checkout-api-${index}`
+export const namespaceOf = (index: number): string => `team-payments-${index % 50}`
+
+export async function seedPods(engine: Engine): Promise<void> {
+  const copied =
+    'pod_id, namespace, name, uid, workload_kind, workload_name, labels_id, end_id, is_host_network, started_at, last_seen'
+  for (const text of [
+    `insert into edge_ends (end_hash, kind, namespace, workload_kind, workload_name)
+      select gen_random_uuid(), 'pod', 'team-payments-' || w % 50, 'Deployment', 'checkout-api-' || w from generate_series(0, 999) w`,
+    `insert into label_sets (labels_hash, labels)
+      select gen_random_uuid(), jsonb_build_object('app.kubernetes.io/name', 'checkout-api-' || w) from generate_series(0, 999) w`,
+    `insert into pods (pod_key, namespace, name, uid, addresses, started_at, is_host_network, workload_kind, workload_name, labels_id,
+        end_id, content_hash, first_seen, last_seen)
+      select i, namespace, workload_name || '-84b6cd5f79-' || left(md5(i::text), 5), gen_random_uuid(), array[host(inet '10.244.0.0' + i)],
+        now() - interval '30 days', false, workload_kind, workload_name, end_id - 3, end_id, '', now(), now()
+      from generate_series(0, ${podCount - 1}) i join edge_ends on end_id = 4 + i / 10 order by i`,
+    `insert into pod_addresses (address, ${copied}) select addresses[1], ${copied} from pods`,
+    'analyze',
+  ])
+    await engine.query({ text })
+}
+
+/** Adds flows number `first` to `last` of each pod on each day. Ten consecutive flows go to the pods of one workload. */
+export async function seedFlows(engine: Engine, days: number, first: number, last: number): Promise<void> {
+  const all = daysFrom(Date.now() * 1000 - (days - 1) * microsPerDay, days)
+  await ensureDays(engine, all)
+  const end = (pod: string): string =>
+    ['namespace', 'name', 'uid', 'addresses[1]', 'workload_kind', 'workload_name', 'labels_id', 'end_id']
+      .map((column) => `${pod}.${column}`)
+      .join()
+  const columns = (side: string): string =>
+    ['namespace', 'name', 'uid', 'ip', 'workload_kind', 'workload_name', 'labels_id', 'end']
+      .map((column) => `${side}_${column}`)
+      .join()
+  for (const day of all) {
+    for (let number = first; number <= last; number++) {
+      await engine.query({
+        text: `with added as (
+            insert into flows (day, flow_key, flow_id, first_seen, last_seen, hits, direction, protocol, peer_port, decision, peer_range,
+              peer_kind, peer_outcome, peer_resolved_at, packets, bytes, detail, ${columns('pod')}, ${columns('peer')})
+            select $1::date, md5(a.uid || b.uid)::uuid, gen_random_uuid(), $1::date + span * random() * 0.5, $1::date + span * (0.5 + random() * 0.49),
+              40, 'EGRESS', 'TCP', 8080, case when a.pod_id % 500 = 0 then 'DROP' else 'ALLOW' end, 'private', 'pod', 'resolved', now(), 400, 90000,
+              jsonb_build_object('node', 'worker-pool-a-' || a.pod_id % 300), ${end('a')}, ${end('b')}
+            from least(now() - $1::date, interval '1 day') span, pods a
+              join pods b on b.pod_id = 1 + ((a.pod_id - 1) / 10 + 25 * (1 + $2::int / 10)) % 1000 * 10 + (a.pod_id + $2::int) % 10
+            order by 4 returning *, last_seen as seen
+          ) ${edgeBatchSql('added')}`,
+        values: [day, number],
+      })
+    }
+  }
+}
