@@ -97,7 +97,7 @@ async function measureIngest(
   batches: number,
   file: string,
 ): Promise<Row> {
-  await engine.query({ text: 'truncate flows, edges, traffic_days, traffic_sums' })
+  await engine.query({ text: 'truncate flows, edges, traffic_days, traffic_sums, connection_sums' })
   const { rows: pods } = await engine.query<{ namespace: string; name: string; address: string }>({
     text: 'select namespace, name, addresses[1] as address from pods order by pod_id',
   })
@@ -114,13 +114,11 @@ async function measureIngest(
       time: Date.now() * 1000,
     } as const
     return bodyOf(
-      pods
-        .slice(start, start + 1000)
-        .map((pod, index) => ({
-          ...fields,
-          pod,
-          peerAddress: pods[(start + index + shift) % podCount]?.address ?? null,
-        })),
+      pods.slice(start, start + 1000).map((pod, index) => ({
+        ...fields,
+        pod,
+        peerAddress: pods[(start + index + shift) % podCount]?.address ?? null,
+      })),
     )
   })
   const [elapsed = 0] = await timeEach(1, () =>

@@ -31,12 +31,15 @@ export function sightingsSql(batches: string): string {
   return `select ${lists.map(([list, element]) => `unnest(${list}) as ${element}`).join(', ')} from ${batches}`
 }
 
-/** Moves the hits of the flow rows in `rows` from the edge (`old_pod_end`, `old_end`) to (`pod_end`, `peer_end`). */
+/**
+ * Moves the hits of the flow rows in `rows` from the edge (`old_pod_end`, `old_end`) to (`pod_end`, `peer_end`).
+ * A row that stays on its edge adds no hits, but still marks its day's rollups as outdated.
+ */
 export function moveEdgesSql(rows: string): string {
   return edgeBatchSql(`(
     select m.pod_namespace, m.pod_name, m.direction, m.protocol, m.own_port, m.peer_port, m.decision, side.*
     from ${rows} m cross join lateral (values (m.old_pod_end, m.old_end, m.first_seen, -m.hits),
       (m.pod_end, m.peer_end, m.first_seen, m.hits), (m.pod_end, m.peer_end, m.last_seen, 0)) side(pod_end, peer_end, seen, hits)
-    where m.old_end is not null and (m.old_pod_end, m.old_end) is distinct from (m.pod_end, m.peer_end)
+    where m.old_end is not null and (side.hits = 0 or (m.old_pod_end, m.old_end) is distinct from (m.pod_end, m.peer_end))
   ) s`)
 }

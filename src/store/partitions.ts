@@ -67,3 +67,8 @@ async function makePartition(session: Session, day: string): Promise<number> {
 function nextDay(day: string): string {
   return new Date(Date.parse(`${day}T00:00:00Z`) + 86_400_000).toISOString().slice(0, 10)
 }
+
+/** Written as ranges, because PostgreSQL does not prune range partitions by `<>`. The days come from the database. */
+export function otherDaysSql(days: readonly string[]): string {
+  return ['true', ...days.map((day) => `(f.day < date '${day}' or f.day >= date '${day}' + 1)`)].join(' and ')
+}

@@ -75,8 +75,9 @@ function expireDay(session: PassSession, day: string, today: string, detaches: b
     const carried = await carry(inside, day, today)
     if (detaches) await inside.query({ text: 'insert into expired_days values ($1::date)', values: [day] })
     else await dropDay(inside, day)
-    await inside.query({ text: 'delete from traffic_sums where day = $1::date', values: [day] })
-    await inside.query({ text: 'delete from traffic_days where day = $1::date', values: [day] })
+    for (const table of ['traffic_sums', 'connection_sums', 'traffic_days']) {
+      await inside.query({ text: `delete from ${table} where day = $1::date`, values: [day] })
+    }
     if (carried > 0) await inside.query({ text: 'update traffic_days set version = version + 1' })
     return carried
   })

@@ -45,6 +45,10 @@ async function reviewSome(session: Session): Promise<number> {
   return rows.length
 }
 
+/** Retention can have carried a row to a later day than its times, which is all that the edge queue knows. */
+const outdateSql = (rows: string): string =>
+  `outdated as (update traffic_days set version = version + 1 where day in (select day from ${rows}))`
+
 const withoutPod = 'f.pod_name = any($1::text[]) and f.pod_end is null'
 const podColumns = ['pod_uid', 'pod_workload_kind', 'pod_workload_name', 'pod_labels_id', 'pod_end']
 const adoptedColumns = valueColumns.replace(/\w+/g, (column) => `${podColumns.includes(column) ? 'k' : 'f'}.${column}`)
@@ -71,6 +75,7 @@ const adoptText = `with orphans as materialized (
   ), requeued as (
     insert into audit_queue (day, flow_key, scope) select day, flow_key, scope from unqueued join merged using (day, flow_key, flow_id)
   ), rolled as (${moveEdgesSql('taken')})
+  , ${outdateSql('taken')}
   select count(*) as moved from merged`
 
 const withoutPeer = 'f.peer_ip = any($1::text[]) and f.peer_kind is null'
@@ -97,4 +102,5 @@ const inferText = `with unresolved as materialized (
       and (f.peer_name, f.peer_uid) is distinct from (a.peer_name, a.peer_uid)
     returning f.*, f.pod_end as old_pod_end, a.old_end
   ), rolled as (${moveEdgesSql('inferred')})
+  , ${outdateSql('inferred')}
   select count(*) from inferred`

@@ -46,6 +46,12 @@ export const scaleSchema: readonly string[] = [
     hits float8 not null, bytes float8, first_seen timestamptz not null, last_seen timestamptz not null
   )`,
   'create index traffic_sums_by_day on traffic_sums (day)',
+  `create table connection_sums (
+    day date not null, pod_namespace text collate "C", peer_namespace text collate "C", group_key text not null,
+    latest text collate "C" not null, hits bigint not null, packets bigint, bytes bigint,
+    first_seen timestamptz not null, last_seen timestamptz not null, min_last_seen timestamptz not null
+  )`,
+  'create index connection_sums_by_day on connection_sums (day)',
   ...['pods', 'services'].map(
     (table) => `update ${table} set record = record #- ${lastApplied} where record #> ${lastApplied} is not null`,
   ),

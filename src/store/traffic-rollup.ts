@@ -1,9 +1,12 @@
 /** The map's rollup: the flows of each busy day, summed by edge. Quiet days are summed on request. */
+
 import type { FlowFilter } from '#flows/filter'
 import { type Instant, microsPerSecond, printDay } from '#flows/instant'
 import { Conditions } from './conditions'
+import { sumConnections } from './connection-rollup'
 import { arrayText, type Engine, type Session, withoutTimeout } from './engine'
 import { addFilter, addIndexedFilter } from './filter-sql'
+import { otherDaysSql } from './partitions'
 import { type PassAnswer, runOnce } from './pass-lock'
 import { instantSql } from './pod-rows'
 
@@ -32,7 +35,7 @@ export function sumTraffic(
       const isBusy = summed_at !== null || beyond.rows.length > 0
       await session.transaction(async (inside) => {
         const started = performance.now()
-        if (isBusy) await sumDay(await withoutTimeout(inside), day)
+        if (isBusy) await sumDay(await withoutTimeout(inside), day, day < printDay(now))
         await inside.query({
           text: `update traffic_days set summed_version = $2::int8, summed_at = ${instantSql(3)}, due_at = ${instantSql(4)} where day = $1::date`,
           values: [
@@ -49,8 +52,10 @@ export function sumTraffic(
   })
 }
 
-async function sumDay(session: Session, day: string): Promise<void> {
+async function sumDay(session: Session, day: string, isPast: boolean): Promise<void> {
   await session.query({ text: 'delete from traffic_sums where day = $1::date', values: [day] })
+  await session.query({ text: 'delete from connection_sums where day = $1::date', values: [day] })
+  if (isPast) await sumConnections(session, day)
   await session.query({ text: `insert into traffic_sums ${sumFlowsSql('where f.day = $1::date')}`, values: [day] })
 }
 
@@ -67,7 +72,7 @@ export async function trafficSource(session: Session, filter: Required<FlowFilte
   const conditions = new Conditions()
   addIndexedFilter(conditions, filter)
   const summed = `${conditions.parameter(arrayText(days.map(({ day }) => day)))}::date[]`
-  const fromFlows = sumFlowsSql(`${conditions.where} and ${otherDays(days.map(({ day }) => day))}`)
+  const fromFlows = sumFlowsSql(`${conditions.where} and ${otherDaysSql(days.map(({ day }) => day))}`)
   const rollup = new Conditions(conditions.values)
   rollup.add(`f.day = any(${summed})`)
   if (days.length > 0) addFilter(rollup, filter)
@@ -76,11 +81,6 @@ export async function trafficSource(session: Session, filter: Required<FlowFilte
     conditions,
     asOf: days.findLast(({ is_behind }) => is_behind)?.summed_at,
   }
-}
-
-/** Written as ranges, because PostgreSQL does not prune range partitions by `<>`. The days come from the database. */
-function otherDays(days: readonly string[]): string {
-  return ['true', ...days.map((day) => `(f.day < date '${day}' or f.day >= date '${day}' + 1)`)].join(' and ')
 }
 
 type SummedDay = { readonly day: string; readonly summed_at: Instant; readonly is_behind: boolean }

@@ -134,6 +134,44 @@ describeStores('history', (opened) => {
     expect(await read('shop')).toMatchObject({ sums: [{ connections: 6 }, { connections: 2 }], asOf: undefined })
   })
 
+  test('connections stay exact with the rollup: for any time range, and right after a late flow', async () => {
+    const { store, engine } = opened()
+    await pod('web', '10.0.0.1')
+    for (const replica of [2, 3])
+      await putPod(store, `shop/db-${replica}`, `10.0.0.${replica}`, {
+        labels: { app: 'db' },
+        workload: { kind: 'StatefulSet', name: 'db' },
+      })
+    const yesterday = noon - day
+    await ingest(store, [
+      egress('10.0.0.2', yesterday),
+      egress('10.0.0.3', yesterday + second, { hits: 2 }),
+      egress('10.0.0.2', noon, { hits: 4 }),
+    ])
+    await edges()
+    await store.passes.sumTraffic(noon, 0)
+    expect((await engine.query({ text: 'select hits from connection_sums' })).rows).toEqual([{ hits: 3 }])
+    async function hits(range = {}, namespace = 'shop') {
+      let total = 0
+      for await (const flows of store.streamConnections({
+        ...range,
+        terms: [{ anyOf: [{ field: 'namespace', side: 'either', namespace }] }],
+      }))
+        for (const flow of flows) total += flow.hits
+      return total
+    }
+    expect([
+      await hits(),
+      await hits({}, 'other'),
+      await hits({ since: yesterday + 1 }),
+      await hits({ until: yesterday + 1 }),
+    ]).toEqual([7, 0, 6, 1])
+    await ingest(store, [egress('8.8.8.8', yesterday)])
+    expect(await hits()).toBe(8)
+    await edges()
+    expect(await hits()).toBe(8)
+  })
+
   test('label sets and edge ends are deleted once no pod or flow uses them', async () => {
     const { store, engine } = opened()
     for (const [index, name] of ['web', 'idle', 'back'].entries()) {

@@ -29,9 +29,16 @@ async function upgrade(engine: Opened): Promise<void> {
       values ('2026-07-23', 9, null, 'shop', 'web', 1, false, 'TCP', 443, 'ALLOW', 4, '2026-07-23 09:10Z', '2026-07-23 09:50Z'),
         ('2026-07-23', 9, 2, null, null, 1, true, 'TCP', 443, 'ALLOW', 1, '2026-07-23 09:20Z', '2026-07-23 09:20Z')`,
   })
-  expect(await migrate(engine)).toContain('09-edges-by-batch')
+  await migrate(engine, '09-edges-by-batch')
+  await engine.query({
+    text: `insert into pods (pod_key, namespace, name, addresses, content_hash, first_seen, last_seen, record)
+      values ('old', 'shop', 'old', '{}', '', now(), now(),
+        '{"metadata": {"annotations": {"team": "a", "kubectl.kubernetes.io/last-applied-configuration": "PASSWORD"}}}')`,
+  })
+  expect(await migrate(engine)).toContain('11-scale')
   expect(await migrate(engine)).toEqual([])
   const store = storeOf(engine, [], undefined)
+  expect((await store.podByName('old'))?.record).toEqual({ metadata: { annotations: { team: 'a' } } })
   await store.passes.foldEdges(noon)
   expect(await edgesOf(store)).toEqual([
     ['internet', 'private-network', 1, '2026-07-23T09:20:00Z', '2026-07-23T09:20:00Z'],

@@ -16,7 +16,7 @@ export const backupTables =
   owner_changes flows flow_receipts ingest_batches edge_batches edges agents held_flows
   audit_objects audit_state audit_queue audit_sets audit_counters audit_offenders audit_verdicts`.split(/\s+/)
 /** Rebuilt after a restore. */
-export const derivedTables = ['traffic_days', 'traffic_sums', 'expired_days']
+export const derivedTables = ['traffic_days', 'traffic_sums', 'connection_sums', 'expired_days']
 
 export const Header = Type.Object({ format: Type.Literal(formatName), version: Type.Number(), schema: Type.String() })
 export const Chunk = Type.Object({
