@@ -9,6 +9,8 @@ export function openPglite({ directory, template }: WorkerStart): Promise<PGlite
   const settings = [
     // By default the WAL grows to 300 MB.
     ...['max_wal_size=96MB', 'min_wal_size=32MB', 'work_mem=64MB', 'timezone=UTC', 'jit=off'],
+    // A query locks every day's partition and its indexes.
+    'max_locks_per_transaction=256',
     // Emscripten's fdatasync, the default method, does nothing and has no hook.
     ...(directory === undefined ? [] : ['fsync=on', 'wal_sync_method=fsync']),
   ]
