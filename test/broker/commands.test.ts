@@ -48,7 +48,7 @@ describe('against a broker', () => {
 
   const ask = (...line: readonly string[]) => run([...line, '--broker', broker.url, '--token-file', tokenFile])
 
-  test('the start-up line says where, on what, and what that does not survive', () => {
+  test('the start-up line names the address and the database', () => {
     expect(broker.output()).toMatch(
       /^portolan broker \S+ answers on http:\/\/127\.0\.0\.1:\d+ \(API at .*\/docs\); database: embedded in /m,
     )
@@ -158,7 +158,7 @@ test.each([
   [['broker', '--listen', 'here'], /--listen here: write IP:PORT/],
   [['broker', '--data', 'x', '--database', 'postgres://y'], /leave one out/],
   [['broker', '--database', 'mysql://root:secret@x/y'], /mysql:\/\/root:…@x\/y: write postgres:/],
-  [['broker', '--late-resolve-window', 'soon'], /"soon" is no whole number/],
+  [['broker', '--late-resolve-window', 'soon'], /"soon" is not a whole number/],
   [['broker', '--token-read-file', '/nowhere'], /--token-read-file \/nowhere cannot be read/],
 ])('%j ends with 2 and a sentence', async (line, sentence) => {
   const { code, out, err } = await run(line)

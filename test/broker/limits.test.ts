@@ -54,7 +54,7 @@ test('a batch with more rows than the limit is refused as a whole, and says how 
   const response = await post('/pod/traffic/batch', rows)
   expect([response.status, await response.json()]).toMatchObject([
     413,
-    { detail: expect.stringContaining('10 is the most') },
+    { detail: expect.stringContaining('the limit is 10') },
   ])
 })
 
