@@ -20,6 +20,8 @@ import { benchWeb } from './bench-web'
 import { bigCluster, type Size } from './big-cluster'
 import { benchCapture } from './capture/bench-capture'
 import { printRows, skippedRow } from './print-rows'
+import { benchFleet } from './scale/bench-fleet'
+import { benchReads } from './scale/bench-reads'
 
 const isQuick = process.argv.includes('--quick')
 const rounds = isQuick ? 1 : Number(process.env.PORTOLAN_BENCH_ROUNDS ?? 5)
@@ -193,6 +195,8 @@ const benches = {
   capture: () => benchCapture(isQuick, say),
   store: () => benchStore(storeSize, Math.min(rounds, 3), say),
   broker: () => benchBroker(storeSize, Math.min(rounds, 3), say),
+  reads: () => benchReads(isQuick, folder, say),
+  fleet: () => benchFleet(isQuick, say),
   web: () => benchWeb(Math.min(rounds, 3), folder, say),
   generate: () => benchGenerate(isQuick ? 100_000 : 1_000_000, Math.min(rounds, 3), say),
 }
