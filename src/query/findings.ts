@@ -25,7 +25,8 @@ export const queryFindings = {
   },
   'change.connection-closed': {
     severity: 'warning',
-    meaning: 'After the change, network policy denies connections to a workload that it allows now.',
+    meaning:
+      'After the change, network policy denies connections to a workload that it allows now. An error if pods lose cluster DNS.',
   },
   'change.traffic-denied': {
     severity: 'error',

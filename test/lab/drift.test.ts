@@ -102,6 +102,16 @@ describeLab(`check against a real kube-proxy (seed ${seed})`, () => {
   })
   afterAll(() => lab?.stop())
 
+  test('--apply catches a broken Service and leaves the cluster unchanged', async () => {
+    const file = join(lab.directory, 'change.json')
+    const spec = { selector: { app: 'web' }, ports: [port(80, { targetPort: 'renamed' })] }
+    writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'Service', metadata: { name: 's10' }, spec }))
+    const before = await lab.api('GET', `${services}/s10`)
+    const result = await runWords(['check', '--kubeconfig', lab.kubeconfig, '-n', 'shop', '--apply', file])
+    expect(result).toMatchObject({ code: 1, out: expect.stringContaining('explain.target-port-in-no-pod') })
+    expect(await lab.api('GET', `${services}/s10`)).toEqual(before)
+  })
+
   test('a healthy cluster has no warnings, and drift is reported exactly if a restart changes the rules', async () => {
     const stale = await healthyRules()
     for (const node of lab.nodes) await node.proxyProcess?.stop()

@@ -21,11 +21,15 @@ export function printSave(ruleset: Ruleset, { date, version = '1.8.9', hasCounte
     lines.push(header, `*${name}`)
     for (const chain of chains.values()) lines.push(printChain(chain))
     for (const chain of chains.values()) {
+      if (chain.rules.length === 0) continue
+      const own: string[] = []
       for (const rule of chain.rules) {
         const { packets, bytes } = rule.counters ?? { packets: 0, bytes: 0 }
         const counters = hasCounters ? `[${packets}:${bytes}] ` : ''
-        lines.push(`${counters}-A ${chain.name}${printRule(rule, 'saved')}`)
+        own.push(`${counters}-A ${chain.name}${printRule(rule, 'saved')}`)
       }
+      // Joining flattens the strings, so their many fragments are collected while they are young.
+      lines.push(own.join('\n'))
     }
     lines.push('COMMIT', `# Completed on ${date}`)
   }

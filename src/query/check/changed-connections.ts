@@ -1,12 +1,15 @@
 /** The connections that a change opens or closes. Only the workloads that it can affect are compared. */
-import { type Finding, printRef } from '#base/finding'
+
+import { type Finding, type ObjectRef, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
-import { listOf } from '#base/text'
+import { countOf, listOf } from '#base/text'
 import { keyOf } from '#model/meta'
 import type { ContainerPort } from '#model/pod'
 import type { PortRanges } from '#trace/policy/decide'
+import { judgeDirection } from '#trace/policy/judge-direction'
 import { policiesFor } from '#trace/policy/lane'
 import type { Party } from '#trace/policy/party'
+import { nearnessOf } from '#trace/policy/party-facts'
 import { classOf } from '#trace/policy/world'
 import { buildMatrix } from '#verify/policy/build-matrix'
 import { diffMatrices, type MatrixChange } from '#verify/policy/diff-matrices'
@@ -33,35 +36,67 @@ export function changedConnections(
   }
   const [old, next] = [sideOf(before), sideOf(after)]
   const connections = diffMatrices(old.matrix, next.matrix)
-  const lost = connections.filter((change) => losesAccess(change, old, next))
-  const closed = [...groupBy(lost, ({ dst }) => dst)].flatMap(([name, changes]) => {
-    const target = next.workloads.get(name)?.members[0]
-    if (target?.kind !== 'pod') return []
-    return queryFinding('change.connection-closed', {
-      object: ownerOf(after.cluster, target.pod),
-      message: `network policy would deny connections from ${listOf(
-        changes.map(({ src }) => src),
-        4,
-      )}`,
+  const losses = connections.flatMap((change) => lostAccess(change, old, next) ?? [])
+  const objects = indexObjects(after.cluster)
+  const closed = [...groupBy(losses, ({ cause }) => printRef(cause))].map(([key, own]): Finding => {
+    const names = (some: readonly Loss[], end: 'src' | 'dst'): string =>
+      listOf([...new Set(some.map((loss) => loss[end]))], 3)
+    const origin = objects.get(key)?.origin
+    const finding = queryFinding('change.connection-closed', {
+      object: own[0].cause,
+      ...(origin && { origin }),
+      message: `${countOf(own.length, 'connection')} would be denied, from ${names(own, 'src')} to ${names(own, 'dst')}`,
       hint: 'allow the clients that need access; add --flows or --broker to see which ones use it',
     })
+    const dns = own.filter(({ isDns }) => isDns)
+    if (dns.length === 0) return finding
+    const message = `${names(dns, 'src')} would lose access to cluster DNS`
+    return { ...finding, severity: 'error', message, hint: `allow DNS over UDP and TCP to ${names(dns, 'dst')}` }
   })
   return { connections, closed }
 }
 
-/** Closing a port that no container declares is the purpose of most policies. */
-function losesAccess({ src, dst, change }: MatrixChange, old: Side, next: Side): boolean {
+/** `cause` is the policy that denies the connection, or else the destination workload. */
+type Loss = { readonly src: string; readonly dst: string; readonly cause: ObjectRef; readonly isDns: boolean }
+
+/** Closing a port that no container declares is the purpose of most policies, so it is not a loss. */
+function lostAccess({ src, dst, change }: MatrixChange, old: Side, next: Side): Loss | undefined {
   const [was, is] = [old, next].map(({ context, workloads }) => {
     const [source, target] = [src, dst].map((name) => workloads.get(name)?.members[0])
-    return (
-      source && target && { ports: declaredPorts(target), ...betweenParties(policiesOf(context).world, source, target) }
-    )
+    return source && target && { source, target, ...betweenParties(policiesOf(context).world, source, target) }
   })
-  if (was === undefined || is === undefined) return false
-  if (is.ports.length === 0) return change === 'removed'
-  return is.ports.some(
+  if (was === undefined || is?.target.kind !== 'pod') return undefined
+  const declared = declaredPorts(is.target)
+  const lost = declared.filter(
     (port) => contains(was.allowed, port) && !contains(is.allowed, port) && !contains(is.unknown, port),
   )
+  if (declared.length === 0 ? change !== 'removed' : lost.length === 0) return undefined
+  const { cluster, environment } = next.context
+  const { pod } = is.target
+  // With NodeLocal DNSCache, pods do not connect to the DNS pods.
+  const servesDns = pod.meta.labels['k8s-app'] === 'kube-dns' && environment.nodeLocalDns.value.length === 0
+  const dnsPort = servesDns ? lost.find(({ protocol }) => protocol === 'UDP') : undefined
+  const cause = denyingPolicy(next.context, is, dnsPort ?? lost[0] ?? anyPort) ?? ownerOf(cluster, pod)
+  return { src, dst, cause, isDns: dnsPort !== undefined }
+}
+
+const anyPort: ContainerPort = { protocol: 'TCP', containerPort: 80 }
+
+function denyingPolicy(
+  context: Context,
+  { source, target }: Readonly<Record<'source' | 'target', Party>>,
+  { protocol, containerPort: port }: ContainerPort,
+): ObjectRef | undefined {
+  const { world } = policiesOf(context)
+  for (const [direction, subject, peer] of [
+    ['egress', source, target],
+    ['ingress', target, source],
+  ] as const) {
+    const ends = { subject: classOf(world, subject), peer: classOf(world, peer), nearness: nearnessOf(source, target) }
+    const { decision, because } = judgeDirection(world, direction, { ends, at: { protocol, port } }).judgement
+    if (decision === 'denied') return because.findLast(({ object }) => object !== undefined)?.object
+  }
+  return undefined
 }
 
 function declaredPorts(party: Party): readonly ContainerPort[] {

@@ -63,13 +63,22 @@ function findClass(world: PolicyWorld, party: Party, family: Family | undefined)
 function describe(world: PolicyWorld, party: Party, ip: Ip | undefined): Omit<PartyClass, 'id'> {
   const { cluster } = world
   const address = ip === undefined ? {} : { ip }
-  const plain = { party, labels: {}, namespaceLabels: {}, ports: [], isNodeKnown: true, ...address }
   if (party.kind === 'pod' && !isOnHost(party)) {
     const { meta } = party.pod
     const namespaceLabels = namespaceLabelsOf(cluster, party)
     const ports = namedPorts(party.pod)
-    return { ...plain, kind: 'pod', namespace: meta.namespace, labels: meta.labels, namespaceLabels, ports }
+    return {
+      party,
+      kind: 'pod',
+      namespace: meta.namespace,
+      labels: meta.labels,
+      namespaceLabels,
+      ports,
+      isNodeKnown: true,
+      ...address,
+    }
   }
+  const plain = { party, labels: {}, namespaceLabels: {}, ports: [], isNodeKnown: true, ...address }
   if (party.kind !== 'pod' && party.kind !== 'node') return { ...plain, kind: party.kind }
   const node = party.kind === 'node' ? party.node : nodeOf(cluster, party.pod)
   return { ...plain, kind: 'node', labels: node?.meta.labels ?? {}, isNodeKnown: node !== undefined }
