@@ -2,10 +2,10 @@
 import { Readable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
 import { ciliumVersions } from '#model/cilium-version'
-import { askMaps, service, worldConfig } from './cilium/ask-maps'
+import { askMaps, egressPolicy, service, worldConfig } from './cilium/ask-maps'
 import { cnp, exampleWorld } from './policy/ask-cilium'
 import { ask, client, isRefused, server, tcp } from './policy/cilium-cases'
-import { clusterPolicy, networkPolicy, pod, type Raw } from './policy/policy-objects'
+import { clusterPolicy, networkPolicy, node, pod, type Raw } from './policy/policy-objects'
 import { runWords } from './run-words'
 
 const perRelease = (holds: (version: (typeof ciliumVersions)[number]) => boolean) =>
@@ -109,8 +109,8 @@ describe('maps', () => {
   const annotated = (key: string, value: string) =>
     balancer({}, { annotations: { [`service.cilium.io/${key}`]: value } })
   const external = balancer({ externalIPs: ['192.0.2.9'], loadBalancerSourceRanges: ['10.0.0.0/8'] })
-  const slice = (endpoints: Raw[]) => [
-    service('business/server', { selector: undefined }),
+  const slice = (endpoints: Raw[], spec: Raw = {}) => [
+    service('business/server', { selector: undefined, ...spec }),
     {
       apiVersion: 'discovery.k8s.io/v1',
       kind: 'EndpointSlice',
@@ -120,6 +120,9 @@ describe('maps', () => {
       endpoints,
     },
   ]
+  const zoned = node('node-a', '192.168.1.10', { 'topology.kubernetes.io/zone': 'a', egress: 'true' })
+  const hinted = ['a', 'b'].map((name, at) => ({ addresses: [`10.9.0.${at + 1}`], hints: { forZones: [{ name }] } }))
+  const topology = { 'enable-service-topology': 'true' }
   const toPorts = [
     { name: 'web', port: '80', protocol: 'TCP' },
     { name: 'dns', port: '53', protocol: 'UDP' },
@@ -178,6 +181,22 @@ describe('maps', () => {
       [ingress({ fromCIDRSet: [{ cidr: '8.0.0.0/8', except: ['8.8.0.0/16'] }] })],
       /^8\.8\.0\.0\/16/,
       '-yyyy',
+    ],
+    ['a backend hinted for another zone', [zoned, ...slice(hinted)], /0\.50:80.*10\.9\.0\.2/, 'yyyyy', topology],
+    [
+      'the same with PreferClose',
+      [zoned, ...slice(hinted, { trafficDistribution: 'PreferClose' })],
+      /0\.50:80.*10\.9\.0\.2/,
+      '-----',
+      topology,
+    ],
+    ['a Maglev annotation that is not enabled', [annotated('lb-algorithm', 'maglev')], /^\[\d+\]\/v4/, '-----'],
+    ['the egress IP in an excluded CIDR', [zoned, egressPolicy()], /113\.10 Excluded CIDR/, 'yyyyy'],
+    [
+      'egressGateway beside egressGateways',
+      [zoned, egressPolicy({ egressGateways: [{ nodeSelector: {} }] })],
+      /203\.0\.113\.10/,
+      'yy---',
     ],
     ['aggregate identities', [], /Ingress: 14 ANY/, '----y'],
   ])('%s', (_, objects, entry, present, settings) => {

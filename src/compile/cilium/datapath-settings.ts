@@ -21,6 +21,8 @@ export type DatapathSettings = {
   readonly lbMode: 'snat' | 'dsr' | 'hybrid'
   /** `bpf-lb-mode-annotation`: a Service can choose its own forwarding mode. */
   readonly hasModeAnnotation: boolean
+  /** `bpf-lb-algorithm-annotation`: a Service can choose its own algorithm. */
+  readonly hasAlgorithmAnnotation: boolean
   readonly hasWildcardFrontends: boolean
   /** LB-IPAM serves the Services that have no loadBalancerClass. */
   readonly isLbIpamDefault: boolean
@@ -65,6 +67,7 @@ export function datapathSettings(cluster: Cluster, options: CiliumOptions = {}):
     replacesKubeProxy: isProxy || flag('enable-node-port', false),
     lbMode: mode === 'dsr' || mode === 'hybrid' ? mode : 'snat',
     hasModeAnnotation: supports(policy.version, 'dsrFlag') && flag('bpf-lb-mode-annotation', false),
+    hasAlgorithmAnnotation: flag('bpf-lb-algorithm-annotation', false),
     hasWildcardFrontends: supports(policy.version, 'wildcardFrontends') && flag('bpf-lb-enable-wildcard-entries', true),
     isLbIpamDefault: (data['default-lb-service-ipam'] ?? 'lbipam') === 'lbipam',
     usesMaglev: data['bpf-lb-algorithm'] === 'maglev' || data['node-port-algorithm'] === 'maglev',

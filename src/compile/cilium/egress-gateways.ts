@@ -26,7 +26,9 @@ export function gatewaysOf(
   policy: CiliumEgressGatewayPolicy,
   family: Family,
 ): readonly ChosenGateway[] {
-  const all = [...(policy.gateway === undefined ? [] : [policy.gateway]), ...listed(world, policy)]
+  const several = listed(world, policy)
+  // The agent ignores egressGateway if egressGateways has members.
+  const all = several.length > 0 || policy.gateway === undefined ? several : [policy.gateway]
   const chosen = all.map((gateway) => chooseGateway(world, policy, { gateway, family }))
   if (chosen.length < 2) return chosen
   const found = chosen.filter(({ gatewayIp }) => gatewayIp !== undefined)

@@ -104,7 +104,7 @@ function families({ settings }: NodeWorld): readonly Family[] {
 function isInvalid({ findings, settings }: NodeWorld, policy: CiliumEgressGatewayPolicy): boolean {
   const { gateway, selectors, meta } = policy
   const gateways = supports(settings.policy.version, 'multipleEgressGateways') ? policy.gateways : []
-  const both = [...(gateway === undefined ? [] : [gateway]), ...gateways].find(
+  const both = (gateways.length > 0 || gateway === undefined ? gateways : [gateway]).find(
     (one) => one.interface !== undefined && one.egressIp !== undefined,
   )
   const open = selectors.find(({ pods, namespaces }) => pods === undefined && namespaces === undefined)
@@ -178,7 +178,7 @@ function rowOf(policy: CiliumEgressGatewayPolicy, { pod, ip, range, gateways }: 
   if (isExcluded || first?.gatewayIp === undefined) {
     return {
       ...plain,
-      egressIp: nobody,
+      egressIp: first?.egressIp ?? nobody,
       gatewayIp: isExcluded ? excludedRange : gatewayNotFound,
       otherGateways: [],
       isEgressUnknown: false,

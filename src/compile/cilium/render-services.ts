@@ -122,7 +122,7 @@ function addScope(world: NodeWorld, lb: Lb, { plan, frontend, backends, scope }:
         deniesSources: meta.annotations['service.cilium.io/src-ranges-policy'] === 'deny',
       }),
     ...(settings.hasAffinity && plan.affinitySeconds !== undefined && { affinitySeconds: plan.affinitySeconds }),
-    algorithm: algorithmOf(meta.annotations['service.cilium.io/lb-algorithm']),
+    algorithm: settings.hasAlgorithmAnnotation ? algorithmOf(meta.annotations['service.cilium.io/lb-algorithm']) : 0,
     slots: usable.map((one) => lb.backendOf(one, protocol)),
     inactiveSlots: inactive.map((one) => lb.backendOf(one, protocol)),
     source: sourceOf('services', meta, { path }),

@@ -106,7 +106,7 @@ export function prepareCilium(cluster: Cluster, { slices, cilium, devices = new 
 
 /** What keeps the agent from starting; packets are walked as if it had. */
 function settingFindings(
-  { isTunnel, tunnelProtocol, families, hasEgressGateway, replacesKubeProxy }: DatapathSettings,
+  { lbMode, isTunnel, tunnelProtocol, families, hasEgressGateway, replacesKubeProxy }: DatapathSettings,
   path: PathSettings,
 ): readonly Finding[] {
   const findings: Finding[] = []
@@ -124,8 +124,8 @@ function settingFindings(
     findings.push(pathFinding('path.egress-masquerade', { message, path: 'data["enable-egress-gateway"]' }))
   }
   const isCarried = path.dispatch === 'geneve' ? !isTunnel || tunnelProtocol === 'geneve' : !isTunnel
-  if (path.mode !== 'snat' && !isCarried) {
-    const message = `bpf-lb-mode ${path.mode} with bpf-lb-dsr-dispatch ${path.dispatch} is incompatible with a ${tunnelProtocol} tunnel: the agent does not start`
+  if (lbMode !== 'snat' && !isCarried) {
+    const message = `bpf-lb-mode ${lbMode} with bpf-lb-dsr-dispatch ${path.dispatch} is incompatible with a ${tunnelProtocol} tunnel: the agent does not start`
     findings.push(
       pathFinding('path.dsr-mode', {
         message,

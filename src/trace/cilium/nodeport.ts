@@ -108,8 +108,8 @@ function forward(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceRow)
 
 function usesDsr({ net, packet }: Draft, row: ServiceRow): boolean {
   if (net.settings.hasModeAnnotation) return hasFlag(row, serviceFlags.dsr)
-  if (net.path.mode === 'snat') return false
-  return net.path.mode === 'dsr' || packet.protocol === 'TCP'
+  if (net.settings.lbMode === 'snat') return false
+  return net.settings.lbMode === 'dsr' || packet.protocol === 'TCP'
 }
 
 /** An OUT row from the client to the backend, as by a connection of the world's. */

@@ -6,8 +6,6 @@ import { readFlag } from '#compile/policy/config-words'
 import { supports } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 
-export type ForwardingMode = 'snat' | 'dsr' | 'hybrid'
-
 export type PathSettings = {
   readonly masquerades: Readonly<Record<Family, boolean>>
   /** By BPF; otherwise iptables does it, whose rules the maps do not hold. */
@@ -17,7 +15,6 @@ export type PathSettings = {
   /** Sockets of pods are translated at connect; of the host always where kube-proxy is replaced. */
   readonly hasSocketLb: boolean
   readonly isSocketLbForHostOnly: boolean
-  readonly mode: ForwardingMode
   readonly dispatch: 'opt' | 'ipip' | 'geneve'
   readonly isXdp: boolean
   readonly encryption: 'none' | 'wireguard' | 'ipsec'
@@ -51,7 +48,6 @@ export function pathSettings(cluster: Cluster, settings: DatapathSettings): Path
     // Replacing kube-proxy switches it on, whatever the option says.
     hasSocketLb: isReplaced(data) || flag('bpf-lb-sock', false),
     isSocketLbForHostOnly: flag('bpf-lb-sock-hostns-only', false),
-    mode: modeOf(told('bpf-lb-mode') ?? told('node-port-mode')),
     dispatch: dispatchOf(told('bpf-lb-dsr-dispatch')),
     isXdp: ['native', 'best-effort', 'testing-only'].includes(told('bpf-lb-acceleration') ?? 'disabled'),
     encryption,
@@ -83,10 +79,6 @@ function isReplaced(data: Readonly<Record<string, string>> | undefined): boolean
 
 function rangeOf(text: string | undefined): Prefix | undefined {
   return text === undefined ? undefined : parsePrefix(text)?.prefix
-}
-
-function modeOf(text: string | undefined): ForwardingMode {
-  return text === 'dsr' || text === 'hybrid' ? text : 'snat'
 }
 
 function dispatchOf(text: string | undefined): PathSettings['dispatch'] {

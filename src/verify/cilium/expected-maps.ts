@@ -1,4 +1,5 @@
 /** What the objects imply, in the form that dumps are read into. */
+
 import { printIp } from '#base/ip'
 import { printPrefix } from '#base/prefix'
 import { gatewayText } from '#compile/cilium/dump-egress'
@@ -6,6 +7,7 @@ import type { FoundKind } from '#compile/cilium/found-map'
 import type { RowSource } from '#compile/cilium/map-source'
 import type { NodeMaps } from '#compile/cilium/node-maps'
 import { nodeText } from '#compile/cilium/parse-cells'
+import { excludedRange } from '#compile/cilium/render-egress'
 
 export type ExpectedRow = {
   readonly fields: Readonly<Record<string, string>>
@@ -82,7 +84,8 @@ function egressRows({ egress }: NodeMaps): ExpectedRows {
     egress.map(({ sourceIp, destination, egressIp, gatewayIp, otherGateways, isEgressUnknown, source }) => {
       const fields = {
         gateway: gatewayText(gatewayIp),
-        ...(!isEgressUnknown && { egress: nodeText(printIp(egressIp)) }),
+        // The egress IP of an excluded CIDR is never used.
+        ...(!isEgressUnknown && gatewayIp !== excludedRange && { egress: nodeText(printIp(egressIp)) }),
       }
       const others = { gateway: otherGateways.map(printIp) }
       return [
