@@ -89,7 +89,7 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectsWanted)
       kinds: [...needed, ...helpful].filter((kind) => !without.includes(kind)),
       ...(namespace !== undefined && { namespace }),
       ...(targets !== undefined && { fallbackNamespaces: namespacesOf(targets, chosen.namespace) }),
-      wantsVersion: helpful.includes('ServiceCIDR'),
+      wantsVersion: helpful.includes('ConfigMap/kube-proxy'),
     },
     { environment: process.env, say, beside: beside.map((path) => sourceAt(path, { stdin: io.stdin, say })) },
   )
