@@ -146,7 +146,7 @@ describe('what may not be read', () => {
       const ran = await run(['policy', 'matrix', '--kubeconfig', kubeconfig])
       expect(ran).toMatchObject({ code: 3, out: expect.stringContaining(': unknown ') })
       expect(ran.err).toMatch(
-        /^error: NetworkPolicies of cluster test cannot be read, and are not known: the server forbids it \(403\): networkpolicies is forbidden: User "jane" cannot list .*; allow this user the verb list on networkpolicies\.networking\.k8s\.io, as docs\/cluster\.md shows \[cluster\.unread-kind\]$/m,
+        /^error: NetworkPolicies of cluster test cannot be read, and are not known: the server forbids it \(403\): networkpolicies is forbidden: User "jane" cannot list .*; allow this user the verb list on networkpolicies\.networking\.k8s\.io, as docs\/getting-started\/connect-to-a-cluster\.md shows \[cluster\.unread-kind\]$/m,
       )
       expect(ran.err).toMatch(/networkpolicies\.networking\.k8s\.io cannot be listed.*\[coverage\.gap\]$/m)
     })
@@ -158,7 +158,9 @@ describe('what may not be read', () => {
       const ran = await run(['endpoints', 'shop/web', '--kubeconfig', kubeconfig])
       expect(ran.code).toBe(0)
       expect(ran.out).toMatch(/shop\/web/)
-      expect(ran.err).toMatch(/^error: Nodes of cluster test cannot be read.*verb list on nodes, as docs\/cluster\.md/m)
+      expect(ran.err).toMatch(
+        /^error: Nodes of cluster test cannot be read.*verb list on nodes, as docs\/getting-started\/connect-to-a-cluster\.md/m,
+      )
       const said = await run(['explain', 'shop/web', '--kubeconfig', kubeconfig])
       expect(said).toMatchObject({ code: 0, out: expect.stringContaining('Nodes cannot be listed') })
       const local = await run(['explain', 'shop/checkout', '--kubeconfig', kubeconfig])
