@@ -115,6 +115,8 @@ rules:
       - ciliumendpointslices
       - ciliumegressgatewaypolicies
       - ciliumlocalredirectpolicies
+      - ciliumclusterwideenvoyconfigs
+      - ciliumenvoyconfigs
     verbs: [list, watch]
   - apiGroups: [portolan.dev, galactic.datumapis.com]
     resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices, edgeattachments]
