@@ -29,7 +29,9 @@ export function parseRawText(file: string, text: string, firstLine = 1): RawRows
 
 /** Short rows stand in one line, long ones below `key:` and `value:`. */
 function parsePart(part: string): Pick<RawRow, 'key' | 'value'> | undefined {
-  const found = /^key:\s*([\s\S]*?)\s*value:\s*([\s\S]*?)\s*(?:Found \d+ elements?)?\s*$/.exec(part)
+  // Long runs of whitespace would make the pattern backtrack.
+  const compact = part.replaceAll(/\s+/g, ' ')
+  const found = /^key:\s*([\s\S]*?)\s*value:\s*([\s\S]*?)\s*(?:Found \d+ elements?)?\s*$/.exec(compact)
   const [key, value] = [found?.[1], found?.[2]].map((text) =>
     text === undefined || text === '' ? undefined : parseHexBytes(text.split(/\s+/)),
   )
