@@ -95,5 +95,5 @@ function packetText({ protocol, source, destination, sourcePort, port, isReply }
 }
 
 function nameOf({ namespace, pod }: RecordedEnd, address: string): string {
-  return pod === undefined ? address : `${namespace}/${pod} (${address})`
+  return pod === undefined ? address : plainText(`${namespace}/${pod} (${address})`)
 }
