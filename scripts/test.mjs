@@ -43,7 +43,15 @@ function chosenRuns() {
     return [
       {
         project: 'pure',
-        filters: ['test/stories/', 'test/pages.test.ts', 'test/docs.test.ts', 'test/crds.test.ts', ...filters],
+        filters: [
+          'test/stories/',
+          'test/pages.test.ts',
+          'test/docs.test.ts',
+          'test/crds.test.ts',
+          'test/generated-policies.test.ts',
+          'test/cli-reference.test.ts',
+          ...filters,
+        ],
         env: { PORTOLAN_UPDATE_CASES: '1' },
       },
     ]

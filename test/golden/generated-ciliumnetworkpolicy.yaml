@@ -11,7 +11,7 @@ metadata:
     portolan.dev/observed-from: '2026-07-22T03:00:02Z'
     portolan.dev/observed-until: '2026-07-23T03:00:02Z'
 spec:
-  description: What was seen of CronJob shop/backup
+  description: Recorded traffic of CronJob shop/backup
   endpointSelector:
     matchLabels:
       k8s:app: backup
@@ -42,7 +42,7 @@ metadata:
     portolan.dev/observed-from: '2026-07-21T11:20:00Z'
     portolan.dev/observed-until: '2026-07-23T18:59:41Z'
 spec:
-  description: What was seen of StatefulSet shop/db
+  description: Recorded traffic of StatefulSet shop/db
   endpointSelector:
     matchLabels:
       k8s:app: db
@@ -75,7 +75,7 @@ spec:
   egress:
     - {}
 ---
-# not allowed when it was seen, and no reason for a rule: egress to 203.0.113.66 25/TCP, 4 times, last at 2026-07-23T09:14:31
+# failed when recorded, so not allowed: egress to 203.0.113.66 25/TCP, 4 times, last at 2026-07-23T09:14:31
 apiVersion: cilium.io/v2
 kind: CiliumNetworkPolicy
 metadata:
@@ -89,7 +89,7 @@ metadata:
     portolan.dev/observed-from: '2026-07-23T06:00:01Z'
     portolan.dev/observed-until: '2026-07-23T18:59:58Z'
 spec:
-  description: What was seen of Deployment shop/web
+  description: Recorded traffic of Deployment shop/web
   endpointSelector:
     matchLabels:
       k8s:app: web
