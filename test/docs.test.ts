@@ -81,17 +81,19 @@ test('the version is the package’s', () => {
 })
 
 /** Those that need a broker are run by test/broker/pages.test.ts, those of a node by test/kernel/agent-commands.test.ts. */
-const brokerCommand = /^(broker|flows|who|agent)\b/
+const brokerCommand = /^(broker|flows|who|agent)\b| --broker /
 
-const readmeCommands = [...read('README.md').matchAll(/^(?:npx )?portolan (.+?)(?:\s+#.*)?$/gm)]
+const quickstartCommands = [
+  ...read('docs/getting-started/quickstart.md').matchAll(/^(?:npx )?portolan (.+?)(?:\s+#.*)?$/gm),
+]
   .map(([, line]) => String(line))
   .filter((line) => !brokerCommand.test(line))
 
-test('README has commands to run', () => {
-  expect(readmeCommands.length).toBeGreaterThan(4)
+test('the quickstart has commands to run', () => {
+  expect(quickstartCommands.length).toBeGreaterThan(4)
 })
 
-test.each(readmeCommands)('README: portolan %s', async (line) => {
+test.each(quickstartCommands)('quickstart: portolan %s', async (line) => {
   const { out, err, code } = await runWords(line.split(/\s+/))
   expect(err.includes('bug of Portolan'), err).toBe(false)
   expect(code, err).toBeLessThan(2)

@@ -12,6 +12,7 @@ import { runWords as run } from './run-words'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const pages = [
+  'README.md',
   'docs/guides/check-a-cluster.md',
   'docs/guides/debug-a-service.md',
   'docs/guides/debug-dns.md',
@@ -69,7 +70,7 @@ const pageTimeoutMs = 90_000
 
 test.each(pages)('%s shows what its commands print', { timeout: pageTimeoutMs }, async (page) => {
   const text = readFileSync(join(root, page), 'utf8')
-  expect([...text.matchAll(blockPattern)].length).toBeGreaterThan(1)
+  expect([...text.matchAll(blockPattern)].length).toBeGreaterThan(page === 'README.md' ? 0 : 1)
   const played = await playPage(text)
   if (process.env.PORTOLAN_UPDATE_CASES === '1') writeFileSync(join(root, page), played)
   else expect(played).toBe(text)

@@ -1,4 +1,4 @@
-/** The pages about the broker say what it does: settings, routes, filters, and the README’s commands, which are run. */
+/** The pages about the broker say what it does: settings, routes, filters, and the quickstart’s commands, which are run. */
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -56,24 +56,22 @@ test('the reference names every route, and the OpenAPI document describes each r
   await broker.stop()
 })
 
-test('the commands of README that need a broker work as they stand', async () => {
-  const commands = readFileSync(join(root, 'README.md'), 'utf8')
+test('the flow queries in the quickstart work', async () => {
+  const commands = readFileSync(join(root, 'docs/getting-started/quickstart.md'), 'utf8')
     .split('\n')
-    .flatMap((line) => /^npx portolan ((?:broker|flows|who) .*?)(?:\s+#.*)?$/.exec(line)?.[1] ?? [])
-  expect(commands).toHaveLength(3)
+    .flatMap((line) => /^npx portolan ((?:flows|who) .*?)(?:\s+#.*)?$/.exec(line)?.[1] ?? [])
+  expect(commands).toHaveLength(2)
   buildProgram()
   const folder = mkdtempSync(join(tmpdir(), 'portolan-readme-'))
-  const [start = '', ...questions] = commands
-  const flags = start.replace(/ &$/, '').split(' ').slice(1)
-  const broker = await startProcess(flags.map((word) => (word === 'flows' ? join(folder, word) : word)))
+  const broker = await startProcess(['--data', join(folder, 'flows')])
   const hourAgo = new Date(Date.now() - 3_500_000).toISOString().slice(0, -5)
   await broker.send(
     '/pod/spec',
-    podPost({ name: 'web-1', ip: '10.244.1.30', start: `${hourAgo}Z`, seen: new Date().toISOString() }),
+    podPost({ name: 'web-1', ip: '10.244.1.31', start: `${hourAgo}Z`, seen: new Date().toISOString() }),
   )
-  const flow = { pod: 'web-1', namespace: 'shop', ip: '10.244.1.30', peer: '203.0.113.1', decision: 'DROP' }
+  const flow = { pod: 'web-1', namespace: 'shop', ip: '10.244.1.31', peer: '203.0.113.1', decision: 'DROP' }
   await broker.send('/pod/traffic', flowPost({ ...flow, time: new Date(Date.now() - 1000).toISOString() }))
-  for (const question of questions) {
+  for (const question of commands) {
     const { code, out } = await runWords([...question.split(' '), '--broker', broker.url])
     expect(code, question).toBe(0)
     expect(out, question).toContain('web-1')

@@ -206,10 +206,14 @@ function quote(word: string): string {
 }
 
 describeKernel('the pages', () => {
-  test('README.md: the commands of a node', async () => {
+  test('quickstart: the commands of a node', async () => {
     const folder = createBpffsFolder()
     const { host, workload } = createPair()
-    const lines = [...readFileSync('README.md', 'utf8').matchAll(/^npx portolan (agent (?:attach|mode)\b.*?) +#/gm)]
+    const lines = [
+      ...readFileSync('docs/getting-started/quickstart.md', 'utf8').matchAll(
+        /^npx portolan (agent (?:attach|mode)\b.*?) +#/gm,
+      ),
+    ]
     expect(lines.length).toBe(2)
     for (const [, line = ''] of lines) {
       const words = line.replace('--netns workload', `--netns ${workload}`).split(/ +/)
@@ -220,11 +224,14 @@ describeKernel('the pages', () => {
     folder.remove()
   })
 
-  test('README.md: the agent of a node', async () => {
+  test('quickstart: the agent of a node', async () => {
     const folder = createBpffsFolder()
     const files = agentFiles()
     const { host, workload } = createPair()
-    const [line] = /^npx portolan agent (--node .+?) +&/m.exec(readFileSync('README.md', 'utf8'))?.slice(1) ?? []
+    const [line] =
+      /^npx portolan agent (--node .+?) +&/m
+        .exec(readFileSync('docs/getting-started/quickstart.md', 'utf8'))
+        ?.slice(1) ?? []
     const words = (line ?? '').replace('--status status', `--status ${files.status}`).split(/ +/)
     const agent = spawnAgent([...words, '--bpffs', folder.path], { namespace: host })
     await until('it tells of the binding', () => existsSync(files.status), 20_000, agent.output)

@@ -1,4 +1,4 @@
-/** Tests about the house itself: ARCHITECTURE.md says who may import whom, these lines hold it to that. */
+/** Enforces the layer table in ARCHITECTURE.md. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -12,14 +12,14 @@ type File = { readonly path: string; readonly text: string; readonly room: Room 
 type Import = { readonly from: File; readonly name: string; readonly to: string }
 
 const map = read('ARCHITECTURE.md')
-const rooms: readonly Room[] = [...map.matchAll(/^\| (\d+) \| (.+?) \| (pure|door) \|/gm)].flatMap(
+const rooms: readonly Room[] = [...map.matchAll(/^\| (\d+) \| (.+?) \| (pure|I\/O) \|/gm)].flatMap(
   ([, floor, names, kind]) =>
     String(names)
       .split(' · ')
       .map((name) => ({ name, floor: Number(floor), isPure: kind === 'pure' })),
 )
 const purePackages = [
-  ...(/Pure rooms may use these npm packages: (.+)\./.exec(map)?.[1] ?? '').matchAll(/`([^`]+)`/g),
+  ...(/Pure modules may use these npm packages: (.+)\./.exec(map)?.[1] ?? '').matchAll(/`([^`]+)`/g),
 ].map(([, name]) => name)
 
 function roomOf(path: string): Room | undefined {

@@ -1,0 +1,36 @@
+/** Every relative link in the manual leads to a file and a heading, and the index lists every page. */
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { expect, test } from 'vitest'
+
+const pagesIn = (directory: string, recursive = true) =>
+  readdirSync(directory, { recursive, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => join(directory, name))
+const prose = (page: string) => readFileSync(page, 'utf8').replaceAll(/^```[\s\S]*?^```$/gm, '')
+const linksOf = (page: string) =>
+  [...prose(page).matchAll(/\]\(([^):#\s]*)(?:#([^)]+))?\)/g)].map(([, path, anchor]) => ({
+    page,
+    file: path ? join(dirname(page), path) : page,
+    anchor,
+  }))
+const anchorsOf = (page: string) =>
+  [...prose(page).matchAll(/^#+ (.+)$/gm)].map(([, title = '']) =>
+    title
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  )
+
+test('every link resolves', () => {
+  const links = [...pagesIn('.', false), ...pagesIn('docs'), ...pagesIn('outputs')].flatMap(linksOf)
+  const broken = links.filter(
+    ({ file, anchor }) => !existsSync(file) || (anchor !== undefined && !anchorsOf(file).includes(anchor)),
+  )
+  expect(broken.map(({ page, file, anchor }) => `${page}: ${file}#${anchor ?? ''}`)).toEqual([])
+})
+
+test('the index lists every page', () => {
+  const listed = ['docs/README.md', ...linksOf('docs/README.md').map(({ file }) => file)]
+  expect(pagesIn('docs').filter((page) => !listed.includes(page))).toEqual([])
+})
