@@ -76,10 +76,12 @@ export function* queryChange({ before, after }: Change, request: CheckRequest, r
   const { connections, closed } = changedConnections(before, after)
   const [isNew, isResolved] = [isAbsentFrom(old), isAbsentFrom(next)]
   const audit = replay?.audit
-  // Recorded traffic shows which of the closed connections are in use.
+  // Recorded traffic shows which of the closed connections are in use. It never clears a loss of DNS.
   const hasTraffic = audit !== undefined && audit.allowed.flows + audit.denied.flows > 0
   const effects = [
-    ...(hasTraffic && !changesPodIdentity(before, after) ? [] : closed),
+    ...(hasTraffic && !changesPodIdentity(before, after)
+      ? closed.filter(({ severity }) => severity === 'error')
+      : closed),
     ...(replay === undefined ? [] : trafficFindings(after, replay)),
   ]
   const found = [

@@ -195,6 +195,17 @@ describe('check with a change', () => {
     expect(codes(result)).toContain('change.connection-closed')
   })
 
+  test('recorded flows do not clear a loss of DNS', () => {
+    const dns = object('v1', 'Pod', 'kube-system/coredns', {
+      spec: { containers: [{ name: 'dns', ports: [{ containerPort: 53, protocol: 'UDP' }] }] },
+      status: { phase: 'Running', podIP: '10.244.1.53' },
+    })
+    Object.assign(dns.metadata, { labels: { 'k8s-app': 'kube-dns' } })
+    const deny = object('networking.k8s.io/v1', 'NetworkPolicy', 'kube-system/deny', { spec: { podSelector: {} } })
+    const { findings } = withBase([dns]).check({ apply: files(deny), flows: flowsFrom('shop/web') })
+    expect(findings).toContainEqual(expect.objectContaining({ code: 'change.connection-closed', severity: 'error' }))
+  })
+
   test('lists resolved problems and does not fail on existing ones', () => {
     const result = withBase([service('cart'), service('typo')]).check({ apply: files(deployment('cart')) })
     expect(result).toMatchObject({ status: 'ok', change: { existing: 1, resolved: [{ object: { name: 'cart' } }] } })
