@@ -2,6 +2,8 @@
 
 /** Two for each command, run as they stand in a checkout. */
 const examples: Readonly<Record<string, readonly [string, string]>> = {
+  backup: ['portolan backup portolan.backup', 'portolan backup portolan.backup --token-file admin.token'],
+  restore: ['portolan restore portolan.backup --data flows', 'portolan restore portolan.backup --data flows --replace'],
   check: [
     'portolan check --from samples/shop',
     'portolan check --from samples/shop --apply samples/changes/rename-port.yaml',
