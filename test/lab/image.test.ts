@@ -44,7 +44,7 @@ describeLab('the Containerfile', () => {
     const { Entrypoint } = JSON.parse(buildah('inspect', '--type=image', 'portolan')).OCIv1.config
     const container = buildah('from', '--pull-never', 'portolan')
     const run = (...command: string[]) => buildah('run', '--isolation=chroot', container, '--', ...command)
-    expect(run(...Entrypoint, '--help')).toMatch(/broker.*agent.*controller/s)
+    expect(run(...Entrypoint, '--help')).toMatch(/agent.*controller.*broker/s)
     expect(run('portolan', 'endpoints', '--from', '/app/samples/shop')).toContain('web')
     expect(run('node', '-p', 'require("/app/node_modules/koffi") && process.getuid()')).toBe('65532')
   })
