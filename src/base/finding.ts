@@ -3,7 +3,7 @@ import { plainText } from './text'
 
 export type Severity = 'error' | 'warning' | 'info'
 
-/** A room's table of findings, by code; docs/reference/findings.md is made of these. */
+/** A module's findings by code. docs/reference/findings.md is generated from these tables. */
 export type FindingTable = Readonly<Record<string, { readonly severity: Severity; readonly meaning: string }>>
 
 /** Where a thing was read: a file (`-` is standard input), and the line or the place in it. */

@@ -1,4 +1,4 @@
-/** What each interface of one node is to have, for workloads and for edge links. */
+/** The desired state of a node's workload and edge interfaces. */
 import { compareText } from '#base/text'
 import type { CompiledPolicy } from '#compile/traffic-policy/compile-policy'
 import { compiledDefaultDenyAll, defaultDenyAll } from '#compile/traffic-policy/default-deny-all'

@@ -57,7 +57,7 @@ const latestFirst = `(encode(timestamptz_send(f.last_seen), 'hex') || f.day::tex
 /** An end without labels is nobody that a policy could select. */
 const hasLabels = (column: string): string =>
   `f.${column} is not null and f.${column} is distinct from (select labels_id from label_sets where labels = '{}')`
-/** Host-network pods have no labels for policies, and what lies on the node itself is told by its address. */
+/** Host-network pods have no labels for policies, and node-local peers are identified by address. */
 const isOwnOfMany = `(f.pod_end is not null and f.pod_end not in (select end_id from edge_ends where kind <> 'pod' or workload_name is null)
   and ${hasLabels('pod_labels_id')})`
 const isPeerOfMany = `(f.peer_kind is not distinct from 'pod' and f.peer_workload_name is not null and f.peer_end is not null

@@ -1,4 +1,4 @@
-/** What `portolan path` is told of nodes that run kube-proxy: its settings, and real rules in place of computed ones. */
+/** kube-proxy input for `portolan path`: settings, and real rules that replace computed ones. */
 import { type Command, Option } from 'commander'
 import { asCidrs, asText, collect } from '../options'
 

@@ -64,7 +64,7 @@ function keyOf({ source, destination, protocol, port, entryNode, isReplyWanted }
   return [...ends, protocol, port, entryNode, isReplyWanted].join(' ')
 }
 
-/** Bad news is a packet that is stopped, or one of which record and objects disagree. */
+/** A problem is a blocked packet, or a recorded verdict that differs from the computed one. */
 function statusOfChecks(checked: readonly Checked[]): Status {
   const isBad = checked.some(
     ({ walk, check }) =>

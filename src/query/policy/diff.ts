@@ -30,7 +30,7 @@ export function withEngineOf(context: Context, { environment: { policyEngine, ci
   return { ...context, environment: { ...context.environment, policyEngine, ciliumVersion } }
 }
 
-/** What both inputs lack is told once. */
+/** A gap in both inputs is reported once. */
 function withoutTwins(findings: readonly Finding[]): readonly Finding[] {
   return [...new Map(findings.map((finding) => [printFinding(finding), finding])).values()]
 }

@@ -42,7 +42,7 @@ describe.each(ciliumVersions.filter((one) => !supports(one, 'namedPortsPerPeer')
       expect(asked.at('egress', 'A', 'D', 'TCP 8080')).toBe('133')
     })
 
-    test('a name that two pods give different numbers opens nothing, and that is told', () => {
+    test('a named port with conflicting numbers allows nothing and is reported', () => {
       const asked = ask([toName(toServer), other(9090)])
       expect(egressOf(asked.map('A'))).toEqual([])
       expect(asked.at('egress', 'A', 'B', 'TCP 8080')).toBe('133')
