@@ -151,7 +151,7 @@ export function refuseNone({ namespace, kind, name }: TargetChoice, { policies, 
   const told = findings.filter(({ code }) => code === 'generate.no-labels' || code === 'generate.bad-name')
   if (told.length > 0) {
     const next = told.find(({ hint }) => hint !== undefined)?.hint ?? 'give the pods a label that stays'
-    throw new QueryError('usage.not-found', `no policy can be made, for what is told above; ${next}`)
+    throw new QueryError('usage.not-found', `cannot generate a policy (see the findings above); ${next}`)
   }
   const near = known.filter((one) => namespace === undefined || one.startsWith(`${namespace}/`))
   const names = near.length > 0 ? near : known
