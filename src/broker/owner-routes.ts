@@ -41,6 +41,7 @@ function addPods(app: App, { store, log }: Broker): void {
     namespace: Type.Optional(Type.String()),
     name: Type.Optional(Type.String({ description: 'the whole name' })),
     node: Type.Optional(Type.String()),
+    ips: Type.Optional(Type.String({ description: 'Comma-separated IPs: only pods that have or had one of them' })),
     dead: Type.Optional(Type.Unsafe<'true' | 'false'>({ enum: ['true', 'false'], description: 'both when absent' })),
     ...pageParameters,
   }
@@ -56,11 +57,12 @@ function addPods(app: App, { store, log }: Broker): void {
       },
     },
     async (request, reply) => {
-      const { namespace, name, node, dead } = request.query
+      const { namespace, name, node, ips, dead } = request.query
       const query = {
         ...(namespace !== undefined && { namespace }),
         ...(name !== undefined && { name }),
         ...(node !== undefined && { nodeName: node }),
+        ...(ips !== undefined && { addresses: ips.split(',') }),
         visibleNamespaces: request.caller?.namespaces,
         ...(dead !== undefined && { isDead: dead === 'true' }),
       }

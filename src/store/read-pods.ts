@@ -2,7 +2,7 @@
 import { canonicalAddress } from '#flows/address'
 import type { Instant } from '#flows/instant'
 import { Conditions } from './conditions'
-import type { Session } from './engine'
+import { arrayText, type Session } from './engine'
 import { limitOf, pageOf, readCursor } from './paging'
 import { instantSql, type PodRow, podColumns, readPod } from './pod-rows'
 import type { ClusterExtent, Page, PageRequest, PodQuery, StoredPod } from './store'
@@ -16,6 +16,10 @@ export async function readPods(session: Session, query: PodQuery, page: PageRequ
   conditions.equal('p.node_name', query.nodeName)
   conditions.equal('p.workload_kind', query.workload?.kind)
   conditions.equal('p.workload_name', query.workload?.name)
+  if (query.addresses !== undefined) {
+    const addresses = conditions.parameter(arrayText(query.addresses.map(canonicalAddress)))
+    conditions.add(`p.pod_id in (select pod_id from pod_addresses where address = any(${addresses}::text[]))`)
+  }
   if (query.isDead !== undefined) conditions.add(query.isDead ? 'p.is_dead' : 'not p.is_dead')
   const place = readCursor(page.cursor, ['text', 'text', 'whole'])
   if (place !== undefined) {

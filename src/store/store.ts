@@ -211,6 +211,8 @@ export type PodQuery = Visibility & {
   readonly namespace?: string
   readonly name?: string
   readonly nodeName?: string
+  /** Pods that have or had one of these IPs. */
+  readonly addresses?: readonly string[]
   /** Absent: the living and the dead. */
   readonly isDead?: boolean
   readonly workload?: Workload

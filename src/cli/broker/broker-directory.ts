@@ -1,19 +1,78 @@
 /** The pods and Services that a broker knows, as the directory that generators and audits look identities up in. */
 
 import type { Static, TSchema } from 'typebox'
+import { Failure } from '#base/failure'
+import { canonicalIp } from '#base/ip'
 import { knownPod, knownService } from '#broker/directory-records'
+import { canonicalAddress } from '#flows/address'
 import type { Directory, KnownPod, KnownService } from '#flows/directory'
+import type { ObservedFlow } from '#flows/observed-flow'
 import { PodAnswer, ServiceAnswer } from '#wire/owner-record'
 import { answerReader } from './broker-answer'
 import type { BrokerClient } from './broker-client'
 
-export async function readBrokerDirectory(client: BrokerClient): Promise<Directory> {
-  const pods: KnownPod[] = []
-  for await (const pod of readLines(client, '/api/v1/pods', PodAnswer)) pods.push(knownPod(pod))
+/** The flows of one namespace. */
+export type DirectoryScope = { readonly namespace: string; readonly flows: readonly ObservedFlow[] }
+
+/** Keeps the URL under the 8 KiB limit of common proxies. */
+const ipsPerRequest = 120
+/** Above this, one request for all pods is faster. */
+const maxNamespaces = 25
+
+/** With a scope, the result can omit pods that have no effect on policies for those flows. */
+export async function readBrokerDirectory(client: BrokerClient, scope?: DirectoryScope): Promise<Directory> {
   const services: KnownService[] = []
   for await (const one of readLines(client, '/api/v1/services?deleted=true', ServiceAnswer))
     services.push(knownService(one))
-  return { pods, services, nodes: [], workloads: [] }
+  const related =
+    scope &&
+    (await readRelatedPods(client, scope, services).catch((error: unknown) => {
+      // An older broker has no `ips` filter.
+      if (error instanceof Failure && error.code === 'broker.refused') return undefined
+      throw error
+    }))
+  return { pods: related ?? (await readPods(client, [''])), services, nodes: [], workloads: [] }
+}
+
+/** Every owner of a peer's IP, and all pods in the namespace of a possible peer, because a selector could match them too. */
+async function readRelatedPods(
+  client: BrokerClient,
+  { namespace, flows }: DirectoryScope,
+  services: readonly KnownService[],
+): Promise<readonly KnownPod[] | undefined> {
+  const ips = [...ipsOf(flows)]
+  const queries = []
+  while (ips.length > 0) queries.push(`?ips=${ips.splice(0, ipsPerRequest).join()}`)
+  const owners = await readPods(client, queries)
+  const unresolved = ipsOf(flows.filter(({ peer }) => peer === null))
+  const ends = [
+    { namespace },
+    ...flows.flatMap(({ pod, peer, inferredPeer }) => [pod, peer, inferredPeer]),
+    ...[...owners, ...services].filter(({ addresses }) => addresses.some((ip) => unresolved.has(ip))),
+  ]
+  const namespaces = new Set(ends.flatMap((end) => (end ? (end.namespace ?? '') : [])))
+  if (namespaces.size > maxNamespaces) return undefined
+  const neighbors = await readPods(
+    client,
+    [...namespaces].sort().map((name) => `?namespace=${encodeURIComponent(name)}`),
+  )
+  // A dual-stack pod can be in two responses.
+  const others = new Map(
+    owners.filter((pod) => !namespaces.has(pod.namespace)).map((pod) => [JSON.stringify(pod), pod]),
+  )
+  return [...neighbors, ...others.values()]
+}
+
+function ipsOf(flows: readonly ObservedFlow[]): ReadonlySet<string> {
+  return new Set(flows.flatMap(({ peerAddress }) => canonicalIp(canonicalAddress(peerAddress?.trim() ?? '')) ?? []))
+}
+
+async function readPods(client: BrokerClient, queries: readonly string[]): Promise<readonly KnownPod[]> {
+  const pods: KnownPod[] = []
+  for (const query of queries) {
+    for await (const pod of readLines(client, `/api/v1/pods${query}`, PodAnswer)) pods.push(knownPod(pod))
+  }
+  return pods
 }
 
 async function* readLines<Schema extends TSchema>(

@@ -62,13 +62,14 @@ type Asked = { readonly workload: string | undefined; readonly flags: GenerateFl
 async function runGenerate(io: Io, kind: PolicyKind, { workload, flags }: Asked): Promise<ExitCode> {
   const request = { ...flags, kind, workload }
   const choice = choiceOf(request)
+  // Flows name their own peers, so objects are read only on request.
+  const hasObjects = flags.from !== undefined || meansCluster(flags)
   const source = await openFlowSource(io, flags, {
     objects: flags.from ?? [],
     isAddedUp: true,
+    needsOnlyRelatedPods: !hasObjects,
     ...(choice.namespace !== undefined && { namespace: choice.namespace }),
   })
-  // Flows name their own peers, so objects are read only on request.
-  const hasObjects = flags.from !== undefined || meansCluster(flags)
   const objects = hasObjects ? await readObjects(io, flags, { command: 'generate' }) : undefined
   const query = queryGenerate(await contextOf(io, flags, { objects }), request, source.directory)
   const { result, generated, findings, status } = query.finish(await source.read(query.add))

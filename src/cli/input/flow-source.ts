@@ -57,12 +57,17 @@ export type FlowSource = {
 }
 
 /** `namespace` narrows what is asked of a broker; `isAddedUp`: pods of one workload may count as one. */
-type Wanted = { readonly namespace?: string; readonly objects: readonly string[]; readonly isAddedUp?: boolean }
+type Wanted = {
+  readonly namespace?: string
+  readonly objects: readonly string[]
+  readonly isAddedUp?: boolean
+  readonly needsOnlyRelatedPods?: boolean
+}
 
 export async function openFlowSource(
   io: Io,
   flags: FlowSourceFlags,
-  { namespace, objects, isAddedUp }: Wanted,
+  { namespace, objects, isAddedUp, needsOnlyRelatedPods }: Wanted,
 ): Promise<FlowSource> {
   const { flows: files, broker } = flags
   if (files !== undefined) {
@@ -74,12 +79,29 @@ export async function openFlowSource(
   }
   const client = openClient({ ...flags, broker })
   const query = queryOf(flags, namespace)
-  const directory = await readBrokerDirectory(client)
-  return {
-    directory,
-    read: (take) => readBroker(io, client, { path: isAddedUp === true ? 'connections' : 'flows', query, take }),
+  const path = isAddedUp === true ? 'connections' : 'flows'
+  if (needsOnlyRelatedPods && namespace !== undefined) {
+    const flows: ObservedFlow[] = []
+    const isTooMany = (): boolean => flows.length > maxBufferedFlows
+    const findings = await readBroker(io, client, {
+      path,
+      query,
+      take: (more) => flows.push(...more),
+      shouldStop: isTooMany,
+    })
+    // Without flows, the error message lists the workloads of other namespaces.
+    if (flows.length > 0 && !isTooMany()) {
+      const read: FlowSource['read'] = async (take) => {
+        take(flows)
+        return findings
+      }
+      return { directory: await readBrokerDirectory(client, { namespace, flows }), read }
+    }
   }
+  return { directory: await readBrokerDirectory(client), read: (take) => readBroker(io, client, { path, query, take }) }
 }
+
+const maxBufferedFlows = 5000
 
 function refuseBoth({ flows = [], since, until }: FlowSourceFlags, objects: readonly string[]): void {
   if (since !== undefined || until !== undefined) {
@@ -154,11 +176,16 @@ const lines = 'application/x-ndjson'
 
 type Asking = {
   readonly path: 'flows' | 'connections'
+  readonly shouldStop?: () => boolean
   readonly query: URLSearchParams
   readonly take: (flows: readonly ObservedFlow[]) => void
 }
 
-async function readBroker(io: Io, client: BrokerClient, { path, query, take }: Asking): Promise<readonly Finding[]> {
+async function readBroker(
+  io: Io,
+  client: BrokerClient,
+  { path, query, take, shouldStop }: Asking,
+): Promise<readonly Finding[]> {
   const progress = startProgress({ say: (sentence) => io.err(`${sentence}\n`), now: () => performance.now() })
   const reader = flowsFileReader(client.url)
   const decoder = new TextDecoder()
@@ -167,6 +194,7 @@ async function readBroker(io: Io, client: BrokerClient, { path, query, take }: A
     const flows = reader.add(decoder.decode(chunk, { stream: true }))
     count += flows.length
     take(flows)
+    if (shouldStop?.()) return []
     progress.tell(() => `${countOf(count, 'flow')} read from ${client.url} so far`)
   }
   const findings = reader.end()
