@@ -74,6 +74,8 @@ async function callerOf({ tokens, identify }: Guard, request: FastifyRequest): P
 
 function refusalOf({ scopes, node, namespaces }: Caller, request: FastifyRequest): string | undefined {
   const { access, allowsOwnNode } = request.routeOptions.config
+  if (node === null)
+    return 'this agent token has no node name; use the projected service account token of a scheduled pod on Kubernetes 1.30 or later, or a static ingest token'
   if (node !== undefined) {
     return allowsOwnNode && (request.params as { node?: string }).node === node
       ? undefined

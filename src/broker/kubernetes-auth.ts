@@ -4,6 +4,7 @@ import { LRUCache } from 'lru-cache'
 import { Failure } from '#base/failure'
 import type { ClusterClient } from '#sources/cluster-client'
 import type { Caller, IdentifyCaller } from './caller'
+import type { Clock } from './clock'
 import { tokenFlags } from './tokens'
 
 type User = {
@@ -20,8 +21,8 @@ const cacheMs = 60_000
 const maxPendingReviews = 100
 const namespacesAtOnce = 16
 
-export function kubernetesAuth(client: ClusterClient, listNamespaces: ListNamespaces): IdentifyCaller {
-  const known = new LRUCache<string, Caller>({ max: 20_000, ttl: cacheMs })
+export function kubernetesAuth(client: ClusterClient, listNamespaces: ListNamespaces, clock: Clock): IdentifyCaller {
+  const known = new LRUCache<string, Caller>({ max: 20_000, ttl: cacheMs, perf: { now: () => clock.now() / 1000 } })
   const pending = new Map<string, Promise<Caller | undefined>>()
   const review = async (key: string, token: string): Promise<Caller | undefined> => {
     try {
@@ -72,7 +73,7 @@ async function authorize(
   // An agent may list all pods, but must not read the flows of other nodes.
   if (await mayUseBroker('report')) {
     const node = user.extra?.['authentication.kubernetes.io/node-name']?.[0]
-    return { scopes: [], ...(node !== undefined && { node }) }
+    return { scopes: [], node: node ?? null }
   }
   if (await mayListPods('')) return { scopes: ['read'] }
   const namespaces: string[] = []

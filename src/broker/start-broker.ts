@@ -158,12 +158,12 @@ export function refuseOpenDoor({
   )
 }
 
-function guardOf({ listen, tokens, authCluster, store, isReadOnly }: BrokerOptions): Guard {
+function guardOf({ listen, tokens, authCluster, store, isReadOnly, clock }: BrokerOptions): Guard {
   const isPrivate = tokens.isOpen && !authCluster && isLoopbackAddress(listen.address)
   return {
     tokens,
     isReadOnly,
-    identify: authCluster && kubernetesAuth(authCluster, store.namespaces),
+    identify: authCluster && kubernetesAuth(authCluster, store.namespaces, clock),
     hostsAllowed: isPrivate ? isLoopbackName : undefined,
   }
 }

@@ -203,6 +203,11 @@ describeLab('broker access with Kubernetes tokens', () => {
     expect(await broker.store.podByUid('db')).toMatchObject({ nodeName: 'node-b', isDead: false })
   })
 
+  test('an agent token that is not bound to a pod is rejected with the reason', async () => {
+    const response = await broker.post('/api/v1/agents/node-a/reports', {}, bearer(await tokenOf('portolan-agent')))
+    expect(await response.json()).toMatchObject({ status: 403, detail: expect.stringContaining('has no node name') })
+  })
+
   test('RBAC decides the scope, and static tokens work without the API server', async () => {
     const status = async (path: string, token: string) => {
       const response = await broker.get(`/api/v1/${path}`, bearer(token))
