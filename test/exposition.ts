@@ -82,7 +82,7 @@ export function lintFamilies(families: readonly ExposedFamily[]): readonly strin
     return [
       help.trim() === '' ? `${name}: no help` : '',
       type === 'counter' && !name.endsWith('_total') ? `${name}: a counter without _total` : '',
-      type !== 'counter' && name.endsWith('_total') ? `${name}: _total, and no counter` : '',
+      type !== 'counter' && type !== 'untyped' && name.endsWith('_total') ? `${name}: _total, and no counter` : '',
       /[A-Z:]/.test(name) ? `${name}: capitals or colons` : '',
       /_(gauge|counter|histogram|summary)(_|$)/.test(name) && !name.includes('_counter_read_errors')
         ? `${name}: its type in its name`

@@ -51,6 +51,14 @@ describe('the server', () => {
     expect(bad).toEqual(['hits_total: _total, and no counter'])
   })
 
+  test('the deprecated process totals are still exported, in a form that promtool accepts', async () => {
+    const totals = [...(await scrape(await start())).values()].filter(({ name }) =>
+      /^nodejs_active_.*_total$/.test(name),
+    )
+    expect(totals.map(({ samples }) => samples.length)).toEqual([1, 1, 1])
+    expect(lintFamilies(totals)).toEqual([])
+  })
+
   test('what was told once and is there no more is told no more', async () => {
     let view: NodeView = bigView(2, 3)
     const url = await start({ view: () => view })
