@@ -8,11 +8,16 @@ export type BenchRows = readonly (readonly string[])[]
 
 export type BenchDatabase = { readonly engine: Engine; readonly url: string }
 
-type Bench = { readonly subject: string; readonly connections: number; readonly say: (sentence: string) => void }
+type Bench = {
+  readonly subject: string
+  readonly connections: number
+  readonly say: (sentence: string) => void
+  readonly keptFolder?: string | undefined
+}
 
 /** What the work returns, or no rows with a sentence why `subject` is not measured. */
 export async function onPostgres(
-  { subject, connections, say }: Bench,
+  { subject, connections, say, keptFolder }: Bench,
   work: (database: BenchDatabase) => Promise<BenchRows>,
 ): Promise<BenchRows> {
   const found = findPostgres()
@@ -20,18 +25,23 @@ export async function onPostgres(
     say(`${subject} not measured: ${found.reason}`)
     return []
   }
-  const postgres = await startPostgres(['shared_buffers=512MB', 'max_wal_size=4GB', 'checkpoint_timeout=30min'])
-  const engine = openPostgres({
-    database: postgres.url(),
-    poolSize: connections,
-    batchConnections: 2,
-    statementTimeoutMillis: 0,
-  })
+  const postgres = await startPostgres(
+    ['shared_buffers=512MB', 'max_wal_size=4GB', 'checkpoint_timeout=30min'],
+    keptFolder,
+  )
+  return onDatabase(postgres.url(), connections, work).finally(postgres.remove)
+}
+
+export async function onDatabase<Result>(
+  url: string,
+  connections: number,
+  work: (database: BenchDatabase) => Promise<Result>,
+): Promise<Result> {
+  const engine = openPostgres({ database: url, poolSize: connections, batchConnections: 2, statementTimeoutMillis: 0 })
   try {
     await migrate(engine)
-    return await work({ engine, url: postgres.url() })
+    return await work({ engine, url })
   } finally {
     await engine.close()
-    postgres.remove()
   }
 }

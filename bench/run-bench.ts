@@ -21,6 +21,7 @@ import { bigCluster, type Size } from './big-cluster'
 import { benchCapture } from './capture/bench-capture'
 import { printRows, skippedRow } from './print-rows'
 import { benchFleet } from './scale/bench-fleet'
+import { benchCitusIngest, benchEmbeddedIngest, benchIngest } from './scale/bench-ingest'
 import { benchReads } from './scale/bench-reads'
 
 const isQuick = process.argv.includes('--quick')
@@ -195,7 +196,10 @@ const benches = {
   capture: () => benchCapture(isQuick, say),
   store: () => benchStore(storeSize, Math.min(rounds, 3), say),
   broker: () => benchBroker(storeSize, Math.min(rounds, 3), say),
-  reads: () => benchReads(isQuick, folder, say),
+  reads: () => benchReads(isQuick, say),
+  ingest: () => benchIngest(isQuick, folder, say),
+  embedded: () => benchEmbeddedIngest(isQuick, folder),
+  citus: () => benchCitusIngest(isQuick, folder, say),
   fleet: () => benchFleet(isQuick, say),
   web: () => benchWeb(Math.min(rounds, 3), folder, say),
   generate: () => benchGenerate(isQuick ? 100_000 : 1_000_000, Math.min(rounds, 3), say),

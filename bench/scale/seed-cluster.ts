@@ -1,11 +1,54 @@
 /** 10,000 pods in 1,000 workloads and 50 namespaces, with realistic names and UIDs, and flows that recur every day. */
+import { setTimeout as sleep } from 'node:timers/promises'
 import { edgeBatchSql } from '#store/edge-batch-sql'
+import { foldEdges } from '#store/edges'
 import type { Engine } from '#store/engine'
 import { daysFrom, ensureDays, microsPerDay } from '#store/partitions'
+import { sumTraffic } from '#store/traffic-rollup'
+import { type BenchDatabase, onDatabase } from '../bench-postgres'
 
 export const podCount = 10_000
 export const workloadOf = (index: number): string => `checkout-api-${index}`
 export const namespaceOf = (index: number): string => `team-payments-${index % 50}`
+
+/** Returns the URL of a database with `perDay` flows per pod and day. Reuses one only if it was completed today (UTC). */
+export async function seededDatabase(server: BenchDatabase, days: number, perDay: number): Promise<string> {
+  const name = `flows_${days * perDay * podCount}`
+  const [url, today] = [new URL(name, server.url).href, new Date().toISOString().slice(0, 10)]
+  const { rows } = await server.engine.query({
+    text: `select 1 from pg_database where datname = $1 and shobj_description(oid, 'pg_database') = $2`,
+    values: [name, today],
+  })
+  if (rows.length > 0) return url
+  await server.engine.query({ text: `drop database if exists ${name}` })
+  await server.engine.query({ text: `create database ${name}` })
+  await onDatabase(url, 2, async ({ engine }) => {
+    await seedPods(engine)
+    await withoutIndexes(engine, () => seedFlows(engine, days, perDay))
+    await engine.query({ text: 'vacuum analyze' })
+    await rollUp(engine)
+    await engine.query({ text: 'vacuum analyze edges, edge_batches, traffic_days, traffic_sums, connection_sums' })
+  })
+  await server.engine.query({ text: `comment on database ${name} is '${today}'` })
+  return url
+}
+
+/** Builds the secondary indexes after loading. They come out more compact than after ingest, so do not measure size here. */
+async function withoutIndexes(engine: Engine, load: () => Promise<void>): Promise<void> {
+  const { rows } = await engine.query<{ name: string; definition: string }>({
+    text: `select indexrelid::regclass::text as name, pg_get_indexdef(indexrelid) as definition
+      from pg_index where indrelid = 'flows'::regclass and not indisunique`,
+  })
+  for (const { name } of rows) await engine.query({ text: `drop index ${name}` })
+  await load()
+  for (const { definition } of rows) await engine.query({ text: definition.replace(' ON ONLY ', ' ON ') })
+}
+
+export async function rollUp(engine: Engine): Promise<void> {
+  while ((await foldEdges(engine)).kind !== 'done') await sleep(50)
+  await engine.query({ text: `update traffic_days set due_at = '-infinity'` })
+  while ((await sumTraffic(engine, Date.now() * 1000)).kind !== 'done') await sleep(50)
+}
 
 export async function seedPods(engine: Engine): Promise<void> {
   const copied =
@@ -26,8 +69,8 @@ export async function seedPods(engine: Engine): Promise<void> {
     await engine.query({ text })
 }
 
-/** Adds flows number `first` to `last` of each pod on each day. Ten consecutive flows go to the pods of one workload. */
-export async function seedFlows(engine: Engine, days: number, first: number, last: number): Promise<void> {
+/** Ten consecutive flows go to the pods of one workload. */
+async function seedFlows(engine: Engine, days: number, perDay: number): Promise<void> {
   const all = daysFrom(Date.now() * 1000 - (days - 1) * microsPerDay, days)
   await ensureDays(engine, all)
   const end = (pod: string): string =>
@@ -39,7 +82,7 @@ export async function seedFlows(engine: Engine, days: number, first: number, las
       .map((column) => `${side}_${column}`)
       .join()
   for (const day of all) {
-    for (let number = first; number <= last; number++) {
+    for (let number = 0; number < perDay; number++) {
       await engine.query({
         text: `with added as (
             insert into flows (day, flow_key, flow_id, first_seen, last_seen, hits, direction, protocol, peer_port, decision, peer_range,

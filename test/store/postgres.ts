@@ -1,7 +1,7 @@
 /** A PostgreSQL of its own for the tests: made in a temporary folder, reached over a free loopback port, ended by its process id. */
 import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { chownSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -33,15 +33,28 @@ export function findPostgres(): Found {
   return { ok: true, bin: newest }
 }
 
-export async function startPostgres(settings: readonly string[] = []): Promise<TestPostgres> {
+/** A database in `keptFolder` is reused if it exists, and `remove` leaves it on disk. */
+export async function startPostgres(settings: readonly string[] = [], keptFolder?: string): Promise<TestPostgres> {
   const found = findPostgres()
   if (!found.ok) throw new Error(found.reason)
   const { bin } = found
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-postgres-'))
+  const folder = keptFolder ?? mkdtempSync(join(tmpdir(), 'portolan-postgres-'))
+  mkdirSync(folder, { recursive: true })
   if (isRoot()) chownSync(folder, ...idsOf(user))
   const directory = join(folder, 'data')
   const password = randomBytes(12).toString('hex')
-  run([join(bin, 'initdb'), '--no-sync', '--encoding=UTF8', '--locale=C', '--auth=trust', '-U', user, '-D', directory])
+  if (!existsSync(directory))
+    run([
+      join(bin, 'initdb'),
+      '--no-sync',
+      '--encoding=UTF8',
+      '--locale=C',
+      '--auth=trust',
+      '-U',
+      user,
+      '-D',
+      directory,
+    ])
   const port = await freePort()
   const options = [
     `-p ${port}`,
@@ -58,8 +71,8 @@ export async function startPostgres(settings: readonly string[] = []): Promise<T
       run([join(bin, 'pg_ctl'), 'stop', '-w', '-s', '-m', mode, '-D', directory])
   }
   const remove = (): void => {
-    stop('immediate')
-    rmSync(folder, { recursive: true, force: true })
+    stop(keptFolder === undefined ? 'immediate' : 'fast')
+    if (keptFolder === undefined) rmSync(folder, { recursive: true, force: true })
     process.off('exit', remove)
   }
   process.on('exit', remove)
