@@ -20,7 +20,7 @@ const state = {
 type Fleet = { readonly agents: number; readonly ports: readonly number[]; readonly until: number }
 
 export function benchFleet(isQuick: boolean, say: (text: string) => void): Promise<BenchRows> {
-  const [agents, seconds] = isQuick ? [50, 20] : [1000, 600]
+  const [agents, seconds] = isQuick ? [50, 20] : [1000, Number(process.env.PORTOLAN_BENCH_FLEET_SECONDS ?? 600)]
   return onPostgres({ subject: 'the fleet is', connections: 2, say }, async ({ engine, url }) => {
     const [killed, survivor] = [await startBroker(['--database', url]), await startBroker(['--database', url])]
     say(`${agents} agents report for ${seconds} s …`)
