@@ -97,7 +97,7 @@ function challenge(request: FastifyRequest, reply: FastifyReply): false {
   const missing =
     request.headers.authorization === undefined
       ? 'this path needs a token'
-      : 'the Authorization header holds no bearer token'
+      : 'the Authorization header has no bearer token'
   reply.header('WWW-Authenticate', isInvalid ? 'Bearer error="invalid_token"' : 'Bearer')
   sendProblem(
     reply,

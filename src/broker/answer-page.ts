@@ -8,7 +8,7 @@ import { streamAnswer, wantsLines } from './stream-answer'
 
 export const pageParameters = {
   limit: wholeNumber('1 to 1000, default 100; unlimited by default with NDJSON'),
-  cursor: Type.Optional(Type.String({ maxLength: 2000, description: '`next` of the page before' })),
+  cursor: Type.Optional(Type.String({ maxLength: 2000, description: 'The `next` value of the previous page' })),
 }
 
 const limitRule = { fallback: 100, least: 1, most: 1000 }

@@ -37,7 +37,7 @@ export function readAuditManifests(body: unknown, semantics: string): ReadManife
 
 /** The parser speaks of files. */
 function whyRefused({ reason, message }: ManifestRefusal): string {
-  if (reason === 'empty') return 'holds no object; send manifests, or an empty list ([]) for no policy'
+  if (reason === 'empty') return 'contains no objects; send manifests, or an empty list ([]) for no policies'
   return `cannot be read: ${message}`
 }
 
@@ -52,7 +52,7 @@ function twice(raw: readonly RawObject[]): readonly FieldError[] {
     seen.set(key, line)
     if (isNew) return []
     const place = line === undefined || before === undefined ? '' : `, in lines ${before} and ${line}`
-    return [{ field: key.replace(/ \//, ' '), message: `is there twice${place}; leave one of them out` }]
+    return [{ field: key.replace(/ \//, ' '), message: `appears twice${place}; leave one of them out` }]
   })
 }
 
@@ -74,13 +74,15 @@ function wrongKind({ kind, value }: RawObject, semantics: string): readonly Fiel
   const field = [kind, textIn(value, 'name') ?? '', 'kind'].filter((part) => part !== '').join(' ')
   const others = isCilium ? kubernetesKinds : ciliumKinds
   if (!others.includes(kind)) {
-    return [{ field, message: `must be a policy (${listOf(known)}), or ${listOf(contextKinds)} beside one` }]
+    return [
+      { field, message: `must be a policy (${listOf(known)}), or ${listOf(contextKinds)} that a policy refers to` },
+    ]
   }
   const remedy = isCilium ? 'semantics=k8s' : 'semantics=cilium'
   return [
     {
       field,
-      message: `is not among the policies that ${isCilium ? 'Cilium' : 'Kubernetes'} reads; put it with ${remedy}`,
+      message: `is not evaluated under ${isCilium ? 'Cilium' : 'Kubernetes'} semantics; send it with ${remedy}`,
     },
   ]
 }

@@ -29,7 +29,7 @@ export const semanticsParameters = {
 
 export const Manifests = Type.Unknown({
   description:
-    'manifests as YAML (Content-Type: application/yaml), or an object, a List or an array as JSON; an empty list is no policy',
+    'manifests as YAML (Content-Type: application/yaml), or an object, a List or an array as JSON; an empty list means no policies',
 })
 
 /**
@@ -98,7 +98,7 @@ const oneParams = Type.Object({
   name: Type.String(),
 })
 const kindQuery = closedQuery({
-  kind: Type.Optional(Type.String({ description: 'needed where policies of two kinds have one name' })),
+  kind: Type.Optional(Type.String({ description: 'Required if policies of different kinds share the name' })),
 })
 
 function addOne(app: App, { store, clock }: Broker): void {
@@ -140,7 +140,7 @@ function addOne(app: App, { store, clock }: Broker): void {
       const [policy] = policies
       if (policies.length !== 1 || policy === undefined || !isNamed(policy, params)) {
         const given = policies.map(({ kind, namespace, name }) => `${kind} ${namespace || '-'}/${name}`).join(', ')
-        const message = `must hold one policy, named ${params.namespace}/${params.name}; it holds ${given || 'none'}`
+        const message = `must contain one policy, named ${params.namespace}/${params.name}; it contains ${given || 'none'}`
         return refuse(reply, { objects: [], errors: [{ field: 'body', message }] })
       }
       return printList(await store.audit.put(read.objects, { isWhole: false, now: clock.now() }))
@@ -185,7 +185,7 @@ function findOne(
   if (first === undefined) sendProblem(reply, 'not-found', `no policy ${name} is in audit mode`)
   else {
     const kinds = found.map((one) => one.kind).join(' and ')
-    sendProblem(reply, 'conflict', `${kinds} have the name ${name}; add kind= to say which`)
+    sendProblem(reply, 'conflict', `${kinds} have the name ${name}; add kind= to select one`)
   }
   return undefined
 }

@@ -39,7 +39,7 @@ export function addAuditRunRoute(app: App, broker: Broker): void {
       const read = readAuditManifests(request.body, text)
       if (read.errors.length > 0) return refuse(reply, read)
       if (!read.objects.some(isAuditPolicy)) {
-        return refuse(reply, { objects: [], errors: [{ field: 'body', message: 'holds no policy' }] })
+        return refuse(reply, { objects: [], errors: [{ field: 'body', message: 'contains no policy' }] })
       }
       const release = broker.audits.take()
       if (release === undefined) {

@@ -113,7 +113,7 @@ function refuseUnreadable(app: App): void {
     for (const [part, values] of Object.entries({ path: request.params ?? {}, query: request.query ?? {} })) {
       for (const [name, value] of Object.entries(values)) {
         if (![value].flat().some((text) => String(text).includes('\0'))) continue
-        const error = { field: `${part}.${name}`, message: 'holds a NUL character' }
+        const error = { field: `${part}.${name}`, message: 'contains a NUL character' }
         return sendProblem(reply, 'bad-request', `${error.field} ${error.message}`, [error])
       }
     }

@@ -91,11 +91,11 @@ const secondsPerDay = 86_400
 function addEdges(app: App, { store, clock, log }: Broker): void {
   const parameters = {
     since: timeParameter('from this time on, by the hour; a day ago when absent'),
-    until: timeParameter('before this time; now when absent'),
+    until: timeParameter('End of the time range. Defaults to now'),
     namespace: Type.Optional(
       Type.Unsafe<string | string[]>({
         anyOf: [{ type: 'string' }, { type: 'array', items: { type: 'string' }, maxItems: 100 }],
-        description: 'edges with an end in one of these',
+        description: 'Only edges with a source or destination in these namespaces',
       }),
     ),
     verdict: Type.Optional(Type.String({ description: 'ALLOW or DROP' })),

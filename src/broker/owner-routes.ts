@@ -39,10 +39,15 @@ const nameParams = Type.Object({ namespace: Type.String(), name: Type.String() }
 function addPods(app: App, { store, log }: Broker): void {
   const parameters = {
     namespace: Type.Optional(Type.String()),
-    name: Type.Optional(Type.String({ description: 'the whole name' })),
+    name: Type.Optional(Type.String({ description: 'Exact pod name' })),
     node: Type.Optional(Type.String()),
     ips: Type.Optional(Type.String({ description: 'Comma-separated IPs: only pods that have or had one of them' })),
-    dead: Type.Optional(Type.Unsafe<'true' | 'false'>({ enum: ['true', 'false'], description: 'both when absent' })),
+    dead: Type.Optional(
+      Type.Unsafe<'true' | 'false'>({
+        enum: ['true', 'false'],
+        description: 'Only terminated (true) or running (false) pods',
+      }),
+    ),
     ...pageParameters,
   }
   app.get(
@@ -99,7 +104,7 @@ function addServices(app: App, { store, log }: Broker): void {
     namespace: Type.Optional(Type.String()),
     name: Type.Optional(Type.String()),
     deleted: Type.Optional(
-      Type.Unsafe<'true' | 'false'>({ enum: ['true', 'false'], description: 'true: the deleted ones too' }),
+      Type.Unsafe<'true' | 'false'>({ enum: ['true', 'false'], description: 'Include deleted Services' }),
     ),
     ...pageParameters,
   }
@@ -174,13 +179,13 @@ function addAddresses(app: App, { store, clock, log }: Broker): void {
         summary: 'Look up the owner of an IP at a given time',
         params,
         querystring: closedQuery({
-          at: timeParameter('now when absent'),
+          at: timeParameter('Defaults to now'),
           port: Type.Optional(
             Type.String({
               description: 'Destination port, to look up a NodePort',
             }),
           ),
-          protocol: Type.Optional(Type.String({ maxLength: 20, description: 'TCP when absent; only with a port' })),
+          protocol: Type.Optional(Type.String({ maxLength: 20, description: 'Defaults to TCP. Requires a port' })),
         }),
         response: { 200: AddressAnswer, 400: Problem },
       },

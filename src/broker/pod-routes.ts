@@ -89,7 +89,7 @@ function addPodWrites(app: App, { store, clock, log }: Broker): void {
       const errors = checkDeath(body)
       if (hasErrors(errors)) return refuseFields(reply, errors)
       const [address, namespace, uid] = [body.pod_ip, body.pod_namespace, body.pod_uid].map(blankAsNull)
-      if (address == null) log.warn({ pod: body.pod_name }, 'a pod is marked dead by its name alone')
+      if (address == null) log.warn({ pod: body.pod_name }, 'a terminated pod was matched by name only')
       return store.markDead(
         {
           name: body.pod_name,
@@ -187,7 +187,7 @@ function addPodByAddress(app: App, { store }: Broker): void {
         params: Type.Object({ ip: Type.String() }),
         querystring: Type.Object({
           at: Type.Optional(
-            Type.String({ description: 'RFC 3339 with any offset, or UTC without one; blank: as if absent' }),
+            Type.String({ description: 'RFC 3339; UTC if it has no offset. A blank value is ignored' }),
           ),
         }),
         response: { 200: PodRecord, 400: Type.String(), 404: Type.String() },

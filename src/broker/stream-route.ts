@@ -113,7 +113,7 @@ function catchUp({ store, clock, log }: Broker, stream: EventStream, { recent, t
     takeRows(store.streamFlows(recent), mostReplayed)
       .then((rows) => tellAll(stream, rows.toReversed(), tell))
       .catch((error: unknown) =>
-        log.warn({ err: error }, 'a live stream may lack what other brokers stored as it began'),
+        log.warn({ err: error }, 'a new live stream may miss flows that other brokers stored while it started'),
       )
       .finally(done)
   })

@@ -75,7 +75,7 @@ function refuseDoubles(given: readonly GivenToken[]): void {
     const sources = [source, ...others.map((other) => other.source)]
     throw new Failure(
       'usage.bad-argument',
-      `${listOf(sources)} hold the same token, so it is unclear what it may do; give each its own`,
+      `${listOf(sources)} have the same token; use a different token for each scope`,
     )
   }
 }

@@ -19,11 +19,11 @@ const idempotencyHeaders = Type.Object({
   'idempotency-key': Type.Optional(
     Type.String({
       maxLength: 200,
-      description: 'a repeated batch with the same key stores nothing and gets the first answer',
+      description: 'A retry with the same key stores nothing and returns the original response',
     }),
   ),
 })
-const wholeAnswer = Type.Integer({ description: 'flows that are new' })
+const wholeAnswer = Type.Integer({ description: 'Number of new flows' })
 const limitRule = { fallback: 5000, least: 1, most: 20_000 }
 
 /** Each row is checked by itself, so that one bad row does not cost the others. */
@@ -133,7 +133,7 @@ function addTrafficReads(app: App, { store }: Broker): void {
       schema: {
         tags: ['compatible'],
         summary: 'List the newest flows',
-        querystring: Type.Object({ limit: wholeNumber('1 to 20000; 5000 when absent') }),
+        querystring: Type.Object({ limit: wholeNumber('1 to 20000, default 5000') }),
         response: { 200: Type.Array(TrafficRow), 400: Problem },
       },
     },
@@ -150,7 +150,9 @@ function addTrafficReads(app: App, { store }: Broker): void {
         tags: ['compatible'],
         summary: 'List the newest flows of a pod',
         params: Type.Object({ name: Type.String() }),
-        querystring: Type.Object({ namespace: Type.Optional(Type.String({ description: 'only of this one' })) }),
+        querystring: Type.Object({
+          namespace: Type.Optional(Type.String({ description: 'Only pods in this namespace' })),
+        }),
         response: { 200: Type.Array(TrafficRow) },
       },
     },

@@ -22,11 +22,13 @@ export function addVerdictRoutes(app: App, { store }: Broker): void {
         tags: ['compatible'],
         summary: 'List audit verdicts, newest first',
         querystring: Type.Object({
-          policy: Type.Optional(Type.String({ description: 'its name; blank: any' })),
-          namespace: Type.Optional(Type.String({ description: 'of the policy; blank: cluster-scoped ones alone' })),
+          policy: Type.Optional(Type.String({ description: 'Policy name; blank matches all' })),
+          namespace: Type.Optional(
+            Type.String({ description: 'Policy namespace; blank matches only cluster-scoped policies' }),
+          ),
           verdict: wordOrBlank(verdictWords),
           direction: wordOrBlank(policyDirections),
-          limit: wholeNumber('1 to 500; 100 when absent'),
+          limit: wholeNumber('1 to 500, default 100'),
         }),
         response: { 200: Type.Array(VerdictRecord), 400: Problem },
       },

@@ -74,14 +74,14 @@ async function startThread(directory: string | undefined): Promise<Thread> {
       worker.postMessage({ kind: 'query', id: lastId, text, values: values ?? [] } satisfies WorkerQuestion)
     })
   const end = (reason: string): void => {
-    ended ??= new Failure('database-unavailable', `the embedded database has ended: ${reason}`)
+    ended ??= new Failure('database-unavailable', `the embedded database stopped: ${reason}`)
     for (const one of pending.values()) one.reject(ended)
     pending.clear()
     if (!isClosing) tell(ended)
   }
   await opened(worker, (message) => settle(pending, message))
   worker.on('error', (error) => end(error instanceof Error ? error.message : String(error)))
-  worker.on('exit', (code) => end(`its thread ended with code ${code}`))
+  worker.on('exit', (code) => end(`its thread exited with code ${code}`))
   const close = async (): Promise<void> => {
     isClosing = true
     const exited = new Promise((resolve) => worker.once('exit', resolve))
@@ -105,7 +105,7 @@ function opened(worker: Worker, onMessage: (message: WorkerResult) => void): Pro
         void worker.terminate()
       } else onMessage(message)
     })
-    worker.once('exit', (code) => reject(new DatabaseError(`its thread ended with code ${code}`, '')))
+    worker.once('exit', (code) => reject(new DatabaseError(`its thread exited with code ${code}`, '')))
   })
 }
 

@@ -132,7 +132,7 @@ function replayed({ digest, ...answer }: NonNullable<Counts['replay']>, settings
   if (digest === undefined || digest === settings.digest) return { ...answer, isReplay: true, keys: [] }
   throw new Failure(
     'usage.bad-argument',
-    `the Idempotency-Key ${settings.key} was used for another batch, and nothing was stored; give each batch a key of its own`,
+    `the Idempotency-Key ${settings.key} was used for another batch, and nothing was stored; use a unique key for each batch`,
   )
 }
 

@@ -60,20 +60,20 @@ export async function openDirectory(given: string, resetsUnreadable: boolean): P
 /** A mistyped path must not damage manifests, or the data of a PostgreSQL server. */
 function refuseForeign(directory: string): void {
   if (!statSync(directory).isDirectory())
-    throw new Failure('database-refused', `${directory} is a file; give a directory`)
+    throw new Failure('database-refused', `${directory} is a file; specify a directory`)
   const names = readdirSync(directory)
   const foreign = names.filter((name) => !databaseNames.test(name) && !otherNames.test(name))
   if (foreign.length > 0) {
     throw new Failure(
       'database-refused',
-      `the directory ${directory} holds other files (${foreign.slice(0, 3).join(', ')}); use an empty or new directory`,
+      `the directory ${directory} contains other files (${foreign.slice(0, 3).join(', ')}); use an empty or new directory`,
     )
   }
   const version = names.includes('PG_VERSION') ? readFileSync(join(directory, 'PG_VERSION'), 'utf8').trim() : ''
   if (version === '' || version === ownVersion) return
   throw new Failure(
     'database-refused',
-    `${directory} holds PostgreSQL ${version} data, but the embedded database is version ${ownVersion}; use another directory`,
+    `${directory} contains PostgreSQL ${version} data, but the embedded database is version ${ownVersion}; use another directory`,
   )
 }
 

@@ -87,7 +87,7 @@ type Opened = { readonly engine: Engine; readonly notices: readonly string[] }
 
 async function openData({ data, resetsUnreadable = false }: Extract<StoreOptions, { data: string }>): Promise<Opened> {
   if (data !== ':memory:') return openDirectory(data, resetsUnreadable)
-  return { engine: await openEmbedded(), notices: ['the database is in memory: nothing outlives the process'] }
+  return { engine: await openEmbedded(), notices: ['the database is in memory: all data is lost on exit'] }
 }
 
 function openDatabase(options: Extract<StoreOptions, { database: string }>): Opened {

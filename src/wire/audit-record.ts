@@ -13,7 +13,7 @@ const identity = {
 export const AuditPolicyRecord = Type.Object(
   {
     ...identity,
-    uid: Type.String({ description: 'the manifest’s, or made from kind, namespace and name' }),
+    uid: Type.String({ description: 'From the manifest, or derived from kind, namespace and name' }),
     semantics: Type.String({ description: 'k8s, cilium-1.18, …; empty for other objects' }),
     generation: Type.Integer({ description: 'The generation in which this policy last changed' }),
     updatedAt: Type.String({ format: 'date-time' }),
@@ -22,14 +22,14 @@ export const AuditPolicyRecord = Type.Object(
 )
 
 export const AuditPolicyList = Type.Object(
-  { generation: Type.Integer({ description: 'grows with every change' }), items: Type.Array(AuditPolicyRecord) },
+  { generation: Type.Integer({ description: 'Increases with every change' }), items: Type.Array(AuditPolicyRecord) },
   { description: 'Everything in audit mode, by namespace, name and kind.' },
 )
 
 export const AuditPolicyWhole = Type.Object(
   {
     ...AuditPolicyRecord.properties,
-    manifest: Type.Unsafe<Readonly<Record<string, unknown>>>({ type: 'object', description: 'as it was put' }),
+    manifest: Type.Unsafe<Readonly<Record<string, unknown>>>({ type: 'object', description: 'The submitted manifest' }),
   },
   { description: 'A policy in audit mode with its manifest.' },
 )
@@ -47,7 +47,7 @@ const SetRecord = Type.Object({
     unknown: Type.Integer({ description: 'Flows with an unknown verdict' }),
     dropped: Type.Integer({ description: 'Dropped flows, which are not evaluated' }),
   }),
-  judgedAt: nullableText('the last time'),
+  judgedAt: nullableText('Time of the last evaluation'),
 })
 
 const Offender = Type.Object({
@@ -79,7 +79,7 @@ const Example = Type.Object({
   time: Type.String({ format: 'date-time' }),
   pod: Type.String(),
   peer: Type.String(),
-  peerAddress: nullableText('as it was seen'),
+  peerAddress: nullableText('The observed peer IP'),
   direction: Type.String(),
   hits: Type.Integer(),
 })
@@ -97,12 +97,12 @@ export const AuditReportRecord = Type.Object(
         direction: Type.String(),
         port: Type.Integer(),
         protocol: Type.String(),
-        isByRule: Type.Boolean({ description: 'false: no rule allows it' }),
+        isByRule: Type.Boolean({ description: 'False if the flow is denied only because no rule allows it' }),
         ...counts,
         policies: Type.Array(Ref),
         examples: Type.Array(Example),
       }),
-      { description: 'what would be denied, by workload, direction and port' },
+      { description: 'Flows that would be denied, by workload, direction and port' },
     ),
     policies: Type.Array(Type.Object({ object: Ref, ...counts })),
     offenders: Type.Array(Type.Object({ peer: Type.String(), ...counts })),

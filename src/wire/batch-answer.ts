@@ -3,18 +3,18 @@ import Type, { type Static } from 'typebox'
 
 export const BatchAnswer = Type.Object(
   {
-    stored: Type.Integer({ description: 'flows that are new' }),
+    stored: Type.Integer({ description: 'Number of new flows' }),
     merged: Type.Integer({ description: 'Rows merged into an existing flow, including retries' }),
-    refused: Type.Integer({ description: 'rows that were not stored; `bad` names them' }),
+    refused: Type.Integer({ description: 'Number of rejected rows; `bad` lists them' }),
     bad: Type.Array(
       Type.Object({
-        index: Type.Integer({ description: 'its place in the batch, from 0' }),
+        index: Type.Integer({ description: 'Zero-based index in the batch' }),
         field: Type.String(),
         message: Type.String(),
       }),
     ),
     replay: Type.Boolean({
-      description: 'the Idempotency-Key was seen before: nothing was stored, this is the first answer',
+      description: 'True if the Idempotency-Key was used before: nothing was stored, and this is the original response',
     }),
   },
   { description: 'The result of storing a batch.' },

@@ -57,7 +57,7 @@ export function readConditionPatch(value: unknown): ConditionReading {
   const { namespace, name, uid } = isRecord(metadata) ? metadata : {}
   const judged = judgedKinds.find((one) => one === kind)
   if (judged === undefined || !isFileName(namespace) || !isFileName(name)) {
-    const message = 'it names no object that the controller judges'
+    const message = 'it does not name an object that the controller manages'
     return { kind: 'refused', problems: [{ path: 'metadata', message, hint: 'delete the file' }] }
   }
   const told: Problem[] = []

@@ -8,11 +8,11 @@ import { nullableText, word } from './schema-parts'
 const EdgeEnd = Type.Object({
   kind: word(
     ['pod', 'node', 'service', 'internet', 'private-network', 'unattributed'],
-    'unattributed: somebody of the cluster held the address, but not at that time',
+    'unattributed: the IP had an owner in the cluster, but not at that time',
   ),
-  namespace: nullableText('its namespace'),
+  namespace: nullableText('Namespace'),
   workload: WorkloadRecord,
-  name: nullableText('of a Service, or of a pod without a workload'),
+  name: nullableText('Name of a Service, or of a pod without a workload'),
 })
 
 export const EdgeRecord = Type.Object(
@@ -22,7 +22,10 @@ export const EdgeRecord = Type.Object(
     protocol: Type.String(),
     port: Type.Integer(),
     decision: Type.String(),
-    observedAt: word(['from', 'to'], 'the end it was observed at; between two watched pods it is seen at both'),
+    observedAt: word(
+      ['from', 'to'],
+      'The side that observed the traffic. Traffic between two monitored pods appears on both sides',
+    ),
     hits: Type.Integer(),
     firstSeen: Type.String(),
     lastSeen: Type.String(),

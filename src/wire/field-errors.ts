@@ -26,13 +26,13 @@ function explain({ keyword, instancePath, params, message }: SchemaError): reado
   const below = (name: string): string => (at === '' ? name : `${at}.${name}`)
   if (keyword === 'required') return namesIn(params, 'requiredProperties').map((name) => [below(name), 'is missing'])
   if (keyword === 'additionalProperties') {
-    return namesIn(params, 'additionalProperties').map((name) => [below(name), 'is not known here'])
+    return namesIn(params, 'additionalProperties').map((name) => [below(name), 'is not recognized'])
   }
   // The one pattern there is; its text would say less.
   if (keyword === 'pattern') return [[at, 'must be a whole number']]
-  if (keyword === 'boolean') return [[at, 'is not known here']]
+  if (keyword === 'boolean') return [[at, 'is not recognized']]
   if (keyword === 'enum') return [[at, `must be one of ${choices(namesIn(params, 'allowedValues'))}`]]
-  return [[at, message ?? 'is not as the schema wants it']]
+  return [[at, message ?? 'does not match the schema']]
 }
 
 function choices(words: readonly string[]): string {

@@ -34,9 +34,9 @@ const endWords: Readonly<Record<string, FilterWord>> = {
 /** Of the connection as a whole. */
 const flowWords: Readonly<Record<string, FilterWord>> = {
   port: { meaning: 'Destination port', read: readPort },
-  protocol: { meaning: 'TCP, UDP or another', read: (protocol) => ({ field: 'protocol', protocol }) },
+  protocol: { meaning: 'Protocol, such as TCP or UDP', read: (protocol) => ({ field: 'protocol', protocol }) },
   verdict: { meaning: 'ALLOW or DROP', read: (decision) => ({ field: 'decision', decision }) },
-  direction: { meaning: 'ingress or egress, as the pod saw it', read: readDirection },
+  direction: { meaning: 'ingress or egress, relative to the reporting pod', read: readDirection },
   peer: { meaning: 'Peer kind: pod, node, service or none', read: readPeerKind },
 }
 
@@ -90,7 +90,7 @@ export function flowQueryParameters(): Readonly<Record<string, TSchema>> {
     )
   return Object.fromEntries([
     ...filterNames().map(({ name, meaning }) => [name, repeatable(meaning)] as const),
-    ['since', timeParameter('flows seen at or after this time; -15m counts from now')] as const,
+    ['since', timeParameter('Only flows seen at or after this time, or within an age such as -15m')] as const,
     ['until', timeParameter('flows first seen before this time')] as const,
   ])
 }
@@ -161,10 +161,10 @@ function readWorkload(text: string, side: Side): FlowCondition | string {
 
 function readAddress(text: string, side: Side): FlowCondition | string {
   if (text.includes('/')) {
-    return parsePrefix(text) === undefined ? 'must be a range such as 10.0.0.0/8' : { field: 'cidr', side, cidr: text }
+    return parsePrefix(text) === undefined ? 'must be a CIDR such as 10.0.0.0/8' : { field: 'cidr', side, cidr: text }
   }
   const address = canonicalIp(canonicalAddress(text))
-  return address === undefined ? 'must be an address or a range' : { field: 'ip', side, address }
+  return address === undefined ? 'must be an IP address or a CIDR' : { field: 'ip', side, address }
 }
 
 function readPort(text: string): FlowCondition | string {

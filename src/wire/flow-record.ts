@@ -18,14 +18,14 @@ const portNumber = Type.Unsafe<number | null>({
 })
 
 const Nearest = Type.Object({
-  kind: word(['pod', 'node', 'service'], 'what it is'),
+  kind: word(['pod', 'node', 'service'], 'Peer kind'),
   namespace: Type.String(),
   name: Type.String(),
 })
 
 const Outcome = Type.Object(
   {
-    kind: word(['resolved', 'rejected', 'never-held'], 'what the look-up found'),
+    kind: word(['resolved', 'rejected', 'never-held'], 'Lookup result'),
     reason: Type.Optional(
       word(['started-after', 'start-unknown', 'ended-before', 'end-unknown'], 'Why the nearest candidate was rejected'),
     ),
@@ -72,29 +72,29 @@ export const FlowRecord = Type.Object(
     id: Type.String(),
     firstSeen: Type.String({ format: 'date-time' }),
     lastSeen: Type.String({ format: 'date-time' }),
-    hits: Type.Integer({ description: 'how often it was seen on this UTC day' }),
-    direction: word(['INGRESS', 'EGRESS'], 'as the pod saw it'),
+    hits: Type.Integer({ description: 'Number of observations on this UTC day' }),
+    direction: word(['INGRESS', 'EGRESS'], 'Relative to the reporting pod'),
     protocol: Type.String(),
     decision: Type.String(),
     pod: Type.Object({
-      namespace: nullableText('its namespace'),
+      namespace: nullableText('Namespace'),
       name: Type.String(),
-      uid: nullableText('its uid'),
-      address: nullableText('its address'),
+      uid: nullableText('UID'),
+      address: nullableText('IP address'),
       port: portNumber,
       workload: WorkloadRecord,
       labels: nullableObject('Labels that survive a rollout'),
     }),
     peer: Type.Object({
-      address: nullableText('as it was seen'),
+      address: nullableText('The observed peer IP'),
       port: portNumber,
       kind: nullableWord(['pod', 'node', 'service'], 'Null if the IP had no known owner when the flow was stored'),
-      namespace: nullableText('its namespace'),
-      name: nullableText('its name'),
-      uid: nullableText('its uid'),
+      namespace: nullableText('Namespace'),
+      name: nullableText('Name'),
+      uid: nullableText('UID'),
       workload: WorkloadRecord,
-      labels: nullableObject('Labels that survive a rollout, as they were'),
-      resolvedAt: nullableText('when this was decided'),
+      labels: nullableObject('Labels that survive a rollout, as recorded with the flow'),
+      resolvedAt: nullableText('When the peer was resolved'),
       outcome: Type.Union([Outcome, Type.Null()], { description: 'null on rows of older versions' }),
       inferred: Type.Optional(
         Type.Object(Nearest.properties, {

@@ -8,7 +8,7 @@ import type { PrintablePod } from './pod-record'
 import { labelsOf, objectIn } from './pod-record'
 import { isJsonObject, isPort, nullableFlag, nullableObject, nullableText, word } from './schema-parts'
 
-const kindOfPeer = word(['pod', 'node', 'service'], 'a node is a host-network pod, which has its node’s address')
+const kindOfPeer = word(['pod', 'node', 'service'], 'node includes host-network pods, which use the node’s IP')
 
 export const PodAnswer = Type.Object(
   {
@@ -16,9 +16,9 @@ export const PodAnswer = Type.Object(
     name: Type.String(),
     uid: nullableText('Null if not reported'),
     addresses: Type.Array(Type.String()),
-    node: nullableText('the node it runs on'),
+    node: nullableText('Node name'),
     workload: WorkloadRecord,
-    hostNetwork: nullableFlag('null: not known'),
+    hostNetwork: nullableFlag('Null if unknown'),
     labels: nullableObject('Labels that survive a rollout'),
     allLabels: Type.Optional(
       Type.Record(Type.String(), Type.String(), {
@@ -27,7 +27,7 @@ export const PodAnswer = Type.Object(
     ),
     startedAt: nullableText('Null if unknown; such a pod is never a peer'),
     firstSeen: Type.String(),
-    lastSeen: Type.String({ description: 'the last time it was posted' }),
+    lastSeen: Type.String({ description: 'Time of the last report' }),
     dead: Type.Boolean(),
     diedAt: nullableText('When it terminated or became stale'),
     deathReason: nullableText('marked, stale, replaced or address-left'),
@@ -40,9 +40,9 @@ const ServicePortRecord = Type.Object({
   port: Type.Integer(),
   targetPort: Type.Unsafe<number | string>({
     type: ['integer', 'string'],
-    description: 'the number or name at the pod',
+    description: 'Container port number or name',
   }),
-  nodePort: Type.Integer({ description: '0: none' }),
+  nodePort: Type.Integer({ description: '0 if there is no NodePort' }),
 })
 
 export const ServiceAnswer = Type.Object(
@@ -53,14 +53,14 @@ export const ServiceAnswer = Type.Object(
     addresses: Type.Array(
       Type.Object({
         address: Type.String(),
-        kind: word(['cluster', 'external', 'load-balancer', 'node-port'], 'how it came by it'),
+        kind: word(['cluster', 'external', 'load-balancer', 'node-port'], 'Address type'),
       }),
     ),
     nodePorts: Type.Array(Type.Object({ protocol: Type.String(), port: Type.Integer() })),
     ports: Type.Array(ServicePortRecord, { description: 'spec.ports; empty if not reported' }),
     selector: nullableObject('spec.selector'),
     labels: nullableObject('Labels that survive a rollout'),
-    createdAt: nullableText('null: not known'),
+    createdAt: nullableText('Null if unknown'),
     firstSeen: Type.String(),
     lastSeen: Type.String(),
     deletedAt: nullableText('Null unless deleted'),
@@ -73,12 +73,12 @@ const HolderRecord = Type.Object(
     kind: kindOfPeer,
     namespace: Type.String(),
     name: Type.String(),
-    uid: nullableText('its uid'),
+    uid: nullableText('UID'),
     workload: WorkloadRecord,
     addressKind: Type.Union([Type.String(), Type.Null()], { description: 'For a Service: the kind of address' }),
-    since: nullableText('when it started, or was created; null: not known'),
+    since: nullableText('Start or creation time; null if unknown'),
     until: nullableText('When it terminated or was deleted, or null'),
-    lastSeen: nullableText('the last time it was posted'),
+    lastSeen: nullableText('Time of the last report'),
     dead: Type.Boolean(),
   },
   { description: 'An IP owner.' },
@@ -88,8 +88,8 @@ export const AddressAnswer = Type.Object(
   {
     address: Type.String(),
     at: Type.String(),
-    answer: word(['resolved', 'rejected', 'never-held'], 'whether somebody held it then'),
-    because: Type.String({ description: 'one sentence' }),
+    answer: word(['resolved', 'rejected', 'never-held'], 'Whether the IP had an owner at that time'),
+    because: Type.String({ description: 'Human-readable explanation' }),
     reason: nullableText('started-after, start-unknown, ended-before or end-unknown'),
     holder: Type.Union([HolderRecord, Type.Null()], {
       description: 'The owner, or the nearest candidate if the lookup was rejected',
@@ -104,10 +104,10 @@ export const OwnershipRecord = Type.Object(
     kind: kindOfPeer,
     namespace: Type.String(),
     name: Type.String(),
-    uid: nullableText('its uid'),
+    uid: nullableText('UID'),
     workload: WorkloadRecord,
-    addressKind: nullableText('of a Service: cluster, external, load-balancer or node-port'),
-    heldFrom: nullableText('null: not known'),
+    addressKind: nullableText('For a Service: cluster, external, load-balancer or node-port'),
+    heldFrom: nullableText('Null if unknown'),
     heldUntil: nullableText('Null for the current owner'),
     lastSeen: Type.String(),
     dead: Type.Boolean(),
@@ -245,31 +245,31 @@ function printHolder(holder: Holder): Static<typeof HolderRecord> {
 }
 
 const rejections: Readonly<Record<RejectionReason, string>> = {
-  'started-after': 'started only after that',
-  'start-unknown': 'has no known start, so it cannot be told whether it was there',
-  'ended-before': 'was dead by then',
-  'end-unknown': 'is dead, and it is not known since when',
+  'started-after': 'started later',
+  'start-unknown': 'has an unknown start time',
+  'ended-before': 'had already terminated',
+  'end-unknown': 'terminated at an unknown time',
 }
 
 /** One sentence: who, and why it is known. */
 function explainHolder(address: string, at: Instant, answer: HolderAnswer): string {
   const when = printInstant(at)
-  if (answer.kind === 'never-held') return `nobody is known to have held ${address} by ${when}`
+  if (answer.kind === 'never-held') return `${address} had no known owner at ${when}`
   const holder = answer.kind === 'resolved' ? answer.holder : answer.nearest
   const name = `${holder.namespace}/${holder.name}`
   if (answer.kind === 'rejected')
-    return `${name} is the nearest holder of ${address}, but it ${rejections[answer.reason]}`
+    return `${name} is the closest known owner of ${address}, but it ${rejections[answer.reason]}`
   if (holder.kind === 'service') return `${address} is the ${addressWords[holder.addressKind]} of Service ${name}`
   const since = holder.startedAt === null ? '' : ` since ${printInstant(holder.startedAt)}`
-  const end = holder.isDead ? `, which was still known at ${when}` : ' and is alive'
-  return `${answer.peerKind === 'node' ? 'host-network pod' : 'pod'} ${name} has it${since}${end}`
+  const end = holder.isDead ? `, and had not terminated at ${when}` : ' and is running'
+  return `${answer.peerKind === 'node' ? 'host-network pod' : 'pod'} ${name} ${holder.isDead ? 'had' : 'has had'} this IP${since}${end}`
 }
 
 const addressWords: Readonly<Record<ServiceAddressKind, string>> = {
-  cluster: 'cluster address',
-  external: 'external address',
-  'load-balancer': 'load-balancer address',
-  'node-port': 'node port',
+  cluster: 'ClusterIP',
+  external: 'external IP',
+  'load-balancer': 'load balancer IP',
+  'node-port': 'NodePort',
 }
 
 function printOptional(instant: Instant | null): string | null {

@@ -34,7 +34,7 @@ export function listPage<Row extends TSchema>(row: Row, description: string) {
   return Type.Object(
     {
       items: Type.Array(row),
-      next: nullableText('give it as cursor to get the next page; null at the end'),
+      next: nullableText('Cursor for the next page; null on the last page'),
     },
     { description },
   )

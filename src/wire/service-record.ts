@@ -8,9 +8,9 @@ import { blankAsNull } from './traffic-row'
 
 export const PostedService = Type.Object(
   {
-    svc_ip: Type.String({ description: 'blank or None: nothing is stored' }),
-    svc_name: Type.Optional(nullableText('the manifest’s when absent')),
-    svc_namespace: Type.Optional(nullableText('the manifest’s when absent')),
+    svc_ip: Type.String({ description: 'If blank or None, the report is ignored' }),
+    svc_name: Type.Optional(nullableText('Defaults to the value in the manifest')),
+    svc_namespace: Type.Optional(nullableText('Defaults to the value in the manifest')),
     service_spec: Type.Optional(nullableObject('the manifest; status and managedFields are not kept')),
     time_stamp: Type.Optional(nullableText('when the sender saw the Service, UTC')),
   },
@@ -20,9 +20,9 @@ export const PostedService = Type.Object(
 export const ServiceRecord = Type.Object(
   {
     svc_ip: Type.String(),
-    svc_name: nullableText('its name'),
-    svc_namespace: nullableText('its namespace'),
-    service_spec: nullableObject('what is kept of its manifest'),
+    svc_name: nullableText('Name'),
+    svc_namespace: nullableText('Namespace'),
+    service_spec: nullableObject('The stored part of the manifest'),
     time_stamp: Type.String({ description: 'when it was last reported, UTC' }),
   },
   { description: 'One address of a Service.' },
@@ -32,7 +32,7 @@ export const PostedDeletion = Type.Object(
   {
     namespace: Type.String({ minLength: 1 }),
     name: Type.String({ minLength: 1 }),
-    uid: Type.Optional(Type.String({ minLength: 1, description: 'this Service and no later one of its name' })),
+    uid: Type.Optional(Type.String({ minLength: 1, description: 'Limits the request to this Service instance' })),
   },
   { description: 'A deleted Service.' },
 )

@@ -55,7 +55,7 @@ export type StatusReading =
 
 /** `value` is what JSON.parse made of a file. */
 export function readStatusPatch(value: unknown): StatusReading {
-  if (!isRecord(value)) return refuse([{ path: '', message: 'it is no object', hint: 'delete the file' }])
+  if (!isRecord(value)) return refuse([{ path: '', message: 'it is not an object', hint: 'delete the file' }])
   const { metadata } = value
   const names = isRecord(metadata) ? metadata : {}
   const { namespace, name, uid } = names
@@ -69,7 +69,7 @@ export function readStatusPatch(value: unknown): StatusReading {
   const { nodes = [] } = status as TrafficPolicyBindingStatus
   const [entry, ...others] = nodes
   if (entry === undefined || others.length > 0) {
-    const message = `it holds ${nodes.length} entries, where an agent writes one`
+    const message = `it has ${nodes.length} entries instead of one`
     return refuse([{ path: 'status.nodes', message, hint: 'delete the file' }])
   }
   const object = { namespace, name, ...(typeof uid === 'string' && { uid }) }

@@ -208,15 +208,13 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
     expect((await refused(policiesPath, ciliumWeb)).errors[0]?.message).toMatch(/put it with semantics=cilium/)
     expect((await refused(policiesPath, { kind: 'Pod', apiVersion: 'v1', metadata: { name: 'a' } })).status).toBe(422)
     expect((await refused(`${policiesPath}/shop/another`, webFromFrontend)).errors[0]?.message).toMatch(
-      /must hold one policy, named shop\/another; it holds NetworkPolicy shop\/web/,
+      /must contain one policy, named shop\/another; it contains NetworkPolicy shop\/web/,
     )
     expect((await refused(policiesPath, 'kind: [')).status).toBe(422)
     expect((await refused(policiesPath, { kind: 'Pod', apiVersion: 'v1' })).errors[0]?.field).toBe('Pod kind')
     expect(await refused(policiesPath, `${webFromFrontend}---\n${webFromFrontend}`)).toMatchObject({
       status: 422,
-      errors: [
-        { field: 'NetworkPolicy shop/web', message: 'is there twice, in lines 1 and 17; leave one of them out' },
-      ],
+      errors: [{ field: 'NetworkPolicy shop/web', message: 'appears twice, in lines 1 and 17; leave one of them out' }],
     })
     expect((await ask(broker, 'PUT', `${policiesPath}?semantics=calico`, webFromFrontend)).status).toBe(400)
     expect((await broker.read<AuditPolicyList>(policiesPath)).items).toEqual([])
@@ -258,7 +256,7 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
       const response = await ask(broker, 'PUT', policiesPath, nothing)
       expect([response.status, await response.json()], nothing).toMatchObject([
         422,
-        { detail: 'body holds no object; send manifests, or an empty list ([]) for no policy' },
+        { detail: 'body contains no objects; send manifests, or an empty list ([]) for no policies' },
       ])
     }
     const bare = await fetch(`${broker.url}${policiesPath}`, { method: 'PUT' })

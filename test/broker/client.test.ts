@@ -37,41 +37,39 @@ async function askFor(broker: string): Promise<string> {
 }
 
 test('nothing listens, or nobody has the name', async () => {
-  const start = 'start one with portolan broker, or name another with --broker'
+  const start = 'start one with portolan broker, or specify another with --broker'
   const gone = await speaking(() => {})
   await new Promise((done) => servers.pop()?.close(done))
-  expect(await askFor(gone)).toBe(`no broker answers on ${gone}: nothing listens there; ${start}`)
+  expect(await askFor(gone)).toBe(`cannot reach the broker at ${gone}: connection refused; ${start}`)
   expect(await askFor('http://127.0.0.1:9')).toBe(
-    `no broker answers on http://127.0.0.1:9: its port is kept for another protocol and is never asked; ${start}`,
+    `cannot reach the broker at http://127.0.0.1:9: HTTP clients block this port; ${start}`,
   )
   expect(await askFor('http://no-such-name.invalid')).toMatch(
-    /^no broker answers on http:\/\/no-such-name\.invalid: its name (is not known|cannot be looked up now); /,
+    /^cannot reach the broker at http:\/\/no-such-name\.invalid: DNS (name not found|lookup failed); /,
   )
 })
 
 test('TLS where there is none, and none where there is', async () => {
   const plain = await answering((_, response) => response.end('{}'))
   expect(await askFor(swapped(plain))).toBe(
-    `no broker answers on ${swapped(plain)}: what listens there does not speak TLS; ask it as ${plain}`,
+    `cannot reach the broker at ${swapped(plain)}: the server does not use TLS; use ${plain}`,
   )
   const closing = await speaking((socket) => void socket.once('data', () => socket.destroy()))
-  expect(await askFor(closing)).toMatch(
-    /the connection was (closed|reset); ask again, or as https:\S+ if it speaks TLS$/,
-  )
+  expect(await askFor(closing)).toMatch(/the connection was (closed|reset); retry, or use https:\S+ if it uses TLS$/)
   const alert = Buffer.from('15030100020246', 'hex')
   const tls = await speaking((socket) => void socket.once('data', () => socket.end(alert)))
-  expect(await askFor(tls)).toMatch(/does not speak HTTP; check the port, or ask it as https:/)
+  expect(await askFor(tls)).toMatch(/does not speak HTTP; check the port, or use https:/)
   const go = await answering((_, response) =>
     response.writeHead(400).end('Client sent an HTTP request to an HTTPS server.'),
   )
-  expect(await askFor(go)).toBe(`what listens on ${go} speaks TLS; ask it as ${swapped(go)}`)
+  expect(await askFor(go)).toBe(`${go} requires TLS; use ${swapped(go)}`)
 })
 
 test('an answer that breaks off in the middle', async () => {
   const head = 'HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n'
   for (const rest of ['Content-Length: 100\r\n\r\n{"items":', 'Transfer-Encoding: chunked\r\n\r\n64\r\n{"items":']) {
     const cut = await speaking((socket) => void socket.once('data', () => socket.end(`${head}${rest}`)))
-    expect(await askFor(cut)).toMatch(/^http:\S+ broke the answer off: the connection was closed; ask again$/)
+    expect(await askFor(cut)).toMatch(/^http:\S+ interrupted its response: the connection was closed; retry$/)
   }
 })
 
@@ -94,7 +92,7 @@ test.each([
 ])('another server’s answer: %s', async (body, reason) => {
   const broker = await answering((_, response) => response.end(body))
   expect(await askFor(broker)).toBe(
-    `what ${broker}/api/v1/x answers is not a Portolan broker’s answer: ${reason}; check --broker`,
+    `the response from ${broker}/api/v1/x is not from a Portolan broker: ${reason}; check --broker`,
   )
 })
 
@@ -103,7 +101,7 @@ test('each line of the directory is held to its schema', async () => {
     response.end(url === '/api/v1/pods' ? '{"namespace":"a"}\n' : ''),
   )
   await expect(readBrokerDirectory(openClient({ broker }))).rejects.toThrow(
-    `what ${broker}/api/v1/pods answers is not a Portolan broker’s answer: name is missing; check --broker`,
+    `the response from ${broker}/api/v1/pods is not from a Portolan broker: name is missing; check --broker`,
   )
 })
 
@@ -112,12 +110,12 @@ describe('what cannot be staged here', () => {
     Object.assign(new TypeError('fetch failed'), { cause: Object.assign(new Error(message), { code }) })
 
   test.each([
-    ['UND_ERR_HEADERS_TIMEOUT', 'it did not begin to answer in time'],
-    ['UND_ERR_BODY_TIMEOUT', 'it stopped in the middle of its answer'],
+    ['UND_ERR_HEADERS_TIMEOUT', 'no response in time'],
+    ['UND_ERR_BODY_TIMEOUT', 'the response stalled'],
     ['UND_ERR_CONNECT_TIMEOUT', 'the connection timed out'],
-    ['ENETUNREACH', 'there is no route to its network'],
+    ['ENETUNREACH', 'the network is unreachable'],
     ['DEPTH_ZERO_SELF_SIGNED_CERT', 'its certificate is not signed by a trusted CA'],
-    ['ERR_TLS_CERT_ALTNAME_INVALID', 'its certificate is for other names'],
+    ['ERR_TLS_CERT_ALTNAME_INVALID', 'its certificate does not match the host name'],
     ['ERR_SSL_TLSV1_ALERT_INTERNAL_ERROR', 'TLS failed (ERR_SSL_TLSV1_ALERT_INTERNAL_ERROR)'],
   ])('%s', (code, why) => {
     expect(troubleOf('https://broker', coded(code), 1000).why).toBe(why)
@@ -125,7 +123,7 @@ describe('what cannot be staged here', () => {
 
   test('a timeout tells how long it was waited, and what is not known is one line', () => {
     const aborted = Object.assign(new Error('aborted'), { name: 'AbortError' })
-    expect(troubleOf('http://broker', aborted, 35_000).why).toBe('it did not begin to answer within 35 s')
+    expect(troubleOf('http://broker', aborted, 35_000).why).toBe('no response within 35 s')
     expect(troubleOf('http://broker', coded('EWHAT', 'one\n  two\n'), 1).why).toBe('one two')
   })
 })

@@ -67,23 +67,23 @@ describe('against a broker', () => {
     expect((await ask('flows', '--from-namespace', 'shop')).out.split('\n')).toHaveLength(3)
     expect((await ask('flows', '--not', 'verdict=ALLOW')).out).not.toContain('web-1')
     const wide = await ask('flows', '-o', 'wide', '--verdict', 'DROP')
-    expect(wide.out).toContain('nobody is known to have held it')
+    expect(wide.out).toContain('no known owner')
     const json = await ask('flows', '-o', 'json', '--port', '3306')
     expect(JSON.parse(json.out)).toMatchObject({
       peer: { name: 'web-1', workload: { kind: 'Deployment', name: 'web' } },
     })
     const none = await ask('flows', '-n', 'nowhere')
-    expect([none.code, none.out, none.err]).toEqual([0, '', 'no flow fits\n'])
+    expect([none.code, none.out, none.err]).toEqual([0, '', 'no matching flows\n'])
   })
 
   test('who answers 0 with the holder and why, 1 when nobody had it', async () => {
     const held = await ask('who', '10.7.0.1')
     expect(held.code).toBe(0)
     expect(held.out).toMatch(
-      /^10\.7\.0\.1 at .*\n {2}pod +shop\/web-1 {2}\(uid .*\)\n {2}workload +Deployment web\n {2}since +.*Z\n {2}until +still there\n/,
+      /^10\.7\.0\.1 at .*\n {2}pod +shop\/web-1 {2}\(uid .*\)\n {2}workload +Deployment web\n {2}since +.*Z\n {2}until +present\n/,
     )
     const before = await ask('who', '10.7.0.1', '--at', '2h')
-    expect([before.code, before.out]).toEqual([1, expect.stringContaining('started only after that')])
+    expect([before.code, before.out]).toEqual([1, expect.stringContaining('started later')])
     const never = await ask('who', '10.7.0.77', '-o', 'json')
     expect([never.code, JSON.parse(never.out)]).toMatchObject([1, { answer: 'never-held', holder: null }])
     expect((await ask('who', '10.7.0.1', '-o', 'wide')).out).toMatch(/^FROM +UNTIL +KIND +NAME +WORKLOAD +ENDED$/m)
@@ -148,7 +148,7 @@ test.each([
   [['who', '10.0.0.1', '--at', 'soon'], /--at soon: write a time/],
   [
     ['who', '10.0.0.1', '--broker', 'http://127.0.0.1:9'],
-    /no broker answers on http:\/\/127\.0\.0\.1:9: .*start one with portolan broker/,
+    /cannot reach the broker at http:\/\/127\.0\.0\.1:9: .*start one with portolan broker/,
   ],
   [['who', '10.0.0.1', '--broker', 'nonsense'], /--broker nonsense: write a URL/],
   [['flows', '--port', 'http'], /--port must be a port/],

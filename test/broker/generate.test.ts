@@ -103,10 +103,10 @@ test('a proposed policy is tried on the broker’s flows', async () => {
 test('a broker that refuses the token, or is away, is a sentence', async () => {
   const refused = await run(`generate networkpolicy -A --broker ${broker.url}`)
   expect(refused).toMatchObject({ code: 2, out: '' })
-  expect(refused.err).toContain('show a token with PORTOLAN_TOKEN or --token-file')
+  expect(refused.err).toContain('provide a token with PORTOLAN_TOKEN or --token-file')
   const away = await run('generate networkpolicy -A --broker http://127.0.0.1:1')
   expect(away).toMatchObject({ code: 2, out: '' })
-  expect(away.err).toContain('no broker answers on http://127.0.0.1:1')
+  expect(away.err).toContain('cannot reach the broker at http://127.0.0.1:1')
 })
 
 test('only the time that was asked for counts', async () => {
@@ -136,7 +136,7 @@ test.each([
     const { out, err, code } = await run(`${line} ${server.url}`)
     expect({ out, code }).toEqual({ out: '', code: 2 })
     expect(err).toMatch(
-      /^portolan: what http:.*\/api\/v1\/pods answers is not a Portolan broker’s answer: .+; check --broker$/m,
+      /^portolan: what http:.*\/api\/v1\/pods answers is not from a Portolan broker: .+; check --broker$/m,
     )
   }
   server.close()
@@ -164,7 +164,7 @@ test.each([
   for (const line of ['generate networkpolicy -A --broker', audit]) {
     const { out, err, code } = await run(`${line} ${server.url}`)
     expect({ out, code }).toEqual({ out: '', code: 2 })
-    expect(err).toMatch(/broke the answer off: .*; ask again/)
+    expect(err).toMatch(/interrupted its response: .*; retry/)
   }
   server.close()
 })

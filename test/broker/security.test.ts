@@ -47,7 +47,7 @@ describe('with tokens', () => {
     }
     expect(await asked({})).toEqual([401, 'Bearer', expect.stringMatching(/^this path needs a token; /)])
     const basic = { Authorization: 'Basic YTpi' }
-    expect(await asked(basic)).toEqual([401, 'Bearer', expect.stringMatching(/header holds no bearer token; /)])
+    expect(await asked(basic)).toEqual([401, 'Bearer', expect.stringMatching(/header has no bearer token; /)])
     expect(await asked(bearer('wrong'))).toEqual([
       401,
       'Bearer error="invalid_token"',

@@ -96,7 +96,7 @@ describeBroker({ settings: { streamBufferBytes: 65_536, maxStreams: 3 } }, (brok
   test('who had an address, and when, is told with the reason', async () => {
     expect(await broker().read('/api/v1/addresses/10.5.0.1?at=2026-09-10T10:00:00Z')).toMatchObject({
       answer: 'resolved',
-      because: 'pod shop/web-1 has it since 2026-09-01T00:00:00Z and is alive',
+      because: 'pod shop/web-1 has had this IP since 2026-09-01T00:00:00Z and is running',
       holder: { kind: 'pod', namespace: 'shop', name: 'web-1', workload: { kind: 'Deployment', name: 'web' } },
     })
     expect(await broker().read('/api/v1/addresses/10.5.0.1?at=2026-08-01T10:00:00Z')).toMatchObject({

@@ -58,7 +58,7 @@ test('a broker whose database thread dies says so and ends; what it acknowledged
     await Promise.all(dead.map((thread) => thread.terminate()))
     expect(await first.ended).toBe(2)
     expect(first.errors()).toMatch(
-      /portolan: the embedded database has ended: .*; what was acknowledged is kept, start the broker again\n$/,
+      /portolan: the embedded database stopped: .*; acknowledged writes are safe, so restart the broker\n$/,
     )
 
     const second = startBroker(join(folder, 'data'))

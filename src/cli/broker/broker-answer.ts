@@ -27,6 +27,6 @@ function parseOr(text: string, refuse: (reason: string) => Failure): unknown {
 function foreignAnswer(url: string, reason: string): Failure {
   return new Failure(
     'broker.refused',
-    `what ${url} answers is not a Portolan broker’s answer: ${reason}; check --broker`,
+    `the response from ${url} is not from a Portolan broker: ${reason}; check --broker`,
   )
 }

@@ -78,7 +78,7 @@ async function refusal({ base, hasToken }: Asked, response: Response): Promise<F
   const text = await response.text().catch(() => '')
   // So say nginx and Go's servers.
   if (response.status === 400 && /HTTPS (port|server)/i.test(text)) {
-    return new Failure('broker.refused', `what listens on ${base} speaks TLS; ask it as ${swapped(base)}`)
+    return new Failure('broker.refused', `${base} requires TLS; use ${swapped(base)}`)
   }
   const detail = detailIn(text) ?? (response.statusText || 'without a reason')
   return new Failure(
@@ -98,7 +98,7 @@ function detailIn(text: string): string | undefined {
 
 function adviceFor({ status, headers }: Response, hasToken: boolean): string {
   if (status === 401 || status === 403) {
-    return `; show ${hasToken ? 'another' : 'a'} token with PORTOLAN_TOKEN or --token-file`
+    return `; provide ${hasToken ? 'another' : 'a'} token with PORTOLAN_TOKEN or --token-file`
   }
   if (status !== 503 && status !== 429) return ''
   const after = headers.get('Retry-After')?.trim() ?? ''

@@ -3,24 +3,27 @@ import { Failure } from '#base/failure'
 
 export type Trouble = { readonly why: string; readonly remedy?: string }
 
-const others = 'check the address, or name another broker with --broker'
+const others = 'check the address, or specify another broker with --broker'
 
 const troubles: Readonly<Record<string, Trouble>> = {
-  ECONNREFUSED: { why: 'nothing listens there' },
-  ENOTFOUND: { why: 'its name is not known', remedy: others },
-  EAI_AGAIN: { why: 'its name cannot be looked up now', remedy: 'check DNS, or write an address' },
-  EHOSTUNREACH: { why: 'there is no route to its address', remedy: others },
-  ENETUNREACH: { why: 'there is no route to its network', remedy: others },
+  ECONNREFUSED: { why: 'connection refused' },
+  ENOTFOUND: { why: 'DNS name not found', remedy: others },
+  EAI_AGAIN: { why: 'DNS lookup failed', remedy: 'check DNS, or use an IP address' },
+  EHOSTUNREACH: { why: 'no route to host', remedy: others },
+  ENETUNREACH: { why: 'the network is unreachable', remedy: others },
   ETIMEDOUT: { why: 'the connection timed out', remedy: others },
   UND_ERR_CONNECT_TIMEOUT: { why: 'the connection timed out', remedy: others },
-  UND_ERR_HEADERS_TIMEOUT: { why: 'it did not begin to answer in time', remedy: 'retry, or narrow the query' },
-  UND_ERR_BODY_TIMEOUT: { why: 'it stopped in the middle of its answer', remedy: 'ask again' },
+  UND_ERR_HEADERS_TIMEOUT: { why: 'no response in time', remedy: 'retry, or narrow the query' },
+  UND_ERR_BODY_TIMEOUT: { why: 'the response stalled', remedy: 'retry' },
   ECONNRESET: { why: 'the connection was reset' },
   EPIPE: { why: 'the connection was closed' },
   UND_ERR_SOCKET: { why: 'the connection was closed' },
-  UND_ERR_RES_CONTENT_LENGTH_MISMATCH: { why: 'the answer is not as long as it says', remedy: 'ask again' },
+  UND_ERR_RES_CONTENT_LENGTH_MISMATCH: { why: 'the response length does not match Content-Length', remedy: 'retry' },
   CERT_HAS_EXPIRED: { why: 'its certificate has expired', remedy: 'renew it' },
-  ERR_TLS_CERT_ALTNAME_INVALID: { why: 'its certificate is for other names', remedy: 'ask it by one of those' },
+  ERR_TLS_CERT_ALTNAME_INVALID: {
+    why: 'its certificate does not match the host name',
+    remedy: 'use a name from the certificate',
+  },
 }
 
 const untrusted: Trouble = {
@@ -32,31 +35,31 @@ const untrusted: Trouble = {
 export function troubleOf(base: string, error: unknown, patienceMs: number): Trouble {
   if (!(error instanceof Error)) return { why: oneLine(String(error)) }
   if (error.name === 'AbortError') {
-    return { why: `it did not begin to answer within ${patienceMs / 1000} s`, remedy: 'retry, or narrow the query' }
+    return { why: `no response within ${patienceMs / 1000} s`, remedy: 'retry, or narrow the query' }
   }
   const { cause } = error
   // fetch keeps the reason in the cause, and of several addresses in the cause's list.
   if (cause instanceof AggregateError) return troubleOf(base, cause.errors[0], patienceMs)
   if (cause instanceof Error) return troubleOf(base, cause, patienceMs)
   // What fetch says of the ports that web pages may not ask, such as 9 and 6000.
-  if (error.message === 'bad port') return { why: 'its port is kept for another protocol and is never asked' }
+  if (error.message === 'bad port') return { why: 'HTTP clients block this port' }
   return troubleOfCode(base, (error as NodeJS.ErrnoException).code ?? '') ?? { why: oneLine(error.message) }
 }
 
 function troubleOfCode(base: string, code: string): Trouble | undefined {
   const isTls = base.startsWith('https:')
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER' || code === 'EPROTO' || code === 'ERR_SSL_PACKET_LENGTH_TOO_LONG') {
-    return { why: 'what listens there does not speak TLS', remedy: `ask it as ${swapped(base)}` }
+    return { why: 'the server does not use TLS', remedy: `use ${swapped(base)}` }
   }
   if (/SELF_SIGNED_CERT|UNABLE_TO_(VERIFY|GET_ISSUER)/.test(code)) return untrusted
   if (code.startsWith('HPE_')) {
-    const remedy = isTls ? others : `check the port, or ask it as ${swapped(base)}`
-    return { why: 'what listens there does not speak HTTP', remedy }
+    const remedy = isTls ? others : `check the port, or use ${swapped(base)}`
+    return { why: 'the server does not use HTTP', remedy }
   }
   const known = Object.hasOwn(troubles, code) ? troubles[code] : undefined
   if (known === undefined) return code.startsWith('ERR_SSL_') ? { why: `TLS failed (${code})` } : undefined
   const isClosed = code === 'ECONNRESET' || code === 'UND_ERR_SOCKET' || code === 'EPIPE'
-  return isClosed && !isTls ? { ...known, remedy: `ask again, or as ${swapped(base)} if it speaks TLS` } : known
+  return isClosed && !isTls ? { ...known, remedy: `retry, or use ${swapped(base)} if it uses TLS` } : known
 }
 
 export function swapped(base: string): string {
@@ -69,10 +72,10 @@ function oneLine(text: string): string {
 }
 
 export function unreachable(base: string, { why, remedy }: Trouble, error: unknown): Failure {
-  const advice = remedy ?? 'start one with portolan broker, or name another with --broker'
-  return new Failure('broker.unreachable', `no broker answers on ${base}: ${why}; ${advice}`, error)
+  const advice = remedy ?? 'start one with portolan broker, or specify another with --broker'
+  return new Failure('broker.unreachable', `cannot reach the broker at ${base}: ${why}; ${advice}`, error)
 }
 
 export function brokenOff(base: string, { why }: Trouble, error: unknown): Failure {
-  return new Failure('broker.unreachable', `${base} broke the answer off: ${why}; ask again`, error)
+  return new Failure('broker.unreachable', `${base} interrupted its response: ${why}; retry`, error)
 }

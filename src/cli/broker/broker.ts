@@ -139,7 +139,7 @@ async function runBroker(
     if (typeof ending === 'string') log.info({ signal: ending }, 'the broker is stopping')
     await broker.stop()
     if (typeof ending === 'string') return 0
-    throw new Failure(ending.code, `${ending.message}; what was acknowledged is kept, start the broker again`, ending)
+    throw new Failure(ending.code, `${ending.message}; acknowledged writes are safe, so restart the broker`, ending)
   } catch (error) {
     await store.close()
     throw error

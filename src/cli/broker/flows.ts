@@ -56,7 +56,7 @@ function gather(value: string, before: readonly string[] = []): readonly string[
 
 function asLimit(text: string): number {
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text)
-  throw new InvalidArgumentError(`"${text}" is no number from 1 up.`)
+  throw new InvalidArgumentError(`"${text}" is not a positive integer.`)
 }
 
 async function runFlows(io: Io, flags: FlowsFlags): Promise<ExitCode> {
@@ -73,7 +73,7 @@ async function runFlows(io: Io, flags: FlowsFlags): Promise<ExitCode> {
     print(page)
     count += page.length
   }
-  if (count === 0) io.err('no flow fits\n')
+  if (count === 0) io.err('no matching flows\n')
   return 0
 }
 

@@ -104,6 +104,6 @@ function whyUnnamed({ peer }: FlowRecord): string {
   const { outcome } = peer
   if (peer.inferred) return 'the owner was reported late'
   if (outcome === null || outcome.kind === 'resolved') return ''
-  if (outcome.kind === 'never-held') return 'nobody is known to have held it'
+  if (outcome.kind === 'never-held') return 'no known owner'
   return `${outcome.nearest?.namespace}/${outcome.nearest?.name} ${outcome.reason}`
 }

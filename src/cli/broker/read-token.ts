@@ -7,7 +7,11 @@ export function readToken(flag: string, path: string): string {
   try {
     text = readFileSync(path, 'utf8').trim()
   } catch (error) {
-    throw new Failure('input.unreadable', `--${flag} ${path} cannot be read; give a file that holds a token`, error)
+    throw new Failure(
+      'input.unreadable',
+      `--${flag} ${path} cannot be read; specify a file that contains a token`,
+      error,
+    )
   }
   if (text !== '') return text
   throw new Failure('input.unreadable', `--${flag} ${path} is empty; write a token into it`)

@@ -77,8 +77,8 @@ function printAnswer({ address, at, answer, because, holder }: AddressAnswer): s
       ? [
           [holder.kind, `${holder.namespace}/${holder.name}${holder.uid === null ? '' : `  (uid ${holder.uid})`}`],
           ['workload', holder.workload === null ? '' : `${holder.workload.kind} ${holder.workload.name}`],
-          ['since', holder.since ?? 'not known'],
-          ['until', holder.until ?? (holder.dead ? 'not known' : 'still there')],
+          ['since', holder.since ?? 'unknown'],
+          ['until', holder.until ?? (holder.dead ? 'unknown' : 'present')],
           ['last seen', holder.lastSeen ?? 'never'],
         ]
       : [
@@ -96,11 +96,11 @@ const mostOwners = 100
 async function printHistory(client: BrokerClient, address: string): Promise<string> {
   const page = await client.getJson(
     `/api/v1/addresses/${encodeURIComponent(address)}/history?limit=${mostOwners}`,
-    listPage(OwnershipRecord, 'who had it'),
+    listPage(OwnershipRecord, 'owner'),
   )
   const rows = page.items.map((one) => [
-    one.heldFrom ?? 'not known',
-    one.heldUntil ?? 'still there',
+    one.heldFrom ?? 'unknown',
+    one.heldUntil ?? 'present',
     one.kind,
     `${one.namespace}/${one.name}`,
     one.workload === null ? '' : `${one.workload.kind}/${one.workload.name}`,

@@ -88,16 +88,15 @@ async function runGenerate(io: Io, kind: PolicyKind, { workload, flags }: Asked)
 /** Nothing is written: a policy that would deny what it was made of is worse than none. */
 function tellFaults(io: Io, { proof }: Generated): ExitCode {
   io.err(
-    'portolan: this is a bug of Portolan: the policies do not hold on the flows that they come from, and none is written\n',
+    'portolan: internal error: the generated policies failed verification against their flows, so nothing was written\n',
   )
   for (const fault of proof.faults) io.err(`  ${fault}\n`)
-  io.err('Please report it with these lines, and the rows of the flows that they name.\n')
+  io.err('Please report it with these lines, and the flows that they mention.\n')
   return 4
 }
 
 function summaryOf({ policies, proof }: GenerateResult): string {
   const { connections, allowed, denied, unknown } = proof
-  const open =
-    unknown === 0 ? '' : `, of ${unknown} that cannot be told (labels, ports or endpoints that are not known)`
+  const open = unknown === 0 ? '' : `, ${unknown} unknown (missing labels, ports or endpoints)`
   return `${countOf(policies.length, 'policy', 'policies')}, ${denied === 0 ? 'proven' : 'not proven'}: of ${countOf(connections, 'connection')} that ${connections === 1 ? 'was' : 'were'} seen ${allowed} allowed, ${denied === 0 ? 'none' : denied} denied${open}`
 }

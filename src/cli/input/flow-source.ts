@@ -43,10 +43,7 @@ function refuseTwoSources(command: Command): void {
   const written = (name: string): boolean => command.getOptionValueSource(name) === 'cli'
   const asked = written('broker') ? '--broker' : written('tokenFile') ? '--token-file' : undefined
   if (asked === undefined) return
-  throw new Failure(
-    'usage.bad-argument',
-    `--flows is read from files, and ${asked} asks a broker; leave one of them out`,
-  )
+  throw new Failure('usage.bad-argument', `--flows and ${asked} cannot be combined; remove one of them`)
 }
 
 export type FlowSource = {
@@ -75,7 +72,7 @@ export async function openFlowSource(
     return { directory: emptyDirectory, read: (take) => readFiles(io, files, take) }
   }
   if (broker === undefined) {
-    throw new Failure('usage.bad-argument', 'say where flows are: --flows FILE, or --broker URL')
+    throw new Failure('usage.bad-argument', '--flows FILE or --broker URL is required')
   }
   const client = openClient({ ...flags, broker })
   const query = queryOf(flags, namespace)
@@ -105,7 +102,7 @@ const maxBufferedFlows = 5000
 
 function refuseBoth({ flows = [], since, until }: FlowSourceFlags, objects: readonly string[]): void {
   if (since !== undefined || until !== undefined) {
-    throw new Failure('usage.bad-argument', '--since and --until are asked of a broker; leave them out with --flows')
+    throw new Failure('usage.bad-argument', '--since and --until require --broker and cannot be combined with --flows')
   }
   const times = [...flows, ...objects].filter((path) => path === '-').length
   if (times < 2) return
@@ -154,7 +151,7 @@ function refuseForeign(file: string, { count, isBlank, found }: FileFacts): void
   if (count > 0 || first === undefined) return
   throw new Failure(
     'input.unreadable',
-    `${name} holds no flow: line ${first.origin?.line}: ${first.message}; ${remedy}`,
+    `${name} contains no flows: line ${first.origin?.line}: ${first.message}; ${remedy}`,
   )
 }
 
@@ -202,7 +199,7 @@ async function readBroker(
   if (cut !== undefined) {
     throw new Failure(
       'broker.unreachable',
-      `${client.url} broke its answer off after ${countOf(count, 'flow')}; ask again`,
+      `${client.url} interrupted its response after ${countOf(count, 'flow')}; retry`,
     )
   }
   return findings
