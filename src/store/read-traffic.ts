@@ -13,6 +13,10 @@ const isSameEdge = `e.day = g.day and e.is_ingress = g.is_ingress and e.protocol
   and e.from_end = case when g.is_ingress then g.peer_end else g.pod_end end
   and e.to_end = case when g.is_ingress then g.pod_end else g.peer_end end`
 const hourStart = `((e.day + (slot - 1) * interval '1 hour') at time zone 'UTC')`
+const hoursIntoDay = (time: string): string => `date_part('epoch', (${time} at time zone 'UTC') - e.day::timestamp) / 3600`
+const slotOf = (time: string): string => `floor(${hoursIntoDay(time)})::int4 + 1`
+const hitsInSlots = (first: string, last: string): string =>
+  `(select sum(hit::float8) from (select unnest(e.hits_by_hour[${first}:${last}]) as hit) slots)`
 
 type Text = string | null
 type EndRow = readonly [
@@ -51,9 +55,9 @@ async function readSums(session: Session, filter: TrafficFilter, limit: number):
         order by decision = 'DROP' desc, hits desc limit ${conditions.parameter(limit)}::int4
       ), scaled as materialized (
         select g.*, case when first >= ${since} and last < ${until} then 1 else coalesce((
-          select coalesce(sum(e.hits_by_hour[slot]) filter (where ${hourStart} > ${since} - interval '1 hour' and ${hourStart} < ${until}), 0)
-            / nullif(sum(e.hits_by_hour[slot]) filter (where ${hourStart} > first - interval '1 hour' and ${hourStart} <= last), 0)::float8
-          from edges e, generate_subscripts(e.hits_by_hour, 1) slot where ${isSameEdge}
+          select coalesce(${hitsInSlots(slotOf(since), `ceil(${hoursIntoDay(until)})::int4`)}, 0)
+            / nullif(${hitsInSlots(slotOf('first'), slotOf('last'))}, 0)
+          from edges e where ${isSameEdge}
         ), 1) end as share from grouped g
       )
       select (
