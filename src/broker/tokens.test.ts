@@ -29,7 +29,7 @@ test('without a token the broker is open', () => {
 test('one token in two places is an error that names both and shows it in neither', () => {
   const twice = () =>
     buildTokenBook(tokensOfEnvironment({ BROKER_TOKEN_READ: long('z'), BROKER_TOKEN_INGEST: long('z') }))
-  expect(twice).toThrow(/BROKER_TOKEN_READ and BROKER_TOKEN_INGEST hold the same token/)
+  expect(twice).toThrow(/BROKER_TOKEN_READ and BROKER_TOKEN_INGEST have the same token/)
   expect(twice).not.toThrow(/zzzz/)
 })
 

@@ -13,7 +13,8 @@ const isSameEdge = `e.day = g.day and e.is_ingress = g.is_ingress and e.protocol
   and e.from_end = case when g.is_ingress then g.peer_end else g.pod_end end
   and e.to_end = case when g.is_ingress then g.pod_end else g.peer_end end`
 const hourStart = `((e.day + (slot - 1) * interval '1 hour') at time zone 'UTC')`
-const hoursIntoDay = (time: string): string => `date_part('epoch', (${time} at time zone 'UTC') - e.day::timestamp) / 3600`
+const hoursIntoDay = (time: string): string =>
+  `date_part('epoch', (${time} at time zone 'UTC') - e.day::timestamp) / 3600`
 const slotOf = (time: string): string => `floor(${hoursIntoDay(time)})::int4 + 1`
 const hitsInSlots = (first: string, last: string): string =>
   `(select sum(hit::float8) from (select unnest(e.hits_by_hour[${first}:${last}]) as hit) slots)`

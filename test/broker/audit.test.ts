@@ -262,7 +262,7 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
     const bare = await fetch(`${broker.url}${policiesPath}`, { method: 'PUT' })
     expect([bare.status, await bare.json()]).toMatchObject([
       422,
-      { detail: expect.stringMatching(/^body holds no object/) },
+      { detail: expect.stringMatching(/^body contains no objects/) },
     ])
     const headers = { 'Content-Type': 'application/json' }
     const json = await fetch(`${broker.url}${policiesPath}`, { method: 'PUT', headers })

@@ -58,7 +58,7 @@ test('TLS where there is none, and none where there is', async () => {
   expect(await askFor(closing)).toMatch(/the connection was (closed|reset); retry, or use https:\S+ if it uses TLS$/)
   const alert = Buffer.from('15030100020246', 'hex')
   const tls = await speaking((socket) => void socket.once('data', () => socket.end(alert)))
-  expect(await askFor(tls)).toMatch(/does not speak HTTP; check the port, or use https:/)
+  expect(await askFor(tls)).toMatch(/does not use HTTP; check the port, or use https:/)
   const go = await answering((_, response) =>
     response.writeHead(400).end('Client sent an HTTP request to an HTTPS server.'),
   )

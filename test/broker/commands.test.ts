@@ -153,7 +153,7 @@ test.each([
   [['who', '10.0.0.1', '--broker', 'nonsense'], /--broker nonsense: write a URL/],
   [['flows', '--port', 'http'], /--port must be a port/],
   [['flows', '--not', 'nothing'], /--not nothing: write FILTER=VALUE/],
-  [['flows', '--limit', '0'], /no number from 1 up/],
+  [['flows', '--limit', '0'], /not a positive integer/],
   [['broker', '--listen', '0.0.0.0:0', '--data', ':memory:'], /no token is set/],
   [['broker', '--listen', 'here'], /--listen here: write IP:PORT/],
   [['broker', '--data', 'x', '--database', 'postgres://y'], /leave one out/],

@@ -136,7 +136,7 @@ test.each([
     const { out, err, code } = await run(`${line} ${server.url}`)
     expect({ out, code }).toEqual({ out: '', code: 2 })
     expect(err).toMatch(
-      /^portolan: what http:.*\/api\/v1\/pods answers is not from a Portolan broker: .+; check --broker$/m,
+      /^portolan: the response from http:.*\/api\/v1\/pods is not from a Portolan broker: .+; check --broker$/m,
     )
   }
   server.close()
