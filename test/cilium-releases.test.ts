@@ -109,12 +109,12 @@ describe('maps', () => {
   const annotated = (key: string, value: string) =>
     balancer({}, { annotations: { [`service.cilium.io/${key}`]: value } })
   const external = balancer({ externalIPs: ['192.0.2.9'], loadBalancerSourceRanges: ['10.0.0.0/8'] })
-  const slice = (endpoints: Raw[], spec: Raw = {}) => [
+  const slice = (endpoints: Raw[], spec: Raw = {}, annotations: Raw = {}, name = 's') => [
     service('business/server', { selector: undefined, ...spec }),
     {
       apiVersion: 'discovery.k8s.io/v1',
       kind: 'EndpointSlice',
-      metadata: { namespace: 'business', name: 's', labels: { 'kubernetes.io/service-name': 'server' } },
+      metadata: { namespace: 'business', name, annotations, labels: { 'kubernetes.io/service-name': 'server' } },
       addressType: 'IPv4',
       ports: [{ port: 80 }],
       endpoints,
@@ -127,11 +127,12 @@ describe('maps', () => {
     { name: 'web', port: '80', protocol: 'TCP' },
     { name: 'dns', port: '53', protocol: 'UDP' },
   ]
-  const redirect = (ip: string, app: string) =>
+  const redirect = (ip: string, app: string, spec: Raw = {}) =>
     object('cilium.io/v2', 'CiliumLocalRedirectPolicy', 'r', {
       spec: {
         redirectFrontend: { addressMatcher: { ip, toPorts } },
         redirectBackend: { localEndpointSelector: { matchLabels: { app } }, toPorts },
+        ...spec,
       },
     })
   const apiServer = (ip: string) =>
@@ -143,6 +144,16 @@ describe('maps', () => {
     { spec: { addresses: [{ type: 'CiliumInternalIP', ip: '10.244.2.1' }] } },
     '',
   )
+
+  const hostPort = (port: Raw) =>
+    pod(
+      'business/h',
+      {},
+      { ip: '10.244.1.77', nodeName: 'node-a', ports: [{ containerPort: 81, hostPort: 80, ...port }] },
+    )
+  const weighted = (ip: string, weight: string) =>
+    slice([{ addresses: [ip] }], { externalIPs: ['192.0.2.9'] }, { 'service.cilium.io/weight': weight }, `s${weight}`)
+  const maglev = { ...worldConfig, 'bpf-lb-algorithm': 'maglev', 'bpf-lb-maglev-table-size': '251' }
 
   test.each<[string, Raw[], RegExp, string, Record<string, string>?]>([
     ['a wildcard frontend for a ClusterIP', [balancer()], /0\.50:0\/ANY.*non-routable/, '---yy'],
@@ -198,6 +209,114 @@ describe('maps', () => {
       /203\.0\.113\.10/,
       'yy---',
     ],
+    [
+      'a remote backend under PreferSameNode',
+      [balancer({ trafficDistribution: 'PreferSameNode' })],
+      /0\.50:80.*2\.30/,
+      'yyyy-',
+      topology,
+    ],
+    [
+      'another zone under PreferSameNode',
+      [zoned, ...slice(hinted, { trafficDistribution: 'PreferSameNode' })],
+      /0\.50:80.*9\.0\.2/,
+      'yyyy-',
+      topology,
+    ],
+    [
+      'another zone under PreferSameZone',
+      [zoned, ...slice(hinted, { trafficDistribution: 'PreferSameZone' })],
+      /0\.50:80.*9\.0\.2/,
+      'yyyy-',
+      topology,
+    ],
+    [
+      'an endpoint without a node as local',
+      slice(hinted, { internalTrafficPolicy: 'Local' }),
+      /0\.50:80.*9\.0\.2/,
+      'yyyyy',
+    ],
+    ['a backend with weight 0', weighted('10.9.0.1', '0'), /0\.50:80.*9\.0\.1/, 'yyyy-'],
+    ['proxy delegation', [annotated('proxy-delegation', 'delegate-if-local')], /delegate-if-local/, '--yyy'],
+    [
+      'a Maglev table for an annotated ClusterIP',
+      [annotated('lb-algorithm', 'maglev')],
+      /^\[1\]\/v4/,
+      '--yyy',
+      { 'bpf-lb-algorithm-annotation': 'true' },
+    ],
+    [
+      'a source check with only IPv6 CIDRs',
+      [balancer({ loadBalancerSourceRanges: ['fd00::/8'] })],
+      /check source-range/,
+      'yyyyy',
+    ],
+    [
+      'a node port without a node address',
+      [balancer()],
+      /NodePort, non-routable/,
+      'yyyyy',
+      { 'nodeport-addresses': '198.18.0.0/16' },
+    ],
+    [
+      'a load balancer on the address of a host port',
+      [balancer({}, {}, '192.168.1.10'), hostPort({})],
+      /1\.10:80.*LoadBalancer/,
+      'yyyyy',
+    ],
+    [
+      'a load balancer on a node IP in the node port range',
+      [balancer({ ports: [{ port: 30001 }] }, {}, '192.168.1.10')],
+      /LoadBalancer/,
+      'yyyy-',
+    ],
+    ['a host port in the node port range', [hostPort({ hostPort: 30001 })], /HostPort/, '-----'],
+    ['a host port on its hostIP', [hostPort({ hostIP: '192.168.7.7' })], /7\.7:80.*HostPort/, 'yyyyy'],
+    ['a host port on other addresses', [hostPort({ hostIP: '192.168.7.7' })], /0:80.*HostPort/, '-----'],
+    ['a host port on loopback', [hostPort({ hostIP: '127.0.0.1' })], /HostPort, non-routable, loopback/, 'yyyyy'],
+    [
+      'a redirect to a hostNetwork pod',
+      [
+        redirect('192.0.2.5', 'h'),
+        pod('business/h', { app: 'h' }, { ip: '192.168.1.10', nodeName: 'node-a', hostNetwork: true }),
+      ],
+      /2\.5:80.*168\.1\.10:80/,
+      'yyyyy',
+    ],
+    [
+      'a wildcard frontend for a redirected Service',
+      [
+        service('business/server', { ports: [{ name: 'web', port: 80 }] }),
+        redirect('', 'server', {
+          redirectFrontend: { serviceMatcher: { serviceName: 'server', namespace: 'business' } },
+        }),
+      ],
+      /0\.50:0\/ANY.*ClusterIP/,
+      '---yy',
+    ],
+    [
+      'egress for a pod outside the nodeSelector of another entry',
+      [
+        zoned,
+        egressPolicy({
+          selectors: [{ podSelector: {} }, { podSelector: {}, nodeSelector: { matchLabels: { egress: 'true' } } }],
+        }),
+      ],
+      /^10\.244\.2\.40 0\.0/,
+      '-----',
+    ],
+    [
+      'a Cilium Gateway by its standard label',
+      [balancer({}, { name: 'cilium-gateway-g', labels: { 'gateway.networking.k8s.io/gateway-name': 'g' } })],
+      /l7-load/,
+      'yyyyy',
+    ],
+    [
+      'another Gateway with that label',
+      [balancer({}, { labels: { 'gateway.networking.k8s.io/gateway-name': 'g' } })],
+      /l7-load/,
+      '-----',
+    ],
     ['aggregate identities', [], /Ingress: 14 ANY/, '----y'],
   ])('%s', (_, objects, entry, present, settings) => {
     const config = { ...worldConfig, 'enable-local-redirect-policy': 'true', ...settings }
@@ -208,6 +327,45 @@ describe('maps', () => {
         ),
       ),
     ).toBe(present)
+  })
+
+  test('EndpointSlice weights divide a Maglev table', () => {
+    const { maps } = askMaps([...weighted('10.9.0.1', '80'), ...weighted('10.9.0.2', '20')], {
+      version: '1.20',
+      config: maglev,
+    })
+    expect(maps.maglev[0]?.table.filter((id) => id === 1)).toHaveLength(201)
+  })
+
+  test('the scope of a frontend does not change its Maglev table', () => {
+    const { maps } = askMaps(slice(hinted, { type: 'NodePort', externalTrafficPolicy: 'Local' }), { config: maglev })
+    expect(maps.maglev.map(({ service }) => service.scope)).toEqual(['external', 'internal'])
+    expect(maps.maglev[1]?.table).toEqual(maps.maglev[0]?.table)
+  })
+
+  test.each(['true', 'false'])('skipRedirectFromBackend exempts only backends (hostns-only: %s)', async (value) => {
+    const data = { ...worldConfig, 'enable-local-redirect-policy': 'true', 'bpf-lb-sock-hostns-only': value }
+    const objects = [
+      redirect('192.0.2.5', 'server', { skipRedirectFromBackend: true }),
+      object('v1', 'ConfigMap', 'cilium-config', { data }),
+    ]
+    const path = async (source: string) =>
+      (await runOn(`path ${source} 192.0.2.5:80 --datapath cilium -o json`, objects)).out
+    expect(await path('business/a')).toContain('10.244.1.20:8080')
+    expect(await path('business/b')).toContain('skipped the local redirect')
+  })
+
+  test('a path to a delegated local backend is unknown', async () => {
+    const objects = [
+      balancer(
+        { externalTrafficPolicy: 'Local' },
+        { annotations: { 'service.cilium.io/proxy-delegation': 'delegate-if-local' } },
+      ),
+    ]
+    expect(await runOn('path internet 192.0.2.80:80 --datapath cilium', objects)).toMatchObject({
+      code: 3,
+      out: expect.stringContaining('proxy-delegation'),
+    })
   })
 
   test('a newer release uses the latest model, with a warning', async () => {

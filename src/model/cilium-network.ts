@@ -43,6 +43,8 @@ export type RedirectFrontend =
 
 export type CiliumLocalRedirectPolicy = {
   readonly meta: Meta
+  /** `skipRedirectFromBackend`. */
+  readonly skipsBackends?: true
   readonly frontend: RedirectFrontend
   /** Pods of the same namespace, on the same node. */
   readonly backends: LabelSelector

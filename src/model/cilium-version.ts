@@ -44,6 +44,8 @@ export const ciliumCapabilities = {
   serviceNodeSelector: '1.18',
   readyTerminatingIsActive: '1.18',
   backendTextWithoutPort: '1.18',
+  proxyDelegation: '1.18',
+  annotatedClusterIpMaglev: '1.18',
   dsrInConntrack: '1.18',
   wildcardFrontends: '1.19',
   hybridDsrFlag: '1.19',
@@ -51,6 +53,9 @@ export const ciliumCapabilities = {
   externalIpsBesideKubeProxy: '1.19',
   ipv6ServiceLoopback: '1.19',
   externalIpSourceRanges: '1.20',
+  preferSameNodeAndZone: '1.20',
+  sliceWeights: '1.20',
+  nodePortRangeReserved: '1.20',
 
   // Routing and NAT
   ipcacheFlags: '1.17',
@@ -67,6 +72,7 @@ export const ciliumCapabilities = {
   natIcmpTimeExceeded: '1.18',
   natIcmpv6Outbound: '1.18',
   natIcmpv6Inbound: '1.19',
+  egressMapV2: '1.20',
 } as const satisfies Readonly<Record<string, CiliumVersion>>
 
 export type CiliumCapability = keyof typeof ciliumCapabilities

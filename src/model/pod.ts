@@ -7,6 +7,7 @@ export type ContainerPort = {
   readonly containerPort: number
   readonly protocol: Protocol
   readonly hostPort?: number
+  readonly hostIP?: string
 }
 
 export type NetworkComponent = 'kube-proxy' | 'cilium' | 'node-local-dns'

@@ -44,6 +44,7 @@ export type DatapathSettings = {
   readonly encryptsNodes: boolean
   /** CIDRs, or empty for all addresses of the node. */
   readonly nodePortAddresses: readonly string[]
+  readonly nodePorts: { readonly from: number; readonly to: number }
   readonly policyMapMax: number
   readonly lbMapMax: number
 }
@@ -84,6 +85,7 @@ export function datapathSettings(cluster: Cluster, options: CiliumOptions = {}):
     hasDirectRoutes: flag('auto-direct-node-routes', false),
     encryptsNodes: flag('encrypt-node', false),
     nodePortAddresses: (data['nodeport-addresses'] ?? '').split(/[\s,]+/).filter((text) => text !== ''),
+    nodePorts: rangeOfPorts(data['node-port-range']),
     policyMapMax: sizeOf(data['bpf-policy-map-max'], 16384),
     lbMapMax: sizeOf(data['bpf-lb-map-max'], 65536),
   }
@@ -160,4 +162,9 @@ function maglevOf(
 
 function sizeOf(text: string | undefined, otherwise: number): number {
   return text !== undefined && /^[1-9]\d{0,8}$/.test(text) ? Number(text) : otherwise
+}
+
+function rangeOfPorts(text = ''): DatapathSettings['nodePorts'] {
+  const [, from = 30000, to = 32767] = /^(\d+)[,-](\d+)$/.exec(text) ?? []
+  return { from: Number(from), to: Number(to) }
 }

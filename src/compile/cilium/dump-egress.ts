@@ -16,14 +16,16 @@ export function dumpEgress(maps: NodeMaps): readonly DumpedMap[] {
     .map((family) => dumpFamily(maps, family))
 }
 
-function dumpFamily({ egress }: NodeMaps, family: Family): DumpedMap {
+function dumpFamily({ egress, settings }: NodeMaps, family: Family): DumpedMap {
+  const layout = egressLayout(family, settings.policy.version)
+  const size = layout.valueSize
   const own = egress.filter(({ sourceIp }) => sourceIp.family === family)
   const rows = own.map(
     (row): DumpedRow => ({
       key: `${printIp(row.sourceIp)} ${printPrefix(row.destination)}`,
       value: `${printIp(row.egressIp)} ${gatewayText(row.gatewayIp)}`,
       keyBytes: egressKey(row),
-      valueBytes: egressValue(row),
+      valueBytes: egressValue(row, size),
       source: row.source,
     }),
   )
@@ -34,9 +36,9 @@ function dumpFamily({ egress }: NodeMaps, family: Family): DumpedMap {
     gatewayText(row.gatewayIp),
   ]
   return {
-    layout: egressLayout(family),
+    layout,
     rows,
-    untold: family === 'ipv6' ? [{ from: 32, to: 36, what: 'egress_ifindex' }] : [],
+    untold: size > 8 ? [{ from: size - 8, to: size - 4, what: 'egress_ifindex' }] : [],
     table: {
       kind: 'columns',
       header: ['Source IP', 'Destination CIDR', 'Egress IP', 'Gateway IP'],
@@ -67,9 +69,9 @@ function egressKey({ sourceIp, destination }: EgressRow): Uint8Array {
 }
 
 /** The gateway is an IPv4 address for IPv6 as well. */
-function egressValue({ egressIp, gatewayIp }: EgressRow): Uint8Array {
+function egressValue({ egressIp, gatewayIp }: EgressRow, size: number): Uint8Array {
   const isIpv4 = egressIp.family === 'ipv4'
-  const bytes = new Uint8Array(isIpv4 ? 8 : 40)
+  const bytes = new Uint8Array(size)
   putIp(bytes, 0, egressIp)
   putIp(bytes, isIpv4 ? 4 : 16, gatewayIp)
   return bytes

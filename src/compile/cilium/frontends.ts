@@ -1,6 +1,6 @@
 /** The addresses that a node answers for Services: which frontends a Service port has. Mirrors pkg/k8s/watchers and pkg/loadbalancer, Cilium 1.16 to 1.19. */
 
-import { type Family, type Ip, parseIp, printIp } from '#base/ip'
+import { type Family, familyOf, type Ip, isSameIp, parseIp, printIp } from '#base/ip'
 import { containsIp, type Prefix, parsePrefix } from '#base/prefix'
 import type { ServicePortPlan } from '#compile/services/service-plan'
 import { supports } from '#model/cilium-version'
@@ -28,9 +28,11 @@ export function frontendsOf(
 ): readonly FrontendAddress[] {
   const { service, servicePort, clusterIP, port, nodePort, externalIPs, loadBalancerVIPs } = plan
   const index = service.ports.indexOf(servicePort)
+  const isReserved = isInNodePortRange(settings, port) && supports(settings.policy.version, 'nodePortRangeReserved')
   const at = (type: FrontendType, text: string, path: string): readonly FrontendAddress[] => {
     const ip = parseIp(text)
-    return ip === undefined ? [] : [{ type, ip, port, isSurrogate: false, path }]
+    if (ip === undefined || (isReserved && nodeIps.some((own) => isSameIp(own, ip)))) return []
+    return [{ type, ip, port, isSurrogate: false, path }]
   }
   const cluster = at('ClusterIP', clusterIP, `spec.clusterIPs[${service.clusterIPs.indexOf(clusterIP)}]`)
   const external = externalIPs.flatMap((text) =>
@@ -42,11 +44,18 @@ export function frontendsOf(
       supports(settings.policy.version, 'externalIpsBesideKubeProxy') ? [...cluster, ...external] : cluster,
     )
   }
-  const nodePorts =
-    nodePort === 0 ? [] : addressesOfNode('NodePort', nodePort, { nodeIps, path: `spec.ports[${index}].nodePort` })
+  const nodePorts = (nodePort === 0 ? [] : [unspecified(familyOf(clusterIP)), ...nodeIps]).map(
+    (ip, place): FrontendAddress => ({
+      type: 'NodePort',
+      ip,
+      port: nodePort,
+      isSurrogate: place === 0,
+      path: `spec.ports[${index}].nodePort`,
+    }),
+  )
   return wanted(plan, [
     ...cluster,
-    ...nodePorts.filter(({ ip }) => ip.family === cluster[0]?.ip.family),
+    ...nodePorts,
     ...external,
     ...loadBalancerVIPs.flatMap((text) => {
       const place = service.loadBalancerIngress.findIndex(({ ip }) => ip === text)
@@ -61,17 +70,13 @@ function wanted({ service }: ServicePortPlan, all: readonly FrontendAddress[]): 
   return all.filter(({ type }) => type === limit || type === 'ExternalIPs')
 }
 
-type NodePortPlace = { readonly nodeIps: readonly Ip[]; readonly path: string }
+export function isInNodePortRange({ nodePorts }: DatapathSettings, port: number): boolean {
+  return port >= nodePorts.from && port <= nodePorts.to
+}
 
-/** The surrogate first, then each address of the node. */
-export function addressesOfNode(
-  type: 'NodePort' | 'HostPort',
-  port: number,
-  { nodeIps, path }: NodePortPlace,
-): readonly FrontendAddress[] {
-  const families = [...new Set(nodeIps.map(({ family }) => family))]
-  const surrogates = families.map((family) => ({ type, ip: unspecified(family), port, isSurrogate: true, path }))
-  return [...surrogates, ...nodeIps.map((ip) => ({ type, ip, port, isSurrogate: false, path }))]
+export function isLoopback(ip: Ip): boolean {
+  if (ip.family === 'ipv4') return (ip.words[0] ?? 0) >>> 24 === 127
+  return isSameIp(ip, { family: 'ipv6', words: [0, 0, 0, 1] })
 }
 
 export function unspecified(family: Family): Ip {

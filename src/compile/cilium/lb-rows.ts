@@ -33,6 +33,10 @@ export type ServiceRow = {
   readonly algorithm: number
   readonly affinitySeconds?: number
   readonly slots: readonly BackendRow[]
+  /** A local redirect that does not apply to traffic from its own backends. */
+  readonly skipsBackends?: boolean
+  /** The Maglev weight of each slot. Absent if no EndpointSlice sets a weight. */
+  readonly weights?: readonly (number | undefined)[]
   /** Terminating backends. They follow `slots`, outside the count, and get no new connections. */
   readonly inactiveSlots?: readonly BackendRow[]
   readonly source: RowSource
@@ -86,6 +90,9 @@ export function startLb({ settings }: NodeWorld): Lb {
       const number = protocolOf(protocol)
       const key = `${printIp(frontend.ip)} ${frontend.port} ${number} ${frontend.scope}`
       const there = places.get(key)
+      const owner = there === undefined ? undefined : services[there]
+      // A load balancer IP can be a node IP, as with the ServiceLB of k3s. The Service keeps its frontend.
+      if (owner !== undefined && frontend.type === 'HostPort' && owner.type !== 'HostPort') return owner
       // Where the protocol is not told the last Service at an address and port has it.
       const revNat = (there ?? services.length) + 1
       const row = { ...frontend, protocol: number, revNat, isWildcard: false }

@@ -4,11 +4,11 @@ import { type Ip, parseIp } from '#base/ip'
 import { compareText } from '#base/text'
 import type { CiliumLocalRedirectPolicy, RedirectPort } from '#model/cilium-network'
 import { keyOf, refOf } from '#model/meta'
-import { namedPorts } from '#model/pod'
+import { namedPorts, type Pod } from '#model/pod'
 import { matchesSelector } from '#model/selector'
 import type { Protocol, Service } from '#model/service'
 import { mapsFinding } from './findings'
-import type { NodeWorld, PodEndpoint } from './node-world'
+import { addressesOf, type NodeWorld } from './node-world'
 
 export type Redirect = {
   readonly policy: CiliumLocalRedirectPolicy
@@ -16,7 +16,7 @@ export type Redirect = {
   readonly port: number
   readonly protocol: Protocol
   /** Pods of the node by address and port. */
-  readonly backends: readonly { readonly ip: Ip; readonly port: number; readonly pod: PodEndpoint }[]
+  readonly backends: readonly { readonly ip: Ip; readonly port: number; readonly pod: Pod; readonly path: string }[]
 }
 
 /** A policy has no effect on a node where it selects no ready pod. */
@@ -40,20 +40,25 @@ export function localRedirects(world: NodeWorld): readonly Redirect[] {
 }
 
 function redirectsOf(world: NodeWorld, policy: CiliumLocalRedirectPolicy): readonly Redirect[] {
-  const pods = world.pods.filter(
-    ({ pod }) =>
-      pod.nodeName === world.node &&
-      pod.isReady &&
-      pod.meta.namespace === policy.meta.namespace &&
-      matchesSelector(policy.backends, pod.meta.labels),
-  )
+  // Backends can be hostNetwork pods, which are not Cilium endpoints.
+  const pods = [...world.cluster.pods.values()]
+    .filter(
+      (pod) =>
+        pod.nodeName === world.node &&
+        pod.isReady &&
+        pod.meta.namespace === policy.meta.namespace &&
+        matchesSelector(policy.backends, pod.meta.labels),
+    )
+    .sort((a, b) => compareText(a.meta.name, b.meta.name))
   return frontendsOf(world, policy).flatMap(({ ip, port, protocol, name }) => {
     const target = targetPort(policy.ports, { name, protocol })
     if (target === undefined) return []
     const backends = pods.flatMap((pod) => {
-      const declared = policy.ports.length > 1 ? namedPorts(pod.pod) : []
+      const declared = policy.ports.length > 1 ? namedPorts(pod) : []
       const own = declared.find((one) => one.name === name && one.protocol === protocol)?.port ?? target
-      return pod.ips.filter((one) => one.ip.family === ip.family).map((one) => ({ ip: one.ip, port: own, pod }))
+      return addressesOf(pod)
+        .filter((one) => one.ip.family === ip.family)
+        .map((one) => ({ ...one, port: own, pod }))
     })
     if (backends.length === 0) return []
     return [{ policy, ip, port, protocol, backends }]

@@ -7,7 +7,7 @@ export const defaultMaglevSeed = 'JLfvgnHc2kaSUFaI'
 
 export type MaglevBackend = {
   readonly id: number
-  /** `10.244.1.20:8080/TCP`, IPv6 in brackets; `/i` behind the protocol for an internal scope. */
+  /** `10.244.1.20:8080/TCP`, IPv6 in brackets. The frontend's scope is not part of it. */
   readonly address: string
   readonly weight: number
 }

@@ -116,11 +116,12 @@ export function affinityMatchLayout({ lbMapMax }: DatapathSettings): MapLayout {
   }
 }
 
-export function egressLayout(family: Family): MapLayout {
+export function egressLayout(family: Family, version: CiliumVersion): MapLayout {
   const is4 = family === 'ipv4'
+  const [suffix4, size4] = supports(version, 'egressMapV2') ? ['v4_v2', 28] : ['v4', 8]
   return {
-    name: `cilium_egress_gw_policy_${is4 ? 'v4' : 'v6'}`,
-    ...trie(is4 ? 12 : 36, is4 ? 8 : 40, 16384),
+    name: `cilium_egress_gw_policy_${is4 ? suffix4 : 'v6'}`,
+    ...trie(is4 ? 12 : 36, is4 ? size4 : 40, 16384),
     by: 'egress',
     command: 'cilium-dbg bpf egress list',
     holds: 'source and destination → egress address and gateway',

@@ -1,6 +1,7 @@
 /** All maps of one node, row by row, as its agent would write them for the objects of a cluster. */
 import type { Finding } from '#base/finding'
 import { printEndpoint, printIp } from '#base/ip'
+import { supports } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 import type { DatapathSettings } from './datapath-settings'
 import type { ServiceRow } from './lb-rows'
@@ -71,29 +72,34 @@ function maglevRows(settings: DatapathSettings, services: readonly ServiceRow[])
   return services.flatMap((service) => {
     const isAsked = service.algorithm === 0 ? settings.usesMaglev : service.algorithm === 2
     if (!isAsked || !hasTable(settings, service)) return []
-    const suffix = service.scope === 'internal' ? '/i' : ''
-    const key = `${service.slots.map(({ id }) => id).join()}${suffix}`
-    const table = tables.get(key) ?? buildTable(settings, service, suffix)
+    const key = `${service.slots.map(({ id }) => id).join()} ${service.weights?.join()}`
+    const table = tables.get(key) ?? buildTable(settings, service)
     if (table === undefined) return []
     tables.set(key, table)
     return [{ service, table }]
   })
 }
 
-function hasTable({ hasExternalClusterIp }: DatapathSettings, { type, isSurrogate, isWildcard }: ServiceRow): boolean {
+function hasTable(
+  { hasExternalClusterIp, policy }: DatapathSettings,
+  { type, isSurrogate, isWildcard, algorithm }: ServiceRow,
+): boolean {
   if (isWildcard || isSurrogate || type === 'LocalRedirect') return false
-  return type !== 'ClusterIP' || hasExternalClusterIp
+  return (
+    type !== 'ClusterIP' ||
+    hasExternalClusterIp ||
+    (algorithm === 2 && supports(policy.version, 'annotatedClusterIpMaglev'))
+  )
 }
 
 function buildTable(
   { maglevSize, maglevSeed }: DatapathSettings,
-  { slots }: ServiceRow,
-  suffix: string,
+  { slots, weights }: ServiceRow,
 ): Uint32Array | undefined {
-  const backends = slots.map(({ id, ip, port, protocol }) => ({
+  const backends = slots.map(({ id, ip, port, protocol }, slot) => ({
     id,
-    address: `${printEndpoint(printIp(ip), port)}/${protocolName(protocol)}${suffix}`,
-    weight: 100,
+    address: `${printEndpoint(printIp(ip), port)}/${protocolName(protocol)}`,
+    weight: weights?.[slot] ?? 100,
   }))
   return maglevTable(backends, { size: maglevSize, seed: maglevSeed })
 }

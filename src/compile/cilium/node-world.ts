@@ -140,7 +140,7 @@ function podEndpoints(identities: CiliumIdentities, findings: Finding[]): readon
   return endpoints
 }
 
-function addressesOf({ podIPs }: Pod): PodEndpoint['ips'] {
+export function addressesOf({ podIPs }: Pod): PodEndpoint['ips'] {
   const ips: PodEndpoint['ips'][number][] = []
   for (const [index, text] of podIPs.entries()) {
     const ip = parseIp(text)

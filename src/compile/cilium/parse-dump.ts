@@ -188,7 +188,7 @@ function addBytes(file: string, { rows, badLines, isCut }: RawRows, draft: Draft
 
 export function mapNameOf(file: string): string | undefined {
   const names = file.match(
-    /cilium_(?:lxc|ipcache(?:_v2)?|policy_(?:v\d_)?\d+|lb[46]_[a-z]+(?:_(?:nat|range|sk))?(?:_v\d)?|egress_gw_policy_v[46]|tunnel_map|ipmasq_v[46]|[a-z0-9_]+)/g,
+    /cilium_(?:lxc|ipcache(?:_v2)?|policy_(?:v\d_)?\d+|lb[46]_[a-z]+(?:_(?:nat|range|sk))?(?:_v\d)?|egress_gw_policy_v[46](?:_v2)?|tunnel_map|ipmasq_v[46]|[a-z0-9_]+)/g,
   )
   return names?.at(-1)
 }

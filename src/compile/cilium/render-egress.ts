@@ -71,17 +71,7 @@ function tellTwice(
 
 function rowsOf(world: NodeWorld, policy: CiliumEgressGatewayPolicy): readonly EgressRow[] {
   if (isInvalid(world, policy)) return []
-  const selectors = policy.selectors.map((selector) => ({ nodes: selector.nodes, wanted: wantedLabels(selector) }))
-  const asksNodes = policy.selectors.some(({ nodes }) => nodes !== undefined)
-  const known = new Map<LabelSet, boolean>()
-  const isSelected = (pod: PodEndpoint): boolean => {
-    const asked = asksNodes ? undefined : known.get(pod.labels)
-    if (asked !== undefined) return asked
-    const found = selectors.some((selector) => selects(world, selector, pod))
-    if (!asksNodes) known.set(pod.labels, found)
-    return found
-  }
-  const pods = world.pods.filter(isSelected)
+  const pods = selectedPods(world, policy)
   return families(world).flatMap((family) => {
     const ranges = rangesOf(policy, family)
     if (!ranges.some(({ isExcluded }) => !isExcluded)) return []
@@ -129,14 +119,18 @@ function isInvalid({ findings, settings }: NodeWorld, policy: CiliumEgressGatewa
   return true
 }
 
-type Wanted = { readonly nodes: EgressSelector['nodes']; readonly wanted: EndpointSelector }
-
-function selects({ cluster }: NodeWorld, { nodes, wanted }: Wanted, { pod, labels }: PodEndpoint): boolean {
-  if (nodes !== undefined) {
-    const node = pod.nodeName === undefined ? undefined : cluster.nodes.get(pod.nodeName)
-    if (node === undefined || !matchesSelector(nodes, node.meta.labels)) return false
-  }
-  return selectsLabels(wanted, labels)
+/** The agent pools the nodeSelectors of all entries: a pod must match any pod selector and any node selector. */
+function selectedPods({ cluster, pods }: NodeWorld, { selectors }: CiliumEgressGatewayPolicy): readonly PodEndpoint[] {
+  const podSelectors = selectors.map(wantedLabels)
+  const nodeSelectors = selectors.flatMap(({ nodes }) => nodes ?? [])
+  const known = new Map<LabelSet, boolean>()
+  return pods.filter(({ pod, labels }) => {
+    const matches = known.get(labels) ?? podSelectors.some((one) => selectsLabels(one, labels))
+    known.set(labels, matches)
+    if (!matches || nodeSelectors.length === 0) return matches
+    const nodeLabels = cluster.nodes.get(pod.nodeName ?? '')?.meta.labels ?? {}
+    return nodeSelectors.some((one) => matchesSelector(one, nodeLabels))
+  })
 }
 
 function wantedLabels({ pods, namespaces }: EgressSelector): EndpointSelector {

@@ -5,6 +5,7 @@ import { type Prefix, parsePrefix } from '#base/prefix'
 import { planServices, proxyNodeOf } from '#compile/services/plan-services'
 import type { ServicePlan, ServicePortPlan } from '#compile/services/service-plan'
 import { supports } from '#model/cilium-version'
+import type { EndpointSlice } from '#model/endpoint-slice'
 import { refOf } from '#model/meta'
 import { mapsFinding } from './findings'
 import { type FrontendAddress, frontendsOf, nodePortIps } from './frontends'
@@ -14,9 +15,18 @@ import { localRedirects } from './local-redirects'
 import { type RowSource, sourceOf } from './map-source'
 import type { NodeWorld } from './node-world'
 import { nodeAddresses } from './render-lxc'
-import { backendsOf, inZone, type PortBackend, splitAddresses, usableBackends } from './service-backends'
+import {
+  backendsOf,
+  localBackends,
+  nearestBackends,
+  type PortBackend,
+  splitAddresses,
+  usableBackends,
+  type Weights,
+  weightsOf,
+} from './service-backends'
 import { type FrontendType, flagsOfFrontend, serviceFlags } from './service-flags'
-import { allowsWildcard, hasDsrFlag, isExposedOnNode, isProxied } from './service-options'
+import { allowsWildcard, isExposedOnNode, modeFlagsOf } from './service-options'
 
 export type SourceRangeRow = { readonly revNat: number; readonly prefix: Prefix; readonly source: RowSource }
 
@@ -30,18 +40,20 @@ export function renderServices(world: NodeWorld): LbMaps {
   const lb = startLb(world)
   const redirected = addRedirects(world, lb)
   const nodeIps = { ipv4: nodePortIps(world, 'ipv4'), ipv6: nodePortIps(world, 'ipv6') }
-  const plans = portPlans(world).filter(({ service }) => isExposedOnNode(world, service))
-  for (const plan of plans) addPort(world, lb, { plan, redirected, nodeIps })
+  const slices = world.slices.map(splitAddresses)
+  const weights = weightsOf(slices, world.settings)
+  const plans = portPlans(world, slices).filter(({ service }) => isExposedOnNode(world, service))
+  for (const plan of plans) addPort(world, lb, { plan, redirected, nodeIps, weights })
   for (const one of hostPortFrontends(world, lb)) lb.addFrontend(one)
   if (world.settings.hasWildcardFrontends) addWildcards(world, lb, plans)
   return { services: lb.services, backends: [...lb.backends.values()], sourceRanges: lb.sourceRanges }
 }
 
 /** Both families of one Service stand together, as its numbers do. */
-function portPlans(world: NodeWorld): readonly ServicePortPlan[] {
+function portPlans(world: NodeWorld, slices: readonly EndpointSlice[]): readonly ServicePortPlan[] {
   const node = proxyNodeOf(world.cluster, world.node)
   const plans = world.settings.families.map((family): ServicePlan => {
-    const { value, findings } = planServices(world.cluster, world.slices.map(splitAddresses), { family, node })
+    const { value, findings } = planServices(world.cluster, slices, { family, node })
     world.findings.push(...findings.filter(({ code }) => /^services\.(?:slice-port|endpoint-of)/.test(code)))
     return value
   })
@@ -57,21 +69,24 @@ function portPlans(world: NodeWorld): readonly ServicePortPlan[] {
 }
 
 type PortFacts = {
+  readonly weights: Weights
   readonly plan: ServicePortPlan
   readonly redirected: ReadonlySet<string>
   readonly nodeIps: Readonly<Record<Family, readonly Ip[]>>
 }
 
-function addPort(world: NodeWorld, lb: Lb, { plan, redirected, nodeIps }: PortFacts): void {
+function addPort(world: NodeWorld, lb: Lb, { plan, redirected, nodeIps, weights }: PortFacts): void {
   const { settings } = world
-  const backends = backendsOf(plan, settings)
+  const backends = backendsOf(plan, settings, weights)
+  const modeFlags = modeFlagsOf(world, plan)
   const family = plan.clusterIP.includes(':') ? 'ipv6' : 'ipv4'
-  if (!isProxied(world, plan)) tellEmpty(world, plan, usableBackends(backends))
+  if ((modeFlags & serviceFlags.l7) === 0) tellEmpty(world, plan, usableBackends(backends))
   for (const backend of backends) lb.backendOf(backend, plan.servicePort.protocol)
   for (const frontend of frontendsOf(plan, nodeIps[family], settings)) {
     const protocol = lb.protocolOf(plan.servicePort.protocol)
     if (redirected.has(`${printIp(frontend.ip)} ${frontend.port} ${protocol}`)) continue
-    for (const scope of scopesOf(plan, frontend)) addScope(world, lb, { plan, frontend, backends, scope })
+    for (const scope of scopesOf(plan, frontend))
+      addScope(world, lb, { plan, frontend, backends, scope, modeFlags, weights })
   }
 }
 
@@ -88,9 +103,11 @@ type ScopeFacts = {
   readonly frontend: FrontendAddress
   readonly backends: readonly PortBackend[]
   readonly scope: Scope
+  readonly modeFlags: number
+  readonly weights: Weights
 }
 
-function addScope(world: NodeWorld, lb: Lb, { plan, frontend, backends, scope }: ScopeFacts): void {
+function addScope(world: NodeWorld, lb: Lb, { plan, frontend, backends, scope, modeFlags, weights }: ScopeFacts): void {
   const { settings } = world
   const { type, ip, port, isSurrogate, path } = frontend
   const { isExternalLocal, isInternalLocal } = plan
@@ -98,11 +115,9 @@ function addScope(world: NodeWorld, lb: Lb, { plan, frontend, backends, scope }:
   const ranges = rangesOf(world, plan, type)
   const { meta } = plan.service
   const { protocol } = plan.servicePort
-  const eligible = isLocalOnly ? backends.filter(({ endpoint }) => endpoint.isLocal) : inZone(backends, plan, settings)
+  const eligible = isLocalOnly ? localBackends(backends) : nearestBackends(backends, plan, world)
   const usable = usableBackends(eligible)
   const inactive = eligible.filter((one) => one.state === 'terminating' && !usable.includes(one))
-  const modeFlags =
-    (isProxied(world, plan) ? serviceFlags.l7 : 0) | (hasDsrFlag(world, protocol, plan.service) ? serviceFlags.dsr : 0)
   const row = lb.addFrontend({
     type,
     ip,
@@ -124,27 +139,29 @@ function addScope(world: NodeWorld, lb: Lb, { plan, frontend, backends, scope }:
     ...(settings.hasAffinity && plan.affinitySeconds !== undefined && { affinitySeconds: plan.affinitySeconds }),
     algorithm: settings.hasAlgorithmAnnotation ? algorithmOf(meta.annotations['service.cilium.io/lb-algorithm']) : 0,
     slots: usable.map((one) => lb.backendOf(one, protocol)),
+    ...(weights.size > 0 && { weights: usable.map(({ endpoint }) => weights.get(endpoint.endpoint)) }),
     inactiveSlots: inactive.map((one) => lb.backendOf(one, protocol)),
     source: sourceOf('services', meta, { path }),
   })
   for (const { prefix, path: at } of ranges) {
+    // CIDRs of the other IP family still turn the check on.
+    if (prefix.ip.family !== ip.family) continue
     lb.sourceRanges.push({ revNat: row.revNat, prefix, source: sourceOf('services', meta, { path: at }) })
   }
 }
 
 function rangesOf(
   { settings }: NodeWorld,
-  { service, clusterIP }: ServicePortPlan,
+  { service }: ServicePortPlan,
   type: FrontendType,
 ): readonly { readonly prefix: Prefix; readonly path: string }[] {
   const isGuarded =
     type === 'LoadBalancer' || (type === 'ExternalIPs' && supports(settings.policy.version, 'externalIpSourceRanges'))
   if (!settings.checksSourceRanges || !(isGuarded || settings.checksRangesOfAllTypes)) return []
-  const isIpv6 = clusterIP.includes(':')
   return service.loadBalancerSourceRanges.flatMap((text, index) => {
     const prefix = parsePrefix(text)?.prefix
     const path = `spec.loadBalancerSourceRanges[${index}]`
-    return prefix === undefined || (prefix.ip.family === 'ipv6') !== isIpv6 ? [] : [{ prefix, path }]
+    return prefix === undefined ? [] : [{ prefix, path }]
   })
 }
 
@@ -179,9 +196,7 @@ function addRedirects(world: NodeWorld, lb: Lb): ReadonlySet<string> {
         port: one.port,
         protocol,
         state: 'active',
-        source: sourceOf('redirects', one.pod.pod.meta, {
-          path: one.pod.ips.find(({ ip: own }) => own === one.ip)?.path ?? '',
-        }),
+        source: sourceOf('redirects', one.pod.meta, { path: one.path }),
       }),
     )
     const path =
@@ -198,6 +213,7 @@ function addRedirects(world: NodeWorld, lb: Lb): ReadonlySet<string> {
       flags: serviceFlags.localRedirect | serviceFlags.routable,
       algorithm: 0,
       slots,
+      skipsBackends: policy.skipsBackends === true,
       source: sourceOf('redirects', policy.meta, { path }),
     })
     // A policy that matches by address cannot override a Service's frontend.
@@ -213,8 +229,10 @@ function addWildcards(world: NodeWorld, lb: Lb, plans: readonly ServicePortPlan[
   for (const { ip } of nodeAddresses(world, world.node)) pending.delete(printIp(ip))
   for (const address of [...world.devices.values()].flat()) pending.delete(address)
   for (const { type, ip, source } of [...lb.services]) {
-    if ((type === 'LoadBalancer' || type === 'ClusterIP') && pending.delete(printIp(ip)))
-      lb.services.push(wildcard(type, ip, source))
+    // A redirected ClusterIP keeps its wildcard frontend.
+    const own = type === 'LocalRedirect' ? 'ClusterIP' : type
+    if ((own === 'LoadBalancer' || own === 'ClusterIP') && pending.delete(printIp(ip)))
+      lb.services.push(wildcard(own, ip, source))
   }
 }
 

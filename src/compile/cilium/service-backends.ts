@@ -1,39 +1,79 @@
 /** Selects the backends of a Service port. Mirrors pkg/k8s/endpoints.go and pkg/loadbalancer, Cilium 1.16 to 1.20. */
 import type { PlannedEndpoint, ServicePortPlan } from '#compile/services/service-plan'
 import { supports } from '#model/cilium-version'
-import type { EndpointSlice } from '#model/endpoint-slice'
+import type { Endpoint, EndpointSlice } from '#model/endpoint-slice'
+import { zoneLabel } from '#model/node'
 import type { Service } from '#model/service'
 import type { DatapathSettings } from './datapath-settings'
+import type { NodeWorld } from './node-world'
 
 export type BackendState = 'active' | 'terminating'
 
 export type PortBackend = { readonly endpoint: PlannedEndpoint; readonly state: BackendState }
 
 /** A terminating endpoint stays in the maps so that its connections survive. */
-export function backendsOf(plan: ServicePortPlan, { policy }: DatapathSettings): readonly PortBackend[] {
+export function backendsOf(
+  plan: ServicePortPlan,
+  { policy }: DatapathSettings,
+  weights: Weights,
+): readonly PortBackend[] {
   const readyWins = supports(policy.version, 'readyTerminatingIsActive')
   return plan.endpoints.flatMap((endpoint): readonly PortBackend[] => {
+    if (weights.get(endpoint.endpoint) === 0) return []
     if (endpoint.isReady && (readyWins || !endpoint.isTerminating)) return [{ endpoint, state: 'active' }]
     return endpoint.isTerminating ? [{ endpoint, state: 'terminating' }] : []
   })
 }
 
-/** Zone hints apply only to a Service that requests topology-aware routing. */
-export function inZone(
-  backends: readonly PortBackend[],
-  { chosen, service }: ServicePortPlan,
-  settings: DatapathSettings,
-): readonly PortBackend[] {
-  if (!settings.hasServiceTopology || chosen.topologyMode !== 'PreferSameZone' || !requestsTopology(service))
-    return backends
-  const hinted = new Set(chosen.cluster)
-  return backends.filter(({ endpoint, state }) => state === 'terminating' || hinted.has(endpoint))
+export type Weights = ReadonlyMap<Endpoint, number>
+
+/** Weight 0 takes a backend out of service. Other weights affect only Maglev. */
+export function weightsOf(slices: readonly EndpointSlice[], { policy }: DatapathSettings): Weights {
+  if (!supports(policy.version, 'sliceWeights')) return new Map()
+  return new Map(
+    slices.flatMap(({ meta, endpoints }) => {
+      const text = meta.annotations['service.cilium.io/weight'] ?? ''
+      return /^\d+$/.test(text) && Number(text) <= 0xffff ? endpoints.map((one) => [one, Number(text)] as const) : []
+    }),
+  )
 }
 
-function requestsTopology({ meta: { annotations }, trafficDistribution }: Service): boolean {
+/** Unlike kube-proxy, Cilium treats an endpoint without a nodeName as local on every node. */
+export function localBackends(backends: readonly PortBackend[]): readonly PortBackend[] {
+  return backends.filter(({ endpoint }) => endpoint.isLocal || endpoint.endpoint.nodeName === undefined)
+}
+
+/** Topology-aware routing. Cilium reads zone hints, but finds same-node backends by nodeName. */
+export function nearestBackends(
+  backends: readonly PortBackend[],
+  { service, isInternalLocal }: ServicePortPlan,
+  { settings, cluster, node }: NodeWorld,
+): readonly PortBackend[] {
+  const preference = settings.hasServiceTopology && !isInternalLocal ? preferenceOf(service, settings) : undefined
+  if (preference === undefined) return backends
+  const active = backends.filter(({ state }) => state === 'active').map(({ endpoint }) => endpoint)
+  const only = (kept: (endpoint: PlannedEndpoint) => boolean): readonly PortBackend[] =>
+    backends.filter(({ endpoint, state }) => state === 'terminating' || kept(endpoint))
+  if (preference === 'node' && active.some(({ isLocal }) => isLocal)) return only(({ isLocal }) => isLocal)
+  const zone = cluster.nodes.get(node)?.meta.labels[zoneLabel] ?? ''
+  const isForZone = ({ endpoint }: PlannedEndpoint): boolean => endpoint.forZones?.includes(zone) === true
+  const areHinted = active.every(({ endpoint }) => (endpoint.forZones?.length ?? 0) > 0)
+  return areHinted && active.some(isForZone) ? only(isForZone) : backends
+}
+
+function preferenceOf(
+  { meta: { annotations }, trafficDistribution }: Service,
+  { policy }: DatapathSettings,
+): 'node' | 'zone' | undefined {
+  if (supports(policy.version, 'preferSameNodeAndZone')) {
+    if (trafficDistribution === 'PreferSameNode') return 'node'
+    if (trafficDistribution === 'PreferSameZone') return 'zone'
+  }
   const mode =
     annotations['service.kubernetes.io/topology-aware-hints'] ?? annotations['service.kubernetes.io/topology-mode']
-  return trafficDistribution !== undefined || !['', 'disabled', 'Disabled'].includes(mode ?? '')
+  return trafficDistribution === 'PreferClose' || !['', 'disabled', 'Disabled'].includes(mode ?? '')
+    ? 'zone'
+    : undefined
 }
 
 /** New connections go to the active backends or, if there are none, to terminating ones that still serve. */

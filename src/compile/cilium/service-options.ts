@@ -5,6 +5,7 @@ import { supports } from '#model/cilium-version'
 import { parseLabelSelector } from '#model/label-selector'
 import type { Service } from '#model/service'
 import type { NodeWorld } from './node-world'
+import { serviceFlags } from './service-flags'
 
 const nodeKey = 'service.cilium.io/node'
 
@@ -18,9 +19,23 @@ export function isExposedOnNode({ cluster, node, settings }: NodeWorld, { meta }
   return value === undefined || !supports(version, 'serviceNodeLabel') || labels[nodeKey] === value
 }
 
+/** The flags that all frontends of a Service port share. */
+export function modeFlagsOf(world: NodeWorld, plan: ServicePortPlan): number {
+  const delegates =
+    plan.service.meta.annotations['service.cilium.io/proxy-delegation']?.toLowerCase() === 'delegate-if-local' &&
+    supports(world.settings.policy.version, 'proxyDelegation')
+  return (
+    (isProxied(world, plan) ? serviceFlags.l7 : 0) |
+    (hasDsrFlag(world, plan.servicePort.protocol, plan.service) ? serviceFlags.dsr : 0) |
+    (delegates ? serviceFlags.loopback : 0)
+  )
+}
+
 /** The labels identify Cilium's Ingress and Gateway Services when the input lacks their CiliumEnvoyConfig. */
-export function isProxied({ cluster }: NodeWorld, { service: { meta }, port }: ServicePortPlan): boolean {
+function isProxied({ cluster }: NodeWorld, { service: { meta }, port }: ServicePortPlan): boolean {
   if (meta.labels['cilium.io/ingress'] === 'true' || 'io.cilium.gateway/owning-gateway' in meta.labels) return true
+  // Upstream deprecates owning-gateway for this label, which other Gateway implementations set too.
+  if ('gateway.networking.k8s.io/gateway-name' in meta.labels && meta.name.startsWith('cilium-gateway-')) return true
   if (meta.annotations['service.cilium.io/lb-l7'] === 'enabled') return true
   return [...cluster.envoyConfigs.values()].some(({ services }) =>
     services.some(
@@ -30,10 +45,10 @@ export function isProxied({ cluster }: NodeWorld, { service: { meta }, port }: S
   )
 }
 
-export function hasDsrFlag({ settings }: NodeWorld, protocol: string, service?: Service): boolean {
+function hasDsrFlag({ settings }: NodeWorld, protocol: string, service: Service): boolean {
   const { lbMode, hasModeAnnotation, policy } = settings
   const own = hasModeAnnotation
-    ? service?.meta.annotations['service.cilium.io/forwarding-mode']?.toLowerCase()
+    ? service.meta.annotations['service.cilium.io/forwarding-mode']?.toLowerCase()
     : undefined
   if (own === 'dsr' || own === 'snat') return own === 'dsr'
   if (lbMode === 'hybrid') return protocol === 'TCP' && supports(policy.version, 'hybridDsrFlag')

@@ -25,7 +25,7 @@ import {
   tellUnknown,
 } from './cilium-fields'
 import { checkVersion } from './cilium-policy'
-import { type Fields, has, itemsAt, mapAt, mapsAt, nameAt, numberAt, pathOf, plainNameAt } from './fields'
+import { type Fields, flagAt, has, itemsAt, mapAt, mapsAt, nameAt, numberAt, pathOf, plainNameAt } from './fields'
 import type { Writable } from './writable'
 
 /** Undefined for a policy that no cluster holds. */
@@ -100,7 +100,13 @@ export function parseLocalRedirectPolicy(root: Fields, meta: Meta): CiliumLocalR
   const backends = ciliumLabelSelectorAt(backend, 'localEndpointSelector')
   if (backends === undefined) refuse(backend, 'localEndpointSelector', 'localEndpointSelector is wanted')
   if (isRefusedSince(root, before) || frontend === undefined || backends === undefined) return undefined
-  return { meta, frontend, backends, ports: redirectPortsAt(backend) }
+  return {
+    meta,
+    frontend,
+    backends,
+    ports: redirectPortsAt(backend),
+    ...(flagAt(spec, 'skipRedirectFromBackend') === true && { skipsBackends: true }),
+  }
 }
 
 function frontendOf(fields: Fields, namespace: string): RedirectFrontend | undefined {

@@ -138,6 +138,8 @@ function parseContainerPorts(container: Fields): readonly ContainerPort[] {
     const hostPort = portOrZeroAt(entry, 'hostPort')
     if (name !== undefined) port.name = checkedPortName(entry, name)
     if (hostPort !== 0) port.hostPort = hostPort
+    const hostIP = hostPort === 0 ? undefined : plainNameAt(entry, 'hostIP')
+    if (hostIP !== undefined) port.hostIP = hostIP
     ports.push(port)
   }
   return ports

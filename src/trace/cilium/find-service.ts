@@ -1,5 +1,6 @@
 /** Which Service a packet is for, as each hook asks. Mirrors lb4_lookup_service of bpf/lib/lb.h and sock4_wildcard_lookup of bpf/bpf_sock.c, Cilium 1.16 to 1.19. */
 import { type Ip, isSameIp } from '#base/ip'
+import { isInNodePortRange, isLoopback } from '#compile/cilium/frontends'
 import type { ServiceRow } from '#compile/cilium/lb-rows'
 import { serviceFlags } from '#compile/cilium/service-flags'
 import { identityNumbers, scopeOf } from '#compile/identities/numbers'
@@ -56,14 +57,15 @@ type SocketQuestion = { readonly packet: FlowPacket; readonly isHost: boolean }
 export function findAtSocket(net: CiliumNet, node: NodeTables, { packet, isHost }: SocketQuestion): ServiceFound {
   const direct = findService(node, packet, true)
   if (direct.row !== undefined) return direct
-  const { from, to } = net.path.nodePorts
-  const isNodePort = packet.port >= from && packet.port <= to
+  const isNodePort = isInNodePortRange(net.settings, packet.port)
   const { row, lookup } = node.ipcache(packet.destination)
   const identity = row?.identity ?? identityNumbers.world
   const isOwn = identity === identityNumbers.host || (isHost && isLoopback(packet.destination))
   if (!isOwn && !(isNodePort && isRemoteNode(identity))) return direct
   const any: Ip = { family: packet.destination.family, words: packet.destination.words.map(() => 0) }
   const wild = findByKey(node, { ip: any, port: packet.port, protocol: numbers[packet.protocol] }, true)
+  const isLoopbackOnly = wild.row?.type === 'HostPort' && hasFlag(wild.row, serviceFlags.loopback)
+  if (isLoopbackOnly && !isLoopback(packet.destination)) return direct
   return { ...wild, lookups: [...direct.lookups, lookup, ...wild.lookups] }
 }
 
@@ -75,9 +77,13 @@ export function isRemoteNode(identity: number): boolean {
   )
 }
 
-export function isLoopback(ip: Ip): boolean {
-  if (ip.family === 'ipv4') return (ip.words[0] ?? 0) >>> 24 === 127
-  return isSameIp(ip, { family: 'ipv6', words: [0, 0, 0, 1] })
+/** Why a local redirect does not apply to the packet, as a path step. */
+export function skippedRedirect(
+  { skipsBackends, slots }: ServiceRow,
+  { source }: FlowPacket,
+): readonly [string, string] | undefined {
+  if (skipsBackends !== true || !slots.some(({ ip }) => isSameIp(ip, source))) return undefined
+  return ['skipped the local redirect', 'the sender is a backend, and the policy sets skipRedirectFromBackend']
 }
 
 /** External addresses are not taken over at sockets unless they are this host's (CVE-2020-8554). */

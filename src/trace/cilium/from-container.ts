@@ -8,7 +8,7 @@ import { supports } from '#model/cilium-version'
 import type { MapLookup, WalkPlace } from '#model/walk'
 import { askPolicy } from './ask-policy'
 import { requestGateway } from './egress-gateway'
-import { findService, hasFlag } from './find-service'
+import { findService, hasFlag, skippedRedirect } from './find-service'
 import { isIcmp, rewriteDestination, rewriteSource, sourceText } from './flow-packet'
 import { end, type Next } from './next'
 import { type NodeTables, worldOf } from './node-tables'
@@ -54,6 +54,11 @@ function balance(draft: Draft, node: NodeTables, at: WalkPlace, endpoint: LocalE
   const { row, lookups } = findService(node, packet, true)
   if (row === undefined) {
     tell(draft, at, ['looked for a Service', 'the destination is not a Service frontend'], { lookups })
+    return plain
+  }
+  const skipped = skippedRedirect(row, packet)
+  if (skipped !== undefined) {
+    tell(draft, at, skipped, { lookups })
     return plain
   }
   tell(draft, at, ['found the Service', serviceText(row.type, row.slots.length)], { lookups })

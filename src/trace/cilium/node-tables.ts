@@ -199,7 +199,12 @@ function egressLookup(maps: NodeMaps): NodeTables['egress'] {
     }
     const text = (one: EgressRow): string =>
       `${printPrefix(one.destination)} egress ${printIp(one.egressIp)} gateway ${gatewayText(one.gatewayIp)}`
-    return found(egressLayout(source.family).name, `${printIp(source)} ${printIp(destination)}`, best, text)
+    return found(
+      egressLayout(source.family, maps.settings.policy.version).name,
+      `${printIp(source)} ${printIp(destination)}`,
+      best,
+      text,
+    )
   }
 }
 

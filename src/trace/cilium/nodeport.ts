@@ -95,6 +95,10 @@ function forward(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceRow)
   if (!isLocal && hasFlag(row, serviceFlags.hostPort)) {
     return next(drop(draft, at, 134, { sentence: 'a host port has its pod on the same node', ...blame(row) }))
   }
+  if (isLocal && row.type !== 'HostPort' && hasFlag(row, serviceFlags.loopback)) {
+    const sentence = 'Cilium passes the packet unchanged to a proxy on the node (service.cilium.io/proxy-delegation)'
+    return next(unknown(draft, at, 'cilium.l7-load-balancer', sentence))
+  }
   const isDsr = !isLocal && usesDsr(draft, row)
   const written = rewriteDestination(draft.packet, backend, rewritePlace(at))
   tellRewrite(draft, at, ['rewrote the destination', `policy at the backend sees port ${backend.port}`], written)

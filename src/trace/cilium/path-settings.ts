@@ -25,7 +25,6 @@ export type PathSettings = {
   readonly isLegacyRouting: boolean
   readonly hasEndpointRoutes: boolean
   readonly tunnelPort: number
-  readonly nodePorts: { readonly from: number; readonly to: number }
   /** From where a pod reaches itself through a Service; of IPv6 from 1.19 on (cilium#39594). */
   readonly loopbacks: Readonly<Partial<Record<Family, Ip>>>
   /** The host answers for a Service without backends. */
@@ -56,7 +55,6 @@ export function pathSettings(cluster: Cluster, settings: DatapathSettings): Path
     isLegacyRouting: flag('enable-host-legacy-routing', !flag('enable-bpf-masquerade', data === undefined)),
     hasEndpointRoutes: flag('enable-endpoint-routes', false),
     tunnelPort: portOf(told('tunnel-port')) ?? (settings.tunnelProtocol === 'geneve' ? 6081 : 8472),
-    nodePorts: rangeOfPorts(told('node-port-range')),
     loopbacks: loopbacksOf(told, settings),
     rejectsNoBackend: (told('service-no-backend-response') ?? 'reject') === 'reject',
   }
@@ -87,9 +85,4 @@ function dispatchOf(text: string | undefined): PathSettings['dispatch'] {
 
 function portOf(text: string | undefined): number | undefined {
   return text !== undefined && /^[1-9]\d{0,4}$/.test(text) ? Number(text) : undefined
-}
-
-function rangeOfPorts(text: string | undefined): PathSettings['nodePorts'] {
-  const [, from, to] = /^(\d+)[,-](\d+)$/.exec(text ?? '') ?? []
-  return from === undefined || to === undefined ? { from: 30000, to: 32767 } : { from: Number(from), to: Number(to) }
 }

@@ -3,7 +3,7 @@
 import { printEndpoint, printIp } from '#base/ip'
 import { serviceFlags } from '#compile/cilium/service-flags'
 import type { WalkPlace } from '#model/walk'
-import { findAtSocket, hasFlag, isSkippedAtSocket } from './find-service'
+import { findAtSocket, hasFlag, isSkippedAtSocket, skippedRedirect } from './find-service'
 import { isIcmp, rewriteDestination } from './flow-packet'
 import type { NodeTables } from './node-tables'
 import { selectBackend, toL7Balancer } from './select-backend'
@@ -19,6 +19,11 @@ export function atSocket(draft: Draft, node: NodeTables, owner: SocketOwner): En
   const { row, lookups } = findAtSocket(net, node, { packet, isHost: owner.isHost })
   if (row === undefined) {
     tell(draft, at, ['looked for a Service', 'the destination is not a Service frontend'], { lookups })
+    return undefined
+  }
+  const skipped = skippedRedirect(row, packet)
+  if (skipped !== undefined) {
+    tell(draft, at, skipped, { lookups })
     return undefined
   }
   if (isSkippedAtSocket(node, row, packet)) {
