@@ -5,12 +5,13 @@ import { type Ip, printEndpoint, printIp } from '#base/ip'
 import { prefixOf, printPrefix } from '#base/prefix'
 import { prefixRange } from '#compile/policy/cilium-port-prefix'
 import { type CiliumVersion, ciliumVersions } from '#model/cilium-version'
+import { ipcacheFlagText } from './dump-addresses'
 import { gatewayText } from './dump-egress'
 import type { FoundKind, FoundRow } from './found-map'
 import { joinServices, type ServicePart } from './join-services'
 import { policyLayout } from './map-layouts'
 import { protocolName } from './node-maps'
-import { nodeText } from './parse-cells'
+import { ipcacheDetails, nodeText } from './parse-cells'
 import { getBe16, getIp, getU16, getU32 } from './read-bytes'
 import { printServiceFlags } from './service-flags'
 
@@ -28,7 +29,7 @@ const decoders: readonly Decoder[] = [
   { kind: 'policy', name: /^cilium_policy_(v\d_)?\d+$/, decode: decodePolicy },
   { kind: 'reverseNat', name: /^cilium_lb[46]_reverse_nat$/, decode: decodeReverse },
   { kind: 'backends', name: /^cilium_lb[46]_backends_v\d$/, decode: decodeBackend },
-  { kind: 'egress', name: /^cilium_egress_gw_policy_v[46]$/, decode: decodeEgress },
+  { kind: 'egress', name: /^cilium_egress_gw_policy_v[46](_v2)?$/, decode: decodeEgress },
   { kind: 'nodeIds', name: /^cilium_node_map_v2$/, decode: decodeNodeId },
   { kind: 'affinityMatch', name: /^cilium_lb_affinity_match$/, decode: decodeAffinity },
   { kind: 'tunnels', name: /^cilium_tunnel_map$/, decode: decodeTunnel },
@@ -51,7 +52,7 @@ export function decodeRaw(
   rows: readonly RawRow[],
   backends: ReadonlyMap<number, string>,
 ): RawMap | undefined {
-  const family = /lb6|_v6$/.test(name) ? ('ipv6' as const) : /lb4|_v4$/.test(name) ? ('ipv4' as const) : undefined
+  const family = /lb6|_v6$/.test(name) ? ('ipv6' as const) : /lb4|_v4(_v2)?$/.test(name) ? ('ipv4' as const) : undefined
   const ofFamily = family === undefined ? {} : { family }
   if (/^cilium_lb[46]_services_v2$/.test(name))
     return { kind: 'services', ...decodeServices(rows, backends), ...ofFamily }
@@ -114,7 +115,9 @@ function decodeServices(rows: readonly RawRow[], backends: ReadonlyMap<number, s
     const slot = getU16(key, at + 2)
     if (slot === 0) {
       const flags = printServiceFlags(getU16(value, 8))
-      return [{ frontend, flags, count: getU16(value, 4), number: getBe16(value, 6), origin }]
+      return [
+        { frontend, flags, selection: getU32(value, 0), count: getU16(value, 4), number: getBe16(value, 6), origin },
+      ]
     }
     const id = getU32(value, 0)
     const backend = backends.get(id)
@@ -133,10 +136,12 @@ function decodeLxc({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined
 function decodeIpcache({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
   if (key.length !== 24 || (value.length !== 24 && value.length !== 12)) return undefined
   const ip = getIp(key, 8, key[7] === 2 ? 'ipv6' : 'ipv4')
-  const flags = value.length === 24 ? (value[23] ?? 0) : 0
-  const tunnel = getIp(value, 4, (flags & 4) !== 0 ? 'ipv6' : 'ipv4')
+  const flags = value.at(-1) ?? 0
+  const tunnel = getIp(value, 4, value.length === 24 && (flags & 4) !== 0 ? 'ipv6' : 'ipv4')
   const prefix = prefixOf(ip, Math.max(0, getU32(key, 0) - 32))
-  return { key: printPrefix(prefix), fields: { identity: String(getU32(value, 0)), node: nodeText(printIp(tunnel)) } }
+  const node = nodeText(printIp(tunnel))
+  const details = ipcacheDetails(String(value.at(-2)), node === 'none' ? undefined : ipcacheFlagText(flags))
+  return { key: printPrefix(prefix), fields: { identity: String(getU32(value, 0)), node }, details }
 }
 
 /** The layout of 24 bytes, without lengths in its values, is that of 1.16. */
@@ -161,9 +166,10 @@ function decodePolicy({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefi
 
 function decodeBackend({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
   const end = backendOf(value)
+  const state = ['active', 'terminating', 'quarantined', 'maintenance'][value.at(-5) ?? 0] ?? 'inactive'
   return end === undefined || key.length !== 4
     ? undefined
-    : { key: end.replace(/\/[A-Za-z0-9]+$/, ''), fields: {}, number: getU32(key, 0) }
+    : { key: end.replace(/\/[A-Za-z0-9]+$/, ''), fields: {}, details: { state }, number: getU32(key, 0) }
 }
 
 function decodeReverse({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
@@ -175,7 +181,7 @@ function decodeReverse({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undef
 
 function decodeEgress({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
   const isIpv4 = key.length === 12
-  if (!(isIpv4 && value.length === 8) && !(key.length === 36 && value.length === 40)) return undefined
+  if (!(isIpv4 && [8, 28].includes(value.length)) && !(key.length === 36 && value.length === 40)) return undefined
   const family = isIpv4 ? 'ipv4' : 'ipv6'
   const size = isIpv4 ? 4 : 16
   const destination = prefixOf(getIp(key, 4 + size, family), Math.max(0, getU32(key, 0) - 8 * size))

@@ -26,6 +26,8 @@ export type FoundKind = keyof typeof foundKinds
 export type FoundRow = {
   readonly key: string
   readonly fields: Readonly<Record<string, string>>
+  /** Compared like `fields`, but omitted where a message describes the whole entry. */
+  readonly details?: Readonly<Record<string, string>>
   readonly origin: Origin
   /** What the node numbered it by: a backend, a Service (its reverse NAT). Told beside the fields, as each node draws its own. */
   readonly number?: number
@@ -43,6 +45,8 @@ export type FoundFrontend = {
   readonly backends?: readonly string[]
   /** The number of backends that get new connections. `bpf lb list` does not print it. */
   readonly count?: number
+  /** The algorithm in the top byte, and the affinity timeout below it. `bpf lb list` does not print them. */
+  readonly selection?: number
 }
 
 export type FoundMap = {

@@ -23,7 +23,7 @@ export function joinServices(parts: readonly ServicePart[], view: View = 'bpf'):
 }
 
 function frontendOf(parts: readonly ServicePart[], view: View): FoundFrontend {
-  const { flags, count } = parts.find((part) => part.flags !== undefined) ?? {}
+  const { flags, count, selection } = parts.find((part) => part.flags !== undefined) ?? {}
   const slots = parts.filter(({ backend, lost }) => (backend ?? lost) !== undefined)
   const backends = view === 'agent' ? byState(slots) : bySlot(slots, count)
   return {
@@ -31,6 +31,7 @@ function frontendOf(parts: readonly ServicePart[], view: View): FoundFrontend {
     ...(flags !== undefined && { flags: flags.replace('source-range deny', 'source-range, deny').split(', ') }),
     ...(view !== 'ids' && { backends }),
     ...(count !== undefined && { count }),
+    ...(selection !== undefined && { selection }),
   }
 }
 

@@ -27,11 +27,23 @@ export function lxcCell(key: string, value: string): Cell | undefined {
 
 export function ipcacheCell(key: string, value: string): Cell | undefined {
   const prefix = parsePrefixOrIp(key.split('@')[0] ?? '')
-  const { identity, tunnelendpoint } = pairsOf(value)
+  const { identity, tunnelendpoint, encryptkey, flags } = pairsOf(value)
   if (prefix === undefined || identity === undefined) return undefined
   return {
     key: printPrefix(prefix),
     fields: { identity, ...(tunnelendpoint !== undefined && { node: nodeText(tunnelendpoint) }) },
+    details: ipcacheDetails(encryptkey, nodeText(tunnelendpoint ?? '') === 'none' ? undefined : flags),
+  }
+}
+
+export function ipcacheDetails(key: string | undefined, flags: string | undefined): Fields {
+  const state = (isOn: boolean): string => (isOn ? 'on' : 'off')
+  return {
+    ...(key !== undefined && { encryption: state(key !== '0') }),
+    ...(flags !== undefined && {
+      skiptunnel: state(flags.includes('skiptunnel')),
+      hastunnel: state(flags.includes('hastunnel')),
+    }),
   }
 }
 
@@ -73,6 +85,7 @@ export type ServiceLine = {
   readonly lost?: string
   readonly slot?: number
   readonly count?: number
+  readonly selection?: number
   /** The backend state that `service list` prints. */
   readonly state?: string
 }
@@ -99,12 +112,13 @@ function slotOf(text: string | undefined): Pick<ServiceLine, 'slot'> {
 /** A Service entry of `cilium-dbg map get`: `BACKEND_ID COUNT[INACTIVE] (REVNAT_ID) [FLAGS FLAGS2]`. */
 export function cachedServiceLine(key: string, value: string): ServiceLine | undefined {
   const frontend = frontendText(key)
-  const [, count, id, low, high] = /^\d+ (\d+)(?:\[\d+\])? \((\d+)\) \[(0x\w+) (0x\w+)\]/.exec(value) ?? []
+  const [, selection, count, id, low, high] = /^(\d+) (\d+)(?:\[\d+\])? \((\d+)\) \[(0x\w+) (0x\w+)\]/.exec(value) ?? []
   if (frontend === undefined || count === undefined) return undefined
   if (/\([1-9]\d*\)$/.test(key)) return { frontend }
   return {
     frontend,
     count: Number(count),
+    selection: Number(selection),
     number: Number(id),
     flags: printServiceFlags(Number(low) | (Number(high) << 8)),
   }

@@ -59,11 +59,11 @@ function shortKeys(kind: FoundMap['kind'], key: string): readonly string[] {
 }
 
 /** No object lists all of the node's own addresses and endpoints. */
-function isPassedOver(kind: FoundMap['kind'], { fields }: FoundRow): boolean {
+function isPassedOver(kind: FoundMap['kind'], { key, fields }: FoundRow): boolean {
   if (kind === 'lxc') return fields.host === 'yes' || ['4', '8'].includes(fields.identity ?? '')
   if (kind === 'endpoints') return Number(fields.identity) < 256
-  if (kind === 'ipcache') return ['1', '4', '8'].includes(fields.identity ?? '') || isRouter(fields)
-  return false
+  const isAddress = kind === 'ipcache' && key.endsWith(key.includes(':') ? '/128' : '/32')
+  return isAddress && (['1', '4', '8'].includes(fields.identity ?? '') || isRouter(fields))
 }
 
 /** Routers and health endpoints of other nodes have rows that only CiliumNode objects imply. */
@@ -76,8 +76,8 @@ function compareFields(
   [row, found]: readonly [ExpectedRow, FoundRow],
   { title, codes }: Comparison,
 ): readonly Finding[] {
-  return Object.entries(found.fields).flatMap(([name, there]): readonly Finding[] => {
-    const wanted = row.fields[name]
+  return Object.entries({ ...found.fields, ...found.details }).flatMap(([name, there]): readonly Finding[] => {
+    const wanted = row.fields[name] ?? row.details?.[name]
     if (wanted === undefined || wanted === there || row.others?.[name]?.includes(there) === true) return []
     const code =
       name === 'node'

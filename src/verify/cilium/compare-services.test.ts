@@ -28,10 +28,10 @@ const services = asked.map('cilium_lb4_services_v2')
 const text = printMapText(services)
 const swap = (a: string, b: string) => text.replaceAll(a, '@').replaceAll(b, a).replaceAll('@', b)
 
-test('removing a line is reported unless it is a terminating slot or a wildcard frontend', () => {
+test('removing a line is reported unless it is a terminating slot', () => {
   expect(text).toContain('10.244.2.99:8080/TCP (1) (3)')
   for (const line of text.split('\n').slice(1, -1)) {
-    expect(diffDump(asked, { list: text.replace(`${line}\n`, '') }).length === 0, line).toBe(/2\.99|:0\/ANY/.test(line))
+    expect(diffDump(asked, { list: text.replace(`${line}\n`, '') }).length === 0, line).toBe(/2\.99/.test(line))
   }
 })
 
@@ -62,6 +62,8 @@ test.each([
   'sourceRange',
   'quarantined',
   'dsr',
+  'loopback',
+  'nat46',
   'loadBalancer',
 ] as const)('flipping the %s flag is reported', (flag) => {
   expect(diffRaw(8, (flags) => flags ^ serviceFlags[flag])).toEqual(['row-differs'])
@@ -73,6 +75,7 @@ test('the count of a raw dump decides which slots are usable', () => {
 
 test('a wildcard frontend on a node address is reported', () => {
   expect(diffDump(asked, { list: text.replace('192.0.2.80:0/ANY (0)  ', '192.168.1.10:0/ANY (0)') })).toEqual([
+    'row-missing',
     'row-stale',
   ])
 })
@@ -90,7 +93,7 @@ test('source ranges and reverse NAT entries must belong to the right frontend', 
   const reverse = printMapText(asked.map('cilium_lb4_reverse_nat'))
   expect(diffDump(asked, { text, ranges, reverse })).toEqual([])
   expect(diffDump(asked, { text, ranges: ranges.replace('(4)', '(1)') })).toEqual(['row-missing'])
-  expect(diffDump(asked, { text, reverse: reverse.replace(/^1/m, '4') })).toEqual(['row-differs'])
+  expect(diffDump(asked, { text, reverse: reverse.replace(/^1/m, '4') })).toEqual(['row-differs', 'row-missing'])
 })
 
 test('service list shows a node port once, and backends with their state', () => {
@@ -117,4 +120,15 @@ test('cilium-dbg map get is compared', () => {
   for (const name of ['ipcache_v2', 'lxc', 'lb4_backends_v3', 'lb4_reverse_nat']) {
     expect(diff(plain.map(`cilium_${name}`).rows.map(({ key, value }) => [key, value, 'sync'])), name).toEqual([])
   }
+})
+
+test('a load balancer IP that the dump shows on a device needs no wildcard frontend', () => {
+  const lxc = `${printMapText(asked.map('cilium_lxc'))}192.0.2.80:0     (localhost)\n`
+  expect(diffDump(asked, { lxc, list: text.replace(/^192.0.2.80:0.*\n/m, '') })).toEqual([])
+})
+
+test('wildcard frontends in a dump suggest a newer release', () => {
+  const objects = [service('business/server', {})]
+  const list = printMapText(askMaps(objects, { version: '1.19' }).map('cilium_lb4_services_v2'))
+  expect(diffDump(askMaps(objects), { list })).toEqual(['other-version'])
 })

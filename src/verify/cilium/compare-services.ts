@@ -9,8 +9,9 @@ import { emptySlot } from '#compile/cilium/join-services'
 import type { BackendRow, ServiceRow } from '#compile/cilium/lb-rows'
 import type { NodeMaps } from '#compile/cilium/node-maps'
 import { renderServices } from '#compile/cilium/render-services'
+import { weightsOf } from '#compile/cilium/service-backends'
 import { printServiceFlags, serviceFlags } from '#compile/cilium/service-flags'
-import { supports } from '#model/cilium-version'
+import { ciliumCapabilities, supports } from '#model/cilium-version'
 import { compareRows, pairRows, placeOf } from './compare-rows'
 import { frontendText, type NodeNumbers } from './diff-numbered'
 import type { ExpectedRow } from './expected-maps'
@@ -18,14 +19,11 @@ import { diffFinding, type MapsDiffCode } from './findings'
 
 type ExpectedFrontend = ExpectedRow & { readonly service: ServiceRow }
 
-export function compareServices(maps: NodeMaps, map: FoundMap): readonly Finding[] {
+export function compareServices(maps: NodeMaps, map: FoundMap, { hostIps }: NodeNumbers): readonly Finding[] {
   const expected = expectedFrontends(maps, map, frontendText)
-  const serviceIps = new Set([...expected.values()].map(({ service }) => printEndpoint(printIp(service.ip), 0)))
-  for (const { ip } of maps.lxc) serviceIps.delete(printEndpoint(printIp(ip), 0))
   const rows = map.rows.flatMap((row) => {
     const type = row.frontend?.flags?.[0]
-    // Patch releases differ in which Service IPs get a wildcard frontend. On any other address it drops traffic.
-    if (serviceIps.has(withoutProtocol(row.key))) return []
+    if (isWildcardRow(row)) return []
     // The datapath cannot find a frontend that lacks slot 0.
     if (type === undefined) return row.frontend?.isAgentView ? [row] : []
     return [{ ...row, fields: { type } }]
@@ -33,11 +31,39 @@ export function compareServices(maps: NodeMaps, map: FoundMap): readonly Finding
   const differing = pairRows(expected, { ...map, rows }).both.flatMap(([key, , row]) => {
     const service = expected.get(key)?.service
     if (service === undefined) return []
-    return [...flagProblems(maps, service, row), ...backendProblems(service, row, map.isCut)].map(([code, text]) =>
+    return [
+      ...flagProblems(maps, service, row),
+      ...selectionProblems(maps, service, row),
+      ...backendProblems(service, row, map.isCut),
+    ].map(([code, text]) =>
       diffFinding(code, { message: `${key} ${text}`, ...placeOf(service.source), origin: row.origin }),
     )
   })
-  return [...differing, ...compareRows(expected, { ...map, rows }, { title: foundKinds.services })]
+  return [
+    ...differing,
+    ...compareRows(expected, { ...map, rows }, { title: foundKinds.services }),
+    ...compareWildcards(maps, map, hostIps),
+  ]
+}
+
+function isWildcardRow({ key }: FoundRow): boolean {
+  return key.endsWith(':0/ANY')
+}
+
+/** A wildcard frontend drops external traffic to the unused ports of its IP. Beside kube-proxy, nothing looks it up. */
+function compareWildcards({ lb, settings }: NodeMaps, map: FoundMap, hostIps: ReadonlySet<string>): readonly Finding[] {
+  const rows = map.rows.filter(isWildcardRow)
+  const { version } = settings.policy
+  if (rows.length > 0 && !supports(version, 'wildcardFrontends')) {
+    const message = `this dump has wildcard frontends, which Cilium ${version} does not create`
+    const hint = `add --cilium ${ciliumCapabilities.wildcardFrontends} or later`
+    return [diffFinding('maps-diff.other-version', { message, hint, origin: map.origin })]
+  }
+  if (!settings.replacesKubeProxy || map.rows.some(({ frontend }) => frontend?.isAgentView)) return []
+  const expected = lb.services
+    .filter(({ isWildcard, ip }) => isWildcard && !hostIps.has(printIp(ip)))
+    .map((one) => [frontendText(one), { fields: {}, family: one.ip.family, source: one.source }] as const)
+  return compareRows(new Map(expected), { ...map, rows }, { title: 'the wildcard frontends' })
 }
 
 function expectedFrontends(
@@ -97,10 +123,29 @@ function comparedFlags({ settings, world }: NodeMaps, { type, flags }: ServiceRo
   const knowsEnvoy = world.cluster.envoyConfigs.size > 0 || (flags & serviceFlags.l7) !== 0
   return [
     ...['InternalLocal', 'two-scopes', 'sessionAffinity', 'non-routable', 'check source-range', 'deny'],
+    ...['46x64', 'loopback', 'delegate-if-local'],
     ...(isExternal ? ['Local'] : []),
     ...(isExternal && readsDsr ? ['dsr'] : []),
     ...(knowsEnvoy ? ['l7-load-balancer'] : []),
   ]
+}
+
+/** A frontend that Envoy serves stores its proxy port in the same field. */
+function selectionProblems(
+  { settings }: NodeMaps,
+  { affinitySeconds, algorithm }: ServiceRow,
+  { frontend }: FoundRow,
+): readonly Problem[] {
+  if (frontend?.selection === undefined || frontend.flags?.includes('l7-load-balancer')) return []
+  const problems: Problem[] = []
+  const seconds = frontend.selection & 0xffffff
+  if (affinitySeconds !== undefined && seconds !== affinitySeconds)
+    problems.push(['maps-diff.row-differs', `has session affinity timeout ${seconds} s, expected ${affinitySeconds} s`])
+  const names = [settings.usesMaglev ? 'maglev' : 'random', 'random', 'maglev']
+  const found = names[frontend.selection >>> 24] ?? 'unknown'
+  if (settings.hasAlgorithmAnnotation && found !== names[algorithm])
+    problems.push(['maps-diff.row-differs', `has algorithm ${found}, expected ${names[algorithm]}`])
+  return problems
 }
 
 function backendProblems(
@@ -140,8 +185,21 @@ export function compareBackendMap({ lb, world }: NodeMaps, map: FoundMap): reado
       .flatMap((ip) => ports.map(({ port = 0 }) => printEndpoint(ip, port)))
     for (const key of keys) expected.set(key, { fields: {}, source: { by: 'services' }, isOptional: true })
   }
-  for (const backend of used)
-    expected.set(addressOf(backend), { fields: {}, family: backend.ip.family, source: backend.source })
+  const weights = weightsOf(world.slices, world.settings)
+  const inactive = new Set(
+    world.slices
+      .flatMap(({ endpoints }) => endpoints)
+      .flatMap((one) =>
+        one.conditions.ready === false || one.conditions.terminating === true || weights.get(one) === 0
+          ? one.addresses
+          : [],
+      ),
+  )
+  // Services can disagree about a shared backend, so only one that all of them use must be active.
+  for (const backend of used) {
+    const details = backend.state === 'active' && !inactive.has(printIp(backend.ip)) ? { state: 'active' } : {}
+    expected.set(addressOf(backend), { fields: {}, details, family: backend.ip.family, source: backend.source })
+  }
   const codes = { missing: 'maps-diff.backend-missing', stale: 'maps-diff.stale-backend' } as const
   return compareRows(expected, map, { title: foundKinds.backends, codes })
 }
@@ -153,7 +211,21 @@ export function compareReverseNat(maps: NodeMaps, map: FoundMap, { services }: N
     const message = `reverse NAT ID ${number} translates replies to ${key}, but belongs to ${frontend}`
     return [diffFinding('maps-diff.row-differs', { message, origin })]
   })
-  return [...crossed, ...compareRows(expectedFrontends(maps, map, addressOf), map, { title: foundKinds.reverseNat })]
+  // TCP and UDP frontends, and both scopes, share an address. Each needs an entry for its own ID.
+  const [ids, addresses] = [new Set(map.rows.map(({ number }) => number)), new Set(map.rows.map(({ key }) => key))]
+  const unmapped = [...services]
+    .filter(([id, frontend]) => !map.isCut && !ids.has(id) && addresses.has(withoutProtocol(frontend)))
+    .map(([id, frontend]) =>
+      diffFinding('maps-diff.row-missing', {
+        message: `reverse NAT ID ${id} of ${frontend} is missing, so replies are not translated`,
+        origin: map.origin,
+      }),
+    )
+  return [
+    ...crossed,
+    ...unmapped,
+    ...compareRows(expectedFrontends(maps, map, addressOf), map, { title: foundKinds.reverseNat }),
+  ]
 }
 
 /** Compares per frontend if the dump maps IDs to frontends. CIDRs of a frontend that does not check them have no effect. */
@@ -163,7 +235,9 @@ export function compareSourceRanges(
   { services }: NodeNumbers,
 ): readonly Finding[] {
   const frontends = new Map(lb.services.map((service) => [service.revNat, frontendText(service)]))
-  const checking = new Set(lb.sourceRanges.map(({ revNat }) => frontends.get(revNat)))
+  const checking = new Set(
+    lb.services.filter(({ flags }) => (flags & serviceFlags.sourceRange) !== 0).map(frontendText),
+  )
   const keyOf = (cidr: string, frontend: string | undefined): string =>
     services.size === 0 ? cidr : `${cidr} of ${frontend}`
   const expected = new Map(
@@ -174,7 +248,8 @@ export function compareSourceRanges(
   )
   const rows = map.rows.flatMap((row) => {
     const frontend = services.get(row.number ?? 0)
-    const hasEffect = services.size === 0 ? settings.replacesKubeProxy || expected.has(row.key) : checking.has(frontend)
+    const hasEffect =
+      services.size === 0 ? settings.replacesKubeProxy || expected.has(row.key) : checking.has(frontend ?? '')
     return hasEffect ? [{ ...row, key: keyOf(row.key, frontend) }] : []
   })
   return compareRows(expected, { ...map, rows }, { title: foundKinds.sourceRanges })

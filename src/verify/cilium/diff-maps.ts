@@ -58,7 +58,7 @@ function compareMap(maps: NodeMaps, map: FoundMap, { numbers, comparePolicy }: D
   if (kind === 'affinityMatch') return compareAffinity(maps, map, numbers)
   if (kind === 'identities') return unusedIdentities(maps, map)
   if (kind === 'policy') return comparePolicy(map)
-  if (kind === 'services') return compareServices(maps, map)
+  if (kind === 'services') return compareServices(maps, map, numbers)
   if (kind === 'backends') return compareBackendMap(maps, map)
   if (kind === 'reverseNat') return compareReverseNat(maps, map, numbers)
   if (kind === 'sourceRanges') return compareSourceRanges(maps, map, numbers)
@@ -73,7 +73,10 @@ function compareIpcache(maps: NodeMaps, map: FoundMap): readonly Finding[] {
   const hasDynamicRules = [...maps.world.maker.policies.values()]
     .flat()
     .some(({ policy }) => policy.rules.some(mayBeOpen))
-  const rows = map.rows.flatMap((row) => {
+  // A dump without any hastunnel flag comes from a release that does not have it.
+  const hasFlag = map.rows.some(({ details }) => details?.hastunnel === 'on')
+  const rows = map.rows.flatMap((dumped) => {
+    const row = hasFlag ? dumped : { ...dumped, details: { ...dumped.details, hastunnel: 'on' } }
     const scope = scopeOf(Number(row.fields.identity))
     const identity = expected.get(row.key)?.fields.identity
     if (identity === undefined) return scope === 'local' && hasDynamicRules ? [] : [row]

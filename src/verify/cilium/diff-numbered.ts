@@ -1,11 +1,12 @@
 /** Maps whose rows are numbers of the node's own: what they stand for its other dumps tell, and what they should hold the objects. */
 import type { Finding } from '#base/finding'
-import { printEndpoint, printIp } from '#base/ip'
+import { type Family, printEndpoint, printIp } from '#base/ip'
 import { countOf, listOf } from '#base/text'
 import type { FoundMap, FoundRow } from '#compile/cilium/found-map'
-import type { ServiceRow } from '#compile/cilium/lb-rows'
-import { maglevTable } from '#compile/cilium/maglev'
-import { type NodeMaps, protocolName } from '#compile/cilium/node-maps'
+import type { BackendRow, ServiceRow } from '#compile/cilium/lb-rows'
+import { type MaglevRow, type NodeMaps, protocolName } from '#compile/cilium/node-maps'
+import { serviceFlags } from '#compile/cilium/service-flags'
+import { placeOf } from './compare-rows'
 import { diffFinding } from './findings'
 
 /** Numbers of the dumped maps, by family where each family has maps of its own. */
@@ -14,8 +15,12 @@ export type NodeNumbers = {
   readonly services: ReadonlyMap<number, string>
   /** Addresses of backends by number; absent where no dump of backends tells numbers. */
   readonly backends: ReadonlyMap<number, string> | undefined
+  /** A raw dump has one backend map per IP family, and can lack one. */
+  readonly backendFamilies: ReadonlySet<Family>
   /** All numbers of reverse NAT that the dumps know; absent where none tells them. */
   readonly reverse: ReadonlySet<number> | undefined
+  /** The node's own addresses, including those that no object lists. */
+  readonly hostIps: ReadonlySet<string>
 }
 
 export function readNumbers(found: readonly FoundMap[]): NodeNumbers {
@@ -26,20 +31,21 @@ export function readNumbers(found: readonly FoundMap[]): NodeNumbers {
   const services = numbered('services')
   const backends = numbered('backends')
   const reverse = [...services, ...numbered('reverseNat')].map(([number]) => number)
+  const hosts = [...rows('lxc'), ...rows('ipcache')].filter(
+    ({ fields }) => fields.host === 'yes' || fields.identity === '1',
+  )
   return {
+    hostIps: new Set(hosts.map(({ key }) => key.replace(/\/\d+$/, ''))),
     services: new Map(services),
     backends: backends.length === 0 ? undefined : new Map(backends),
+    backendFamilies: new Set(backends.map(([, text]) => (text.includes('.') ? 'ipv4' : 'ipv6'))),
     reverse: reverse.length === 0 ? undefined : new Set(reverse),
   }
 }
 
 export function compareMaglev(maps: NodeMaps, map: FoundMap, numbers: NodeNumbers): readonly Finding[] {
-  const wanted = new Map(maps.maglev.map(({ service }) => [frontendText(service), service]))
-  const known = map.rows.flatMap((row) => {
-    const frontend = numbers.services.get(row.number ?? 0)
-    const service = frontend === undefined ? undefined : wanted.get(frontend)
-    return frontend === undefined ? [] : [{ row, frontend, service }]
-  })
+  const wanted = new Map(maps.maglev.map((one) => [frontendText(one.service), one]))
+  const tables = new Map(map.rows.map((row) => [row.number, row]))
   const stray = numbers.services.size === 0 ? [] : map.rows.filter(({ number }) => !numbers.services.has(number ?? 0))
   return [
     ...stray.map(({ key, origin }) =>
@@ -48,26 +54,34 @@ export function compareMaglev(maps: NodeMaps, map: FoundMap, numbers: NodeNumber
         origin,
       }),
     ),
-    ...known.flatMap(({ row, frontend, service }) =>
-      service === undefined ? [] : compareTable(maps, { row, frontend, service, numbers }),
-    ),
+    ...[...numbers.services].flatMap(([id, frontend]) => {
+      const [expected, row] = [wanted.get(frontend), tables.get(id)]
+      if (expected === undefined || (expected.service.flags & serviceFlags.l7) !== 0) return []
+      if (row !== undefined) return compareTable(maps, { row, frontend, expected, numbers })
+      if (map.isCut || expected.service.scope === 'internal') return []
+      const message = `the Maglev table of ${frontend} is missing, so external traffic is dropped`
+      return [
+        diffFinding('maps-diff.row-missing', { message, ...placeOf(expected.service.source), origin: map.origin }),
+      ]
+    }),
   ]
 }
 
 type Table = {
   readonly row: FoundRow
   readonly frontend: string
-  readonly service: ServiceRow
+  readonly expected: MaglevRow
   readonly numbers: NodeNumbers
 }
 
-function compareTable({ settings }: NodeMaps, { row, frontend, service, numbers }: Table): readonly Finding[] {
+function compareTable({ settings }: NodeMaps, { row, frontend, expected, numbers }: Table): readonly Finding[] {
+  const { service } = expected
   const { table = [], origin } = row
   const tell = (message: string, hint?: string): readonly Finding[] => [
     diffFinding('maps-diff.maglev-differs', {
       message,
       origin,
-      ...place(service),
+      ...placeOf(service.source),
       ...(hint !== undefined && { hint }),
     }),
   ]
@@ -75,16 +89,11 @@ function compareTable({ settings }: NodeMaps, { row, frontend, service, numbers 
     const hint = 'restart the agent if bpf-lb-maglev-table-size changed'
     return tell(`the Maglev table of ${frontend} has ${table.length} entries, expected ${settings.maglevSize}`, hint)
   }
-  const ids = idsOf(service, numbers)
-  if (ids === undefined) return compareCounts(table, { frontend, service, tell })
-  const suffix = service.scope === 'internal' ? '/i' : ''
-  const backends = service.slots.map(({ ip, port, protocol }, at) => ({
-    id: ids[at] ?? 0,
-    address: `${printEndpoint(printIp(ip), port)}/${protocolName(protocol)}${suffix}`,
-    weight: 100,
-  }))
-  const own = maglevTable(backends, { size: settings.maglevSize, seed: settings.maglevSeed })
-  const differing = table.filter((id, at) => id !== own?.[at]).length
+  const { backends, backendFamilies } = numbers
+  if (backends === undefined || !backendFamilies.has(service.ip.family))
+    return compareCounts(table, { frontend, service, tell })
+  const texts = new Map(service.slots.map((backend) => [backend.id, dumpedForms(backend)]))
+  const differing = table.filter((id, at) => !texts.get(expected.table[at] ?? 0)?.includes(backends.get(id))).length
   if (differing === 0) return []
   return tell(
     `the Maglev table of ${frontend} has an unexpected backend in ${differing} of ${table.length} entries`,
@@ -92,12 +101,9 @@ function compareTable({ settings }: NodeMaps, { row, frontend, service, numbers 
   )
 }
 
-/** Undefined where the dump does not tell the number of a backend. */
-function idsOf({ slots }: ServiceRow, { backends }: NodeNumbers): readonly number[] | undefined {
-  if (backends === undefined) return undefined
-  const byText = new Map([...backends].map(([number, text]) => [text, number]))
-  const ids = slots.map(({ ip, port }) => byText.get(printEndpoint(printIp(ip), port)) ?? byText.get(printIp(ip)))
-  return ids.some((id) => id === undefined) ? undefined : ids.flatMap((id) => id ?? [])
+/** Newer releases list a backend without its port, so one text can have several IDs. */
+function dumpedForms({ ip, port }: BackendRow): readonly (string | undefined)[] {
+  return [printEndpoint(printIp(ip), port), printIp(ip)]
 }
 
 type Counting = {
@@ -116,6 +122,34 @@ function compareCounts(table: readonly number[], { frontend, service, tell }: Co
 /** Members are pairs of a backend and a Service with affinity. */
 export function compareAffinity(maps: NodeMaps, map: FoundMap, numbers: NodeNumbers): readonly Finding[] {
   const wanted = new Map(maps.lb.services.map((service) => [frontendText(service), service]))
+  return [...staleAffinity(wanted, map, numbers), ...(map.isCut ? [] : missingAffinity(wanted, map, numbers))]
+}
+
+/** Without its entry, a backend loses its clients on their next connection. */
+function missingAffinity(
+  wanted: ReadonlyMap<string, ServiceRow>,
+  map: FoundMap,
+  { services, backends, backendFamilies }: NodeNumbers,
+): readonly Finding[] {
+  if (backends === undefined) return []
+  const present = new Set(map.rows.map(({ number, table }) => `${number} ${backends.get(table?.[0] ?? 0)}`))
+  return [...services].flatMap(([id, frontend]) => {
+    const service = wanted.get(frontend)
+    if (service?.affinitySeconds === undefined || !backendFamilies.has(service.ip.family)) return []
+    const missing = service.slots.filter(
+      (one) => one.state === 'active' && !dumpedForms(one).some((text) => present.has(`${id} ${text}`)),
+    )
+    if (missing.length === 0) return []
+    const message = `${frontend} has no session affinity entry for ${listOf(missing.map(({ ip }) => printIp(ip)))}`
+    return [diffFinding('maps-diff.row-missing', { message, ...placeOf(service.source), origin: map.origin })]
+  })
+}
+
+function staleAffinity(
+  wanted: ReadonlyMap<string, ServiceRow>,
+  map: FoundMap,
+  numbers: NodeNumbers,
+): readonly Finding[] {
   const stray = map.rows.filter(({ number = 0, table }) => {
     const isKnown = numbers.backends === undefined || numbers.backends.has(table?.[0] ?? 0)
     const frontend = numbers.services.get(number)
@@ -135,8 +169,4 @@ export function compareAffinity(maps: NodeMaps, map: FoundMap, numbers: NodeNumb
 
 export function frontendText({ ip, port, protocol, scope }: ServiceRow): string {
   return `${printEndpoint(printIp(ip), port)}/${protocolName(protocol)}${scope === 'internal' ? '/i' : ''}`
-}
-
-function place({ source: { object, path } }: ServiceRow): Pick<Finding, 'object' | 'path'> {
-  return { ...(object !== undefined && { object }), ...(path !== undefined && path !== '' && { path }) }
 }

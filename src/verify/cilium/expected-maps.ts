@@ -11,6 +11,7 @@ import { excludedRange } from '#compile/cilium/render-egress'
 
 export type ExpectedRow = {
   readonly fields: Readonly<Record<string, string>>
+  readonly details?: Readonly<Record<string, string>>
   readonly family?: 'ipv4' | 'ipv6'
   readonly source: RowSource
   /** A healthy node may lack the entry. */
@@ -61,11 +62,17 @@ function lxcRows({ lxc, world }: NodeMaps): ExpectedRows {
   )
 }
 
-function ipcacheRows({ ipcache }: NodeMaps): ExpectedRows {
+function ipcacheRows({ ipcache, settings }: NodeMaps): ExpectedRows {
   return new Map(
-    ipcache.map(({ prefix, identity, tunnel, source }) => {
+    ipcache.map(({ prefix, identity, tunnel, key, flags, source }) => {
       const node = tunnel === undefined ? 'none' : nodeText(printIp(tunnel))
-      return [printPrefix(prefix), { fields: { identity: String(identity), node }, source }]
+      // Key numbers change during a rotation, and a node's own addresses are not always encrypted.
+      const details = {
+        ...(key !== 0 && source.by === 'ipcache' && { encryption: 'on' }),
+        ...(settings.isTunnel &&
+          tunnel !== undefined && { skiptunnel: 'off', ...(flags !== 0 && { hastunnel: 'on' }) }),
+      }
+      return [printPrefix(prefix), { fields: { identity: String(identity), node }, details, source }]
     }),
   )
 }
