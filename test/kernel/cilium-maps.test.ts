@@ -93,7 +93,7 @@ describeKernel('maps of Cilium', () => {
     const words = ['maps', '--from', 'samples/cilium', '--node', 'node-a', '--load', at]
     const { code, out } = await runWords(words)
     expect(code).toBe(0)
-    expect(out).toMatch(new RegExp(`^${at}/cilium_ipcache_v2 +15 rows written and read back$`, 'm'))
+    expect(out).toMatch(new RegExp(`^${at}/cilium_ipcache_v2 +15 entries written and read back$`, 'm'))
   })
 
   test.each(ciliumVersions)(

@@ -28,7 +28,7 @@ export function asDevices(
   const addresses = rest.join('=').split(',')
   const bad = addresses.find((one) => canonicalIp(one) === undefined)
   if (name === '' || rest.length === 0)
-    throw new InvalidArgumentError('write NAME=ADDRESS[,ADDRESS], as in eth1=192.0.2.5.')
+    throw new InvalidArgumentError('expected NAME=ADDRESS[,ADDRESS], as in eth1=192.0.2.5.')
   if (bad !== undefined) throw new InvalidArgumentError(explainBadIp(bad))
   return new Map([...(earlier ?? []), [name, addresses.flatMap((one) => canonicalIp(one) ?? [])]])
 }

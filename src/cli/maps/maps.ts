@@ -76,7 +76,7 @@ async function runMaps(io: Io, name: string | undefined, options: MapsOptions): 
 
 function checkMapsOptions({ explain, raw, load, output }: MapsOptions): void {
   const clash = (one: string, other: string): never => {
-    throw new Failure('usage.bad-argument', `${one} and ${other} ask for different outputs; name one of them`)
+    throw new Failure('usage.bad-argument', `${one} and ${other} select different outputs; use only one`)
   }
   if (explain === true && raw === true) clash('--explain', '--raw')
   if (output === 'mermaid' && raw === true) clash('--raw', '-o mermaid')
@@ -100,7 +100,7 @@ function chooseMaps(all: readonly DumpedMap[], asked: string | undefined): reado
     if (found.length > 0) return found
   }
   const names = [...all.map(({ layout }) => layout.name), 'routes']
-  throw new Failure('usage.not-found', `no map of this node is named "${asked}": it has ${listOf(names, 60)}`)
+  throw new Failure('usage.not-found', `this node has no map named "${asked}"; its maps are ${listOf(names, 60)}`)
 }
 
 type PrintOptions = MapsOptions & { readonly hasHeads: boolean; readonly maps: NodeMaps }
@@ -120,7 +120,7 @@ function printMaps(chosen: readonly DumpedMap[], options: PrintOptions): string 
     empty.length === 0
       ? []
       : [
-          `# empty\n${printColumns(empty.map(({ layout }) => [layout.name, kinds[layout.type], `${layout.keySize} → ${layout.valueSize} B`, `at most ${layout.maxEntries}`, layout.by === 'datapath' ? `traffic fills it: ${layout.holds}` : layout.holds]))}`,
+          `# empty\n${printColumns(empty.map(({ layout }) => [layout.name, kinds[layout.type], `${layout.keySize} → ${layout.valueSize} B`, `at most ${layout.maxEntries}`, layout.by === 'datapath' ? `filled by traffic: ${layout.holds}` : layout.holds]))}`,
         ]
   return [...sections, ...routes, ...rest].join('\n')
 }
@@ -142,7 +142,7 @@ const kinds: Readonly<Record<MapType, string>> = {
 
 function headOf({ layout, rows }: DumpedMap): string {
   const { name, holds, type, keySize, valueSize, maxEntries, command } = layout
-  const shape = `${kinds[type]}, ${keySize} → ${valueSize} B, ${countOf(rows.length, 'row')} of at most ${maxEntries}`
+  const shape = `${kinds[type]}, ${keySize} → ${valueSize} B, ${countOf(rows.length, 'entry', 'entries')} of at most ${maxEntries}`
   return `# ${name}: ${holds} (${shape}${command === undefined ? '' : `; ${command}`})`
 }
 
@@ -164,7 +164,7 @@ function routesJson({ routes }: NodeMaps): unknown {
 
 /** As `ip route` prints them. */
 function printRoutes({ routes }: NodeMaps): string {
-  if (routes.length === 0) return 'No routes of Cilium’s own: the network routes between nodes.\n'
+  if (routes.length === 0) return 'Cilium adds no routes: the underlying network routes between nodes.\n'
   return routes
     .map(({ destination, via, device }) =>
       [
@@ -178,6 +178,6 @@ function printRoutes({ routes }: NodeMaps): string {
 }
 
 function printLoaded(loaded: ReturnType<typeof loadMaps>): string {
-  const lines = loaded.map(({ path, rows }) => [path, `${countOf(rows, 'row')} written and read back`])
+  const lines = loaded.map(({ path, rows }) => [path, `${countOf(rows, 'entry', 'entries')} written and read back`])
   return printColumns(lines)
 }

@@ -22,7 +22,7 @@ export function runPathFlows(io: Io, context: Context, request: ReplayRequest, o
   if (output === 'mermaid' && new Set(result.map(({ walk }) => walk)).size > 1) {
     throw new Failure(
       'usage.bad-argument',
-      `${request.flows.name} holds several packets, and one is drawn; leave one, or use -o text`,
+      `${request.flows.name} has several packets, but a diagram shows only one; keep one flow, or use -o text`,
     )
   }
   printFindings(io, findings)
@@ -79,7 +79,7 @@ function textOf(checked: readonly Checked[], { walks, ...style }: Printing): str
     only === undefined || second !== undefined
       ? ''
       : `\n${printWalk(only.walk, { title: packetText(only.flow), notes: [], ...style })}`
-  const summary = `${countOf(checked.length, 'recorded packet')}: ${differing === 0 ? 'none differs from what the objects imply' : `${differing} ${differing === 1 ? 'differs' : 'differ'} from what the objects imply`}\n`
+  const summary = `${countOf(checked.length, 'recorded packet')}: ${differing === 0 ? 'none differs from the expected result' : `${differing} ${differing === 1 ? 'differs' : 'differ'} from the expected result`}\n`
   return `${plainLines(lines)}${summary}${whole}`
 }
 
@@ -91,7 +91,7 @@ function packetText({ protocol, source, destination, sourcePort, port, isReply }
   const isIcmp = protocol === 'ICMP' || protocol === 'ICMPv6'
   const from = isIcmp ? source.address : printEndpoint(source.address, sourcePort)
   const to = isIcmp ? destination.address : printEndpoint(destination.address, port)
-  return `${protocol} ${nameOf(source, from)} → ${nameOf(destination, to)}${isReply === true ? ', an answer' : ''}`
+  return `${protocol} ${nameOf(source, from)} → ${nameOf(destination, to)}${isReply === true ? ', a reply' : ''}`
 }
 
 function nameOf({ namespace, pod }: RecordedEnd, address: string): string {

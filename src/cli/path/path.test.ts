@@ -153,7 +153,7 @@ test('a state of a node in another case, and one of the kernel’s, are told for
   const wrong = await path('business/a', 'business/b:8080', '--state', 'NODE-A=samples/path/node-a.nat')
   expect([wrong.code, wrong.err]).toEqual([2, expect.stringContaining('no Node is named "NODE-A"')])
   const kernel = await path('business/a', 'business/b:8080', '--state', 'node-a=samples/path/node-a.conntrack')
-  expect(kernel.err).toContain('such tables are printed by cilium-dbg bpf ct list global and bpf nat list')
+  expect(kernel.err).toContain('expected the output of cilium-dbg bpf ct list global and bpf nat list')
 })
 
 test('-o hubble has the code of an error, and its name', async () => {
@@ -170,5 +170,5 @@ test('a ping of the wrong family is refused with the right one, and a node’s k
   const wrong = await path('2001:db8::9', 'fc00::1', '--proto', 'icmp')
   expect([wrong.code, wrong.err]).toEqual([2, expect.stringMatching(/no addresses of IPv4.*; add --proto icmpv6/)])
   const ping = await path('business/a', 'node/node-b', '--proto', 'icmp')
-  expect(ping.out).toContain('it reaches the node node-b itself as 192.168.1.11, whose kernel answers it')
+  expect(ping.out).toContain('it reaches the node node-b itself as 192.168.1.11, whose kernel replies')
 })

@@ -92,7 +92,7 @@ export function addPath(program: Command, { io, end }: CommandContext): void {
 function asNodeDevice(text: string, earlier: WalkerRequest['devices'] | undefined): WalkerRequest['devices'] {
   const [, node, rest] = /^([a-z0-9.-]+):(.+)$/.exec(text) ?? []
   if (node === undefined || rest === undefined) {
-    throw new InvalidArgumentError('write NODE:NAME=ADDRESS[,ADDRESS], as in node-gw:eth1=192.0.2.5.')
+    throw new InvalidArgumentError('expected NODE:NAME=ADDRESS[,ADDRESS], as in node-gw:eth1=192.0.2.5.')
   }
   return new Map([...(earlier ?? []), [node, asDevices(rest, earlier?.get(node))]])
 }
@@ -100,7 +100,7 @@ function asNodeDevice(text: string, earlier: WalkerRequest['devices'] | undefine
 function asBackend(text: string): string {
   const { ip, port } = parseEndpoint(text) ?? {}
   if (ip === undefined || port === undefined || port === 0)
-    throw new InvalidArgumentError(`"${text}" is no backend; write ADDRESS:PORT, as in 10.244.1.20:8080.`)
+    throw new InvalidArgumentError(`"${text}" is not a backend; expected ADDRESS:PORT, as in 10.244.1.20:8080.`)
   return printEndpoint(printIp(ip), port)
 }
 
@@ -113,7 +113,7 @@ function asInner(text: string): WalkInner {
   const isWhole = isEcho || (source?.port !== undefined && destination?.port !== undefined)
   if (source === undefined || destination === undefined || !isWhole) {
     throw new InvalidArgumentError(
-      'write PROTOCOL,ADDRESS:PORT,ADDRESS:PORT, as in tcp,192.168.1.10:34567,8.8.8.8:443, or icmp,ADDRESS:IDENTIFIER,ADDRESS.',
+      'expected PROTOCOL,ADDRESS:PORT,ADDRESS:PORT, as in tcp,192.168.1.10:34567,8.8.8.8:443, or icmp,ADDRESS:IDENTIFIER,ADDRESS.',
     )
   }
   const protocol = asProtocol(word)
@@ -128,7 +128,7 @@ function asInner(text: string): WalkInner {
 function asTime(text: string): string {
   const isTime = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,9})?(Z|[+-]\d\d:\d\d)$/.test(text)
   if (isTime && !Number.isNaN(Date.parse(text))) return text
-  throw new InvalidArgumentError(`"${text}" is no time; write one such as 2026-03-02T09:14:05Z.`)
+  throw new InvalidArgumentError(`"${text}" is not a timestamp; expected a value like 2026-03-02T09:14:05Z.`)
 }
 
 type Words = readonly [string | undefined, string | undefined]

@@ -98,13 +98,13 @@ function tellWords(config: ConfigMap | undefined): readonly Finding[] {
   const about = { object: refOf(config.meta), origin: config.meta.origin }
   const bad = badWords(config.data).map(({ key, message }) =>
     mapsFinding('maps.bad-config', {
-      message: `${message}; the agent does not start, and the default is taken here`,
+      message: `${message}; the agent does not start, and Portolan assumes the default`,
       path: `data["${key}"]`,
       ...about,
     }),
   )
   if ((config.data.tunnel ?? '') === '') return bad
-  const message = 'tunnel is no option since 1.15, and the agent passes it over'
+  const message = 'the tunnel option was removed from Cilium, and the agent ignores it'
   const hint = 'use routing-mode and tunnel-protocol'
   return [...bad, mapsFinding('maps.old-config', { message, path: 'data["tunnel"]', hint, ...about })]
 }
@@ -112,7 +112,7 @@ function tellWords(config: ConfigMap | undefined): readonly Finding[] {
 function noConfig(): Finding {
   return mapsFinding('maps.no-config', {
     message:
-      'the input has no ConfigMap cilium-config: VXLAN tunnels, kube-proxy replacement, no masquerade agent and the default sizes are taken',
+      'the input has no ConfigMap cilium-config: assuming VXLAN, kube-proxy replacement, no ip-masq-agent and default map sizes',
     hint: 'add kubectl -n kube-system get configmap cilium-config -o yaml',
   })
 }
@@ -145,17 +145,20 @@ function maglevOf(
   const refuse = (key: string, message: string): void => {
     findings.push(
       mapsFinding('maps.bad-config', {
-        message: `${message}; the agent does not start, and the default is taken here`,
+        message: `${message}; the agent does not start, and Portolan assumes the default`,
         path: `data["${key}"]`,
         ...(config !== undefined && { object: refOf(config.meta), origin: config.meta.origin }),
       }),
     )
   }
   if (size === undefined) {
-    refuse('bpf-lb-maglev-table-size', `"${sizeText}" is no size of a Maglev table: ${maglevSizes.join(', ')} are`)
+    refuse(
+      'bpf-lb-maglev-table-size',
+      `"${sizeText}" is not a valid Maglev table size (use one of ${maglevSizes.join(', ')})`,
+    )
   }
   if (seed === undefined) {
-    refuse('bpf-lb-maglev-hash-seed', `"${seedText}" is no seed: twelve bytes in base64 are wanted`)
+    refuse('bpf-lb-maglev-hash-seed', `"${seedText}" is not a valid seed: expected 12 bytes in base64`)
   }
   return { maglevSize: size ?? 16381, maglevSeed: seed ?? parseMaglevSeed(defaultMaglevSeed) ?? new Uint8Array(12) }
 }

@@ -133,7 +133,7 @@ export function dumpNodeIds({ nodeIds }: NodeMaps): DumpedMap {
   return {
     layout: nodeMapLayout(),
     rows,
-    untold: [{ from: 0, to: 2, what: 'numbers of other nodes' }],
+    untold: [{ from: 0, to: 2, what: 'remote node IDs' }],
     table: { kind: 'columns', header: ['NODE ID', 'IP ADDRESSES', 'SPI'], lines, empty: 'No entries found.' },
     json: () => nodeIds.map(({ ip, nodeId, spi }) => ({ ID: nodeId, Address: printIp(ip), SPI: spi })),
   }

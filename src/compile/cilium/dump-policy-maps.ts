@@ -56,7 +56,7 @@ function dumpPolicyMap(
   return {
     layout: {
       ...policyLayout(version, endpoint.id, settings.policyMapMax),
-      holds: `what ${endpoint.title} may receive and send`,
+      holds: `ingress and egress policy of ${endpoint.title}`,
     },
     rows: dumped,
     untold: untoldBytes(version),

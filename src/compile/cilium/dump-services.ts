@@ -188,7 +188,7 @@ function dumpMaglev({ settings, maglev }: NodeMaps, family: Family): DumpedMap {
       inner.set(row, table)
       return row
     })
-  const untold = [{ from: 0, to: 4, what: 'id of the inner map' }]
+  const untold = [{ from: 0, to: 4, what: 'inner map ID' }]
   return { layout: lbLayout('maglev', family, settings), rows, untold, table: pairs('SVC ID', 'LOOKUP TABLE'), inner }
 }
 

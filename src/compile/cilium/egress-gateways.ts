@@ -2,7 +2,7 @@
 import { type Family, type Ip, parseIp, printIp } from '#base/ip'
 import { compareText } from '#base/text'
 import type { CiliumEgressGatewayPolicy, EgressGateway } from '#model/cilium-network'
-import { supports } from '#model/cilium-version'
+import { ciliumCapabilities, supports } from '#model/cilium-version'
 import { refOf } from '#model/meta'
 import { matchesSelector } from '#model/selector'
 import { mapsFinding } from './findings'
@@ -40,7 +40,7 @@ function listed(world: NodeWorld, { gateways, meta }: CiliumEgressGatewayPolicy)
   if (gateways.length === 0 || supports(world.settings.policy.version, 'multipleEgressGateways')) return gateways
   world.findings.push(
     mapsFinding('maps.egress-invalid', {
-      message: `Cilium ${world.settings.policy.version} does not know egressGateways, which came with 1.18`,
+      message: `Cilium ${world.settings.policy.version} does not support egressGateways, which requires ${ciliumCapabilities.multipleEgressGateways}`,
       object: refOf(meta),
       origin: meta.origin,
       path: 'spec.egressGateways',
@@ -83,17 +83,17 @@ type NoGateway = { readonly gateway: EgressGateway; readonly node: string | unde
 /** Rows of both families name the gateway by its IPv4 address. */
 function tellNone({ findings }: NodeWorld, { meta }: CiliumEgressGatewayPolicy, { gateway, node }: NoGateway): void {
   const why =
-    node === undefined ? 'its nodeSelector selects no node' : `${node}, which it selects, has no InternalIP of IPv4`
+    node === undefined ? 'its nodeSelector selects no node' : `${node}, the selected gateway, has no IPv4 InternalIP`
   findings.push(
     mapsFinding('maps.egress-no-gateway', {
-      message: `${why}, so that the traffic it selects is dropped with reason 194`,
+      message: `${why}, so the selected traffic is dropped with reason 194`,
       object: refOf(meta),
       origin: meta.origin,
       path: `${gateway.path}.nodeSelector`,
       hint:
         node === undefined
           ? 'label a node, or delete the policy'
-          : 'give the node an address of IPv4, or select another one',
+          : 'give the node an IPv4 address, or select another one',
     }),
   )
 }
@@ -121,16 +121,16 @@ function egressIpOf(
     const ip = parseIp(egressIp)
     if (ip?.family !== family) return undefined
     if (hasAddress(world, egressIp)) return ip
-    tell(`no device of ${world.node} has ${egressIp}, so that the traffic is dropped there with reason 204`, 'egressIP')
+    tell(`no device of ${world.node} has ${egressIp}, so the gateway drops the traffic with reason 204`, 'egressIP')
     return undefined
   }
   if (device !== undefined) {
     const own = world.devices.get(device)
     if (own === undefined) {
       tell(
-        `nothing tells the addresses of ${device} on ${world.node}`,
+        `the input does not list the addresses of ${device} on ${world.node}`,
         'interface',
-        `name them: --device ${device}=ADDRESS`,
+        `add --device ${device}=ADDRESS`,
       )
       return 'unknown'
     }

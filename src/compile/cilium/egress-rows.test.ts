@@ -46,7 +46,7 @@ test('a gateway without an address of IPv4 is none, and that is what is said', (
   const { texts, maps } = askMaps([only6, egressPolicy()])
   expect(texts(name)[0]).toBe('10.244.1.10 0.0.0.0/0 → 0.0.0.0 Not Found')
   const told = maps.findings.find(({ code }) => code === 'maps.egress-no-gateway')
-  expect(told?.message).toContain('node-gw, which it selects, has no InternalIP of IPv4')
+  expect(told?.message).toContain('node-gw, the selected gateway, has no IPv4 InternalIP')
 })
 
 test('E5: the egress address is listed on the gateway alone', () => {

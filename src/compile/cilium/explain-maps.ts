@@ -59,7 +59,11 @@ function startDrawing(): Drawing {
 }
 
 function drawMap(drawing: Drawing, { layout, rows }: DumpedMap): void {
-  const target = boxOf(drawing, `map ${layout.name}`, `[("${layout.name}<br/>${countOf(rows.length, 'row')}")]`)
+  const target = boxOf(
+    drawing,
+    `map ${layout.name}`,
+    `[("${layout.name}<br/>${countOf(rows.length, 'entry', 'entries')}")]`,
+  )
   for (const [by, own] of groupRows(rows, ({ source }) => source.by)) {
     const part = boxOf(drawing, `part ${by}`, `["${escapeLabel(components[by])}"]`)
     drawing.arrows.add(`  ${part} --> ${target}\n`)

@@ -4,54 +4,54 @@ import type { Finding, FindingTable } from '#base/finding'
 export const mapsFindings = {
   'maps.no-config': {
     severity: 'info',
-    meaning: 'The input has no ConfigMap cilium-config, so that Cilium’s settings are assumed.',
+    meaning: 'The input has no ConfigMap cilium-config, so default settings are assumed.',
   },
   'maps.bad-config': {
     severity: 'error',
-    meaning: 'cilium-config has a value with which the agent does not start; the default is taken.',
+    meaning: 'cilium-config has an invalid value that prevents the agent from starting. Portolan assumes the default.',
   },
   'maps.old-config': {
     severity: 'warning',
-    meaning: 'cilium-config has an option that the agent no longer knows, so that it does nothing.',
+    meaning: 'cilium-config has a removed option, which the agent ignores.',
   },
   'maps.pod-without-identity': {
     severity: 'warning',
-    meaning: 'A pod has an address and no identity of Cilium’s, so that no map knows it.',
+    meaning: 'A pod has an IP but no Cilium identity, so it is missing from the maps.',
   },
   'maps.node-unknown': {
     severity: 'warning',
-    meaning: 'The node of a pod is not in the input, so that nothing tells where its traffic goes.',
+    meaning: 'A pod’s node is not in the input, so its tunnel endpoint is unknown.',
   },
   'maps.policy-map-full': {
     severity: 'error',
-    meaning: 'The policies of an endpoint want more entries than its map holds.',
+    meaning: 'An endpoint’s policies need more entries than its policy map can hold.',
   },
   'maps.policy-open': {
     severity: 'info',
-    meaning: 'What a rule of a policy selects is not in the input, so that its entries are left out of policy maps.',
+    meaning: 'The peers of a policy rule are not in the input, so the policy maps omit their entries.',
   },
-  'maps.no-backends': { severity: 'warning', meaning: 'A port of a Service has no backends.' },
+  'maps.no-backends': { severity: 'warning', meaning: 'A Service port has no backends.' },
   'maps.feature-off': {
     severity: 'warning',
-    meaning: 'A policy is of a kind that cilium-config switches off, so that it does nothing.',
+    meaning: 'A policy has no effect because its feature is disabled in cilium-config.',
   },
   'maps.egress-invalid': {
     severity: 'error',
-    meaning: 'The agent refuses an egress gateway policy, so that no row comes of it.',
+    meaning: 'The agent rejects an egress gateway policy, so it has no effect.',
   },
   'maps.egress-no-gateway': {
     severity: 'error',
-    meaning: 'An egress gateway policy selects no node, so that the traffic it selects is dropped.',
+    meaning: 'An egress gateway policy selects no node, so the selected traffic is dropped.',
   },
   'maps.egress-address': {
     severity: 'warning',
-    meaning: 'The gateway of an egress policy does not have the address that it is to lend, or nothing tells it.',
+    meaning: 'The gateway node does not have the egress IP, or the input does not list its addresses.',
   },
   'maps.egress-twice': {
     severity: 'warning',
-    meaning: 'Two egress gateway policies select the same pod and range; one of them has no effect.',
+    meaning: 'Two egress gateway policies select the same pod and CIDR. One of them has no effect.',
   },
-  'maps.pod-ranges-overlap': { severity: 'error', meaning: 'Pod ranges of two nodes overlap.' },
+  'maps.pod-ranges-overlap': { severity: 'error', meaning: 'The pod CIDRs of two nodes overlap.' },
   'maps.dump-unknown': { severity: 'info', meaning: 'A file in the dump is not the output of a supported command.' },
   'maps.dump-not-compared': {
     severity: 'info',

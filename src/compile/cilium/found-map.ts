@@ -18,7 +18,7 @@ export const foundKinds = {
   endpoints: 'the endpoint list',
   nodeIds: 'the node map',
   maglev: 'the Maglev tables',
-  affinityMatch: 'the affinity members',
+  affinityMatch: 'the affinity match map',
 } as const
 export type FoundKind = keyof typeof foundKinds
 

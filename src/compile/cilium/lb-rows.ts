@@ -108,5 +108,5 @@ function endpointSource({ targetRef, addresses }: PortBackend['endpoint']['endpo
   if (targetRef === undefined) return { by: 'services', note }
   const { kind, namespace, name } = targetRef
   const object = namespace === undefined ? { kind, name } : { kind, namespace, name }
-  return { by: 'services', object, path: 'status.podIPs', note: 'by its EndpointSlice' }
+  return { by: 'services', object, path: 'status.podIPs', note: 'from its EndpointSlice' }
 }

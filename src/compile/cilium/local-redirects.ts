@@ -28,7 +28,7 @@ export function localRedirects(world: NodeWorld): readonly Redirect[] {
     for (const { meta } of policies) {
       world.findings.push(
         mapsFinding('maps.feature-off', {
-          message: 'enable-local-redirect-policy is not set, so that the policy does nothing',
+          message: 'enable-local-redirect-policy is not set, so the policy has no effect',
           object: refOf(meta),
           origin: meta.origin,
         }),
@@ -77,7 +77,7 @@ function frontendsOf(world: NodeWorld, { frontend, meta }: CiliumLocalRedirectPo
   if (service === undefined) {
     world.findings.push(
       mapsFinding('maps.redirect-without-service', {
-        message: `the input has no Service ${frontend.namespace}/${frontend.name}, so that nothing is redirected`,
+        message: `the input has no Service ${frontend.namespace}/${frontend.name}, so nothing is redirected`,
         object: refOf(meta),
         origin: meta.origin,
         path: 'spec.redirectFrontend.serviceMatcher',

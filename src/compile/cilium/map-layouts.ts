@@ -25,7 +25,7 @@ export function lxcLayout(): MapLayout {
     ...hash(20, 48, 65535),
     by: 'endpoints',
     command: 'cilium-dbg bpf endpoint list',
-    holds: 'address → endpoint of this node',
+    holds: 'address → local endpoint',
   }
 }
 
@@ -80,28 +80,28 @@ export function lbLayout(name: LbMapName, family: Family, settings: DatapathSett
       ...hash(4, is4 ? 12 : 24, most),
       by: 'services',
       command: 'cilium-dbg bpf lb list --backends',
-      holds: 'id → address and port of a backend',
+      holds: 'ID → backend address and port',
     },
     reverseNat: {
       name: `cilium_lb${number}_reverse_nat`,
       ...hash(2, is4 ? 6 : 18, most),
       by: 'services',
       command: 'cilium-dbg bpf lb list --revnat',
-      holds: 'id → address and port of a frontend',
+      holds: 'ID → frontend address and port',
     },
     maglev: {
       name: `cilium_lb${number}_maglev`,
       ...{ ...hash(2, 4, most), type: 'hashOfMaps' as const },
       by: 'services',
       command: 'cilium-dbg bpf lb maglev list',
-      holds: 'id of a service → lookup table of backends',
+      holds: 'Service ID → backend lookup table',
     },
     sourceRange: {
       name: `cilium_lb${number}_source_range`,
       ...trie(is4 ? 12 : 24, 1, most),
       by: 'services',
       command: 'cilium-dbg bpf lb list --source-ranges',
-      holds: 'service and prefix of a client → allowed',
+      holds: 'Service and client CIDR → match',
     },
   }
   return layouts[name]
@@ -112,7 +112,7 @@ export function affinityMatchLayout({ lbMapMax }: DatapathSettings): MapLayout {
     name: 'cilium_lb_affinity_match',
     ...hash(8, 1, lbMapMax),
     by: 'services',
-    holds: 'backend and service → it belongs there',
+    holds: 'valid backends for session affinity',
   }
 }
 
@@ -145,7 +145,7 @@ export function tunnelLayout(): MapLayout {
     ...hash(20, 20, 65536),
     by: 'nodes',
     command: 'cilium-dbg bpf tunnel list',
-    holds: 'pod range → node',
+    holds: 'pod CIDR → node',
   }
 }
 
@@ -155,7 +155,7 @@ export function nodeMapLayout(): MapLayout {
     ...hash(20, 4, 16384),
     by: 'nodes',
     command: 'cilium-dbg bpf nodeid list',
-    holds: 'address of a node → its number and key',
+    holds: 'node address → node ID and key',
   }
 }
 
@@ -196,11 +196,11 @@ export function trafficLayouts({ families, policy, hasAffinity }: DatapathSettin
       traffic('lruHash', [is4 ? 16 : 24, 16, 65536], 'client and service → backend and last use'),
     )
     return [
-      of(`cilium_ct${number}_global`, traffic('lruHash', [tuple, 56, 524_288], 'connections of TCP', ct)),
+      of(`cilium_ct${number}_global`, traffic('lruHash', [tuple, 56, 524_288], 'TCP connections', ct)),
       of(`cilium_ct_any${number}_global`, traffic('lruHash', [tuple, 56, 262_144], 'other connections', ct)),
       of(
         `cilium_snat_v${number}_external`,
-        traffic('lruHash', [tuple, is4 ? 40 : 48, 524_288], 'source translations', 'cilium-dbg bpf nat list'),
+        traffic('lruHash', [tuple, is4 ? 40 : 48, 524_288], 'SNAT entries', 'cilium-dbg bpf nat list'),
       ),
       ...(hasAffinity ? [affinity] : []),
     ]
@@ -217,7 +217,7 @@ export function trafficLayouts({ families, policy, hasAffinity }: DatapathSettin
     ),
     of(
       'cilium_auth_map',
-      traffic('hash', [12, 8, 524_288], 'pairs that have authenticated', 'cilium-dbg bpf auth list'),
+      traffic('hash', [12, 8, 524_288], 'authenticated identity pairs', 'cilium-dbg bpf auth list'),
     ),
     ...(supports(version, 'policyStatsMap')
       ? [of('cilium_policystats', traffic('lruPerCpuHash', [12, 16, 65536], 'packets and bytes by policy entry'))]

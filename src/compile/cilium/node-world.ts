@@ -154,10 +154,10 @@ const podIpPaths = ['status.podIPs[0]', 'status.podIPs[1]']
 function unmanaged({ meta }: Pod, hasObject: boolean): Finding {
   const what = hasObject ? 'its CiliumEndpoint has no identity' : 'other pods have a CiliumEndpoint and it has none'
   return mapsFinding('maps.pod-without-identity', {
-    message: `${what}: Cilium does not manage it, so that no map knows it, and others see it as world`,
+    message: `${what}: Cilium does not manage it, so it is missing from the maps and has the world identity`,
     object: refOf(meta),
     origin: meta.origin,
-    hint: 'look at its events and at the agent of its node; a pod started before Cilium has to be started anew',
+    hint: 'check the pod’s events and the agent on its node; restart the pod if it started before Cilium',
   })
 }
 

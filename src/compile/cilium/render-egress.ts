@@ -38,7 +38,7 @@ export function renderEgress(world: NodeWorld): readonly EgressRow[] {
   const policies = [...cluster.egressGatewayPolicies.values()].sort((a, b) => compareText(a.meta.name, b.meta.name))
   if (policies.length > 0 && !settings.hasEgressGateway) {
     for (const { meta } of policies) {
-      const message = 'enable-egress-gateway is not set, so that the policy does nothing'
+      const message = 'enable-egress-gateway is not set, so the policy has no effect'
       findings.push(mapsFinding('maps.feature-off', { message, object: refOf(meta), origin: meta.origin }))
     }
     return []
@@ -62,7 +62,7 @@ function tellTwice(
 ): void {
   findings.push(
     mapsFinding('maps.egress-twice', {
-      message: `${source.object?.name} selects ${printIp(sourceIp)} to ${printPrefix(destination)} as well; which of the two stays is left to chance`,
+      message: `${source.object?.name} selects ${printIp(sourceIp)} to ${printPrefix(destination)} too; which policy applies is undefined`,
       object: refOf(meta),
       origin: meta.origin,
     }),
@@ -100,17 +100,17 @@ function isInvalid({ findings, settings }: NodeWorld, policy: CiliumEgressGatewa
   const open = selectors.find(({ pods, namespaces }) => pods === undefined && namespaces === undefined)
   const why =
     both !== undefined
-      ? ([`${both.path} names both an interface and an egressIP`, both.path] as const)
+      ? ([`${both.path} sets both interface and egressIP`, both.path] as const)
       : open !== undefined
-        ? (['a selector names neither pods nor namespaces', open.path] as const)
+        ? (['a selector has neither podSelector nor namespaceSelector', open.path] as const)
         : gateway === undefined && gateways.length === 0
-          ? (['it names no gateway', 'spec.egressGateway'] as const)
+          ? (['no gateway is specified', 'spec.egressGateway'] as const)
           : undefined
   if (why === undefined) return false
   const [message, path] = why
   findings.push(
     mapsFinding('maps.egress-invalid', {
-      message: `${message}: the agent refuses the policy, and no row comes of it`,
+      message: `${message}: the agent rejects the policy`,
       object: refOf(meta),
       origin: meta.origin,
       path,
@@ -188,7 +188,7 @@ function rowOf(policy: CiliumEgressGatewayPolicy, { pod, ip, range, gateways }: 
     isEgressUnknown: first.isUnknown || (others.length > 0 && gateways.some(({ egressIp }) => egressIp !== undefined)),
     source: sourceOf('egress', policy.meta, {
       path,
-      note: others.length === 0 ? note : `${note}; by a hash of its endpoint’s uid one of ${listOf(names)}`,
+      note: others.length === 0 ? note : `${note}; a hash of its endpoint UID selects one of ${listOf(names)}`,
     }),
   }
 }

@@ -63,7 +63,13 @@ function worldRows({ settings }: NodeWorld): readonly Facts[] {
     const prefix = parsePrefix(family === 'ipv4' ? '0.0.0.0/0' : '::/0')?.prefix
     if (prefix === undefined) return []
     const identity = worldNumber(settings.policy.isDualStack, family)
-    return [{ prefix, identity, source: sourceOf('ipcache', undefined, { note: 'everything else is the world' }) }]
+    return [
+      {
+        prefix,
+        identity,
+        source: sourceOf('ipcache', undefined, { note: 'all other addresses have the world identity' }),
+      },
+    ]
   })
 }
 
@@ -80,7 +86,7 @@ function fallbackRows(world: NodeWorld): readonly Facts[] {
     const tunnel = tunnelAddress(world, name)
     if (name === node || tunnel === undefined) return []
     const identity = worldNumber(settings.policy.isDualStack, prefix.ip.family)
-    const source = sourceOf('nodes', meta, { path, note: 'until the pod’s own row is there' })
+    const source = sourceOf('nodes', meta, { path, note: 'fallback for pods without an entry' })
     return [{ prefix, identity, tunnel, key: encryptionKey(world, name), source }]
   })
 }
@@ -113,7 +119,7 @@ function prefixRows({ identities }: NodeWorld): readonly Facts[] {
   const { apiServers } = identities
   return identities.prefixes.identities.map(({ prefix, number, names }) => {
     const isServer = prefix.length === hostPrefix(prefix.ip).length && apiServers.has(printIp(prefix.ip))
-    const learned = names.length > 0 ? `learned for ${names.join(', ')}` : 'a policy names it'
+    const learned = names.length > 0 ? `learned for ${names.join(', ')}` : 'used by a policy'
     const note = isServer ? 'an API server outside the cluster' : learned
     return { prefix, identity: number, source: sourceOf('ipcache', undefined, { note }) }
   })
@@ -193,7 +199,7 @@ function podRows(world: NodeWorld): readonly Facts[] {
 }
 
 function tellLost({ findings }: NodeWorld, meta: Meta, nodeName: string): void {
-  const message = `its node ${nodeName} is not in the input or has no address, so that its row has no tunnel endpoint`
+  const message = `its node ${nodeName} is not in the input or has no address, so its ipcache entry has no tunnel endpoint`
   findings.push(
     mapsFinding('maps.node-unknown', { message, object: refOf(meta), origin: meta.origin, path: 'spec.nodeName' }),
   )

@@ -47,7 +47,7 @@ export function renderIpMasq(world: NodeWorld): readonly IpMasqRow[] {
     const isOwn = ranges.includes(text)
     const source = isOwn
       ? sourceOf('masquerade', config?.meta, { path: 'data.config nonMasqueradeCIDRs' })
-      : sourceOf('masquerade', undefined, { note: 'a default of the agent' })
+      : sourceOf('masquerade', undefined, { note: 'agent default' })
     rows.set(printPrefix(prefix), { prefix, source })
   }
   return [...rows.values()]
@@ -69,7 +69,7 @@ function readConfig({ findings }: Pick<NodeWorld, 'findings'>, config: ConfigMap
     if (parsed === undefined) return nothing
     findings.push(
       mapsFinding('maps.bad-config', {
-        message: 'the configuration of ip-masq-agent is no map of YAML; the agent’s defaults are taken',
+        message: 'the ip-masq-agent configuration is not a YAML mapping; assuming the defaults',
         object: refOf(config.meta),
         origin: config.meta.origin,
         path: 'data.config',

@@ -77,7 +77,7 @@ export function tellOverlaps(world: NodeWorld): void {
     if (other === undefined) continue
     world.findings.push(
       mapsFinding('maps.pod-ranges-overlap', {
-        message: `its range ${printPrefix(one.prefix)} overlaps ${printPrefix(other.prefix)} of ${other.name}; pods with a row of their own are reached all the same`,
+        message: `its pod CIDR ${printPrefix(one.prefix)} overlaps ${printPrefix(other.prefix)} of ${other.name}; pods with their own ipcache entry are still reachable`,
         object: refOf(one.meta),
         origin: one.meta.origin,
         path: one.path,

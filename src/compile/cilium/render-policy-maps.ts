@@ -121,7 +121,7 @@ function tellOpen({ maker, settings, findings }: NodeWorld, endpoint: PolicyEndp
         (one) => one.code === 'maps.policy-open' && one.origin === origin && one.path === path,
       )
       if (isTold) continue
-      const message = `${why}: entries of the policy map that come of it are left out`
+      const message = `${why}: the policy map omits the entries for this rule`
       findings.push(mapsFinding('maps.policy-open', { message, object, origin, path }))
     }
   }
@@ -130,7 +130,7 @@ function tellOpen({ maker, settings, findings }: NodeWorld, endpoint: PolicyEndp
 function tellFull({ settings, findings }: NodeWorld, { meta, title }: LocalEndpoint, count: number): void {
   findings.push(
     mapsFinding('maps.policy-map-full', {
-      message: `the policies of ${title} want ${count} entries, and its map holds ${settings.policyMapMax}: the agent reports it, and what is beyond is not enforced as written`,
+      message: `the policies of ${title} need ${count} entries, but its map holds ${settings.policyMapMax}: the agent reports an error and cannot enforce the excess entries`,
       ...(meta !== undefined && { object: refOf(meta), origin: meta.origin }),
       hint: 'select fewer identities or wider port ranges, or raise bpf-policy-map-max',
     }),

@@ -177,7 +177,7 @@ function tellEmpty(
   if (backends.length > 0) return
   findings.push(
     mapsFinding('maps.no-backends', {
-      message: `port ${servicePort.port}/${servicePort.protocol} has no backends: its row has count 0, and packets to it are dropped with reason 158 or rejected`,
+      message: `port ${servicePort.port}/${servicePort.protocol} has no backends: packets are rejected or dropped with reason 158`,
       object: refOf(service.meta),
       origin: service.meta.origin,
       path: `spec.ports[${service.ports.indexOf(servicePort)}]`,
@@ -238,7 +238,7 @@ function addWildcards(world: NodeWorld, lb: Lb, plans: readonly ServicePortPlan[
 
 function wildcard(type: FrontendType, ip: Ip, source: RowSource): ServiceRow {
   const flags = type === 'LoadBalancer' ? serviceFlags.loadBalancer : 0
-  const note = 'ports of this address that no Service has'
+  const note = 'unused ports of this Service IP'
   const plain = {
     scope: 'external',
     port: 0,

@@ -33,12 +33,12 @@ function specFault(spec: CiliumSpec, isClusterwide: boolean, settings: CiliumSet
   const { path, endpointSelector, nodeSelector, sections } = spec
   const isEmpty = ciliumSections.every((section) => (sections[section] ?? []).length === 0)
   if (isEmpty && supports(settings.version, 'emptyRuleRejected')) {
-    const why = 'from 1.17 on a rule needs an element in one of its sections'
-    return { path, why, hint: `to deny everything write ${path}.ingress: [{}]` }
+    const why = 'a rule needs at least one ingress, ingressDeny, egress or egressDeny entry'
+    return { path, why, hint: `to deny everything, set ${path}.ingress: [{}]` }
   }
   if (nodeSelector !== undefined && !isClusterwide) {
-    const why = 'nodeSelector belongs to CiliumClusterwideNetworkPolicy'
-    return { path: nodeSelector.path, why, hint: 'write endpointSelector, or a clusterwide policy' }
+    const why = 'nodeSelector is valid only in a CiliumClusterwideNetworkPolicy'
+    return { path: nodeSelector.path, why, hint: 'use endpointSelector, or a clusterwide policy' }
   }
   const subject = firstFault([endpointSelector, nodeSelector], (one) => one && selectorFault(one))
   if (subject !== undefined) return subject
@@ -55,13 +55,13 @@ function elementFault(element: CiliumElement, place: Place): AgentFault | undefi
   const { path, icmps = [], toPorts = [], nodes = [], requires = [], services = [] } = element
   const kinds = peerKinds(element, place.section)
   if (kinds.length > 1) {
-    return { path, why: `${kinds.join(' and ')} in one element is not supported`, hint: 'write one element for each' }
+    return { path, why: `${kinds.join(' and ')} cannot be combined in one rule`, hint: 'use a separate rule for each' }
   }
   if (requires.length > 0 && supports(settings.version, 'requiresRemoved')) {
-    return { path, why: 'fromRequires and toRequires are gone from 1.19 on, and its API server refuses them' }
+    return { path, why: 'fromRequires and toRequires were removed, and the API server rejects them' }
   }
   if (services.length > 0 && toPorts.length > 0 && !supports(settings.version, 'toServicesWithPorts')) {
-    return { path, why: 'up to 1.16 toServices cannot stand beside toPorts' }
+    return { path, why: `toServices with toPorts requires Cilium ${ciliumCapabilities.toServicesWithPorts}` }
   }
   const mesh = element.entities?.find(({ text }) => text === 'cluster-mesh')
   if (mesh !== undefined && !supports(settings.version, 'clusterMeshEntity')) {
@@ -72,7 +72,7 @@ function elementFault(element: CiliumElement, place: Place): AgentFault | undefi
     return { path, why, hint: 'set enable-node-selector-labels in cilium-config' }
   }
   if (icmps.length > 0 && toPorts.length > 0) {
-    return { path, why: 'icmps cannot stand beside toPorts', hint: 'write one element for each' }
+    return { path, why: 'icmps cannot be combined with toPorts', hint: 'use a separate rule for each' }
   }
   if (icmps.length > 0 && !settings.hasIcmpRules) return { path, why: 'icmps work only with enable-icmp-rules' }
   return (
@@ -81,7 +81,7 @@ function elementFault(element: CiliumElement, place: Place): AgentFault | undefi
     firstFault(element.cidrs ?? [], ({ path: at, text }) => cidrFault(at, text)) ??
     firstFault(element.cidrSets ?? [], (rule) => cidrRuleFault(rule, settings)) ??
     firstFault(element.entities ?? [], (entity) =>
-      isEntity(entity.text) ? undefined : { path: entity.path, why: `there is no entity ${entity.text}` },
+      isEntity(entity.text) ? undefined : { path: entity.path, why: `unknown entity ${entity.text}` },
     )
   )
 }
@@ -115,14 +115,14 @@ function labelSelectorFault(path: string, { matchLabels, matchExpressions }: Lab
   const badKey = [...Object.keys(matchLabels), ...matchExpressions.map(({ key }) => key)].find(
     (key) => !isLabelKey(key),
   )
-  if (badKey !== undefined) return { path, why: `"${badKey}" is no key of a label` }
+  if (badKey !== undefined) return { path, why: `"${badKey}" is not a valid label key` }
   for (const [index, { operator, values }] of matchExpressions.entries()) {
     const at = `${path}.matchExpressions[${index}]`
     const wantsValues = operator === 'In' || operator === 'NotIn'
-    if (wantsValues && values.length === 0) return { path: at, why: `${operator} wants values` }
+    if (wantsValues && values.length === 0) return { path: at, why: `${operator} requires values` }
     if (!wantsValues && values.length > 0) return { path: at, why: `${operator} takes no values` }
     const bad = values.find((value) => value !== '' && (value.length > 63 || !nameOfKey.test(value)))
-    if (bad !== undefined) return { path: at, why: `"${bad}" is no value of a label` }
+    if (bad !== undefined) return { path: at, why: `"${bad}" is not a valid label value` }
   }
   return undefined
 }
@@ -137,24 +137,23 @@ function isLabelKey(text: string): boolean {
 
 function cidrFault(path: string, text: string): AgentFault | undefined {
   if (parsePrefix(text) !== undefined || parseIp(text) !== undefined) return undefined
-  return { path, why: `"${text}" is neither a range nor an address` }
+  return { path, why: `"${text}" is not a CIDR or an IP address` }
 }
 
 /** Here a range needs its length. */
 function cidrRuleFault(rule: CidrRule, settings: CiliumSettings): AgentFault | undefined {
   const { path, cidr, groupSelector } = rule
   if (groupSelector !== undefined && !supports(settings.version, 'cidrGroupSelector')) {
-    return { path, why: 'up to 1.16 there is no cidrGroupSelector' }
+    return { path, why: `cidrGroupSelector requires Cilium ${ciliumCapabilities.cidrGroupSelector}` }
   }
   if (groupSelector !== undefined) return labelSelectorFault(`${path}.cidrGroupSelector`, groupSelector)
   if (cidr === undefined) return undefined
   const outer = parsePrefix(cidr)?.prefix
-  if (outer === undefined)
-    return { path: `${path}.cidr`, why: `"${cidr}" is no range: it wants an address, / and a length` }
+  if (outer === undefined) return { path: `${path}.cidr`, why: `"${cidr}" is not a CIDR: expected ADDRESS/LENGTH` }
   return firstFault(rule.except, ({ path: at, text }) => {
     const inner = parsePrefix(text)?.prefix
-    if (inner === undefined) return { path: at, why: `"${text}" is no range: it wants an address, / and a length` }
+    if (inner === undefined) return { path: at, why: `"${text}" is not a CIDR: expected ADDRESS/LENGTH` }
     if (containsIp(outer, inner.ip) && inner.length >= outer.length) return undefined
-    return { path: at, why: `${text} does not lie in ${cidr}`, hint: 'write an except that is part of its cidr' }
+    return { path: at, why: `${text} is not within ${cidr}`, hint: 'each except entry must be within its cidr' }
   })
 }

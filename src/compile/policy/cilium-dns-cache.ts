@@ -21,7 +21,7 @@ export function parseDnsCache(value: unknown): DnsCacheParse {
     cache.set(plainName(name), known)
     for (const address of addresses) {
       const ip = typeof address === 'string' ? canonicalIp(address) : undefined
-      if (ip === undefined) problems.push(`${name}: ${JSON.stringify(address)} is no address; it is left out`)
+      if (ip === undefined) problems.push(`${name}: ${JSON.stringify(address)} is not an IP address and is skipped`)
       else if (!known.includes(ip)) known.push(ip)
     }
   }
@@ -33,18 +33,18 @@ function entriesOf(value: unknown, problems: string[]): readonly (readonly [stri
     return value.flatMap((entry, index) => {
       const { fqdn, ips } = isRecord(entry) ? entry : {}
       if (typeof fqdn === 'string' && Array.isArray(ips)) return [[fqdn, ips] as const]
-      problems.push(`[${index}]: fqdn and ips are wanted; the entry is left out`)
+      problems.push(`[${index}]: fqdn and ips are required; the entry is skipped`)
       return []
     })
   }
   if (isRecord(value)) {
     return Object.entries(value).flatMap(([name, addresses]) => {
       if (Array.isArray(addresses)) return [[name, addresses] as const]
-      problems.push(`${name}: a list of addresses is wanted; the name is left out`)
+      problems.push(`${name}: expected a list of addresses; the name is skipped`)
       return []
     })
   }
-  problems.push('a map of names to addresses is wanted, or the list that cilium-dbg fqdn cache list -o json prints')
+  problems.push('expected a map of names to addresses, or the output of cilium-dbg fqdn cache list -o json')
   return []
 }
 

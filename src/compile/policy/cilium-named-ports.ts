@@ -66,7 +66,7 @@ export function whyDisputed({ disputed }: ClusterPortNames, name: string): strin
     const numbers = disputed.get(`${protocol} ${name}`)
     if (numbers === undefined) continue
     const told = [...numbers].map(([port, pod]) => `${protocol} ${port} in ${pod}`)
-    return `pods give the name ${name} to different ports (${listOf(told, 3)}), so that it stands for none in rules of egress`
+    return `pods use the name ${name} for different ports (${listOf(told, 3)}), so it matches no port in egress rules`
   }
   return undefined
 }

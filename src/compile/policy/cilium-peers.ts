@@ -15,7 +15,7 @@ import { addRequirement, type EndpointSelector, endpointSelector } from '#compil
 import { entitySelectors, isEntity } from '#compile/identities/entities'
 import { worldName } from '#compile/identities/prefix-identities'
 import type { CidrRule, CiliumElement, CiliumText, ServiceRef } from '#model/cilium-policy'
-import { supports } from '#model/cilium-version'
+import { ciliumCapabilities, supports } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 import { serviceNameLabel } from '#model/endpoint-slice'
 import { keyOf } from '#model/meta'
@@ -38,7 +38,7 @@ export function peersOf(element: CiliumElement, context: PeerContext): 'any' | r
   const lists = [endpoints, cidrs, cidrSets, entities, nodes, groups, services, fqdns]
   if (lists.every((list) => list === undefined)) return peersOfNoList(element)
   if (lists.every((list) => list === undefined || list.length === 0)) {
-    return [{ kind: 'nobody', path, why: 'its list of peers is empty, which selects nobody' }]
+    return [{ kind: 'nobody', path, why: 'its peer list is empty, so it matches nothing' }]
   }
   return [
     ...(endpoints ?? []).map(({ path: at, selector }) =>
@@ -65,7 +65,7 @@ const aRemoteNode = { source: 'reserved', key: 'remote-node', operator: 'Exists'
 
 function peersOfNoList({ path, toPorts, icmps }: CiliumElement): 'any' | readonly PeerMatch[] {
   if ((toPorts ?? []).length > 0 || (icmps ?? []).length > 0) return 'any'
-  return [{ kind: 'nobody', path, why: 'it names neither peers nor ports, which matches nothing' }]
+  return [{ kind: 'nobody', path, why: 'it has no peers or ports, so it matches nothing' }]
 }
 
 function entityPeers({ path, text }: CiliumText, { settings }: PeerContext): readonly PeerMatch[] {
@@ -91,7 +91,7 @@ function cidrRulePeers(rule: CidrRule, context: PeerContext): readonly PeerMatch
     cidrs.flatMap(({ text }) => cidrSetPeers(rule.path, parsePrefixOrIp(text), except, context.settings)),
   )
   if (peers.length > 0) return peers
-  const why = groups.length === 0 ? 'no CiliumCIDRGroup has these labels' : 'the CiliumCIDRGroup has no ranges'
+  const why = groups.length === 0 ? 'no CiliumCIDRGroup has these labels' : 'the CiliumCIDRGroup has no CIDRs'
   return [{ kind: 'nobody', path: rule.path, why }]
 }
 
@@ -116,7 +116,7 @@ export function cidrSetPeers(
 
 /** Cut into many prefixes it is still one range to whoever wrote it. */
 function rangeTitle(cidr: Prefix, except: readonly Prefix[]): string {
-  return `addresses in ${printPrefix(cidr)} but ${listOf(except.map(printPrefix))}`
+  return `addresses in ${printPrefix(cidr)} except ${listOf(except.map(printPrefix))}`
 }
 
 /** A range of every address means the world, and with it every prefix outside the cluster. */
@@ -166,7 +166,7 @@ function servicePeers(ref: ServiceRef, context: PeerContext): readonly PeerMatch
   })
   if (services.length > 0) return services.flatMap((service) => peersOfService(ref.path, service, context))
   if (ref.name === undefined)
-    return [{ kind: 'nobody', path: ref.path, why: 'no Service of the input has these labels' }]
+    return [{ kind: 'nobody', path: ref.path, why: 'no Service in the input has these labels' }]
   return [
     {
       kind: 'unknown',
@@ -183,7 +183,11 @@ function peersOfService(path: string, service: Service, context: PeerContext): r
   if (selector !== undefined) {
     if (!supports(context.settings.version, 'toServicesWithSelector')) {
       return [
-        { kind: 'nobody', path, why: `up to 1.16 only Services without selector count, and ${keyOf(meta)} has one` },
+        {
+          kind: 'nobody',
+          path,
+          why: `before Cilium ${ciliumCapabilities.toServicesWithSelector}, toServices ignores Services with a selector, and ${keyOf(meta)} has one`,
+        },
       ]
     }
     const pods = endpointSelector({ matchLabels: selector, matchExpressions: [] }, 'k8s')

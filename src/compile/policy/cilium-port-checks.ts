@@ -12,23 +12,22 @@ export function portsFault(rule: PortRule, place: Place): AgentFault | undefined
   const hasRules = rules !== undefined && !isEmpty(rules)
   const hasDns = (rules?.dns?.length ?? 0) > 0
   const isIngress = place.section.startsWith('ingress')
-  if (hasRules && !place.settings.hasL7Proxy) return { path, why: 'rules of layer 7 work only with enable-l7-proxy' }
-  if (hasRules && place.isHost && !isHostDns(rule, place))
-    return { path, why: 'host policies take no rules of layer 7' }
-  if (isIngress && hasDns) return { path, why: 'dns rules are for egress alone' }
+  if (hasRules && !place.settings.hasL7Proxy) return { path, why: 'L7 rules work only with enable-l7-proxy' }
+  if (hasRules && place.isHost && !isHostDns(rule, place)) return { path, why: 'host policies do not support L7 rules' }
+  if (isIngress && hasDns) return { path, why: 'dns rules are valid only for egress' }
   if (serverNames.length > 0 && hasRules && !rule.terminatesTls) {
-    return { path, why: 'serverNames beside rules of layer 7 need terminatingTLS' }
+    return { path, why: 'serverNames with L7 rules requires terminatingTLS' }
   }
   if (serverNames.includes('')) return { path, why: 'a server name is empty' }
-  if (ports.length > most) return { path, why: `${ports.length} ports, where ${most} is the most` }
+  if (ports.length > most) return { path, why: `${ports.length} ports exceed the limit of ${most}` }
   const fault = firstFault(
     ports,
     (port) =>
       versionFault(port, place) ?? portFault(port, hasDns) ?? protocolFault(port, { hasRules, hasDns, serverNames }),
   )
   if (fault !== undefined) return fault
-  if (listener !== undefined && isIngress) return { path, why: 'a listener is for egress alone' }
-  if (listener !== undefined && hasRules) return { path, why: 'a listener cannot stand beside rules of layer 7' }
+  if (listener !== undefined && isIngress) return { path, why: 'a listener is valid only for egress' }
+  if (listener !== undefined && hasRules) return { path, why: 'a listener cannot be combined with L7 rules' }
   return hasRules && rules !== undefined ? rulesFault(rule, rules) : undefined
 }
 
@@ -58,13 +57,13 @@ export function portNumber(text: string): number | undefined {
 
 function portFault({ path, port, endPort, protocol }: CiliumPort, hasDns: boolean): AgentFault | undefined {
   if (port === undefined || port === '') {
-    return isPortless(protocol) ? undefined : { path, why: 'a port is wanted', hint: 'write port: "0" for every port' }
+    return isPortless(protocol) ? undefined : { path, why: 'port is required', hint: 'write port: "0" for every port' }
   }
   if (isPortName(port)) return undefined
   const number = portNumber(port)
-  if (number === undefined) return { path, why: `"${port}" is neither a port nor a name of one` }
+  if (number === undefined) return { path, why: `"${port}" is not a port number or port name` }
   if (number !== 0 && isPortless(protocol)) return { path, why: `${protocol} has no ports` }
-  if (hasDns && (endPort ?? 0) > number) return { path, why: 'dns rules take no range of ports' }
+  if (hasDns && (endPort ?? 0) > number) return { path, why: 'dns rules do not support port ranges' }
   return undefined
 }
 
@@ -93,23 +92,23 @@ function protocolFault(
   if (hasRules && !hasDns && name !== 'TCP') {
     return {
       path,
-      why: `rules of layer 7 other than dns are for TCP alone, and not for ${name}`,
+      why: `L7 rules other than dns require TCP, not ${name}`,
       hint: 'write protocol: TCP',
     }
   }
   if (serverNames.length > 0 && name !== 'TCP') {
-    return { path, why: `serverNames are for TCP alone, and not for ${name}`, hint: 'write protocol: TCP' }
+    return { path, why: `serverNames require TCP, not ${name}`, hint: 'write protocol: TCP' }
   }
-  if (hasDns && name === 'SCTP') return { path, why: 'dns rules are for TCP and UDP' }
+  if (hasDns && name === 'SCTP') return { path, why: 'dns rules require TCP or UDP' }
   return undefined
 }
 
 function rulesFault({ path, ports }: PortRule, rules: L7Rules): AgentFault | undefined {
   const at = `${path}.rules`
   const zero = ports.some(({ port }) => port !== undefined && !isPortName(port) && portNumber(port) === 0)
-  if (zero) return { path: at, why: 'rules of layer 7 need a port other than 0' }
+  if (zero) return { path: at, why: 'L7 rules need a port other than 0' }
   if (rules.dns !== undefined && ports.length === 0) return { path: at, why: 'dns rules need a port' }
   if (rules.l7 !== undefined && (rules.l7proto ?? '') === '') return { path: at, why: 'l7 needs l7proto' }
   const kinds = [rules.http, rules.kafka, rules.dns, rules.l7proto].filter((kind) => kind !== undefined)
-  return kinds.length > 1 ? { path: at, why: 'rules of several protocols stand in one list' } : undefined
+  return kinds.length > 1 ? { path: at, why: 'one rules block cannot mix L7 protocols' } : undefined
 }

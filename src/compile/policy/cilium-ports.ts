@@ -44,7 +44,7 @@ function proxyGroup(
 ): PortGroup {
   const name =
     redirect.listener === undefined ? `the proxy for ${redirect.parser}` : `the listener ${redirect.listener}`
-  const sentence = `redirected to ${name}, which judges each request`
+  const sentence = `redirected to ${name}, which evaluates each request`
   return {
     path: rule.path,
     ports: rule.ports.flatMap(portMatches),
@@ -60,9 +60,7 @@ function authRequirement(mode: AuthenticationMode): AuthRequirement {
 
 function authConsequence({ path, authentication }: CiliumElement): readonly RuleConsequence[] {
   if (authentication === undefined || authentication === 'disabled') return []
-  return [
-    { kind: 'authenticate', path: `${path}.authentication`, sentence: 'both ends must have authenticated each other' },
-  ]
+  return [{ kind: 'authenticate', path: `${path}.authentication`, sentence: 'mutual authentication is required' }]
 }
 
 /** Empty lists of rules ask nothing of a proxy. */

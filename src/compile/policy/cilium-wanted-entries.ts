@@ -181,7 +181,7 @@ export function ownEntries(subject: SubjectRules): readonly PolicyEntry[] {
   const plain = { isDeny: false, auth: noAuth, priority: 0, origins: [] }
   const whole = (identity: number): PolicyKey => ({ direction, identity, protocol: 0, port: 0, length: 0 })
   const open = { key: whole(0), ...plain, note: 'policy is not enforced in this direction' }
-  const host = { key: whole(identityNumbers.host), ...plain, note: 'the host always reaches what runs on it' }
+  const host = { key: whole(identityNumbers.host), ...plain, note: 'the host can always reach its local pods' }
   return [
     ...(isEnforced(subject) ? [] : [open]),
     ...(direction === 'ingress' && isOnNode && settings.allowsLocalhost ? [host] : []),

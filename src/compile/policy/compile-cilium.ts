@@ -7,7 +7,7 @@ import { compareText } from '#base/text'
 import { reservedLabel } from '#compile/identities/label'
 import type { PrefixFacts } from '#compile/identities/prefix-identities'
 import type { FqdnSelector } from '#model/cilium-policy'
-import { supports } from '#model/cilium-version'
+import { ciliumCapabilities, supports } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 import { serviceNameLabel } from '#model/endpoint-slice'
 import { type Meta, refOf } from '#model/meta'
@@ -74,7 +74,7 @@ function disputedNames(policies: readonly CompiledPolicy[], cluster: Cluster): r
         const why = port.kind === 'named' ? whyDisputed(names, port.name) : undefined
         if (why === undefined) return []
         const { object, origin } = source
-        const hint = 'write the number in the rule, or give the ports different names'
+        const hint = 'use the port number in the rule, or give the ports different names'
         return [policyFinding('policy.port-name-disputed', { message: why, object, origin, path, hint })]
       }),
     ),
@@ -87,12 +87,12 @@ function ignoredTiers(cluster: Cluster, { version }: CiliumSettings): readonly F
     .filter(({ meta }) => !isEnforced || meta.kind !== 'ClusterNetworkPolicy')
     .map(({ meta }) =>
       policyFinding('policy.not-read', {
-        message: `Cilium ${version} does not read ${meta.kind}, so that nothing of it is enforced`,
+        message: `Cilium ${version} does not read ${meta.kind}, so the policy is not enforced`,
         ...placeOf(meta),
         hint:
           meta.kind === 'ClusterNetworkPolicy'
-            ? 'use Cilium 1.20 with enable-k8s-cluster-network-policy, or write a CiliumClusterwideNetworkPolicy'
-            : 'write a CiliumClusterwideNetworkPolicy, or a ClusterNetworkPolicy for Cilium 1.20',
+            ? `use Cilium ${ciliumCapabilities.clusterNetworkPolicy} with enable-k8s-cluster-network-policy, or write a CiliumClusterwideNetworkPolicy`
+            : `write a CiliumClusterwideNetworkPolicy, or a ClusterNetworkPolicy for Cilium ${ciliumCapabilities.clusterNetworkPolicy}`,
       }),
     )
 }

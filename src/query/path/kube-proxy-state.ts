@@ -32,8 +32,8 @@ export function parseKubeProxyState(cluster: Cluster, state: readonly GivenState
     const { entries, badLines } = parseConntrackLines(given.text)
     conntrack.set(node, [...(conntrack.get(node) ?? []), ...entries])
     if (badLines.length > 0) {
-      const message = `${given.file}: ${countOf(badLines.length, 'line')} that ${badLines.length === 1 ? 'is' : 'are'} no tracked connection left out, the first in line ${badLines[0]}`
-      findings.push(journeyFinding('path.state-bad-line', message, 'take the table with conntrack -L, without -o xml'))
+      const message = `${given.file}: skipped ${countOf(badLines.length, 'line')} not in conntrack format, starting at line ${badLines[0]}`
+      findings.push(journeyFinding('path.state-bad-line', message, 'dump the table with conntrack -L, without -o xml'))
     }
   }
   return { conntrack, remembered, findings }
@@ -44,7 +44,7 @@ function nodeOf({ node, file }: GivenState, { nodes }: Cluster): string {
   const [only, second] = nodes.keys()
   if (node !== undefined) return node
   if (only !== undefined && second === undefined) return only
-  throw new QueryError('usage.bad-argument', `--state ${file} is of no node; write NODE=FILE`)
+  throw new QueryError('usage.bad-argument', `--state ${file} does not specify a node; use NODE=FILE`)
 }
 
 /** Lists are files under /proc/net/xt_recent that are named after them. */

@@ -27,7 +27,7 @@ export function replayFlows(context: Context, request: ReplayRequest): Report<re
   if (read.value.length === 0) {
     throw new QueryError(
       'input.unreadable',
-      `${file} holds no packet that Hubble saw; it should be the output of hubble observe -o json`,
+      `${file} contains no Hubble packet flows; expected the output of hubble observe -o json`,
     )
   }
   const walker = createWalker(context, request)

@@ -41,7 +41,7 @@ export function createWalker(context: Context, request: WalkerRequest): Walker {
   for (const node of request.devices?.keys() ?? []) requireNode(cluster, node, '--device')
   for (const { node } of request.state ?? []) requireNode(cluster, node, '--state')
   for (const { node, files } of rules) {
-    if (node === undefined) throw badRequest(`--ruleset ${files[0]} is of no node; write NODE=FILE`)
+    if (node === undefined) throw badRequest(`--ruleset ${files[0]} does not specify a node; use NODE=FILE`)
     requireNode(cluster, node, '--ruleset')
   }
   const { value: datapath } = environment.datapath

@@ -33,7 +33,7 @@ export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, questio
   const { settings } = node.maps
   const { packet } = draft
   if (isTunnelled(draft, node, question)) {
-    const sentence = `pods may not send UDP to port ${packet.port}, which is the tunnel’s`
+    const sentence = `pods may not send UDP to port ${packet.port}, the tunnel port`
     return { ending: drop(draft, at, 170, { sentence, ...endpointObject(endpoint) }) }
   }
   const table = node.policy(endpoint.id)
@@ -147,11 +147,11 @@ function refuse(draft: Draft, at: WalkPlace, { fate, lookup, table, question, wh
     return drop(draft, at, 181, { sentence: `a rule denies ${what} at ${end}`, ...blameOf(lookup.chosen, endpoint) })
   }
   if (fate === 'auth' && lookup !== undefined) {
-    const sentence = `${end} takes ${what} only from authenticated peers, and cilium_auth_map has no entry for it`
+    const sentence = `${end} accepts ${what} only from authenticated peers, and cilium_auth_map has no entry for it`
     return drop(draft, at, 189, { sentence, ...blameOf(lookup.chosen, endpoint) })
   }
   if (fate === 'perhaps' && lookup !== undefined) {
-    const sentence = `${end} asks for mutual authentication of ${what}: dropped with 189 until both ends have authenticated, which no object shows`
+    const sentence = `${end} requires mutual authentication for ${what}: dropped with 189 until both peers have authenticated, which the input does not show`
     return unknown(draft, at, 'cilium.authenticates', sentence)
   }
   const sentence = `no ${direction} rule of ${end} allows ${what}`
@@ -196,7 +196,7 @@ function whyAllowed({ chosen, other }: PolicyLookup, { who, direction, version }
   const { origins, note, redirect } = chosen
   const rules = origins.map(({ source, rule }) => `${printRef(source.object)} ${rule.path}`)
   const why = rules.length > 0 ? `${listOf(rules, 3)} allows it` : (note ?? 'nothing restricts this direction')
-  const then = redirect === undefined ? '' : `, by way of the ${redirect.parser} proxy`
+  const then = redirect === undefined ? '' : `, through the ${redirect.parser} proxy`
   const over = other === undefined ? '' : `; it wins over ${entryText(other, version)}`
   return `${direction === 'ingress' ? 'from' : 'to'} ${who}: ${why}${then}${over}`
 }

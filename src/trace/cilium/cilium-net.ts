@@ -113,7 +113,7 @@ function settingFindings(
   const lacking = families.filter((family) => path.masquerades[family] && path.nativeRanges[family] === undefined)
   if (!isTunnel && path.isBpfMasquerade && lacking.length > 0) {
     const keys = lacking.map((family) => `${family}-native-routing-cidr`)
-    const message = `routing is native and pods are masqueraded, and ${listOf(keys)} is not set: the agent does not start; here a pod's own range alone keeps its address`
+    const message = `native routing and masquerading are on, but ${listOf(keys)} is not set: the agent does not start; assuming that only traffic to the local pod CIDR is exempt from masquerading`
     findings.push(
       pathFinding('path.native-range', { message, path: `data["${keys[0]}"]`, hint: `set ${listOf(keys)}` }),
     )

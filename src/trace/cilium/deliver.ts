@@ -91,10 +91,10 @@ function arrived(draft: Draft, { node, endpoint }: Delivery): Next {
   const isFromItself = endpoint.ips.some(({ ip }) => isSameIp(ip, source))
   if (isFromItself && source.family === 'ipv6') return answersItself(draft, at, name)
   if (isFromItself) {
-    return martian(draft, at, `the kernel in ${name} drops what comes from its own address as a martian`)
+    return martian(draft, at, `the kernel in ${name} drops packets from its own address as martians`)
   }
   if (isNobodys(source)) {
-    return martian(draft, at, `the kernel in ${name} drops what comes from ${printIp(source)} as a martian`)
+    return martian(draft, at, `the kernel in ${name} drops packets from ${printIp(source)} as martians`)
   }
   if (draft.packet.mark !== undefined) draft.packet = withoutMark(draft.packet)
   const how = draft.net.path.hasEndpointRoutes ? 'cil_to_container at its veth' : 'redirected to its device'
@@ -123,7 +123,7 @@ function martian(draft: Draft, at: WalkPlace, sentence: string): Next {
 function answersItself(draft: Draft, at: WalkPlace, name: string): Next {
   const { packet, question } = draft
   const asked = addressText(packet, question.destination.ip, question.port)
-  const sentence = `${name} receives it from its own address and answers by its own loopback from ${destinationText(packet)}, where the client waits for ${asked}: the connection never comes up`
+  const sentence = `${name} receives it from its own address and replies over loopback from ${destinationText(packet)}, but the client expects ${asked}: the connection is never established`
   tell(draft, at, ['delivered, with a wrong reply', sentence])
   return end({
     verdict: { kind: 'dropped', because: [{ code: 'cilium.answers-itself', sentence }] },
@@ -149,7 +149,7 @@ function finishTargets(draft: Draft): void {
 /** Of ICMP no socket has to listen. */
 export function whoTakes({ icmpType }: Pick<FlowPacket, 'icmpType'>): string {
   if (icmpType === undefined) return '; whether a process listens there is unknown'
-  return icmpType === 8 || icmpType === 128 ? ', whose kernel answers it' : ', whose kernel takes it'
+  return icmpType === 8 || icmpType === 128 ? ', whose kernel replies' : ', whose kernel handles it'
 }
 
 /** The host firewall judges what is for the node itself; then its stack has it. */
@@ -176,14 +176,14 @@ export function toHost(draft: Draft, node: NodeTables, identity: number): Next {
     tellRewrite(
       draft,
       stack,
-      ['translated the destination back', 'the kernel’s connection tracking knows the masqueraded connection'],
+      ['applied reverse SNAT', 'kernel conntrack has an entry for the masqueraded connection'],
       written,
     )
     return { kind: 'from-host', node, identity: worldOf(node, draft.packet.source) }
   }
   const { source } = draft.packet
   if (identity !== identityNumbers.host && isNobodys(source)) {
-    const sentence = `the kernel of ${node.name} drops what comes from ${printIp(source)} as a martian`
+    const sentence = `the kernel of ${node.name} drops packets from ${printIp(source)} as martians`
     return martian(draft, at, sentence)
   }
   tell(draft, at, ['handed it to the host', 'the address belongs to this node: its stack looks for a socket'], {

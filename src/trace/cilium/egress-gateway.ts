@@ -39,9 +39,13 @@ export function requestGateway(
   }
   if (isSameIp(row.gatewayIp, gatewayNotFound)) {
     const { object, origin } = row.source
-    tell(draft, at, ['egress gateway lookup', 'none was found'], { lookups })
+    tell(draft, at, ['egress gateway lookup', 'no gateway was found'], { lookups })
     return end(
-      drop(draft, at, 194, { sentence: 'an egress policy selects the pod and no node as its gateway', object, origin }),
+      drop(draft, at, 194, {
+        sentence: 'an egress policy selects the pod, but no node matches its gateway selector',
+        object,
+        origin,
+      }),
     )
   }
   if (row.otherGateways.length > 0) {
@@ -53,7 +57,7 @@ export function requestGateway(
     draft.doubts.push({ code: 'cilium.several-gateways', sentence })
   }
   if (net.nodeOfAddress(row.gatewayIp) === node.name) {
-    tell(draft, at, ['egress gateway lookup', 'this node is the gateway: it leaves here'], { lookups })
+    tell(draft, at, ['egress gateway lookup', 'this node is the gateway'], { lookups })
     return undefined
   }
   const { device = '', hook, program = '' } = at
@@ -91,7 +95,7 @@ export function answerThroughGateway(draft: Draft, node: NodeTables, at: WalkPla
   }
   const { device = '', hook, program = '' } = at
   const identity = worldOf(node, packet.source)
-  const why = 'it answers a connection of the egress gateway: back to the pod’s node'
+  const why = 'a reply on an egress gateway connection returns to the pod’s node'
   return {
     kind: 'encapsulate',
     node,

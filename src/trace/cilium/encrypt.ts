@@ -25,7 +25,7 @@ export function encrypt(draft: Draft, node: NodeTables, at: WalkPlace): Ending |
   if (row.key === 0) return withoutKey(draft, at, { peer: net.nodeOfAddress(peer), lookup })
   const source = net.internalIp(node.name, peer.family)
   if (source === undefined)
-    return unknown(draft, at, 'cilium.no-node-address', `${node.name} has no address towards ${printIp(peer)}`)
+    return unknown(draft, at, 'cilium.no-node-address', `${node.name} has no source address for ${printIp(peer)}`)
   const wrapping: Wrapping =
     encryption === 'wireguard'
       ? { kind: 'WireGuard', source, destination: peer, port: wireguardPort }
@@ -37,7 +37,7 @@ export function encrypt(draft: Draft, node: NodeTables, at: WalkPlace): Ending |
   const how =
     encryption === 'wireguard'
       ? `redirected to cilium_wg0, which sends it to UDP port ${wireguardPort} of ${printIp(peer)}`
-      : `marked 0x${row.key.toString(16)}e00 for the kernel’s transformation with key ${row.key}`
+      : `marked 0x${row.key.toString(16)}e00 for XFRM with key ${row.key}`
   tell(draft, at, [encryption === 'wireguard' ? 'encrypted by WireGuard' : 'encrypted by IPsec', how], {
     lookups: [lookup],
   })
@@ -54,7 +54,7 @@ function withoutKey(draft: Draft, at: WalkPlace, { peer, lookup }: Peer): Ending
     tell(draft, at, ['left it unencrypted', why], { lookups: [lookup] })
     return notEncrypted(draft, at)
   }
-  const sentence = `whether ${peer ?? 'the peer'} has a key to encrypt with is not known: the input has no CiliumNode of it`
+  const sentence = `the encryption key of ${peer ?? 'the peer'} is unknown: its CiliumNode is not in the input`
   if (isStrict(draft)) return unknown(draft, at, 'cilium.encryption-unknown', sentence)
   draft.doubts.push({ code: 'cilium.encryption-unknown', sentence })
   return undefined
@@ -68,7 +68,7 @@ function isStrict({ net, packet }: Draft): boolean {
 function notEncrypted(draft: Draft, at: WalkPlace): Ending | undefined {
   const range = draft.net.path.strictRange
   if (range === undefined || !isStrict(draft)) return undefined
-  const sentence = `strict mode lets nothing between pods of ${printPrefix(range)} leave unencrypted, and the destination’s ipcache entry has no key`
+  const sentence = `strict mode drops unencrypted traffic within ${printPrefix(range)}, and the destination’s ipcache entry has no key`
   return drop(draft, at, 195, { sentence })
 }
 

@@ -73,7 +73,7 @@ function balance(draft: Draft, node: NodeTables, at: WalkPlace, endpoint: LocalE
     tellRewrite(
       draft,
       at,
-      ['rewrote the source', 'the backend is the sender itself, which must not answer itself directly'],
+      ['rewrote the source', 'hairpin: the sender is also the backend, and its reply must return through the Service'],
       written,
     )
   }
@@ -84,7 +84,7 @@ function balance(draft: Draft, node: NodeTables, at: WalkPlace, endpoint: LocalE
   }
   const why = hasFlag(row, serviceFlags.localRedirect)
     ? 'a local redirect policy sends it to a pod of this node'
-    : `from now on the packet is for the backend, and policy sees port ${backend.port}`
+    : `DNAT to the backend: policy applies to port ${backend.port}`
   tellRewrite(draft, at, ['rewrote the destination', why], rewriteDestination(draft.packet, backend, 'tc'))
   return { service: row, isLoopback }
 }
@@ -148,11 +148,16 @@ function answer(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, ct }:
       const back = rewriteSource(draft.packet, frontend.row, 'tc')
       const turned = rewriteDestination(back.packet, { ip: source, port }, 'tc')
       const changes = [...back.changes, ...turned.changes]
-      tellRewrite(draft, at, ['turned the packet back', 'the pod answered itself: the answer comes from the Service'], {
-        packet: turned.packet,
-        changes,
-        lookups: [frontend.lookup],
-      })
+      tellRewrite(
+        draft,
+        at,
+        ['reversed the hairpin NAT', 'the pod’s reply to itself must come from the Service address'],
+        {
+          packet: turned.packet,
+          changes,
+          lookups: [frontend.lookup],
+        },
+      )
     }
     return route(draft, node, at, { endpoint, identity: endpoint.identity, isReply: true, isHairpin: true })
   }
@@ -199,21 +204,21 @@ function route(
       at: { device, hook, program: 'cil_from_container' },
       to: tunnel.to,
       identity: endpoint.identity,
-      why: 'no endpoint of this node has the address, and its ipcache entry names a tunnel endpoint',
+      why: 'no local endpoint has the address, and its ipcache entry names a tunnel endpoint',
       lookups: [local.lookup, ...tunnel.lookups],
     }
   }
   if (isOwnRange(node, packet.destination)) {
-    const why = 'no endpoint of this node has the address; the route of the pod range leads to cilium_host'
+    const why = 'no local endpoint has the address; the route of the pod CIDR leads to cilium_host'
     tell(draft, at, ['handed it to the host', why], { lookups: [local.lookup] })
     return { kind: 'from-host', node, identity: endpoint.identity }
   }
-  const way = net.path.isLegacyRouting ? 'by the host’s stack' : 'by a fib lookup'
+  const way = net.path.isLegacyRouting ? 'by the host’s stack' : 'by a FIB lookup'
   return {
     kind: 'leave',
     node,
     identity: endpoint.identity,
-    why: `no endpoint of this node and no tunnel: routed ${way}`,
+    why: `no local endpoint and no tunnel: routed ${way}`,
     point: net.path.isLegacyRouting ? 'to-stack' : 'to-network',
   }
 }
@@ -233,7 +238,7 @@ function toLocal(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, look
   if (target === undefined) {
     return end(drop(draft, at, 203, { sentence: `endpoint ${row.endpointId} has no policy program` }))
   }
-  tell(draft, at, ['delivers on this node', `the address belongs to ${endpointName(target)}`], { lookups: [lookup] })
+  tell(draft, at, ['forwarded locally', `the address belongs to ${endpointName(target)}`], { lookups: [lookup] })
   return { kind: 'deliver', node, endpoint: target, identity: endpoint.identity, isHairpin }
 }
 

@@ -24,14 +24,16 @@ export function fromProcess(draft: Draft, { node, isAnswer = false }: FromProces
   if (isLoopbackOrUnspecified(destination)) return keptByNode(draft, node)
   const own = node.lxc(destination)
   if (own.row !== undefined && (own.row.flags & 3) !== 0) {
-    tell(draft, at, ['stays on the node', 'the destination is one of its own addresses'], { lookups: [own.lookup] })
+    tell(draft, at, ['stayed on the node', 'the destination is one of its own addresses'], { lookups: [own.lookup] })
     return { kind: 'to-host', node, identity: identityNumbers.host }
   }
   const router = net.router(node.name, destination.family)
   const isPods = isOwnRange(node, destination)
   if (isPods && router !== undefined && question.source.isByName === true && !isAnswer) {
     draft.packet = { ...draft.packet, source: router }
-    const assumed = net.isAssumed(router) ? ' (the range’s first free one: no CiliumNode tells the router’s)' : ''
+    const assumed = net.isAssumed(router)
+      ? ' (assumed: the first free address in the pod CIDR, because no CiliumNode lists the router IP)'
+      : ''
     const why = `the route to ${printIp(destination)} leads to cilium_host and names ${printIp(router)} as the source${assumed}`
     tell(draft, at, ['chose the source', why])
   }
@@ -45,7 +47,7 @@ export function fromProcess(draft: Draft, { node, isAnswer = false }: FromProces
 /** Over its loopback interface, which no program watches. */
 function keptByNode(draft: Draft, { name }: NodeTables): Next {
   const { packet } = draft
-  const why = `${printIp(packet.destination)} is the node’s own: its kernel keeps the packet`
+  const why = `${printIp(packet.destination)} is a local address: the packet stayed on the node`
   tell(draft, { node: name, device: 'lo', hook: 'loopback' }, ['stayed on the node', why])
   if (draft.targets.length === 0) draft.targets.push({ address: destinationText(packet), share: 1 })
   const sentence = `it reaches the node ${name} itself as ${destinationText(packet)}${whoTakes(packet)}`
@@ -70,14 +72,14 @@ export function fromHost(draft: Draft, { node, identity, isProxy = false }: From
   const endpoint =
     local.row === undefined ? undefined : node.maps.world.endpoints.find(({ id }) => id === local.row?.endpointId)
   if (endpoint !== undefined) {
-    tell(draft, at, ['delivers on this node', `the address belongs to ${endpointName(endpoint)}`], {
+    tell(draft, at, ['forwarded locally', `the address belongs to ${endpointName(endpoint)}`], {
       lookups: [local.lookup],
     })
     return { kind: 'deliver', node, endpoint, identity, ...(isProxy && { isFromProxy: isOwnConnection(draft, node) }) }
   }
   const tunnel = tunnelTo(node, destination)
   if (draft.net.settings.isTunnel && tunnel.to !== undefined) {
-    const why = 'no endpoint of this node has the address, and its ipcache entry names a tunnel endpoint'
+    const why = 'no local endpoint has the address, and its ipcache entry names a tunnel endpoint'
     const place = { device: 'cilium_host', hook: 'tc egress', program: 'cil_from_host' }
     return {
       kind: 'encapsulate',
@@ -90,13 +92,13 @@ export function fromHost(draft: Draft, { node, identity, isProxy = false }: From
     }
   }
   if (isOwnRange(node, destination)) {
-    const sentence = `${printIp(destination)} is in a pod range, and neither an endpoint nor an ipcache entry has it`
-    tell(draft, at, ['looked for the address', 'no endpoint and no node behind a tunnel'], {
+    const sentence = `${printIp(destination)} is in a pod CIDR, and neither an endpoint nor an ipcache entry has it`
+    tell(draft, at, ['looked for the address', 'no local endpoint or tunnel endpoint matches'], {
       lookups: [local.lookup, ...tunnel.lookups],
     })
     return end(drop(draft, at, 151, { sentence }))
   }
-  return { kind: 'leave', node, identity, why: 'no endpoint of this node and no tunnel: the host’s stack routes it' }
+  return { kind: 'leave', node, identity, why: 'no local endpoint and no tunnel: the host’s stack routes it' }
 }
 
 /** Ingress policy has judged the packet before the proxy did; after egress it has not. */

@@ -46,7 +46,7 @@ function identityFromWire(draft: Draft, node: NodeTables, at: WalkPlace): number
   const { row, lookup } = node.ipcache(source)
   const found = row?.identity ?? world
   const identity = found === identityNumbers.host ? world : found
-  const why = `identity ${identity} (${draft.net.identityName(identity)}), by the source’s address`
+  const why = `identity ${identity} (${draft.net.identityName(identity)}), from the source address`
   tell(draft, at, ['received the packet', why], { lookups: [lookup], point: 'from-network' })
   return identity
 }
@@ -83,14 +83,14 @@ function goOn(draft: Draft, node: NodeTables, { at, identity, isFromTunnel }: In
   }
   const endpoint = row === undefined ? undefined : node.maps.world.endpoints.find(({ id }) => id === row.endpointId)
   if (endpoint !== undefined) {
-    const way = draft.net.path.isLegacyRouting ? ', by way of the host’s stack' : ''
-    tell(draft, at, ['delivers on this node', `the address belongs to ${endpointName(endpoint)}${way}`], {
+    const way = draft.net.path.isLegacyRouting ? ', through the host’s stack' : ''
+    tell(draft, at, ['forwarded locally', `the address belongs to ${endpointName(endpoint)}${way}`], {
       lookups: [lookup],
     })
     return { kind: 'deliver', node, endpoint, identity, isFromTunnel }
   }
   if (draft.net.nodeOfAddress(destination) === node.name) {
-    tell(draft, at, ['handed it to the host', 'the address is one of the node’s devices'], { lookups: [lookup] })
+    tell(draft, at, ['handed it to the host', 'the address is on one of the node’s devices'], { lookups: [lookup] })
     return { kind: 'to-host', node, identity }
   }
   if (isOwnRange(node, destination)) {
@@ -127,8 +127,8 @@ export function fromOverlay(draft: Draft, node: NodeTables): Next {
   }
   if (isForGateway(draft, node)) {
     draft.packet = { ...draft.packet, mark: 0x500 }
-    const why = 'the destination is outside and the policy makes this node the gateway: fib lookup from the egress IP'
-    tell(draft, at, ['sends it out as the gateway', why], {
+    const why = 'the destination is outside and the policy makes this node the gateway: FIB lookup from the egress IP'
+    tell(draft, at, ['forwarded as the gateway', why], {
       lookups: [node.egress(draft.packet.source, draft.packet.destination).lookup],
     })
     return { kind: 'leave', node, identity, why: 'as the egress gateway' }
@@ -144,7 +144,7 @@ function believed(draft: Draft, node: NodeTables, at: WalkPlace, carried: number
   const name = draft.net.identityName(identity)
   const why =
     isReplaced && identity !== carried
-      ? `the header carries ${carried}, and the source’s ipcache entry says ${identity} (${name})`
+      ? `the header carries ${carried}, and the source’s ipcache entry has ${identity} (${name})`
       : `the header carries identity ${identity} (${name})`
   tell(draft, at, ['decapsulated it', why], { lookups: isReplaced ? [lookup] : [], point: 'from-overlay' })
   return identity

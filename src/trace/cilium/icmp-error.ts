@@ -21,31 +21,31 @@ export function reverseError(draft: Draft, node: NodeTables, at: WalkPlace): 'tr
   const { packet } = draft
   const { about } = packet
   if (about === undefined) {
-    const why = 'the quoted packet was not given (--about) and is assumed to belong to no translated connection'
+    const why = 'the quoted packet was not given (--about) and is assumed to belong to no NAT connection'
     tell(draft, at, ['reverse NAT lookup', why])
     return undefined
   }
   const { row, lookup } = lookUpNat(stateOf(draft, node), answerTo(about), 'IN')
   if (row === undefined) {
-    const why = `no mapping: ${innerText(about)}, the quoted packet, belongs to no translated connection`
+    const why = `no NAT entry: ${innerText(about)}, the quoted packet, belongs to no NAT connection`
     tell(draft, at, ['reverse NAT lookup', why], { lookups: [lookup] })
     return undefined
   }
   const { version } = node.maps.settings.policy
   const isTranslated = translatesBack(packet, version)
   if (isTranslated === undefined) {
-    const sentence = `it is about a translated connection of ${printIp(row.to.ip)}, and whether ${version} translates ${errorName(packet)} back is not known`
+    const sentence = `the error quotes an SNAT connection of ${printIp(row.to.ip)}, and it is unknown whether ${version} applies reverse NAT to ${errorName(packet)}`
     return unknown(draft, at, 'cilium.error-untold', sentence)
   }
   if (!isTranslated) {
-    const sentence = `it is about a translated connection of ${printIp(row.to.ip)}, which never learns of it: ${version} translates no ${errorName(packet)} back`
+    const sentence = `the error quotes an SNAT connection of ${printIp(row.to.ip)}, which never receives it: ${version} does not apply reverse NAT to ${errorName(packet)}`
     tell(draft, at, ['passed it on untranslated', sentence])
     draft.doubts.push({ code: 'cilium.error-untranslated', sentence })
     return undefined
   }
   const inside: WalkInner = { ...about, source: row.to.ip, sourcePort: row.to.port }
   const outer = rewriteDestination(packet, { ip: row.to.ip, port: packet.port }, rewritePlace(at))
-  const words = ['translated the error back', 'the quoted packet belongs to a translated connection'] as const
+  const words = ['applied reverse NAT to the error', 'the quoted packet belongs to a NAT connection'] as const
   const written = withInside({ packet, outer }, inside)
   const marked = at.hook === 'xdp' ? written.packet : { ...written.packet, mark: 0x300 }
   tellRewrite(draft, at, words, { packet: marked, changes: written.changes, lookups: [lookup] })
@@ -61,7 +61,7 @@ export function translateError(draft: Draft, node: NodeTables, at: WalkPlace): E
   const { version } = node.maps.settings.policy
   const number = refusedOut(packet, version)
   if (number !== undefined) {
-    const sentence = `what leaves here from ${printIp(packet.source)} is translated, and ${version} has no way to translate ${errorName(packet)}`
+    const sentence = `traffic from ${printIp(packet.source)} needs SNAT, and ${version} cannot translate ${errorName(packet)}`
     return drop(draft, at, number, { sentence })
   }
   const { about } = packet
@@ -72,7 +72,7 @@ export function translateError(draft: Draft, node: NodeTables, at: WalkPlace): E
       about === undefined
         ? 'the quoted packet was not given (--about) and is assumed to belong to'
         : `${innerText(about)}, the quoted packet, belongs to`
-    tell(draft, at, ['kept the source', `${what} no translated connection, and errors have no mapping of their own`], {
+    tell(draft, at, ['kept the source', `${what} no NAT connection, and ICMP errors do not create NAT entries`], {
       lookups: lookupsOf(found),
     })
     return undefined
@@ -81,7 +81,7 @@ export function translateError(draft: Draft, node: NodeTables, at: WalkPlace): E
     ? { ...about, destination: row.to.ip, sourcePort: row.to.port }
     : { ...about, destination: row.to.ip, port: row.to.port }
   const outer = rewriteSource(packet, { ip: row.to.ip, port: packet.sourcePort }, rewritePlace(at))
-  const words = ['translated the error', 'what it is about came to a translated connection'] as const
+  const words = ['translated the error', 'the quoted packet belongs to a NAT connection'] as const
   tellRewrite(draft, at, words, { ...withInside({ packet, outer }, inside), lookups: lookupsOf(found) })
   return undefined
 }

@@ -15,7 +15,7 @@ export function keepInPod(
   const own = endpoint.ips.map(({ ip }) => ip)
   if (!staysWithSender(packet.destination, own)) return undefined
   const name = endpointName(endpoint)
-  const why = `${printIp(packet.destination)} is the pod’s own: its kernel keeps the packet, and no policy applies`
+  const why = `${printIp(packet.destination)} is the pod’s own address: the packet stays in the pod, and no policy applies`
   tell(draft, { node: node.name, device: `lo of ${name}`, hook: 'loopback' }, ['stayed in the pod', why])
   backAtSocket(draft, node, { title: endpoint.title, isHost: false })
   if (draft.targets.length === 0) draft.targets.push({ address: destinationText(packet), share: 1 })

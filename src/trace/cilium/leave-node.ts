@@ -31,9 +31,7 @@ export function encapsulate(draft: Draft, { node, at, to, identity, why, lookups
   const source = net.internalIp(node.name, to.family)
   const place = onDevice(node.name, at.device, at.hook, at.program)
   if (source === undefined) {
-    return end(
-      unknown(draft, place, 'cilium.no-node-address', `${node.name} has no address to send to ${printIp(to)} from`),
-    )
+    return end(unknown(draft, place, 'cilium.no-node-address', `${node.name} has no source address for ${printIp(to)}`))
   }
   const carried = identity === identityNumbers.host ? identityNumbers['remote-node'] : identity
   const isGeneve = net.settings.tunnelProtocol === 'geneve'
@@ -47,7 +45,7 @@ export function encapsulate(draft: Draft, { node, at, to, identity, why, lookups
   draft.packet = { ...packet, wrappings: [...packet.wrappings, wrapping] }
   const name = net.identityName(carried)
   const isXdp = at.hook === 'xdp'
-  const reached = `the tunnel’s packet to ${printIp(to)}`
+  const reached = `the tunnel packet to ${printIp(to)}`
   tell(
     draft,
     place,
@@ -61,7 +59,7 @@ export function encapsulate(draft: Draft, { node, at, to, identity, why, lookups
   const device = isGeneve ? 'cilium_geneve' : 'cilium_vxlan'
   tell(draft, onDevice(node.name, device, 'tc egress', 'cil_to_overlay'), [
     'marked as overlay',
-    'what the tunnel carries is not translated again',
+    'tunnel traffic is exempt from SNAT',
   ])
   return { kind: 'leave', node, identity: carried, isTranslated: true, why: reached }
 }
@@ -78,7 +76,7 @@ export function leave(
     return { kind: 'wire', from: node }
   }
   const at = onDevice(node.name, 'NIC', 'tc egress', 'cil_to_netdev')
-  tell(draft, at, ['leaves through the NIC', why], point === undefined ? {} : { point })
+  tell(draft, at, ['left through the NIC', why], point === undefined ? {} : { point })
   const fire = isTranslated ? undefined : hostFirewall(draft, node, at, identity)
   if (fire !== undefined) return fire
   const refused = encrypt(draft, node, at)
@@ -162,7 +160,7 @@ function masqueradeByKernel(draft: Draft, node: NodeTables): Next | undefined {
   if (isError(packet)) return errorByKernel(draft, node, at)
   const isAnswer = isReply(stateOf(draft, node), packet)
   if (!net.path.masquerades[family] || !isOwnPod || isNative || isNode || isAnswer || own === undefined) {
-    const why = isAnswer ? 'the kernel translates a connection’s first packet alone' : 'no masquerading rule matches'
+    const why = isAnswer ? 'NAT rules apply only to the first packet of a connection' : 'no masquerading rule matches'
     tell(draft, at, ['kept the source', why])
     return undefined
   }
@@ -178,7 +176,7 @@ function masqueradeByKernel(draft: Draft, node: NodeTables): Next | undefined {
     at,
     [
       'translated the source',
-      'enable-bpf-masquerade is off: Cilium’s iptables rules masquerade; the port is kept where it is free',
+      'enable-bpf-masquerade is off: Cilium’s iptables rules masquerade; the port is kept if it is free',
     ],
     { packet: written.packet, changes },
   )
@@ -193,16 +191,13 @@ function errorByKernel(draft: Draft, node: NodeTables, at: WalkPlace): undefined
     about === undefined ? undefined : [...stateOf(draft, node).kernel].find(([key, to]) => isAnswerTo(key, to, about))
   const own = found === undefined ? undefined : parseEndpoint(found[0].split(' -> ')[1] ?? '')
   if (about === undefined || own?.port === undefined) {
-    tell(draft, at, [
-      'kept the source',
-      'the kernel masquerades no error but those about a connection that it translates',
-    ])
+    tell(draft, at, ['kept the source', 'the kernel masquerades an ICMP error only if it quotes a NAT connection'])
     return undefined
   }
   const outer = rewriteSource(packet, { ip: own.ip, port: packet.sourcePort }, 'tc')
   const inside = { ...about, destination: own.ip, port: own.port }
   const { changes, ...written } = withInside({ packet, outer }, inside)
-  tellRewrite(draft, at, ['translated the error', 'the kernel’s connection tracking knows what it is about'], {
+  tellRewrite(draft, at, ['translated the error', 'kernel conntrack has an entry for the quoted packet'], {
     ...written,
     changes: changes.map((change) => ({ ...change, by: 'netfilter' })),
   })
@@ -233,11 +228,11 @@ export function wire(draft: Draft, from: NodeTables | undefined): Next {
         draft,
         at,
         'cilium.routes',
-        `the routes of ${node.name} decide about ${printIp(destination)}, and they are not in the input`,
+        `the routes of ${node.name} determine the path to ${printIp(destination)}, and they are not in the input`,
       ),
     )
   }
-  tell(draft, at, ['left the cluster', `${destinationText(packet)} sees it come from ${sourceText(packet)}`])
+  tell(draft, at, ['left the cluster', `${destinationText(packet)} sees the source ${sourceText(packet)}`])
   if (draft.targets.length === 0) draft.targets.push({ address: destinationText(packet), share: 1 })
   return end(
     arrive(draft, 'cilium.left', `it leaves the cluster for ${destinationText(packet)} as ${sourceText(packet)}`, {

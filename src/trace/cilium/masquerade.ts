@@ -35,8 +35,8 @@ export function needsMasquerade(draft: Draft, node: NodeTables): Masquerade {
   const isEndpoint = local.row !== undefined && (local.row.flags & hostFlag) === 0
   if (own !== undefined && isSameIp(source, own)) {
     if (packet.sourcePort < 32768 && !isIcmp(packet.protocol))
-      return no('the source is the node’s own address, at a port that no translation uses', [local.lookup])
-    const why = 'the source is the node’s own address: its port is reserved, so that no translation takes it'
+      return no('the source is the node’s own address, with a port outside the SNAT range', [local.lookup])
+    const why = 'the source is the node’s own address: its port is reserved so that SNAT does not reuse it'
     return { kind: 'snat', ip: own, needsCt: true, why, lookups: [local.lookup] }
   }
   if (isEndpoint && isReply(stateOf(draft, node), packet)) return no('it is a reply from an endpoint', [local.lookup])
@@ -67,20 +67,20 @@ function byDestination({ net }: Draft, node: NodeTables, facts: Facts): Masquera
   if (isHost) return no('the source is the host', [lookup])
   if (net.settings.hasIpMasqAgent) {
     const { row, lookup: asked } = node.ipMasq(destination)
-    if (row !== undefined) return no(`ip-masq-agent keeps addresses towards ${printPrefix(row.prefix)}`, [asked])
+    if (row !== undefined) return no(`ip-masq-agent does not masquerade traffic to ${printPrefix(row.prefix)}`, [asked])
   }
   const { row: there, lookup: cache } = node.ipcache(destination)
   if (there !== undefined && isRemoteNode(there.identity)) {
-    if (!net.settings.isTunnel) return no('the destination is a node, which pods’ addresses reach', [cache])
+    if (!net.settings.isTunnel) return no('the destination is a node, which can route to pod IPs', [cache])
     if ((there.flags & 1) !== 0) return no('the destination is a node that is reached without the tunnel', [cache])
   }
-  if (!isEndpoint) return no('the source is no endpoint of this node', [lookup])
+  if (!isEndpoint) return no('the source is not a local endpoint', [lookup])
   if (own === undefined) return no('the node has no address of this family', [lookup])
   return {
     kind: 'snat',
     ip: own,
     needsCt: false,
-    why: `an endpoint’s address leaves as ${printIp(own)}`,
+    why: `endpoint traffic is masqueraded to ${printIp(own)}`,
     lookups: [lookup],
   }
 }
@@ -95,7 +95,7 @@ function excludedRange(net: Draft['net'], node: NodeTables, destination: Ip): st
   }
   if (net.settings.hasIpMasqAgent) return undefined
   const own = podRanges(net).find(({ name, prefix }) => name === node.name && containsIp(prefix, destination))
-  return own === undefined ? undefined : `the destination is in the node’s own pod range ${printPrefix(own.prefix)}`
+  return own === undefined ? undefined : `the destination is in the node’s own pod CIDR ${printPrefix(own.prefix)}`
 }
 
 /** What the gateway lends; other nodes have sent such packets there before. */
@@ -108,7 +108,7 @@ function egressAddress({ packet, net }: Draft, node: NodeTables): Masquerade | u
   if (there.row !== undefined && isInCluster(there.row.identity)) return undefined
   const lookups = [there.lookup, lookup]
   if (isUnspecified(row.egressIp)) {
-    return { kind: 'no-address', why: 'the gateway does not have the address that the policy asks for', lookups }
+    return { kind: 'no-address', why: 'the gateway does not have the policy’s egress IP', lookups }
   }
   const why = `the egress IP is ${printIp(row.egressIp)}`
   return { kind: 'snat', ip: row.egressIp, needsCt: false, why, lookups }
@@ -137,7 +137,7 @@ export function translateSource(
   const there = lookUpNat(state, packet, 'OUT')
   if (there.row !== undefined) {
     const written = rewriteSource(packet, there.row.to, rewritePlace(at))
-    tellRewrite(draft, at, ['translated the source', `${why}; the connection has its mapping`], {
+    tellRewrite(draft, at, ['translated the source', `${why}; the connection already has a NAT entry`], {
       ...written,
       lookups: [...lookups, there.lookup],
     })
@@ -145,7 +145,7 @@ export function translateSource(
   }
   const found = freePort(draft, node, ip)
   if (found.port === undefined) {
-    const sentence = `no port of ${printIp(ip)} is free towards ${printIp(packet.destination)} after ${tries} tries: all connections to one destination share ${highestPort - lowestPort + 1} ports`
+    const sentence = `no port of ${printIp(ip)} is free for ${printIp(packet.destination)} after ${tries} tries: all connections to one destination share ${highestPort - lowestPort + 1} ports`
     return drop(draft, at, 167, { sentence })
   }
   const to = { ip, port: found.port }
@@ -210,6 +210,6 @@ function whyPort({ attempt, kept, port, packet }: Drawn): string {
   if (attempt === 0 && kept) return `${isIcmp(packet.protocol) ? 'identifier' : 'port'} ${port} is kept`
   if (attempt === 0)
     return `port ${packet.sourcePort} is below ${lowestPort}, so a random port is chosen, shown here as ${port}`
-  const why = kept ? `port ${packet.sourcePort} is taken` : 'the first port that was drawn is taken'
-  return `${why}: after ${attempt === 1 ? 'one more try' : `${attempt} more tries`}, the first at random, ${port} stands here for the port that is found`
+  const why = kept ? `port ${packet.sourcePort} is taken` : 'the first random port is taken'
+  return `${why}: after ${attempt === 1 ? 'one more try' : `${attempt} more tries`}, starting at a random port, a free one is found (shown here as ${port})`
 }

@@ -111,7 +111,7 @@ export function nodeTables(maps: NodeMaps): NodeTables {
       found(ipMasqLayout(ip.family).name, printIp(ip), longest(masq, ip), (one) => printPrefix(one.prefix)),
     tunnel: (ip) => {
       const row = maps.tunnels.find(({ range }) => containsIp(range, ip))
-      const key = row === undefined ? `the pod range of ${printIp(ip)}` : `${printIp(row.range.ip)}:0`
+      const key = row === undefined ? `the pod CIDR of ${printIp(ip)}` : `${printIp(row.range.ip)}:0`
       return found('cilium_tunnel_map', key, row, (one) => `${printIp(one.nodeIp)}:0`)
     },
     policy: policyLookup(maps),

@@ -33,8 +33,10 @@ export function balanceAtNic(draft: Draft, node: NodeTables, at: WalkPlace): Bal
       : { lookups: [] }
     const all = [...lookups, ...wild.lookups]
     if (wild.row !== undefined) {
-      tell(draft, at, ['found the address', 'it is a Service’s, and no Service has this port'], { lookups: all })
-      const sentence = 'no Service has this port at the address'
+      tell(draft, at, ['found a wildcard frontend', 'the address is a Service IP, but no Service uses this port'], {
+        lookups: all,
+      })
+      const sentence = 'no Service uses this port on this address'
       return next(drop(draft, at, 158, { sentence, ...blame(wild.row) }))
     }
     tell(draft, at, ['looked for a Service', 'the destination is not a Service frontend'], { lookups })
@@ -66,11 +68,11 @@ function checkRange(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceR
   const isDeny = hasFlag(row, serviceFlags.quarantined)
   const isFine = (found.row !== undefined) !== isDeny
   const what = found.row === undefined ? 'no source range contains the client' : 'a source range contains the client'
-  tell(draft, at, ['checked the source ranges', `${what}${isDeny ? ', and ranges deny here' : ''}`], {
+  tell(draft, at, ['checked the source ranges', `${what}${isDeny ? ', and the ranges are a deny list' : ''}`], {
     lookups: [found.lookup],
   })
   if (isFine) return undefined
-  const sentence = `${printIp(source)} is ${isDeny ? 'in a range that is denied' : 'in none of the Service’s loadBalancerSourceRanges'}`
+  const sentence = `${printIp(source)} is ${isDeny ? 'in a denied source range' : 'in none of the Service’s loadBalancerSourceRanges'}`
   return drop(draft, at, 177, { sentence, ...blame(row) })
 }
 
@@ -93,7 +95,7 @@ function forward(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceRow)
   }
   const isLocal = node.lxc(backend.ip).row !== undefined
   if (!isLocal && hasFlag(row, serviceFlags.hostPort)) {
-    return next(drop(draft, at, 134, { sentence: 'a host port has its pod on the same node', ...blame(row) }))
+    return next(drop(draft, at, 134, { sentence: 'a hostPort backend must be on the same node', ...blame(row) }))
   }
   if (isLocal && row.type !== 'HostPort' && hasFlag(row, serviceFlags.loopback)) {
     const sentence = 'Cilium passes the packet unchanged to a proxy on the node (service.cilium.io/proxy-delegation)'
@@ -136,12 +138,12 @@ function sendTranslated(draft: Draft, node: NodeTables, at: WalkPlace, { ip }: B
   const place = { ...at, program: 'tail_nodeport_nat_egress' }
   const own = tunnel === undefined ? net.internalIp(node.name, ip.family) : net.router(node.name, ip.family)
   if (own === undefined)
-    return end(unknown(draft, place, 'cilium.no-node-address', `${node.name} has no address to translate to`))
+    return end(unknown(draft, place, 'cilium.no-node-address', `${node.name} has no address for SNAT`))
   const what = tunnel === undefined ? 'the node’s own address' : 'the router’s address'
   const ended = translateSource(draft, node, place, {
     ip: own,
     needsCt: false,
-    why: `the backend is on another node: answers come back here by ${what}`,
+    why: `the backend is on another node: replies return through ${what}`,
     lookups: [lookup],
   })
   if (ended !== undefined) return end(ended)
@@ -154,7 +156,7 @@ function sendTranslated(draft: Draft, node: NodeTables, at: WalkPlace, { ip }: B
       identity,
       isTranslated: true,
       isXdp: at.hook === 'xdp',
-      why: 'to the backend’s node, as the node’s routes say (fib lookup)',
+      why: 'to the backend’s node, using the node’s routes (FIB lookup)',
     }
   const { device = '', hook } = at
   return {
@@ -176,7 +178,7 @@ function sendDirect(draft: Draft, node: NodeTables, at: WalkPlace, { backend, fr
   const { dispatch } = net.path
   const place = { ...at, program: 'tail_nodeport_dsr' }
   if (net.settings.isTunnel && !(dispatch === 'geneve' && net.settings.tunnelProtocol === 'geneve')) {
-    const sentence = `the agent does not start with DSR by ${dispatch} and a ${net.settings.tunnelProtocol} tunnel`
+    const sentence = `the agent does not start with DSR dispatch ${dispatch} and a ${net.settings.tunnelProtocol} tunnel`
     return end(unknown(draft, place, 'cilium.bad-mode', sentence))
   }
   const identity = worldOf(node, backend.ip)
@@ -186,7 +188,7 @@ function sendDirect(draft: Draft, node: NodeTables, at: WalkPlace, { backend, fr
   if (dispatch === 'geneve') {
     const { row, lookup } = node.ipcache(backend.ip)
     const to = row?.tunnel ?? backend.ip
-    tell(draft, place, ['added a Geneve option', `it says that the client sent to ${what}`], { lookups: [lookup] })
+    tell(draft, place, ['added a Geneve option', `it carries the frontend address ${what}`], { lookups: [lookup] })
     const { device = '', hook } = at
     return {
       kind: 'encapsulate',
@@ -210,7 +212,7 @@ function sendDirect(draft: Draft, node: NodeTables, at: WalkPlace, { backend, fr
     identity,
     isTranslated: true,
     isXdp: at.hook === 'xdp',
-    why: 'to the backend’s node with the client’s address (fib lookup)',
+    why: 'to the backend’s node with the client’s address (FIB lookup)',
   }
 }
 
@@ -218,7 +220,7 @@ function sendDirect(draft: Draft, node: NodeTables, at: WalkPlace, { backend, fr
 function optionText({ packet }: Draft, what: string): string {
   const option =
     packet.source.family === 'ipv4' ? 'option 0x9a of 8 bytes' : 'destination option 0x1b in a header of 24 bytes'
-  return `${option} says that the client sent to ${what}${packet.protocol === 'TCP' ? ', on the SYN alone' : ''}`
+  return `${option} carries the frontend address ${what}${packet.protocol === 'TCP' ? ', only on the SYN' : ''}`
 }
 
 /** At the backend's node: the row of the connection keeps what the client sent to. */
@@ -238,8 +240,8 @@ export function recordDirect(draft: Draft, node: NodeTables, at: WalkPlace): boo
     ? 'in the conntrack entry'
     : `in ${natTable(dsr.ip.family)}`
   tell(draft, at, [
-    'took the client’s destination',
-    `${printEndpoint(printIp(nat.ip), nat.port)} is kept ${where}, for the answer`,
+    'saved the frontend address',
+    `${printEndpoint(printIp(nat.ip), nat.port)} is kept ${where} for the reply`,
   ])
   return true
 }
@@ -249,7 +251,7 @@ export function reverseSource(draft: Draft, node: NodeTables, at: WalkPlace): Ne
   const { packet } = draft
   const place = { ...at, program: 'tail_nodeport_nat_ingress' }
   if (!isIcmp(packet.protocol) && packet.port < 32768) {
-    tell(draft, place, ['skipped reverse NAT', `port ${packet.port} is below 32768, which no translation uses`])
+    tell(draft, place, ['skipped reverse NAT', `port ${packet.port} is below 32768, outside the SNAT range`])
     return undefined
   }
   if (isError(packet)) {
@@ -259,20 +261,13 @@ export function reverseSource(draft: Draft, node: NodeTables, at: WalkPlace): Ne
   }
   const { row, lookup } = lookUpNat(stateOf(draft, node), packet, 'IN')
   if (row === undefined) {
-    tell(
-      draft,
-      place,
-      ['reverse NAT lookup', 'no mapping: it answers no translated connection, and goes on as it is'],
-      { lookups: [lookup] },
-    )
+    tell(draft, place, ['reverse NAT lookup', 'no NAT entry: the packet is unchanged'], { lookups: [lookup] })
     return undefined
   }
   const written = rewriteDestination(packet, row.to, rewritePlace(at))
   const isOwn = written.changes.length === 0
-  const why = isOwn
-    ? 'it answers a connection of the node itself: nothing changes'
-    : 'it answers a translated connection'
-  tellRewrite(draft, place, [isOwn ? 'reverse NAT lookup' : 'translated the destination back', why], {
+  const why = isOwn ? 'it is a reply to the node itself, so it is unchanged' : 'it is a reply on a NAT connection'
+  tellRewrite(draft, place, [isOwn ? 'reverse NAT lookup' : 'applied reverse SNAT', why], {
     packet: isOwn || at.hook === 'xdp' ? written.packet : { ...written.packet, mark: 0x300 },
     changes: written.changes,
     lookups: [lookup],

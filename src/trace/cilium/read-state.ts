@@ -47,13 +47,13 @@ function readText(state: CiliumState, { node, isTold, file, text }: Asked): read
     else if (!own && !isTold) isUsual = true
   }
   if (bad > 0) {
-    const message = `${countOf(bad, 'row')} of it cannot be read, and ${bad === 1 ? 'is' : 'are'} skipped`
-    const hint = 'such tables are printed by cilium-dbg bpf ct list global and bpf nat list'
+    const message = `${countOf(bad, 'entry', 'entries')} cannot be parsed, and ${bad === 1 ? 'is' : 'are'} skipped`
+    const hint = 'expected the output of cilium-dbg bpf ct list global and bpf nat list'
     findings.push(pathFinding('path.state-unread', { message, origin: { file }, ...(good === 0 && { hint }) }))
   }
   if (isUsual) {
     const message = `the file names no node, so its entries are assumed to be from ${node}`
-    findings.push(pathFinding('path.state-node', { message, origin: { file }, hint: `write --state NODE=${file}` }))
+    findings.push(pathFinding('path.state-node', { message, origin: { file }, hint: `use --state NODE=${file}` }))
   }
   return findings
 }

@@ -21,7 +21,7 @@ export function reverseFromBackend(draft: Draft, node: NodeTables, at: WalkPlace
     const told = supports(node.maps.settings.policy.version, 'dsrInConntrack')
       ? 'the conntrack entry'
       : 'the SNAT entry'
-    const why = `${told} keeps what the client sent to: ${printEndpoint(printIp(row.nat.ip), row.nat.port)}`
+    const why = `${told} stores the frontend address: ${printEndpoint(printIp(row.nat.ip), row.nat.port)}`
     tellRewrite(draft, at, ['restored the frontend', why], {
       ...rewriteSource(draft.packet, row.nat, rewritePlace(at)),
       lookups: [tracked],
@@ -49,9 +49,14 @@ export function reverseByNumber(
   // Errors have addresses alone, and what they carry inside is left as the backend saw it.
   const to = isIcmp(draft.packet.protocol) ? { ip: row.ip, port: draft.packet.sourcePort } : row
   const written = rewriteSource(draft.packet, to, rewritePlace(at))
-  tellRewrite(draft, at, ['restored the frontend', 'the reply must come from the address that the client called'], {
-    ...written,
-    lookups: [...lookups, lookup],
-  })
+  tellRewrite(
+    draft,
+    at,
+    ['restored the frontend', 'the reply must come from the address that the client connected to'],
+    {
+      ...written,
+      lookups: [...lookups, lookup],
+    },
+  )
   return true
 }

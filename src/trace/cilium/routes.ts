@@ -51,7 +51,7 @@ export function backToClient({ packet, net }: Draft, node: NodeTables, at: WalkP
       lookups: tunnel.lookups,
     }
   }
-  const why = 'straight to the client, as the node’s routes say (fib lookup)'
+  const why = 'straight to the client, using the node’s routes (FIB lookup)'
   return {
     kind: 'leave',
     node,

@@ -76,7 +76,7 @@ function affineBackend(
   const key = `${isSocket ? 'netns of ' : ''}${printIp(client)} RevNAT=${service.revNat}`
   const map = affinityTable(client.family)
   if (row === undefined) {
-    tell(draft, at, ['looked for the client', 'session affinity has no backend for it yet'], {
+    tell(draft, at, ['checked session affinity', 'the client has no affinity entry yet'], {
       lookups: [{ map, key }],
     })
     return undefined
@@ -90,9 +90,9 @@ function affineBackend(
   }
   const why =
     member === undefined
-      ? `backend ${row.backendId} is no longer one of the Service: another one is chosen`
+      ? `backend ${row.backendId} no longer belongs to the Service: another one is chosen`
       : `the client stays with its backend (within ${seconds} s of its last packet, as assumed here)`
-  tell(draft, at, [member === undefined ? 'looked for the client' : 'kept the client’s backend', why], {
+  tell(draft, at, [member === undefined ? 'checked session affinity' : 'kept the client’s backend', why], {
     lookups: [{ map, key, value }, match],
   })
   return member
@@ -127,7 +127,7 @@ function chooseByMaglev(draft: Draft, node: NodeTables, at: WalkPlace, service: 
   const backend = node.backend(id, service.ip)
   const lookup = { map: name, key: `${service.revNat}[${index}]`, value: `backend ${id}` }
   const of = isAffine ? 'source and destination port' : 'source, both ports'
-  const why = `Maglev: hash 0x${hash.toString(16).padStart(8, '0')} of ${of} and protocol, modulo ${found.table.length}, is row ${index}`
+  const why = `Maglev: hash 0x${hash.toString(16).padStart(8, '0')} of ${of} and protocol, modulo ${found.table.length}, selects entry ${index}`
   tell(draft, at, ['chose the backend', why], { lookups: [lookup, backend.lookup] })
   if (backend.row !== undefined) draft.targets.push({ address: backendAddress(backend.row), share: 1 })
   return backend.row
@@ -185,10 +185,10 @@ export function noBackend(draft: Draft, at: WalkPlace, { source }: ServiceRow): 
     ...(source.origin !== undefined && { origin: source.origin }),
   }
   if (!draft.net.path.rejectsNoBackend) {
-    return drop(draft, at, 158, { sentence: 'the Service has no backend for it', ...blame })
+    return drop(draft, at, 158, { sentence: 'the Service has no usable backend', ...blame })
   }
   const sentence =
-    'the Service has no backend for it; the sender gets an ICMP error (service-no-backend-response=reject)'
+    'the Service has no usable backend; the sender gets an ICMP error (service-no-backend-response=reject)'
   return reject(draft, at, 158, { sentence, ...blame })
 }
 

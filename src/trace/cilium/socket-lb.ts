@@ -27,7 +27,7 @@ export function atSocket(draft: Draft, node: NodeTables, owner: SocketOwner): En
     return undefined
   }
   if (isSkippedAtSocket(node, row, packet)) {
-    tell(draft, at, ['left the destination', 'external addresses of other hosts are not taken over at sockets'], {
+    tell(draft, at, ['kept the destination', 'socket load balancing skips external IPs that are not on this node'], {
       lookups,
     })
     return undefined
@@ -51,7 +51,7 @@ export function atSocket(draft: Draft, node: NodeTables, owner: SocketOwner): En
   const written = rewriteDestination(packet, backend, 'cgroup')
   const to = printEndpoint(printIp(backend.ip), backend.port)
   stateOf(draft, node).sockets.set(`${to} ${frontend}`, { backend: to, frontend, family, revNat: row.revNat })
-  tellRewrite(draft, at, ['translated the socket', 'packets go to the backend from the first one on'], written)
+  tellRewrite(draft, at, ['translated the socket', 'the socket connects directly to the backend'], written)
   return undefined
 }
 
@@ -92,7 +92,7 @@ export function backAtSocket(draft: Draft, node: NodeTables, owner: SocketOwner)
     program: `cil_sock${digit}_${call}`,
   }
   const lookup = { map: `cilium_lb${digit}_reverse_sk`, key: source, value: `${row.frontend} RevNAT=${row.revNat}` }
-  tell(draft, at, ['named the frontend', `the process sees ${row.frontend} as its peer; the packet stays as it is`], {
+  tell(draft, at, ['reported the frontend', `the process sees ${row.frontend} as its peer; the packet is unchanged`], {
     lookups: [lookup],
   })
 }

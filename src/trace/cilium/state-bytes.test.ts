@@ -89,5 +89,5 @@ test('a dump of bpftool is given as state, as text and as JSON, and its end may 
   const state = newState('1.18')
   readState(state, [{ file: 'dump', text: natDump.replace('9c 41', '87 07'), node: 'node-a' }], 'node-a')
   const answer = preparePath([]).walk('8.8.8.8', '192.168.1.10:34567', { sourcePort: 443, isReplyWanted: false }, state)
-  expect(answer.said('translated the destination back')).toBeDefined()
+  expect(answer.said('applied reverse SNAT')).toBeDefined()
 })

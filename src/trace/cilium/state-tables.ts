@@ -289,7 +289,7 @@ export function nodePortRow({ ct }: NodeState, packet: FlowPacket): CtRow | unde
 export function ctSentence({ result }: CtAnswer): string {
   switch (result) {
     case 'NEW':
-      return 'neither direction of the connection is known'
+      return 'no conntrack entry matches in either direction'
     case 'ESTABLISHED':
       return 'the connection is known; policy still applies, so a policy change can end it'
     case 'REPLY':

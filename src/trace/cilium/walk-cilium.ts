@@ -75,7 +75,7 @@ function otherFates(net: CiliumNet, question: WalkQuestion, { untouched, request
     return [{ ...ending.verdict.because[0], code: 'cilium.other-backend', sentence }]
   })
   if (near.length === others.length) return reasons
-  const sentence = `${countOf(others.length - near.length, 'other backend')} on more nodes are not followed; name one with --backend`
+  const sentence = `${countOf(others.length - near.length, 'other backend')} on other nodes are not traced; select one with --backend`
   return [...reasons, { code: 'cilium.other-backends', sentence }]
 }
 
@@ -130,7 +130,7 @@ function start(draft: Draft): Next {
   const { source } = question
   const { destination } = draft.packet
   if (isMulticast(destination) || isBroadcast(destination)) {
-    const sentence = `${printIp(destination)} is a multicast or broadcast address: where its copies go is in no map`
+    const sentence = `${printIp(destination)} is a multicast or broadcast address: Portolan does not model its delivery`
     return end(unknown(draft, { hook: 'routing' }, 'cilium.many-receivers', sentence))
   }
   const isOnHost = source.pod === undefined || source.pod.hostNetwork
@@ -146,7 +146,7 @@ function start(draft: Draft): Next {
   const key = keyOf(source.pod.meta)
   const endpoint = node.maps.world.endpoints.find(({ kind, title }) => kind === 'pod' && title === key)
   if (endpoint === undefined) {
-    const sentence = `Cilium does not manage pod ${key}: no map knows it, so that what it may send is not in them`
+    const sentence = `Cilium does not manage pod ${key}: the maps do not determine what it can send`
     return end(unknown(draft, { node: name, hook: 'veth' }, 'cilium.unmanaged', sentence))
   }
   const refused = atSocket(draft, node, { title: key, isHost: false })
@@ -155,7 +155,7 @@ function start(draft: Draft): Next {
 
 function noNode(draft: Draft, name: string | undefined): Next {
   const sentence =
-    name === undefined ? 'the pod has no node' : `node ${name} is not in the input, so that no map of it is known`
+    name === undefined ? 'the pod has no node' : `node ${name} is not in the input, so its maps are unknown`
   return end(unknown(draft, { hook: 'node' }, 'cilium.no-node', sentence))
 }
 
@@ -166,16 +166,16 @@ function enter(draft: Draft): Next {
   const local = net.entryOf(question.destination.ip)
   const name = question.entryNode ?? holder ?? local ?? net.nodeNames[0]
   const node = name === undefined ? undefined : net.node(name)
-  if (node === undefined) return noNode(draft, name ?? 'at which it comes in')
+  if (node === undefined) return noNode(draft, name ?? 'where the packet enters')
   const why =
     question.entryNode !== undefined
-      ? 'as is asked'
+      ? 'selected with --node'
       : holder !== undefined
         ? `which ${printIp(question.destination.ip)} is routed to`
         : local !== undefined
-          ? 'where an endpoint is, as its traffic stays local and the load balancer asks for the health of nodes; name another one with --node'
-          : 'the first node by name, because the input does not show where the address is routed; name another one with --node'
-  tell(draft, { hook: 'wire' }, [`comes in at ${node.name}`, why])
+          ? 'which has an endpoint: with externalTrafficPolicy Local, load balancer health checks exclude other nodes; select another with --node'
+          : 'the first node by name, because the input does not show where the address is routed; select another with --node'
+  tell(draft, { hook: 'wire' }, [`entered at ${node.name}`, why])
   return { kind: 'from-netdev', node }
 }
 
@@ -233,12 +233,12 @@ function answerFrom(draft: Draft, stop: Exclude<Stop, { readonly kind: 'nowhere'
     const node = name === undefined ? undefined : net.node(name)
     if (node === undefined) {
       const at = { hook: 'wire' }
-      tell(draft, at, ['answered', 'outside, to an address that no node of the input has'])
+      tell(draft, at, ['replied', 'from outside, to an address that no node in the input has'])
       return end(
         arrive(draft, 'cilium.left', `the reply goes to ${printIp(draft.packet.destination)}`, { kind: 'outside' }),
       )
     }
-    tell(draft, { hook: 'wire' }, [`comes in at ${node.name}`, `which has ${printIp(draft.packet.destination)}`])
+    tell(draft, { hook: 'wire' }, [`entered at ${node.name}`, `which has ${printIp(draft.packet.destination)}`])
     return { kind: 'from-netdev', node }
   }
   const node = net.node(stop.node)

@@ -135,7 +135,7 @@ test('what a backend of another node says of a translated node port goes back to
   const about = { ...inside, destination: askedIp(target.split(':')[0] ?? ''), port: 8080 }
   const error = { protocol: 'ICMP', icmpType: 3, icmpCode: 3, about, isReplyWanted: false } as const
   const found = walk('C', address, error, state)
-  expect(found.said('the quoted packet belongs to a translated connection')).toBeDefined()
+  expect(found.said('the quoted packet belongs to a NAT connection')).toBeDefined()
   expect(found.walk.request.steps.at(-1)?.packet.destination).toBe('198.51.100.7')
 })
 

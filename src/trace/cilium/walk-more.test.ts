@@ -77,7 +77,7 @@ test('IPv6: a pod reaches itself through a Service from 1.19 on, and before it a
       {
         code: 'cilium.answers-itself',
         sentence:
-          'business/b receives it from its own address and answers by its own loopback from [fd00:244:1::b]:8080, where the client waits for [fd00:96::50]:80: the connection never comes up',
+          'business/b receives it from its own address and replies over loopback from [fd00:244:1::b]:8080, but the client expects [fd00:96::50]:80: the connection is never established',
       },
     ])
   }
@@ -130,7 +130,7 @@ test('at a socket another node’s node port is translated here; per packet it g
 test('an external address of another host is not taken over at a socket', () => {
   const external = service('business/server', { externalIPs: ['192.0.2.9'] })
   const { walk } = preparePath([external], { config: { 'bpf-lb-sock-hostns-only': 'false' } })
-  expect(walk('A', '192.0.2.9:80').said('left the destination')).toBeDefined()
+  expect(walk('A', '192.0.2.9:80').said('kept the destination')).toBeDefined()
 })
 
 test('without kube-proxy replacement node ports are not Cilium’s', () => {
@@ -221,7 +221,7 @@ test('without CiliumNodes a router has its range’s first free address, by whic
     const { walk } = preparePath([first, nodesOnly], { world, version })
     const found = walk('node-a', 'C:8080')
     expect([found.fate, found.back, found.end]).toEqual(['allowed', 'allowed', '10.244.1.2:43210 → 10.244.2.30:8080'])
-    expect(found.said('no CiliumNode tells the router’s')).toBeDefined()
+    expect(found.said('no CiliumNode lists the router IP')).toBeDefined()
     const through = walk('198.51.100.7', '192.168.1.10:22')
     expect(through.fate).toBe('allowed')
   }
@@ -289,7 +289,7 @@ test('what a pod sends to itself stays in it, and no policy is asked: its own ad
   }
   const itself = walk('B', '10.96.0.50:80', { backend: '10.244.1.20:8080' })
   expect([itself.fate, itself.back, itself.points]).toEqual(['allowed', 'allowed', []])
-  expect(itself.walk.reply?.steps.at(-1)?.did).toBe('named the frontend')
+  expect(itself.walk.reply?.steps.at(-1)?.did).toBe('reported the frontend')
   expect(itself.walk.request.verdict.because.map(({ code }) => code)).toContain('cilium.other-backend')
 })
 

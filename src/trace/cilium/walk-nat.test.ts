@@ -109,7 +109,7 @@ test('N8: once all ports towards one server are taken, connections are dropped w
 test('N9: what answers no translated connection goes to the host, and is no drop', () => {
   const found = preparePath([]).walk('8.8.8.8', '192.168.1.10:40500', { sourcePort: 443 })
   expect([found.fate, found.points.at(-1)]).toEqual(['allowed', 'to-host'])
-  expect(found.said('no mapping')).toBeDefined()
+  expect(found.said('no NAT entry: the packet is unchanged')).toBeDefined()
 })
 
 test('N10: below the range nothing is looked for', () => {
@@ -166,7 +166,7 @@ test.each(['1.16', '1.17', '1.18', '1.19'] as const)(
     expect(found.walk.after.map(({ row }) => row)).toContain(
       'ICMP IN 203.0.113.1:0 -> 10.244.1.10:0 related Flags=0x0000 [ ] RevNAT=0 SourceSecurityID=2',
     )
-    const step = found.walk.request.steps.find(({ did }) => did === 'translated the error back')
+    const step = found.walk.request.steps.find(({ did }) => did === 'applied reverse NAT to the error')
     expect(step?.lookups?.map(({ map, key }) => `${map} ${key}`)).toEqual([
       'cilium_snat_v4_external TCP IN 8.8.8.8:443 -> 192.168.1.10:34567',
     ])
@@ -180,7 +180,7 @@ test('an error about the node’s own packets is the node’s', () => {
   walk('A', '8.8.8.8:443', { sourcePort: 34567 }, state)
   const error = { protocol: 'ICMP', icmpType: 3, isReplyWanted: false } as const
   const own = walk('203.0.113.1', '192.168.1.10', { ...error, about: { ...aboutA, sourcePort: 40000 } }, state)
-  expect([own.fate, own.points.at(-1), own.said('belongs to no translated connection')]).toEqual([
+  expect([own.fate, own.points.at(-1), own.said('belongs to no NAT connection')]).toEqual([
     'allowed',
     'to-host',
     expect.stringContaining('TCP 192.168.1.10:40000 → 8.8.8.8:443'),

@@ -49,7 +49,7 @@ test('D3: with native routing the other node knows the sender by its address', (
   const { fate, back, points, said, walk } = preparePath([], { config: nativeConfig }).walk('A', 'C:8080')
   expect([fate, back]).toEqual(['allowed', 'allowed'])
   expect(points).toEqual(['from-endpoint', 'to-network', 'from-network', 'to-endpoint'])
-  expect(said('identity 1001 (business/a), by the source’s address')).toBeDefined()
+  expect(said('identity 1001 (business/a), from the source address')).toBeDefined()
   expect(walk.request.steps.some(({ packet }) => packet.wrappedIn !== undefined)).toBe(false)
   expect(said('kept the source')).toBeDefined()
 })

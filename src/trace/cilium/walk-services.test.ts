@@ -71,7 +71,7 @@ test('S2: by sockets there is no SERVICE row, RevNAT is 0, and the packet goes t
   expect(walk.request.steps[0]?.at).toMatchObject({ hook: 'cgroup/connect4', program: 'cil_sock4_connect' })
   expect([back, said('the process sees 10.96.0.50:80')]).toEqual([
     'allowed',
-    expect.stringContaining('named the frontend'),
+    expect.stringContaining('reported the frontend'),
   ])
 })
 
@@ -365,11 +365,15 @@ test('without --node a load balancer brings in what stays local where an endpoin
   const { walk } = preparePath([lb])
   const found = walk('198.51.100.7', '198.18.0.9:80')
   expect([found.walk.request.steps[0]?.did, found.end]).toEqual([
-    'comes in at node-b',
+    'entered at node-b',
     '198.51.100.7:43210 → 10.244.2.30:8080',
   ])
-  expect(found.said('asks for the health of nodes')).toBeDefined()
+  expect(
+    found.said(
+      'which has an endpoint: with externalTrafficPolicy Local, load balancer health checks exclude other nodes',
+    ),
+  ).toBeDefined()
   expect(walk('198.51.100.7', '198.18.0.9:80', { entryNode: 'node-a' }).walk.request.drop?.number).toBe(158)
   const spread = preparePath([{ ...lb, spec: { ...lb.spec, externalTrafficPolicy: 'Cluster' } }])
-  expect(spread.walk('198.51.100.7', '198.18.0.9:80').walk.request.steps[0]?.did).toBe('comes in at node-a')
+  expect(spread.walk('198.51.100.7', '198.18.0.9:80').walk.request.steps[0]?.did).toBe('entered at node-a')
 })

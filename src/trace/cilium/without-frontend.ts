@@ -13,7 +13,7 @@ export function withoutFrontend(draft: Draft, ending: Ending): Ending {
   const behind = stop.kind === 'host' ? hostPortOf(draft, stop.node) : undefined
   if (behind !== undefined && stop.kind === 'host') {
     const at = { node: stop.node, hook: 'netfilter', program: 'portmap' }
-    const sentence = `port ${draft.packet.port} of ${stop.node} is a hostPort of ${behind}, which without kube-proxy-replacement rules of portmap translate, and no map holds them`
+    const sentence = `port ${draft.packet.port} of ${stop.node} is a hostPort of ${behind}; without kube-proxy-replacement, the portmap plugin handles it outside Cilium’s maps`
     return unknown(draft, at, 'cilium.host-port', sentence)
   }
   const found = serviceOf(draft, stop.kind)
@@ -24,11 +24,11 @@ export function withoutFrontend(draft: Draft, ending: Ending): Ending {
   const name = keyOf(service.meta)
   if (hasPort && !draft.net.settings.replacesKubeProxy) {
     const at = { ...(stop.kind === 'host' && { node: stop.node }), hook: 'netfilter', program: 'kube-proxy' }
-    const sentence = `${ip}:${port} is Service ${name}’s, and without kube-proxy-replacement the rules of kube-proxy decide from here: --datapath iptables or nftables walks them`
+    const sentence = `${ip}:${port} belongs to Service ${name}; without kube-proxy-replacement, kube-proxy handles it: use --datapath iptables or nftables`
     return unknown(draft, at, 'cilium.kube-proxy', sentence)
   }
   if (stop.kind === 'host' || hasPort) return ending
-  const lacks = isIcmp(protocol) ? 'which answers no ping' : `which has no port ${port}/${protocol}`
+  const lacks = isIcmp(protocol) ? 'which does not reply to ping' : `which has no port ${port}/${protocol}`
   const sentence = `${ip} is an address of Service ${name}, ${lacks}: no reply is expected`
   const { namespace } = service.meta
   const object = { kind: 'Service', namespace, name: service.meta.name }

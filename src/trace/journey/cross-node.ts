@@ -115,7 +115,7 @@ function endOf(input: CrossInput, { path, delivered }: Outcome, tracked: Tracked
 function whyMasked({ rule }: Translation): string {
   const comment = commentOf(rule)
   if (comment !== undefined) return `“${comment}”`
-  return isIptablesRule(rule) ? describeRule(rule) : 'a rule asks for it'
+  return isIptablesRule(rule) ? describeRule(rule) : 'a rule requires it'
 }
 
 /** `sourceNat` tells the rule that set the mark; the last hop is the translation’s own. */
@@ -138,7 +138,7 @@ function newSource(
   { world, node }: CrossInput,
   { sent, sourceNat, given }: NewSource,
 ): { readonly source: Ip; readonly note: string } {
-  if (given !== undefined) return { source: given, note: 'the rule names it' }
+  if (given !== undefined) return { source: given, note: 'the rule specifies it' }
   const range = sourceNat.to === undefined ? undefined : parseNatRange(sourceNat.to)
   const first = range?.from ?? (sourceNat.to === undefined ? undefined : parseIp(sourceNat.to))
   if (first !== undefined) return { source: first, note: `the first address of ${sourceNat.to}` }

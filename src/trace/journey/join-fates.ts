@@ -58,7 +58,7 @@ function joinVerdicts(parts: readonly Part[]): Verdict {
   const sorted = [...parts].sort((a, b) => worst.indexOf(a.fate.verdict.kind) - worst.indexOf(b.fate.verdict.kind))
   const [first] = sorted
   if (first === undefined)
-    return { kind: 'unknown', because: [{ code: 'path.no-way', sentence: 'no packet takes this way' }] }
+    return { kind: 'unknown', because: [{ code: 'path.no-way', sentence: 'no packet takes this path' }] }
   if (sorted.length === 1) return first.fate.verdict
   const reasons = sorted.flatMap(({ fate, share }): readonly Reason[] =>
     fate.verdict.because.map((reason, at) =>

@@ -91,6 +91,6 @@ test('an error of a pod that nobody tracks leaves under the pod’s address', ()
 test('a ping to a node is answered by its kernel, where no process listens', () => {
   const one = world()
   const ping = walk(one, 'shop/a', '192.168.1.2', { protocol: 'ICMP' })
-  expect(ping.request.verdict.because[0].sentence).toBe('delivered to node n2, whose kernel answers it')
+  expect(ping.request.verdict.because[0].sentence).toBe('delivered to node n2, whose kernel replies')
   expect(ping.reply?.verdict.kind).toBe('allowed')
 })

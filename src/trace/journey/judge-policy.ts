@@ -45,7 +45,7 @@ export function judgePolicy({ policies }: JourneyWorld, ask: PolicyAsk): PolicyS
 }
 
 function verdictOf({ decision, because }: DirectionAnswer, { direction, device }: PolicyAsk): Verdict {
-  const where = direction === 'egress' ? `on its way out of ${device}` : `on its way into ${device}`
+  const where = direction === 'egress' ? `on egress from ${device}` : `on ingress to ${device}`
   const [first, ...rest] = because
   const kind = decision === 'unknown' ? 'unknown' : 'denied'
   const head = judged(kind, `path.policy-${decision}`, `a policy denies it ${where}: ${first.sentence}`)

@@ -155,7 +155,7 @@ function atProcess(world: JourneyWorld, standing: Standing, { after, mark }: Pic
   const behind = podBehindHostPort(world.setting.cluster, { node, protocol, port })
   if (behind !== undefined && world.rulesOf(node, standing.flight).isComputed) {
     const name = keyOf(behind.meta)
-    const sentence = `port ${port} of node ${node} is a hostPort of ${name}, which rules of the network plugin (portmap) translate, and they are not in the input; give them with --ruleset ${node}=FILE`
+    const sentence = `port ${port} of node ${node} is a hostPort of ${name}, and the portmap plugin’s rules for it are not in the input; add --ruleset ${node}=FILE`
     const object = { kind: 'Pod', namespace: behind.meta.namespace, name: behind.meta.name }
     return stop(standing, judged('unknown', 'path.host-port', sentence, { object }))
   }
@@ -176,9 +176,7 @@ function atProcess(world: JourneyWorld, standing: Standing, { after, mark }: Pic
 
 function whoTakes(flight: Flight): string {
   if (!isIcmp(flight)) return `: a process must listen on ${destinationText(flight)}`
-  return flight.port === (flight.protocol === 'ICMP' ? 8 : 128)
-    ? ', whose kernel answers it'
-    : ', whose kernel takes it'
+  return flight.port === (flight.protocol === 'ICMP' ? 8 : 128) ? ', whose kernel replies' : ', whose kernel handles it'
 }
 
 type Routed = { readonly step: WalkStep }
@@ -206,7 +204,7 @@ function routeTold(
       const name = keyOf(place.pod.meta)
       if (place.node === undefined)
         return { did: 'unknown', because: `${name} has ${ip}, and the input does not show its node` }
-      if (place.node === node) return { did: `to the pod’s interface`, because: `${name} of this node has ${ip}` }
+      if (place.node === node) return { did: `to the pod’s interface`, because: `${name} on this node has ${ip}` }
       return { did: `to ${via(place.node)}`, because: `${name} has ${ip} and runs there` }
     }
     case 'node':
@@ -215,12 +213,12 @@ function routeTold(
         : { did: `to ${via(place.node)}`, because: `${ip} is an address of that node` }
     case 'range':
       return place.node === node
-        ? { did: 'to no interface', because: `${ip} is in this node’s pod range ${place.range}, and no pod has it` }
-        : { did: `to ${via(place.node)}`, because: `${ip} is in its pod range ${place.range}` }
+        ? { did: 'to no interface', because: `${ip} is in this node’s pod CIDR ${place.range}, and no pod has it` }
+        : { did: `to ${via(place.node)}`, because: `${ip} is in its pod CIDR ${place.range}` }
     case 'service':
-      return { did: 'out by the default route', because: `${ip} is a Service’s address, and on no interface` }
+      return { did: 'via the default route', because: `${ip} is a Service IP, which is not assigned to an interface` }
     case 'outside':
-      return { did: 'out by the default route', because: `${ip} is outside the cluster` }
+      return { did: 'via the default route', because: `${ip} is outside the cluster` }
     default:
       return place satisfies never
   }
@@ -256,7 +254,7 @@ function leaveNode(walk: FlightWalk, leaving: Leaving): readonly Fate[] {
           judged(
             'dropped',
             'path.no-holder',
-            `no pod of the input has ${ip}, which is in the pod range ${place.range} of node ${node}: the node replies with host unreachable`,
+            `no pod in the input has ${ip}, which is in the pod CIDR ${place.range} of node ${node}: the node replies with host unreachable`,
           ),
         ),
       ]
@@ -327,12 +325,12 @@ function lostAtService(standing: Standing, place: Extract<Place, { kind: 'servic
   const name = keyOf(place.service.meta)
   const object = { kind: 'Service', namespace: place.service.meta.namespace, name: place.service.meta.name }
   if (place.isClusterIp) {
-    const sentence = `no rule matches it, and ${ip}, the ClusterIP of ${name}, is on no interface: nothing answers, and the client times out`
+    const sentence = `no rule matches it, and ${ip}, the ClusterIP of ${name}, is not assigned to an interface: the client times out`
     return stop(standing, judged('dropped', 'path.no-rule', sentence, { object }))
   }
   const sentence = place.isProxied
-    ? `${ip} of Service ${name} is served by its load balancer (ipMode Proxy), to which it goes; what that does is not in the input`
-    : `no rule matches it: it leaves the cluster for ${ip} of Service ${name}, and what is there is not in the input`
+    ? `${ip} of Service ${name} is served by its load balancer (ipMode Proxy), whose behavior is not in the input`
+    : `no rule matches it: it leaves the cluster for ${ip} of Service ${name}, and the external network is not in the input`
   return stop(standing, judged('unknown', 'path.beyond-cluster', sentence, { object }))
 }
 
@@ -343,7 +341,7 @@ function outside(world: JourneyWorld, { standing, after, isReplyTracked, mark }:
   const step: WalkStep = {
     at: { hook: 'wire' },
     did: 'left the cluster',
-    because: `${printIp(sent.destination)} is outside of it`,
+    because: `${printIp(sent.destination)} is an external address`,
     packet: walkPacket(sent),
   }
   const steps = [...standing.steps, ...mark([...(masked === undefined ? [] : [masked.step]), step])]
@@ -369,7 +367,7 @@ function assumedMasquerade(world: JourneyWorld, standing: Standing, after: Fligh
   const by =
     world.unmasked === undefined
       ? 'assumed to be done by the network plugin, whose rules are not in the input (give them with --ruleset NODE=FILE)'
-      : 'ip-masq-agent does so for all but its nonMasqueradeCIDRs'
+      : 'ip-masq-agent masquerades everything outside nonMasqueradeCIDRs'
   const step: WalkStep = {
     at: { node, hook: 'POSTROUTING' },
     did: `source becomes ${sourceText(sent)}`,

@@ -73,7 +73,7 @@ function startOf(world: JourneyWorld, question: WalkQuestion, flight: Flight): S
   const ip = printIp(flight.destination)
   if (isMulticast(flight.destination) || isBroadcast(flight.destination))
     return stuck(
-      `${ip} is a multicast or broadcast address: where its copies go is not in the input`,
+      `${ip} is a multicast or broadcast address: Portolan does not model its delivery`,
       'path.many-receivers',
     )
   if (pod !== undefined && !pod.hostNetwork) {
@@ -103,7 +103,7 @@ function startOf(world: JourneyWorld, question: WalkQuestion, flight: Flight): S
     const step: WalkStep = {
       at: { node: host, hook: 'process', ...(pod !== undefined && { device: keyOf(pod.meta) }) },
       did: 'sent',
-      because: `a process of node ${host} sends it`,
+      because: `a process on node ${host} sends it`,
       packet: walkPacket(flight),
     }
     return {
@@ -129,7 +129,7 @@ function keptInPod(pod: Pod, node: string, flight: Flight): Fate {
   const step: WalkStep = {
     at: { node, device, hook: 'loopback' },
     did: 'stayed in the pod',
-    because: `${printIp(flight.destination)} is the pod’s own: its kernel keeps the packet, and no rule or policy applies`,
+    because: `${printIp(flight.destination)} is the pod’s own address: the packet stays in the pod, and no rule or policy applies`,
     packet: walkPacket(flight),
     object: { kind: 'Pod', namespace: pod.meta.namespace, name: pod.meta.name },
     origin: pod.meta.origin,
@@ -148,13 +148,13 @@ function fromOutside(world: JourneyWorld, { entryNode }: WalkQuestion, flight: F
   const place = placeOf(world.places, flight.destination)
   const held = nodeOfPlace(place)
   const node = entryNode ?? held ?? firstFor(world, place)
-  if (node === undefined) return stuck('the input has no node at which a packet from outside could come in')
+  if (node === undefined) return stuck('the input has no node where an external packet can enter')
   const chosen =
     entryNode !== undefined
-      ? `it comes in at node ${node}`
+      ? `the packet enters at node ${node}`
       : held !== undefined
         ? `${printIp(flight.destination)} is reached at node ${node}`
-        : `any node may take it; followed at ${node} (another: --node NAME)`
+        : `any node can receive it; traced at ${node} (select another with --node)`
   const step: WalkStep = {
     at: { hook: 'wire' },
     did: `to node ${node}`,
@@ -196,15 +196,15 @@ function walkAnswer(walk: FlightWalk, { flight, start, followed, given }: Answer
 
 function answerStart(world: JourneyWorld, { kind, node }: Arrival, answer: Flight): Standing | undefined {
   const packet = walkPacket(answer)
-  const because = `it answers ${packet.destination}`
+  const because = `it replies to ${packet.destination}`
   if (kind === 'outside') {
     const target = placeOf(world.places, answer.destination)
     const entry = nodeOfPlace(target)
     if (entry === undefined) return undefined
     const step: WalkStep = {
       at: { hook: 'wire' },
-      did: `answered, to node ${entry}`,
-      because: `${because}, which is found there`,
+      did: `replied via node ${entry}`,
+      because: `${because}, which is routed to that node`,
       packet,
     }
     return { ...nothing, node: entry, way: 'wire', flight: answer, steps: [step] }
@@ -215,7 +215,7 @@ function answerStart(world: JourneyWorld, { kind, node }: Arrival, answer: Fligh
   const device = pod === undefined ? {} : { device: keyOf(pod.meta) }
   const step: WalkStep = {
     at: { node, ...device, hook: kind === 'pod' ? 'pod' : 'process' },
-    did: 'answered',
+    did: 'replied',
     because,
     packet,
   }
@@ -240,7 +240,7 @@ function checkAnswer(fate: Fate, { flight, start }: Pick<Answering, 'flight' | '
     const sentence = `the reply arrives as ${sourceText(got)} to ${destinationText(got)}, as the client expects`
     return { ...fate, verdict: judged('allowed', 'path.answered', sentence) }
   }
-  const sentence = `the reply arrives as ${sourceText(got)} to ${destinationText(got)}, where the client waits for ${sourceText(wanted)} to ${destinationText(wanted)}, so the client discards it`
+  const sentence = `the reply arrives as ${sourceText(got)} to ${destinationText(got)}, but the client expects ${sourceText(wanted)} to ${destinationText(wanted)}, so the client discards it`
   return { ...fate, verdict: judged('dropped', 'path.answer-not-recognised', sentence) }
 }
 
@@ -277,7 +277,7 @@ function findingsOf({ setting: { cluster }, policies }: JourneyWorld, followed: 
           journeyFinding(
             'path.assumed-masquerade',
             'the network plugin is assumed to masquerade the pod’s address',
-            'give the node’s rules: --ruleset NODE=FILE',
+            'add the node’s rules with --ruleset NODE=FILE',
           ),
         ]
       : []),
@@ -286,7 +286,7 @@ function findingsOf({ setting: { cluster }, policies }: JourneyWorld, followed: 
           journeyFinding(
             'path.cilium-policies',
             `${countOf(cluster.ciliumPolicies.size, 'Cilium policy', 'Cilium policies')} in the input ${cluster.ciliumPolicies.size === 1 ? 'is' : 'are'} ignored under Kubernetes semantics`,
-            'where Cilium runs, remove --semantics k8s',
+            'if the cluster runs Cilium, remove --semantics k8s',
           ),
         ]
       : []),

@@ -50,12 +50,12 @@ describe.each(ciliumVersions.filter((one) => !supports(one, 'namedPortsPerPeer')
       const told = asked.findings.filter(({ code }) => code === 'policy.port-name-disputed')
       expect(told.map(({ message, path }) => [message, path])).toEqual([
         [
-          'pods give the name web to different ports (TCP 8080 in business/b and TCP 9090 in other/e), so that it stands for none in rules of egress',
+          'pods use the name web for different ports (TCP 8080 in business/b and TCP 9090 in other/e), so it matches no port in egress rules',
           'spec.egress[0]',
         ],
       ])
       const [why] = asked.answer('egress', 'A', 'B', 'TCP 8080').others
-      expect(why?.why).toContain('pods give the name web to different ports')
+      expect(why?.why).toContain('pods use the name web for different ports')
     })
 
     test('ingress asks the pod itself, whatever other pods name', () => {

@@ -175,7 +175,7 @@ function exempt(lane: Lane, { settings }: IdentityContext, unmodeled: string | u
     return told(
       'unknown',
       'cilium.which-node',
-      `policies of the host firewall differ from node to node, and ${who} may be any`,
+      `host firewall policies differ between nodes, and ${who} can be any node`,
     )
   }
   if (subject.kind !== 'entity' || endpointEntities.includes(entityOf(subject))) return undefined

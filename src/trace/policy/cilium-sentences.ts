@@ -39,7 +39,7 @@ function mainReason(view: CaseView): PolicyReason {
     case 'authenticates':
       return {
         code: 'cilium.authentication',
-        sentence: `${describePoint(at)} ${sideOf(lane)} passes once both ends have authenticated each other, which the input does not show; until then it is dropped with ${printDrop(189)}`,
+        sentence: `${describePoint(at)} ${sideOf(lane)} passes after mutual authentication, which the input does not show; until then it is dropped with ${printDrop(189)}`,
         ...placeOf(fate.lookup.chosen.origins[0]),
       }
     default:
@@ -90,11 +90,11 @@ function reasonOfDrop({ lane, at, one }: CaseView, drop: DropNumber, lookup: Pol
     return { code, sentence, ...placeOf(lookup.chosen.origins[0]) }
   }
   if (drop === 189 && lookup !== undefined) {
-    const sentence = `${namesOf(lookup.chosen)} ${verbOf(lookup.chosen, 'allow')} it only to ends that have authenticated each other, and these have not: ${end}`
+    const sentence = `${namesOf(lookup.chosen)} ${verbOf(lookup.chosen, 'allow')} it only after mutual authentication, which has not happened: ${end}`
     return { code, sentence, ...placeOf(lookup.chosen.origins[0]) }
   }
-  if (drop === 170) return { code, sentence: `pods may not send UDP to the port that nodes encapsulate with: ${end}` }
-  if (drop === 157) return { code, sentence: `a fragment without ports meets no rule: ${end}` }
+  if (drop === 170) return { code, sentence: `pods may not send UDP to the tunnel port: ${end}` }
+  if (drop === 157) return { code, sentence: `a fragment without ports matches no rule: ${end}` }
   const closing = one.subject.policies.filter(({ isolates }) => isolates)
   const why =
     one.subject.settings.enforcement === 'always' && closing.length === 0
@@ -132,7 +132,7 @@ function notLearned({ subject, peer, rules }: CiliumCase): readonly PolicyReason
     const open = named.filter((rule) => !rules.some((found) => found.rule === rule))
     return open.map((rule) => ({
       code: 'cilium.names-not-learned',
-      sentence: `no DNS rule lets Cilium see the answers for the names in ${describePolicy(policy)} ${describeRule(rule)}, so it never learns their addresses and the destination keeps the world identity`,
+      sentence: `no DNS rule lets Cilium see the responses for the names in ${describePolicy(policy)} ${describeRule(rule)}, so it never learns their addresses and the destination keeps the world identity`,
       ...placeOfPolicy(policy),
       path: rule.path,
     }))
@@ -157,14 +157,14 @@ function surprises({ one, at, fate, lane }: CaseView): readonly PolicyReason[] {
   if (plain.isAllowed === (fate.kind === 'allowed')) return []
   const { version } = one.subject.settings
   const read = plain.isAllowed ? 'allow' : 'deny'
-  const sentence = `as written, the rules ${read} ${describePoint(at)} ${sideOf(lane)}; the lookup of Cilium ${version} meets another entry first`
+  const sentence = `as written, the rules ${read} ${describePoint(at)} ${sideOf(lane)}; the map lookup in Cilium ${version} matches another entry first`
   return [{ code: 'cilium.lookup-surprise', sentence }]
 }
 
 export function changesOf({ lane, at, one, fate }: CaseView): readonly string[] {
   const side = `${sideOf(lane)}, ${describePoint(at)}`
   const who = describeParty(lane.subject.party)
-  if (fate.kind === 'authenticates') return ['authenticate both ends, or take authentication out of the rule']
+  if (fate.kind === 'authenticates') return ['set up mutual authentication, or remove authentication from the rule']
   if (fate.kind === 'depends-on-code') return ['specify the ICMP code']
   if (fate.kind === 'allowed') {
     const deny = `a policy that selects ${who} with an ${lane.direction}Deny rule ${side} would drop it`
@@ -186,7 +186,7 @@ export function changesOf({ lane, at, one, fate }: CaseView): readonly string[] 
   }
   if (fate.drop === 181 && fate.lookup !== undefined)
     return [`remove it from ${namesOf(fate.lookup.chosen)}: an allow rule cannot override a deny`]
-  if (fate.drop === 189) return ['authenticate both ends, or take authentication out of the rule']
+  if (fate.drop === 189) return ['set up mutual authentication, or remove authentication from the rule']
   return []
 }
 

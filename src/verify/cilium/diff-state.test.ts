@@ -130,7 +130,7 @@ test('connections that name a Service or a backend that the node does not have',
 
 test('a sysdump’s file: the command above, fences around, and rows that cannot be read', () => {
   const text = `# cilium-dbg bpf ct list global\n\n\`\`\`\n${ct('TCP OUT 10.244.1.10:43210 -> 10.244.1.20:8080')}TCP OUT nonsense\n\`\`\`\n`
-  expect(told(text)).toEqual(['state-unread: 1 row of it cannot be read, and is skipped'])
+  expect(told(text)).toEqual(['state-unread: 1 entry cannot be parsed, and is skipped'])
 })
 
 test('a Maglev table of other backends, of another size, and of no Service', () => {
