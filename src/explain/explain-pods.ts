@@ -1,9 +1,11 @@
 /** The pods behind the Service: are they ready, and do they have the ports that it names. */
 
+import { printRef } from '#base/finding'
 import { compareText, countOf, listOf } from '#base/text'
 import { explainMissingPort, resolvePorts } from '#compile/endpointslices/resolve-ports'
 import type { Pod } from '#model/pod'
 import type { ServicePort } from '#model/service'
+import { ownerOf } from '#verify/policy/pod-owner'
 import { adoptFinding } from './adopt-finding'
 import { describeCommand } from './describe-endpoint'
 import { type ExplainFinding, type Layer, type LayerTable, layerOf } from './explanation'
@@ -88,7 +90,7 @@ function portFindings(view: ServiceView): readonly ExplainFinding[] {
   )
 }
 
-function namedPort({ service }: ServiceView, live: readonly Pod[], at: number): readonly ExplainFinding[] {
+function namedPort({ service, input }: ServiceView, live: readonly Pod[], at: number): readonly ExplainFinding[] {
   const port = service.ports[at]
   if (port === undefined) return []
   const lacking = live.filter((pod) => resolvePorts(service, pod)[at] === undefined)
@@ -98,15 +100,17 @@ function namedPort({ service }: ServiceView, live: readonly Pod[], at: number): 
   const wanted = `${port.targetPort} (${port.protocol})`
   const about = service.meta
   const path = `spec.ports[${at}].targetPort`
+  const owners = new Set(lacking.map((pod) => printRef(ownerOf(input.cluster, pod))))
+  const causeId = `port ${wanted} of ${[...owners].sort().join(', ')}`
   const isNone = lacking.length === live.length
   const hint = `add a container port named "${port.targetPort}" with protocol ${port.protocol}, or use the number as targetPort`
   if (isNone) {
     const message = `targetPort ${wanted} resolves in no pod (${names}): port ${port.port} has no endpoints`
-    return [explainFinding('explain.target-port-in-no-pod', { about, path, message, evidence, hint })]
+    return [explainFinding('explain.target-port-in-no-pod', { about, path, message, evidence, hint, causeId })]
   }
   const found = live.filter((pod) => !lacking.includes(pod))
   const message = `targetPort ${wanted} resolves in ${listOf(found.map(({ meta }) => meta.name))} but not in ${names}, which get no traffic on port ${port.port}`
-  const finding = explainFinding('explain.target-port-in-some-pods', { about, path, message, evidence, hint })
+  const finding = explainFinding('explain.target-port-in-some-pods', { about, path, message, evidence, hint, causeId })
   // A pod that is not ready gets no traffic anyway.
   return [
     lacking.some((pod) => pod.isReady && pod.meta.deletionTimestamp === undefined)

@@ -23,6 +23,8 @@ export type ExplainFinding = Finding & {
   readonly command?: string
   /** The node whose kube-proxy rules are out of date. */
   readonly staleNode?: string
+  /** Findings of different Services with the same value have one cause. */
+  readonly causeId?: string
 }
 
 export type LayerTable = { readonly columns: readonly string[]; readonly rows: readonly (readonly string[])[] }

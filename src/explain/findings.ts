@@ -270,6 +270,7 @@ export type Told = {
   readonly hint: string
   readonly command?: string
   readonly staleNode?: string
+  readonly causeId?: string
 }
 
 /** A finding about one object, with what shows it and what to do. */

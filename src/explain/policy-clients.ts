@@ -8,7 +8,7 @@ import type { Decision, PolicyReason } from '#trace/policy/answer'
 import { decide } from '#trace/policy/decide'
 import { judgeDirection } from '#trace/policy/judge-direction'
 import type { Party, PartyClass } from '#trace/policy/party'
-import { familiesOf, hasEnded, nearnessOf } from '#trace/policy/party-facts'
+import { familiesOf, hasEnded } from '#trace/policy/party-facts'
 import { classOf, type PolicyWorld } from '#trace/policy/world'
 import { ownerOf } from '#verify/policy/pod-owner'
 import type { ServiceRoute } from '#verify/policy/service-rows'
@@ -27,6 +27,9 @@ export type ClientAnswer = {
   readonly reason: PolicyReason
   readonly changes: readonly string[]
 }
+
+/** A node can always reach its own pods. That exception depends on placement, so clients are evaluated from another node. */
+const nearness = 'apart'
 
 /** One client for each workload and set of labels; pods that have ended are none. */
 export function findClients(world: PolicyWorld, families: readonly Family[]): readonly Client[] {
@@ -65,7 +68,7 @@ export function sampleClients(
           target: target.id,
           protocol,
           port: target.port,
-          nearness: nearnessOf(party, target.party),
+          nearness,
         })
       }),
     )
@@ -85,7 +88,7 @@ const podClients = memoize((world: PolicyWorld): readonly Client[] => {
     const { kind, namespace, name } = ownerOf(world.cluster, pod)
     const label = kind === 'Pod' ? `${namespace}/${name}` : `${namespace}/${name} (${kind})`
     const key = `${label} ${classOf(world, party).id}`
-    if (!found.has(key)) found.set(key, { name: label, party })
+    if (!found.has(key)) found.set(key, { name: pod.hostNetwork ? `${label} from another node` : label, party })
   }
   return [...found.values()]
 })
@@ -148,7 +151,6 @@ type BackendAnswer = Pick<ClientAnswer, 'direction' | 'reason' | 'changes'> & { 
 type At = { readonly protocol: ServiceRoute['protocol']; readonly port: number; readonly family: Family }
 
 function askBackend(world: PolicyWorld, source: Party, target: Party, { family, ...at }: At): BackendAnswer {
-  const nearness = nearnessOf(source, target)
   const from: PartyClass = { ...classOf(world, source, family), party: source }
   const to: PartyClass = { ...classOf(world, target, family), party: target }
   const ingress = judgeDirection(world, 'ingress', { ends: { subject: to, peer: from, nearness }, at }).judgement

@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { type CheckRequest, type CheckResult, queryCheck, runSteps } from '#query/check/check'
 import { type Change, prepareChange, queryChange, type Replay, replayFlows } from '#query/check/check-change'
+import { sourceFindings } from '#sources/findings'
 import { readSources, sourceAt } from '#sources/read-from'
 import { progressOf } from '#sources/read-text'
 import type { CommandContext } from '../command'
@@ -66,7 +67,7 @@ export function addCheck(program: Command, { io, end }: CommandContext): void {
           '--flows and --broker require --apply; use portolan policy audit for the current policies',
         )
       }
-      const result = await runCheck(io, flags)
+      const result = await runCheck(io, { ...flags, inputCodes: Object.keys(sourceFindings) })
       end(
         printReport(io, { result, status: result.status, findings: [] }, flags.output, () => print(io, result, flags)),
       )

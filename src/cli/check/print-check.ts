@@ -4,6 +4,8 @@ import { markdownText } from '#base/markdown'
 import { field, wrap } from '#base/terminal'
 import { countOf, listOf } from '#base/text'
 import type { CheckResult } from '#query/check/check'
+import { describeConnections } from '#verify/policy/connection-text'
+import type { MatrixChange } from '#verify/policy/diff-matrices'
 import { printDiffMarkdown, printDiffText } from '#verify/policy/print-matrix'
 import { headline, type ProblemStyle, problemLines, truncate } from './print-problem'
 
@@ -16,7 +18,7 @@ export function printCheck(result: CheckResult, style: ProblemStyle): string {
   const { findings, change, status } = result
   const [verdict, tone] = verdicts[status]
   const shown = style.isWide ? findings : findings.filter(({ severity }) => severity !== 'info').slice(0, maxProblems)
-  const connections = printDiffText(change?.connections ?? [])
+  const connections = printDiffText(change?.connections.map(describeChange) ?? [])
     .split('\n')
     .slice(0, -1)
   const hidden = findings.length - shown.length
@@ -64,10 +66,22 @@ export function printCheckMarkdown(result: CheckResult): string {
         .map((one) => `- ${markdownText(headline(one))}`)
         .join('\n'),
     ),
-    ...section('Connections', connections.length, printDiffMarkdown(connections.slice(0, maxMarkdownRows))),
+    ...section(
+      'Connections',
+      connections.length,
+      printDiffMarkdown(connections.slice(0, maxMarkdownRows).map(describeChange)),
+    ),
     ...remarks(result).map(markdownText),
   ]
   return `${parts.join('\n\n')}\n`
+}
+
+function describeChange({ before, after, ...ends }: MatrixChange): MatrixChange {
+  return {
+    ...ends,
+    ...(before && { before: describeConnections(before) }),
+    ...(after && { after: describeConnections(after) }),
+  }
 }
 
 function summaryOf({ summary: { errors, warnings }, checked, change }: CheckResult): string {

@@ -1,112 +1,81 @@
 /** The connections that a change opens or closes. Only the workloads that it can affect are compared. */
 
-import { type Finding, type ObjectRef, printRef } from '#base/finding'
+import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { countOf, listOf } from '#base/text'
 import { keyOf } from '#model/meta'
-import type { ContainerPort } from '#model/pod'
-import type { PortRanges } from '#trace/policy/decide'
-import { judgeDirection } from '#trace/policy/judge-direction'
 import { policiesFor } from '#trace/policy/lane'
-import type { Party } from '#trace/policy/party'
-import { nearnessOf } from '#trace/policy/party-facts'
 import { classOf } from '#trace/policy/world'
 import { buildMatrix } from '#verify/policy/build-matrix'
 import { diffMatrices, type MatrixChange } from '#verify/policy/diff-matrices'
 import type { Matrix, WorkloadEnd } from '#verify/policy/matrix'
-import { betweenParties } from '#verify/policy/matrix-lanes'
 import { ownerOf } from '#verify/policy/pod-owner'
 import type { Context } from '../context'
 import { queryFinding } from '../findings'
 import { policiesOf } from '../policy/policies'
+import { type Loss, lostAccess, lostExternalAccess, type Side } from './lost-access'
 import { indexObjects } from './suppression'
 
-type Side = { readonly context: Context; readonly matrix: Matrix; readonly workloads: ReadonlyMap<string, WorkloadEnd> }
+/** The pods (`NAMESPACE/NAME`) and workloads (`NAMESPACE/KIND/NAME`) that have recorded flows in each direction. */
+export type Recorded = Readonly<Record<'ingress' | 'egress', ReadonlySet<string>>>
 
 export function changedConnections(
   before: Context,
   after: Context,
+  recorded?: Recorded,
 ): { readonly connections: readonly MatrixChange[]; readonly closed: readonly Finding[] } {
   const affected = affectedPods(before, after)
   const involving = ({ members }: WorkloadEnd): boolean =>
     members.some((party) => party.kind === 'pod' && affected.has(keyOf(party.pod.meta)))
-  const sideOf = (context: Context): Side => {
+  const sideOf = (context: Context): Side & { readonly matrix: Matrix } => {
     const matrix = buildMatrix(policiesOf(context).world, { involving })
     return { context, matrix, workloads: new Map(matrix.workloads.map((end) => [end.name, end])) }
   }
   const [old, next] = [sideOf(before), sideOf(after)]
   const connections = diffMatrices(old.matrix, next.matrix)
-  const losses = connections.flatMap((change) => lostAccess(change, old, next) ?? [])
+  const losses = [
+    ...next.matrix.workloads.filter(involving).flatMap(({ name }) => lostExternalAccess(name, old, next) ?? []),
+    ...connections.flatMap((change) => lostAccess(change, old, next) ?? []),
+  ].filter((loss) => recorded === undefined || !isCovered(loss, next, recorded))
   const objects = indexObjects(after.cluster)
   const closed = [...groupBy(losses, ({ cause }) => printRef(cause))].map(([key, own]): Finding => {
-    const names = (some: readonly Loss[], end: 'src' | 'dst'): string =>
-      listOf([...new Set(some.map((loss) => loss[end]))], 3)
     const origin = objects.get(key)?.origin
-    const finding = queryFinding('change.connection-closed', {
-      object: own[0].cause,
-      ...(origin && { origin }),
-      message: `${countOf(own.length, 'connection')} would be denied, from ${names(own, 'src')} to ${names(own, 'dst')}`,
-      hint: 'allow the clients that need access; add --flows or --broker to see which ones use it',
-    })
-    const dns = own.filter(({ isDns }) => isDns)
-    if (dns.length === 0) return finding
-    const message = `${names(dns, 'src')} would lose access to cluster DNS`
-    return { ...finding, severity: 'error', message, hint: `allow DNS over UDP and TCP to ${names(dns, 'dst')}` }
+    return { ...lossFinding(own, recorded !== undefined), object: own[0].cause, ...(origin && { origin }) }
   })
   return { connections, closed }
 }
 
-/** `cause` is the policy that denies the connection, or else the destination workload. */
-type Loss = { readonly src: string; readonly dst: string; readonly cause: ObjectRef; readonly isDns: boolean }
+/** Flows show whether a connection is in use only if that workload was recorded. They never clear a loss of DNS. */
+function isCovered({ kind, src, dst, direction }: Loss, { context, workloads }: Side, recorded: Recorded): boolean {
+  const isIn = (names: ReadonlySet<string>, workload: string): boolean =>
+    workloads.get(workload)?.members.some((party) => {
+      if (party.kind !== 'pod') return false
+      const owner = ownerOf(context.cluster, party.pod)
+      return names.has(keyOf(party.pod.meta)) || names.has(`${owner.namespace}/${owner.kind}/${owner.name}`)
+    }) === true
+  return kind !== 'dns' && (isIn(recorded.ingress, dst) || (direction === 'egress' && isIn(recorded.egress, src)))
+}
 
-/** Closing a port that no container declares is the purpose of most policies, so it is not a loss. */
-function lostAccess({ src, dst, change }: MatrixChange, old: Side, next: Side): Loss | undefined {
-  const [was, is] = [old, next].map(({ context, workloads }) => {
-    const [source, target] = [src, dst].map((name) => workloads.get(name)?.members[0])
-    return source && target && { source, target, ...betweenParties(policiesOf(context).world, source, target) }
+function lossFinding(losses: readonly Loss[], hasFlows: boolean): Finding {
+  const names = (some: readonly Loss[], end: 'src' | 'dst'): string =>
+    listOf([...new Set(some.map((loss) => loss[end]))], 3)
+  const hints = [
+    'allow the clients that need access',
+    ...(losses.some(({ kind }) => kind === 'external')
+      ? ['with externalTrafficPolicy: Cluster, external clients can arrive from a node IP']
+      : []),
+    hasFlows
+      ? `no flows to ${names(losses, 'dst')} are recorded`
+      : 'add --flows or --broker to see which clients connect',
+  ]
+  const finding = queryFinding('change.connection-closed', {
+    message: `${countOf(losses.length, 'connection')} would be denied, from ${names(losses, 'src')} to ${names(losses, 'dst')}`,
+    hint: hints.join('; '),
   })
-  if (was === undefined || is?.target.kind !== 'pod') return undefined
-  const declared = declaredPorts(is.target)
-  const lost = declared.filter(
-    (port) => contains(was.allowed, port) && !contains(is.allowed, port) && !contains(is.unknown, port),
-  )
-  if (declared.length === 0 ? change !== 'removed' : lost.length === 0) return undefined
-  const { cluster, environment } = next.context
-  const { pod } = is.target
-  // With NodeLocal DNSCache, pods do not connect to the DNS pods.
-  const servesDns = pod.meta.labels['k8s-app'] === 'kube-dns' && environment.nodeLocalDns.value.length === 0
-  const dnsPort = servesDns ? lost.find(({ protocol }) => protocol === 'UDP') : undefined
-  const cause = denyingPolicy(next.context, is, dnsPort ?? lost[0] ?? anyPort) ?? ownerOf(cluster, pod)
-  return { src, dst, cause, isDns: dnsPort !== undefined }
-}
-
-const anyPort: ContainerPort = { protocol: 'TCP', containerPort: 80 }
-
-function denyingPolicy(
-  context: Context,
-  { source, target }: Readonly<Record<'source' | 'target', Party>>,
-  { protocol, containerPort: port }: ContainerPort,
-): ObjectRef | undefined {
-  const { world } = policiesOf(context)
-  for (const [direction, subject, peer] of [
-    ['egress', source, target],
-    ['ingress', target, source],
-  ] as const) {
-    const ends = { subject: classOf(world, subject), peer: classOf(world, peer), nearness: nearnessOf(source, target) }
-    const { decision, because } = judgeDirection(world, direction, { ends, at: { protocol, port } }).judgement
-    if (decision === 'denied') return because.findLast(({ object }) => object !== undefined)?.object
-  }
-  return undefined
-}
-
-function declaredPorts(party: Party): readonly ContainerPort[] {
-  return party.kind === 'pod'
-    ? [...party.pod.containers, ...party.pod.initContainers].flatMap(({ ports }) => ports)
-    : []
-}
-
-function contains(ranges: PortRanges, { protocol, containerPort }: ContainerPort): boolean {
-  return ranges.get(protocol)?.some(({ from, to }) => from <= containerPort && containerPort <= to) === true
+  const dns = losses.filter(({ kind }) => kind === 'dns')
+  if (dns.length === 0) return finding
+  const message = `${names(dns, 'src')} would lose access to cluster DNS`
+  return { ...finding, severity: 'error', message, hint: `allow DNS over UDP and TCP to ${names(dns, 'dst')}` }
 }
 
 /** Objects that can change what an unchanged policy matches. */

@@ -9,7 +9,7 @@ import { applyObjects } from '#manifests/apply-objects'
 import type { ParsedText } from '#manifests/parse-text'
 import { namedPorts, type Pod } from '#model/pod'
 import { startAudit } from '#verify/policy/audit'
-import { type AuditJudge, judgeFlow } from '#verify/policy/audit-judge'
+import { type AuditJudge, judgeFlow, pairsOf } from '#verify/policy/audit-judge'
 import { givenLabels } from '#verify/policy/pod-owner'
 import { type Context, createContext } from '../context'
 import { gapFinding } from '../coverage/coverage'
@@ -19,7 +19,7 @@ import { type AuditResult, queryAudit } from '../policy/audit'
 import { withEngineOf } from '../policy/diff'
 import type { FlowQuery } from '../policy/flow-query'
 import { policiesOf } from '../policy/policies'
-import { changedConnections } from './changed-connections'
+import { changedConnections, type Recorded } from './changed-connections'
 import { type CheckRequest, type CheckResult, findingKey, isGap, mergeProblems, summarize } from './check'
 import { asProblem, type Found, findProblems, type Steps } from './find-problems'
 import { indexObjects } from './suppression'
@@ -47,7 +47,7 @@ export function prepareChange(context: Context, manifests: ParsedText, namespace
   }
 }
 
-export type Replay = { readonly audit: AuditResult; readonly undecided: number }
+export type Replay = { readonly audit: AuditResult; readonly undecided: number; readonly recorded: Recorded }
 
 /** Audits the flows that the current policies do not already deny. */
 export function replayFlows({ before, after }: Change, directory: Directory = emptyDirectory): FlowQuery<Replay> {
@@ -56,16 +56,21 @@ export function replayFlows({ before, after }: Change, directory: Directory = em
   const [old, next] = [judgeOf(before), judgeOf(after)]
   const audit = queryAudit(after, directory)
   let undecided = 0
+  const recorded = { ingress: new Set<string>(), egress: new Set<string>() }
   return {
     add: (flows) => {
       const open = flows.filter((flow) => {
         const { kind } = judgeFlow(old, flow)
         if (kind === 'allowed' && judgeFlow(next, flow).kind === 'unknown') undecided++
+        for (const { source, target } of kind === 'allowed' && flow.decision !== 'DROP' ? pairsOf(old, flow) : []) {
+          recorded.ingress.add(target.name)
+          if (flow.direction === 'EGRESS') recorded.egress.add(source.name)
+        }
         return kind !== 'denied'
       })
       audit.add(open)
     },
-    finish: (findings) => ({ audit: audit.finish(findings).result, undecided }),
+    finish: (findings) => ({ audit: audit.finish(findings).result, undecided, recorded }),
   }
 }
 
@@ -73,17 +78,11 @@ export function* queryChange({ before, after }: Change, request: CheckRequest, r
   const old = yield* findProblems(before)
   const next = yield* findProblems(after)
   yield 'comparing connections'
-  const { connections, closed } = changedConnections(before, after)
+  const recorded = changesPodIdentity(before, after) ? undefined : replay?.recorded
+  const { connections, closed } = changedConnections(before, after, recorded)
   const [isNew, isResolved] = [isAbsentFrom(old), isAbsentFrom(next)]
   const audit = replay?.audit
-  // Recorded traffic shows which of the closed connections are in use. It never clears a loss of DNS.
-  const hasTraffic = audit !== undefined && audit.allowed.flows + audit.denied.flows > 0
-  const effects = [
-    ...(hasTraffic && !changesPodIdentity(before, after)
-      ? closed.filter(({ severity }) => severity === 'error')
-      : closed),
-    ...(replay === undefined ? [] : trafficFindings(after, replay)),
-  ]
+  const effects = [...closed, ...(replay === undefined ? [] : trafficFindings(after, replay))]
   const found = [
     ...next.filter((one) => isNew(one) || isGap(one.problem)),
     ...effects.map((finding) => ({ problem: asProblem(finding) })),

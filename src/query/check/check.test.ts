@@ -112,6 +112,9 @@ describe('check', () => {
     expect(cluster.check({ namespace: 'ops' }).status).toBe('ok')
     expect(() => cluster.check({ namespace: 'opps' })).toThrow('namespace opps')
     expect(() => cluster.check({ ignore: ['no-endpoints'] })).toThrow('CODE')
+    for (const typo of ['explain.no-endpoint', 'expalin.*=shop/typo'])
+      expect(() => cluster.check({ ignore: [typo] })).toThrow('matches no finding code')
+    expect(cluster.check({ ignore: ['route.port-missing'] }).status).toBe('failed')
     const metadata = { ...broken.metadata, annotations: { 'portolan.dev/ignore': 'policy.*, explain.no-endpoints' } }
     expect(codes(withBase([{ ...broken, metadata }]).check())).toEqual([])
   })
@@ -204,6 +207,67 @@ describe('check with a change', () => {
     const deny = object('networking.k8s.io/v1', 'NetworkPolicy', 'kube-system/deny', { spec: { podSelector: {} } })
     const { findings } = withBase([dns]).check({ apply: files(deny), flows: flowsFrom('shop/web') })
     expect(findings).toContainEqual(expect.objectContaining({ code: 'change.connection-closed', severity: 'error' }))
+  })
+
+  test('a renamed port is one problem for all Services of the workload', () => {
+    const cluster = withBase([
+      deployment('cart'),
+      service('cart'),
+      service('alias', { selector: { app: 'cart' } }),
+      deployment('pay'),
+      service('pay'),
+    ])
+    const result = cluster.check({
+      apply: files(deployment('cart', { port: 'web' }), deployment('pay', { port: 'web' })),
+    })
+    expect(result.summary.errors).toBe(2)
+    expect(result.findings[0]?.related.map(({ object }) => object?.name)).toContain('cart')
+  })
+
+  const allPods = allow('api', { namespaceSelector: {} })
+  const podsAnd = (rule: object) =>
+    networkPolicy('shop/api', { podSelector: app('api'), ingress: [{ from: [{ namespaceSelector: {} }] }, rule] })
+  const block = (cidr: string) => podsAnd({ from: [{ ipBlock: { cidr } }] })
+
+  test.each([{ type: 'NodePort' }, { type: 'LoadBalancer' }, { externalIPs: ['198.51.100.1'] }])(
+    'warns if the external clients of %j lose access',
+    (spec) => {
+      const check = (after: object, ...before: object[]) =>
+        withBase([service('api', spec), ...before]).check({ apply: files(after) })
+      expect(check(allPods).findings[0]).toMatchObject({
+        code: 'change.connection-closed',
+        object: { kind: 'NetworkPolicy' },
+        message: expect.stringContaining('external clients of Service shop/api'),
+      })
+      expect(codes(check(podsAnd({ ports: [{ port: 8080 }] })))).toEqual([])
+      expect(codes(check(block('192.0.2.0/25'), block('192.0.2.0/24')))).toEqual(['change.connection-closed'])
+      expect(codes(check(block('192.0.2.0/24'), block('192.0.2.0/25')))).toEqual([])
+    },
+  )
+
+  test.each([
+    ['node-a', '192.168.7.11'],
+    ['node-b', '192.168.7.12'],
+  ])('a node agent on %s neither causes nor hides a finding', (nodeName, ip) => {
+    const agent = pod('ops/agent', ip, { hostNetwork: true, nodeName })
+    const replica = pod('shop/replica', '10.244.1.9')
+    replica.metadata.labels = { app: 'api' }
+    expect(codes(withBase([agent, replica]).check({ apply: files(allPods) }))).toEqual([])
+    expect(codes(withBase([agent, networkPolicy('shop/deny', { podSelector: {} })]).check())).toEqual([
+      'explain.policy-denies-all',
+    ])
+    expect(codes(withBase([agent, replica, block('192.168.7.0/24')]).check({ apply: files(allPods) }))).toEqual([
+      'change.connection-closed',
+    ])
+  })
+
+  test('flows of other workloads do not clear a warning', () => {
+    const result = withBase([]).check({
+      apply: files(allow('web', { podSelector: app('api') })),
+      flows: flowsFrom('shop/web'),
+    })
+    expect(codes(result)).toEqual(['change.connection-closed'])
+    expect(result.findings[0]?.hint).toContain('no flows to shop/web[Pod] are recorded')
   })
 
   test('lists resolved problems and does not fail on existing ones', () => {

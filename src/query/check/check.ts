@@ -10,6 +10,7 @@ import { coverageOf } from '../coverage/coverage'
 import { QueryError } from '../query-error'
 import type { Status } from '../report'
 import { type Found, findProblems, type Steps } from './find-problems'
+import { knownCodes } from './known-codes'
 import { suppressor } from './suppression'
 
 export type CheckRequest = {
@@ -17,6 +18,8 @@ export type CheckRequest = {
   readonly namespace?: string | undefined
   /** `CODE` or `CODE=NAMESPACE/NAME`. Either part can end in `*`. */
   readonly ignore?: readonly string[] | undefined
+  /** The codes of findings that the caller adds while it reads the input. `ignore` accepts them too. */
+  readonly inputCodes?: readonly string[] | undefined
   readonly failOn?: 'error' | 'warning' | undefined
 }
 
@@ -58,10 +61,10 @@ export function runSteps<Result>(steps: Steps<Result>, onProgress?: (message: st
 export function summarize(
   context: Context,
   found: readonly Found[],
-  { ignore = [], failOn = 'error', namespace }: CheckRequest,
+  { ignore = [], inputCodes = [], failOn = 'error', namespace }: CheckRequest,
 ): CheckResult {
   const { cluster } = context
-  const isSuppressed = suppressor(cluster, ignore)
+  const isSuppressed = suppressor(cluster, ignore, [...knownCodes, ...inputCodes])
   const findings = mergeProblems(found.filter((one) => !isSuppressed(one)))
   const count = (severity: Severity): number => findings.filter((one) => one.severity === severity).length
   const size = (...maps: readonly ReadonlyMap<string, { readonly meta: Meta }>[]): number =>
@@ -106,7 +109,8 @@ export function mergeProblems(found: readonly Found[]): readonly Problem[] {
   )
   const dnsOutage = distinct.find(({ code }) => code === 'explain.dns-without-endpoints')
   const causeOf = (problem: Problem): string => {
-    const { code, object, staleNode } = problem
+    const { code, object, staleNode, causeId } = problem
+    if (causeId !== undefined) return causeId
     if (staleNode !== undefined) return `node ${staleNode}`
     if (code === 'endpointslices.no-pods-read') return code
     const isDnsService =

@@ -20,11 +20,17 @@ export function indexObjects({
 }
 
 /** A pattern is `CODE` or `CODE=NAMESPACE/NAME`. Either part can end in `*`. */
-export function suppressor(cluster: Cluster, patterns: readonly string[]): (found: Found) => boolean {
+export function suppressor(
+  cluster: Cluster,
+  patterns: readonly string[],
+  codes: readonly string[],
+): (found: Found) => boolean {
   const rules = patterns.map((pattern) => {
     const [, code, name = '*'] = /^([a-z-]+\.[a-z\d-]+|[a-z\d.-]*\*)(?:=([^\s=*]+\*?|\*))?$/.exec(pattern) ?? []
     if (code === undefined)
       throw badRequest(`--ignore ${pattern} is not CODE or CODE=NAMESPACE/NAME, such as explain.no-endpoints=shop/web`)
+    if (!codes.some((known) => matches(code, known)))
+      throw badRequest(`--ignore ${code} matches no finding code; use the code that check prints in brackets`)
     return { code, name }
   })
   const objects = indexObjects(cluster)

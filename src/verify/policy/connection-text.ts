@@ -48,3 +48,8 @@ function isEveryPort([first]: readonly PortRange[]): boolean {
 export function hasUnknownPorts(connections: string): boolean {
   return connections.includes('unknown ')
 }
+
+/** Spells out `partly` for reports that only people read. */
+export function describeConnections(connections: string): string {
+  return connections.replaceAll(/partly ([^;]+)/g, '$1 (only some pods or one IP family)')
+}

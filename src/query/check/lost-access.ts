@@ -1,0 +1,156 @@
+/** Decides which of the connections that a change closes are likely to be in use. */
+
+import type { ObjectRef } from '#base/finding'
+import type { Family } from '#base/ip'
+import type { Direction } from '#compile/policy/policy-rule'
+import { selectedPods } from '#explain/cluster-index'
+import type { ContainerPort, Pod } from '#model/pod'
+import { type ConnectionSet, type PortRanges, portsBetween } from '#trace/policy/decide'
+import { judgeDirection } from '#trace/policy/judge-direction'
+import { policiesFor } from '#trace/policy/lane'
+import type { Party, PartyClass } from '#trace/policy/party'
+import { commonFamily, isOnHost } from '#trace/policy/party-facts'
+import { classOf, type PolicyWorld } from '#trace/policy/world'
+import { matrixProtocols, portsOf } from '#verify/policy/connection-text'
+import type { WorkloadEnd } from '#verify/policy/matrix'
+import { outsideRanges } from '#verify/policy/outside-ranges'
+import { ownerOf } from '#verify/policy/pod-owner'
+import { type Context, perContext } from '../context'
+import { policiesOf } from '../policy/policies'
+
+/** The cluster before or after a change. */
+export type Side = { readonly context: Context; readonly workloads: ReadonlyMap<string, WorkloadEnd> }
+
+export type Loss = {
+  readonly src: string
+  readonly dst: string
+  readonly kind: 'workload' | 'dns' | 'external'
+  /** The policy that denies the connection, or else the destination workload. */
+  readonly cause: ObjectRef
+  readonly direction: Direction
+}
+
+/** Closing a port that no container declares is the purpose of most policies, so it is not a loss. */
+export function lostAccess({ src, dst }: Pick<Loss, 'src' | 'dst'>, old: Side, next: Side): Loss | undefined {
+  const [was, is] = [old, next].map((side) => linkOf(side, side.workloads.get(src)?.members[0], dst))
+  if (was === undefined || is === undefined || isNodeAgent(was)) return undefined
+  const declared = declaredPorts(is.pod)
+  const lost = lostPorts(declared, was, is)
+  const isCutOff = hasPorts(was.allowed) && !hasPorts(is.allowed) && !hasPorts(is.unknown)
+  if (declared.length === 0 ? !isCutOff || is.pod.hostNetwork : lost.length === 0) return undefined
+  // With NodeLocal DNSCache, pods do not connect to the DNS pods.
+  const servesDns =
+    is.pod.meta.labels['k8s-app'] === 'kube-dns' && next.context.environment.nodeLocalDns.value.length === 0
+  const dnsPort = servesDns ? lost.find(({ protocol }) => protocol === 'UDP') : undefined
+  return { src, dst, kind: dnsPort === undefined ? 'workload' : 'dns', ...denialOf(is, dnsPort ?? lost[0] ?? anyPort) }
+}
+
+/** External addresses matter on the ports that a NodePort, a load balancer or an external IP exposes. */
+export function lostExternalAccess(dst: string, old: Side, next: Side): Loss | undefined {
+  const exposures = (next.workloads.get(dst)?.members ?? []).flatMap((party) =>
+    party.kind === 'pod' ? (exposedPods(next.context).get(party.pod) ?? []) : [],
+  )
+  for (const { service, family, ports } of exposures) {
+    for (const client of [old, next].flatMap((side) => externalClients(side, dst, family))) {
+      const [was, is] = [old, next].map((side) => linkOf(side, client, dst))
+      const [port] = was && is ? lostPorts(ports, was, is) : []
+      if (is !== undefined && port !== undefined)
+        return { src: `external clients of Service ${service}`, dst, kind: 'external', ...denialOf(is, port) }
+    }
+  }
+  return undefined
+}
+
+type Exposure = { readonly service: string; readonly family: Family; readonly ports: readonly ContainerPort[] }
+
+const exposedPods = perContext(({ cluster }) => {
+  const exposed = new Map<Pod, readonly Exposure[]>()
+  for (const [key, service] of cluster.services) {
+    if (service.type !== 'NodePort' && service.type !== 'LoadBalancer' && service.externalIPs.length === 0) continue
+    for (const pod of selectedPods(cluster, service)) {
+      const ports = service.ports.flatMap(({ protocol, targetPort }) =>
+        typeof targetPort === 'number'
+          ? { protocol, containerPort: targetPort }
+          : declaredPorts(pod).filter((port) => port.name === targetPort && port.protocol === protocol),
+      )
+      const own = service.ipFamilies.map((family) => ({ service: key, family, ports }))
+      exposed.set(pod, [...(exposed.get(pod) ?? []), ...own])
+    }
+  }
+  return exposed
+})
+
+const externalRanges = perContext((context) => outsideRanges(policiesOf(context).world))
+
+/** One address from each range that the policies of the workload distinguish. */
+function externalClients({ context, workloads }: Side, dst: string, family: Family): readonly Party[] {
+  const target = workloads.get(dst)?.members[0]
+  if (target === undefined) return []
+  return externalRanges(context)
+    .seenBy(classOf(policiesOf(context).world, target, family), family)
+    .map(({ example }) => ({ kind: 'address', ip: example }))
+}
+
+type Link = ConnectionSet & {
+  readonly world: PolicyWorld
+  readonly client: Party
+  readonly pod: Pod
+  readonly source: PartyClass
+  readonly target: PartyClass
+}
+
+/** Both ends are evaluated as if on different nodes, so the result does not depend on pod placement. */
+function linkOf({ context, workloads }: Side, client: Party | undefined, dst: string): Link | undefined {
+  const server = workloads.get(dst)?.members[0]
+  if (client === undefined || server?.kind !== 'pod') return undefined
+  const { world } = policiesOf(context)
+  const family = commonFamily(world.cluster, client, server)
+  const [source, target] = [classOf(world, client, family), classOf(world, server, family)]
+  return { world, client, pod: server.pod, source, target, ...portsBetween(world, source.id, target.id, 'apart') }
+}
+
+/** Most host-network pods, such as kube-proxy, are not clients. The exceptions are HTTP proxies and those that a rule allows. */
+function isNodeAgent({ world, client, target }: Link): boolean {
+  return (
+    client.kind === 'pod' &&
+    isOnHost(client) &&
+    !declaredPorts(client.pod).some(({ containerPort }) => containerPort === 80 || containerPort === 443) &&
+    !policiesFor(world, 'ingress', target).policies.some(({ isolates }) => isolates)
+  )
+}
+
+const anyPort: ContainerPort = { protocol: 'TCP', containerPort: 80 }
+
+function denialOf(
+  { world, pod, source, target }: Link,
+  { protocol, containerPort: port }: ContainerPort,
+): Pick<Loss, 'cause' | 'direction'> {
+  for (const [direction, subject, peer] of [
+    ['egress', source, target],
+    ['ingress', target, source],
+  ] as const) {
+    const ends = { subject, peer, nearness: 'apart' } as const
+    const { decision, because } = judgeDirection(world, direction, { ends, at: { protocol, port } }).judgement
+    const cause = because.findLast(({ object }) => object !== undefined)?.object
+    if (decision === 'denied' && cause !== undefined) return { cause, direction }
+  }
+  return { cause: ownerOf(world.cluster, pod), direction: 'ingress' }
+}
+
+function declaredPorts({ containers, initContainers }: Pod): readonly ContainerPort[] {
+  return [...containers, ...initContainers].flatMap(({ ports }) => ports)
+}
+
+function lostPorts(ports: readonly ContainerPort[], was: ConnectionSet, is: ConnectionSet): readonly ContainerPort[] {
+  return ports.filter(
+    (port) => contains(was.allowed, port) && !contains(is.allowed, port) && !contains(is.unknown, port),
+  )
+}
+
+function hasPorts(ranges: PortRanges): boolean {
+  return matrixProtocols.some((protocol) => portsOf(ranges, protocol).length > 0)
+}
+
+function contains(ranges: PortRanges, { protocol, containerPort }: ContainerPort): boolean {
+  return ranges.get(protocol)?.some(({ from, to }) => from <= containerPort && containerPort <= to) === true
+}
