@@ -125,3 +125,45 @@ test('ipvsadm output gives weighted backends and shows a stale one', async () =>
   const { out } = await runWords(['explain', 'shop/web', '-f', 'samples/shop', '-r', file('node-a', text)])
   expect(out).toContain('explain.rule-to-no-endpoint')
 })
+
+test.each(['separate files', 'one file'])('ipvsadm output combines with the firewall in %s', async (form) => {
+  const servers = ['10.96.10.1:80', '198.51.100.21:443'].map((one) => `TCP ${one} rr\n -> 10.244.1.9:8080 Masq 1 0 0\n`)
+  const texts = [
+    readFileSync('test/saves/kube-proxy-ipvs.save', 'utf8').replaceAll('FORWARD ACCEPT', 'FORWARD DROP'),
+    `Prot LocalAddress:Port Scheduler Flags\n${servers.join('')}`,
+    readFileSync('test/saves/kube-proxy-ipvs.ipset', 'utf8'),
+  ]
+  const rules = (form === 'one file' ? [texts.join('')] : texts).flatMap((text, at) => ['-r', file(`ipvs-${at}`, text)])
+  const send = (source: string, to: string) =>
+    runWords(['trace', ...rules, '--node-ip', '192.168.7.11', '--source', source, '--to', to])
+  for (const source of ['10.244.1.5', '192.168.7.11'])
+    expect(await send(source, '10.96.10.1:80')).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('10.244.1.9:8080'),
+    })
+  expect(await send('203.0.113.1', '198.51.100.21:443')).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/masquerade/i),
+  })
+  expect((await send('203.0.113.200', '198.51.100.21:443')).out).toMatch(/^DROPPED.*KUBE-SOURCE-RANGES-FIREWALL/m)
+})
+
+test('ip route output gives path and trace the interfaces of a packet', async () => {
+  const rules = file(
+    'calico',
+    '*filter\n:INPUT ACCEPT [0:0]\n:FORWARD ACCEPT [0:0]\n:OUTPUT ACCEPT [0:0]\n-A FORWARD ! -i eth0 -o cali1 -j DROP\nCOMMIT\n*nat\n:PREROUTING ACCEPT [0:0]\n:OUTPUT ACCEPT [0:0]\n:POSTROUTING ACCEPT [0:0]\nCOMMIT\n',
+  )
+  const routes = file(
+    'routes',
+    'default via 192.168.7.1 dev eth0\n10.244.1.0/24 via 192.168.7.11 dev tunl0 onlink\nblackhole 10.244.2.0/24 proto bird\n10.244.2.8 dev cali1 scope link\n10.244.2.9 dev cali2 scope link\n',
+  )
+  const path = (to: string, ...files: string[]) =>
+    runWords(['path', 'shop/web', to, '-f', file('input', yaml), ...files.flatMap((one) => ['-r', `node-b=${one}`])])
+  expect(await path('shop/api:8080', rules)).toMatchObject({ code: 3, out: expect.stringMatching(/ip\s+route/) })
+  expect((await path('shop/api:8080', rules, routes)).code).toBe(1)
+  expect((await path('ops/probe:8080', rules, routes)).code).toBe(0)
+  const from = (source: string) =>
+    runWords(['trace', '-r', rules, '-r', routes, '--source', source, '--to', '10.244.2.8:80'])
+  expect([(await from('10.244.1.5')).code, (await from('203.0.113.1')).code]).toEqual([1, 0])
+  expect((await trace('default dev eth1 table 2\n')).err).toContain('not in the main routing table')
+})

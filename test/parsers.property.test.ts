@@ -1,15 +1,17 @@
-/** Seeded mutations of valid input give a result or an input error. `npm run fuzz:model` runs 20 times as many. */
+/** Seeded mutations of valid input give a result or an input error. `npm run fuzz:parsers` runs 100 times as many. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseDump } from '#compile/cilium/parse-dump'
+import { parseRawText } from '#compile/cilium/raw-rows'
 import { parseConntrack } from '#explain/parse-conntrack'
 import { readFlowsFile, readHubbleFile } from '#flows/read-flows-file'
 import { answerMessage } from '#nameserver/answer-message'
 import { analyze, parseInputs } from '#query/analyze'
 import { QueryError } from '#query/query-error'
 import { prepareDns } from '#query/service/dns'
+import { parseRoutes } from '#trace/parse-routes'
 import { runWords } from './run-words'
 import { base, object, withBase, yamlOf } from './support/query-objects'
 
@@ -67,6 +69,7 @@ const targets: Target[] = [
     'Prot LocalAddress:Port Scheduler\nTCP 10.96.0.20:80 wrr\n -> 10.0.0.1:80 Masq 1 0 0\n -> 10.0.0.2:80 Masq 2 0 0\n',
     trace,
   ],
+  ['ip route', 'default via 10.0.0.1 dev eth0\nblackhole 10.1.0.0/24\nfd00::1 dev cali1 pref medium\n', parseRoutes],
   ['nft', await nft(), trace],
   ['nft JSON', await nft('--format', 'json'), trace],
   [
@@ -115,4 +118,11 @@ test.each(targets)(`mutated %s does not crash or hang (seed ${seed})`, (_, valid
     }
   })
   fc.assert(survives, { seed, numRuns, endOnFailure: true })
+})
+
+test('a raw map row with long runs of spaces does not hang the parser', () => {
+  const spaces = ' '.repeat(100_000)
+  const run = () => parseRawText('dump', `key:${spaces}01\nkey: 01 value: 02${spaces}03\nFound 2 elements\n`)
+  const parsed = runInNewContext('run()', { run }, { timeout: 30_000 })
+  expect([parsed.badLines, parsed.rows.length]).toEqual([[1], 1])
 })

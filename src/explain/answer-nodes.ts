@@ -131,12 +131,17 @@ const withoutAffinityState = memoize(({ tables }: NftRuleset) =>
   ),
 )
 
-function rulesIn({ files, rulesets, nft, sets }: NodeRuleset, family: Family, nodeIps: readonly string[]): TracedRules {
+function rulesIn(
+  { files, rulesets, nft, sets, routes }: NodeRuleset,
+  family: Family,
+  nodeIps: readonly string[],
+): TracedRules {
   const [file = '', ...more] = files
   return {
     rulesets: rulesets.filter((one) => one.family === family),
     ...(nft !== undefined && { nft: withoutAffinityState(nft) }),
     sets,
+    routes,
     linesIn: more.length === 0 ? file : '',
     nodeIps,
   }

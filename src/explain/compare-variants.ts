@@ -14,7 +14,8 @@ import { traceNode } from './trace-node'
 /** Dead targets of each variant by itself: the kernel runs both, and either may come first. */
 export function compareVariants(view: ServiceView, answers: NodeAnswers): readonly Drift[] {
   const { given, expected, destinations } = answers
-  if (given === undefined || given.isElsewhere || given.rules.rulesets.length < 2) return []
+  if (given === undefined || given.isElsewhere || given.ruleset.isIpvs === true || given.rules.rulesets.length < 2)
+    return []
   const sources = chooseSources(view, answers.family, answers.node)
   return given.rules.rulesets.flatMap((ruleset) => {
     const alone = traceNode({ ...given.rules, rulesets: [ruleset] }, destinations, sources)

@@ -10,6 +10,7 @@ import type { Cluster } from '#model/cluster'
 import type { Service } from '#model/service'
 import type { PolicyWorld } from '#trace/policy/policy-world'
 import type { RulesetTraceInput } from '#trace/trace-ruleset'
+import type { Route } from '#trace/world'
 import type { ConntrackTable } from './parse-conntrack'
 
 /** The rules of one node as they were read. */
@@ -26,6 +27,7 @@ export type NodeRuleset = {
   readonly isIncomplete?: boolean
   /** The rules represent an IPVS table, so only the backends of ClusterIPs can be compared. */
   readonly isIpvs?: boolean
+  readonly routes?: readonly Route[]
 }
 
 export type ExplainInput = {

@@ -15,7 +15,7 @@ export type Answer = {
   readonly linesIn?: string
 }
 
-export type TracedRules = Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'nodeIps' | 'isBrief'> &
+export type TracedRules = Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'routes' | 'nodeIps' | 'isBrief'> &
   Pick<Answer, 'linesIn'>
 
 export function traceNode(

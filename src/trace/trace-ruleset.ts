@@ -1,7 +1,9 @@
 /** One packet through a node's iptables rules: every hop, the verdict and its reasons, the targets and their shares. */
+
 import type { Finding, Parsed } from '#base/finding'
 import { printIp } from '#base/ip'
 import type { IpSet } from '#compile/iptables/parse-ipset'
+import { virtualServerKey } from '#compile/iptables/parse-ipvs'
 import type { Ruleset } from '#compile/iptables/rule'
 import type { Ruleset as NftRuleset } from '#compile/nftables/ruleset'
 import type { Packet } from '#model/packet'
@@ -9,7 +11,7 @@ import type { Branch, Trace, Verdict } from '#model/trace'
 import { findRoutes } from './find-routes'
 import { traceFinding } from './findings'
 import { iptablesEntries, nftEntries, sortEntries } from './netfilter/hook-entries'
-import { type HookWalk, type Outcome, walkHooks } from './netfilter/walk-hooks'
+import { type HookWalk, type Outcome, routeFor, walkHooks } from './netfilter/walk-hooks'
 import { buildAnswerTree } from './outcomes/answer-tree'
 import { drawConnections } from './outcomes/draw-connections'
 import { flattenHops } from './outcomes/flatten-hops'
@@ -19,7 +21,7 @@ import { serviceNotes } from './outcomes/service-notes'
 import { emptyPath, type Path, type Way } from './path'
 import { printConditions } from './print/print-conditions'
 import type { Answered, Question } from './question'
-import { isLocal, type World } from './world'
+import { isLocal, type Route, type World } from './world'
 
 export type RulesetTraceInput = {
   readonly packet: Packet
@@ -28,6 +30,8 @@ export type RulesetTraceInput = {
   /** nftables rules of the same node; tables that iptables-nft keeps there are left to `rulesets` when those have them. */
   readonly nft?: NftRuleset
   readonly sets?: ReadonlyMap<string, IpSet>
+  /** The main routing table of the node. */
+  readonly routes?: readonly Route[] | undefined
   /** The node's own addresses, canonical; absent when they are not known. */
   readonly nodeIps?: readonly string[]
   /** The destination is one of the node's own addresses. */
@@ -72,7 +76,7 @@ export function walkEveryPath(input: RulesetTraceInput): readonly Outcome[] {
   const rulesets = input.rulesets.filter((ruleset) => ruleset.family === input.packet.destination.family)
   const world = worldOf(input, rulesets)
   const [way] = waysIn(input, world)
-  return walkHooks({ ...hookWalk({ input, rulesets, world }), mayMerge: false }, startOf(input.packet, way, world))
+  return walkHooks({ ...hookWalk({ input, rulesets, world }), mayMerge: false }, startOf(input, way, world))
 }
 
 /** What the node remembers of packets before this one; undefined: the usual answer. */
@@ -109,14 +113,24 @@ export function walkUsual(input: RulesetTraceInput, memory: Memory): UsualWalk {
 function worldOf(input: RulesetTraceInput, rulesets: readonly Ruleset[]): World {
   return {
     ...(input.nodeIps === undefined ? {} : { nodeIps: new Set(input.nodeIps) }),
-    ...(input.isNodeLocal === true ? { localDestination: printIp(input.packet.destination) } : {}),
+    // kube-proxy binds the address of each virtual server to kube-ipvs0.
+    ...(input.isNodeLocal === true || ipvsFor(input.packet, rulesets).length > 0
+      ? { localDestination: printIp(input.packet.destination) }
+      : {}),
     // kube-proxy guards the loopback's range with this chain where it has opened it.
     ...(rulesets.some(({ tables }) => tables.get('filter')?.chains.has('KUBE-FIREWALL'))
       ? { takesLoopback: true }
       : {}),
     sets: input.sets ?? new Map(),
-    routes: rulesets.flatMap(findRoutes),
+    routes: input.routes ?? rulesets.flatMap(findRoutes),
   }
+}
+
+/** The IPVS listing, if it has a virtual server for the packet. */
+function ipvsFor({ protocol, destination, destinationPort }: Packet, rulesets: readonly Ruleset[]): readonly Ruleset[] {
+  return rulesets.filter(({ virtualServers }) =>
+    virtualServers?.has(virtualServerKey(protocol, destination, destinationPort)),
+  )
 }
 
 /** With nothing said of the source, the wire comes first and the node's own processes second. */
@@ -134,9 +148,11 @@ type WalkInput = { readonly input: RulesetTraceInput; readonly rulesets: readonl
 
 function hookWalk({ input, rulesets, world }: WalkInput): HookWalk {
   const { family } = input.packet.destination
-  const nft = input.nft === undefined ? [] : nftEntries(withoutTwins(input.nft, rulesets), family)
-  const entries = sortEntries([...iptablesEntries(rulesets), ...nft])
-  return { world, entries, outInterface: input.packet.outInterface, budget: { left: mostSplits }, mayMerge: true }
+  const saved = rulesets.filter(({ virtualServers }) => virtualServers === undefined)
+  const nft = input.nft === undefined ? [] : nftEntries(withoutTwins(input.nft, saved), family)
+  const entries = sortEntries([...iptablesEntries(saved), ...nft])
+  const ipvs = sortEntries(iptablesEntries(ipvsFor(input.packet, rulesets)))
+  return { world, entries, ipvs, outInterface: input.packet.outInterface, budget: { left: mostSplits }, mayMerge: true }
 }
 
 /** `nft list ruleset` shows iptables-nft's tables too: what iptables-save told of them is the better text. */
@@ -150,11 +166,11 @@ function withoutTwins(nft: NftRuleset, rulesets: readonly Ruleset[]): NftRuleset
 }
 
 function walkWay(walk: WalkInput, way: Way): readonly Outcome[] {
-  return walkHooks(hookWalk(walk), startOf(walk.input.packet, way, walk.world))
+  return walkHooks(hookWalk(walk), startOf(walk.input, way, walk.world))
 }
 
 /** The kernel sends to an address of the node from that same address. */
-function startOf(packet: Packet, way: Way, world: World): Path {
+function startOf({ packet, routes }: RulesetTraceInput, way: Way, world: World): Path {
   const isLoop = way === 'process' && isLocal(world, packet.destination) === true
   const source = packet.source ?? (isLoop ? packet.destination : undefined)
   const isLater = packet.state === 'ESTABLISHED' || packet.state === 'RELATED'
@@ -167,7 +183,8 @@ function startOf(packet: Packet, way: Way, world: World): Path {
     destinationPort: packet.destinationPort,
     source,
     sourcePort: packet.sourcePort,
-    inInterface: way === 'process' ? '' : packet.inInterface,
+    // A packet is assumed to arrive on the interface of the route back to its source.
+    inInterface: way === 'process' ? '' : (packet.inInterface ?? (routes && source && routeFor(world, source))),
     mark: packet.mark ?? 0,
     connmark: isLater ? undefined : 0,
     state: packet.state ?? 'NEW',
@@ -206,7 +223,7 @@ function judgeMain(grouped: Grouped, notes: Notes): ReturnType<typeof judge> {
 function remedyFor(groups: readonly Group[]): string {
   const keys = groups.flatMap((group) => group.whens.flat().map((one) => one.question.key))
   if (keys.some((key) => key.startsWith('destination-local:'))) return ' (say --node-ip or --node-local)'
-  if (keys.some((key) => key.startsWith('out:'))) return ' (use portolan trace with --out-interface)'
+  if (keys.some((key) => key.startsWith('out:'))) return ' (add the node’s ip route output as another --ruleset)'
   return keys.some((key) => key === 'source:local') ? ' (say --node-ip)' : ''
 }
 

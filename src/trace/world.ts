@@ -4,7 +4,7 @@ import type { Prefix } from '#base/prefix'
 import type { IpSet } from '#compile/iptables/parse-ipset'
 
 /** An address range and the interface it lies behind, with the rule that says so. */
-export type Route = { readonly prefix: Prefix; readonly interface: string; readonly because: string }
+export type Route = { readonly prefix: Prefix; readonly interface: string | undefined; readonly because: string }
 
 export type World = {
   /** The node's own addresses in canonical text; absent when they are not known. */

@@ -35,12 +35,12 @@ export function makersOf(rulesets: readonly Ruleset[]): readonly string[] {
 export function recogniseNode({ rulesets, signs }: Pick<RulesetParse, 'rulesets' | 'signs'>): readonly Finding[] {
   const findings: Finding[] = []
   const hasServices = rulesets.some(hasServiceChains)
-  if (!hasServices && rulesets.some(isIpvs)) {
+  if (!hasServices && rulesets.some(isIpvs) && rulesets.every(({ virtualServers }) => virtualServers === undefined)) {
     findings.push(
       verifyFinding(
         'ruleset.ipvs',
         'IPVS mode: the targets of Services are not in these rules',
-        'read `ipvsadm -Ln` and `ipset list` on the node',
+        'add the output of `ipvsadm -Ln` and `ipset save` with --ruleset',
       ),
     )
   } else if (!hasServices && makersOf(rulesets).includes('Cilium')) {

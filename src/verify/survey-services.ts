@@ -26,7 +26,7 @@ export type SurveyRow = {
 const standIn = { ipv4: '192.0.2.1', ipv6: '2001:db8::1' } as const
 const elsewhere = { ipv4: '198.51.100.1', ipv6: '2001:db8:1::1' } as const
 
-export type SurveyInput = Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'nodeIps'>
+export type SurveyInput = Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'routes' | 'nodeIps'>
 
 export type Survey = {
   /** By name, then destination. */

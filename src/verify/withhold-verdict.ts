@@ -36,7 +36,7 @@ export function reasonToDoubt({ family, rulesets, nft, codes }: Ground): Reason 
     const sentence = 'kube-proxy runs in IPVS mode: whether this is a Service, and where it goes, is not in these rules'
     return { code: 'trace.other-dataplane', sentence }
   }
-  if (codes.has('ruleset.ipvs-listing')) {
+  if (!hasNft && own.every(({ virtualServers }) => virtualServers !== undefined)) {
     return {
       code: 'trace.incomplete',
       sentence: 'no IPVS service matches, and the other rules of the node are not in the input',

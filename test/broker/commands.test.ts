@@ -104,7 +104,7 @@ describe('against a broker', () => {
     const named = await ask('who', '10.7.9.1:30053/UDP')
     expect([named.code, named.out]).toEqual([0, expect.stringMatching(/\n {2}service +shop\/names/)])
     for (const other of ['10.7.9.1:30053', '10.7.9.1:53/UDP', '10.7.9.1']) {
-      expect((await ask('who', other)).out).toMatch(/\n {2}node +shop\/agent-x/)
+      expect((await ask('who', other)).out).toMatch(/\n {2}node +node-a\n.*shop\/agent-x/)
     }
     const { status } = await broker.get('/api/v1/addresses/10.7.9.1?port=0', authorization)
     expect(status).toBe(400)

@@ -6,7 +6,7 @@ import { parsePort } from '#base/port-range'
 import { plainText, printTable } from '#base/text'
 import { canonicalAddress } from '#flows/address'
 import { parseTimeOrAge } from '#wire/flow-query'
-import { AddressAnswer, OwnershipRecord } from '#wire/owner-record'
+import { AddressAnswer, OwnershipRecord, PodAnswer } from '#wire/owner-record'
 import { listPage } from '#wire/schema-parts'
 import type { CommandContext, ExitCode } from '../command'
 import type { Io } from '../io'
@@ -45,10 +45,23 @@ async function runWho(io: Io, ip: string, flags: WhoFlags): Promise<ExitCode> {
     `/api/v1/addresses/${encodeURIComponent(address)}${query.size === 0 ? '' : `?${query}`}`,
     AddressAnswer,
   )
-  if (flags.output === 'json') io.out(`${JSON.stringify(answer, undefined, 2)}\n`)
-  else io.out(printAnswer(answer))
+  const node = await nodeOf(client, answer)
+  if (flags.output === 'json') io.out(`${JSON.stringify({ ...answer, node }, undefined, 2)}\n`)
+  else io.out(printAnswer(answer, node))
   if (flags.output === 'wide') io.out(await printHistory(client, address))
   return answer.answer === 'resolved' ? 0 : 1
+}
+
+/** All host-network pods of a node share its IP, so the pod that the broker returns only identifies the node. */
+async function nodeOf(client: BrokerClient, { answer, holder }: AddressAnswer): Promise<string | undefined> {
+  if (answer !== 'resolved' || holder?.kind !== 'node') return undefined
+  const { namespace, name, uid } = holder
+  if (namespace === '') return name
+  const pods = await client.getJson(
+    `/api/v1/pods?${new URLSearchParams({ namespace, name })}`,
+    listPage(PodAnswer, 'Pods.'),
+  )
+  return pods.items.find((pod) => pod.uid === uid)?.node ?? undefined
 }
 
 type Target = { readonly port: string; readonly protocol: string }
@@ -71,7 +84,17 @@ function readAsked(text: string): { readonly address: string; readonly target: T
   return { address, target: { port, protocol: protocol.toUpperCase() } }
 }
 
-function printAnswer({ address, at, answer, because, holder }: AddressAnswer): string {
+function printAnswer({ address, at, answer, because, holder }: AddressAnswer, node: string | undefined): string {
+  const print = (rows: readonly (readonly [string, string])[]): string =>
+    `${address} at ${at}\n${rows.map(([name, text]) => `  ${name.padEnd(10)} ${plainText(text)}\n`).join('')}`
+  if (node !== undefined) {
+    const why = holder?.namespace === '' ? 'the agent of this node reports the IP' : because
+    return print([
+      ['node', node],
+      ['why', why],
+      ['note', 'all host-network pods of the node share this IP'],
+    ])
+  }
   const lines: (readonly [string, string])[] =
     answer === 'resolved' && holder !== null
       ? [
@@ -87,8 +110,7 @@ function printAnswer({ address, at, answer, because, holder }: AddressAnswer): s
             holder === null ? 'no pod, node or Service' : `nearest: ${holder.kind} ${holder.namespace}/${holder.name}`,
           ],
         ]
-  const shown = [...lines, ['why', because] as const].filter(([, text]) => text !== '')
-  return `${address} at ${at}\n${shown.map(([name, text]) => `  ${name.padEnd(10)} ${plainText(text)}\n`).join('')}`
+  return print([...lines, ['why', because] as const].filter(([, text]) => text !== ''))
 }
 
 const mostOwners = 100

@@ -39,7 +39,7 @@ export const findingCodes = {
   },
   'ruleset.ipvs-listing': {
     severity: 'info',
-    meaning: 'An IPVS table is traced as equivalent DNAT rules, without the firewall, masquerading or persistence.',
+    meaning: 'An IPVS table is traced as equivalent DNAT rules. Persistence is not modeled.',
   },
   'ruleset.loop': { severity: 'error', meaning: 'A chain leads back to itself, which the kernel refuses.' },
 } as const satisfies FindingTable

@@ -7,7 +7,12 @@ import type { Ruleset, Table } from './rule'
 export function joinRulesets(known: Ruleset[], added: readonly Ruleset[], file: string): readonly Finding[] {
   const findings: Finding[] = []
   for (const ruleset of added) {
-    const at = known.findIndex((one) => one.family === ruleset.family && one.variant === ruleset.variant)
+    const at = known.findIndex(
+      (one) =>
+        one.family === ruleset.family &&
+        one.variant === ruleset.variant &&
+        (one.virtualServers === undefined) === (ruleset.virtualServers === undefined),
+    )
     const earlier = known[at]
     if (earlier === undefined) {
       known.push(ruleset)
@@ -16,7 +21,7 @@ export function joinRulesets(known: Ruleset[], added: readonly Ruleset[], file: 
     for (const table of ruleset.tables.values()) {
       if (earlier.tables.has(table.name)) findings.push(tableTwice(table, file))
     }
-    known[at] = { ...earlier, tables: new Map([...earlier.tables, ...ruleset.tables]) }
+    known[at] = { ...ruleset, tables: new Map([...earlier.tables, ...ruleset.tables]) }
   }
   return findings
 }

@@ -1,5 +1,5 @@
 /** Parses `ipvsadm -Ln` into equivalent DNAT and REJECT rules, which keep the lines of the listing. */
-import { type Family, parseEndpoint, printIp } from '#base/ip'
+import { type Family, type Ip, parseEndpoint, printIp } from '#base/ip'
 import type { Listing } from './parse-listing'
 import { builtinChains, type Rule, type Table } from './rule'
 import { parseRuleLine } from './saved-rule'
@@ -8,13 +8,24 @@ type Row = { readonly line: number; readonly text: string }
 type RealServer = Row & { readonly address: string; readonly weight: number }
 type VirtualServer = Row & {
   readonly family: Family
+  readonly key: string
   readonly match: string
   readonly scheduler: string
   readonly servers: RealServer[]
 }
 
 export function isIpvsListing(text: string): boolean {
-  return /^Prot LocalAddress:Port +Scheduler/m.test(text.slice(0, 2000))
+  return /^ {0,16}Prot LocalAddress:Port +Scheduler/m.test(text)
+}
+
+/** Separates the listing from other output in the same file. Both parts keep their line numbers. */
+export function splitIpvs(text: string): Readonly<Record<'listing' | 'rest', string>> {
+  const lines = text.split('\n')
+  const only = (isListing: boolean): string =>
+    lines
+      .map((line) => (/^\s*(?:IP Virtual|Prot|TCP|UDP|SCTP|FWM|->)\s/.test(line) === isListing ? line : ''))
+      .join('\n')
+  return { listing: only(true), rest: only(false) }
 }
 
 export function parseIpvs(listing: string): Listing {
@@ -28,7 +39,8 @@ export function parseIpvs(listing: string): Listing {
     if (first !== '->') {
       const protocol = first.toLowerCase()
       const match = `-d ${printIp(endpoint.ip)} -p ${protocol} -m ${protocol} --dport ${endpoint.port}`
-      services.push({ ...row, family: endpoint.ip.family, match, scheduler: method, servers: [] })
+      const key = virtualServerKey(protocol, endpoint.ip, endpoint.port)
+      services.push({ ...row, key, family: endpoint.ip.family, match, scheduler: method, servers: [] })
     } else if (method !== 'Masq' || !/^\d{1,10}$/.test(weight))
       return { problem: `line ${row.line} is not a Masq server with a weight` }
     else if (Number(weight) > 0) services.at(-1)?.servers.push({ ...row, address, weight: Number(weight) })
@@ -38,13 +50,18 @@ export function parseIpvs(listing: string): Listing {
     const rejects = own.flatMap((service) =>
       service.servers.length === 0 ? ruleAt(service, `${service.match} -j REJECT`) : [],
     )
-    const tables = [
-      tableOf('nat', ['PREROUTING', 'OUTPUT'], own.flatMap(balance)),
-      tableOf('filter', ['INPUT', 'FORWARD', 'OUTPUT'], rejects),
-    ]
-    return { family, tables: new Map(tables.map((table) => [table.name, table])) }
+    const tables = [tableOf('nat', ['OUTPUT'], own.flatMap(balance)), tableOf('filter', ['OUTPUT'], rejects)]
+    return {
+      family,
+      virtualServers: new Set(own.map(({ key }) => key)),
+      tables: new Map(tables.map((table) => [table.name, table])),
+    }
   })
   return { rulesets }
+}
+
+export function virtualServerKey(protocol: string, ip: Ip, port: number | undefined): string {
+  return `${protocol} ${printIp(ip)} ${port}`
 }
 
 function balance({ match, scheduler, servers }: VirtualServer): readonly Rule[] {

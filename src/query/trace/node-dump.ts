@@ -6,7 +6,7 @@ import { rulesetFinding } from '#compile/iptables/findings'
 import { joinRulesets } from '#compile/iptables/join-rulesets'
 import type { IpSet } from '#compile/iptables/parse-ipset'
 import { isIpsetText, parseIpset, setTwice, withoutIpset } from '#compile/iptables/parse-ipset'
-import { isIpvsListing, parseIpvs } from '#compile/iptables/parse-ipvs'
+import { isIpvsListing, parseIpvs, splitIpvs } from '#compile/iptables/parse-ipvs'
 import { isVerboseListing, type Listing, parseListing } from '#compile/iptables/parse-listing'
 import type { RulesetParse } from '#compile/iptables/parse-save'
 import { parseSave } from '#compile/iptables/parse-save'
@@ -16,6 +16,8 @@ import type { NftParse } from '#compile/nftables/parse/parse-draft'
 import { parseNftList } from '#compile/nftables/parse/parse-list'
 import type { Table } from '#compile/nftables/ruleset'
 import type { NodeRuleset } from '#explain/explain-input'
+import { isRouteListing, parseRoutes } from '#trace/parse-routes'
+import type { Route } from '#trace/world'
 import type { RuleGap } from '../coverage/rule-gaps'
 import { findRuleGaps, markMissingRules, withoutUnreadRules } from '../coverage/rule-gaps'
 import { QueryError } from '../query-error'
@@ -35,20 +37,17 @@ export function parseNodeDump(
 ): NodeDump {
   const draft: Draft = { rulesets: [], nftTables: new Map(), signs: new Set(), sets: new Map(), findings: [] }
   const isIpvs = texts.some(({ text }) => isIpvsListing(text))
-  if (isIpvs && texts.length > 1) {
-    throw new QueryError(
-      'input.not-a-ruleset',
-      'ipvsadm output cannot be combined with other rules of the same node; pass each in a separate run',
-    )
-  }
   // Text copied from a web page has no-break spaces.
   for (const { name, text } of texts) addText(draft, text.replaceAll('\u00a0', ' '), name)
   const { nftTables, findings, ...rest } = draft
   const files = texts.map(({ name }) => name)
-  if (rest.sets.size > 0 && rest.rulesets.length + nftTables.size + rest.signs.size === 0) {
+  if (
+    (rest.sets.size > 0 || rest.routes !== undefined) &&
+    rest.rulesets.length + nftTables.size + rest.signs.size === 0
+  ) {
     throw new QueryError(
       'input.not-a-ruleset',
-      `${listOf(files, 3)} holds sets and no rules; add the output of iptables-save as another --ruleset`,
+      `${listOf(files, 3)} has ${rest.sets.size > 0 ? 'sets' : 'routes'} but no rules; add the output of iptables-save as another --ruleset`,
     )
   }
   const rules = {
@@ -67,18 +66,23 @@ export function parseNodeDump(
   }
 }
 
+const rulesPattern = /^[ \t]*(?:[*:]\S|table |add |Chain )|^(?:\[\d+:\d+\] )?-[A-Z] /m
+
 function addText(draft: Draft, text: string, path: string): void {
   if (isNftJson(text)) addNft(draft, parseNftJson(text, path))
   else if (isIpvsListing(text)) {
-    addListing(draft, parseIpvs(text), path, 'ipvsadm -Ln')
+    const { listing, rest } = splitIpvs(text)
+    addListing(draft, parseIpvs(listing), path, 'ipvsadm -Ln')
+    if (rulesPattern.test(rest)) addText(draft, rest, path)
     const message =
-      'IPVS is shown as equivalent DNAT rules with average shares; the firewall, masquerading and persistence are not checked'
+      'IPVS is shown as equivalent DNAT rules with average shares; persistence is not modeled, and the firewall and masquerading need iptables-save and ipset save output'
     draft.findings.push(rulesetFinding('ruleset.ipvs-listing', { message, file: path, line: 1 }))
-  } else if (!isIpsetText(text)) addRules(draft, text, path)
+  } else if (isRouteListing(text)) addRoutes(draft, text, path)
+  else if (!isIpsetText(text)) addRules(draft, text, path)
   else {
     addSets(draft, text, path)
     const rest = withoutIpset(text)
-    if (/^[ \t]*[*:]\S|^(?:\[\d+:\d+\] )?-[A-Z] |^\s*table |^\s*add /m.test(rest)) addRules(draft, rest, path)
+    if (rulesPattern.test(rest)) addRules(draft, rest, path)
   }
 }
 
@@ -88,6 +92,17 @@ type Draft = {
   readonly signs: Set<'list-output' | 'nft-text' | 'legacy-present' | 'nft-present'>
   readonly sets: Map<string, IpSet>
   readonly findings: Finding[]
+  routes?: readonly Route[]
+}
+
+function addRoutes(draft: Draft, text: string, path: string): void {
+  const parsed = parseRoutes(text)
+  if ('problem' in parsed)
+    throw new QueryError(
+      'input.not-a-ruleset',
+      `${path} cannot be used: ${parsed.problem}; save the output of ip route in a file of its own`,
+    )
+  draft.routes = [...(draft.routes ?? []), ...parsed.routes]
 }
 
 function addListing(draft: Draft, listing: Listing, path: string, command: string): void {

@@ -28,7 +28,7 @@ import { requireNode } from '../targets/require-node'
 import type { NodeDump } from './node-dump'
 
 export type TraceRules = {
-  readonly input: Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'nodeIps'>
+  readonly input: Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'routes' | 'nodeIps'>
   readonly dump?: NodeDump
   readonly findings: readonly Finding[]
   readonly assumed: readonly string[]
@@ -57,10 +57,10 @@ export function traceRules(context: Context, request: NodeRequest, families: rea
   const slices = slicesOf(context)
   const findings = [...context.findings, ...slices.findings, ...node.findings]
   if (dump !== undefined) {
-    const { rulesets, nft, sets } = dump
+    const { rulesets, nft, sets, routes } = dump
     const stale = hasObjects ? findStaleEndpoints(dump, slices.value) : []
     return {
-      input: { rulesets, sets, ...(nft && { nft }), ...own },
+      input: { rulesets, sets, routes, ...(nft && { nft }), ...own },
       dump,
       findings: [...findings, ...dump.findings, ...stale, ...recogniseNode(dump)],
       assumed: [],

@@ -82,8 +82,8 @@ function traced(rules: StandingRules, destination: Ip, { flight, state, node }: 
       ? { icmp: { type: flight.port, code: icmpCodeOf(flight) } }
       : { destinationPort: port, sourcePort: flight.sourcePort }),
   }
-  const { rulesets, nft, sets, nodeIps } = rules
-  return { packet, rulesets, nodeIps, ...(nft !== undefined && { nft }), ...(sets !== undefined && { sets }) }
+  const { rulesets, nft, sets, nodeIps, routes } = rules
+  return { packet, rulesets, nodeIps, routes, ...(nft !== undefined && { nft }), ...(sets !== undefined && { sets }) }
 }
 
 function stateOf(flight: Flight, tracked: Tracked | undefined): ConnectionState {

@@ -21,7 +21,7 @@ import type { RulesetTraceInput } from '../trace-ruleset'
 import { indexPlaces, type Places } from './places'
 
 /** Rules as they were read from a node. */
-export type GivenRules = Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets'>
+export type GivenRules = Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'routes'>
 
 export type JourneySetting = {
   readonly cluster: Cluster

@@ -19,6 +19,8 @@ export type Outcome = {
 export type HookWalk = EntryWalk & {
   /** In the kernel's order. */
   readonly entries: readonly HookEntry[]
+  /** The rules that represent IPVS. Empty unless the packet is for a virtual server. */
+  readonly ipvs: readonly HookEntry[]
   /** What the user said of the outgoing interface; it wins over what the rules tell. */
   readonly outInterface: string | undefined
 }
@@ -34,7 +36,7 @@ function walkFromWire(walk: HookWalk, start: Path): readonly Outcome[] {
   for (const path of arrived.live) {
     for (const routed of route(walk, path)) {
       if (routed.kind === 'martian') outcomes.push({ path: routed.path, kind: 'dropped' })
-      else if (routed.kind === 'local') outcomes.push(...finish(walkEntries(walk, 'INPUT', [routed.path]), 'local'))
+      else if (routed.kind === 'local') outcomes.push(...walkInput(walk, routed.path))
       else {
         const forwarded = walkEntries(walk, 'FORWARD', [routed.path])
         outcomes.push(...forwarded.ended, ...finish(walkEntries(walk, 'POSTROUTING', forwarded.live), 'forwarded'))
@@ -51,7 +53,41 @@ function walkFromWire(walk: HookWalk, start: Path): readonly Outcome[] {
  */
 function walkFromProcess(walk: HookWalk, start: Path): readonly Outcome[] {
   const first = setOut(walk, start, destinationStands(walk, start))
-  const sent = walkEntries(walk, 'OUTPUT', [first])
+  if (walk.ipvs.length === 0) return walkOut(walk, start, walkEntries(walk, 'OUTPUT', [first]), 'sent')
+  return walkIpvs(
+    walk,
+    start,
+    walkEntries(walk, 'OUTPUT', [first], ({ priority }) => priority < ipvsPriority.output),
+  )
+}
+
+/** ip_vs_core.c: IPVS runs just after destination NAT in OUTPUT, and just before source NAT in INPUT. */
+const ipvsPriority = { output: -98, input: 99 }
+
+function walkInput(walk: HookWalk, path: Path): readonly Outcome[] {
+  if (walk.ipvs.length === 0 || path.fields.isDnat) return finish(walkEntries(walk, 'INPUT', [path]), 'local')
+  return walkIpvs(
+    walk,
+    path,
+    walkEntries(walk, 'INPUT', [path], ({ priority }) => priority < ipvsPriority.input),
+  )
+}
+
+/** IPVS sends the translated packet through OUTPUT and POSTROUTING, so FORWARD never sees it (ip_vs_xmit.c). */
+function walkIpvs(walk: HookWalk, start: Path, arrived: Walked): readonly Outcome[] {
+  const balanced = walkEntries({ ...walk, entries: walk.ipvs }, 'OUTPUT', arrived.live)
+  const routed = balanced.live.map((path) =>
+    setOut(walk, { ...path, fields: { ...path.fields, inInterface: '' } }, destinationStands(walk, path)),
+  )
+  const sent = walkEntries(walk, 'OUTPUT', routed, withoutNat)
+  return [
+    ...arrived.ended,
+    ...balanced.ended,
+    ...walkOut(walk, start, sent, start.fields.way === 'wire' ? 'forwarded' : 'sent'),
+  ]
+}
+
+function walkOut(walk: HookWalk, start: Path, sent: Walked, delivered: 'sent' | 'forwarded'): readonly Outcome[] {
   const outcomes = [...sent.ended]
   for (const path of sent.live) {
     const isLoop = destinationStands(walk, path)
@@ -59,7 +95,7 @@ function walkFromProcess(walk: HookWalk, start: Path): readonly Outcome[] {
     const routed = { ...path, fields: { ...path.fields, isRerouted } }
     const left = walkEntries(walk, 'POSTROUTING', [setOut(walk, routed, isLoop)])
     if (!isLoop) {
-      outcomes.push(...finish(left, 'sent'))
+      outcomes.push(...finish(left, delivered))
       continue
     }
     const looped = left.live.map((one) => ({ ...one, fields: { ...one.fields, inInterface: 'lo' } }))
