@@ -13,7 +13,7 @@ test.each([
   ['reversed ports', wrong({ protocols: ['TCP'], destinationPorts: [{ from: 90, to: 80 }] }), /90 to 80 is reversed/],
   ['a network of another family', wrong({ ipFamily: 'IPv4', sources: ['fd00::/64'] }), /not of the family IPv4/],
   ['a field that does not exist', wrong({ source: ['10.0.0.0/8'] }), /there is no such field/],
-  ['host bits', wrong({ sources: ['10.0.0.1/8'] }), /bits set beyond/],
+  ['host bits', wrong({ sources: ['10.0.0.1/8'] }), /host bits set/],
   ['an action of its own', [{ name: 'echo', action: 'Drop' }], /none of Allow, Deny/],
   ['rules that are no list', 'all', /a list is wanted/],
   [

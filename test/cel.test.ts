@@ -75,7 +75,7 @@ const samples: Readonly<Record<string, { readonly kept: readonly unknown[]; read
     kept: [{ from: 80 }, { from: 80, to: 80 }, { from: 1, to: 65535 }],
     broken: [{ from: 90, to: 80 }],
   },
-  'ports go with TCP, UDP and SCTP only': {
+  'ports require TCP, UDP or SCTP': {
     kept: [
       {},
       { protocols: ['ICMP'] },
@@ -89,7 +89,7 @@ const samples: Readonly<Record<string, { readonly kept: readonly unknown[]; read
       { protocols: ['icmpv6'], sourcePorts: [{ from: 80 }] },
     ],
   },
-  'icmp goes with the protocols ICMP and ICMPv6 only, which the rule must name': {
+  'icmp requires protocols to list only ICMP or ICMPv6': {
     kept: [{}, { icmp: [] }, { icmp: [], protocols: ['TCP'] }, { icmp: [{ type: 8 }], protocols: ['ICMP', 'icmpv6'] }],
     broken: [
       { icmp: [{ type: 8 }] },
@@ -98,11 +98,11 @@ const samples: Readonly<Record<string, { readonly kept: readonly unknown[]; read
       { icmp: [{ type: 8 }], protocols: ['ICMP', 'UDP'] },
     ],
   },
-  'a protocol stands once in the list': {
+  'protocols must be unique': {
     kept: [{}, { protocols: [] }, { protocols: ['TCP', 'UDP'] }, { protocols: ['ICMP', 'ICMPv6'] }],
     broken: [{ protocols: ['TCP', 'TCP'] }, { protocols: ['TCP', 'UDP', 'tcp'] }],
   },
-  'with ipFamily, every network is of that family': {
+  'every CIDR must match ipFamily': {
     kept: [
       {},
       { sources: ['10.0.0.0/8', 'fd00::/8'] },
@@ -114,7 +114,7 @@ const samples: Readonly<Record<string, { readonly kept: readonly unknown[]; read
       { ipFamily: 'IPv6', destinations: ['10.0.0.0/8'] },
     ],
   },
-  'ICMP is of the family IPv4, ICMPv6 of the family IPv6': {
+  'ICMP requires IPv4 and ICMPv6 requires IPv6': {
     kept: [
       { protocols: ['ICMP', 'ICMPv6'] },
       { ipFamily: 'IPv4' },
@@ -126,7 +126,7 @@ const samples: Readonly<Record<string, { readonly kept: readonly unknown[]; read
       { ipFamily: 'IPv4', protocols: ['TCP', 'icmpv6'] },
     ],
   },
-  'some source and some destination must be of one family, or the rule matches nothing': {
+  'a source and a destination must share an IP family, or the rule matches nothing': {
     kept: [
       {},
       { sources: ['10.0.0.0/8'], destinations: [] },

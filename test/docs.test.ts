@@ -39,7 +39,7 @@ function printFindingsPage(codes: ReadonlyMap<string, Meaning>): string {
     .map(([code, { severity, meaning }]) => `| \`${code}\` | ${severity} | ${meaning} |`)
   return `# Findings
 
-A finding is something true of the input, told on standard error beside the answer. Its code stands in brackets at the end of the line.
+A finding describes a problem or an assumption in the input. Commands print its code in brackets. \`check --ignore\` takes the same codes.
 
 | code | severity | meaning |
 |---|---|---|

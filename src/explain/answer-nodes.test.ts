@@ -20,7 +20,7 @@ test('nodes with an endpoint of their own are looked at up to a number, those wi
   const explanation = explain([...manyNodes, ...letters.slice(2).map(podOn), rawService(local)])
   const { facts } = layerIn(explanation, 'rules')
   expect(facts[0]).toBe('expected rules for node-a; the same on node-b')
-  expect(facts.at(-1)).toBe('3 nodes with endpoints of their own not traced: name one with --node')
+  expect(facts.at(-1)).toBe('3 nodes with local endpoints not traced: select one with --node')
   expect(codesOf(explanation)).toEqual(['explain.no-local-endpoint', 'explain.answers-differ-by-source'])
   expect(explanation.findings[0]?.message).toMatch(/^external clients time out on node-a and node-b/)
 })

@@ -16,18 +16,18 @@ export function compareAffinity({ service }: ServiceView, answers: NodeAnswers):
     if (isSame && !differs) continue
     const asked = should.remembers ? `sessionAffinity ClientIP of ${service.affinitySeconds} s` : 'no session affinity'
     const found = is.remembers
-      ? `keep clients with their endpoint${is.seconds === undefined ? '' : ` for ${is.seconds} s`}`
-      : 'do not keep clients with an endpoint'
+      ? `have session affinity${is.seconds === undefined ? '' : ` for ${is.seconds} s`}`
+      : 'have no session affinity'
     return [
       explainFinding('explain.affinity-differs', {
         about: service.meta,
         path: 'spec.sessionAffinity',
         message: `the Service has ${asked}, and the rules of ${answers.label} ${found}`,
         evidence: [
-          `${answers.label}: ${printDestination(actual.destination)}: ${is.rule ?? 'no rule notes its clients'}`,
+          `${answers.label}: ${printDestination(actual.destination)}: ${is.rule ?? 'no rule records client IPs'}`,
         ],
         staleNode: answers.label,
-        hint: 'the rules are older than the Service: see the log of kube-proxy of that node, and restart it if it does not sync',
+        hint: 'the rules are older than the Service: read the kube-proxy log on that node, and restart it if it does not sync',
       }),
     ]
   }

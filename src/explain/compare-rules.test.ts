@@ -64,7 +64,7 @@ test('a family whose rules were not given is not judged', () => {
   ]
   const explanation = explain(dual, { nodeRulesets: [rulesetFrom(save, 'node-a')], families: ['ipv6'] })
   expect(layerIn(explanation, 'rules').facts).toEqual([
-    'node.save holds no IPv6 rules: those of node-a are not looked at',
+    'node.save contains no IPv6 rules: those of node-a are not checked',
   ])
 })
 

@@ -135,7 +135,7 @@ function missingTargets({ view, answers, actual }: Pair, missing: readonly strin
   const destination = printDestination(actual.destination)
   const targets = [...addressesOf(actual)].sort(compareText)
   const goes = targets.length === 0 ? outcomeText(actual) : `goes to ${listOf(targets, 6)}`
-  const source = view.slices.usesGiven ? 'the slices of the input' : 'the pods'
+  const source = view.slices.usesGiven ? 'the slices in the input' : 'the pods'
   const subjects = missing.map((address) => nameOf(endpoints.get(address), address))
   const evidence = `${destination}: ${goes}; ${source} also have ${listOf(subjects, 6)}`
   return subjects.map((subject) => ({ code: 'explain.endpoint-missing-from-rules', subject, destination, evidence }))
@@ -190,11 +190,11 @@ function judgeEndpoint(
 function judgeStranger({ view, answers, actual }: Pair, address: string): Wrong {
   const ip = parseEndpoint(address)
   const holder = ip === undefined ? undefined : holderOf(view.holders, printIp(ip.ip))
-  if (holder === undefined) return { code: 'explain.rule-to-no-endpoint', why: 'no pod or node of the input has it' }
+  if (holder === undefined) return { code: 'explain.rule-to-no-endpoint', why: 'no pod or node in the input has it' }
   const own = view.pods.find(({ meta }) => holder === `pod ${meta.namespace}/${meta.name}`)
   if (own === undefined) return { code: 'explain.rule-to-foreign-pod', why: `${holder} has it now` }
   const others = planOf(answers, actual)?.endpoints.filter(({ endpoint }) => endpoint.targetRef?.name === own.meta.name)
-  const texts = listOf((others ?? []).map(({ text }) => text)) || 'none for this port'
+  const texts = listOf((others ?? []).map(({ text }) => text)) || 'not listed for this port'
   return { code: 'explain.rule-to-no-endpoint', why: `${holder} has the address, but its endpoint is ${texts}` }
 }
 

@@ -57,7 +57,7 @@ function unequal({ service }: ServiceView, answer: Answer, label: string): Expla
       `${label}: ${destination}: ${listOf(shares)}`,
       ...(chances.length === 0 ? [] : [`${label}: probabilities of the chain: ${listOf(chances)}`]),
     ],
-    hint: 'a rule of the chain is missing, doubled or edited: let kube-proxy of that node write it again (restart it)',
+    hint: 'a rule of the chain is missing, duplicated or edited: let kube-proxy rewrite it by restarting it on that node',
   })
 }
 
@@ -65,8 +65,8 @@ function cascade({ service }: ServiceView, answer: Answer, label: string): Expla
   const { targets } = answer.trace
   return explainFinding('explain.cascade', {
     about: service.meta,
-    message: `the probabilities in the rules grow, as each is of what is left over; together each of the ${countOf(targets.length, 'endpoint')} gets ${printShare(targets[0]?.share ?? 0)}`,
+    message: `each probability applies to the remaining connections, so each of the ${countOf(targets.length, 'endpoint')} gets ${printShare(targets[0]?.share ?? 0)}`,
     evidence: [`${label}: ${listOf(chancesOf(answer))}, and the rest`],
-    hint: 'if one pod still gets more, clients keep connections open: look at those, not at the rules',
+    hint: 'if one pod still gets more, check for long-lived client connections',
   })
 }

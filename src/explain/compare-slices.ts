@@ -51,7 +51,7 @@ function lacks(view: ServiceView, missing: readonly SliceDifference[]): readonly
       about: view.service.meta,
       message: `its EndpointSlices are missing ${countOf(missing.length, 'ready pod')}: ${listOf(names)}`,
       evidence: [
-        `slices of the input: ${listOf(view.slices.given.map(({ meta }) => meta.name))}`,
+        `slices in the input: ${listOf(view.slices.given.map(({ meta }) => meta.name))}`,
         ...missing.slice(0, 10).map(({ address }) => `${podNameAt(view, address)} is in none of them`),
       ],
       hint: 'check that the EndpointSlice controller runs (kube-controller-manager) and that no slice was edited by hand',
@@ -72,7 +72,7 @@ function leftOver(view: ServiceView, extra: readonly SliceDifference[]): readonl
     if (stale.length === 0) return []
     const manager = slice.meta.labels[managedByLabel]
     const isForeign = manager !== 'endpointslice-controller.k8s.io'
-    const who = manager === undefined ? 'nobody manages it (no managed-by label)' : `managed by ${manager}`
+    const who = manager === undefined ? 'unmanaged (no managed-by label)' : `managed by ${manager}`
     const finding = explainFinding('explain.stale-slice', {
       about: slice.meta,
       path: 'endpoints',
@@ -93,7 +93,7 @@ function whyStale({ input, service, holders }: ServiceView, endpoint: Endpoint):
   const pod = name === undefined ? undefined : input.cluster.pods.get(`${service.meta.namespace}/${name}`)
   if (name === undefined || endpoint.targetRef?.kind !== 'Pod') {
     const holder = holderOf(holders, address)
-    return `${address}: ${holder === undefined ? 'no pod or node of the input has it' : `${holder} has it`}`
+    return `${address}: ${holder === undefined ? 'no pod or node in the input has it' : `${holder} has it`}`
   }
   if (pod === undefined) return `${address}: pod ${name} does not exist any more`
   if (!selects(service.selector ?? {}, pod.meta.labels)) {

@@ -18,7 +18,7 @@ function compareMasquerade(view: ServiceView, answers: NodeAnswers): readonly Ex
   const wrong = pairsOf(answers).flatMap(({ actual, wanted }) => {
     const [is, should] = [masqueradeOf(actual), masqueradeOf(wanted)]
     if (is === should || is === 'some' || should === 'some' || !isComparable(view, answers, actual)) return []
-    const did = is === 'always' ? 'is translated to an address of the node' : 'is left as it is'
+    const did = is === 'always' ? 'is translated to an address of the node' : 'is unchanged'
     const rule = actual.trace.masquerade[0]?.rule
     const from =
       actual.source === undefined ? sourceWords[actual.from] : `${sourceWords[actual.from]} (${actual.source})`
@@ -45,7 +45,7 @@ function compareMasquerade(view: ServiceView, answers: NodeAnswers): readonly Ex
       staleNode: answers.label,
       hint: isLost
         ? 'compare kube-proxy’s clusterCIDR, masqueradeAll and detectLocalMode with the range the pods really have'
-        : 'check that chains KUBE-MARK-MASQ and KUBE-POSTROUTING are whole, and that nothing before them accepts the packet',
+        : 'check that chains KUBE-MARK-MASQ and KUBE-POSTROUTING are complete, and that nothing before them accepts the packet',
     }),
   ]
 }
@@ -95,7 +95,9 @@ function compareHairpin(view: ServiceView, answers: NodeAnswers): readonly Expla
     explainFinding('explain.hairpin-not-masqueraded', {
       about: view.service.meta,
       message: `by the rules of ${answers.label}, ${listOf(pods, 6)} cannot reach itself through the Service: its source is not translated`,
-      evidence: pods.slice(0, 10).map((address) => `${answers.label}: from ${address} to itself: the source stays`),
+      evidence: pods
+        .slice(0, 10)
+        .map((address) => `${answers.label}: from ${address} to itself: the source is unchanged`),
       hint: 'each endpoint chain needs its rule "-s POD -j KUBE-MARK-MASQ"; after that the bridge’s hairpin mode decides',
     }),
   ]

@@ -43,11 +43,11 @@ export function tellVariants(view: ServiceView, { given, label, family }: NodeAn
   return [
     explainFinding('explain.two-variants', {
       about: view.service.meta,
-      message: `${label} holds rules of both iptables variants, and the kernel runs both: a packet must pass the one and the other`,
+      message: `${label} contains rules of both iptables variants, and the kernel runs both: a packet must pass both`,
       evidence: holding.map(
-        (one) => `${label}: ${variantOf(one)}: ${listOf(makersOf([one])) || 'rules of nobody known'}`,
+        (one) => `${label}: ${variantOf(one)}: ${listOf(makersOf([one])) || 'rules from an unrecognized program'}`,
       ),
-      hint: 'let every program of the node use the same iptables variant, and flush the other',
+      hint: 'make every program on the node use the same iptables variant, and flush the other',
     }),
   ]
 }

@@ -55,7 +55,7 @@ test('a pod that is on its way out keeps its connections', () => {
   const explanation = explainFlows([{ from: 100, target: '10.244.1.6:8080' }], {}, [leaving])
   expect(codesOf(explanation)).toEqual(['explain.terminating-endpoints'])
   expect(layerIn(explanation, 'conntrack').facts.at(-1)).toBe(
-    '1 to endpoints that take no new connections: they go on until the pod ends',
+    '1 to endpoints that take no new connections: they continue until the pod exits',
   )
 })
 
@@ -63,7 +63,7 @@ test('a ready endpoint that does not answer most of its connections is told', ()
   const flows = [101, 102, 103, 104].map((from) => ({ from, target: '10.244.1.5:8080', mark: 'UNREPLIED' }))
   const explanation = explainFlows([...flows, { from: 105, target: '10.244.2.7:8080' }])
   expect(codesOf(explanation)).toEqual(['explain.conntrack-unreplied'])
-  expect(explanation.findings[0]?.evidence).toEqual(['10.244.1.5:8080: 4 of 4 connections without an answer'])
+  expect(explanation.findings[0]?.evidence).toEqual(['10.244.1.5:8080: 4 of 4 connections without a reply'])
 })
 
 test('two unanswered connections may be chance', () => {

@@ -88,9 +88,11 @@ function factsOf({ entries, file }: ConntrackTable, tracked: readonly Tracked[])
   const leaving = tracked.filter(({ fate }) => fate === 'leaving').length
   return [
     `${tracked.length} of ${countOf(entries.length, 'tracked connection')} in ${file} ${tracked.length === 1 ? 'goes' : 'go'} to this Service`,
-    ...(closed === 0 ? [] : [`${countOf(closed, 'connection is', 'connections are')} closing and of no matter`]),
+    ...(closed === 0 ? [] : [`${countOf(closed, 'connection is', 'connections are')} closing (ignored)`]),
     ...(translated === 0 ? [] : [`${translated} with the client’s address translated`]),
-    ...(leaving === 0 ? [] : [`${leaving} to endpoints that take no new connections: they go on until the pod ends`]),
+    ...(leaving === 0
+      ? []
+      : [`${leaving} to endpoints that take no new connections: they continue until the pod exits`]),
   ]
 }
 
@@ -116,8 +118,8 @@ function groupBy(
 const fateWords: Readonly<Record<Fate, string>> = {
   endpoint: 'ready endpoint',
   leaving: 'endpoint that is not ready',
-  dead: 'no endpoint, and nobody has the address',
-  foreign: 'no endpoint of the Service',
+  dead: 'not an endpoint, and the IP is unused',
+  foreign: 'not an endpoint of the Service',
   untranslated: 'not translated',
 }
 
@@ -190,7 +192,7 @@ function strayMessage(
     case 'dead':
       return `${goes} to ${to} ${still} to ${targets}, which no pod has any more: an active conntrack entry bypasses the NAT rules`
     case 'foreign':
-      return `${goes} to ${to} ${still} to ${targets}, which ${holderOf(holders, first.entry.reply.source) ?? 'someone else'} has now`
+      return `${goes} to ${to} ${still} to ${targets}, which ${holderOf(holders, first.entry.reply.source) ?? 'another owner'} has now`
     case 'untranslated':
       return `${goes} to ${to} ${are} tracked without translation: the entry was created before the rules`
     default:
@@ -231,8 +233,7 @@ function unrepliedFindings(view: ServiceView, tracked: readonly Tracked[]): read
         6,
       )} is a ready endpoint and does not answer`,
       evidence: silent.map(
-        ({ target, unreplied, count }) =>
-          `${target}: ${unreplied} of ${countOf(count, 'connection')} without an answer`,
+        ({ target, unreplied, count }) => `${target}: ${unreplied} of ${countOf(count, 'connection')} without a reply`,
       ),
       hint: 'a network policy, the pod’s own firewall or a program that listens on 127.0.0.1 only; try from the pod’s node',
     }),

@@ -18,7 +18,7 @@ export function explainEmptiness(view: ServiceView, plan: ServicePortPlan): Empt
   if (service.selector === undefined) {
     return {
       because: 'it has no selector and no EndpointSlice names it',
-      evidence: [`label kubernetes.io/service-name=${service.meta.name}: on no slice of the input`],
+      evidence: [`label kubernetes.io/service-name=${service.meta.name}: on no slice in the input`],
       hint: 'add a selector, or an EndpointSlice with that label',
     }
   }

@@ -35,7 +35,7 @@ function answerFacts({ service }: ServiceView, name: string, { type, reply }: Na
     reply.answers.map((one) => `${one.type === type ? '' : `${one.type} `}${printRecordData(one)}`),
   )
   const negative = reply.rcode === 'NOERROR' ? 'no records' : reply.rcode
-  const unsure = (reply.unsure ?? []).map((doubt) => `not sure of that: ${doubt}`)
+  const unsure = (reply.unsure ?? []).map((doubt) => `uncertain: ${doubt}`)
   const isPlain = records !== '' && service.type !== 'ExternalName' && !isHeadless(service)
   const because = isPlain ? '' : `: ${reply.because}`
   return [`${name} ${type} ${records || negative}${because}`, ...unsure]
@@ -108,7 +108,7 @@ type Differing = {
 function answerDiffers({ service }: ServiceView, { answered, ready, extra, lost }: Differing): ExplainFinding {
   const parts = [
     ...(extra.length > 0 ? [`answers with ${listOf(extra)}, which no ready pod has`] : []),
-    ...(lost.length > 0 ? [`leaves out ${listOf(lost.map(nameEndpoint))}`] : []),
+    ...(lost.length > 0 ? [`omits ${listOf(lost.map(nameEndpoint))}`] : []),
   ]
   return explainFinding('explain.name-answer-differs', {
     about: service.meta,
@@ -117,17 +117,17 @@ function answerDiffers({ service }: ServiceView, { answered, ready, extra, lost 
       `answered: ${listOf([...answered].sort(compareText))}`,
       `ready pods: ${listOf(ready.map(nameEndpoint)) || 'none'}`,
     ],
-    hint: 'the slices are what DNS reads: check that layer',
+    hint: 'check the EndpointSlices, which CoreDNS reads',
   })
 }
 
 function answersNotReady({ service }: ServiceView, unready: readonly Endpoint[]): ExplainFinding {
   return explainFinding('explain.name-answers-not-ready', {
     about: service.meta,
-    message: `its name also answers with ${countOf(unready.length, 'pod that is', 'pods that are')} not ready, as publishNotReadyAddresses asks`,
+    message: `its name also answers with ${countOf(unready.length, 'pod that is', 'pods that are')} not ready, because publishNotReadyAddresses is set`,
     path: 'spec.publishNotReadyAddresses',
     evidence: unready.slice(0, 10).map((endpoint) => `${nameEndpoint(endpoint)}: ${conditionsText(endpoint)}`),
-    hint: 'clients must cope with a pod that refuses; otherwise set publishNotReadyAddresses: false',
+    hint: 'clients must handle refused connections; otherwise set publishNotReadyAddresses: false',
   })
 }
 
@@ -147,11 +147,11 @@ function judgeExternalName(
   }
   if (!hasAddress) {
     const message = `externalName ${target} does not resolve: ${because}`
-    const hint = `name a Service that exists, or a name outside ${domain}: that zone is asked in the cluster alone`
+    const hint = `name a Service that exists, or a name outside ${domain}: that zone is never forwarded upstream`
     return [explainFinding('explain.external-name-unknown', { ...about, message, evidence, hint })]
   }
   const found = listOf(answers.flatMap(({ addresses }) => addresses))
-  const message = `externalName ${target} is a name of this cluster: DNS follows it inside and answers ${found}`
+  const message = `externalName ${target} is in the cluster domain and resolves to ${found}`
   const hint = 'ports are not translated: a client must use those of the Service it leads to'
   return [explainFinding('explain.external-name-inside', { ...about, message, evidence, hint })]
 }
@@ -166,7 +166,7 @@ function judgeShortName({ service, input }: ServiceView, { domain, answers }: Na
     explainFinding('explain.external-name-short', {
       about: service.meta,
       path: 'spec.externalName',
-      message: `externalName ${target} is a short name of Service ${keyOf(meant.meta)}, and DNS asks for it outside the cluster, where it is not: a CNAME goes through no search list`,
+      message: `externalName ${target} is a short name of Service ${keyOf(meant.meta)}, but search domains do not apply to a CNAME, so it does not resolve`,
       evidence: answers.map(({ reply }) => reply.because).slice(0, 1),
       hint: `use the full name: ${name}.${namespace}.svc.${domain}`,
     }),

@@ -27,7 +27,7 @@ test('pods that lack a named port are told with their names and reasons', () => 
     message: 'targetPort http (TCP) resolves in web-0 but not in web-1 and web-2, which get no traffic on port 80',
     evidence: [
       '1 pod web-1: no container has a port named "http" (declared: web:8080/TCP)',
-      '1 pod web-2: its port "http" is UDP and the Service wants TCP (declared: http:8080/UDP)',
+      '1 pod web-2: its port "http" is UDP and the Service uses TCP (declared: http:8080/UDP)',
     ],
   })
 })

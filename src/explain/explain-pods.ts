@@ -17,7 +17,7 @@ export function explainPods(view: ServiceView): Layer {
   const { service, pods, input } = view
   const skipped = (fact: string): Layer => ({ layer: 'pods', status: 'skipped', facts: [fact], findings: [] })
   if (service.type === 'ExternalName') return skipped('an ExternalName Service has none')
-  if (service.selector === undefined) return skipped('it has no selector: which pods serve is for its slices to say')
+  if (service.selector === undefined) return skipped('it has no selector: its EndpointSlices define the backends')
   const told = view.findings.filter((finding) => placeFinding(finding) === 'pods')
   if (input.cluster.pods.size === 0) {
     const isOpen = view.slices.given.length === 0

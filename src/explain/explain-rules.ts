@@ -24,7 +24,7 @@ export function explainRules(view: ServiceView, nodes: readonly NodeAnswers[]): 
   const { service } = view
   if (service.type === 'ExternalName' || nodes.every(({ destinations }) => destinations.length === 0)) {
     const why = service.type === 'ExternalName' ? 'an ExternalName' : 'a headless'
-    const fact = `${why} Service has no rules: clients connect to what its name answers`
+    const fact = `${why} Service has no rules: clients connect to the addresses in its DNS records`
     const findings = nodes.flatMap((one) => compareDestinations(view, one))
     if (findings.length > 0) return layerOf('rules', { facts: [fact], findings })
     return { layer: 'rules', status: 'skipped', facts: [fact], findings: [] }
@@ -71,7 +71,7 @@ function tellIncomplete({ service }: ServiceView, { given, label }: NodeAnswers)
     explainFinding('explain.rules-incomplete', {
       about: service.meta,
       message: `${files} lacks part of the rules of ${label}, so they are not compared`,
-      evidence: [`${files}: cut, one part of a ruleset, or listed without what sets and maps hold`],
+      evidence: [`${files}: truncated, partial, or listed without set and map elements`],
       hint: 'save the complete ruleset again',
     }),
   ]
@@ -89,7 +89,7 @@ function unseenFact({ input }: ServiceView, nodes: readonly NodeAnswers[]): read
   const seen = new Set(nodes.flatMap(({ label, alike }) => [label, ...alike]))
   const left = input.cluster.nodes.size - seen.size
   if (input.node !== undefined || left <= 0 || nodes.some(({ given }) => given !== undefined)) return []
-  return [`${countOf(left, 'node')} with endpoints of their own not traced: name one with --node`]
+  return [`${countOf(left, 'node')} with local endpoints not traced: select one with --node`]
 }
 
 function factsOf(one: NodeAnswers, service: Service): readonly string[] {
@@ -100,14 +100,14 @@ function factsOf(one: NodeAnswers, service: Service): readonly string[] {
   }
   const files = listOf(given.ruleset.files)
   if (!given.hasFamily) {
-    return [`${files} holds no ${family === 'ipv4' ? 'IPv4' : 'IPv6'} rules: those of ${label} are not looked at`]
+    return [`${files} contains no ${family === 'ipv4' ? 'IPv4' : 'IPv6'} rules: those of ${label} are not checked`]
   }
-  if (given.ruleset.isIncomplete === true) return [`${label}: the rules in ${files}, which are not whole`]
-  if (given.isElsewhere) return [`the rules in ${files} do not hold the Services of ${label}`]
+  if (given.ruleset.isIncomplete === true) return [`${label}: the rules in ${files}, which are incomplete`]
+  if (given.isElsewhere) return [`the rules in ${files} do not contain the Services of ${label}`]
   const isLocal = plan.ports.some(({ usesLocalEndpoints }) => usesLocalEndpoints)
   const unnamed =
     node === undefined && isLocal
-      ? `; say whose they are (--ruleset NODE=FILE) to judge what policy Local of ${service.meta.name} chooses`
+      ? `; specify the node (--ruleset NODE=FILE) to check the Local traffic policy of ${service.meta.name}`
       : ''
   return [`${label}: the rules in ${files}${unnamed}`]
 }

@@ -66,7 +66,7 @@ function lostPorts({ meta, ports }: Service): readonly ExplainFinding[] {
 
 function factsOf(service: Service): readonly string[] {
   const { type, externalName, selector } = service
-  if (type === 'ExternalName') return [`ExternalName ${externalName ?? ''}: a name and nothing else`]
+  if (type === 'ExternalName') return [`ExternalName ${externalName ?? ''}: a DNS alias only`]
   const ips = isHeadless(service)
     ? 'headless (no cluster IP)'
     : `cluster IP ${listOf(service.clusterIPs) || 'none yet'}`
@@ -127,11 +127,11 @@ function affinityFindings(view: ServiceView): readonly ExplainFinding[] {
       explainFinding('explain.affinity-per-port', {
         about: service.meta,
         path: 'spec.sessionAffinity',
-        message: 'affinity is kept for each port apart: a client may reach one pod on one port and another on the next',
+        message: 'affinity is tracked per port: a client may reach one pod on one port and another on the next',
         evidence: service.ports.map(
           ({ name, port, protocol }) => `port ${name === '' ? '' : `${name} `}${port}/${protocol}`,
         ),
-        hint: 'serve what must stay together on one port',
+        hint: 'use one port for requests that must reach the same pod',
       }),
     )
   }

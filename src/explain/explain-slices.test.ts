@@ -25,7 +25,7 @@ const both = [endpoint('10.244.1.5', 'web-0'), endpoint('10.244.2.7', 'web-1', '
 test('slices that are what the pods imply are in order', () => {
   const explanation = explain([...twoNodes, ...twoPods, rawService(), rawSlice('web-x', both)])
   expect(codesOf(explanation)).toEqual([])
-  expect(layerIn(explanation, 'slices').facts).toEqual(['1 slice, 2 endpoints, 2 ready, as the input has them'])
+  expect(layerIn(explanation, 'slices').facts).toEqual(['1 slice, 2 endpoints, 2 ready, from the input'])
 })
 
 test('without slices of its own in the input, those that the pods imply are used', () => {
@@ -49,7 +49,7 @@ test.each([
     endpoint('10.244.1.8', 'odd'),
     '10.244.1.8: pod odd has app=old where web is selected',
   ],
-  ['nobody', { addresses: ['192.0.2.1'] }, '192.0.2.1: no pod or node of the input has it'],
+  ['nobody', { addresses: ['192.0.2.1'] }, '192.0.2.1: no pod or node in the input has it'],
 ])('a stale endpoint says what became of it: %s', (_, stale, why) => {
   const odd = rawPod('odd', '10.244.1.8', { labels: { app: 'old' } })
   const slice = rawSlice('web-x', [...both, stale])

@@ -62,7 +62,7 @@ function factsOf({ slices, input, pods }: ServiceView): readonly string[] {
   const more = terminating === 0 ? '' : `, ${terminating} terminating`
   const isComputed = input.cluster.slices.size > 0 && pods.length > 0 && !slices.usesGiven
   const source = slices.usesGiven
-    ? 'as the input has them'
+    ? 'from the input'
     : isComputed
       ? 'computed from the pods: the input has no slice of this Service'
       : 'computed from the pods'
@@ -139,7 +139,7 @@ function onlyTerminating(
 function terminating(view: ServiceView, leaving: readonly PlannedEndpoint[]): ExplainFinding {
   return explainFinding('explain.terminating-endpoints', {
     about: view.service.meta,
-    message: `${listOf(leaving.map(({ endpoint }) => nameEndpoint(endpoint)))} ${leaving.length === 1 ? 'terminates' : 'terminate'}: no new connections; those they have go on until the pod ends`,
+    message: `${listOf(leaving.map(({ endpoint }) => nameEndpoint(endpoint)))} ${leaving.length === 1 ? 'terminates' : 'terminate'}: no new connections; existing ones continue until the pod exits`,
     evidence: leaving.slice(0, 10).map(({ endpoint }) => `${nameEndpoint(endpoint)}: ${conditions(endpoint)}`),
     hint: 'errors in a rollout come from connections made before; let the pod wait in preStop and finish its requests',
   })
@@ -165,7 +165,7 @@ function emptySlices(view: ServiceView): readonly ExplainFinding[] {
     return explainFinding('explain.empty-slice', {
       about: slice.meta,
       path: slice.endpoints.length === 0 ? 'endpoints' : 'ports',
-      message: `slice ${slice.meta.name} holds ${what} though ${countOf(addressed.length, 'pod is', 'pods are')} selected${asked}`,
+      message: `slice ${slice.meta.name} contains ${what} though ${countOf(addressed.length, 'pod is', 'pods are')} selected${asked}`,
       evidence: addressed.slice(0, 10).map((pod) => `pod ${pod.meta.name}: ${containerPorts(pod)}`),
       hint: 'after a port is renamed, Service and containers must use the same name and protocol',
     })
@@ -189,7 +189,7 @@ function hintFindings({ service, slices }: ServiceView): readonly ExplainFinding
     explainFinding('explain.hints-incomplete', {
       about: service.meta,
       path: 'spec.trafficDistribution',
-      message: `${listOf(bare.map(nameEndpoint), 5)} has no topology hint, so the hints of all ${countOf(ready.length, 'endpoint')} are off: traffic crosses zones`,
+      message: `${listOf(bare.map(nameEndpoint), 5)} has no topology hint, so the hints of all ${countOf(ready.length, 'endpoint')} are ignored: traffic crosses zones`,
       evidence: [
         ...bare.slice(0, 5).map((endpoint) => `${nameEndpoint(endpoint)}: no hint, zone ${endpoint.zone ?? 'unknown'}`),
         ...hinted.slice(0, 5).map((endpoint) => `${nameEndpoint(endpoint)}: for ${listOf(endpoint.forZones ?? [])}`),

@@ -17,7 +17,7 @@ import { type Answer, masqueradeOf, outcomeText } from './trace-node'
 export function explainTraffic(view: ServiceView, nodes: readonly NodeAnswers[]): Layer {
   const answers = nodes.flatMap(answersShown)
   if (answers.length === 0) {
-    return { layer: 'traffic-policy', status: 'skipped', facts: ['no rules to look at'], findings: [] }
+    return { layer: 'traffic-policy', status: 'skipped', facts: ['no rules to check'], findings: [] }
   }
   return layerOf('traffic-policy', {
     facts: factsOf(view, nodes),
@@ -42,7 +42,7 @@ function factsOf({ service }: ServiceView, nodes: readonly NodeAnswers[]): reado
     ...(hasDetector || isGiven
       ? []
       : ['the pod CIDR is unknown (--cluster-cidr), so rules that depend on it are omitted']),
-    ...(isGiven ? ['a pod that reaches itself also needs the bridge’s hairpin mode, which is in no ruleset'] : []),
+    ...(isGiven ? ['a pod that reaches itself also needs the bridge’s hairpin mode, which rulesets do not show'] : []),
   ]
 }
 
@@ -158,9 +158,9 @@ function healthChecked({ service }: ServiceView, excused: readonly Lacking[]): r
     explainFinding('explain.local-nodes', {
       about: service.meta,
       path: 'spec.externalTrafficPolicy',
-      message: `${listOf(nodesOf(excused), 6)} has no endpoint and drops what comes from outside; the load balancer should leave it out, as health check port ${service.healthCheckNodePort} says`,
+      message: `${listOf(nodesOf(excused), 6)} has no endpoint and drops external traffic; health check port ${service.healthCheckNodePort} tells the load balancer to skip it`,
       evidence: evidenceOf(excused),
-      hint: 'check that the load balancer asks the health check port; clients that use the node’s own address time out',
+      hint: 'check that the load balancer probes the health check port; clients that use the node’s own address time out',
     }),
   ]
 }
@@ -191,7 +191,7 @@ function differBySource({ service }: ServiceView, nodes: readonly NodeAnswers[])
           ),
         ),
       hint: differing.some(({ one, answers }) => answers.some((answer) => isEarlyDrop(one, answer)))
-        ? 'kube-proxy 1.31 in nftables mode drops what the node itself sends there, before it translates; later ones do not: upgrade kube-proxy'
+        ? 'kube-proxy 1.31 in nftables mode drops traffic from the node itself before DNAT; later versions do not: upgrade kube-proxy'
         : 'test from the location of the affected clients',
     }),
   ]

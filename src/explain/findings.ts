@@ -42,11 +42,11 @@ export const findingCodes = {
   },
   'explain.affinity-pinning': {
     severity: 'info',
-    meaning: 'With ClientIP affinity a client stays with one endpoint, also when new endpoints come.',
+    meaning: 'With ClientIP affinity a client stays with one endpoint, even after new endpoints are added.',
   },
   'explain.affinity-per-port': {
     severity: 'info',
-    meaning: 'Affinity is kept for each port of a Service apart: a client may reach different pods on two ports.',
+    meaning: 'Affinity is tracked per Service port: a client may reach different pods on two ports.',
   },
   'explain.no-endpoints': {
     severity: 'error',
@@ -58,11 +58,11 @@ export const findingCodes = {
   },
   'explain.terminating-endpoints': {
     severity: 'info',
-    meaning: 'Terminating pods get no new connections, while those they have go on.',
+    meaning: 'Terminating pods get no new connections, but existing ones continue.',
   },
   'explain.slice-lacks-pod': {
     severity: 'error',
-    meaning: 'A ready pod that the selector picks is in no EndpointSlice of the input.',
+    meaning: 'A ready pod that the selector matches is in no EndpointSlice in the input.',
   },
   'explain.stale-slice': {
     severity: 'error',
@@ -71,11 +71,11 @@ export const findingCodes = {
   },
   'explain.slice-differs': {
     severity: 'warning',
-    meaning: 'An EndpointSlice of the input is not what the pods imply.',
+    meaning: 'An EndpointSlice in the input does not match the pods.',
   },
   'explain.empty-slice': {
     severity: 'error',
-    meaning: 'A slice holds no endpoints or no ports though pods are there, as after a port was renamed.',
+    meaning: 'A slice contains no endpoints or no ports although pods match, for example after a port was renamed.',
   },
   'explain.hints-incomplete': {
     severity: 'warning',
@@ -84,7 +84,7 @@ export const findingCodes = {
   'explain.pod-not-ready': { severity: 'warning', meaning: 'Pods of the Service are not ready and get no traffic.' },
   'explain.target-port-in-no-pod': {
     severity: 'error',
-    meaning: 'A named targetPort is on no pod of the Service with the right protocol: that port has no endpoints.',
+    meaning: 'No selected pod declares the named targetPort with the right protocol, so that port has no endpoints.',
   },
   'explain.target-port-in-some-pods': {
     severity: 'error',
@@ -149,7 +149,7 @@ export const findingCodes = {
   },
   'explain.two-variants': {
     severity: 'warning',
-    meaning: 'Both iptables variants of a node hold rules; the kernel runs both.',
+    meaning: 'Both iptables variants of a node contain rules; the kernel runs both.',
   },
   'explain.undecided': {
     severity: 'warning',
@@ -165,15 +165,15 @@ export const findingCodes = {
   },
   'explain.conntrack-untranslated': {
     severity: 'error',
-    meaning: 'A connection to the Service is tracked without translation: it began before the rules were there.',
+    meaning: 'A connection to the Service is tracked without translation: it began before the rules existed.',
   },
   'explain.conntrack-unreplied': {
     severity: 'warning',
-    meaning: 'Connections to an endpoint were translated and never got an answer.',
+    meaning: 'Connections to an endpoint were translated and never got a reply.',
   },
   'explain.conntrack-bad-line': {
     severity: 'warning',
-    meaning: 'A line of a connection tracking table cannot be read; it is left out.',
+    meaning: 'A line of a connection tracking table cannot be read; it is skipped.',
   },
   'explain.affinity-skew': {
     severity: 'warning',
@@ -198,7 +198,7 @@ export const findingCodes = {
   },
   'explain.local-nodes': {
     severity: 'info',
-    meaning: 'Nodes without endpoint fail the health check of the load balancer, which then leaves them out.',
+    meaning: 'Nodes without endpoint fail the health check of the load balancer, which then skips them.',
   },
   'explain.answers-differ-by-source': {
     severity: 'warning',
@@ -218,8 +218,7 @@ export const findingCodes = {
   },
   'explain.hairpin-not-masqueraded': {
     severity: 'error',
-    meaning:
-      'A pod that reaches itself through its Service keeps its address, so the answer never comes back through the node.',
+    meaning: 'A pod that reaches itself through its Service keeps its address, so the reply bypasses the node.',
   },
   'explain.stale-destination': {
     severity: 'error',

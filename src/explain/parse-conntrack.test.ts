@@ -61,7 +61,7 @@ test('lines that are none are counted in one finding', () => {
     {
       code: 'explain.conntrack-bad-line',
       origin: { file: 'table.txt', line: 1 },
-      message: '2 lines that are no tracked connection left out, the first in line 1',
+      message: '2 lines that are not in conntrack format skipped, starting at line 1',
     },
   ])
 })

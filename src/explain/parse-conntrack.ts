@@ -21,8 +21,8 @@ function tellBadLines(file: string, bad: readonly number[]): Finding {
   return {
     code: 'explain.conntrack-bad-line',
     severity: findingCodes['explain.conntrack-bad-line'].severity,
-    message: `${countOf(bad.length, 'line')} that ${bad.length === 1 ? 'is' : 'are'} no tracked connection left out, the first in line ${line}`,
+    message: `${countOf(bad.length, 'line')} that ${bad.length === 1 ? 'is' : 'are'} not in conntrack format skipped, starting at line ${line}`,
     origin: { file, line },
-    hint: 'take the table with conntrack -L, without -o xml',
+    hint: 'save the table with conntrack -L, without -o xml',
   }
 }

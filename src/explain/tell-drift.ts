@@ -95,7 +95,7 @@ function hintOf(code: FindingCode, sync: string): string {
 /** Names the pod of kube-proxy on that node where the input has it. */
 export function syncHint({ input }: ServiceView, { node, given }: NodeAnswers): string {
   if (given?.findings.some(({ code }) => code === 'ruleset.both-variants') === true) {
-    return 'flush the iptables variant that kube-proxy of that node no longer writes: the kernel runs both'
+    return 'flush the iptables variant that kube-proxy on that node no longer writes: the kernel runs both'
   }
   const proxy = [...input.cluster.pods.values()].find(
     (pod) => pod.nodeName === node && node !== undefined && pod.meta.labels['k8s-app'] === 'kube-proxy',

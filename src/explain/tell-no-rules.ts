@@ -61,7 +61,7 @@ const skipWords: Readonly<Record<SkipReason, Words>> = {
   },
   'headless-label': {
     because: 'the label service.kubernetes.io/headless hides it from kube-proxy',
-    hint: 'remove the label: it is for slices, and the controller sets it',
+    hint: 'remove the label: it is reserved for the EndpointSlice controller',
   },
   headless: {
     because: 'kube-proxy ignores every address of a headless Service',

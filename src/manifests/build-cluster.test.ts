@@ -22,7 +22,7 @@ describe('the same object twice', () => {
     expect(service('web').clusterIPs).toEqual(['10.96.0.30'])
     expect(find('manifest.duplicate-object')).toMatchObject({
       severity: 'warning',
-      message: 'the object was read before, from f.json items[0]; this later one is used',
+      message: 'duplicate of the object at f.json items[0]; this later one is used',
       object: { kind: 'Service', namespace: 'shop', name: 'web' },
       origin: { file: 'f.json', index: 'items[2]' },
     })
@@ -74,19 +74,19 @@ describe('kinds', () => {
     [
       'service',
       'v1',
-      'there is no kind service in v1; the object is left out',
+      'there is no kind service in v1; the object is skipped',
       'write kind: Service and apiVersion: v1',
     ],
     [
       'Deployment',
       'v1',
-      'there is no kind Deployment in v1; the object is left out',
+      'there is no kind Deployment in v1; the object is skipped',
       'write kind: Deployment and apiVersion: apps/v1',
     ],
     [
       'EndpointSlice',
       'v1',
-      'there is no kind EndpointSlice in v1; the object is left out',
+      'there is no kind EndpointSlice in v1; the object is skipped',
       'write kind: EndpointSlice and apiVersion: discovery.k8s.io/v1',
     ],
   ])('a slip of the pen, %s in %s, is told', (kind, apiVersion, message, hint) => {

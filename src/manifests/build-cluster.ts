@@ -126,7 +126,7 @@ function skipObject({ kind, apiVersion, origin, value }: RawObject, row: KindRow
   const [group = ''] = kinds.get(meant)?.groups ?? []
   draft.findings.push(
     manifestFinding('manifest.bad-value', {
-      message: `there is no kind ${kind} in ${apiVersion === '' ? 'any version' : apiVersion}; the object is left out`,
+      message: `there is no kind ${kind} in ${apiVersion === '' ? 'any version' : apiVersion}; the object is skipped`,
       path: row === undefined ? 'kind' : 'apiVersion',
       origin,
       hint: `write kind: ${meant} and apiVersion: ${group === '' ? 'v1' : `${group}/v1`}`,

@@ -6,14 +6,17 @@ export const manifestFindings = {
     severity: 'error',
     meaning: 'One YAML document of a file cannot be read; the others are used.',
   },
-  'manifest.unreadable-text': { severity: 'error', meaning: 'Nothing of a text can be used; the message says why.' },
+  'manifest.unreadable-text': {
+    severity: 'error',
+    meaning: 'An input file cannot be used. The message gives the reason.',
+  },
   'manifest.no-objects': {
     severity: 'warning',
-    meaning: 'A text is null, or a list without items, so that it holds no objects.',
+    meaning: 'An input file is null or an empty list.',
   },
   'manifest.not-an-object': {
     severity: 'warning',
-    meaning: 'Something that is no Kubernetes object stands among the objects; it is left out.',
+    meaning: 'A value in the input is not a Kubernetes object; it is skipped.',
   },
   'manifest.skipped-line': {
     severity: 'info',
@@ -23,19 +26,19 @@ export const manifestFindings = {
     severity: 'warning',
     meaning: 'A Service has a misspelled field, which the API server drops or rejects.',
   },
-  'manifest.no-kind': { severity: 'error', meaning: 'An object without a kind is left out.' },
-  'manifest.no-name': { severity: 'error', meaning: 'An object without metadata.name is left out.' },
+  'manifest.no-kind': { severity: 'error', meaning: 'An object without a kind is skipped.' },
+  'manifest.no-name': { severity: 'error', meaning: 'An object without metadata.name is skipped.' },
   'manifest.no-api-version': {
     severity: 'warning',
     meaning: 'An object has no apiVersion; it is read as the usual version of its kind.',
   },
   'manifest.nested-list': {
     severity: 'warning',
-    meaning: 'A List stands inside a List; its items are read as if they stood alone.',
+    meaning: 'A List is nested in a List; its items are read as top-level objects.',
   },
   'manifest.api-error': {
     severity: 'error',
-    meaning: 'The input holds an error that the API server answered in place of objects.',
+    meaning: 'The input contains an API server error instead of objects.',
   },
   'manifest.duplicate-object': {
     severity: 'warning',
@@ -45,64 +48,70 @@ export const manifestFindings = {
   'manifest.wrong-type': {
     severity: 'error',
     meaning:
-      'A field holds a value of the wrong type, which the API server would refuse; the message says how it was read.',
+      'A field contains a value of the wrong type, which the API server would reject; the message says how it was read.',
   },
   'manifest.bad-value': {
     severity: 'error',
-    meaning: 'A field holds a value that the API server would refuse; the message says how it was read.',
+    meaning: 'A field contains a value that the API server would reject; the message says how it was read.',
   },
-  'manifest.bad-address': { severity: 'error', meaning: 'A field holds a text that is no IP address; it is left out.' },
-  'manifest.bad-cidr': { severity: 'error', meaning: 'A field holds a text that is no IP range; it is left out.' },
+  'manifest.bad-address': { severity: 'error', meaning: 'A field is not a valid IP address; it is skipped.' },
+  'manifest.bad-cidr': { severity: 'error', meaning: 'A field is not a valid CIDR; it is skipped.' },
   'manifest.host-bits': {
     severity: 'warning',
-    meaning: 'An IP range has bits set beyond its length; they are read as zero, as the kernel does.',
+    meaning: 'A CIDR has host bits set; they are read as zero, as the kernel does.',
   },
   'manifest.bad-name': {
     severity: 'error',
-    meaning: 'The API server would refuse the name; the object is used under it.',
+    meaning: 'The API server would reject the name; the object is still used.',
   },
   'manifest.impossible-name': {
     severity: 'error',
     meaning:
-      'A name holds control characters, blanks, quotes or slashes, which no cluster can hold; the message says what is left out.',
+      'A name contains control characters, spaces, quotes or slashes, which Kubernetes does not allow; the message says what is skipped.',
   },
   'manifest.bad-label': {
     severity: 'error',
-    meaning: 'The API server would refuse the label; the message says how it was read.',
+    meaning: 'The API server would reject the label; the message says how it was read.',
   },
   'service.target-port-digits': {
     severity: 'warning',
-    meaning: 'A targetPort is a text of digits, which is read as that number.',
+    meaning: 'A targetPort is a numeric string, which is read as that number.',
   },
   'service.no-ports': {
     severity: 'error',
-    meaning: 'A Service without ports leads nowhere, and the API server would refuse it.',
+    meaning: 'A Service has no ports, so the API server would reject it.',
   },
   'service.ports-alike': {
     severity: 'error',
     meaning:
-      'Two ports of a Service share a name, or a number and protocol, or are unnamed; the API server would refuse it.',
+      'Two ports of a Service share a name, or a number and protocol, or are unnamed; the API server would reject it.',
   },
   'service.family-mismatch': {
     severity: 'error',
-    meaning: 'The ipFamilies and clusterIPs of a Service tell different families; the addresses count.',
+    meaning: 'The ipFamilies and clusterIPs of a Service disagree; clusterIPs takes precedence.',
   },
-  'service.cluster-ip-taken': { severity: 'error', meaning: 'Two Services hold the same ClusterIP.' },
-  'service.node-port-taken': { severity: 'error', meaning: 'Two Service ports hold the same node port and protocol.' },
-  'service.assumed-cluster-ip': { severity: 'info', meaning: 'Services without a ClusterIP were given assumed ones.' },
-  'service.assumed-node-port': { severity: 'info', meaning: 'Services without node ports were given assumed ones.' },
+  'service.cluster-ip-taken': { severity: 'error', meaning: 'Two Services use the same ClusterIP.' },
+  'service.node-port-taken': { severity: 'error', meaning: 'Two Service ports use the same node port and protocol.' },
+  'service.assumed-cluster-ip': {
+    severity: 'info',
+    meaning: 'Services without a ClusterIP were assigned placeholder values.',
+  },
+  'service.assumed-node-port': {
+    severity: 'info',
+    meaning: 'Services without node ports were assigned placeholder values.',
+  },
   'service.range-full': { severity: 'error', meaning: 'No address or port is left to assume for a Service.' },
   'slice.family-mismatch': {
     severity: 'error',
-    meaning: 'An address in an EndpointSlice is not of its addressType; it is left out.',
+    meaning: 'An address in an EndpointSlice is not of its addressType; it is skipped.',
   },
   'slice.no-addresses': {
     severity: 'error',
-    meaning: 'An endpoint in an EndpointSlice has no addresses, which the API server would refuse; it is left out.',
+    meaning: 'An endpoint in an EndpointSlice has no addresses, which the API server would reject; it is skipped.',
   },
   'pod.no-ready-condition': {
     severity: 'warning',
-    meaning: 'A pod has an address but its status has no condition Ready, so it counts as not ready.',
+    meaning: 'A pod has an address but its status has no Ready condition, so it is treated as not ready.',
   },
   'pod.assumed-status': {
     severity: 'info',
@@ -118,31 +127,32 @@ export const manifestFindings = {
   },
   'workload.implied-pods': {
     severity: 'info',
-    meaning: 'Workloads without pods in the input were given the pods they imply.',
+    meaning: 'Workloads without pods in the input are assumed to run pods from their templates.',
   },
   'workload.no-template': {
     severity: 'error',
-    meaning: 'A workload has no template of its pods, which the API server would refuse; no pods are implied.',
+    meaning: 'A workload has no pod template, which the API server would reject; no pods are assumed.',
   },
   'workload.too-many-pods': {
     severity: 'error',
-    meaning: 'A workload asks for more pods than a cluster can hold; none are implied.',
+    meaning: 'A workload requests more pods than a cluster supports; no pods are assumed.',
   },
   'workload.name-too-long': {
     severity: 'error',
-    meaning: 'The pods of a workload could not be created, as a label made of its name is too long; none are implied.',
+    meaning:
+      'The pods of a workload could not be created, as a label made of its name is too long; no pods are assumed.',
   },
   'policy.refused': {
     severity: 'error',
-    meaning: 'The API server would refuse a policy, so that no cluster holds it; it is left out.',
+    meaning: 'The API server would reject a policy; it is skipped.',
   },
   'policy.not-enforced': {
     severity: 'error',
-    meaning: 'The API server takes a policy, but what enforces it refuses it, so that it stands there without effect.',
+    meaning: 'The API server accepts a policy, but the network plugin rejects it, so it has no effect.',
   },
   'policy.unknown-field': {
     severity: 'warning',
-    meaning: 'A policy has a field that its kind does not know; the API server drops it.',
+    meaning: 'A policy has an unknown field; the API server drops it.',
   },
   'policy.unknown-peer': {
     severity: 'warning',
@@ -150,23 +160,22 @@ export const manifestFindings = {
   },
   'policy.sloppy-range': {
     severity: 'warning',
-    meaning:
-      'A policy has a range of addresses that the API server takes with a warning; the message says how it is read.',
+    meaning: 'A policy has a CIDR that the API server accepts with a warning; the message says how it is read.',
   },
   'policy.doubtful': {
     severity: 'warning',
     meaning:
-      'The API server takes a policy, but what enforces it may read it in ways that differ; the message says how it counts.',
+      'The API server accepts a policy, but network plugins may interpret it differently; the message says how Portolan reads it.',
   },
   'policy.namespace-missing': {
     severity: 'warning',
     meaning:
-      'Policies select namespaces by labels, and the input lacks namespaces: these are taken to have the label kubernetes.io/metadata.name alone.',
+      'Policies select namespaces by labels, and the input lacks namespaces: these are assumed to have only the label kubernetes.io/metadata.name.',
   },
   'traffic-policy.refused': {
     severity: 'error',
     meaning:
-      'The API server would refuse a traffic policy or what it is bound to; nothing acts on it, and its interfaces stay as they are or deny.',
+      'The API server would reject a TrafficPolicy or a related object; it is not enforced, and its interfaces keep their current policy or deny traffic.',
   },
   'cluster.assumed-nodes': { severity: 'info', meaning: 'The input has no Node, so nodes are assumed.' },
 } as const satisfies FindingTable

@@ -157,7 +157,7 @@ describe('what is no Kubernetes object', () => {
     expect(refusalOf('replicas: 3\n')).toEqual({
       reason: 'foreign',
       message:
-        'line 1: the map is no Kubernetes object (it has neither kind nor apiVersion); give objects as kubectl get -o yaml or -o json prints them',
+        'line 1: the map is not a Kubernetes object (it has neither kind nor apiVersion); use the output of kubectl get -o yaml or -o json',
     })
     expect(refusalOf('just words')).toMatchObject({ reason: 'foreign' })
   })
@@ -191,7 +191,7 @@ describe('texts that cannot be read', () => {
 
   test('the sentence about a cut names line, column and remedy', () => {
     expect(refusalOf('{\n  "kind": "Li')?.message).toBe(
-      'the JSON ends too early, at line 2, column 14 (a text in quotes is not closed); write the whole file again',
+      'the JSON ends too early, at line 2, column 14 (a quoted string is not closed); write the whole file again',
     )
   })
 
@@ -210,7 +210,7 @@ describe('texts that cannot be read', () => {
     expect(refusalOf('a:\n\tb: 1\n')).toEqual({
       reason: 'broken',
       message:
-        'line 2: this part of the YAML cannot be read: a line is indented with a tab, which YAML forbids; replace the tab with blanks',
+        'line 2: this part of the YAML cannot be read: a line is indented with a tab, which YAML forbids; replace the tab with spaces',
     })
   })
 })

@@ -71,7 +71,7 @@ type DocumentContext = { readonly file: string; readonly json: JsonRefusal | und
 
 /** `json` says what is wrong with the text as JSON, if it looks like that: it is told when it is not YAML either. */
 function parseDocuments(documents: readonly YamlDocument[], { file, json, gathered }: DocumentContext): ParsedText {
-  if (documents.length === 0) return refuse('empty', `it holds nothing but comments; ${remedy}`)
+  if (documents.length === 0) return refuse('empty', `it contains only comments; ${remedy}`)
   const broken: Finding[] = []
   let used = 0
   for (const document of documents) {
@@ -111,7 +111,7 @@ function parsed(gathered: Gathered, file: string): ParsedText {
     const place = index ?? (line === undefined ? undefined : `line ${line}`)
     const reason = first.code === 'manifest.not-an-object' ? 'foreign' : 'broken'
     // Of a text that is refused whole, no part is left out.
-    const message = first.message.replace(/(?:, and|; it) is left out$/, '')
+    const message = first.message.replace(/(?:, and|; it) is skipped$/, '')
     return refuse(reason, [place, `${message}; ${first.hint}`].filter((part) => part !== undefined).join(': '))
   }
   if (gathered.objects.length === 0) {

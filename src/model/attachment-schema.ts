@@ -7,7 +7,7 @@ import { conditionsSchema, localReference, nameOfObject } from './condition-sche
 const hostInterface = {
   kind: 'text',
   pattern: '^[^\\s/:]+$',
-  noun: 'an interface’s name: no blank, slash or colon',
+  noun: 'an interface name without spaces, slashes or colons',
   minLength: 1,
   maxLength: 15,
 } as const
@@ -99,7 +99,7 @@ export const edgeAttachmentKind = {
     fields: {
       serviceRef: {
         kind: 'map',
-        description: 'The tenant’s EdgeService; with a UID, this one and no successor of its name.',
+        description: 'The tenant’s EdgeService; a UID excludes later objects with the same name.',
         fields: { name: nameOfObject, namespace, uid: optional(uid) },
       },
       providerRef: { ...localReference, description: 'The provider of this namespace, which the service must grant.' },

@@ -30,7 +30,7 @@ const directionSchema = {
 
 const nodeSchema = {
   kind: 'map',
-  description: 'Written by the node it names, and by no other.',
+  description: 'Written only by the named node.',
   fields: {
     node: { kind: 'text', minLength: 1, maxLength: 253 },
     ingress: optional(directionSchema),

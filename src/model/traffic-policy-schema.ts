@@ -14,7 +14,7 @@ export const mostListed = 16
 
 const nameSchema = {
   kind: 'text',
-  description: 'Names the rule within its policy; counters go by it.',
+  description: 'Names the rule within its policy; counters use this name.',
   pattern: '^[a-z0-9]([-a-z0-9]*[a-z0-9])?$',
   noun: 'a name of a-z, 0-9 and "-", with no "-" at either end',
   minLength: 1,
@@ -28,8 +28,8 @@ export const cidrRule: ValidationRule = {
   hint: 'write the network address, such as 10.0.0.0/8',
   fault: (text: string) => {
     const parsed = parsePrefix(text)
-    if (parsed === undefined) return { message: `"${text}" is no network of ADDRESS/LENGTH` }
-    return parsed.hasHostBits ? { message: `"${text}" has bits set beyond its length` } : undefined
+    if (parsed === undefined) return { message: `"${text}" is not a CIDR (ADDRESS/LENGTH)` }
+    return parsed.hasHostBits ? { message: `"${text}" has host bits set` } : undefined
   },
 }
 
@@ -44,7 +44,7 @@ const portRange = {
   kind: 'map',
   fields: {
     from: { kind: 'number', from: 1, to: 65535 },
-    to: optional({ kind: 'number', from: 1, to: 65535, description: 'The last port; that of from when left out.' }),
+    to: optional({ kind: 'number', from: 1, to: 65535, description: 'The last port. Defaults to from.' }),
   },
   rules: [
     {
@@ -91,75 +91,75 @@ const ends = ['sources', 'destinations'] as const
 const matchRules: readonly ValidationRule[] = [
   {
     cel: "(!has(self.sourcePorts) || self.sourcePorts.size() == 0) && (!has(self.destinationPorts) || self.destinationPorts.size() == 0) || !has(self.protocols) || self.protocols.all(p, !p.lowerAscii().startsWith('icmp'))",
-    message: 'ports go with TCP, UDP and SCTP only',
-    hint: 'leave the ports out, or make a rule of its own for ICMP',
+    message: 'ports require TCP, UDP or SCTP',
+    hint: 'remove the ports, or use a separate rule for ICMP',
     fault: ({ protocols = [], sourcePorts, destinationPorts }: MatchShape) => {
       const wrong = protocols.find(isIcmp)
       if (wrong === undefined || !(isFilled(sourcePorts) || isFilled(destinationPorts))) return undefined
-      return { at: 'protocols', message: `it gives ports, and ${wrong} has none` }
+      return { at: 'protocols', message: `it sets ports, but ${wrong} has none` }
     },
   },
   {
     cel: "!has(self.icmp) || self.icmp.size() == 0 || (has(self.protocols) && self.protocols.size() > 0 && self.protocols.all(p, p.lowerAscii().startsWith('icmp')))",
-    message: 'icmp goes with the protocols ICMP and ICMPv6 only, which the rule must name',
+    message: 'icmp requires protocols to list only ICMP or ICMPv6',
     hint: 'write protocols: [ICMP] or [ICMPv6]',
     fault: ({ protocols = [], icmp }: MatchShape) => {
       if (!isFilled(icmp)) return undefined
       const wrong = protocols.find((protocol) => !isIcmp(protocol))
-      if (wrong !== undefined) return { at: 'icmp', message: `it gives ICMP types, and ${wrong} has none` }
-      return protocols.length > 0 ? undefined : { at: 'icmp', message: 'it gives ICMP types and names no protocol' }
+      if (wrong !== undefined) return { at: 'icmp', message: `it sets ICMP types, but ${wrong} has none` }
+      return protocols.length > 0 ? undefined : { at: 'icmp', message: 'it sets ICMP types without a protocol' }
     },
   },
   {
     cel: '!has(self.protocols) || self.protocols.all(p, self.protocols.exists_one(q, q.lowerAscii() == p.lowerAscii()))',
-    message: 'a protocol stands once in the list',
-    hint: 'leave one of the two out',
+    message: 'protocols must be unique',
+    hint: 'remove one of the two',
     fault: ({ protocols = [] }: MatchShape) => {
       const small = protocols.map((protocol) => protocol.toLowerCase())
       const twice = protocols.find((_, index) => small.indexOf(small[index] ?? '') !== index)
-      return twice === undefined ? undefined : { at: 'protocols', message: `${twice} stands in the list twice` }
+      return twice === undefined ? undefined : { at: 'protocols', message: `${twice} is a duplicate` }
     },
   },
   {
     cel: "!has(self.ipFamily) || ((!has(self.sources) || self.sources.all(c, !isCIDR(c) || (cidr(c).ip().family() == 4) == (self.ipFamily == 'IPv4'))) && (!has(self.destinations) || self.destinations.all(c, !isCIDR(c) || (cidr(c).ip().family() == 4) == (self.ipFamily == 'IPv4'))))",
-    message: 'with ipFamily, every network is of that family',
-    hint: 'change ipFamily, or leave the network out',
+    message: 'every CIDR must match ipFamily',
+    hint: 'change ipFamily, or remove the CIDR',
     fault: (match: MatchShape) => {
       for (const end of ends) {
         const at = (match[end] ?? []).findIndex(
           (cidr) => match.ipFamily !== undefined && familyOf(cidr) !== match.ipFamily,
         )
         if (at >= 0)
-          return { at: `${end}[${at}]`, message: `${match[end]?.[at]} is not of the family ${match.ipFamily}` }
+          return { at: `${end}[${at}]`, message: `${match[end]?.[at]} does not match ipFamily ${match.ipFamily}` }
       }
       return undefined
     },
   },
   {
     cel: "!has(self.ipFamily) || !has(self.protocols) || self.protocols.all(p, !p.lowerAscii().startsWith('icmp') || (p.lowerAscii() == 'icmp') == (self.ipFamily == 'IPv4'))",
-    message: 'ICMP is of the family IPv4, ICMPv6 of the family IPv6',
+    message: 'ICMP requires IPv4 and ICMPv6 requires IPv6',
     hint: 'write ICMP with IPv4 and ICMPv6 with IPv6',
     fault: ({ ipFamily, protocols = [] }: MatchShape) => {
       const wrong = protocols.find((protocol) => isIcmp(protocol) && (protocol.length === 4) !== (ipFamily === 'IPv4'))
       if (ipFamily === undefined || wrong === undefined) return undefined
-      return { at: 'protocols', message: `${wrong} is not of the family ${ipFamily}` }
+      return { at: 'protocols', message: `${wrong} does not match ipFamily ${ipFamily}` }
     },
   },
   {
     cel: '!has(self.sources) || !has(self.destinations) || self.sources.size() == 0 || self.destinations.size() == 0 || self.sources.exists(s, self.destinations.exists(d, !isCIDR(s) || !isCIDR(d) || cidr(s).ip().family() == cidr(d).ip().family()))',
-    message: 'some source and some destination must be of one family, or the rule matches nothing',
-    hint: 'give both sides networks of one family',
+    message: 'a source and a destination must share an IP family, or the rule matches nothing',
+    hint: 'use the same IP family on both sides',
     fault: ({ sources = [], destinations = [] }: MatchShape) => {
       if (sources.length === 0 || destinations.length === 0) return undefined
       const isPossible = sources.some((source) => destinations.some((to) => familyOf(source) === familyOf(to)))
-      return isPossible ? undefined : { at: 'destinations', message: 'no destination is of the family of a source' }
+      return isPossible ? undefined : { at: 'destinations', message: 'sources and destinations share no IP family' }
     },
   },
 ]
 
 const matchSchema = {
   kind: 'map',
-  description: 'Every field that is given must hold; a list holds when one of its items does, an empty one always.',
+  description: 'Every specified field must match. A list matches if it is empty or if any item matches.',
   fields: {
     paths: optional({
       kind: 'list',
@@ -197,11 +197,11 @@ const ruleSchema = {
 const uniqueNames: ValidationRule = {
   cel: 'self.all(one, self.exists_one(other, other.name == one.name))',
   message: 'rule names are unique within a policy',
-  hint: 'rename one of them: counters go by the name',
+  hint: 'rename one of them: counters use the name',
   fault: (rules: readonly { readonly name: string }[]) => {
     const names = rules.map(({ name }) => name)
     const at = names.findIndex((name, index) => names.indexOf(name) !== index)
-    return at < 0 ? undefined : { at: `[${at}].name`, message: `the name "${names[at]}" is taken by a rule before it` }
+    return at < 0 ? undefined : { at: `[${at}].name`, message: `the name "${names[at]}" is used by an earlier rule` }
   },
 }
 
@@ -215,7 +215,7 @@ const specSchema = {
     }),
     rules: {
       kind: 'list',
-      description: 'In order; the first that matches decides, and what none matches is denied.',
+      description: 'Evaluated in order. The first match decides, and unmatched traffic is denied.',
       item: ruleSchema,
       maxItems: mostRules,
       merge: 'atomic',

@@ -51,10 +51,7 @@ export function expandsTooFar({ name, remedy }: Named, maxBytes: number): Failur
 
 export function tooLarge(name: string, remedy: string): Failure {
   const most = Math.floor(mostBytes / 1e6)
-  return new Failure(
-    'input.too-large',
-    `${name} holds more than ${most} MB, the most that can be read at once; ${remedy}`,
-  )
+  return new Failure('input.too-large', `${name} contains more than ${most} MB, the size limit; ${remedy}`)
 }
 
 export async function unpack(bytes: Buffer, { name, remedy }: Named, maxBytes: number): Promise<Buffer> {
@@ -72,7 +69,7 @@ function decodePlain(bytes: Buffer): Decoded {
   if (startsWith(bytes, [0xff, 0xfe])) return decodeUtf16(bytes, 'utf-16le')
   if (startsWith(bytes, [0xfe, 0xff])) return decodeUtf16(bytes, 'utf-16be')
   const packed = packingOf(bytes)
-  if (packed !== undefined) return foreign(`is ${packed.what}, not text; unpack it and give the files in it`)
+  if (packed !== undefined) return foreign(`is ${packed.what}, not text; unpack it and pass the extracted files`)
   if (bytes.subarray(0, 8192).includes(0)) return refuseNulls(bytes)
   if (!isUtf8(bytes)) return refuseEncoding(bytes)
   const start = startsWith(bytes, [0xef, 0xbb, 0xbf]) ? 3 : 0
@@ -83,7 +80,9 @@ function decodeUtf16(bytes: Buffer, encoding: 'utf-16le' | 'utf-16be'): Decoded 
   try {
     return { kind: 'text', text: new TextDecoder(encoding, { fatal: true }).decode(bytes) }
   } catch {
-    return foreign('begins as UTF-16 text but is none to its end; write it as UTF-8, or write the whole file again')
+    return foreign(
+      'has a UTF-16 byte order mark but is not valid UTF-16; write it as UTF-8, or write the whole file again',
+    )
   }
 }
 
@@ -105,7 +104,7 @@ const packings: readonly Packing[] = [
 function refuseNulls(bytes: Buffer): Decoded {
   const isWide = bytes.length > 3 && (bytes[0] === 0) !== (bytes[1] === 0) && (bytes[2] === 0) !== (bytes[3] === 0)
   if (isWide) return foreign('looks like UTF-16 text without a byte order mark; write it as UTF-8')
-  return foreign('is a binary file, not text; give YAML, JSON or a ruleset as its command prints it')
+  return foreign('is a binary file, not text; provide YAML, JSON or a ruleset as its command prints it')
 }
 
 function refuseEncoding(bytes: Buffer): Decoded {
@@ -115,7 +114,7 @@ function refuseEncoding(bytes: Buffer): Decoded {
     if (newline < 0 || !isUtf8(bytes.subarray(start, newline))) break
     start = newline + 1
   }
-  return foreign(`is not UTF-8 text (line ${line} is the first that is not); write it as UTF-8`)
+  return foreign(`is not UTF-8 text (invalid bytes in line ${line}); write it as UTF-8`)
 }
 
 function foreign(message: string): Decoded {

@@ -8,7 +8,7 @@ export async function explainError(path: string, error: unknown): Promise<Failur
   const code = codeOf(error)
   if (code === 'ENOENT' || code === 'ENOTDIR') return explainMissing(path, error)
   if (code === 'EACCES' || code === 'EPERM') {
-    return new Failure('input.unreadable', `${path} may not be read by this user; change its permissions`, error)
+    return new Failure('input.unreadable', `${path} is not readable by this user; change its permissions`, error)
   }
   return new Failure('input.unreadable', `${path} cannot be read (${reasonOf(error)}); check the file`, error)
 }
@@ -17,17 +17,17 @@ async function explainMissing(path: string, cause: unknown): Promise<Failure> {
   const folder = dirname(path)
   const names = await readdir(folder).catch(() => undefined)
   if (names?.includes(basename(path)) === true) {
-    const message = `${path} is a link, and there is no file or folder where it leads; mend it, or delete it`
+    const message = `${path} is a broken symbolic link; fix or delete it`
     return new Failure('input.unreadable', message, cause)
   }
   const nearest = names === undefined ? undefined : findNearest(basename(path), names)
   const remedy =
     names === undefined
-      ? `nor is there a folder ${folder}; check the path`
+      ? `the directory ${folder} does not exist either; check the path`
       : nearest === undefined
         ? 'check the path'
         : `did you mean ${join(folder, nearest)}?`
-  return new Failure('input.unreadable', `there is no file or folder ${path}; ${remedy}`, cause)
+  return new Failure('input.unreadable', `there is no file or directory ${path}; ${remedy}`, cause)
 }
 
 /** The same name with another ending, else one that differs in a letter of every four. Hidden files answer hidden names alone. */

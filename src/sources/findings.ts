@@ -4,22 +4,21 @@ import type { Finding, FindingTable } from '#base/finding'
 export const sourceFindings = {
   'source.unreadable-file': {
     severity: 'error',
-    meaning: 'A file of a folder cannot be read, and is left out; the others are used.',
+    meaning: 'A file in a directory cannot be read, and is skipped; the others are used.',
   },
   'source.rendered': { severity: 'info', meaning: 'A directory was rendered with kubectl kustomize or helm template.' },
   'source.foreign-file': {
     severity: 'warning',
-    meaning: 'A file of a folder is empty or holds no Kubernetes objects, and is left out.',
+    meaning: 'A file in a directory is empty or contains no Kubernetes objects, and is skipped.',
   },
   'source.ignored-files': {
     severity: 'info',
     meaning:
-      'Files of a folder were left aside: hidden ones, pipes and devices, and those that are not named as YAML, JSON or gzip files.',
+      'Files in a directory were skipped: hidden ones, pipes and devices, and those that are not named as YAML, JSON or gzip files.',
   },
   'cluster.unread-kind': {
     severity: 'error',
-    meaning:
-      'Objects of a kind cannot be read from a live cluster: they may be there. What rests on them is not answered, or is told as unknown.',
+    meaning: 'Objects of a kind cannot be read from a live cluster. Results that depend on them are unknown.',
   },
   'cluster.namespace-only': {
     severity: 'info',
@@ -32,7 +31,7 @@ export const sourceFindings = {
   },
   'cluster.kind-not-served': {
     severity: 'info',
-    meaning: 'A live cluster does not serve kinds that the command asks for, so that it has no such objects.',
+    meaning: 'A live cluster does not serve kinds that the command needs, so it has no such objects.',
   },
 } as const satisfies FindingTable
 

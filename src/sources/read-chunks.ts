@@ -38,7 +38,7 @@ export async function* readChunks(path: string, options: ReadOptions = {}): Asyn
 
 async function openFile(path: string): Promise<AsyncIterable<Uint8Array>> {
   if ((await kindOfPath(path)) === 'folder') {
-    throw new Failure('input.unreadable', `${path} is a folder, where one file is wanted; name a file in it`)
+    throw new Failure('input.unreadable', `${path} is a directory; specify a file`)
   }
   return createReadStream(path, { highWaterMark: 1024 * 1024 })
 }

@@ -58,7 +58,7 @@ describe('several inputs', () => {
       {
         code: 'manifest.duplicate-object',
         origin: { file: second, line: 1 },
-        message: `the object was read before, from ${first}; this later one is used`,
+        message: `duplicate of the object at ${first}; this later one is used`,
       },
     ])
   })
@@ -82,7 +82,7 @@ describe('several inputs', () => {
 
   test('no input at all is a mistake in the command', async () => {
     expect(await failure([])).toBe(
-      'usage.bad-argument: no input is named; add --from with a file, a folder, or - for standard input',
+      'usage.bad-argument: no input; add --from with a file, a directory, or - for standard input',
     )
   })
 })
@@ -119,7 +119,7 @@ describe('standard input', () => {
 
   test('can be named once', async () => {
     expect(await failure(['-', '-'])).toBe(
-      'usage.bad-argument: standard input (-) is named twice, but can be read once; name it once',
+      'usage.bad-argument: standard input (-) can be read only once; use a file for the other input',
     )
   })
 })
@@ -139,7 +139,7 @@ describe('a folder', () => {
       {
         code: 'source.ignored-files',
         severity: 'info',
-        message: `3 files in ${folder} left aside, being hidden or no files of .yaml, .yml, .json or .gz: .d.yaml, logs.txt and notes.txt`,
+        message: `3 files in ${folder} skipped (hidden, or not .yaml, .yml, .json or .gz): .d.yaml, logs.txt and notes.txt`,
       },
     ])
   })
@@ -233,11 +233,11 @@ describe('a folder', () => {
   test('without anything to use is told, with the first reason', async () => {
     put('notes.txt', 'x')
     expect(await failure([folder])).toContain(
-      'holds no file with Kubernetes objects; files are read whose names end in .yaml, .yml, .json or .gz',
+      'contains no file with Kubernetes objects; only .yaml, .yml, .json and .gz files are read',
     )
     put('values.yaml', 'replicas: 3\n')
     expect(await failure([folder])).toContain(
-      'holds no file with Kubernetes objects: in values.yaml, the file is left out: line 1: the map is no Kubernetes object',
+      'contains no file with Kubernetes objects: in values.yaml, the file is skipped: line 1: the map is not a Kubernetes object',
     )
   })
 
@@ -250,13 +250,13 @@ describe('a folder', () => {
 
 describe('a path that leads nowhere', () => {
   test.each([
-    ['pods.yml', 'there is no file or folder pods.yml; did you mean pods.yaml?'],
-    ['Pods.json', 'there is no file or folder Pods.json; did you mean pods.yaml?'],
-    ['podz.yaml', 'there is no file or folder podz.yaml; did you mean pods.yaml?'],
-    ['nodes.yaml', 'there is no file or folder nodes.yaml; check the path'],
-    ['ci.yaml', 'there is no file or folder ci.yaml; check the path'],
-    ['pods.yaml/x', 'there is no file or folder pods.yaml/x; nor is there a folder pods.yaml; check the path'],
-    ['no/pods.yaml', 'there is no file or folder no/pods.yaml; nor is there a folder no; check the path'],
+    ['pods.yml', 'there is no file or directory pods.yml; did you mean pods.yaml?'],
+    ['Pods.json', 'there is no file or directory Pods.json; did you mean pods.yaml?'],
+    ['podz.yaml', 'there is no file or directory podz.yaml; did you mean pods.yaml?'],
+    ['nodes.yaml', 'there is no file or directory nodes.yaml; check the path'],
+    ['ci.yaml', 'there is no file or directory ci.yaml; check the path'],
+    ['pods.yaml/x', 'there is no file or directory pods.yaml/x; nor is there a folder pods.yaml; check the path'],
+    ['no/pods.yaml', 'there is no file or directory no/pods.yaml; nor is there a folder no; check the path'],
   ])('%s', async (name, message) => {
     put('pods.yaml', service('web'))
     put('.ci', 'a hidden file that nobody means')
@@ -268,7 +268,7 @@ test('a file beyond what one text can hold is refused before it is read, with th
   const path = put('huge.json', '{')
   truncateSync(path, 600_000_000)
   expect(await failure([path])).toBe(
-    'input.too-large: huge.json holds more than 536 MB, the most that can be read at once; split it into several files, or take fewer kinds or namespaces with kubectl get',
+    'input.too-large: huge.json contains more than 536 MB, the size limit; split it into several files, or export fewer kinds or namespaces with kubectl get',
   )
 })
 

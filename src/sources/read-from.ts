@@ -24,13 +24,10 @@ export async function readFrom(
   options: ReadOptions & BuildOptions = {},
 ): Promise<Parsed<Cluster>> {
   if (paths.length === 0) {
-    throw new Failure(
-      'usage.bad-argument',
-      'no input is named; add --from with a file, a folder, or - for standard input',
-    )
+    throw new Failure('usage.bad-argument', 'no input; add --from with a file, a directory, or - for standard input')
   }
   if (paths.filter((path) => path === '-').length > 1) {
-    throw new Failure('usage.bad-argument', 'standard input (-) is named twice, but can be read once; name it once')
+    throw new Failure('usage.bad-argument', 'standard input (-) can be read only once; use a file for the other input')
   }
   return readCluster(
     paths.map((path) => sourceAt(path, options)),
@@ -45,7 +42,7 @@ export async function readCluster(
 ): Promise<Parsed<Cluster>> {
   const progress = progressOf(options)
   const { value: objects, findings, gaps = [] } = await readSources(sources, progress)
-  progress.tell(() => `putting together ${countOf(objects.length, 'object')}`)
+  progress.tell(() => `loading ${countOf(objects.length, 'object')}`)
   const cluster = buildCluster(objects, { ...options, gaps })
   return { value: cluster.value, findings: [...findings, ...cluster.findings] }
 }
@@ -122,7 +119,7 @@ function joinFiles(folder: string, texts: readonly ParsedText[], ignored: readon
   if (used === 0) throw nothingIn(folder, findings)
   if (ignored.length > 0) {
     const names = listOf([...new Set(ignored.map((path) => basename(path)))], 5)
-    const message = `${countOf(ignored.length, 'file')} in ${folder} left aside, being hidden or no files of .yaml, .yml, .json or .gz: ${names}`
+    const message = `${countOf(ignored.length, 'file')} in ${folder} skipped (hidden, or not .yaml, .yml, .json or .gz): ${names}`
     findings.push(sourceFinding('source.ignored-files', { message }))
   }
   return { value: objects, findings, gaps }
@@ -145,7 +142,7 @@ function parseMember(read: Read, progress: Progress): ParsedText {
 
 function leaveOut(file: string, refusal: Refusal): ParsedText {
   const code = refusal.reason === 'broken' ? 'source.unreadable-file' : 'source.foreign-file'
-  const message = `the file is left out: ${refusal.message}`
+  const message = `the file is skipped: ${refusal.message}`
   return { value: [], findings: [sourceFinding(code, { message, origin: { file } })], refusal }
 }
 
@@ -165,9 +162,9 @@ function refusalOf({ reason, message }: Refusal, name: string): Failure {
 
 function nothingIn(folder: string, findings: readonly Finding[]): Failure {
   const [first] = findings
-  const wanted = `${folder} holds no file with Kubernetes objects`
+  const wanted = `${folder} contains no file with Kubernetes objects`
   if (first === undefined) {
-    return new Failure('input.not-objects', `${wanted}; files are read whose names end in .yaml, .yml, .json or .gz`)
+    return new Failure('input.not-objects', `${wanted}; only .yaml, .yml, .json and .gz files are read`)
   }
   return new Failure('input.not-objects', `${wanted}: in ${first.origin?.file}, ${first.message}`)
 }

@@ -41,12 +41,12 @@ describe('encodings', () => {
     [
       'a binary file',
       Buffer.from([0x7f, 0x45, 0x4c, 0x46, 0, 0, 0, 0]),
-      'is a binary file, not text; give YAML, JSON or a ruleset as its command prints it',
+      'is a binary file, not text; provide YAML, JSON or a ruleset as its command prints it',
     ],
     [
       'zstd',
       Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 1]),
-      'is compressed with zstd, not text; unpack it and give the files in it',
+      'is compressed with zstd, not text; unpack it and pass the extracted files',
     ],
     [
       'Latin-1',
@@ -61,7 +61,7 @@ describe('encodings', () => {
     [
       'UTF-16 cut in a character',
       Buffer.from([0xff, 0xfe, 0x41, 0, 0x00, 0xd8]),
-      'begins as UTF-16 text but is none to its end; write it as UTF-8, or write the whole file again',
+      'has a UTF-16 byte order mark but is not valid UTF-16; write it as UTF-8, or write the whole file again',
     ],
   ])('%s is refused with the remedy', async (_, bytes, sentence) => {
     await expect(readBytes(bytes)).rejects.toMatchObject({
@@ -103,13 +103,13 @@ test('one text that is too large is sent to no kubectl command', async () => {
   await expect(readText('-', { stdin: endless(), say: () => undefined })).rejects.toMatchObject({
     code: 'input.too-large',
     message:
-      'standard input holds more than 536 MB, the most that can be read at once; check that it is the file that was meant, or cut out the part that is needed',
+      'standard input contains more than 536 MB, the size limit; check that it is the right file, or extract the part that you need',
   })
 })
 
 test('a folder is no text', async () => {
   await expect(readText(folder)).rejects.toMatchObject({
-    message: `${folder} is a folder, where one file is wanted; name a file in it`,
+    message: `${folder} is a directory; specify a file`,
   })
 })
 

@@ -20,14 +20,14 @@ export type ReadOptions = {
   readonly namespace?: string | undefined
 }
 
-const objectsRemedy = 'split it into several files, or take fewer kinds or namespaces with kubectl get'
+const objectsRemedy = 'split it into several files, or export fewer kinds or namespaces with kubectl get'
 
 /** `name` is what a sentence calls the input. */
 export type Read = { readonly name: string; readonly size: number; readonly decoded: Decoded }
 
 /** Throws `Failure` when the path cannot be read or holds no text. */
 export async function readText(path: string, options: ReadOptions = {}): Promise<string> {
-  const remedy = 'check that it is the file that was meant, or cut out the part that is needed'
+  const remedy = 'check that it is the right file, or extract the part that you need'
   const read = await readPath(path, { ...options, remedy }, progressOf(options))
   const [only, ...others] = await membersOf(read)
   if (only !== undefined && others.length === 0) return textOf(only)
@@ -85,7 +85,7 @@ export async function kindOfPath(path: string): Promise<'folder' | 'file' | 'str
 async function readFile(path: string, named: Named, progress: Progress): Promise<Buffer> {
   const kind = await kindOfPath(path)
   if (kind === 'folder') {
-    throw new Failure('input.unreadable', `${path} is a folder, where one file is wanted; name a file in it`)
+    throw new Failure('input.unreadable', `${path} is a directory; specify a file`)
   }
   try {
     return kind === 'file'

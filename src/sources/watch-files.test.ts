@@ -145,7 +145,7 @@ test('a link that leads nowhere is told as one', async () => {
   symlinkSync('nowhere', join(folder, 'lost.yaml'))
   open('')
   await until(() => names().join() === 'one')
-  expect(told).toEqual([expect.stringMatching(/lost\.yaml is a link, and there is no file or folder where it leads; /)])
+  expect(told).toEqual([expect.stringMatching(/lost\.yaml is a broken symbolic link; /)])
 })
 
 test('what was broken from the beginning makes the reading a part, until it can be read', async () => {

@@ -118,8 +118,8 @@ export function inInterfaceIs(view: View, pattern: string): Test {
   return askOnPath(view.path, {
     key: `in:${pattern}`,
     subject: { kind: 'in-interface', pattern },
-    yes: `it comes in through ${pattern}`,
-    no: `it does not come in through ${pattern}`,
+    yes: `it arrives on ${pattern}`,
+    no: `it does not arrive on ${pattern}`,
     usual: false,
   })
 }

@@ -212,7 +212,7 @@ function judgeMain(grouped: Grouped, notes: Notes): ReturnType<typeof judge> {
   if (first === undefined) return judged
   const questions = undecided.flatMap((group) => group.whens.filter((when) => when.every(isFact)).map(printConditions))
   const facts = [...new Set(questions)].slice(0, 3).join('; or ')
-  const sentence = `the answer depends on something that the input does not tell: whether ${facts}${remedyFor(undecided)}`
+  const sentence = `the verdict depends on information that is not in the input: whether ${facts}${remedyFor(undecided)}`
   const verdict: Verdict = {
     kind: 'unknown',
     because: [{ code: 'trace.undecided', sentence }, ...judged.verdict.because],
@@ -222,9 +222,9 @@ function judgeMain(grouped: Grouped, notes: Notes): ReturnType<typeof judge> {
 
 function remedyFor(groups: readonly Group[]): string {
   const keys = groups.flatMap((group) => group.whens.flat().map((one) => one.question.key))
-  if (keys.some((key) => key.startsWith('destination-local:'))) return ' (say --node-ip or --node-local)'
+  if (keys.some((key) => key.startsWith('destination-local:'))) return ' (pass --node-ip or --node-local)'
   if (keys.some((key) => key.startsWith('out:'))) return ' (add the node’s ip route output as another --ruleset)'
-  return keys.some((key) => key === 'source:local') ? ' (say --node-ip)' : ''
+  return keys.some((key) => key === 'source:local') ? ' (pass --node-ip)' : ''
 }
 
 function branchesOf(grouped: Grouped, notes: Notes, prefix: string | undefined): readonly Branch[] {
@@ -280,7 +280,7 @@ function findingsOf(input: RulesetTraceInput, rulesets: readonly Ruleset[], main
     findings.push(
       traceFinding(
         'trace.no-rules',
-        `the input holds no ${name} rules`,
+        `the input contains no ${name} rules`,
         `add the output of ${command} or nft list ruleset`,
       ),
     )
@@ -292,7 +292,7 @@ function findingsOf(input: RulesetTraceInput, rulesets: readonly Ruleset[], main
       traceFinding(
         'trace.missing-table',
         'the dump has no nat table: a rule there could send the packet elsewhere',
-        'take the dump with iptables-save and no -t',
+        'save the dump with iptables-save and no -t',
       ),
     )
   }
@@ -300,8 +300,8 @@ function findingsOf(input: RulesetTraceInput, rulesets: readonly Ruleset[], main
     findings.push(
       traceFinding(
         'trace.more-branches',
-        `${main.unlisted} further answers that depend on the packet are not listed`,
-        'say more of the packet: --source, --in-interface',
+        `${main.unlisted} more outcomes that depend on the packet are not listed`,
+        'specify more packet fields: --source, --in-interface',
       ),
     )
   return findings
@@ -310,7 +310,7 @@ function findingsOf(input: RulesetTraceInput, rulesets: readonly Ruleset[], main
 function missingFilter(leaves: readonly Leaf[]): Finding {
   const isTranslated = leaves.some((leaf) => leaf.outcome.path.fields.isDnat)
   const message = isTranslated
-    ? 'the dump holds no filter table: a rule there could still drop or reject what is sent to these targets, and accept or drop what is marked'
-    : 'the dump holds no filter table: what no nat rule takes may be rejected or dropped there, as kube-proxy does for a Service without endpoints'
-  return traceFinding('trace.missing-table', message, 'take the dump with iptables-save and no -t')
+    ? 'the dump contains no filter table: a rule there could still drop or reject packets to these targets, and accept or drop marked packets'
+    : 'the dump contains no filter table: packets that match no nat rule may be rejected or dropped there, as kube-proxy does for a Service without endpoints'
+  return traceFinding('trace.missing-table', message, 'save the dump with iptables-save and no -t')
 }

@@ -23,7 +23,7 @@ export function findStaleEndpoints(rules: Rules, slices: readonly EndpointSlice[
     return verifyFinding(
       'ruleset.stale-endpoint',
       message,
-      'take dump and slices at one time; then see whether kube-proxy syncs',
+      'save the rules and the EndpointSlices at the same time, then check that kube-proxy syncs',
     )
   })
 }

@@ -12,21 +12,21 @@ export const findingCodes = {
   },
   'ruleset.other-variant': {
     severity: 'warning',
-    meaning: 'The other iptables variant holds rules that this dump does not show.',
+    meaning: 'The other iptables variant contains rules that this dump does not show.',
   },
   'ruleset.both-variants': {
     severity: 'warning',
-    meaning: 'Both iptables variants hold Service rules; the kernel runs both.',
+    meaning: 'Both iptables variants contain Service rules; the kernel runs both.',
   },
   'trace.only-node': {
     severity: 'info',
-    meaning: 'No node was named, and the input has one: its rules are meant.',
+    meaning: 'No node was specified, so the only node in the input is used.',
   },
   'trace.no-cluster-cidr': {
     severity: 'info',
-    meaning: 'The range of pod addresses is not known: source translation by source cannot be told.',
+    meaning: 'The pod CIDR is unknown, so masquerading cannot be determined.',
   },
-  'ruleset.no-kube-proxy': { severity: 'info', meaning: 'The dump holds no Service rules of kube-proxy.' },
+  'ruleset.no-kube-proxy': { severity: 'info', meaning: 'The dump contains no Service rules of kube-proxy.' },
   'ruleset.stale-chains': {
     severity: 'info',
     meaning: 'Service or endpoint chains to which no rule jumps; kube-proxy removes them later.',

@@ -96,7 +96,7 @@ function askedOf(rule: Rule): Asked {
   const isLocal = asksLocal(rule)
   const other = (why: string, isAddress: boolean): Asked => ({ kind: 'other', isLocal, why, isAddress })
   const destination = rule.clauses.find((clause) => clause.kind === 'destination')
-  if (destination?.kind === 'destination' && destination.not) return other('all addresses but some', true)
+  if (destination?.kind === 'destination' && destination.not) return other('a negated address', true)
   const address = destination?.kind === 'destination' ? exactAddress(destination.value) : undefined
   if (destination !== undefined && address === undefined) return other('a range of addresses', true)
   if (asksSet(rule)) return other('the members of a set', true)
@@ -144,7 +144,7 @@ function portsOf(rule: Rule): readonly number[] | string {
     if (clause.kind !== 'match') continue
     const option = clause.options.find(({ flag }) => flag === '--dport' || flag === '--dports' || flag === '--ports')
     if (option === undefined) continue
-    if (option.not) return 'all ports but some'
+    if (option.not) return 'a negated port'
     const ports = (option.values[0] ?? '').split(',').map(parsePort)
     const single = ports.filter((port) => port !== undefined)
     return single.length < ports.length ? 'a range of ports' : single

@@ -131,16 +131,16 @@ function askedOf(statements: readonly Statement[]): Asked {
 function takeMatch(asked: Asked, { operator, left, right }: Extract<Statement, { readonly kind: 'match' }>): void {
   if (left.kind === 'fib' && left.result === 'type' && constantOf(right) === 'local') asked.isLocal = operator === '=='
   else if (left.kind === 'meta' && left.key === 'l4proto') takeProtocol(asked, constantOf(right))
-  else if (left.kind === 'concat') asked.why ??= 'a look-up of several fields'
+  else if (left.kind === 'concat') asked.why ??= 'a lookup of several fields'
   else if (left.kind !== 'payload') return
   else if (left.field === 'daddr') {
     const ip = operator === '==' ? parseIp(String(constantOf(right) ?? '')) : undefined
-    if (ip === undefined) asked.why ??= operator === '!=' ? 'all addresses but some' : 'a range of addresses'
+    if (ip === undefined) asked.why ??= operator === '!=' ? 'a negated address' : 'a range of addresses'
     else asked.address = printIp(ip)
   } else if (left.field === 'dport') {
     takeProtocol(asked, left.protocol)
     const ports = operator === '==' ? portsOf(right) : undefined
-    if (ports === undefined) asked.why ??= operator === '!=' ? 'all ports but some' : 'a range of ports'
+    if (ports === undefined) asked.why ??= operator === '!=' ? 'a negated port' : 'a range of ports'
     else asked.ports = ports
   } else if (left.field === 'protocol' || left.field === 'nexthdr') takeProtocol(asked, constantOf(right))
 }

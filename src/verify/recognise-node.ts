@@ -52,7 +52,7 @@ export function recogniseNode({ rulesets, signs }: Pick<RulesetParse, 'rulesets'
       ),
     )
   } else if (!hasServices && rulesets.length > 0 && makersOf(rulesets).length === 0) {
-    findings.push(verifyFinding('ruleset.no-kube-proxy', 'the dump holds no rules of kube-proxy'))
+    findings.push(verifyFinding('ruleset.no-kube-proxy', 'the dump contains no kube-proxy rules'))
   }
   findings.push(...otherVariant(signs, hasServices), ...bothVariants(rulesets), ...staleChains(rulesets))
   return findings
@@ -93,7 +93,7 @@ function bothVariants(rulesets: readonly Ruleset[]): readonly Finding[] {
     (family) => withServices.filter((ruleset) => ruleset.family === family).length > 1,
   )
   if (!isDouble) return []
-  const message = 'both iptables variants hold Service rules: whichever is older sends to endpoints that may be gone'
+  const message = 'both iptables variants contain Service rules: whichever is older sends to endpoints that may be gone'
   return [verifyFinding('ruleset.both-variants', message, 'flush the variant that kube-proxy no longer writes')]
 }
 

@@ -18,9 +18,9 @@ const shown = ({ rows }: Survey): readonly (readonly string[])[] => rows.map((ro
 test.each([
   ['-A PREROUTING -d 192.0.2.9/32 -j DNAT --to-destination 10.0.0.1', 'no port'],
   ['-A PREROUTING -d 192.0.2.0/24 -p tcp -m tcp --dport 80 -j DNAT --to-destination 10.0.0.1', 'a range of addresses'],
-  ['-A PREROUTING ! -d 192.0.2.9/32 -p tcp -m tcp --dport 80 -j REDIRECT --to-ports 8', 'all addresses but some'],
+  ['-A PREROUTING ! -d 192.0.2.9/32 -p tcp -m tcp --dport 80 -j REDIRECT --to-ports 8', 'a negated address'],
   ['-A PREROUTING -p tcp -m tcp --dport 8000:8010 -j REDIRECT --to-ports 8', 'a range of ports'],
-  ['-A PREROUTING -p tcp -m tcp ! --dport 80 -j REDIRECT --to-ports 8', 'all ports but some'],
+  ['-A PREROUTING -p tcp -m tcp ! --dport 80 -j REDIRECT --to-ports 8', 'a negated port'],
 ])('%s is counted, for it asks for %s', (rule, why) => {
   const found = survey(nat(rule))
   expect(found.rows).toEqual([])

@@ -48,7 +48,7 @@ test('a last rule that went missing leaves connections untranslated', () => {
     '',
   )
   const [row] = surveyServices({ rulesets: parseSave(text, 'x').rulesets }).filter((one) => one.name === 'shop/web')
-  expect(row?.anomalies[0]).toBe('33.3333 % of connections meet no rule that sends them on: they leave untranslated')
+  expect(row?.anomalies[0]).toBe('33.3333 % of connections match no DNAT rule: they leave untranslated')
 })
 
 test.each([

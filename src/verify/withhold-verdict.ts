@@ -30,10 +30,10 @@ export function reasonToDoubt({ family, rulesets, nft, codes }: Ground): Reason 
   const hasNft = [...(nft?.tables.values() ?? [])].some((table) => nftFamilies.includes(table.family))
   if (own.length === 0 && !hasNft) {
     const name = family === 'ipv4' ? 'IPv4' : 'IPv6'
-    return { code: 'trace.no-rules', sentence: `the input holds no ${name} rules to judge this packet by` }
+    return { code: 'trace.no-rules', sentence: `the input contains no ${name} rules for this packet` }
   }
   if (codes.has('ruleset.ipvs')) {
-    const sentence = 'kube-proxy runs in IPVS mode: whether this is a Service, and where it goes, is not in these rules'
+    const sentence = 'kube-proxy runs in IPVS mode: these rules do not show Service backends'
     return { code: 'trace.other-dataplane', sentence }
   }
   if (!hasNft && own.every(({ virtualServers }) => virtualServers !== undefined)) {
@@ -43,22 +43,22 @@ export function reasonToDoubt({ family, rulesets, nft, codes }: Ground): Reason 
     }
   }
   if (codes.has('ruleset.cilium')) {
-    const sentence = 'Cilium translates Services in BPF: whether this is one, and where it goes, is not in these rules'
+    const sentence = 'Cilium translates Services in BPF: these rules do not show Service backends'
     return { code: 'trace.other-dataplane', sentence }
   }
   if (codes.has('nft.terse')) {
-    const sentence = 'the listing leaves out what its sets and maps hold (nft -t): where they lead is not known'
+    const sentence = 'the listing omits set and map elements (nft -t), so their targets are unknown'
     return { code: 'trace.incomplete', sentence }
   }
   // nft tells all chains of a table before their rules: of a listing that was cut, a chain may look empty that is not.
   if (codes.has('nft.cut-json')) {
     return {
       code: 'trace.incomplete',
-      sentence: 'the JSON was cut: which rules are missing from its chains is not known',
+      sentence: 'the JSON was truncated: its chains may be missing rules',
     }
   }
   if (own.length === 0 && nft !== undefined && isPartOfRuleset(nft)) {
-    const sentence = 'the listing is part of a ruleset, in which no packet meets a rule; take nft list ruleset'
+    const sentence = 'the listing is partial and has no rules attached to a hook; use nft list ruleset'
     return { code: 'trace.incomplete', sentence }
   }
   if (codes.has('ruleset.other-variant') && !hasNft && own.every(isEmpty)) {

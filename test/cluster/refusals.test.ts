@@ -205,7 +205,7 @@ describe('what may not be read', () => {
     const forbidden = ['ciliumendpoints.cilium.io', 'ciliumidentities.cilium.io', 'ciliumnetworkpolicies.cilium.io']
     await serving({ objects: await readSamples('samples/shop'), forbidden }, async (server) => {
       const words = ['path', 'shop/client', 'shop/svc/web', '--kubeconfig', writeConfig(folder, { server: server.url })]
-      expect((await run([...words, '--datapath', 'iptables'])).err).not.toMatch(/the answer is unknown/)
+      expect((await run([...words, '--datapath', 'iptables'])).err).not.toMatch(/the result is unknown/)
       expect(await run(words)).toMatchObject({
         code: 3,
         out: expect.stringContaining('ciliumnetworkpolicies.cilium.io cannot be listed'),
@@ -385,7 +385,7 @@ describe('one sentence each', () => {
       /cannot be used: they are no PEM/,
     ],
     [
-      'a key file that is not there',
+      'a key file that does not exist',
       configOf({ server: 'https://127.0.0.1', user: { 'client-certificate': 'x.crt', 'client-key': 'x.key' } }),
       /x\.crt, the client-certificate of "u" in the kubeconfig, is not there/,
     ],
@@ -421,7 +421,7 @@ describe('one sentence each', () => {
     expect(await run([...explain, '--kubeconfig', kubeconfig, '--from', 'samples/traffic-policy'])).toEqual({
       code: 2,
       out: '',
-      err: 'portolan: --from names files, and --kubeconfig a cluster; leave one of them out\n',
+      err: 'portolan: --from cannot be combined with --kubeconfig; use files or a cluster\n',
     })
   })
 })

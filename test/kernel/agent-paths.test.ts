@@ -131,9 +131,9 @@ describeKernel('path classes by networks of the VPC', () => {
       () => write('- vpc: 7\n  Private: [10.0.0.255-10.0.0.0]\n'),
       /is no network of ADDRESS\/LENGTH.*count on/,
     )
-    await told(() => write('- vpc: 7\n  Private: [10.0.0.9/8]\n'), /has bits set beyond its length; write the network/)
+    await told(() => write('- vpc: 7\n  Private: [10.0.0.9/8]\n'), /has host bits set; write the network/)
     await told(() => write('Private: 10.0.0.0/8\n'), /paths\.yaml is not used: /)
-    await told(() => rmSync(setting()), /there is no file or folder .*paths\.yaml.*count on/)
+    await told(() => rmSync(setting()), /there is no file or directory .*paths\.yaml.*count on/)
     write('- vpc: 7\n  Private: [10.0.0.0/8]\n  Internet: [192.0.2.0/24]\n')
     await until('it is read again', () => rows() === 2, 5000, agent.output)
   })

@@ -46,12 +46,12 @@ const types = ['A', 'AAAA', 'CNAME', 'MX', 'NS', 'PTR', 'SOA', 'SRV', 'TXT', 'HT
 function asType(text: string): string {
   const type = text.toUpperCase()
   if (types.includes(type)) return type
-  throw new InvalidArgumentError(`"${text}" is none of ${types.join(', ')}.`)
+  throw new InvalidArgumentError(`"${text}" is not one of ${types.join(', ')}.`)
 }
 
 async function runDns(io: Io, name: string | undefined, options: DnsOptions): Promise<ExitCode> {
   if (name === undefined && options.serve === undefined) {
-    throw new Failure('usage.bad-argument', 'say which name to resolve, or serve the zone with --serve 127.0.0.1:5353')
+    throw new Failure('usage.bad-argument', 'specify a name to resolve, or serve the zone with --serve 127.0.0.1:5353')
   }
   const listen = options.serve === undefined ? undefined : listenAddress(options.serve)
   // The second label of a Service name is its namespace.

@@ -48,10 +48,7 @@ async function readInput(io: Io, options: ResolvConfOptions): Promise<ClusterInp
   if (needsNone) return undefined
   if ((await findCluster(options)) !== undefined) return readClusterInput(io, flags, wanted)
   if (options.pod === undefined) return undefined
-  throw new Failure(
-    'usage.bad-argument',
-    `--pod ${options.pod} needs the pod's object: add --from with a file or folder, or name a cluster with --kubeconfig`,
-  )
+  throw new Failure('usage.bad-argument', `--pod ${options.pod} requires the Pod object; add --from or --kubeconfig`)
 }
 
 async function runResolvConf(io: Io, options: ResolvConfOptions): Promise<void> {
@@ -70,14 +67,14 @@ async function runResolvConf(io: Io, options: ResolvConfOptions): Promise<void> 
   if (isDnsMissing && options.nodeResolvConf === undefined) {
     throw new Failure(
       'usage.bad-argument',
-      'no nameserver is known: say the kubelets’ clusterDNS with --nameserver, or give the Service kube-dns with --from, or its cluster with --kubeconfig',
+      'the nameserver is unknown; pass the kubelet’s clusterDNS with --nameserver, or provide the kube-dns Service with --from or --kubeconfig',
     )
   }
   const { conf, source } = asker.formed
   if (source === 'node' && options.nodeResolvConf === undefined) {
     throw new Failure(
       'usage.bad-argument',
-      `${asker.who} gets its node’s own resolv.conf (${asker.policy}): name that file with --node-resolv-conf`,
+      `${asker.who} gets its node’s own resolv.conf (${asker.policy}): pass that file with --node-resolv-conf`,
     )
   }
   // What the input lacks of endpoints is of no matter here.

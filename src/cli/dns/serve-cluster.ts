@@ -40,7 +40,7 @@ export async function serveCluster(
   })
   const { address, port } = nameserver
   io.err(
-    `answering on ${printEndpoint(address, port)}, UDP and TCP; names outside the cluster get stand-ins (192.0.2.1, 2001:db8::1); Ctrl-C ends it\n`,
+    `answering on ${printEndpoint(address, port)}, UDP and TCP; names outside the cluster resolve to placeholders (192.0.2.1, 2001:db8::1); press Ctrl-C to stop\n`,
   )
   await interruption()
   await nameserver.close()

@@ -26,7 +26,7 @@ function parseFileName(text: string, flag: string): { readonly node?: string; re
   const match = /^([a-z0-9](?:[-a-z0-9.]*[a-z0-9])?)=(.+)$/.exec(text)
   if (match === null) {
     if (!text.startsWith('=')) return { file: text }
-    throw new Failure('usage.bad-argument', `${flag} ${text} names no node; write NODE=FILE, or FILE alone`)
+    throw new Failure('usage.bad-argument', `${flag} ${text} has an empty node name; use NODE=FILE or FILE`)
   }
   return { node: String(match[1]), file: String(match[2]) }
 }

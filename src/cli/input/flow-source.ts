@@ -43,7 +43,7 @@ function refuseTwoSources(command: Command): void {
   const written = (name: string): boolean => command.getOptionValueSource(name) === 'cli'
   const asked = written('broker') ? '--broker' : written('tokenFile') ? '--token-file' : undefined
   if (asked === undefined) return
-  throw new Failure('usage.bad-argument', `--flows and ${asked} cannot be combined; remove one of them`)
+  throw new Failure('usage.bad-argument', `--flows cannot be combined with ${asked}; use files or a broker`)
 }
 
 export type FlowSource = {
@@ -106,7 +106,7 @@ function refuseBoth({ flows = [], since, until }: FlowSourceFlags, objects: read
   }
   const times = [...flows, ...objects].filter((path) => path === '-').length
   if (times < 2) return
-  throw new Failure('usage.bad-argument', 'standard input (-) is named twice, but can be read once; name it once')
+  throw new Failure('usage.bad-argument', 'standard input (-) can be read only once; use a file for the other input')
 }
 
 const maxFlowCharacters = 64e6
@@ -145,7 +145,7 @@ type FileFacts = { readonly count: number; readonly isBlank: boolean; readonly f
 /** A file of which nothing can be used is the wrong file; an empty list is an answer. */
 function refuseForeign(file: string, { count, isBlank, found }: FileFacts): void {
   const name = file === '-' ? 'standard input' : file
-  const remedy = 'give the output of portolan flows -o json, of the broker’s API, or of hubble observe -o json'
+  const remedy = 'use the output of portolan flows -o json, of the broker’s API, or of hubble observe -o json'
   if (isBlank) throw new Failure('input.unreadable', `${name} is empty; ${remedy}`)
   const [first] = found.filter(({ severity }) => severity !== 'info')
   if (count > 0 || first === undefined) return
@@ -199,7 +199,7 @@ async function readBroker(
   if (cut !== undefined) {
     throw new Failure(
       'broker.unreachable',
-      `${client.url} interrupted its response after ${countOf(count, 'flow')}; retry`,
+      `${client.url} closed the connection after ${countOf(count, 'flow')}; try again`,
     )
   }
   return findings

@@ -76,7 +76,7 @@ function parseJson(text: string, name: string): unknown {
   } catch (error) {
     throw new Failure(
       'input.unreadable',
-      `${name} is no JSON; it should be the output of cilium-dbg fqdn cache list -o json`,
+      `${name} is not JSON; it should be the output of cilium-dbg fqdn cache list -o json`,
       error,
     )
   }

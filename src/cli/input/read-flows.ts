@@ -75,7 +75,7 @@ export async function followFlows(client: BrokerClient, following: Following): P
         since = Math.max(since, lastSeenOf(flow))
         print(flow)
       }
-      following.note('the broker ended the stream; asking again\n')
+      following.note('the broker closed the stream; reconnecting\n')
     } catch (error) {
       if (!(error instanceof Failure) || error.code !== 'broker.unreachable') throw error
       following.note(`${error.message}\n`)
@@ -109,7 +109,7 @@ async function* readStream(
   const parser = createParser({
     onEvent: ({ event, data }) => {
       if (event === 'flow') arrived.push(readFlow(data))
-      else if (event === 'missed') note('some flows came too fast to be shown\n')
+      else if (event === 'missed') note('some flows were skipped because they arrived too fast\n')
     },
   })
   const decoder = new TextDecoder()

@@ -57,7 +57,7 @@ export async function readObjects(io: Io, flags: ObjectFlags, wanted: ObjectsWan
 export function refuseBoth({ from, kubeconfig, context }: ObjectFlags): void {
   if (from === undefined || !meansCluster({ ...(kubeconfig && { kubeconfig }), ...(context && { context }) })) return
   const flag = kubeconfig === undefined ? '--context' : '--kubeconfig'
-  throw new Failure('usage.bad-argument', `--from names files, and ${flag} a cluster; leave one of them out`)
+  throw new Failure('usage.bad-argument', `--from cannot be combined with ${flag}; use files or a cluster`)
 }
 
 /** Undefined when there is none to be found. */
@@ -69,7 +69,7 @@ export async function findCluster(flags: ClusterOptions): Promise<ChosenCluster 
 export function noObjects(): Failure {
   return new Failure(
     'usage.bad-argument',
-    'no objects are named, and there is no kubeconfig: add --from with a file, a folder, or - for standard input; or name a cluster with --kubeconfig FILE',
+    'no input and no kubeconfig found; add --from with a file, a directory or - (stdin), or add --kubeconfig FILE',
   )
 }
 
@@ -80,7 +80,7 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectsWanted)
   const namespace = wanted.onlyNamespace?.(chosen.namespace)
   // It becomes part of a path, where `..` would be another question.
   if (namespace !== undefined && !isNamespace(namespace)) {
-    throw new Failure('usage.bad-argument', `${explainBadNamespace(namespace)}; name another with -n`)
+    throw new Failure('usage.bad-argument', `${explainBadNamespace(namespace)}; choose another with -n`)
   }
   const { readLiveCluster } = await import('#sources/cluster-read')
   const { cluster, findings, unread, serverVersion } = await readLiveCluster(
@@ -105,7 +105,7 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectsWanted)
     const what = kinds.length <= 3 ? listOf(kinds) : countOf(kinds.length, 'kind')
     throw new Failure(
       'cluster.unread',
-      `the answer is unknown: it rests on ${what} of cluster ${chosen.context}, which cannot be read, for what is told above`,
+      `the result is unknown: it depends on ${what} of cluster ${chosen.context}, which cannot be read (see the messages above)`,
     )
   }
   // For a user of one namespace, a single finding already lists the unread kinds.

@@ -66,7 +66,7 @@ export function refuseTooLarge(
   const needed = Math.ceil((size * heapPerCharacter + heapOfProgram) / 1e6)
   throw new Failure(
     'input.too-large',
-    `${path}: ${megabytes} MB of rules need more memory than this process may take; set NODE_OPTIONS=--max-old-space-size=${needed}, or save one table at a time: iptables-save -t nat`,
+    `${path}: ${megabytes} MB of rules need more memory than the heap limit allows; set NODE_OPTIONS=--max-old-space-size=${needed}, or save one table at a time: iptables-save -t nat`,
   )
 }
 

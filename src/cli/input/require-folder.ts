@@ -9,7 +9,7 @@ export function requireFolder(path: string, option: string): void {
   } catch (cause) {
     throw new Failure(
       'usage.bad-argument',
-      `${path} cannot be made: ${reasonOf(cause)}; name another folder with ${option}`,
+      `${path} cannot be created: ${reasonOf(cause)}; choose another directory with ${option}`,
       cause,
     )
   }

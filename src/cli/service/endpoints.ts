@@ -83,14 +83,14 @@ function onlyNamespace(keys: readonly string[], asked: string | undefined): stri
 function checkOptions(names: readonly string[], options: EndpointsOptions): void {
   const usage = (sentence: string): Failure => new Failure('usage.bad-argument', sentence)
   if (options.allNamespaces === true && options.namespace !== undefined) {
-    throw usage('-A is every namespace and -n one of them; leave one out')
+    throw usage('-A cannot be combined with -n')
   }
   const bare = names.find((name) => !name.replace(/^(?:svc|services?)\//, '').includes('/'))
   if (options.allNamespaces === true && bare !== undefined) {
-    throw usage(`${bare} is of one namespace, and -A asks for all; write NAMESPACE/NAME, or leave -A out`)
+    throw usage(`${bare} is ambiguous with -A; use NAMESPACE/NAME, or remove -A`)
   }
   if (options.slices === 'diff' && options.output === 'name') {
-    throw usage('-o name prints slices, and --slices diff differences; leave one out')
+    throw usage('-o name cannot be combined with --slices diff')
   }
 }
 
@@ -114,7 +114,7 @@ function whyNone(cluster: Cluster, { keys, namespace, mode }: Asked): string {
     return `no Service is in namespace ${namespace}: ${others}`
   }
   if (asked.length === 0) return 'the input has no Service'
-  if (mode === 'input') return 'the input holds none of these Services; leave --slices out to compute them'
+  if (mode === 'input') return 'the input has no EndpointSlices for these Services; remove --slices to compute them'
   return asked.map(([key, service]) => `${key} ${whyOf(service)}`).join('; ')
 }
 
@@ -124,8 +124,9 @@ function isIn(key: string, namespace: string | undefined): boolean {
 
 function whyOf({ type, externalName, selector }: Service): string {
   if (type === 'ExternalName') return `is of type ExternalName: DNS answers with the name ${externalName}`
-  if (selector === undefined) return 'has no selector: its slices are written by hand, and the input holds none'
-  return 'selects no pod of the input'
+  if (selector === undefined)
+    return 'has no selector: its EndpointSlices are managed separately and are not in the input'
+  return 'selects no pod in the input'
 }
 
 type Shown = { readonly slices: readonly EndpointSlice[]; readonly why: string }
@@ -219,7 +220,7 @@ function assumedIn(slice: EndpointSlice, index: number | undefined): string {
 function printDiff(io: Io, differences: readonly SliceDifference[], { output, headers }: EndpointsOptions): void {
   if (output === 'json') io.out(`${JSON.stringify(differences, undefined, 2)}\n`)
   else if (output === 'yaml') io.out(dump(differences))
-  else if (differences.length === 0) io.out('The slices of the input are what the controllers would write.\n')
+  else if (differences.length === 0) io.out('The EndpointSlices in the input match the computed ones.\n')
   else {
     const table = printTable(['SERVICE', 'ADDRESS', 'SLICE', 'DIFFERENCE'], differences.map(diffRow))
     io.out(withHeader(table, headers))

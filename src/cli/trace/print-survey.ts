@@ -55,8 +55,8 @@ function notesOf({ trace }: SurveyRow): readonly string[] {
   const others = (trace.branches ?? []).length - remembered
   return [
     ...stopped,
-    ...(remembered > 0 ? ['clients stay with their endpoint'] : []),
-    ...(others > 0 ? [`${countOf(others, 'other answer')} by source, interface or process`] : []),
+    ...(remembered > 0 ? ['session affinity'] : []),
+    ...(others > 0 ? [`${countOf(others, 'other result')} by source, interface or process`] : []),
   ]
 }
 

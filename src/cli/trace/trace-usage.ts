@@ -36,15 +36,13 @@ function usage(sentence: string): Failure {
 
 export function checkUsage(options: TraceOptions, isGiven: IsGiven): void {
   if ((options.to === undefined) === (options.all !== true)) {
-    throw usage('say either which packet with --to IP:PORT, or all of them with --all')
+    throw usage('specify either --to IP:PORT or --all')
   }
   if (options.localSource === true && options.inInterface !== undefined) {
-    throw usage(
-      '--local-source is a process of the node: its packets come in through no interface; leave --in-interface out',
-    )
+    throw usage('--local-source cannot be combined with --in-interface: local packets have no input interface')
   }
   if (isGiven('seed') && options.simulate === undefined) {
-    throw usage('--seed is for drawn connections; add --simulate COUNT, or leave it out')
+    throw usage('--seed requires --simulate COUNT')
   }
   checkIdle(options, isGiven)
   if (options.all === true) checkAll(isGiven)
@@ -59,7 +57,7 @@ function checkIdle(options: TraceOptions, isGiven: IsGiven): void {
   )
   if (idle === undefined) return
   const need = hasObjects ? 'computed rules, without --ruleset' : 'objects, with --from or --kubeconfig'
-  throw usage(`${idle.flag} is for ${need}; the rules of --ruleset are as they are: leave ${idle.flag} out`)
+  throw usage(`${idle.flag} applies only to ${need}; remove ${idle.flag}`)
 }
 
 const packetFlags = [
@@ -77,13 +75,13 @@ const packetFlags = [
 function checkAll(isGiven: IsGiven): void {
   const [, flag] = packetFlags.find(([name]) => isGiven(name)) ?? []
   if (flag === undefined) return
-  throw usage(`${flag} is of one packet, and --all asks every rule's own; leave it out, or name a packet with --to`)
+  throw usage(`${flag} cannot be combined with --all; remove it, or trace one packet with --to`)
 }
 
 /** `family` of the packet, or of each that is surveyed. */
 export function checkFamily(options: TraceOptions, family: 'ipv4' | 'ipv6', isGiven: IsGiven): void {
   if (options.to !== undefined && isGiven('family') && options.family !== family) {
-    throw usage(`--family ${options.family} and --to ${options.to} contradict each other; leave --family out`)
+    throw usage(`--family ${options.family} and --to ${options.to} conflict; remove --family`)
   }
   if (options.ruleset === undefined) checkProxyOptions(options, family)
 }

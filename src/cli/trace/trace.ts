@@ -120,7 +120,7 @@ async function readInput(io: Io, options: TraceOptions): Promise<Objects | undef
 function noRules(): Failure {
   return new Failure(
     'usage.bad-argument',
-    'no rules are named; add --ruleset with the output of iptables-save, or objects to compute them from: --from FILE, or their cluster with --kubeconfig',
+    'no rules to trace; pass iptables-save output with --ruleset, or compute the rules with --from or --kubeconfig',
   )
 }
 

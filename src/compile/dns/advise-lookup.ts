@@ -23,8 +23,8 @@ function withDot({ lookup, settings, ask }: Priced, found: string): Advice | und
   if (queries === undefined) return undefined
   const isTyped = foldName(lookup.name) === foldName(found)
   const sentence = isTyped
-    ? `a trailing dot makes it ${queries}: ask for "${found}"`
-    : `the whole name with a trailing dot makes it ${queries}: ask for "${found}"`
+    ? `a trailing dot needs only ${queries}: use "${found}"`
+    : `the full name with a trailing dot needs only ${queries}: use "${found}"`
   return { change: 'trailing-dot', queries, sentence }
 }
 
@@ -40,9 +40,9 @@ function withNdots(priced: Priced, found: string): Advice | undefined {
   const { ndots, queries } = best
   const effect =
     settings.libc === 'musl'
-      ? `musl then asks for names with ${countOf(ndots, 'dot')} or more as they are, and never with the search list`
-      : `names with ${countOf(ndots, 'dot')} or more are then asked as they are first`
-  const sentence = `ndots:${ndots} makes it ${queries} (dnsConfig of the pod, options ndots ${ndots}): ${effect}`
+      ? `musl then queries names with ${countOf(ndots, 'dot')} or more without the search list`
+      : `names with ${countOf(ndots, 'dot')} or more are then tried without the search list first`
+  const sentence = `ndots:${ndots} needs only ${queries} (dnsConfig of the pod, options ndots ${ndots}): ${effect}`
   return { change: `ndots:${ndots}`, queries, sentence }
 }
 
@@ -52,7 +52,7 @@ function withOneType(priced: Priced, found: string): Advice | undefined {
   const queries = costOf({ ...priced, lookup: { name: found, types: ['A'] } }, found)
   if (queries === undefined) return undefined
   const how = settings.libc === 'glibc' ? 'AF_INET, or the option no-aaaa since glibc 2.36' : 'AF_INET'
-  return { change: 'ipv4-only', queries, sentence: `with the trailing dot and IPv4 alone it is ${queries} (${how})` }
+  return { change: 'ipv4-only', queries, sentence: `an IPv4-only lookup with a trailing dot needs ${queries} (${how})` }
 }
 
 function costOf({ lookup, settings, ask }: Priced, wanted: string): number | undefined {

@@ -48,7 +48,7 @@ export function buildDnsServer(input: DnsServerInput): Parsed<DnsServer> {
   const lookUp = (question: Question): Reply => {
     const depth = (question.depth ?? 0) + 1
     return depth > mostLookups
-      ? emptyReply('SERVFAIL', 'server', 'the names go round in a circle')
+      ? emptyReply('SERVFAIL', 'server', 'the names form a loop')
       : answer({ ...question, depth })
   }
   for (const block of blocks) {
@@ -83,7 +83,7 @@ function readCorefile({ cluster, clusterDomain }: DnsServerInput): Parsed<Corefi
   const text = map?.data.Corefile
   if (map !== undefined && text !== undefined) return parseCorefile(text, map.meta.origin, importReader(cluster, map))
   const usual = `. {\n kubernetes ${clusterDomain} in-addr.arpa ip6.arpa\n forward . /etc/resolv.conf\n}\n`
-  const message = `the input has no Corefile; CoreDNS's own defaults are taken: zone ${clusterDomain}, ttl 5, pods disabled`
+  const message = `the input has no Corefile; using the CoreDNS defaults: zone ${clusterDomain}, ttl 5, pods disabled`
   const parsed = parseCorefile(usual, { file: 'no Corefile' })
   return {
     value: parsed.value,

@@ -18,7 +18,7 @@ function compareDomain(domain: string, zones: readonly string[], isAssumed: bool
   if (zones.length === 0) return []
   if (isAssumed && domain !== usualClusterDomain) {
     const message = `the kubelets are taken to have the cluster domain ${domain}, as the Corefile serves it`
-    return [dnsFinding('dns.cluster-domain-assumed', { message, hint: 'say --cluster-domain' })]
+    return [dnsFinding('dns.cluster-domain-assumed', { message, hint: 'pass --cluster-domain' })]
   }
   if (zones.includes(fqdn(domain.toLowerCase())) || zones.includes('.')) return []
   const message = `search lists end in ${domain}, but CoreDNS serves ${listOf(zones)}: names of Services do not resolve`

@@ -86,13 +86,14 @@ function reverseZone({ ip }: Prefix, length: number, index: number): string {
 
 /** Why a typed name cannot be asked for, as a sentence; undefined when it can. */
 export function explainBadName(name: string): string | undefined {
-  if (name === '' || name === '.') return 'a name has at least one label'
+  if (name === '' || name === '.') return 'a name must have at least one label'
   const labels = labelsOf(name)
-  if (labels.some((label) => label === '')) return `"${name}" has an empty label: two dots stand side by side`
+  if (labels.some((label) => label === '')) return `"${name}" has an empty label (two consecutive dots)`
   const long = labels.find((label) => label.length > 63)
-  if (long !== undefined) return `the label "${long.slice(0, 20)}…" has ${long.length} characters, and 63 is the most`
-  if (fqdn(name).length > 254) return `the name has ${name.length} characters, and 253 is the most`
+  if (long !== undefined) return `the label "${long.slice(0, 20)}…" has ${long.length} characters; the maximum is 63`
+  if (fqdn(name).length > 254) return `the name has ${name.length} characters; the maximum is 253`
   const odd = /[^\x21-\x7e]/.exec(name)?.[0]
-  if (odd !== undefined) return `"${name}" holds ${odd === ' ' ? 'a blank' : `"${odd}"`}, which no name on the wire has`
+  if (odd !== undefined)
+    return `"${name}" contains ${odd === ' ' ? 'a space' : `"${odd}"`}, which is not valid in a DNS name`
   return undefined
 }

@@ -4,23 +4,23 @@ import type { Finding, FindingTable, ObjectRef, Origin } from '#base/finding'
 export const findingCodes = {
   'dns.no-corefile': {
     severity: 'info',
-    meaning: 'The input has no ConfigMap kube-system/coredns; the kubernetes plugin’s own defaults are taken.',
+    meaning: 'The input has no ConfigMap kube-system/coredns; the kubernetes plugin’s defaults are used.',
   },
   'dns.corefile-broken': {
     severity: 'error',
-    meaning: 'The Corefile has a mistake that CoreDNS refuses to start with.',
+    meaning: 'The Corefile has an error that prevents CoreDNS from starting.',
   },
   'dns.import-missing': {
     severity: 'info',
-    meaning: 'The Corefile imports text that the input does not hold; it is taken to be empty.',
+    meaning: 'The Corefile imports text that is not in the input; it is assumed to be empty.',
   },
   'dns.environment-unknown': {
     severity: 'warning',
-    meaning: 'The Corefile takes an environment variable, whose value the input does not tell.',
+    meaning: 'The Corefile uses an environment variable whose value is not in the input.',
   },
   'dns.bad-option': {
     severity: 'warning',
-    meaning: 'A plugin has an option or a value that CoreDNS does not know; it is left out.',
+    meaning: 'A plugin has an option or a value that CoreDNS does not know; it is skipped.',
   },
   'dns.unknown-plugin': {
     severity: 'warning',
@@ -32,11 +32,11 @@ export const findingCodes = {
   },
   'dns.file-unknown': {
     severity: 'info',
-    meaning: 'A plugin reads a file that the input does not hold; it is taken to be empty.',
+    meaning: 'A plugin reads a file that is not in the input; it is assumed to be empty.',
   },
   'dns.autopath-without-pods': {
     severity: 'warning',
-    meaning: 'autopath @kubernetes does nothing, because the kubernetes plugin does not say pods verified.',
+    meaning: 'autopath @kubernetes does nothing, because the kubernetes plugin does not set pods verified.',
   },
   'dns.cluster-domain-differs': {
     severity: 'warning',
@@ -44,39 +44,41 @@ export const findingCodes = {
   },
   'dns.cluster-domain-assumed': {
     severity: 'info',
-    meaning: 'No cluster domain was given; the zone of the Corefile is taken for it.',
+    meaning: 'No cluster domain was given; the Corefile zone is used.',
   },
   'dns.cluster-dns-assumed': {
     severity: 'info',
-    meaning: 'Neither the input nor the command line tells the address of the cluster DNS; the usual one is taken.',
+    meaning: 'The cluster DNS address is unknown, so the usual default is assumed.',
   },
   'dns.no-such-service': {
     severity: 'warning',
-    meaning: 'A name that looks like a Service of this cluster is none, and goes to a nameserver outside.',
+    meaning: 'A name looks like a Service name but matches no Service, so it is forwarded upstream.',
   },
   'dns.search-limits': {
     severity: 'warning',
-    meaning: 'The kubelet cuts the search list: 32 domains, 2048 characters, 253 characters a domain.',
+    meaning:
+      'The kubelet limits the search list to 32 domains, 2048 characters in total and 253 characters per domain.',
   },
   'dns.nameserver-limits': {
     severity: 'warning',
-    meaning: 'The kubelet keeps the first three nameservers and leaves out the rest.',
+    meaning: 'The kubelet keeps the first three nameservers and omits the rest.',
   },
   'dns.missing-cluster-dns': {
     severity: 'warning',
-    meaning: 'The kubelet knows no cluster DNS address, so dnsPolicy ClusterFirst falls back to Default.',
+    meaning: 'The kubelet has no cluster DNS address, so dnsPolicy ClusterFirst falls back to Default.',
   },
   'dns.no-nameserver': {
     severity: 'warning',
-    meaning: 'A pod with dnsPolicy None names no nameserver, which the API server refuses; it would resolve nothing.',
+    meaning:
+      'A pod with dnsPolicy None has no nameserver, which the API server would reject; it would resolve nothing.',
   },
   'dns.bad-policy': {
     severity: 'warning',
-    meaning: 'A dnsPolicy that Kubernetes does not know; the kubelet takes it for ClusterFirst.',
+    meaning: 'A dnsPolicy that Kubernetes does not know; the kubelet treats it as ClusterFirst.',
   },
   'dns.node-resolv-conf': {
     severity: 'warning',
-    meaning: 'The node’s resolv.conf has a line that the kubelet refuses.',
+    meaning: 'The node’s resolv.conf has a line that the kubelet rejects.',
   },
   'dns.search-line-ignored': {
     severity: 'warning',
@@ -84,11 +86,11 @@ export const findingCodes = {
   },
   'dns.not-cluster-dns': {
     severity: 'warning',
-    meaning: 'The pod does not ask the cluster’s DNS, so it knows no cluster names.',
+    meaning: 'The pod does not use cluster DNS, so it cannot resolve cluster names.',
   },
   'dns.mixed-nameservers': {
     severity: 'warning',
-    meaning: 'The pod asks the cluster’s DNS and others; which of them answers is a matter of order or of chance.',
+    meaning: 'The pod uses cluster DNS and other nameservers. The response depends on their order or timing.',
   },
   'dns.search-domain-unknown': {
     severity: 'warning',

@@ -46,7 +46,7 @@ export function askOutside(clusterZones: readonly string[], { typed, isService }
     const folded = foldName(name)
     const zone = clusterZones.find((one) => isWithin(folded, one))
     if (zone !== undefined) return assumedMissing(`the nameserver is not the cluster’s and does not know ${zone}`)
-    return hearOutside(name, { isTyped: folded === asTyped, how: 'asked of a nameserver outside', isService })
+    return hearOutside(name, { isTyped: folded === asTyped, how: 'sent to an external nameserver', isService })
   }
 }
 
@@ -55,7 +55,7 @@ export const askNobody: Ask = () => ({
   rcode: 'REFUSED',
   answers: [],
   isPositive: false,
-  because: 'resolv.conf names no nameserver, so 127.0.0.1 is asked, where nobody listens in a pod',
+  because: 'resolv.conf has no nameserver, so queries go to 127.0.0.1, where nothing listens',
 })
 
 /** musl sends to all nameservers at once; where these do not say the same, chance decides. */
@@ -64,7 +64,7 @@ export function askBoth(cluster: Ask, outside: Ask): Ask {
     const heard = cluster(name, type)
     const other = outside(name, type)
     if (heard.rcode === other.rcode && heard.isPositive === other.isPositive) return heard
-    const doubt = `the cluster’s DNS and the other nameserver differ about ${name}, and musl takes the first reply`
+    const doubt = `the cluster’s DNS and the other nameserver disagree about ${name}, and musl takes the first reply`
     return { ...heard, unsure: [...(heard.unsure ?? []), doubt] }
   }
 }
@@ -100,10 +100,10 @@ type Outside = {
 }
 
 function hearOutside(name: string, { isTyped, how, isService }: Outside): Heard {
-  if (!isTyped) return assumedMissing(`${how}; assumed absent: the search list made this name`)
+  if (!isTyped) return assumedMissing(`${how}; assumed absent: the name comes from the search list`)
   const absence = explainAbsence(name, isService)
   if (absence !== undefined) return assumedMissing(`${how}; assumed absent: ${absence}`)
-  const because = `${how}; as typed, it counts as answered`
+  const because = `${how}; the name as typed is assumed to resolve`
   return { rcode: 'NOERROR', answers: [], isPositive: true, because, isForwarded: true }
 }
 
@@ -111,7 +111,7 @@ function hearOutside(name: string, { isTyped, how, isService }: Outside): Heard 
 export function explainAbsence(name: string, isService: Asking['isService']): string | undefined {
   const labels = labelsOf(name)
   if (labels.length < 2) return 'it has one label'
-  if (labels.at(-1)?.toLowerCase() === 'svc') return 'no name outside ends in svc'
+  if (labels.at(-1)?.toLowerCase() === 'svc') return 'external names do not end in svc'
   return isService?.(foldName(name)) === true ? 'it names a Service of the cluster' : undefined
 }
 

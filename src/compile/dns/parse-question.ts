@@ -41,7 +41,7 @@ export function parseQuestion(name: string, zone: string, isZonal: boolean): Par
   if (!isTopology) {
     return {
       kind: 'invalid',
-      because: `a Service's name has at most two labels before it, and here are ${rest.length}`,
+      because: `a Service's name has at most two labels before it, but this one has ${rest.length}`,
     }
   }
   return { ...base, topology: { zone: more.toReversed().join('.'), prefers: second === 'prefer' } }

@@ -10,7 +10,7 @@ export type Asker = { readonly who: string; readonly policy: string; readonly hi
 
 export function printResolution(resolution: ClusterResolution, asker: Asker): string {
   const { lookup, answers, advice } = resolution
-  const title = `${lookup.name}${lookup.type === undefined ? '' : ` ${lookup.type}`}, asked by ${asker.who} (${lookup.libc})`
+  const title = `${lookup.name}${lookup.type === undefined ? '' : ` ${lookup.type}`}, from ${asker.who} (${lookup.libc})`
   const parts = [
     `${title}\n`,
     `${headline(resolution)}\n`,
@@ -29,7 +29,7 @@ export function printResolution(resolution: ClusterResolution, asker: Asker): st
 function confLines({ lookup, asks }: ClusterResolution): readonly string[] {
   const text = printResolvConf(lookup.conf).trimEnd()
   if (text !== '') return text.split('\n')
-  return [asks === 'nobody' ? 'empty' : 'the node’s own, which the input does not hold']
+  return [asks === 'nobody' ? 'empty' : 'the node’s own, which is not in the input']
 }
 
 function section(title: string, lines: readonly string[]): string {
@@ -61,15 +61,15 @@ function sentenceOf(resolution: ClusterResolution): string {
     case 'forwarded': {
       const beyond = forwardedTypes(resolution)
       if (beyond.length > 0)
-        return `${found} ${verb} ${data}; ${listOf(beyond)} is asked outside the cluster and counts as answered`
+        return `${found} ${verb} ${data}; ${listOf(beyond)} is forwarded upstream and is assumed to resolve`
       return data === ''
-        ? `${found} is asked outside the cluster and counts as answered`
-        : `${found} ${verb} ${data}, which is asked outside the cluster`
+        ? `${found} is forwarded upstream and is assumed to resolve`
+        : `${found} ${verb} ${data}, which is forwarded upstream`
     }
     case 'not-found':
       return explainNotFound(resolution)
     case 'failed':
-      return `${lookup.libc} gives up: ${attempts.at(-1)?.because ?? 'the name cannot be asked for'}`
+      return `${lookup.libc} gives up: ${attempts.at(-1)?.because ?? 'the name is not a valid query'}`
     case 'unknown':
       return `${listOf(unsure)}${found === '' ? '' : `; without that ${found} is ${data === '' ? 'answered' : data}`}`
     default:
@@ -89,7 +89,7 @@ function explainNotFound({ attempts, lookup }: ClusterResolution): string {
   const names = new Set(attempts.map(({ name }) => name))
   const telling = attempts.find(({ isServiceName }) => isServiceName === true)
   const shown = names.size === 1 ? attempts[0] : telling
-  if (shown === undefined) return `none of the ${names.size} names that ${lookup.libc} makes of ${lookup.name} exists`
+  if (shown === undefined) return `none of the ${names.size} names that ${lookup.libc} tries for ${lookup.name} exists`
   const { name, rcode, type, because } = shown
   return rcode === 'NOERROR' ? `${name} has no ${type} record: ${because}` : `${name} does not exist: ${because}`
 }

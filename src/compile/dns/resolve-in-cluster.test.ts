@@ -175,13 +175,13 @@ describe('nameservers that are not the cluster’s', () => {
     expect(summary('web', { ...own, conf: before, libc: 'musl' })[0]).toBe('unknown')
     expect(summary('www.example.org.', { ...own, conf: behind, libc: 'musl' })[0]).toBe('forwarded')
     const [note] = noteResolver(resolve('web', { ...own, conf: behind }))
-    expect(note?.message).toContain('glibc asks 192.0.2.1 first')
+    expect(note?.message).toContain('glibc queries 192.0.2.1 first')
   })
 
   test('without any the C library asks where nobody is', () => {
     const conf = { nameservers: [], searches: [], options: [] }
     expect(summary('web.shop', { source: 'none', conf })[0]).toBe('failed')
-    expect(resolve('web.shop', { source: 'none', conf }).attempts[0]?.because).toContain('names no nameserver')
+    expect(resolve('web.shop', { source: 'none', conf }).attempts[0]?.because).toContain('has no nameserver')
   })
 
   test('a search line that musl ignores is told', () => {
@@ -193,7 +193,7 @@ describe('nameservers that are not the cluster’s', () => {
 describe('suggestions', () => {
   test('a Service of another namespace, and a name that was meant for the cluster', () => {
     const elsewhere = resolve('web', { conf: { ...usual.conf, searches: ['default.svc.cluster.local'] } })
-    expect(suggestNames(elsewhere, cluster).hints).toEqual(['a Service web is in namespace shop: ask for web.shop'])
+    expect(suggestNames(elsewhere, cluster).hints).toEqual(['a Service web is in namespace shop: use web.shop'])
     expect(suggestNames(resolve('wbe.shop'), cluster).findings.map(({ code }) => code)).toEqual(['dns.no-such-service'])
     expect(suggestNames(resolve('www.example.org'), cluster)).toEqual({ hints: [], findings: [] })
   })
@@ -206,13 +206,13 @@ describe('suggestions', () => {
 
   test('a port that a Service has not, another domain, and a namespace with a slip', () => {
     expect(told('_web._tcp.web')).toEqual([
-      'Service shop/web has no port _web._tcp; it has _80._tcp, so _web._tcp.web is asked outside the cluster',
+      'Service shop/web has no port _web._tcp; it has _80._tcp, so _web._tcp.web is forwarded upstream',
     ])
     expect(told('web.shop.svc.cluster.lokal')).toEqual([
-      'the cluster domain of Service shop/web is cluster.local, so web.shop.svc.cluster.lokal is asked outside the cluster',
+      'the cluster domain of Service shop/web is cluster.local, so web.shop.svc.cluster.lokal is forwarded upstream',
     ])
     expect(told('WEB.shopp')).toEqual([
-      'there is no namespace shopp (Service web is in shop), so WEB.shopp is asked outside the cluster',
+      'there is no namespace shopp (Service web is in shop), so WEB.shopp is forwarded upstream',
     ])
   })
 })

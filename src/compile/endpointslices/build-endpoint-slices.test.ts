@@ -167,7 +167,7 @@ describe('ports', () => {
       clusterOf({ services: [dns], nodes: [nodeOf('node-a')], pods: [pod] }),
     )
     expect(value).toMatchObject([{ ports: [], endpoints: [{ addresses: ['10.244.1.9'] }] }])
-    expect(findings[0]?.message).toBe('port 53/UDP: its port "dns" is TCP and the Service wants UDP (dns-0)')
+    expect(findings[0]?.message).toBe('port 53/UDP: its port "dns" is TCP and the Service uses UDP (dns-0)')
   })
 
   test('E10: a sidecar init container has ports, an ordinary init container has none', () => {

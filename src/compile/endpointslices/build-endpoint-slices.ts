@@ -95,8 +95,9 @@ function orphan({ meta }: EndpointSlice, key: string): Finding {
 function noteNoPods(services: readonly Service[], given: readonly EndpointSlice[], findings: Finding[]): void {
   const [first] = services
   if (first === undefined) return
-  const message = `the input has no pods at all, so ${countOf(services.length, 'Service')} with a selector ${services.length === 1 ? 'comes' : 'come'} out empty, and rules refuse traffic (REJECT) for that reason alone`
-  const hint = given.length === 0 ? 'add the pods' : 'add the pods, or take the slices as they are with --slices input'
+  const message = `the input has no pods at all, so ${countOf(services.length, 'Service')} with a selector ${services.length === 1 ? 'has' : 'have'} no endpoints, and the computed rules reject the traffic`
+  const hint =
+    given.length === 0 ? 'add the pods' : 'add the pods, or use the existing EndpointSlices with --slices input'
   findings.push(findingAt(first.meta, 'endpointslices.no-pods-read', { message, hint }))
 }
 

@@ -65,7 +65,7 @@ test('selectSlices tells that the input holds no slices, where a Service could h
       code: 'endpointslices.no-slices-read',
       severity: 'warning',
       message:
-        'the input has no EndpointSlices at all, so 2 Services have no endpoints, and rules refuse traffic (REJECT) for that reason alone',
+        'the input has no EndpointSlices at all, so 2 Services have no endpoints, and the computed rules reject the traffic',
     },
   ])
   expect(selectSlices(clusterOf({ services: [name] }), 'input').findings).toEqual([])

@@ -5,11 +5,11 @@ import { type Meta, refOf } from '#model/meta'
 export const findingCodes = {
   'endpointslices.no-pods': {
     severity: 'warning',
-    meaning: 'A selector picks no pod that has an address, so the Service has no endpoints.',
+    meaning: 'A selector matches no pod that has an address, so the Service has no endpoints.',
   },
   'endpointslices.no-pods-read': {
     severity: 'warning',
-    meaning: 'The input holds Services with a selector but not a single pod, so their computed slices are empty.',
+    meaning: 'The input contains Services with a selector but not a single pod, so their computed slices are empty.',
   },
   'endpointslices.no-slices-read': {
     severity: 'warning',
@@ -17,7 +17,7 @@ export const findingCodes = {
   },
   'endpointslices.node-missing': {
     severity: 'warning',
-    meaning: 'A pod names a Node that does not exist; the controller leaves the pod out and tries again later.',
+    meaning: 'A pod names a Node that does not exist; the controller skips the pod and tries again later.',
   },
   'endpointslices.node-unknown': {
     severity: 'info',
@@ -25,7 +25,7 @@ export const findingCodes = {
   },
   'endpointslices.named-port-missing': {
     severity: 'warning',
-    meaning: 'A named targetPort is on no container of the pod with that protocol; the pod lacks that port.',
+    meaning: 'No container in the pod declares the named targetPort with that protocol.',
   },
   'endpointslices.no-address-in-family': {
     severity: 'warning',
@@ -45,11 +45,11 @@ export const findingCodes = {
   },
   'endpointslices.orphan': {
     severity: 'info',
-    meaning: 'A slice of the EndpointSlice controller belongs to no Service of the input; it is left out.',
+    meaning: 'A slice of the EndpointSlice controller belongs to no Service in the input; it is skipped.',
   },
   'endpointslices.mirror-bad-address': {
     severity: 'warning',
-    meaning: 'An address of a hand-made Endpoints object is not an IP address; it is not mirrored.',
+    meaning: 'An address of a manually created Endpoints object is not an IP address; it is not mirrored.',
   },
   'endpointslices.mirror-too-many': {
     severity: 'warning',

@@ -110,11 +110,11 @@ function tell(service: Service, troubles: Troubles, findings: Finding[]): void {
   const { withoutNode, withUnknownNode, withoutPort } = troubles
   if (withoutNode.length > 0) {
     const nodes = [...new Set(withoutNode.map((pod) => pod.nodeName ?? ''))]
-    const message = `left out: ${namesOf(withoutNode)}, because no Node ${listOf(nodes)} exists`
+    const message = `skipped: ${namesOf(withoutNode)}, because no Node ${listOf(nodes)} exists`
     findings.push(findingAt(service.meta, 'endpointslices.node-missing', { message }))
   }
   if (withUnknownNode.length > 0) {
-    const message = `the input does not hold the node of ${namesOf(withUnknownNode)}: endpoints without zone`
+    const message = `the input does not contain the node of ${namesOf(withUnknownNode)}: endpoints without zone`
     findings.push(findingAt(service.meta, 'endpointslices.node-unknown', { message }))
   }
   for (const [sentence, pods] of withoutPort) {

@@ -176,7 +176,7 @@ function noteService(service: Service, { findings }: Controller): void {
   if (trafficDistribution !== undefined && !knownDistributions.includes(trafficDistribution)) {
     findings.push(
       findingAt(service.meta, 'endpointslices.unknown-traffic-distribution', {
-        message: `"${trafficDistribution}" has no effect; known are ${knownDistributions.join(', ')}`,
+        message: `"${trafficDistribution}" has no effect; valid values are ${knownDistributions.join(', ')}`,
         path: 'spec.trafficDistribution',
       }),
     )

@@ -72,7 +72,7 @@ export function explainMissingPort(pod: Pod, { targetPort, protocol }: ServicePo
   const [first] = namesakes
   if (first === undefined) return `no container has a port named "${targetPort}"`
   if (first.port.protocol !== protocol) {
-    return `its port "${targetPort}" is ${first.port.protocol} and the Service wants ${protocol}`
+    return `its port "${targetPort}" is ${first.port.protocol} and the Service uses ${protocol}`
   }
   return `only the init container ${first.container.name} has a port named "${targetPort}", and it does not keep running`
 }

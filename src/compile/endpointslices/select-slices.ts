@@ -29,7 +29,7 @@ function noteNoSlices({ services, slices }: Cluster): readonly Finding[] {
   const served = [...services.values()].filter(({ type }) => type !== 'ExternalName')
   const [first] = served
   if (first === undefined) return []
-  const message = `the input has no EndpointSlices at all, so ${countOf(served.length, 'Service')} ${served.length === 1 ? 'has' : 'have'} no endpoints, and rules refuse traffic (REJECT) for that reason alone`
+  const message = `the input has no EndpointSlices at all, so ${countOf(served.length, 'Service')} ${served.length === 1 ? 'has' : 'have'} no endpoints, and the computed rules reject the traffic`
   const hint = 'add the output of kubectl get endpointslices -A, or have them computed with --slices computed'
   return [findingAt(first.meta, 'endpointslices.no-slices-read', { message, hint })]
 }

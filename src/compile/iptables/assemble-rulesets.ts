@@ -39,7 +39,7 @@ function addGroup(drafts: Draft[], group: Group & { table: string; family: Famil
   draft.variant ??= group.variant
   const earlier = draft.tables.get(group.table)
   if (earlier !== undefined) {
-    const message = `table ${group.table} stands here again (first at line ${earlier.line}); the later one is used`
+    const message = `table ${group.table} appears again (first at line ${earlier.line}); the later one is used`
     told.findings.push(rulesetFinding('ruleset.table-twice', { message, file: told.file, line: group.line }))
   }
   draft.tables.set(group.table, group)
@@ -108,7 +108,7 @@ function danglingJumps(group: Group, file: string): Finding[] {
       if (told.has(target) || hasChain(group, target)) continue
       told.add(target)
       const message = `${chain.name} refers to a chain that is not in this dump: ${target} (table ${group.table})`
-      const hint = 'the kernel would not have taken this ruleset: the dump is partial, or a line was lost'
+      const hint = 'the kernel would reject this ruleset: the dump is partial, or a line was lost'
       findings.push(rulesetFinding('ruleset.missing-chain', { message, file, line: rule.line ?? 0, hint }))
     }
   }
@@ -127,7 +127,7 @@ function loops(group: Group, file: string): Finding[] {
     const loop = state.has(root) ? undefined : findLoop(group, root, state)
     if (loop === undefined) continue
     const message = `chain ${loop.chain} jumps to ${loop.target}, which leads back to it (table ${group.table})`
-    const hint = 'the kernel refuses a loop: this text was not saved by it; repair the rule'
+    const hint = 'the kernel rejects loops, so this is not an unmodified dump; correct the rule'
     findings.push(rulesetFinding('ruleset.loop', { message, file, line: loop.line, hint }))
   }
   return findings

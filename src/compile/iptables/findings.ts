@@ -4,21 +4,21 @@ import type { Finding, FindingTable } from '#base/finding'
 export const findingCodes = {
   'ruleset.bad-line': {
     severity: 'error',
-    meaning: 'A line that should declare a chain cannot be read; what the chain does at its end is unknown.',
+    meaning: 'A chain declaration cannot be parsed, so its policy is unknown.',
   },
   'ruleset.bad-rule': {
     severity: 'error',
     meaning:
-      'A rule line cannot be read in whole, for instance because it was cut; an answer that depends on it is unknown.',
+      'A rule line cannot be parsed, for instance because it was truncated; a verdict that depends on it is unknown.',
   },
   'ruleset.not-applied': {
     severity: 'error',
-    meaning: 'A line that deletes, replaces or inserts a rule names a chain or a rule that is not there.',
+    meaning: 'A line that deletes, replaces or inserts a rule names a chain or a rule that does not exist.',
   },
   'ruleset.set-twice': { severity: 'warning', meaning: 'An ipset is created twice; the later one is used.' },
   'ruleset.foreign-lines': {
     severity: 'info',
-    meaning: 'Lines that are not part of a ruleset, such as a shell prompt, were passed over.',
+    meaning: 'Lines that are not part of a ruleset, such as a shell prompt, were skipped.',
   },
   'ruleset.cut': {
     severity: 'warning',
@@ -30,9 +30,9 @@ export const findingCodes = {
   },
   'ruleset.table-guessed': {
     severity: 'info',
-    meaning: 'Rules without a table name (iptables -S) were taken for the table whose built-in chains they show.',
+    meaning: 'Rules without a table name (iptables -S) were assigned to a table by their built-in chains.',
   },
-  'ruleset.missing-chain': { severity: 'warning', meaning: 'A rule jumps to a chain that the dump does not hold.' },
+  'ruleset.missing-chain': { severity: 'warning', meaning: 'A rule jumps to a chain that the dump does not contain.' },
   'ruleset.bad-set-member': {
     severity: 'warning',
     meaning: 'A member of an ipset cannot be read, or its set was not created before.',
@@ -41,7 +41,7 @@ export const findingCodes = {
     severity: 'info',
     meaning: 'An IPVS table is traced as equivalent DNAT rules. Persistence is not modeled.',
   },
-  'ruleset.loop': { severity: 'error', meaning: 'A chain leads back to itself, which the kernel refuses.' },
+  'ruleset.loop': { severity: 'error', meaning: 'A chain leads back to itself, which the kernel rejects.' },
 } as const satisfies FindingTable
 
 export type FindingCode = keyof typeof findingCodes

@@ -31,6 +31,6 @@ function tableTwice(table: Table, file: string): Finding {
     chain.line === undefined || chain.line < 1 ? [] : [chain.line],
   )
   const line = lines.reduce((least, one) => Math.min(least, one), lines[0] ?? 1)
-  const message = `table ${table.name} stands here again, after another file; the later one is used`
+  const message = `table ${table.name} also appears in an earlier file; the later one is used`
   return rulesetFinding('ruleset.table-twice', { message, file, line })
 }

@@ -146,6 +146,6 @@ function indexOfSame(reader: Reader, rules: readonly Rule[], text: string): numb
 }
 
 function tellUnapplied(reader: Reader, { text, line }: Place, why: string): void {
-  const hint = 'iptables-restore would refuse the whole table'
+  const hint = 'iptables-restore would reject the whole table'
   tell(reader, 'ruleset.not-applied', { line, hint, message: `not applied, because ${why}: ${excerpt(text)}` })
 }

@@ -75,7 +75,7 @@ export function parseIpset(
       else
         findings.push(
           rulesetFinding('ruleset.bad-set-member', {
-            message: `set member left out: \`${row.trim().slice(0, 80)}\``,
+            message: `set member skipped: \`${row.trim().slice(0, 80)}\``,
             file,
             line,
           }),

@@ -70,7 +70,7 @@ export function chainOf(reader: Reader, name: string, line: number): DraftChain 
   return chain
 }
 
-const hint = 'take the dump again; an answer that depends on this rule is unknown'
+const hint = 'save the dump again; a verdict that depends on this rule is unknown'
 
 /** `text` is `-A CHAIN …`. A rule that cannot be read stands in its chain all the same: what it does is not known. */
 export function appendRule(reader: Reader, place: { text: string; line: number; counters?: Counters }): void {
@@ -88,7 +88,7 @@ export function appendRule(reader: Reader, place: { text: string; line: number; 
     return
   }
   if (parse.doubt !== undefined) {
-    const message = `rule of unknown effect, because ${parse.doubt}: ${excerpt(text)}`
+    const message = `rule has an unknown effect, because ${parse.doubt}: ${excerpt(text)}`
     tell(reader, 'ruleset.bad-rule', { line, hint, message })
   }
   const rule = new SavedRule({ chain: name, parse, text, line, counters: place.counters ?? parse.counters })
@@ -111,7 +111,7 @@ export function passOver(reader: Reader, text: string, line: number): void {
   tell(reader, 'ruleset.bad-rule', {
     line,
     hint,
-    message: `part of a rule, of which the rest is lost: ${excerpt(text)}`,
+    message: `incomplete rule: ${excerpt(text)}`,
   })
   // If the previous line introduced its chain, the line break can be inside the chain name.
   const chain =

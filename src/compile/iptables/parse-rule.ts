@@ -68,7 +68,7 @@ export function parseRuleWords(words: readonly string[], { from, literal }: Word
       not = true
       continue
     }
-    if (word.charCodeAt(0) !== 45) return bad(`"${word}" stands where an option should`)
+    if (word.charCodeAt(0) !== 45) return bad(`"${word}" is not an option`)
     const next = takeWord(draft, { words, literal, index, not })
     if (typeof next === 'string') return bad(next)
     index = next

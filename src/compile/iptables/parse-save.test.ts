@@ -130,7 +130,7 @@ test.each([
   ['-A KUBE-SERVICES -d', 'it ends after "-d"'],
   ['-A KUBE-SERVICES -p tcp -m', 'it ends after "-m"'],
   ['-A KUBE-SERVICES -s 10.0.0.1/32 !', 'it ends after "!"'],
-  ['-A KUBE-SERVICES what -j RETURN', '"what" stands where an option should'],
+  ['-A KUBE-SERVICES what -j RETURN', '"what" is not an option'],
 ])('half a rule in the middle is of unknown effect, and told with its reason: %s', (line, why) => {
   const { findings } = parseSave(save(line), 'node.save')
   expect(findings).toHaveLength(1)

@@ -125,6 +125,6 @@ function readOther(reader: Reader, text: string, line: number): void {
 
 function tellIgnored(reader: Reader): void {
   const first = reader.ignored[0]
-  const message = `${countOf(reader.ignoredCount, 'line')} that ${reader.ignoredCount === 1 ? 'is' : 'are'} not part of a ruleset left out; the first is ${excerpt(first?.text ?? '')}`
+  const message = `${countOf(reader.ignoredCount, 'line')} that ${reader.ignoredCount === 1 ? 'is' : 'are'} not part of a ruleset skipped; the first is ${excerpt(first?.text ?? '')}`
   tell(reader, 'ruleset.foreign-lines', { line: first?.line ?? 1, message })
 }

@@ -32,9 +32,9 @@ export function markCut(group: Group, file: string, end: End | undefined): reado
   if (isHalf) last?.chain.rules.pop()
   const line = end?.lastLine ?? last?.rule.line ?? group.line
   for (const chain of chainsAfter(group, last?.chain)) chain.rules.push(unreadRule(line, '(the rest of the chain)'))
-  const left = isHalf ? '; its last rule, which may be half a rule, is left out' : ''
-  const message = `table ${group.table} has no COMMIT: the dump was cut${left}, and rules after it are not known`
-  const hint = 'take the dump again, into a file'
+  const left = isHalf ? '; its last rule, which may be incomplete, is skipped' : ''
+  const message = `table ${group.table} has no COMMIT: the dump was truncated${left}, and rules after it are not known`
+  const hint = 'save the dump again, into a file'
   return [rulesetFinding('ruleset.cut', { message, file, line, hint })]
 }
 

@@ -5,53 +5,52 @@ import { type Meta, refOf } from '#model/meta'
 export const findingCodes = {
   'nftables.address-shared': {
     severity: 'warning',
-    meaning:
-      'Two Service ports have an address, protocol and port in common. The map of kube-proxy holds one of them: which one is chance.',
+    meaning: 'Two Service ports have an address, protocol and port in common. kube-proxy keeps an arbitrary one.',
   },
   'nftables.no-node-port-address': {
     severity: 'warning',
     meaning:
-      "No address takes node ports: none of the node's is known, or nodePortAddresses select none but loopback, which this mode does not serve.",
+      'No address serves NodePorts: the node IPs are unknown, or nodePortAddresses selects only loopback, which nftables mode does not support.',
   },
   'nft.bad-rule': {
     severity: 'error',
-    meaning: 'A rule of an nftables listing cannot be read, for instance because it was cut; it is left out.',
+    meaning: 'A rule of an nftables listing cannot be read, for instance because it was truncated; it is skipped.',
   },
   'nft.bad-line': {
     severity: 'error',
     meaning:
-      'A line of an nftables listing, in the head of a table, chain, set or object, cannot be read; it is left out.',
+      'A line of an nftables listing, in the header of a table, chain, set or object, cannot be read; it is skipped.',
   },
   'nft.bad-element': {
     severity: 'error',
-    meaning: 'An element of an nftables set or map cannot be read; it is left out.',
+    meaning: 'An element of an nftables set or map cannot be read; it is skipped.',
   },
   'nft.bad-json': {
     severity: 'error',
-    meaning: 'The text is not what `nft -j list ruleset` prints; nothing of it, or not this object, is used.',
+    meaning: 'The text is not what `nft -j list ruleset` prints; the file or the object is skipped.',
   },
   'nft.unknown-object': {
     severity: 'warning',
-    meaning: 'A table holds an object of a kind that Portolan does not know, of a newer nft; it is left out.',
+    meaning: 'A table contains an object of a kind that Portolan does not support; it is skipped.',
   },
   'nft.cut': { severity: 'warning', meaning: 'An nftables listing ends before its braces close.' },
   'nft.terse': {
     severity: 'warning',
     meaning:
-      'An nftables listing seems to leave out the elements of sets and maps, as nft -t does: chains that only these lead to are led to by nothing.',
+      'An nftables listing appears to omit set and map elements, as nft -t does, so some chains look unreachable.',
   },
   'nft.cut-json': {
     severity: 'warning',
     meaning:
-      'The JSON of an nftables listing ends before its brackets close. It tells chains before their rules, so a chain may look empty that is not.',
+      'The JSON of an nftables listing ends before its brackets close. Chains come before their rules, so a chain can wrongly look empty.',
   },
   'nft.table-twice': {
     severity: 'warning',
-    meaning: 'An nftables table is listed twice, from two moments; the later listing is used.',
+    meaning: 'An nftables table is listed twice; the later listing is used.',
   },
   'nft.foreign-lines': {
     severity: 'info',
-    meaning: 'Lines that are not part of an nftables listing, such as a shell prompt, were passed over.',
+    meaning: 'Lines that are not part of an nftables listing, such as a shell prompt, were skipped.',
   },
   'nft.include': {
     severity: 'warning',
@@ -63,10 +62,13 @@ export const findingCodes = {
   },
   'nft.missing-chain': {
     severity: 'warning',
-    meaning: 'A chain or map leads to a chain that the listing does not hold.',
+    meaning: 'A chain or map leads to a chain that the listing does not contain.',
   },
-  'nft.missing-set': { severity: 'warning', meaning: 'A rule looks into a set or map that the listing does not hold.' },
-  'nft.loop': { severity: 'error', meaning: 'An nftables chain leads back to itself, which the kernel refuses.' },
+  'nft.missing-set': {
+    severity: 'warning',
+    meaning: 'A rule references a set or map that the listing does not contain.',
+  },
+  'nft.loop': { severity: 'error', meaning: 'An nftables chain leads back to itself, which the kernel rejects.' },
 } as const satisfies FindingTable
 
 export type FindingCode = keyof typeof findingCodes

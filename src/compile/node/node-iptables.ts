@@ -55,7 +55,7 @@ function noteMode(cluster: Cluster, { mode }: ProxySettings): readonly Finding[]
   const configMap = proxyConfigMapOf(cluster)
   if (configMap === undefined || mode !== 'nftables') return []
   const message = 'kube-proxy runs in nftables mode; the iptables rules are those it would write in iptables mode'
-  const hint = 'take portolan nftables for the rules of the node'
+  const hint = 'use portolan nftables for the rules of the node'
   return [findingAt(configMap.meta, 'proxy-config.other-mode', { message, path: 'mode', hint })]
 }
 

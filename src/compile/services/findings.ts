@@ -15,7 +15,7 @@ export const findingCodes = {
   'services.hidden-slice': {
     severity: 'warning',
     meaning:
-      'A slice carries a label that hides it from kube-proxy while its Service does not: its endpoints do not count.',
+      'A slice carries a label that hides it from kube-proxy while its Service does not: its endpoints are ignored.',
   },
   'services.headless-exposed': {
     severity: 'warning',
@@ -55,15 +55,15 @@ export const findingCodes = {
   },
   'services.no-node': {
     severity: 'info',
-    meaning: 'No node was named, so no endpoint counts as local and traffic policies Local find none.',
+    meaning: 'No node was specified, so Services with a Local traffic policy have no local endpoints.',
   },
   'services.node-port-addresses-unmatched': {
     severity: 'warning',
-    meaning: 'nodePortAddresses select none of the addresses known of the node: node ports answer nowhere.',
+    meaning: 'nodePortAddresses matches no known node IP, so NodePorts are unreachable.',
   },
   'proxy-config.missing': {
     severity: 'warning',
-    meaning: 'A ConfigMap holds no kube-proxy configuration (data key config.conf).',
+    meaning: 'A ConfigMap contains no kube-proxy configuration (data key config.conf).',
   },
   'proxy-config.unreadable': {
     severity: 'error',
@@ -71,15 +71,15 @@ export const findingCodes = {
   },
   'proxy-config.bad-value': {
     severity: 'warning',
-    meaning: 'A field of the kube-proxy configuration has a value that it cannot have; its default is used.',
+    meaning: 'A field of the kube-proxy configuration has an invalid value; its default is used.',
   },
   'proxy-config.unknown-mode': {
     severity: 'warning',
-    meaning: 'The proxy mode is none that Portolan knows; iptables is assumed.',
+    meaning: 'The proxy mode is not recognized; iptables is assumed.',
   },
   'proxy-config.other-mode': {
     severity: 'warning',
-    meaning: 'kube-proxy runs in another mode than the one rendered: its rules are not those that are shown.',
+    meaning: 'kube-proxy runs in a different mode, so its real rules differ from those shown.',
   },
 } as const satisfies FindingTable
 

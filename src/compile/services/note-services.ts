@@ -65,7 +65,7 @@ export function noteExposure(service: Service, findings: Finding[]): void {
   }
   const needsHealthCheck = service.type === 'LoadBalancer' && service.externalTrafficPolicy === 'Local'
   if (needsHealthCheck && service.healthCheckNodePort === 0) {
-    const message = 'externalTrafficPolicy is Local but there is no healthCheckNodePort for the load balancer to ask'
+    const message = 'externalTrafficPolicy is Local but there is no healthCheckNodePort for the load balancer to probe'
     const path = 'spec.healthCheckNodePort'
     findings.push(findingAt(service.meta, 'services.no-health-check-port', { message, path }))
   }

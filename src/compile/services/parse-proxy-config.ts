@@ -106,11 +106,7 @@ function readDetectLocal(config: Fields, reader: Reader): DetectLocal | undefine
       return { kind: 'InterfaceNamePrefix', prefix: readText(section.interfaceNamePrefix, path, reader) }
     }
     default:
-      reader.note(
-        'proxy-config.bad-value',
-        'detectLocalMode',
-        `${JSON.stringify(mode)} is no way to detect local traffic`,
-      )
+      reader.note('proxy-config.bad-value', 'detectLocalMode', `${JSON.stringify(mode)} is not a valid detectLocalMode`)
       return undefined
   }
 }
@@ -160,7 +156,7 @@ function readBit(value: unknown, path: string, { note }: Reader): number | undef
 function readText(value: unknown, path: string, { note }: Reader): string {
   if (value === undefined || value === null) return ''
   if (typeof value === 'string') return value
-  note('proxy-config.bad-value', path, `${JSON.stringify(value)} is not text`)
+  note('proxy-config.bad-value', path, `${JSON.stringify(value)} is not a string`)
   return ''
 }
 

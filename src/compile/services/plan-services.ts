@@ -220,7 +220,7 @@ function holdsNode(ranges: readonly string[], nodeIp: string | undefined): boole
 function noteHints(service: Service, port: ServicePort, { node, findings }: Planner): void {
   if (node.name === undefined) return
   const message =
-    `topology hints of port ${port.port}/${port.protocol} do not count on ${node.name}: ` +
+    `topology hints of port ${port.port}/${port.protocol} are ignored on ${node.name}: ` +
     "a ready endpoint has none, or none is for this node's zone"
   findings.push(findingAt(service.meta, 'services.hints-ignored', { message, path: 'spec.trafficDistribution' }))
 }
@@ -229,9 +229,8 @@ function noteMissingNode(ports: readonly ServicePortPlan[], { node, findings }: 
   if (node.name !== undefined) return
   const first = ports.find(({ usesLocalEndpoints }) => usesLocalEndpoints)
   if (first === undefined) return
-  const message =
-    'no node is named, so no endpoint is local; traffic policy Local finds none, here and in other Services'
-  findings.push(findingAt(first.service.meta, 'services.no-node', { message, hint: 'name the node with --node' }))
+  const message = 'no node is specified, so Services with a Local traffic policy have no local endpoints'
+  findings.push(findingAt(first.service.meta, 'services.no-node', { message, hint: 'specify the node with --node' }))
 }
 
 function noteNodePorts(ports: readonly ServicePortPlan[], { family, node, settings, findings }: Planner): void {
@@ -240,7 +239,7 @@ function noteNodePorts(ports: readonly ServicePortPlan[], { family, node, settin
   const addresses = nodePortAddresses(settings, { family, ips: node.ips }, 'all')
   if (addresses.kind === 'all' || addresses.ips.length > 0) return
   const message =
-    `nodePortAddresses (${settings.nodePortAddresses.join(', ')}) hold none of the node's known addresses: ` +
-    'node ports answer nowhere, here and in other Services'
+    `nodePortAddresses (${settings.nodePortAddresses.join(', ')}) matches none of the node's known addresses: ` +
+    'all NodePorts on this node are unreachable'
   findings.push(findingAt(first.service.meta, 'services.node-port-addresses-unmatched', { message }))
 }

@@ -90,12 +90,12 @@ test('23: 64 rules are taken, 65 refused', () => {
   const rules = (count: number): string =>
     `{rules: [${Array.from({ length: count }, (_, at) => `{name: rule-${at}, action: Deny, match: {sources: [10.0.${at}.0/24]}}`).join(', ')}]}`
   expect(compile(rules(64)).rules).toHaveLength(64)
-  expect(refusals(rules(65))).toEqual(['spec.rules: it has 65 items, where at most 64 are taken'])
+  expect(refusals(rules(65))).toEqual(['spec.rules: it has 65 items, but the maximum is 64'])
 })
 
 test('24: two rules of one name are refused', () => {
   expect(refusals('{rules: [{name: a, action: Deny}, {name: b, action: Deny}, {name: a, action: Allow}]}')).toEqual([
-    'spec.rules[2].name: rule "a": the name "a" is taken by a rule before it',
+    'spec.rules[2].name: rule "a": the name "a" is used by an earlier rule',
   ])
 })
 
@@ -231,46 +231,46 @@ test.each([
   [
     'a network of the wrong family',
     '{ipFamily: IPv4, sources: ["fd00::/8"]}',
-    'sources[0]: rule "web": fd00::/8 is not of the family IPv4',
+    'sources[0]: rule "web": fd00::/8 does not match ipFamily IPv4',
   ],
-  ['host bits', '{sources: [10.0.0.1/8]}', 'sources[0]: rule "web": "10.0.0.1/8" has bits set beyond its length'],
-  ['a bare address', '{sources: [10.0.0.1]}', 'sources[0]: rule "web": "10.0.0.1" is no network of ADDRESS/LENGTH'],
+  ['host bits', '{sources: [10.0.0.1/8]}', 'sources[0]: rule "web": "10.0.0.1/8" has host bits set'],
+  ['a bare address', '{sources: [10.0.0.1]}', 'sources[0]: rule "web": "10.0.0.1" is not a CIDR (ADDRESS/LENGTH)'],
   [
     'IPv4-mapped IPv6',
     '{sources: ["::ffff:10.0.0.0/104"]}',
-    'sources[0]: rule "web": "::ffff:10.0.0.0/104" is no network of ADDRESS/LENGTH',
+    'sources[0]: rule "web": "::ffff:10.0.0.0/104" is not a CIDR (ADDRESS/LENGTH)',
   ],
   [
     'ICMP fields on TCP',
     '{protocols: [TCP], icmp: [{type: 8}]}',
-    'icmp: rule "web": it gives ICMP types, and TCP has none',
+    'icmp: rule "web": it sets ICMP types, but TCP has none',
   ],
-  ['ICMP fields alone', '{icmp: [{type: 8}]}', 'icmp: rule "web": it gives ICMP types and names no protocol'],
+  ['ICMP fields alone', '{icmp: [{type: 8}]}', 'icmp: rule "web": it sets ICMP types without a protocol'],
   [
     'ports on ICMP',
     '{protocols: [ICMP], sourcePorts: [{from: 1}]}',
-    'protocols: rule "web": it gives ports, and ICMP has none',
+    'protocols: rule "web": it sets ports, but ICMP has none',
   ],
   [
     'ICMP of the other family',
     '{ipFamily: IPv6, protocols: [ICMP]}',
-    'protocols: rule "web": ICMP is not of the family IPv6',
+    'protocols: rule "web": ICMP does not match ipFamily IPv6',
   ],
   [
     'ends of two families',
     '{sources: [10.0.0.0/8], destinations: ["fd00::/8"]}',
-    'destinations: rule "web": no destination is of the family of a source',
+    'destinations: rule "web": sources and destinations share no IP family',
   ],
   [
     'a path that is none',
     '{paths: [private]}',
-    'paths[0]: rule "web": "private" is none of Private, Internet, VIP, Service, Edge',
+    'paths[0]: rule "web": "private" is not one of Private, Internet, VIP, Service, Edge',
   ],
   ['a misspelt field, which would match more', '{source: [10.0.0.0/8]}', 'source: rule "web": there is no such field'],
   [
     '17 networks',
     `{sources: [${Array.from({ length: 17 }, (_, at) => `10.${at}.0.0/16`).join(', ')}]}`,
-    'sources: rule "web": it has 17 items, where at most 16 are taken',
+    'sources: rule "web": it has 17 items, but the maximum is 16',
   ],
 ])('refused with its rule and place: %s', (_, match, told) => {
   expect(refusals(one(match))).toEqual([`spec.rules[0].match.${told}`])

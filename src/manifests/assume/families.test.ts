@@ -16,7 +16,7 @@ describe('the families of a cluster', () => {
   test.each([
     ['IPv4 when nothing tells', [], '4'],
     ['what Services hold', [rawService('a', { clusterIP: 'fd00::1' })], '6'],
-    ['both when one Service holds both', [rawService('a', { clusterIPs: ['10.96.0.1', 'fd00::1'] })], '4 6'],
+    ['both when one Service contains both', [rawService('a', { clusterIPs: ['10.96.0.1', 'fd00::1'] })], '4 6'],
     [
       'IPv4 first unless the API server says otherwise',
       [rawService('a', { clusterIP: 'fd00::1' }), rawService('b', { clusterIP: '10.96.0.1' })],

@@ -80,11 +80,11 @@ function gatherClusterIps(draft: Draft): Map<string, string> {
       else {
         draft.findings.push(
           manifestFinding('service.cluster-ip-taken', {
-            message: `the ClusterIP ${ip} is that of Service ${holder} too`,
+            message: `the ClusterIP ${ip} is also used by Service ${holder}`,
             object: refOf(service.meta),
             path: 'spec.clusterIP',
             origin: service.meta.origin,
-            hint: 'give one of them another, or leave clusterIP out',
+            hint: 'change one of them, or omit clusterIP',
           }),
         )
       }
@@ -106,11 +106,15 @@ function reportAssumed({ draft, ranges, assumedIps }: Filling, assumedPorts: rea
     )
     const services = `${countOf(assumedIps.length, 'Service')} without a ClusterIP (${listOf(assumedIps, 5)})`
     draft.findings.push(
-      manifestFinding('service.assumed-cluster-ip', { message: `${services} got assumed ones from ${from}` }),
+      manifestFinding('service.assumed-cluster-ip', {
+        message: `placeholder values are assumed for ${services} from ${from}`,
+      }),
     )
   }
   if (assumedPorts.length > 0) {
     const services = `${countOf(assumedPorts.length, 'Service')} without node ports (${listOf(assumedPorts, 5)})`
-    draft.findings.push(manifestFinding('service.assumed-node-port', { message: `${services} got assumed ones` }))
+    draft.findings.push(
+      manifestFinding('service.assumed-node-port', { message: `placeholder values are assumed for ${services}` }),
+    )
   }
 }

@@ -223,14 +223,14 @@ describe('workloads that cannot have their pods', () => {
   })
 
   test.each([
-    [-3, 0, '-3 is not a whole number of 0 or more; it counts as 0'],
-    [2.5, 1, '2.5 is not a whole number of 0 or more; it counts as 1'],
-    ['three', 1, '"three" is not a whole number of 0 or more; it counts as 1'],
+    [-3, 0, '-3 is not a whole number of 0 or more; it is treated as 0'],
+    [2.5, 1, '2.5 is not a whole number of 0 or more; it is treated as 1'],
+    ['three', 1, '"three" is not a whole number of 0 or more; it is treated as 1'],
     ['2', 2, 'the text "2" is read as 2'],
     [
       1_000_000_000_000,
       0,
-      'the workload asks for 1000000000000 pods, which makes more than the 150000 a cluster can hold; none are implied',
+      'the workload asks for 1000000000000 pods, which makes more than the 150000 a cluster can hold; no pods are assumed',
     ],
   ])('replicas %j imply %i pods, and the sentence says why', (replicas, count, message) => {
     const { pods, findings } = imply(rawWorkload('Deployment', 'web', { replicas }))

@@ -30,7 +30,7 @@ export function implyPods(draft: Draft, isLive = false): void {
     implied.push(`${key} (${wanted}${isBetweenRuns(workload) ? ', not ready between runs' : ''})`)
   }
   if (count === 0) return
-  const message = `${countOf(implied.length, 'workload')} without pods in the input got the ${countOf(count, 'pod')} implied: ${listOf(implied, 5)}`
+  const message = `${countOf(implied.length, 'workload')} without pods in the input, so ${countOf(count, 'pod is', 'pods are')} assumed: ${listOf(implied, 5)}`
   draft.findings.push(
     manifestFinding('workload.implied-pods', { message, hint: 'add the output of kubectl get pods -A -o yaml' }),
   )
@@ -53,7 +53,7 @@ type Wish = { readonly wanted: number; readonly total: number }
 function canImply(draft: Draft, { kind, meta }: Workload, { wanted, total }: Wish): boolean {
   const place = { object: refOf(meta), origin: meta.origin }
   if (total > mostPods) {
-    const message = `the workload asks for ${wanted} pods, which makes more than the ${mostPods} a cluster can hold; none are implied`
+    const message = `the workload requests ${wanted} pods, which exceeds the cluster limit of ${mostPods}; no pods are assumed`
     draft.findings.push(
       manifestFinding('workload.too-many-pods', {
         message,
@@ -66,7 +66,7 @@ function canImply(draft: Draft, { kind, meta }: Workload, { wanted, total }: Wis
   // The controllers write the name into a label of each pod, which takes 63 characters.
   const longest = kind === 'StatefulSet' ? 61 : 63
   if ((kind === 'StatefulSet' || kind === 'Job') && meta.name.length > longest) {
-    const message = `its name has ${meta.name.length} characters, too many for the label its pods would carry; none are implied`
+    const message = `its name has ${meta.name.length} characters, too many for the label its pods would carry; no pods are assumed`
     draft.findings.push(manifestFinding('workload.name-too-long', { message, ...place, hint: 'shorten the name' }))
     return false
   }

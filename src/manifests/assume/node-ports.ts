@@ -81,11 +81,11 @@ function hold(draft: Draft, holders: Holders, { key, place }: { readonly key: st
   if (holder === undefined || service === undefined) return
   draft.findings.push(
     manifestFinding('service.node-port-taken', {
-      message: `the node port ${place} is held by Service ${holder} too`,
+      message: `the node port ${place} is also used by Service ${holder}`,
       object: refOf(service.meta),
       path: 'spec.ports',
       origin: service.meta.origin,
-      hint: 'give one of them another, or leave nodePort out',
+      hint: 'change one of them, or omit nodePort',
     }),
   )
 }

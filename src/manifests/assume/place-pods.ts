@@ -68,7 +68,7 @@ function chooseNode(open: OpenPod, placing: Placing): Writable<ClusterNode> | un
   const { pod } = open
   if (pod.nodeName !== undefined) {
     const named = placing.draft.nodes.get(pod.nodeName)
-    const message = `the pod names the node ${pod.nodeName}, which the input does not hold`
+    const message = `the pod names the node ${pod.nodeName}, which is not in the input`
     if (named === undefined) tell(placing, pod, { code: 'pod.no-node-fits', message })
     return named
   }
@@ -125,7 +125,7 @@ function podAddresses(pod: Pod, node: Writable<ClusterNode>, placing: Placing): 
   return placing.families.flatMap((family) => {
     const address = nextAddress(node, family, placing)
     if (address !== undefined) return [address]
-    const message = `the pod gets no address, as ${printPrefix(placing.ranges.pools[family])} is used up`
+    const message = `the pod gets no address, as ${printPrefix(placing.ranges.pools[family])} is exhausted`
     tell(placing, pod, { code: 'pod.no-address', message })
     return []
   })

@@ -24,7 +24,7 @@ export function tellMissingNamespaces(draft: Draft): void {
   if (asker === undefined) return
   const names = missing.map(({ meta }) => meta.name)
   const which = names.length === 1 ? `namespace ${names[0]} is` : `namespaces ${listOf(names, 5)} are`
-  const message = `namespaces are selected here by labels, as ${countOf(askers.length, 'policy does', 'policies do')}, and the ${which} not in the input: ${names.length === 1 ? 'it counts' : 'they count'} as labelled ${namespaceNameLabel} alone`
+  const message = `${countOf(askers.length, 'policy selects', 'policies select')} namespaces by label, but the ${which} not in the input: ${names.length === 1 ? 'it is' : 'they are'} assumed to have only the label ${namespaceNameLabel}`
   draft.findings.push(
     manifestFinding('policy.namespace-missing', {
       message,

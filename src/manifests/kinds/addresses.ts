@@ -59,13 +59,13 @@ function reportBadAddress(fields: Fields, path: string, value: unknown): void {
     return
   }
   const [reason, hint] = explainBadIp(value.slice(0, 80)).split('; ')
-  const message = `${reason}; the address is left out`
+  const message = `${reason}; the address is skipped`
   report(fields, path, { code: 'manifest.bad-address', message, ...(hint !== undefined && { hint }) })
 }
 
 function parseCidr(fields: Fields, path: string, value: unknown): string | undefined {
   if (typeof value !== 'string') {
-    report(fields, path, { message: wrongType(value, 'an IP range') })
+    report(fields, path, { message: wrongType(value, 'a CIDR') })
     return undefined
   }
   const parse = parsePrefix(value.trim())
@@ -77,7 +77,7 @@ function parseCidr(fields: Fields, path: string, value: unknown): string | undef
   if (parse.hasHostBits) {
     report(fields, path, {
       code: 'manifest.host-bits',
-      message: `${describeValue(value)} has bits set beyond its length; it is read as ${range}`,
+      message: `${describeValue(value)} has host bits set; it is read as ${range}`,
       hint: `write ${range}`,
     })
   }
@@ -86,7 +86,7 @@ function parseCidr(fields: Fields, path: string, value: unknown): string | undef
 
 function badCidr(value: string): string {
   const slash = value.indexOf('/')
-  const reason = slash < 0 ? 'it has no length' : explainBadIp(value.slice(0, slash).trim().slice(0, 80))
+  const reason = slash < 0 ? 'it has no prefix length' : explainBadIp(value.slice(0, slash).trim().slice(0, 80))
   const known = slash >= 0 && canonicalIp(value.slice(0, slash).trim()) !== undefined
-  return `${describeValue(value)} is no IP range, as ${known ? 'its length is out of range' : reason}; it is left out`
+  return `${describeValue(value)} is not a valid CIDR because ${known ? 'its length is out of range' : reason}; it is skipped`
 }

@@ -77,7 +77,7 @@ describe('refused by the API server', () => {
       egress({ toFQDNs: [{ matchName: 'a.b', matchPattern: '*' }] }),
       'spec.egress[0].toFQDNs[0]',
     ],
-    ['A18: a name with blanks', egress({ toFQDNs: [{ matchName: 'a b' }] }), 'spec.egress[0].toFQDNs[0].matchName'],
+    ['A18: a name with spaces', egress({ toFQDNs: [{ matchName: 'a b' }] }), 'spec.egress[0].toFQDNs[0].matchName'],
     [
       'A19: an authentication that there is not',
       ingress({ authentication: { mode: 'maybe' } }),

@@ -96,7 +96,7 @@ describe('EndpointSlices', () => {
     const { slice, findings } = one({ endpoints, ports: [{ port: 'http' }, { port: 80, protocol: 'QUIC' }] })
     expect(slice?.endpoints.map(({ addresses }) => addresses)).toEqual([['10.244.1.6']])
     expect(slice?.ports).toEqual([{ name: '', protocol: 'TCP' }])
-    expect(findings[3]?.message).toBe('"maybe" stands where true or false is wanted; the endpoint counts as ready')
+    expect(findings[3]?.message).toBe('"maybe" is not true or false; the endpoint is treated as ready')
     expect(findings.slice(0, 6).map(({ path }) => path)).toEqual([
       'endpoints[1]',
       'endpoints[0].addresses[0]',
@@ -121,7 +121,7 @@ describe('EndpointSlices', () => {
       {
         code: 'manifest.bad-value',
         path: 'addressType',
-        message: '"Foo" is none of IPv4, IPv6, FQDN; the slice is left out',
+        message: '"Foo" is not one of IPv4, IPv6, FQDN; the slice is skipped',
       },
     ])
     expect(one({ addressType: 4, endpoints }).slice).toBeUndefined()

@@ -69,7 +69,7 @@ export function parseTargetRef(entry: Fields): TargetRef | undefined {
 
 function parseAddressType(root: Fields): AddressType | undefined {
   const isAbsent = !has(root, 'addressType') || root.values.addressType === ''
-  return isAbsent ? guessType(root) : wordAt(root, 'addressType', addressTypes, 'the slice is left out')
+  return isAbsent ? guessType(root) : wordAt(root, 'addressType', addressTypes, 'the slice is skipped')
 }
 
 /** The API server demands `addressType`; without it the first address tells. */
@@ -77,7 +77,10 @@ function guessType(root: Fields): AddressType {
   const [first] = mapsAt(root, 'endpoints')
   const address = first === undefined ? '' : itemsAt(first, 'addresses')[0]
   const guess = typeof address === 'string' && address.includes(':') ? 'IPv6' : 'IPv4'
-  report(root, 'addressType', { message: `the field is missing; ${guess} is taken`, hint: `add addressType: ${guess}` })
+  report(root, 'addressType', {
+    message: `the field is missing; ${guess} is assumed`,
+    hint: `add addressType: ${guess}`,
+  })
   return guess
 }
 
@@ -88,7 +91,7 @@ function parseEndpoint(entry: Fields, addressType: AddressType): Endpoint | unde
     const { addresses: told = [] } = entry.values
     // What is no list, or holds only what is no address, is told already.
     if (told === null || (Array.isArray(told) && told.length === 0)) {
-      const message = 'the endpoint has no addresses; it is left out'
+      const message = 'the endpoint has no addresses; it is skipped'
       report(entry, 'addresses', { code: 'slice.no-addresses', message, hint: 'give it an address, or delete it' })
     }
     return undefined
@@ -112,7 +115,7 @@ function parseAddresses(entry: Fields, addressType: AddressType): readonly strin
   if (addresses.every((address) => familyOf(address) === family)) return addresses
   return addresses.filter((address) => {
     if (familyOf(address) === family) return true
-    const message = `${address} stands in a slice of ${addressType}; it is left out`
+    const message = `${address} does not match the addressType ${addressType}; it is skipped`
     report(entry, 'addresses', { code: 'slice.family-mismatch', message })
     return false
   })
@@ -120,9 +123,9 @@ function parseAddresses(entry: Fields, addressType: AddressType): readonly strin
 
 function parseConditions(fields: Fields): Conditions {
   const conditions: Writable<Conditions> = {}
-  const ready = flagAt(fields, 'ready', 'the endpoint counts as ready')
-  const serving = flagAt(fields, 'serving', 'the endpoint counts as serving')
-  const terminating = flagAt(fields, 'terminating', 'the endpoint counts as not terminating')
+  const ready = flagAt(fields, 'ready', 'the endpoint is treated as ready')
+  const serving = flagAt(fields, 'serving', 'the endpoint is treated as serving')
+  const terminating = flagAt(fields, 'terminating', 'the endpoint is treated as not terminating')
   if (ready !== undefined) conditions.ready = ready
   if (serving !== undefined) conditions.serving = serving
   if (terminating !== undefined) conditions.terminating = terminating

@@ -50,10 +50,10 @@ describe('text', () => {
   test.each([
     ['x', 'x', []],
     ['', '', []],
-    [7, '7', ['a: 7 stands where text is wanted; it is read as "7"; put it in quotes: "7"']],
-    [true, 'true', ['a: true stands where text is wanted; it is read as "true"; put it in quotes: "true"']],
-    [[], undefined, ['a: a list stands where text is wanted; it is left out']],
-    [{}, undefined, ['a: a map stands where text is wanted; it is left out']],
+    [7, '7', ['a: 7 is not a string; it is read as "7"; put it in quotes: "7"']],
+    [true, 'true', ['a: true is not a string; it is read as "true"; put it in quotes: "true"']],
+    [[], undefined, ['a: a list is not a string; it is skipped']],
+    [{}, undefined, ['a: a map is not a string; it is skipped']],
   ])('%j', (a, value, said) => {
     expect(read(a, textAt)).toMatchObject({ value, said })
   })
@@ -65,7 +65,7 @@ describe('text', () => {
   test('texts of a list', () => {
     expect(read(['x', 7, 'y'], textsAt)).toMatchObject({
       value: ['x', 'y'],
-      said: ['a[1]: 7 stands where text is wanted; it is left out'],
+      said: ['a[1]: 7 is not a string; it is skipped'],
     })
   })
 })
@@ -93,12 +93,12 @@ describe('numbers', () => {
     [80, 80, []],
     [65535, 65535, []],
     ['80', 80, ['a: the text "80" is read as 80; write it without quotes']],
-    [0, undefined, ['a: 0 is not a port number from 1 to 65535; it is left out']],
-    [65536, undefined, ['a: 65536 is not a port number from 1 to 65535; it is left out']],
-    ['http', undefined, ['a: "http" is not a port number from 1 to 65535; it is left out']],
-    ['1e2', undefined, ['a: "1e2" is not a port number from 1 to 65535; it is left out']],
-    [Number.NaN, undefined, ['a: NaN is not a port number from 1 to 65535; it is left out']],
-    [true, undefined, ['a: true is not a port number from 1 to 65535; it is left out']],
+    [0, undefined, ['a: 0 is not a port number from 1 to 65535; it is skipped']],
+    [65536, undefined, ['a: 65536 is not a port number from 1 to 65535; it is skipped']],
+    ['http', undefined, ['a: "http" is not a port number from 1 to 65535; it is skipped']],
+    ['1e2', undefined, ['a: "1e2" is not a port number from 1 to 65535; it is skipped']],
+    [Number.NaN, undefined, ['a: NaN is not a port number from 1 to 65535; it is skipped']],
+    [true, undefined, ['a: true is not a port number from 1 to 65535; it is skipped']],
   ])('%j', (a, value, said) => {
     expect(read(a, port)).toMatchObject({ value, said })
   })
@@ -110,9 +110,9 @@ describe('words', () => {
   test.each([
     ['Local', 'Local', []],
     ['', undefined, []],
-    ['local', 'Local', ['a: "local" is none of Cluster, Local; it is read as Local']],
-    ['Locale', undefined, ['a: "Locale" is none of Cluster, Local; it is left out']],
-    [1, undefined, ['a: 1 is none of Cluster, Local; it is left out']],
+    ['local', 'Local', ['a: "local" is not one of Cluster, Local; it is read as Local']],
+    ['Locale', undefined, ['a: "Locale" is not one of Cluster, Local; it is skipped']],
+    [1, undefined, ['a: 1 is not one of Cluster, Local; it is skipped']],
   ])('%j', (a, value, said) => {
     expect(read(a, word)).toMatchObject({ value, said })
   })
@@ -123,16 +123,13 @@ describe('maps and lists', () => {
     const names = (fields: Fields) => mapsAt(fields, 'a').map((entry) => textAt(mapAt(entry, 'b'), 'c'))
     expect(read([{ b: { c: 'x' } }, 7, { b: { c: [] } }], names)).toMatchObject({
       value: ['x', undefined],
-      said: [
-        'a[1]: 7 stands where a map is wanted; it is left out',
-        'a[2].b.c: a list stands where text is wanted; it is left out',
-      ],
+      said: ['a[1]: 7 stands where a map is wanted; it is skipped', 'a[2].b.c: a list is not a string; it is skipped'],
     })
   })
 
   test('keys with dots and slashes stand in brackets', () => {
     expect(read({ 'app/x': {} }, (fields) => textAt(mapAt(fields, 'a'), 'app/x')).said).toEqual([
-      'a["app/x"]: a map stands where text is wanted; it is left out',
+      'a["app/x"]: a map is not a string; it is skipped',
     ])
   })
 
@@ -141,7 +138,7 @@ describe('maps and lists', () => {
       {
         code: 'manifest.wrong-type',
         severity: 'error',
-        message: '"x" stands where a map is wanted; it is left out',
+        message: '"x" stands where a map is wanted; it is skipped',
         object: { kind: 'Pod', namespace: 'shop', name: 'web' },
         path: 'a',
         origin: { file: 'f' },
@@ -173,15 +170,15 @@ describe('addresses', () => {
     [
       '10.0.0.256',
       undefined,
-      ['a: "10.0.0.256" is not an IPv4 address: it takes four numbers from 0 to 255; the address is left out'],
+      ['a: "10.0.0.256" is not an IPv4 address: it takes four numbers from 0 to 255; the address is skipped'],
     ],
     [
       'fe80::1%eth0',
       undefined,
-      ['a: "fe80::1%eth0" carries a zone; the address is left out; write the address without "%…"'],
+      ['a: "fe80::1%eth0" carries a zone; the address is skipped; write the address without "%…"'],
     ],
-    ['web', undefined, ['a: "web" is not an IP address; the address is left out']],
-    [10.5, undefined, ['a: 10.5 stands where an IP address is wanted; it is left out']],
+    ['web', undefined, ['a: "web" is not an IP address; the address is skipped']],
+    [10.5, undefined, ['a: 10.5 stands where an IP address is wanted; it is skipped']],
   ])('%j', (a, value, said) => {
     expect(read(a, addressAt)).toMatchObject({ value, said })
   })
@@ -203,22 +200,20 @@ describe('addresses', () => {
     ['10.0.0.0/8', '10.0.0.0/8', []],
     [' 10.0.0.0/8 ', '10.0.0.0/8', []],
     ['FD00::/8', 'fd00::/8', []],
-    [
-      '10.1.0.0/8',
-      '10.0.0.0/8',
-      ['a: "10.1.0.0/8" has bits set beyond its length; it is read as 10.0.0.0/8; write 10.0.0.0/8'],
-    ],
+    ['10.1.0.0/8', '10.0.0.0/8', ['a: "10.1.0.0/8" has host bits set; it is read as 10.0.0.0/8; write 10.0.0.0/8']],
     [
       '10.0.0.0',
       undefined,
-      ['a: "10.0.0.0" is no IP range, as it has no length; it is left out; write it as ADDRESS/LENGTH'],
+      ['a: "10.0.0.0" is not a valid CIDR because it has no prefix length; it is skipped; write it as ADDRESS/LENGTH'],
     ],
     [
       '10.0.0.0/33',
       undefined,
-      ['a: "10.0.0.0/33" is no IP range, as its length is out of range; it is left out; write it as ADDRESS/LENGTH'],
+      [
+        'a: "10.0.0.0/33" is not a valid CIDR because its length is out of range; it is skipped; write it as ADDRESS/LENGTH',
+      ],
     ],
-    [8, undefined, ['a: 8 stands where an IP range is wanted; it is left out']],
+    [8, undefined, ['a: 8 stands where an IP range is wanted; it is skipped']],
   ])('the range %j', (a, value, said) => {
     expect(read(a, cidrAt)).toMatchObject({ value, said })
   })

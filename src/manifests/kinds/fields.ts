@@ -94,7 +94,7 @@ export function textAt(fields: Fields, key: string): string | undefined {
     reportType(fields, key, 'text')
     return undefined
   }
-  const message = `${value} stands where text is wanted; it is read as "${value}"`
+  const message = `${value} is not a string; it is read as "${value}"`
   report(fields, key, { message, hint: `put it in quotes: "${value}"` })
   return String(value)
 }
@@ -109,30 +109,30 @@ export function nameAt(fields: Fields, key: string): string | undefined {
 export function plainNameAt(fields: Fields, key: string): string | undefined {
   const name = nameAt(fields, key)
   if (name === undefined || !isImpossibleName(name)) return name
-  reportImpossible(fields, key, 'it is left out')
+  reportImpossible(fields, key, 'it is skipped')
   return undefined
 }
 
 /** `outcome` says what is left out with the name. */
 export function reportImpossible(fields: Fields, key: string, outcome: string): void {
-  const message = `${describeValue(fields.values[key])} has control characters, blanks, quotes or slashes in it, as no name has; ${outcome}`
+  const message = `${describeValue(fields.values[key])} has control characters, spaces, quotes or slashes, which a name cannot contain; ${outcome}`
   report(fields, key, { code: 'manifest.impossible-name', message, hint: 'rename it' })
 }
 
 /** What cannot be read as true or false is told with what `otherwise` says. */
-export function flagAt(fields: Fields, key: string, otherwise = 'it is left out'): boolean | undefined {
+export function flagAt(fields: Fields, key: string, otherwise = 'it is skipped'): boolean | undefined {
   const value = fields.values[key]
   if (typeof value === 'boolean') return value
   if (value === undefined || value === null) return undefined
   const word = typeof value === 'string' ? value.toLowerCase() : ''
   const meant = ['true', 'yes', 'on'].includes(word) ? true : ['false', 'no', 'off'].includes(word) ? false : undefined
   if (meant === undefined) {
-    const message = `${describeValue(value)} stands where true or false is wanted; ${otherwise}`
+    const message = `${describeValue(value)} is not true or false; ${otherwise}`
     report(fields, key, { message })
     return undefined
   }
   report(fields, key, {
-    message: `the text "${value}" is read as ${meant}`,
+    message: `the string "${value}" is read as ${meant}`,
     hint: `write ${meant} without quotes`,
   })
   return meant
@@ -146,12 +146,7 @@ export const portBounds: Bounds = { from: 1, to: 65535, noun: 'a port number fro
  * A whole number within bounds; a text of digits is read as its number, which the API server would not do. Anything else
  * is told with what `otherwise` says.
  */
-export function numberAt(
-  fields: Fields,
-  key: string,
-  bounds: Bounds,
-  otherwise = 'it is left out',
-): number | undefined {
+export function numberAt(fields: Fields, key: string, bounds: Bounds, otherwise = 'it is skipped'): number | undefined {
   const value = fields.values[key]
   if (value === undefined || value === null) return undefined
   const digits = typeof value === 'string' && /^\d{1,15}$/.test(value)
@@ -162,7 +157,7 @@ export function numberAt(
     return undefined
   }
   if (digits) {
-    report(fields, key, { message: `the text "${value}" is read as ${number}`, hint: 'write it without quotes' })
+    report(fields, key, { message: `the string "${value}" is read as ${number}`, hint: 'write it without quotes' })
   }
   return number
 }
@@ -177,7 +172,7 @@ export function wordAt<T extends string>(
   fields: Fields,
   key: string,
   words: readonly T[],
-  otherwise = 'it is left out',
+  otherwise = 'it is skipped',
 ): T | undefined {
   const value = fields.values[key]
   if (value === undefined || value === null || value === '') return undefined
@@ -185,7 +180,7 @@ export function wordAt<T extends string>(
   const text = typeof value === 'string' ? value.trim().toLowerCase() : undefined
   const meant = words.find((word) => word.toLowerCase() === text)
   const outcome = meant === undefined ? otherwise : `it is read as ${meant}`
-  const message = `${describeValue(value)} is none of ${words.join(', ')}; ${outcome}`
+  const message = `${describeValue(value)} is not one of ${words.join(', ')}; ${outcome}`
   report(fields, key, { code: 'manifest.bad-value', message })
   return meant
 }
@@ -203,9 +198,10 @@ export function conditionAt(status: Fields, type: string): boolean | undefined {
 /** YAML makes a truth value of True without quotes, which the API server refuses, as it wants a text. */
 function isTrue(condition: Fields): boolean {
   const { status } = condition.values
-  if (typeof status !== 'boolean') return wordAt(condition, 'status', conditionWords, 'it counts as False') === 'True'
+  if (typeof status !== 'boolean')
+    return wordAt(condition, 'status', conditionWords, 'it is treated as False') === 'True'
   const word = status ? 'True' : 'False'
-  const message = `${status} stands where text is wanted; it is read as "${word}"`
+  const message = `${status} is not a string; it is read as "${word}"`
   report(condition, 'status', { message, hint: `put it in quotes: "${word}"` })
   return status
 }
@@ -245,7 +241,7 @@ function reportType(fields: Fields, key: string, wanted: string): void {
 
 /** The sentence about a value of the wrong type that is left out. */
 export function wrongType(value: unknown, wanted: string): string {
-  return `${describeValue(value)} stands where ${wanted} is wanted; it is left out`
+  return `${describeValue(value)} is not ${wanted}; it is skipped`
 }
 
 /** The path of a key in the object, `spec.ports[0].port`; of the map itself for an empty key. */

@@ -42,10 +42,10 @@ describe('metadata', () => {
   })
 
   test.each([
-    [undefined, 'a ConfigMap has no metadata, and is left out'],
-    [null, 'a ConfigMap has no metadata, and is left out'],
-    [{}, 'a ConfigMap has no metadata.name, and is left out'],
-    [{ name: '' }, 'a ConfigMap has no metadata.name, and is left out'],
+    [undefined, 'a ConfigMap has no metadata, and is skipped'],
+    [null, 'a ConfigMap has no metadata, and is skipped'],
+    [{}, 'a ConfigMap has no metadata.name, and is skipped'],
+    [{ name: '' }, 'a ConfigMap has no metadata.name, and is skipped'],
   ])('metadata %j: the object is left out with a finding', (metadata, message) => {
     const { meta, findings } = metaOf(metadata)
     expect(meta).toBeUndefined()
@@ -105,7 +105,7 @@ describe('names', () => {
     expect(find('manifest.bad-name')).toMatchObject({
       severity: 'error',
       path: 'metadata.name',
-      message: `the API server refuses this name: "${long}" has 70 characters, where the name of a Service takes at most 63`,
+      message: `the API server would reject this name: "${long}" has 70 characters, where the name of a Service takes at most 63`,
     })
   })
 
@@ -120,7 +120,7 @@ describe('names', () => {
   ])('an object named %j is left out with an error', (metadata, path, shown) => {
     const { meta, findings } = metaOf(metadata)
     expect(meta).toBeUndefined()
-    const message = `${shown} has control characters, blanks, quotes or slashes in it, as no name has; the ConfigMap is left out`
+    const message = `${shown} has control characters, spaces, quotes or slashes, which a name cannot contain; the ConfigMap is skipped`
     expect(findings).toMatchObject([{ code: 'manifest.impossible-name', severity: 'error', path, message }])
     expect(findings[0]).not.toHaveProperty('object')
   })

@@ -35,7 +35,7 @@ export function parseMeta(root: Fields, isNamespaced: boolean): Meta | undefined
   }
   const impossible = isImpossibleName(name) ? nameKey(fields) : isImpossibleName(namespace) ? 'namespace' : undefined
   if (impossible !== undefined) {
-    reportImpossible(fields, impossible, `the ${reading.kind} is left out`)
+    reportImpossible(fields, impossible, `the ${reading.kind} is skipped`)
     return undefined
   }
   reading.namespace = namespace
@@ -81,7 +81,7 @@ function mendLabels(map: Fields): Labels {
     } else if (value === null) labels[label] = ''
     else if (typeof value === 'number' || typeof value === 'boolean') {
       labels[label] = String(value)
-      const message = `${value} stands where text is wanted; it is read as "${value}"`
+      const message = `${value} is not a string; it is read as "${value}"`
       const hint =
         typeof value === 'boolean'
           ? 'quote the value: kubectl reads true, false, yes, no, on and off as booleans'
@@ -96,7 +96,7 @@ function mendLabels(map: Fields): Labels {
 }
 
 function reportLongLabel(map: Fields, label: string, value: string): void {
-  const message = `the value has ${value.length} characters, where a label takes at most 63; it is used as it is`
+  const message = `the value has ${value.length} characters, but a label allows at most 63; it is still used`
   report(map, label, { code: 'manifest.bad-label', message, hint: 'shorten it' })
 }
 
@@ -123,7 +123,7 @@ function parseOwners(fields: Fields): readonly OwnerReference[] {
     const kind = plainNameAt(entry, 'kind')
     const name = plainNameAt(entry, 'name')
     if (kind === undefined || name === undefined) {
-      report(entry, '', { message: 'the owner has no kind or no name; it is left out' })
+      report(entry, '', { message: 'the owner has no kind or no name; it is skipped' })
       continue
     }
     const owner: Writable<OwnerReference> = { kind, name }
@@ -157,13 +157,13 @@ function checkName(fields: Fields, { kind, name, namespace }: Meta): void {
   if (badName !== undefined) {
     report(fields, 'name', {
       code: 'manifest.bad-name',
-      message: `the API server refuses this name: ${badName}`,
+      message: `the API server would reject this name: ${badName}`,
       hint: 'rename it',
     })
   }
   const badNamespace = namespace === '' ? undefined : explainBadName('Namespace', namespace)
   if (badNamespace !== undefined) {
-    const message = `the API server refuses this name: ${badNamespace}`
+    const message = `the API server would reject this name: ${badNamespace}`
     report(fields, 'namespace', { code: 'manifest.bad-name', message, hint: 'rename it' })
   }
 }
@@ -174,7 +174,7 @@ function reportNoName({ reading, values }: Fields): void {
     : 'metadata'
   reading.findings.push(
     manifestFinding('manifest.no-name', {
-      message: `a ${reading.kind} has no ${what}, and is left out`,
+      message: `a ${reading.kind} has no ${what}, and is skipped`,
       path: 'metadata.name',
       origin: reading.origin,
       hint: 'add metadata.name',

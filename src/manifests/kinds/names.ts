@@ -26,9 +26,9 @@ export function explainBadName(kind: string, name: string): string | undefined {
 
 /** Port names on containers and in targetPort: IANA service names. */
 export function explainBadPortName(name: string): string | undefined {
-  if (name.length > 15) return `"${shorten(name)}" has ${name.length} characters, where a port name takes at most 15`
+  if (name.length > 15) return `"${shorten(name)}" has ${name.length} characters, but a port name allows at most 15`
   if (/^[a-z0-9]+(?:-[a-z0-9]+)*$/.test(name) && /[a-z]/.test(name)) return undefined
-  return `"${name}" is no port name: it takes lower-case letters, digits and single "-" between them, and one letter at least`
+  return `"${name}" is not a valid port name: use lowercase letters, digits and single "-" between them, and at least one letter`
 }
 
 /** Names of Service and slice ports: DNS labels. */
@@ -38,7 +38,7 @@ export function explainBadLabel(name: string, noun: string): string | undefined 
 
 function explain(name: string, rule: Rule, noun: string): string | undefined {
   if (name.length > rule.most) {
-    return `"${shorten(name)}" has ${name.length} characters, where the name of a ${noun} takes at most ${rule.most}`
+    return `"${shorten(name)}" has ${name.length} characters, but a ${noun} name allows at most ${rule.most}`
   }
   for (let index = 0; index < name.length; index++) {
     const code = name.charCodeAt(index)
@@ -46,7 +46,7 @@ function explain(name: string, rule: Rule, noun: string): string | undefined {
     const isInside = index > 0 && index < name.length - 1
     if (isAlphanumeric || (isInside && (code === 45 || (rule.hasDots && code === 46)))) continue
     const marks = rule.hasDots ? '"-" and "."' : '"-"'
-    return `"${name}" is no name for a ${noun}: it takes lower-case letters and digits, with ${marks} between them`
+    return `"${name}" is not a valid ${noun} name: use lowercase letters and digits, with ${marks} between them`
   }
   return undefined
 }

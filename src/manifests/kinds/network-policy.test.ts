@@ -139,7 +139,7 @@ describe('what the API server refuses', () => {
         severity: 'error',
         path,
         object: { kind: 'NetworkPolicy', namespace: 'shop', name: 'p' },
-        message: expect.stringMatching(/^the API server refuses this object: .*; it is left out$/),
+        message: expect.stringMatching(/^the API server would reject this object: .*; it is skipped$/),
         hint: expect.any(String),
       }),
     )

@@ -54,7 +54,7 @@ function parseTypes(spec: Fields): readonly PolicyType[] {
   return items.flatMap((item, at) => {
     const type = policyTypes.find((known) => known === item)
     if (type !== undefined) return [type]
-    const problem = `${describeValue(item)} is no policyType`
+    const problem = `${describeValue(item)} is not a valid policyType`
     refuse(spec, `policyTypes[${at}]`, { problem, hint })
     return []
   })
@@ -75,8 +75,8 @@ function parsePeer(peer: Fields): NetworkPolicyPeer | undefined {
   if (has(peer, 'ipBlock')) {
     if (hasSelectors) {
       refuse(peer, '', {
-        problem: 'a peer has an ipBlock and selectors as well',
-        hint: 'make two peers of it, which count each for itself',
+        problem: 'a peer has both an ipBlock and selectors',
+        hint: 'split it into two peers',
       })
     }
     return parseIpBlock(peer, mapAt(peer, 'ipBlock'))
@@ -108,8 +108,8 @@ function parseExcept(block: Fields, { cidr, item, at }: Except): Prefix | undefi
   const range = blockRangeAt(block, `except[${at}]`, item)
   if (range === undefined) return undefined
   if (containsIp(cidr, range.ip) && range.length > cidr.length) return range
-  const problem = `the exception ${printPrefix(range)} is no part of ${printPrefix(cidr)} smaller than the whole`
-  refuse(block, `except[${at}]`, { problem, hint: 'take a range inside it' })
+  const problem = `the exception ${printPrefix(range)} is not a strict subset of ${printPrefix(cidr)}`
+  refuse(block, `except[${at}]`, { problem, hint: 'use a smaller CIDR inside it' })
   return undefined
 }
 

@@ -32,7 +32,7 @@ export function parseNodeRules(root: Fields): NodeRules {
     value: nameAt(entry, 'value') ?? '',
     effect: nameAt(entry, 'effect') ?? '',
   }))
-  return { taints, isUnschedulable: flagAt(spec, 'unschedulable', 'it counts as false') ?? false }
+  return { taints, isUnschedulable: flagAt(spec, 'unschedulable', 'it is treated as false') ?? false }
 }
 
 /** Host names and DNS names stay as they are; everything else must be an address. */
@@ -57,7 +57,7 @@ function parseMilliCpu(allocatable: Fields): number | undefined {
   if (match === null) {
     report(allocatable, 'cpu', {
       code: 'manifest.bad-value',
-      message: `${describeValue(value)} is no amount of CPU; it is left out`,
+      message: `${describeValue(value)} is not a CPU quantity; it is skipped`,
     })
     return undefined
   }

@@ -60,10 +60,10 @@ describe('pods of a running cluster', () => {
   )
 
   test.each([
-    [true, true, 'true stands where text is wanted; it is read as "True"'],
-    [false, false, 'false stands where text is wanted; it is read as "False"'],
-    ['true', true, '"true" is none of True, False, Unknown; it is read as True'],
-    [1, false, '1 is none of True, False, Unknown; it counts as False'],
+    [true, true, 'true is not a string; it is read as "True"'],
+    [false, false, 'false is not a string; it is read as "False"'],
+    ['true', true, '"true" is not one of True, False, Unknown; it is read as True'],
+    [1, false, '1 is not one of True, False, Unknown; it is treated as False'],
   ])('a Ready condition %j is told and read as it is meant', (status, isReady, message) => {
     const conditions = [{ type: 'Ready', status }]
     const { pod, findings } = one({ spec: { nodeName: 'node-a' }, status: { ...running, conditions } })
@@ -134,7 +134,7 @@ describe('containers', () => {
     expect(pod('web-0').containers[0]?.ports[0]?.name).toBe(name)
     expect(findings[0]).toMatchObject({
       code: 'manifest.bad-name',
-      message: expect.stringContaining('has 70 characters, where a port name takes at most 15'),
+      message: expect.stringContaining('has 70 characters, but a port name allows at most 15'),
     })
   })
 
@@ -145,7 +145,7 @@ describe('containers', () => {
     })
     expect(pod('web-0')).toMatchObject({ containers: [], hostNetwork: true })
     expect(findings.slice(0, 2).map(({ path, message }) => `${path}: ${message}`)).toEqual([
-      'spec.containers: "main" stands where a list is wanted; it is left out',
+      'spec.containers: "main" stands where a list is wanted; it is skipped',
       'spec.hostNetwork: the text "yes" is read as true',
     ])
   })

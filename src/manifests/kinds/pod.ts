@@ -49,7 +49,7 @@ export function parsePodSpec(spec: Fields): PodSpec {
   const result: Writable<PodSpec> = {
     containers: parseContainers(spec, 'containers'),
     initContainers: parseContainers(spec, 'initContainers'),
-    hostNetwork: flagAt(spec, 'hostNetwork', 'it counts as false') ?? false,
+    hostNetwork: flagAt(spec, 'hostNetwork', 'it is treated as false') ?? false,
     dnsPolicy: nameAt(spec, 'dnsPolicy') ?? 'ClusterFirst',
   }
   fillNames(spec, result)
@@ -68,7 +68,7 @@ export function parsePod(root: Fields, meta: Meta): Writable<Pod> {
     meta: assumesPhase ? { ...meta, assumed: [...meta.assumed, 'status.phase'] } : meta,
     containers: parseContainers(spec, 'containers'),
     initContainers: parseContainers(spec, 'initContainers'),
-    hostNetwork: flagAt(spec, 'hostNetwork', 'it counts as false') ?? false,
+    hostNetwork: flagAt(spec, 'hostNetwork', 'it is treated as false') ?? false,
     dnsPolicy: nameAt(spec, 'dnsPolicy') ?? 'ClusterFirst',
     phase: wordAt(status, 'phase', phases, `${phase} counts`) ?? phase,
     podIPs,
@@ -128,7 +128,7 @@ function parseContainerPorts(container: Fields): readonly ContainerPort[] {
     const containerPort = numberAt(entry, 'containerPort', portBounds)
     if (containerPort === undefined) {
       if (!has(entry, 'containerPort'))
-        report(entry, 'containerPort', { message: 'the field is missing; this port is left out' })
+        report(entry, 'containerPort', { message: 'the field is missing; this port is skipped' })
       continue
     }
     const protocol = protocolAt(entry)
@@ -148,14 +148,14 @@ function parseContainerPorts(container: Fields): readonly ContainerPort[] {
 /** TCP when absent; undefined when it cannot be read, and then the port should be left out with it. */
 export function protocolAt(entry: Fields): Protocol | undefined {
   const value = entry.values.protocol ?? ''
-  return value === 'TCP' || value === '' ? 'TCP' : wordAt(entry, 'protocol', protocols, 'this port is left out')
+  return value === 'TCP' || value === '' ? 'TCP' : wordAt(entry, 'protocol', protocols, 'this port is skipped')
 }
 
 /** Empty when absent; undefined for one that no port can have, and then the port is left out with it. */
 export function portNameAt(entry: Fields): string | undefined {
   const name = textAt(entry, 'name') ?? ''
   if (!isImpossibleName(name)) return name
-  reportImpossible(entry, 'name', 'this port is left out')
+  reportImpossible(entry, 'name', 'this port is skipped')
   return undefined
 }
 
@@ -164,7 +164,7 @@ function checkedPortName(entry: Fields, name: string): string {
   if (problem !== undefined) {
     report(entry, 'name', {
       code: 'manifest.bad-name',
-      message: `the API server refuses this name: ${problem}`,
+      message: `the API server would reject this name: ${problem}`,
       hint: 'rename it',
     })
   }
@@ -186,7 +186,7 @@ function parseReady(status: Fields, hasAddress: boolean): boolean {
   if (hasAddress && (conditions === null || Array.isArray(conditions))) {
     report(status, 'conditions', {
       code: 'pod.no-ready-condition',
-      message: 'the status has no condition Ready, so the pod counts as not ready, as in a cluster',
+      message: 'the status has no Ready condition, so the pod is treated as not ready, as in a cluster',
       hint: 'add a condition {type: Ready, status: "True"}',
     })
   }

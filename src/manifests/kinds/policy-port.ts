@@ -32,7 +32,7 @@ function readProtocol(entry: Fields): Protocol | undefined {
   refusePort(
     entry,
     'protocol',
-    `${describeValue(value)} is no protocol of a port`,
+    `${describeValue(value)} is not a valid protocol`,
     `write ${meant ?? protocols.join(', ')}`,
   )
   return undefined
@@ -53,7 +53,7 @@ function readPort(entry: Fields): Port | 'bad' {
     refusePort(entry, 'port', reason, hint)
     return 'bad'
   }
-  refusePort(entry, 'port', `${describeValue(port)} is no port`, 'write a number from 1 to 65535, or a name')
+  refusePort(entry, 'port', `${describeValue(port)} is not a valid port`, 'write a number from 1 to 65535, or a name')
   return 'bad'
 }
 
@@ -67,11 +67,11 @@ function readEndPort(entry: Fields, port: Port | 'bad'): number | undefined | 'b
 }
 
 function explainBadEnd(endPort: unknown, port: Port | 'bad'): string | undefined {
-  if (!isPortNumber(endPort)) return `endPort ${describeValue(endPort)} is no number from 1 to 65535`
+  if (!isPortNumber(endPort)) return `endPort ${describeValue(endPort)} is not a number from 1 to 65535`
   if (port === 'bad') return undefined
-  if (port === undefined) return `endPort ${endPort} stands without a port`
+  if (port === undefined) return `endPort ${endPort} requires a port`
   if (typeof port.value === 'string')
-    return `endPort ${endPort} stands with the named port ${describeValue(port.value)}`
+    return `endPort ${endPort} cannot be used with the named port ${describeValue(port.value)}`
   return endPort < port.value ? `endPort ${endPort} is less than port ${port.value}` : undefined
 }
 

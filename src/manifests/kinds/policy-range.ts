@@ -19,8 +19,8 @@ export function policyRangeAt(fields: Fields, key: string, value: unknown): Pref
   }
   const range = printPrefix(parsed.prefix)
   if (plain !== text || parsed.hasHostBits) {
-    const what = parsed.hasHostBits ? 'bits set beyond its length' : 'parts with leading zeros'
-    const message = `${describeValue(value)} has ${what}: the API server accepts it with a warning, or refuses it where StrictIPCIDRValidation is on; it is read as ${range}`
+    const what = parsed.hasHostBits ? 'host bits set' : 'parts with leading zeros'
+    const message = `${describeValue(value)} has ${what}: the API server accepts it with a warning, or rejects it where StrictIPCIDRValidation is on; it is read as ${range}`
     report(fields, key, { code: 'policy.sloppy-range', message, hint: `write ${range}` })
   }
   return parsed.prefix
@@ -32,17 +32,16 @@ export function blockRangeAt(fields: Fields, key: string, value: unknown): Prefi
   const parsed = parsePrefix(`${address}/${Number(length) - 96}`)
   if (parsed === undefined) return policyRangeAt(fields, key, value)
   const range = printPrefix(parsed.prefix)
-  const message = `${describeValue(value)} is an IPv4 range written as IPv6: the API server accepts it with a warning, or refuses it where StrictIPCIDRValidation is on; it is read as ${range}`
+  const message = `${describeValue(value)} is an IPv4 range written as IPv6: the API server accepts it with a warning, or rejects it where StrictIPCIDRValidation is on; it is read as ${range}`
   report(fields, key, { code: 'policy.sloppy-range', message, hint: `write ${range}` })
   return parsed.prefix
 }
 
 function explainBadRange(value: unknown): string {
-  if (typeof value !== 'string' || value === '')
-    return `${describeValue(value)} stands where a range of addresses is wanted`
+  if (typeof value !== 'string' || value === '') return `${describeValue(value)} is not a CIDR string`
   const slash = value.indexOf('/')
-  if (slash < 0) return `${describeValue(value)} is no range of addresses, as it has no length`
+  if (slash < 0) return `${describeValue(value)} is not a valid CIDR because it has no prefix length`
   const isAddress = parsePrefix(`${value.slice(0, slash)}/0`) !== undefined
-  if (isAddress) return `the length of ${describeValue(value)} is no number, or too large`
-  return `${describeValue(value)} is no range of addresses, as ${explainBadIp(value.slice(0, slash).slice(0, 80)).split('; ')[0]}`
+  if (isAddress) return `the length of ${describeValue(value)} is not a number, or too large`
+  return `${describeValue(value)} is not a valid CIDR because ${explainBadIp(value.slice(0, slash).slice(0, 80)).split('; ')[0]}`
 }

@@ -6,7 +6,7 @@ export type Refusal = { readonly problem: string; readonly hint?: string }
 
 /** The object cannot be in a cluster, so it is left out of every answer. */
 export function refuse(fields: Fields, key: string, { problem, hint }: Refusal): void {
-  const message = `the API server refuses this object: ${problem}; it is left out`
+  const message = `the API server would reject this object: ${problem}; it is skipped`
   report(fields, key, { code: 'policy.refused', message, ...(hint !== undefined && { hint }) })
 }
 
@@ -21,8 +21,8 @@ export function unlessRefused<T>(root: Fields, read: () => T): T | undefined {
   const errors = findings.slice(start).filter(({ severity }) => severity === 'error')
   if (errors.length === 0) return value
   if (errors.every(({ code }) => code !== 'policy.refused' && code !== 'policy.not-enforced')) {
-    const message = 'the API server refuses this object, as told of its fields; it is left out'
-    report(root, '', { code: 'policy.refused', message, hint: 'mend it, or delete it' })
+    const message = 'the API server would reject this object because of the reported fields; it is skipped'
+    report(root, '', { code: 'policy.refused', message, hint: 'fix or delete it' })
   }
   return undefined
 }
@@ -32,8 +32,8 @@ export function checkKnown(fields: Fields, known: readonly string[]): void {
   for (const key of Object.keys(fields.values)) {
     if (known.includes(key)) continue
     const meant = known.find((name) => name.toLowerCase() === key.toLowerCase())
-    const hint = meant === undefined ? `known here: ${known.join(', ')}` : `write ${meant}`
-    const message = `there is no field ${describeValue(key)} here: kubectl refuses the object, and for other clients the API server drops the field; it is left out`
+    const hint = meant === undefined ? `valid fields: ${known.join(', ')}` : `write ${meant}`
+    const message = `unknown field ${describeValue(key)}: kubectl rejects the object, and for other clients the API server drops the field; it is skipped`
     report(fields, key, { code: 'policy.unknown-field', message, hint })
   }
 }

@@ -49,19 +49,19 @@ function readExpression(entry: Fields, problems: SelectorProblem[]): Expression 
   tell(problems, entry, 'key', key === undefined ? 'an expression has no key' : explainBadKey(key))
   const operator = operators.find((known) => known === word)
   if (operator === undefined) {
-    const problem = `${describeValue(word)} is no operator of a label selector: it takes ${operators.join(', ')}`
+    const problem = `${describeValue(word)} is not a label selector operator: use one of ${operators.join(', ')}`
     tell(problems, entry, 'operator', problem)
     return undefined
   }
   const isAboutValues = operator === 'In' || operator === 'NotIn'
-  if (isAboutValues && values.length === 0) tell(problems, entry, 'values', `${operator} needs one value at least`)
+  if (isAboutValues && values.length === 0) tell(problems, entry, 'values', `${operator} requires at least one value`)
   if (!isAboutValues && values.length > 0) tell(problems, entry, 'values', `${operator} takes no values`)
   for (const [at, value] of values.entries()) tell(problems, entry, `values[${at}]`, explainBadValue(value))
   return key === undefined ? undefined : { key, operator, values }
 }
 
 function tell(problems: SelectorProblem[], fields: Fields, key: string, problem: string | undefined): void {
-  if (problem !== undefined) problems.push({ fields, key, problem, hint: 'mend the selector' })
+  if (problem !== undefined) problems.push({ fields, key, problem, hint: 'correct the selector' })
 }
 
 const word = /^[A-Za-z0-9](?:[-A-Za-z0-9_.]*[A-Za-z0-9])?$/
@@ -72,10 +72,10 @@ function explainBadKey(key: string): string | undefined {
   const prefix = parts.length === 2 ? parts[0] : undefined
   const isGood = parts.length <= 2 && word.test(name) && name.length <= 63
   if (isGood && (prefix === undefined || explainBadName('label', prefix) === undefined)) return undefined
-  return `${describeValue(key)} is no key of a label: it takes up to 63 letters, digits, "-", "_" and ".", and a DNS name with "/" before them at most`
+  return `${describeValue(key)} is not a valid label key: use up to 63 letters, digits, "-", "_" and ".", with an optional DNS prefix and "/"`
 }
 
 function explainBadValue(value: string): string | undefined {
   if (value === '' || (word.test(value) && value.length <= 63)) return undefined
-  return `${describeValue(value)} is no value of a label: it takes up to 63 letters, digits, "-", "_" and "."`
+  return `${describeValue(value)} is not a valid label value: use up to 63 letters, digits, "-", "_" and "."`
 }

@@ -43,7 +43,7 @@ function readPlain(schema: Exclude<Schema, { kind: 'optional' }>, value: unknown
 type Wrong = { readonly value: unknown; readonly wanted: string; readonly hint: string }
 
 function refuse({ told }: Hold, path: string, { value, wanted, hint }: Wrong): undefined {
-  told.push({ path, message: `${describeValue(value)} stands where ${wanted} is wanted`, hint })
+  told.push({ path, message: `${describeValue(value)} is not ${wanted}`, hint })
   return undefined
 }
 
@@ -55,21 +55,24 @@ function readText(schema: TextSchema, value: unknown, path: string, hold: Hold):
     const meant = words.find((word) => word.toLowerCase() === text)
     hold.told.push({
       path,
-      message: `${describeValue(value)} is none of ${words.join(', ')}`,
+      message: `${describeValue(value)} is not one of ${words.join(', ')}`,
       hint: meant === undefined ? `write one of them` : `write ${meant}`,
     })
     return undefined
   }
   if (typeof value !== 'string') return refuse(hold, path, { value, wanted: 'text', hint: 'put it in quotes' })
-  if (value.length < minLength)
-    hold.told.push({ path, message: 'it is empty', hint: 'write it, or leave the field out' })
+  if (value.length < minLength) hold.told.push({ path, message: 'it is empty', hint: 'write it, or omit the field' })
   else if (value.length > maxLength) {
-    const message = `it has ${value.length} characters, where at most ${maxLength} are taken`
+    const message = `it has ${value.length} characters, but the maximum is ${maxLength}`
     hold.told.push({ path, message, hint: 'shorten it' })
   } else if (pattern !== undefined && !new RegExp(pattern, 'u').test(value)) {
     hold.told.push({ path, message: `${describeValue(value)} is not ${noun}`, hint: 'rename it' })
   } else if (schema.format === 'date-time' && Number.isNaN(Date.parse(value))) {
-    hold.told.push({ path, message: `${describeValue(value)} is no time`, hint: 'write it as 2026-01-31T12:00:00Z' })
+    hold.told.push({
+      path,
+      message: `${describeValue(value)} is not a timestamp`,
+      hint: 'write it as 2026-01-31T12:00:00Z',
+    })
   }
   return value
 }
@@ -87,7 +90,7 @@ function readNumber({ from, to }: NumberSchema, value: unknown, path: string, ho
 function readList(schema: ListSchema, value: unknown, path: string, hold: Hold): readonly unknown[] | undefined {
   if (!Array.isArray(value)) return refuse(hold, path, { value, wanted: 'a list', hint: 'write each item after "- "' })
   if (value.length > schema.maxItems) {
-    const message = `it has ${value.length} items, where at most ${schema.maxItems} are taken`
+    const message = `it has ${value.length} items, but the maximum is ${schema.maxItems}`
     hold.told.push({ path, message, hint: 'split it' })
     // A list of a million rules is told once, not a million times.
     return undefined
@@ -107,8 +110,8 @@ function tellTwice(items: readonly unknown[], { merge }: ListSchema, path: strin
         : (merge as { keys: readonly string[] }).keys.map((name) => (isRecord(item) ? item[name] : item))
     const text = JSON.stringify(key)
     if (item !== undefined && seen.has(text)) {
-      const message = `${describeValue(merge === 'set' ? item : text)} stands in the list twice`
-      hold.told.push({ path: `${path}[${index}]`, message, hint: 'leave one of the two out' })
+      const message = `${describeValue(merge === 'set' ? item : text)} is a duplicate`
+      hold.told.push({ path: `${path}[${index}]`, message, hint: 'remove one of the two' })
     }
     seen.add(text)
   }
@@ -145,7 +148,7 @@ function tellUnknown({ fields }: MapSchema, value: RawRecord, path: string, { to
   for (const name of Object.keys(value)) {
     if (known.includes(name)) continue
     const meant = known.find((one) => one.toLowerCase() === name.toLowerCase() || one === `${name}s`)
-    const hint = meant === undefined ? `known here: ${known.join(', ')}` : `write ${meant}`
+    const hint = meant === undefined ? `valid fields: ${known.join(', ')}` : `write ${meant}`
     told.push({ path: join(path, printable(name)), message: 'there is no such field', hint })
   }
 }

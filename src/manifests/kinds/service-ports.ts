@@ -24,7 +24,7 @@ export function parseServicePorts(spec: Fields, needsPorts: boolean): readonly W
   if (needsPorts && entries.length === 0) {
     report(spec, 'ports', {
       code: 'service.no-ports',
-      message: 'the Service has no ports, so it leads nowhere',
+      message: 'the Service has no ports, so it routes no traffic',
       hint: 'add a port',
     })
   }
@@ -58,7 +58,7 @@ function parsePort(entry: Fields): Writable<ServicePort> | undefined {
   const number = numberAt(entry, 'port', portBounds)
   if (number === undefined) {
     if (!has(entry, 'port'))
-      report(entry, 'port', { message: 'the field is missing; this port is left out', hint: 'add port: NUMBER' })
+      report(entry, 'port', { message: 'the field is missing; this port is skipped', hint: 'add port: NUMBER' })
     return undefined
   }
   const protocol = protocolAt(entry)
@@ -85,7 +85,7 @@ function parseTarget(entry: Fields, port: number): number | string | undefined {
   if (value === undefined || value === null || value === 0 || value === '') return port
   if (typeof value === 'string' && !/^\d+$/.test(value)) {
     if (isImpossibleName(value)) {
-      reportImpossible(entry, 'targetPort', 'this port is left out')
+      reportImpossible(entry, 'targetPort', 'this port is skipped')
       return undefined
     }
     const problem = explainBadPortName(value)
@@ -96,7 +96,7 @@ function parseTarget(entry: Fields, port: number): number | string | undefined {
   if (typeof value !== 'string' || number < 1 || number > 65535) return readNumber(entry)
   report(entry, 'targetPort', {
     code: 'service.target-port-digits',
-    message: `the text "${value}" can name no container port; it is read as the number ${number}`,
+    message: `the string "${value}" is not a valid port name; it is read as the number ${number}`,
     hint: 'write it without quotes',
   })
   return number
@@ -105,7 +105,7 @@ function parseTarget(entry: Fields, port: number): number | string | undefined {
 function readNumber(entry: Fields): number | undefined {
   const value = entry.values.targetPort
   if (typeof value === 'number' && Number.isInteger(value) && value > 0 && value <= 65535) return value
-  const message = `${describeValue(value)} is neither a port number nor a port name; this port is left out`
+  const message = `${describeValue(value)} is neither a port number nor a port name; this port is skipped`
   report(entry, 'targetPort', { code: 'manifest.bad-value', message })
   return undefined
 }
@@ -113,7 +113,7 @@ function readNumber(entry: Fields): number | undefined {
 function reportName(entry: Fields, key: string, problem: string): void {
   report(entry, key, {
     code: 'manifest.bad-name',
-    message: `the API server refuses this name: ${problem}`,
+    message: `the API server would reject this name: ${problem}`,
     hint: 'rename it',
   })
 }
@@ -126,7 +126,7 @@ function checkApart(spec: Fields, ports: readonly ServicePort[]): void {
     const number = `${port}/${protocol}`
     const problem =
       name === ''
-        ? `port ${number} has no name, which every port of several needs`
+        ? `port ${number} has no name, which is required if there are several ports`
         : names.has(name)
           ? `two ports are named "${name}"`
           : numbers.has(number)
@@ -137,7 +137,7 @@ function checkApart(spec: Fields, ports: readonly ServicePort[]): void {
     if (problem === undefined) continue
     report(spec, 'ports', {
       code: 'service.ports-alike',
-      message: `the API server refuses these ports: ${problem}; kube-proxy keeps the last of one name and protocol`,
+      message: `the API server would reject these ports: ${problem}; kube-proxy keeps the last port with a given name and protocol`,
       hint: 'give each port its own name and number',
     })
   }

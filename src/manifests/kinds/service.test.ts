@@ -102,34 +102,34 @@ describe('ports of a Service', () => {
       '"http" for port',
       { port: 'http' },
       'spec.ports[1].port',
-      '"http" is not a port number from 1 to 65535; it is left out',
+      '"http" is not a port number from 1 to 65535; it is skipped',
     ],
-    ['null for port', { port: null }, 'spec.ports[1].port', 'the field is missing; this port is left out'],
-    ['no port', { name: 'x' }, 'spec.ports[1].port', 'the field is missing; this port is left out'],
+    ['null for port', { port: null }, 'spec.ports[1].port', 'the field is missing; this port is skipped'],
+    ['no port', { name: 'x' }, 'spec.ports[1].port', 'the field is missing; this port is skipped'],
     [
       'a port too large',
       { port: 70000 },
       'spec.ports[1].port',
-      '70000 is not a port number from 1 to 65535; it is left out',
+      '70000 is not a port number from 1 to 65535; it is skipped',
     ],
-    ['half a port', { port: 80.5 }, 'spec.ports[1].port', '80.5 is not a port number from 1 to 65535; it is left out'],
+    ['half a port', { port: 80.5 }, 'spec.ports[1].port', '80.5 is not a port number from 1 to 65535; it is skipped'],
     [
       'an unknown protocol',
       { port: 81, protocol: 'TLS' },
       'spec.ports[1].protocol',
-      '"TLS" is none of TCP, UDP, SCTP; this port is left out',
+      '"TLS" is not one of TCP, UDP, SCTP; this port is skipped',
     ],
     [
       'a targetPort that is a map',
       { port: 81, targetPort: {} },
       'spec.ports[1].targetPort',
-      'a map is neither a port number nor a port name; this port is left out',
+      'a map is neither a port number nor a port name; this port is skipped',
     ],
     [
       'a targetPort too large',
       { port: 81, targetPort: '99999' },
       'spec.ports[1].targetPort',
-      '"99999" is neither a port number nor a port name; this port is left out',
+      '"99999" is neither a port number nor a port name; this port is skipped',
     ],
   ])('%s: the port is left out with a finding, and the other one stays', (_, entry, path, message) => {
     const { service, findings } = ports({ name: 'good', port: 80 }, { name: 'bad', ...entry })
@@ -145,7 +145,7 @@ describe('ports of a Service', () => {
   test('an entry that is no map is told', () => {
     expect(ports({ port: 80 }, 'https').findings[0]).toMatchObject({
       path: 'spec.ports[1]',
-      message: '"https" stands where a map is wanted; it is left out',
+      message: '"https" stands where a map is wanted; it is skipped',
     })
   })
 
@@ -187,7 +187,7 @@ describe('ports of a Service', () => {
     const { service, findings } = buildFrom([rawService('web', { clusterIP: 10 })])
     expect(service('web').clusterIPs).toEqual([])
     expect(findings.filter(({ path }) => path === 'spec.clusterIP').map(({ message }) => message)).toEqual([
-      '10 stands where an IP address is wanted; it is left out',
+      '10 stands where an IP address is wanted; it is skipped',
     ])
   })
 
@@ -211,7 +211,7 @@ describe('a Service with bad fields', () => {
     expect(findings[0]).toMatchObject({
       code: 'manifest.bad-address',
       path: 'spec.clusterIP',
-      message: `"${ip}" ${message}; the address is left out`,
+      message: `"${ip}" ${message}; the address is skipped`,
       hint,
     })
   })

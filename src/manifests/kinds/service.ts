@@ -42,7 +42,7 @@ const affinityBounds: Bounds = { from: 1, to: 86400, noun: 'a number of seconds 
 
 export function parseService(root: Fields, meta: Meta): ServiceText {
   const spec = mapAt(root, 'spec')
-  const type = wordAt(spec, 'type', types, 'the Service counts as ClusterIP') ?? 'ClusterIP'
+  const type = wordAt(spec, 'type', types, 'the Service is treated as ClusterIP') ?? 'ClusterIP'
   const clusterIPs = type === 'ExternalName' ? [] : parseClusterIps(spec)
   const service: Writable<Service> = {
     meta,
@@ -56,7 +56,7 @@ export function parseService(root: Fields, meta: Meta): ServiceText {
     externalTrafficPolicy: wordAt(spec, 'externalTrafficPolicy', trafficPolicies, 'Cluster counts') ?? 'Cluster',
     internalTrafficPolicy: wordAt(spec, 'internalTrafficPolicy', trafficPolicies, 'Cluster counts') ?? 'Cluster',
     healthCheckNodePort: portOrZeroAt(spec, 'healthCheckNodePort'),
-    publishNotReadyAddresses: flagAt(spec, 'publishNotReadyAddresses', 'it counts as false') ?? false,
+    publishNotReadyAddresses: flagAt(spec, 'publishNotReadyAddresses', 'it is treated as false') ?? false,
   }
   fillOptional(spec, service)
   return {
@@ -65,7 +65,7 @@ export function parseService(root: Fields, meta: Meta): ServiceText {
     lacksClusterIp: type !== 'ExternalName' && !hasClusterIp(spec),
     allocatesNodePorts:
       type === 'NodePort' ||
-      (type === 'LoadBalancer' && flagAt(spec, 'allocateLoadBalancerNodePorts', 'it counts as true') !== false),
+      (type === 'LoadBalancer' && flagAt(spec, 'allocateLoadBalancerNodePorts', 'it is treated as true') !== false),
   }
 }
 
@@ -87,7 +87,9 @@ function parseSelector(spec: Fields): Labels {
   const selector = labelsAt(spec, 'selector')
   const raw = spec.values.selector
   if (!isRecord(raw) || Object.keys(selector).length === Object.keys(raw).length) return selector
-  report(spec, 'selector', { message: 'a part of the selector cannot be read, so the Service counts as one without' })
+  report(spec, 'selector', {
+    message: 'a part of the selector cannot be read, so the Service is treated as having no selector',
+  })
   return {}
 }
 
@@ -101,7 +103,7 @@ function parseClusterIps(spec: Fields): readonly string[] {
   const first = spec.values.clusterIP
   if (items.length === 0) return first === 'None' ? ['None'] : [addressAt(spec, 'clusterIP')].flatMap((ip) => ip ?? [])
   if (typeof first === 'string' && first !== '' && first !== items[0]) {
-    const message = `${describeValue(first)} is not what clusterIPs begins with; clusterIPs counts`
+    const message = `${describeValue(first)} differs from the first entry of clusterIPs, which takes precedence`
     report(spec, 'clusterIP', { code: 'manifest.bad-value', message, hint: 'make them agree' })
   }
   if (items[0] === 'None') return ['None']
@@ -113,14 +115,14 @@ function parseFamilies(spec: Fields, clusterIPs: readonly string[]): readonly Fa
   const told = itemsAt(spec, 'ipFamilies').flatMap((item, index): Family[] => {
     if (item === 'IPv4') return ['ipv4']
     if (item === 'IPv6') return ['ipv6']
-    const message = `${describeValue(item)} is neither IPv4 nor IPv6; it is left out`
+    const message = `${describeValue(item)} is neither IPv4 nor IPv6; it is skipped`
     report(spec, `ipFamilies[${index}]`, { code: 'manifest.bad-value', message })
     return []
   })
   if (clusterIPs.length === 0 || clusterIPs[0] === 'None') return told
   const shown = clusterIPs.map(familyOf)
   if (told.length > 0 && shown.some((family, index) => told[index] !== family)) {
-    const message = 'they are not the families of clusterIPs; the addresses count'
+    const message = 'they do not match clusterIPs, which takes precedence'
     report(spec, 'ipFamilies', { code: 'service.family-mismatch', message, hint: 'make them agree' })
     return shown
   }

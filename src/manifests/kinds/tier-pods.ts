@@ -13,7 +13,7 @@ const everything: LabelSelector = { matchLabels: {}, matchExpressions: [] }
 export function readSubject(subject: Fields, grammar: TierGrammar): NamespacedPods {
   const { pods, problems } = readPods(subject, grammar)
   for (const { fields, key, problem, hint } of problems) {
-    const message = `the API server takes this object, but nothing that enforces it can read its subject: ${problem}; it is left out`
+    const message = `the API server accepts this object, but no implementation can parse its subject: ${problem}; it is skipped`
     report(fields, key, { code: 'policy.not-enforced', message, hint })
   }
   return { ...pods, path: pathOf(subject, '') }
@@ -47,5 +47,5 @@ export function readPods(
 }
 
 function refuseMissing(pods: Fields, key: string): void {
-  refuse(pods, key, { problem: `pods are named without ${key}`, hint: `write ${key}: {} for all of them` })
+  refuse(pods, key, { problem: `the pods field has no ${key}`, hint: `write ${key}: {} for all of them` })
 }

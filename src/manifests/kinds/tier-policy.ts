@@ -46,7 +46,7 @@ export function parseTierPolicy(root: Fields, meta: Meta, kind: TierPolicyKind):
 
 function checkName(root: Fields, meta: Meta, kind: TierPolicyKind): void {
   if (kind !== 'BaselineAdminNetworkPolicy' || meta.name === 'default') return
-  const problem = 'there is one BaselineAdminNetworkPolicy at most, and its name is "default"'
+  const problem = 'a BaselineAdminNetworkPolicy must be named "default"'
   refuse(mapAt(root, 'metadata'), 'name', { problem, hint: 'write name: default' })
 }
 
@@ -55,7 +55,7 @@ function parseTier(spec: Fields, kind: TierPolicyKind): PolicyTier {
   const { tier } = spec.values
   if (tier === 'Admin') return 'admin'
   if (tier !== 'Baseline') {
-    const problem = has(spec, 'tier') ? `${describeValue(tier)} is no tier` : 'it names no tier'
+    const problem = has(spec, 'tier') ? `${describeValue(tier)} is not a valid tier` : 'it has no tier'
     refuse(spec, 'tier', { problem, hint: 'write Admin or Baseline' })
   }
   return 'baseline'
@@ -68,8 +68,8 @@ function parsePriority(spec: Fields): number {
     refuse(spec, 'priority', { problem: 'it has no priority', hint: 'write one from 0 to 1000' })
   const { priority } = spec.values
   if (typeof priority === 'number' && !(Number.isInteger(priority) && priority >= 0 && priority <= 1000)) {
-    const problem = `${priority} is no priority from 0 to 1000`
-    refuse(spec, 'priority', { problem, hint: 'the lower one goes first' })
+    const problem = `${priority} is not a priority from 0 to 1000`
+    refuse(spec, 'priority', { problem, hint: 'lower values take precedence' })
     return 0
   }
   return numberAt(spec, 'priority', priorities) ?? 0
@@ -93,7 +93,7 @@ function parseRules(spec: Fields, { kind, side }: Side): readonly TierRule[] {
   const { mostRules } = tierGrammars[kind]
   const count = itemsAt(spec, side).length
   if (count > mostRules) {
-    const problem = `it has ${count} ${side} rules, where a ${kind} takes at most ${mostRules}`
+    const problem = `it has ${count} ${side} rules, but a ${kind} allows at most ${mostRules}`
     refuse(spec, side, { problem, hint: 'spread them over several policies' })
   }
   const context: RuleContext = { side, grammar: tierGrammars[kind] }

@@ -17,16 +17,16 @@ export function readTierPorts(rule: Fields, { portFields, mostPorts }: TierGramm
   if (key === undefined) return undefined
   const count = itemsAt(rule, key).length
   if (key !== present) {
-    const message = `released versions of the CRD have "${present}" and drop "${key}", and then the rule holds for every port; it is read as the first drafts of the version did`
+    const message = `released versions of the CRD have "${present}" and drop "${key}", and then the rule applies to every port; it is read as in early drafts of the API`
     report(rule, key, { code: 'policy.unknown-field', message, hint: `write ${present}` })
   }
   if (count > mostPorts) {
-    const problem = `a rule has ${count} ports, where it takes at most ${mostPorts}`
-    refuse(rule, key, { problem, hint: 'take ranges, or several rules' })
+    const problem = `a rule has ${count} ports, but the maximum is ${mostPorts}`
+    refuse(rule, key, { problem, hint: 'use ranges, or several rules' })
   }
   // v1alpha1 lets the list be empty, which limits nothing.
   if (count === 0 && key === 'ports') return undefined
-  if (count === 0) refuse(rule, key, { problem: `"${key}" is empty`, hint: 'leave it out for every port' })
+  if (count === 0) refuse(rule, key, { problem: `"${key}" is empty`, hint: 'omit it to match every port' })
   const read = key === 'ports' ? readPort : readProtocol
   return mapsAt(rule, key).flatMap((entry) => read(entry) ?? [])
 }
@@ -52,11 +52,14 @@ function protocolAt(part: Fields): Protocol | undefined {
   const protocol = protocols.find((known) => known === value)
   if (protocol !== undefined) return protocol
   if (typeof value !== 'string') {
-    refuse(part, 'protocol', { problem: `${describeValue(value)} is no protocol`, hint: 'write TCP, UDP or SCTP' })
+    refuse(part, 'protocol', {
+      problem: `${describeValue(value)} is not a valid protocol`,
+      hint: 'write TCP, UDP or SCTP',
+    })
     return undefined
   }
-  const message = `${describeValue(value)} is none of ${protocols.join(', ')}: the API server takes it, but this port matches nothing`
-  report(part, 'protocol', { code: 'policy.doubtful', message, hint: 'write it in capital letters' })
+  const message = `${describeValue(value)} is not one of ${protocols.join(', ')}: the API server accepts it, but this port matches nothing`
+  report(part, 'protocol', { code: 'policy.doubtful', message, hint: 'write it in uppercase' })
   return undefined
 }
 
@@ -71,7 +74,7 @@ function readProtocol(entry: Fields): TierPort | undefined {
   checkKnown(part, ['destinationPort'])
   if (!has(part, 'destinationPort')) {
     refuse(entry, field, {
-      problem: `"${field}" names no destinationPort`,
+      problem: `"${field}" has no destinationPort`,
       hint: `for every port write the range 1 to ${everyPort.to}`,
     })
     return undefined
@@ -95,7 +98,7 @@ function oneOf(entry: Fields, words: readonly string[]): string | undefined {
   const present = words.filter((word) => has(entry, word))
   if (present.length === 1) return present[0]
   const problem =
-    present.length === 0 ? `none of ${words.join(', ')} is there` : `${present.join(' and ')} stand together`
+    present.length === 0 ? `none of ${words.join(', ')} is set` : `${present.join(' and ')} are mutually exclusive`
   refuse(entry, '', { problem, hint: 'write exactly one of them' })
   return undefined
 }
@@ -121,7 +124,9 @@ function rangeAt(part: Fields): PortRange | undefined {
 function portAt(part: Fields, key: string): number | undefined {
   const value = part.values[key]
   if (typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= 65535) return value
-  const problem = has(part, key) ? `${describeValue(value)} is no port from 1 to 65535` : `there is no "${key}"`
+  const problem = has(part, key)
+    ? `${describeValue(value)} is not a valid port from 1 to 65535`
+    : `there is no "${key}"`
   refuse(part, key, { problem, hint: 'write a number without quotes' })
   return undefined
 }

@@ -30,7 +30,7 @@ export function readTierRule(rule: Fields, context: RuleContext): TierRule {
 function readName(rule: Fields): string | undefined {
   const name = nameAt(rule, 'name')
   if (name !== undefined && name.length > 100) {
-    const problem = `the name of a rule has ${name.length} characters, where it takes at most 100`
+    const problem = `the name of a rule has ${name.length} characters, but the maximum is 100`
     refuse(rule, 'name', { problem, hint: 'shorten it' })
   }
   return name
@@ -41,7 +41,7 @@ function readAction(rule: Fields, { actions }: TierGrammar): TierAction {
   const known = typeof action === 'string' ? actions.get(action) : undefined
   if (known !== undefined) return known
   const words = [...actions.keys()].join(', ')
-  const problem = has(rule, 'action') ? `${describeValue(action)} is none of its actions` : 'a rule has no action'
+  const problem = has(rule, 'action') ? `${describeValue(action)} is not a valid action` : 'a rule has no action'
   refuse(rule, 'action', { problem, hint: `write one of ${words}` })
   return 'deny'
 }
@@ -51,10 +51,10 @@ function readPeers(rule: Fields, key: 'from' | 'to', context: RuleContext): read
   const { mostPeers } = context.grammar
   if (count === 0) {
     const hint = 'for every pod write namespaces: {}'
-    refuse(rule, key, { problem: `a rule has nothing in "${key}", where one peer is needed at least`, hint })
+    refuse(rule, key, { problem: `a rule has nothing in "${key}", but needs at least one peer`, hint })
   }
   if (count > mostPeers) {
-    const problem = `a rule has ${count} peers, where it takes at most ${mostPeers}`
+    const problem = `a rule has ${count} peers, but the maximum is ${mostPeers}`
     refuse(rule, key, { problem, hint: 'spread them over several rules' })
   }
   return mapsAt(rule, key).map((peer) => readPeer(peer, context))
@@ -69,7 +69,7 @@ function readPeer(peer: Fields, context: RuleContext): TierPeer {
   const path = pathOf(peer, '')
   if (fields.length !== 1) {
     const problem =
-      fields.length === 0 ? 'a peer names nobody' : `a peer has ${fields.join(' and ')}, where one is wanted`
+      fields.length === 0 ? 'a peer is empty' : `a peer has ${fields.join(' and ')}, but only one is allowed`
     refuse(peer, '', { problem, hint: 'write one of them in each peer' })
   }
   const [field = ''] = fields
@@ -85,7 +85,7 @@ function readPeer(peer: Fields, context: RuleContext): TierPeer {
 function readUnknownPeer(peer: Fields, fields: readonly string[]): TierPeer {
   const [field = ''] = fields
   if (fields.length === 1) {
-    const message = `${describeValue(field)} is a kind of peer that Portolan does not know here: a cluster that does not know it either refuses the object; otherwise the rule fails closed: it allows nothing, and a rule that denies or passes denies all`
+    const message = `${describeValue(field)} is a kind of peer that Portolan does not know here: a cluster that does not know it either rejects the object; otherwise the rule fails closed: it allows nothing, and a rule that denies or passes denies all`
     report(peer, field, { code: 'policy.unknown-peer', message, hint: 'write a peer of a known kind' })
   }
   return { kind: 'unknown', path: pathOf(peer, ''), fields }
@@ -100,7 +100,7 @@ function readNodes(peer: Fields): TierPeer {
 }
 
 function tellDoubtful(fields: Fields, key: string, problem: string, hint: string): void {
-  const message = `the API server takes this object, but no implementation can read the selector: ${problem}; whom the rule matches is unknown`
+  const message = `the API server accepts this object, but no implementation can read the selector: ${problem}; the peers of the rule are unknown`
   report(fields, key, { code: 'policy.doubtful', message, hint })
 }
 
@@ -117,7 +117,7 @@ function readNames(peer: Fields, { mostRules }: TierGrammar): readonly string[] 
   checkCount(peer, { key: 'domainNames', count: names.length, most: mostNames(mostRules) })
   for (const [at, name] of names.entries()) {
     if (namePattern.test(name)) continue
-    const problem = `${describeValue(name)} is no domain name, with "*." before it at most`
+    const problem = `${describeValue(name)} is not a domain name with an optional "*." prefix`
     refuse(peer, `domainNames[${at}]`, { problem, hint: 'write a name such as *.example.com' })
   }
   return names
@@ -131,7 +131,7 @@ type Count = { readonly key: string; readonly count: number; readonly most: numb
 
 function checkCount(peer: Fields, { key, count, most }: Count): void {
   if (count >= 1 && count <= most) return
-  refuse(peer, key, { problem: `${key} has ${count} entries, where it takes 1 to ${most}`, hint: 'make several peers' })
+  refuse(peer, key, { problem: `${key} has ${count} entries, but must have 1 to ${most}`, hint: 'make several peers' })
 }
 
 /** The CEL rules of the CRDs; of domainNames in other rules than those that allow, the documentation alone speaks. */
@@ -142,6 +142,6 @@ function checkTogether(rule: Fields, { peers, ports, action }: TierRule): void {
     refuse(rule, '', { problem, hint: 'write the number of the port' })
   }
   if (action === 'allow' || peers.every(({ kind }) => kind !== 'domainNames')) return
-  const message = 'domainNames is for rules that allow alone; what another rule with it does is unknown'
+  const message = 'domainNames is valid only in allow rules; its effect in other rules is unknown'
   report(rule, 'to', { code: 'policy.doubtful', message, hint: 'deny by networks instead' })
 }

@@ -42,7 +42,7 @@ test('a refused policy is kept without its spec and with all its problems, so th
     'spec.more',
   ])
   expect(told).toHaveLength(5)
-  expect(told[1]).toBe('spec.rules[0].action: rule "A": "allow" is none of Allow, Deny; write Allow')
+  expect(told[1]).toBe('spec.rules[0].action: rule "A": "allow" is not one of Allow, Deny; write Allow')
 })
 
 test.each([
@@ -65,13 +65,13 @@ test.each([
   [
     'a flag as text',
     policy('{stateful: "yes", rules: []}'),
-    'spec.stateful: "yes" stands where true or false is wanted; write true or false without quotes',
+    'spec.stateful: "yes" is not true or false; write true or false without quotes',
   ],
   ['a name too long', policy(`{rules: [{name: ${'n'.repeat(64)}, action: Deny}]}`), 'at most 63 are taken; shorten it'],
   [
     'a network twice',
     policy('{rules: [{name: a, action: Deny, match: {sources: [10.0.0.0/8, 10.0.0.0/8]}}]}'),
-    'spec.rules[0].match.sources[1]: rule "a": "10.0.0.0/8" stands in the list twice; leave one of the two out',
+    'spec.rules[0].match.sources[1]: rule "a": "10.0.0.0/8" is a duplicate; remove one of the two',
   ],
   [
     'another namespace',
@@ -79,7 +79,7 @@ test.each([
       'TrafficPolicyBinding',
       'spec: {vpcAttachmentRef: {name: a}, ingressPolicyRef: {name: b, namespace: other}}',
     ),
-    'spec.ingressPolicyRef.namespace: there is no such field; known here: name',
+    'spec.ingressPolicyRef.namespace: there is no such field; valid fields: name',
   ],
   [
     'a binding of nothing',
@@ -99,7 +99,7 @@ test.each([
   [
     'an unknown field of the object',
     `${policy('{rules: []}')}rules: []\n`,
-    'rules: there is no such field; known here: metadata, spec, status',
+    'rules: there is no such field; valid fields: metadata, spec, status',
   ],
 ])('refused: %s', (_, text, told) => {
   expect(read(text).told.join('\n')).toContain(told)

@@ -69,22 +69,22 @@ function checkRoot(root: Fields, { told }: Hold): void {
   }
   for (const name of Object.keys(root.values)) {
     if (['apiVersion', 'kind', 'metadata', 'spec', 'status'].includes(name)) continue
-    told.push({ path: name, message: 'there is no such field', hint: 'known here: metadata, spec, status' })
+    told.push({ path: name, message: 'there is no such field', hint: 'valid fields: metadata, spec, status' })
   }
   const { uid, generation } = (metadata ?? {}) as { readonly uid?: unknown; readonly generation?: unknown }
   if (typeof uid === 'string' && !/^[!-~]{0,64}$/.test(uid)) {
-    told.push({ path: 'metadata.uid', message: 'no API server gives such a UID', hint: 'leave it out' })
+    told.push({ path: 'metadata.uid', message: 'the UID is not valid', hint: 'omit it' })
   }
   if (typeof uid === 'string' && uid.startsWith('builtin:')) {
     told.push({
       path: 'metadata.uid',
-      message: 'UIDs of "builtin:" are those of built-in policies',
-      hint: 'leave it out',
+      message: 'the UID prefix "builtin:" is reserved for built-in policies',
+      hint: 'omit it',
     })
   }
   if (generation !== undefined && generation !== null && generationOf(root) === undefined) {
-    const message = `${describeValue(generation)} is no generation`
-    told.push({ path: 'metadata.generation', message, hint: 'leave it out, or write a whole number' })
+    const message = `${describeValue(generation)} is not a valid generation`
+    told.push({ path: 'metadata.generation', message, hint: 'omit it, or write a whole number' })
   }
 }
 

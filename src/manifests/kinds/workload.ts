@@ -80,8 +80,8 @@ function reportNoTemplate(jobSpec: Fields): void {
   const key = has(jobSpec, 'template') ? 'template.spec' : 'template'
   report(mapAt(jobSpec, 'template'), has(jobSpec, 'template') ? 'spec' : '', {
     code: 'workload.no-template',
-    message: `there is no ${key}, so no pods are implied`,
-    hint: 'write the template of the pods',
+    message: `there is no ${key}, so no pods are assumed`,
+    hint: 'add a pod template',
   })
 }
 
@@ -89,7 +89,7 @@ function reportNoTemplate(jobSpec: Fields): void {
 function countAt(fields: Fields, key: string, otherwise: number): number {
   const value = fields.values[key]
   const isBelow = typeof value === 'number' && value < 0
-  return numberAt(fields, key, counts, `it counts as ${isBelow ? 0 : otherwise}`) ?? (isBelow ? 0 : otherwise)
+  return numberAt(fields, key, counts, `it is treated as ${isBelow ? 0 : otherwise}`) ?? (isBelow ? 0 : otherwise)
 }
 
 function parseTemplate(template: Fields): PodTemplate {
@@ -104,7 +104,7 @@ function checkSelector(spec: Fields, { kind, selector, template }: Workload): vo
   report(spec, 'selector', {
     code: 'manifest.bad-value',
     message:
-      'the API server refuses a selector that does not match the labels of spec.template; its pods are implied all the same',
+      'the API server would reject a selector that does not match the labels of spec.template; its pods are still assumed',
     hint: 'make them agree',
   })
 }
@@ -134,7 +134,7 @@ function countReady(status: Fields, kind: WorkloadKind): number | undefined {
 }
 
 function countJob(spec: Fields, status: Fields): number {
-  if (flagAt(spec, 'suspend', 'it counts as false') === true) return 0
+  if (flagAt(spec, 'suspend', 'it is treated as false') === true) return 0
   if (conditionAt(status, 'Complete') === true || conditionAt(status, 'Failed') === true) return 0
   return has(status, 'startTime') ? countAt(status, 'active', 0) : countJobSpec(spec)
 }
@@ -146,7 +146,7 @@ function countJobSpec(spec: Fields): number {
 
 /** One that has never run is taken to run one job; one that has run tells which of its jobs are active. */
 function countCronJob({ spec, status, jobSpec }: Told): number {
-  if (flagAt(spec, 'suspend', 'it counts as false') === true) return 0
+  if (flagAt(spec, 'suspend', 'it is treated as false') === true) return 0
   const hasRun = has(status, 'lastScheduleTime') || has(status, 'active')
   if (hasRun && itemsAt(status, 'active').length === 0) return 0
   return Math.min(1, countJobSpec(jobSpec))

@@ -49,9 +49,9 @@ function gather(value: unknown, place: Place, into: Gathered): void {
   else {
     into.findings.push(
       manifestFinding('manifest.not-an-object', {
-        message: `${describeValue(value)} stands where a Kubernetes object is wanted, and is left out`,
+        message: `${describeValue(value)} is not a Kubernetes object, and is skipped`,
         origin: place.origin,
-        hint: 'give objects as kubectl get -o yaml or -o json prints them',
+        hint: 'use the output of kubectl get -o yaml or -o json',
       }),
     )
   }
@@ -87,7 +87,7 @@ function tellOtherCase(kind: string, value: RawRecord, { origin }: Place, into: 
   const key = Object.keys(value).find((name) => name.toLowerCase() === 'items')
   if (key === undefined) return
   into.gaps.push(unparsableGap('', origin))
-  const message = `a ${kind} has ${describeValue(key)} where items is wanted; it is left out, as the API server leaves it out`
+  const message = `a ${kind} has ${describeValue(key)} instead of items; the field is ignored, as in the API server`
   into.findings.push(manifestFinding('manifest.wrong-type', { message, path: key, origin, hint: 'write items' }))
 }
 
@@ -97,7 +97,7 @@ function gatherList(list: List, place: Place, into: Gathered): void {
   if (place.list !== undefined) {
     into.findings.push(
       manifestFinding('manifest.nested-list', {
-        message: `a ${list.kind} stands inside another list; its items are read as if they stood alone`,
+        message: `a ${list.kind} is nested in another list; its items are read as top-level objects`,
         origin: place.origin,
       }),
     )
@@ -106,7 +106,7 @@ function gatherList(list: List, place: Place, into: Gathered): void {
   const inherited = { kind, apiVersion: kind === '' ? '' : list.apiVersion }
   const { items } = list
   if (!Array.isArray(items)) {
-    const message = `${describeValue(items)} stands where the items of a ${list.kind} are wanted; it is left out`
+    const message = `${describeValue(items)} is not valid as the items of a ${list.kind}; it is skipped`
     const hint = 'write the items as a list'
     into.gaps.push(unparsableGap('', place.origin))
     into.findings.push(manifestFinding('manifest.wrong-type', { message, path: 'items', origin: place.origin, hint }))
@@ -124,9 +124,9 @@ function gatherItems({ items, name }: Items, place: Place, into: Gathered): void
     const reason = place.depth >= deepest ? `lists are nested more than ${deepest} deep` : 'an alias repeats a list'
     into.findings.push(
       manifestFinding('manifest.nested-list', {
-        message: `${reason}; it is left out here`,
+        message: `${reason}; it is skipped here`,
         origin: place.origin,
-        hint: 'write the objects out once, side by side',
+        hint: 'put the objects in one flat list',
       }),
     )
     return
@@ -148,13 +148,13 @@ function reportNoKind(value: RawRecord, place: Place, into: Gathered): void {
   if ('metadata' in value || 'spec' in value) into.gaps.push(unparsableGap('', place.origin))
   const isHalfObject = 'apiVersion' in value || 'metadata' in value || 'kind' in value
   const message = isHalfObject
-    ? `the object has no readable kind (${describeValue(value.kind)}), and is left out`
-    : 'the map is no Kubernetes object (it has neither kind nor apiVersion), and is left out'
+    ? `the object has no readable kind (${describeValue(value.kind)}), and is skipped`
+    : 'the map is not a Kubernetes object (it has neither kind nor apiVersion), and is skipped'
   into.findings.push(
     manifestFinding(isHalfObject ? 'manifest.no-kind' : 'manifest.not-an-object', {
       message,
       origin: place.origin,
-      hint: isHalfObject ? 'add kind and apiVersion' : 'give objects as kubectl get -o yaml or -o json prints them',
+      hint: isHalfObject ? 'add kind and apiVersion' : 'use the output of kubectl get -o yaml or -o json',
     }),
   )
 }
@@ -168,7 +168,7 @@ function reportStatus(value: RawRecord, place: Place, into: Gathered): void {
   })
   into.findings.push(
     manifestFinding('manifest.api-error', {
-      message: `this is an error that the API server answered (${describeValue(value.message)}), not the objects`,
+      message: `this is an API server error (${describeValue(value.message)}), not the objects`,
       origin: place.origin,
       hint: 'run the kubectl command again',
     }),

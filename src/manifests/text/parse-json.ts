@@ -54,7 +54,7 @@ function skipLogs(text: string, start: number): number {
 }
 
 function endlessLog(text: string): JsonProblem {
-  return { at: text.length, reason: 'the log of a container does not end', isCut: true }
+  return { at: text.length, reason: 'a container log has no end marker', isCut: true }
 }
 
 function refuse(text: string, problem: JsonProblem): JsonRefusal {

@@ -4,7 +4,7 @@ import { splitYaml } from './split-yaml'
 
 function parse(text: string): ReturnType<typeof parseYaml> {
   const [document] = splitYaml(text)
-  if (document === undefined) throw new Error('the text holds no document')
+  if (document === undefined) throw new Error('the text contains no document')
   return parseYaml(document)
 }
 
@@ -24,9 +24,9 @@ describe('reading one YAML document', () => {
   })
 
   test.each([
-    ['a:\n\tb: 1\n', 2, 'a line is indented with a tab, which YAML forbids', 'replace the tab with blanks'],
-    ['a:\n  b: 1\n \tc: 2\n', 3, 'a line is indented with a tab, which YAML forbids', 'replace the tab with blanks'],
-    ['a: 1\na: 2\n', 2, 'a key stands twice in one map', 'delete one, or put --- between two objects'],
+    ['a:\n\tb: 1\n', 2, 'a line is indented with a tab, which YAML forbids', 'replace the tab with spaces'],
+    ['a:\n  b: 1\n \tc: 2\n', 3, 'a line is indented with a tab, which YAML forbids', 'replace the tab with spaces'],
+    ['a: 1\na: 2\n', 2, 'a key appears twice in one map', 'delete one, or put --- between two objects'],
     [`a: ${'['.repeat(200)}`, 1, 'it is nested more than 100 levels deep', 'check how the file was made'],
   ])('%j is refused at line %d: %s', (text, line, reason, hint) => {
     expect(parse(text)).toMatchObject({ line, reason, hint })

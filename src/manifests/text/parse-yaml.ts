@@ -40,12 +40,12 @@ const mostCharacters = 64 * 1024 * 1024
 
 export function parseYaml(document: YamlDocument): { readonly value: unknown } | YamlProblem {
   if (document.text.length > mostCharacters) {
-    const reason = 'it is larger than 64 MB, the most that one YAML document may have'
+    const reason = 'it is larger than 64 MB, the limit for one YAML document'
     return {
       line: document.contentLine,
       reason,
       text: document.text,
-      hint: 'take it as JSON (kubectl get -o json), or split it',
+      hint: 'export it as JSON (kubectl get -o json), or split it',
     }
   }
   if (hasTooManyValues(document.text)) {
@@ -89,18 +89,18 @@ function reword(reason: string, line: string, text: string): { readonly reason: 
     return { reason: `it is a template, not YAML (${reason})`, hint: 'render it first, for example with helm template' }
   }
   if (reason.includes('tab char') || /^ *\t/.test(line)) {
-    return { reason: 'a line is indented with a tab, which YAML forbids', hint: 'replace the tab with blanks' }
+    return { reason: 'a line is indented with a tab, which YAML forbids', hint: 'replace the tab with spaces' }
   }
   if (reason.includes('alias') && !reason.includes('unidentified')) {
-    return { reason: `it has more than ${limits.maxAliases} aliases (*name)`, hint: 'write out what they stand for' }
+    return { reason: `it has more than ${limits.maxAliases} aliases (*name)`, hint: 'expand the aliases' }
   }
   if (reason.includes('maxDepth')) {
     return { reason: `it is nested more than ${limits.maxDepth} levels deep`, hint: 'check how the file was made' }
   }
-  if (reason.includes('null byte')) return { reason: 'it holds a null byte', hint: 'give YAML or JSON text' }
+  if (reason.includes('null byte')) return { reason: 'it contains a null byte', hint: 'provide YAML or JSON text' }
   if (reason.includes('duplicated mapping key'))
-    return { reason: 'a key stands twice in one map', hint: 'delete one, or put --- between two objects' }
-  return { reason, hint: 'mend the line, or take the object afresh with kubectl get -o yaml' }
+    return { reason: 'a key appears twice in one map', hint: 'delete one, or put --- between two objects' }
+  return { reason, hint: 'correct the line, or export the object again with kubectl get -o yaml' }
 }
 
 function lineAt(text: string, position: number): string {

@@ -16,8 +16,8 @@ test.each([
 
 test.each([
   ['No resources found in shop namespace.', 'kubectl found no objects'],
-  ['NAME    READY   STATUS    RESTARTS   AGE\nweb-0   1/1     Running   0          3d', 'a table of kubectl'],
-  ['NAMESPACE   NAME    READY\nshop        web-0   1/1', 'a table of kubectl'],
+  ['NAME    READY   STATUS    RESTARTS   AGE\nweb-0   1/1     Running   0          3d', 'a kubectl table'],
+  ['NAMESPACE   NAME    READY\nshop        web-0   1/1', 'a kubectl table'],
   ['Name:             web-0\nNamespace:        shop', 'kubectl describe'],
   ['<!DOCTYPE html>\n<html>', 'a web page'],
   ['<html lang="en">', 'a web page'],

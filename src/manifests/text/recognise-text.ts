@@ -26,7 +26,7 @@ export function recogniseText(text: string): Recognised | undefined {
   if (kubectlError.test(line)) {
     const remedy = remedies.find(({ sign }) => sign.test(line))?.remedy ?? 'run the command again'
     return {
-      message: `it holds an error of kubectl (${JSON.stringify(line.length > mostShown ? `${line.slice(0, mostShown)}…` : line)}), not the objects; ${remedy}`,
+      message: `it contains a kubectl error (${JSON.stringify(line.length > mostShown ? `${line.slice(0, mostShown)}…` : line)}), not the objects; ${remedy}`,
       isError: true,
     }
   }
@@ -37,19 +37,18 @@ export function recogniseText(text: string): Recognised | undefined {
 const sorts = [
   {
     sign: /^No resources found\b/,
-    message: 'kubectl found no objects and said so; check the namespace (-A takes all), and run the command again',
+    message: 'kubectl found no objects; check the namespace (-A selects all), and run the command again',
   },
   {
     sign: /^(?:NAMESPACE {2,})?NAME {2,}[A-Z]/,
-    message: 'it is a table of kubectl, not the objects; run the command again with -o yaml or -o json',
+    message: 'it is a kubectl table, not the objects; run the command again with -o yaml or -o json',
   },
   {
     sign: /^Name: {2,}\S/,
-    message: 'it is the output of kubectl describe, not the objects; take them with kubectl get -o yaml',
+    message: 'it is the output of kubectl describe, not the objects; export them with kubectl get -o yaml',
   },
   {
     sign: /^<(?:!doctype\b|html\b|head\b|\?xml\b)/i,
-    message:
-      'it is a web page (HTML) or XML, not objects; check the address it was taken from, which may ask to log in',
+    message: 'it is a web page (HTML) or XML, not objects; check the download URL, which may require a login',
   },
 ] as const

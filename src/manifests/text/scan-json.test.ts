@@ -42,8 +42,8 @@ describe('scanning JSON', () => {
     ['{"a": 1 "b": 2}', 8, '"," or "}" is missing'],
     ['[1, 2 3]', 6, '"," or "]" is missing'],
     ['[1, ]', 4, 'a value is missing'],
-    ['["a\nb"]', 3, 'a text in quotes holds a line break or another control character'],
-    ['["\\x"]', 2, 'a backslash begins no known escape'],
+    ['["a\nb"]', 3, 'a quoted string contains a line break or another control character'],
+    ['["\\x"]', 2, 'invalid escape sequence'],
     ["{'a': 1}", 1, 'a key in double quotes is missing'],
   ])('%j breaks at %d: %s', (text, at, reason) => {
     expect(scanJson(text, 0)).toEqual({ at, reason, isCut: false })

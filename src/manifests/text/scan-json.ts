@@ -82,13 +82,13 @@ function scanString(text: string, start: number): JsonScan {
   for (let at = start + 1; at < text.length; at++) {
     const code = text.charCodeAt(at)
     if (code === 34) return { end: at + 1 }
-    if (code < 32) return problem(text, at, 'a text in quotes holds a line break or another control character')
+    if (code < 32) return problem(text, at, 'a quoted string contains a line break or another control character')
     if (code !== 92) continue
     const length = escapeLength(text, at + 1)
-    if (length === 0) return problem(text, at, 'a backslash begins no known escape')
+    if (length === 0) return problem(text, at, 'invalid escape sequence')
     at += length
   }
-  return problem(text, text.length, 'a text in quotes is not closed')
+  return problem(text, text.length, 'a quoted string is not closed')
 }
 
 /** Characters after the backslash: 1, 5 for `\uXXXX`, 0 when it is no escape. */

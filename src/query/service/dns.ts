@@ -174,12 +174,11 @@ function dnsGaps(context: Context, { attempts }: ClusterResolution, clusterDomai
 function nameOf(name: string, type: string | undefined): string {
   const address = canonicalIp(name)
   if (address !== undefined && type === 'PTR') return reverseName(address)
-  if (address !== undefined)
-    throw badRequest(`${name} is an address, which needs no question; its name is asked with --type PTR`)
+  if (address !== undefined) throw badRequest(`${name} is an IP address; use --type PTR for a reverse lookup`)
   const looksLikeAddress = /^[\d.]+$|^[\da-f]*:[\da-f.]*:[\da-f.:]*(?:[%/].*)?$/i.test(name)
   if (looksLikeAddress) throw badRequest(explainBadIp(name))
   const host = /^(?:[a-z][a-z0-9+.-]*:\/\/)?([^/:]+)(?::\d*)?(?:\/.*)?$/i.exec(name)?.[1]
-  if (/[:/]/.test(name)) throw badRequest(`"${name}" is more than a name${host === undefined ? '' : `; write ${host}`}`)
+  if (/[:/]/.test(name)) throw badRequest(`"${name}" is not a host name${host === undefined ? '' : `; write ${host}`}`)
   const problem = explainBadName(name)
   if (problem !== undefined) throw badRequest(`${problem}; write a name such as web.shop`)
   return name

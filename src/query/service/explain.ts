@@ -136,7 +136,7 @@ function parseTable({ name, text }: TextInput): ConntrackTable {
   if (table.entries.length > 0 || table.findings.length === 0) return table
   throw new QueryError(
     'input.unreadable',
-    `${name} holds no tracked connection; it should be the output of conntrack -L (not -o xml)`,
+    `${name} contains no tracked connection; it should be the output of conntrack -L (not -o xml)`,
   )
 }
 

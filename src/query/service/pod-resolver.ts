@@ -62,8 +62,8 @@ export function formAsker(options: ResolverRequest, { cluster, clusterDomain, no
   const conf = { ...value.conf, options: mergeOptions(value.conf.options, ndots) }
   const address = pod?.podIPs[0]
   return {
-    who: pod === undefined ? `a pod of namespace ${dns.namespace}` : `pod ${dns.namespace}/${pod.meta.name}`,
-    policy: `dnsPolicy ${dns.dnsPolicy}${dns.hostNetwork ? ', on the host’s network' : ''}`,
+    who: pod === undefined ? `a pod in namespace ${dns.namespace}` : `pod ${dns.namespace}/${pod.meta.name}`,
+    policy: `dnsPolicy ${dns.dnsPolicy}${dns.hostNetwork ? ', on the host network' : ''}`,
     client: { namespace: dns.namespace, ...(address !== undefined && { address }) },
     hosts: pod === undefined ? usualEntries : podHosts(pod, clusterDomain),
     formed: { ...value, conf },
@@ -73,8 +73,8 @@ export function formAsker(options: ResolverRequest, { cluster, clusterDomain, no
 }
 
 const assumedDns = dnsFinding('dns.cluster-dns-assumed', {
-  message: `nothing tells the address of the cluster's DNS; pods are taken to ask ${usualDns}`,
-  hint: 'add the Service kube-system/kube-dns, or say --nameserver',
+  message: `the cluster DNS address is not in the input; assuming ${usualDns}`,
+  hint: 'add the Service kube-system/kube-dns, or pass --nameserver',
 })
 
 function dnsOf(pod: Pod | undefined, namespace = 'default'): PodDns {

@@ -175,10 +175,10 @@ function refuseOther(path: string, text: string, parsed: RulesetParse): void {
   if (parsed.signs.has('list-output')) {
     throw new QueryError(
       'input.not-a-ruleset',
-      `${name} is the output of iptables -L, which leaves out parts of the rules; run iptables-save or iptables -L -n -v instead`,
+      `${name} is the output of iptables -L, which omits parts of the rules; run iptables-save or iptables -L -n -v instead`,
     )
   }
-  const what = text.trim() === '' ? 'is empty' : 'holds no rules of iptables or nftables'
+  const what = text.trim() === '' ? 'is empty' : 'contains no iptables or nftables rules'
   throw new QueryError(
     'input.not-a-ruleset',
     `${name} ${what}; it should be the output of iptables-save, nft list ruleset or ipset save`,

@@ -64,7 +64,7 @@ function addressOf(context: Context, target: string, { flag, proto, family }: Ro
     const { service } = end
     const address = service.clusterIPs.find((ip) => !isHeadless(service) && familyOf(ip) === family)
     if (address === undefined)
-      throw badRequest(`--to ${target}: the Service ${whyNoAddress(service, family)}; name an IP:PORT`)
+      throw badRequest(`--to ${target}: the Service ${whyNoAddress(service, family)}; specify IP:PORT`)
     return proto.startsWith('icmp')
       ? address
       : printEndpoint(address, portOf(service, { to: target, port, protocol: proto }))
@@ -90,10 +90,10 @@ function packetOf(options: Resolved): Packet {
   const isIcmp = options.proto === 'icmp' || options.proto === 'icmpv6'
   checkPorts(options, destination, source)
   if (source !== undefined && source.ip.family !== destination.ip.family) {
-    throw badRequest(`--source ${options.source} and --to ${to} are of different address families`)
+    throw badRequest(`--source ${options.source} and --to ${to} use different IP families`)
   }
   if (options.proto === 'icmpv6' && destination.ip.family === 'ipv4') {
-    throw badRequest(`--proto icmpv6 and --to ${to} do not go together: ICMPv6 is of IPv6; write --proto icmp`)
+    throw badRequest(`--proto icmpv6 and --to ${to} conflict: ICMPv6 requires IPv6; use --proto icmp`)
   }
   const protocol: PacketProtocol = isIcmp ? (destination.ip.family === 'ipv4' ? 'icmp' : 'icmpv6') : options.proto
   return {
@@ -116,14 +116,14 @@ function checkPorts({ proto, to, source: from }: Resolved, destination: Place, s
   const isIcmp = proto === 'icmp' || proto === 'icmpv6'
   if (!isIcmp && destination.port === undefined) {
     throw badRequest(
-      `--to ${to} names no port; write ${printEndpoint(printIp(destination.ip), 80)}, or --proto icmp for a ping`,
+      `--to ${to} has no port; use ${printEndpoint(printIp(destination.ip), 80)}, or --proto icmp for a ping`,
     )
   }
   if (isIcmp && destination.port !== undefined) {
-    throw badRequest(`--to ${to} names a port, and a ping has none; write --to ${printIp(destination.ip)}`)
+    throw badRequest(`--to ${to} has a port, but ICMP has no ports; use --to ${printIp(destination.ip)}`)
   }
   if (isIcmp && source?.port !== undefined) {
-    throw badRequest(`--source ${from} names a port, and a ping has none; write --source ${printIp(source.ip)}`)
+    throw badRequest(`--source ${from} has a port, but ICMP has no ports; use --source ${printIp(source.ip)}`)
   }
 }
 
@@ -138,7 +138,7 @@ function parsePlace(flag: string, text: string): Place {
 }
 
 function whyNoAddress(service: Service, family: Family): string {
-  if (service.type === 'ExternalName') return 'is of type ExternalName: it is a name alone'
+  if (service.type === 'ExternalName') return 'is of type ExternalName: it is only a DNS alias'
   if (isHeadless(service)) return 'is headless: it has no cluster IP'
   return `has no ${family === 'ipv4' ? 'IPv4' : 'IPv6'} cluster IP`
 }

@@ -77,7 +77,7 @@ export function traceRules(context: Context, request: NodeRequest, families: rea
     input: { rulesets, sets: new Map(), ...(tables.size > 0 && { nft: { tables } }), ...own },
     findings: [...new Map(all.map((finding) => [JSON.stringify(finding), finding])).values()],
     assumed: [...new Set(parts.flatMap((part) => part.assumed))],
-    computed: `rules computed for ${node.name === undefined ? 'a node without endpoints of its own' : `node ${node.name}`}; lines are those of \`portolan ${mode}\``,
+    computed: `rules computed for ${node.name === undefined ? 'a node without local endpoints' : `node ${node.name}`}; line numbers refer to \`portolan ${mode}\``,
   }
 }
 
@@ -121,7 +121,7 @@ type Taken = { readonly name: string | undefined; readonly findings: readonly Fi
 function takeNode(cluster: Cluster, name: string | undefined): Taken {
   const [only, second] = cluster.nodes.keys()
   if (name !== undefined || only === undefined || second !== undefined) return { name, findings: [] }
-  const message = `no node was named: taken for ${only}, the only one of the input`
+  const message = `no node was specified; using ${only}, the only node in the input`
   return { name: only, findings: [verifyFinding('trace.only-node', message)] }
 }
 
@@ -129,9 +129,8 @@ function takeNode(cluster: Cluster, name: string | undefined): Taken {
 function noteDetection({ detectLocal, masqueradeAll }: ProxySettings, family: Family): readonly Finding[] {
   if (masqueradeAll || detectLocal.kind !== 'ClusterCIDR') return []
   if (detectLocal.cidrs.some((cidr) => familyOf(cidr) === family)) return []
-  const message =
-    'the range of pod addresses is not known: whether traffic to ClusterIPs from outside of it is masqueraded cannot be told'
-  return [verifyFinding('trace.no-cluster-cidr', message, 'say --cluster-cidr, as kube-proxy has it')]
+  const message = 'the pod CIDR is unknown, so masquerading of ClusterIP traffic cannot be determined'
+  return [verifyFinding('trace.no-cluster-cidr', message, 'pass --cluster-cidr with the value that kube-proxy uses')]
 }
 
 function ipsOf(cluster: Cluster, name: string | undefined): readonly string[] {

@@ -127,7 +127,7 @@ export function queryTraceAll(context: Context, request: TraceAllRequest = {}): 
     hidden: survey.hidden,
     notes: [
       ...(computed === undefined ? [] : [computed]),
-      ...(assumed.length === 0 ? [] : [`the rules rest on assumed values: ${listOf(assumed, 5)}`]),
+      ...(assumed.length === 0 ? [] : [`the rules depend on assumed values: ${listOf(assumed, 5)}`]),
       ...unknowns.map((text) => `unknown: ${plainText(text)}`),
     ],
   }
@@ -175,7 +175,7 @@ function coverTrace(
 /** An answer from computed rules says which of their Services rest on assumed values. */
 function markAssumed(trace: Trace, assumed: readonly string[]): Trace {
   if (assumed.length === 0) return trace
-  const reason = { code: 'trace.assumed', sentence: `the rules rest on assumed values: ${listOf(assumed, 5)}` }
+  const reason = { code: 'trace.assumed', sentence: `the rules depend on assumed values: ${listOf(assumed, 5)}` }
   const [first, ...rest] = trace.verdict.because
   return { ...trace, verdict: { ...trace.verdict, because: [first, ...rest, reason] } }
 }

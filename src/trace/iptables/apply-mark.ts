@@ -27,7 +27,7 @@ export function applyMark(place: Place, path: Path): Path {
   const target = place.rule.action?.target
   if (target === 'HMARK') return setMark(place, path, undefined)
   if (target === 'CONNMARK' && !hasConnection({ fields: path.fields, table: place.table })) {
-    return withHop(path, { ...hopAt(place, 'nothing'), because: 'the packet is of no connection here' })
+    return withHop(path, { ...hopAt(place, 'nothing'), because: 'the packet has no conntrack entry here' })
   }
   if (target === 'CONNMARK' && options.some((option) => option.flag === '--restore-mark'))
     return restoreMark(place, path)
@@ -52,7 +52,7 @@ function setMark(place: Place, path: Path, mark: number | undefined): Path {
 }
 
 function markHop(place: Place, what: string, mark: number | undefined): HopEvent {
-  const value = mark === undefined ? 'a value that is not known' : `0x${mark.toString(16)}`
+  const value = mark === undefined ? 'an unknown value' : `0x${mark.toString(16)}`
   return {
     hook: place.hook,
     table: place.table,

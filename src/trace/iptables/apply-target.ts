@@ -9,7 +9,7 @@ import { applyDnat, applyNetmap, applyRedirect, applySourceNat, applyTproxy } fr
 
 export function applyTarget(place: Place, path: Path): Effect {
   const action = place.rule.action
-  if (action === undefined) return goOn(path, hopAt(place, 'counted, nothing more'))
+  if (action === undefined) return goOn(path, hopAt(place, 'only counted'))
   switch (action.target) {
     case 'ACCEPT':
       return end(path, 'accept', hopAt(place, 'accepted by this table'))
@@ -51,12 +51,12 @@ export function applyTarget(place: Place, path: Path): Effect {
       return endUnknown(
         path,
         hopAt(place, `handed to ${action.target}`),
-        `what ${action.target} answers is not part of a ruleset`,
+        `the verdict of ${action.target} is not in the ruleset`,
       )
     default:
       return goOn(
         path,
-        hopAt(place, plainTargets[action.target] ?? `${action.target}, which changes no later rule's answer`),
+        hopAt(place, plainTargets[action.target] ?? `${action.target}, which does not affect later rules`),
       )
   }
 }
@@ -79,7 +79,7 @@ function goOn(path: Path, hop: HopEvent): Effect {
 
 /** A packet that came back in on `lo` keeps the connection it has (xt_CT.c). */
 function notTracked(place: Place, path: Path): Effect {
-  if (cameBack(path.fields)) return goOn(path, hopAt(place, 'nothing: it is of a connection already'))
+  if (cameBack(path.fields)) return goOn(path, hopAt(place, 'no effect: the packet is already tracked'))
   return goOn({ ...path, fields: { ...path.fields, state: 'UNTRACKED' } }, hopAt(place, 'not tracked'))
 }
 

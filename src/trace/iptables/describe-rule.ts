@@ -49,7 +49,7 @@ const words: Readonly<Record<string, string>> = {
   '--limit-burst': 'burst',
   '--src-type': 'source of type',
   '--dst-type': 'destination of type',
-  '--probability': 'a chance of',
+  '--probability': 'probability',
   '--every': 'one packet in',
   '--match-set': 'a member of set',
   '--icmp-type': 'ICMP type',
@@ -62,9 +62,9 @@ function describeOption(name: string, option: Option): string {
   if (silent.has(option.flag)) return ''
   const not = option.not ? 'not ' : ''
   if (name === 'recent') {
-    if (option.flag === '--set') return 'the client being remembered'
+    if (option.flag === '--set') return 'any client, and records it'
     return option.flag === '--rcheck' || option.flag === '--update'
-      ? `${not}a client it remembers`
+      ? `${not}a recorded client`
       : `of the last ${option.values[0]} s`
   }
   const known = words[option.flag]

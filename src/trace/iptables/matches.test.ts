@@ -165,7 +165,7 @@ test.each([
 
 test.each([
   ['-s 10.0.0.0/8', 'the source is inside 10.0.0.0/8'],
-  ['-i docker0', 'it comes in through docker0'],
+  ['-i docker0', 'it arrives on docker0'],
   ['-m iprange --src-range 10.0.0.1-10.0.0.9', 'the source is in 10.0.0.1-10.0.0.9'],
   ['-p tcp -m tcp --sport 53', 'the source port is 53'],
 ])('what the packet leaves open is a branch: %s', (clauses, when) => {

@@ -44,7 +44,7 @@ export function walkBaseChain(walk: TableWalk, chain: Chain, path: Path): readon
     chain: chain.name,
     kind: 'policy',
     did: policy === 'ACCEPT' ? 'accepted by policy' : `dropped by policy ${policy}`,
-    because: 'no rule of the chain ended the walk',
+    because: 'no rule in the chain returned a verdict',
   }
   const kind = policy === 'ACCEPT' ? 'accept' : 'drop'
   return [...done, ...live.map((fallen): Path => ({ ...withHop(fallen, hop), end: { kind, place: hop } }))]
@@ -108,7 +108,7 @@ function takeRule(walk: TableWalk, frame: Frame, { rule, path }: Step): StepResu
       done: endUnknown(
         path,
         hopAt(placeOf(walk, frame, rule, []), 'gave up'),
-        'too many ways depend on what is not known of the packet',
+        'too many branches depend on unknown packet fields',
       ).paths,
     }
   }

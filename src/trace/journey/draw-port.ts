@@ -21,7 +21,7 @@ export function drawPort(
   after: Flight,
   isRandom: boolean,
 ): { readonly port: number; readonly note: string } {
-  if (!isRandom && isFree(input, after)) return { port: after.sourcePort, note: 'the port is kept' }
+  if (!isRandom && isFree(input, after)) return { port: after.sourcePort, note: 'the port is unchanged' }
   const [least, count] = after.sourcePort < 512 ? [1, 511] : after.sourcePort < 1024 ? [600, 424] : [1024, 64_512]
   const start = hashOf(`${input.world.setting.seed} ${input.node} ${packetProtocol(after)} ${sourceText(input.flight)}`)
   for (let attempt = 0; attempt < tries; attempt++) {

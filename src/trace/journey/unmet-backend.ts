@@ -9,7 +9,7 @@ export function tellUnmetBackend({ request }: Walk, asked: string | undefined): 
   const met = request.targets.map(({ address }) => address)
   const isMet = met.includes(asked ?? '') || request.steps.some(({ packet }) => packet.destination === asked)
   if (asked === undefined || isMet) return []
-  const instead = met.length === 0 ? 'this path does not select a backend' : `the reachable backends are ${listOf(met)}`
-  const hint = met.length === 0 ? 'omit --backend' : 'choose one of them'
-  return [journeyFinding('path.backend-unmet', `the packet cannot reach ${asked}: ${instead}`, hint)]
+  const instead = met.length === 0 ? 'no backend is chosen on this path' : `it leads to ${listOf(met)}`
+  const hint = met.length === 0 ? 'remove --backend' : 'choose one of these'
+  return [journeyFinding('path.backend-unmet', `the packet never reaches ${asked}: ${instead}`, hint)]
 }

@@ -176,7 +176,9 @@ function atProcess(world: JourneyWorld, standing: Standing, { after, mark }: Pic
 
 function whoTakes(flight: Flight): string {
   if (!isIcmp(flight)) return `: a process must listen on ${destinationText(flight)}`
-  return flight.port === (flight.protocol === 'ICMP' ? 8 : 128) ? ', whose kernel replies' : ', whose kernel handles it'
+  return flight.port === (flight.protocol === 'ICMP' ? 8 : 128)
+    ? ', whose kernel answers it'
+    : ', whose kernel handles it'
 }
 
 type Routed = { readonly step: WalkStep }
@@ -254,7 +256,7 @@ function leaveNode(walk: FlightWalk, leaving: Leaving): readonly Fate[] {
           judged(
             'dropped',
             'path.no-holder',
-            `no pod in the input has ${ip}, which is in the pod CIDR ${place.range} of node ${node}: the node replies with host unreachable`,
+            `no pod in the input has ${ip}, which is in the pod range ${place.range} of node ${node}: the node replies with host unreachable`,
           ),
         ),
       ]

@@ -154,7 +154,7 @@ function fromOutside(world: JourneyWorld, { entryNode }: WalkQuestion, flight: F
       ? `the packet enters at node ${node}`
       : held !== undefined
         ? `${printIp(flight.destination)} is reached at node ${node}`
-        : `any node can receive it; traced at ${node} (select another with --node)`
+        : `any node can receive it; followed at ${node} (another: --node NAME)`
   const step: WalkStep = {
     at: { hook: 'wire' },
     did: `to node ${node}`,

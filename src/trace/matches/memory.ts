@@ -10,7 +10,7 @@ export function compileRecent(options: readonly Option[]): Decide {
   const value = (flag: string): string | undefined => options.find((option) => option.flag === flag)?.values[0]
   const list = value('--name') ?? 'DEFAULT'
   const seconds = value('--seconds')
-  const within = seconds === undefined ? '' : ` of the last ${seconds} s`
+  const within = seconds === undefined ? '' : ` within the last ${seconds} s`
   const isNot = options.some((option) => option.not && option.flag !== '--name')
   if (has('--set')) return () => [negateIf(isNot, known(true))]
   const side = has('--rdest') ? 'destination' : 'client'

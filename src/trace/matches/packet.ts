@@ -54,8 +54,8 @@ function physdevTest(view: View, option: Option): Test {
   const port = name === '' ? 'a port of a bridge' : `bridge port ${name}`
   return openQuestion(view, {
     key: `physdev:${name}`,
-    what: `it comes in through ${port}`,
-    not: `it does not come in through ${port}`,
+    what: `it arrives on ${port}`,
+    not: `it does not arrive on ${port}`,
     usual: false,
   })
 }
@@ -68,8 +68,8 @@ export function compileRpfilter(options: readonly Option[]): Decide {
   const has = (flag: string): boolean => options.some((option) => option.flag === flag)
   const question = {
     key: has('--loose') ? 'rpfilter:loose' : 'rpfilter',
-    what: 'the way back to the source is the interface it came in by',
-    not: 'the way back to the source is not the interface it came in by',
+    what: 'the reverse path uses the input interface',
+    not: 'the reverse path does not use the input interface',
     usual: true,
   }
   const test = (view: View): Test => {
@@ -106,7 +106,7 @@ export function compileOpen(name: string, options: readonly Option[], usual: boo
     const when = isOneHopOlder(name, view) ? ' after forwarding' : ''
     const what = `${name} (${text})`
     const question = { key: `open:${name}:${text}${when}`, what: `${what} holds${when}`, usual }
-    return [negateIf(isNot, openQuestion(view, { ...question, not: `${what} does not hold${when}` }))]
+    return [negateIf(isNot, openQuestion(view, { ...question, not: `${what} is false${when}` }))]
   }
 }
 

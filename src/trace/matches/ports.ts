@@ -80,7 +80,7 @@ function portTest(view: View, side: 'source' | 'destination', ranges: readonly P
   return {
     kind: 'ask',
     holdsWhen: true,
-    question: { ...question, yes: `the source port is one of ${text}`, no: `the source port is none of ${text}` },
+    question: { ...question, yes: `the source port is one of ${text}`, no: `the source port is not one of ${text}` },
   }
 }
 

@@ -34,8 +34,8 @@ export function compileSocket(options: readonly Option[]): Decide {
     askOnPath(view.path, {
       key: `socket:${text}`,
       subject: { kind: 'packet' },
-      yes: `a local socket${text.includes('--transparent') ? ' with IP_TRANSPARENT' : ''} takes it`,
-      no: 'no local socket takes it',
+      yes: `a local socket${text.includes('--transparent') ? ' with IP_TRANSPARENT' : ''} matches it`,
+      no: 'no local socket matches it',
       usual: false,
     }),
   ]

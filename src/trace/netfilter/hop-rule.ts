@@ -31,7 +31,7 @@ export function describeRule(rule: HopRule, table?: string): string {
     described.set(rule, known)
     return known
   }
-  return `it says ${textOfRule(rule, table)?.trim()}`
+  return `the rule is ${textOfRule(rule, table)?.trim()}`
 }
 
 const described = new WeakMap<IptablesRule, string>()

@@ -7,13 +7,13 @@ import { isBroadcast, isLocal, isMulticast, type World } from '../world'
 /** ip_route_input_slow and fib_validate_source in net/ipv4/route.c; IPv6 takes packets from the node's own addresses. */
 export function whyMartian(world: World, { family, source, destination, inInterface }: Fields): string | undefined {
   if (family !== 'ipv4' || inInterface === 'lo') return undefined
-  if (isOfZeroNet(destination)) return `a martian: ${printIp(destination)} is no address to send to`
+  if (isOfZeroNet(destination)) return `martian packet: ${printIp(destination)} is not a valid destination`
   if (source === undefined) return undefined
   if (isLocal(world, source) === true) {
-    return `a martian: ${printIp(source)} is an address of this node, and the packet came in from outside`
+    return `martian packet: ${printIp(source)} is an address of this node, and the packet came in from outside`
   }
   const isNobody = isMulticast(source) || isBroadcast(source) || (isOfZeroNet(source) && !isBroadcast(destination))
-  return isNobody ? `a martian: nobody has the address ${printIp(source)}` : undefined
+  return isNobody ? `martian packet: invalid source address ${printIp(source)}` : undefined
 }
 
 function isOfZeroNet({ words }: Ip): boolean {
@@ -28,7 +28,7 @@ export function isLoopbackOfWire({ family, destination, inInterface }: Fields): 
 export const routeLocalnet: Question = {
   key: 'route-localnet',
   subject: { kind: 'fact' },
-  yes: 'the node takes 127.0.0.0/8 off the wire (sysctl route_localnet)',
-  no: 'the node takes nothing for 127.0.0.0/8 off the wire (sysctl route_localnet)',
+  yes: 'the node accepts external packets for 127.0.0.0/8 (sysctl route_localnet)',
+  no: 'the node drops external packets for 127.0.0.0/8 (sysctl route_localnet)',
   usual: false,
 }

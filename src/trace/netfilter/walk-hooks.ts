@@ -197,7 +197,7 @@ function route(walk: HookWalk, path: Path): readonly Routed[] {
   if (martian !== undefined) return [refuse(path, martian)]
   const { destination } = path.fields
   if (isLoopbackOfWire(path.fields) && walk.world.takesLoopback !== true) {
-    const why = `a martian: ${printIp(destination)} is not reached from outside unless route_localnet is set`
+    const why = `martian packet: ${printIp(destination)} is not reached from outside unless route_localnet is set`
     return [refuse(assume(path, routeLocalnet, false), why), deliver(assume(path, routeLocalnet, true))]
   }
   if (isMulticast(destination) || isBroadcast(destination)) return [deliver(path)]
@@ -229,14 +229,15 @@ function forward(walk: HookWalk, path: Path, isKnown: boolean): Routed {
 
 function whyDelivered({ fields }: Path, text: string): string {
   if (fields.isRedirected) return 'a rule redirected it'
-  if (isMulticast(fields.destination)) return `${text} is a group, and a process of the node may have joined it`
-  return isBroadcast(fields.destination) ? `${text} is for every node` : `${text} is an address of this node`
+  if (isMulticast(fields.destination))
+    return `${text} is a multicast group, and a process of the node may have joined it`
+  return isBroadcast(fields.destination) ? `${text} is a broadcast address` : `${text} is an address of this node`
 }
 
 function whyForwarded(isKnown: boolean, text: string): string {
   return isKnown
     ? `${text} is not an address of this node`
-    : `${text} is taken for an address elsewhere: the node's own addresses were not given`
+    : `${text} is assumed to be remote because the node IPs are unknown`
 }
 
 function setOut(walk: HookWalk, path: Path, isLoop: boolean): Path {

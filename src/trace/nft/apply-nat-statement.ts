@@ -70,7 +70,7 @@ function translateDestination(part: Part, place: NftPlace, { address, port }: So
   const number = port === undefined ? fields.destinationPort : singleNumber(port)
   const targets = address === undefined ? [fields.destination] : addressesOf(address, fields.destination)
   if (targets === undefined || (address !== undefined && !hasAddress(address))) {
-    const why = `where dnat sends it cannot be told from the rule`
+    const why = `the dnat target cannot be determined from the rule`
     const hop = nftHop(place, 'sent elsewhere')
     return [{ ...withHop(path, hop), end: { kind: 'unknown', why, place: hop } }]
   }

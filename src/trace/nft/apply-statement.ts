@@ -70,7 +70,7 @@ export function applyStatement(statement: Statement, part: Part, place: NftPlace
     case 'xt':
       return applyXt(statement, part, place)
     case 'block':
-      return { ...nothing, ended: [endUnknown(part, place, 'rules that stand in a rule are not walked')] }
+      return { ...nothing, ended: [endUnknown(part, place, 'inline chains are not traced')] }
     case 'object':
       return statement.object === 'limit' || statement.object === 'quota'
         ? byQuestion(part, place, {
@@ -149,7 +149,7 @@ function byAbsentMap(
 ): StatementEffect {
   const name = data.kind === 'reference' ? `@${data.set}` : 'a map'
   const { goesOn, leaves } = byFact(part, place, `a match with ${name}`)
-  const ended = goesOn.map((one) => endUnknown(one, place, `what ${name} holds is not in this dump`))
+  const ended = goesOn.map((one) => endUnknown(one, place, `the contents of ${name} are not in this dump`))
   return { ...nothing, ended, leaves }
 }
 
@@ -307,5 +307,5 @@ function applyXtTarget(name: string, part: Part, place: NftPlace): StatementEffe
     const { ended } = applyNatStatement({ kind: 'masquerade', isPrefix: false, flags: [] }, part, place)
     return { ...nothing, ended }
   }
-  return { ...nothing, ended: [endUnknown(part, place, `what xt target "${name}" does stands only in iptables-save`)] }
+  return { ...nothing, ended: [endUnknown(part, place, `only iptables-save shows the effect of xt target "${name}"`)] }
 }

@@ -19,7 +19,7 @@ export function askPacket(view: View, { what, not, key = what, subject, usual = 
     key: `nft:${key}`,
     subject: { kind: subject },
     yes: not === undefined ? `${what} holds` : what,
-    no: not ?? `${what} does not hold`,
+    no: not ?? `${what} is false`,
     usual,
   })
 }

@@ -248,8 +248,8 @@ function selectFib(fib: { readonly result: string; readonly flags: readonly stri
       ask: (asked, pattern) => {
         const isMissing = pattern.kind === 'one' && (pattern.value === 0 || pattern.value === 'missing')
         const back = askPacket(asked, {
-          what: 'the way back to the source is the interface it came in by',
-          not: 'the way back to the source is not the interface it came in by',
+          what: 'the reverse path uses the input interface',
+          not: 'the reverse path does not use the input interface',
           subject: 'packet',
           usual: true,
         })

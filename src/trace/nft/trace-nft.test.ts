@@ -145,7 +145,7 @@ describe('a chain at ingress', () => {
     const trace = ask({ text, to: '10.0.0.1:80' })
     expect(trace.verdict.kind).toBe('allowed')
     expect(trace.branches?.map((branch) => [branch.when, branch.verdict.kind])).toEqual([
-      ['it comes in through eth0 and the source is inside 203.0.113.0/24', 'dropped'],
+      ['it arrives on eth0 and the source is inside 203.0.113.0/24', 'dropped'],
     ])
   })
 })

@@ -47,7 +47,7 @@ export function walkNftBase(walk: NftWalk, chain: Chain, path: Path): readonly P
     chain: chain.name,
     kind: 'policy',
     did: kind === 'accept' ? 'accepted by policy' : 'dropped by policy',
-    because: 'no rule of the chain ended the walk',
+    because: 'no rule in the chain returned a verdict',
   }
   return [...done, ...live.map((fallen): Path => ({ ...withHop(fallen, hop), end: { kind, place: hop } }))]
 }
@@ -121,7 +121,7 @@ function giveUp(run: Run, path: Path): Path {
   const hop = nftHop(placeOf(run, []), 'gave up')
   return {
     ...withHop(path, hop),
-    end: { kind: 'unknown', why: 'too many ways depend on what is not known of the packet', place: hop },
+    end: { kind: 'unknown', why: 'too many branches depend on unknown packet fields', place: hop },
   }
 }
 
@@ -230,7 +230,7 @@ function noteRule(run: Run, part: Part): Path {
     .map(didOf)
     .filter((text) => text !== '')
     .join(', ')
-  const hop = nftHop(placeOf(run, part.conditions), did === '' ? 'counted, nothing more' : did)
+  const hop = nftHop(placeOf(run, part.conditions), did === '' ? 'only counted' : did)
   return withHop(part.path, part.conditions.length === 0 ? hop : { ...hop, when: part.conditions })
 }
 
@@ -241,7 +241,7 @@ function didOf(statement: Statement): string {
     case 'mangle':
       return 'packet changed'
     case 'set-update':
-      return `noted in set ${statement.set}`
+      return `added to set ${statement.set}`
     case 'notrack':
       return 'not tracked'
     case 'flow':

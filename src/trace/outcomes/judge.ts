@@ -54,7 +54,7 @@ function reasons(leaves: readonly Leaf[], total: number): [Reason, ...Reason[]] 
     ...placeOf(leaf),
   }))
   const [first, ...rest] = list
-  return first === undefined ? [{ code: 'trace.no-path', sentence: 'no packet takes this way' }] : [first, ...rest]
+  return first === undefined ? [{ code: 'trace.no-path', sentence: 'no packet takes this path' }] : [first, ...rest]
 }
 
 function placeOf({ outcome }: Leaf): Pick<Reason, 'at'> {
@@ -97,7 +97,7 @@ function allowedReasons(leaves: readonly Leaf[], targets: readonly Target[], not
     const sent = withRule('trace.translated', sentence, rule)
     const rest = untranslatedShare(leaves)
     if (rest === 0) return [sent]
-    const part = `${roundShare(rest * 100)} % of connections meet no rule that sends them on: they leave untranslated`
+    const part = `${roundShare(rest * 100)} % of connections match no DNAT rule: they leave untranslated`
     return [sent, { code: 'trace.partly-untranslated', sentence: part }]
   }
   const isLocal = leaves.some((leaf) => leaf.outcome.delivered === 'local')

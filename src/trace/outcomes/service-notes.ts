@@ -18,7 +18,7 @@ export function serviceNotes(rulesets: readonly Ruleset[], packet: Packet): stri
   const of = name === undefined ? 'a Service' : `Service ${name}`
   const what = kind === 'cluster IP' ? `the ClusterIP of ${of}` : `an address of ${of}`
   if (packet.protocol === 'icmp' || packet.protocol === 'icmpv6') {
-    return `${ip} is ${what}: it is on no interface and its rules take no ICMP, so nothing answers a ping`
+    return `${ip} is ${what}: it is on no interface and its rules do not match ICMP, so nothing answers a ping`
   }
   const ports = [...new Set(rules.map(portOf).filter((port) => port !== undefined))].join(', ')
   const asked = packet.destinationPort === undefined ? packet.protocol : `${packet.protocol} ${packet.destinationPort}`

@@ -30,7 +30,7 @@ test('a rule that takes some packets away before others are marked is a conditio
 test('an answer for processes is told even if the wire has the same one under another condition', () => {
   const { branches } = traceOpen(['filter', 'FORWARD -i cni0 -j DROP', 'OUTPUT -s 10.244.0.0/16 -j DROP'])
   expect(branches?.map(({ when, verdict }) => [when, verdict.kind])).toEqual([
-    ['it comes in through cni0', 'dropped'],
+    ['it arrives on cni0', 'dropped'],
     ['a process on the node sends it and the source is inside 10.244.0.0/16', 'dropped'],
   ])
 })

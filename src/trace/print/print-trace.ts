@@ -55,7 +55,7 @@ function printTargets(targets: readonly Target[]): string {
 
 function printMasquerade(entries: readonly Masquerade[]): string {
   if (entries.length === 0) return ''
-  if (entries.some((entry) => entry.applies === 'always')) return indent('source translated always')
+  if (entries.some((entry) => entry.applies === 'always')) return indent('source always translated')
   const [first, ...rest] = entries.map((entry) => `when ${entry.condition}`)
   return indent([`source translated ${first}`, ...rest.map((condition) => `                  ${condition}`)].join('\n'))
 }

@@ -51,7 +51,7 @@ function parseBlocks(tokens: readonly Token[], reading: Reading): readonly Serve
     const snippet = /^\((.+)\)$/.exec(keys[0] ?? '')?.[1]
     if (snippet !== undefined && keys.length === 1) reading.snippets.set(snippet, body)
     else if (keys.length > 0 && keys[0] !== '}') blocks.push(...blocksOf(keys, body, { reading, line: first.line }))
-    else if (keys[0] === '}') report(reading, first.line, 'a brace is closed that none opened')
+    else if (keys[0] === '}') report(reading, first.line, 'unmatched closing brace')
     at = Math.max(end + 1, at + 1)
   }
   return blocks
@@ -159,7 +159,7 @@ function importTokens(path: string, line: number, reading: Reading): readonly To
     reading.findings.push(
       corefileFinding('dns.import-missing', {
         origin: { ...reading.origin, index: `data.Corefile line ${line}` },
-        message: `"import ${path}" names text that the input does not hold; it is taken to be empty`,
+        message: `"import ${path}" refers to a file that is not in the input; it is assumed to be empty`,
         hint: 'add the ConfigMap that CoreDNS mounts there',
       }),
     )
@@ -171,7 +171,7 @@ function importTokens(path: string, line: number, reading: Reading): readonly To
 function reportEnvironment(text: string, reading: Reading): void {
   const names = new Set([...text.matchAll(/\{[$%]([A-Za-z_]\w*)(?::[^}\s]*)?%?\}/g)].map(([, name]) => String(name)))
   for (const name of names) {
-    const message = `the Corefile takes the environment variable ${name}, which the input does not tell; it stays as written`
+    const message = `the Corefile uses the environment variable ${name}, which is not in the input and is not expanded`
     reading.findings.push(corefileFinding('dns.environment-unknown', { origin: reading.origin, message }))
   }
 }
@@ -180,7 +180,7 @@ function report(reading: Reading, line: number, problem: string): void {
   reading.findings.push(
     corefileFinding('dns.corefile-broken', {
       origin: { ...reading.origin, index: `data.Corefile line ${line}` },
-      message: `${problem}; CoreDNS refuses this Corefile`,
+      message: `${problem}; CoreDNS rejects this Corefile`,
     }),
   )
 }

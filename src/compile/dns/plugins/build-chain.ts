@@ -99,8 +99,8 @@ function doubtful(directive: Directive, notes: Notes): Plugin {
   const isKnown = isKnownPlugin(name)
   notes.note('dns.unknown-plugin', directive, {
     message: isKnown
-      ? `Portolan does not know the records of plugin ${name}; questions that it may answer are marked`
-      : `Portolan does not know the plugin ${name}, which may answer any question; answers are marked`,
+      ? `Portolan does not know the records of plugin ${name}; queries that it may answer are marked`
+      : `Portolan does not know the plugin ${name}, which may answer any query; answers are marked`,
   })
   const doubt = isKnown ? `plugin ${name} may answer instead` : `the unknown plugin ${name} may answer first`
   return {

@@ -19,5 +19,5 @@ export function takeNotes(origin: Origin): Notes {
   const note: Notes['note'] = (code, at, told) => {
     findings.push(corefileFinding(code, { origin: { ...origin, index: `data.Corefile line ${at.line}` }, ...told }))
   }
-  return { findings, note, bad: (at, problem) => note('dns.bad-option', at, { message: `${problem}; it is left out` }) }
+  return { findings, note, bad: (at, problem) => note('dns.bad-option', at, { message: `${problem}; it is skipped` }) }
 }

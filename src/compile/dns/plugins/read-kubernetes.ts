@@ -37,7 +37,7 @@ function readOption(option: Directive, draft: Draft, notes: Notes): void {
   switch (name) {
     case 'pods':
       if (first === 'disabled' || first === 'insecure' || first === 'verified') draft.pods = first
-      else notes.bad(option, `pods takes disabled, insecure or verified, not "${first}"`)
+      else notes.bad(option, `pods must be disabled, insecure or verified, not "${first}"`)
       return
     case 'endpoint_pod_names':
       draft.usesPodNames = true
@@ -57,7 +57,7 @@ function readOption(option: Directive, draft: Draft, notes: Notes): void {
       return
     case 'ignore':
       if (first === 'empty_service') draft.ignoresEmptyServices = true
-      else notes.bad(option, `ignore takes empty_service, not "${first}"`)
+      else notes.bad(option, `ignore must be empty_service, not "${first}"`)
       return
     case 'zonal':
       draft.isZonal = true
@@ -80,7 +80,7 @@ function readTtl(option: Directive, draft: Draft, notes: Notes): void {
   const [text = ''] = option.args
   const ttl = /^\d{1,5}$/.test(text) ? Number(text) : Number.NaN
   if (ttl <= 3600) draft.ttl = ttl
-  else notes.bad(option, `ttl takes 0 to 3600 seconds, not "${text}"`)
+  else notes.bad(option, `ttl must be 0 to 3600 seconds, not "${text}"`)
 }
 
 function readSelector(option: Directive, draft: Draft, notes: Notes): void {

@@ -57,7 +57,7 @@ function walk(question: Question, search: readonly string[], next: (question: Qu
     firstReply ??= reply
     const isAssumedMissing = reply.forwarded !== undefined && reply.answers.length === 0 && domain !== ''
     if (reply.rcode !== 'NOERROR' || isAssumedMissing) continue
-    const because = domain === first ? reply.because : `autopath goes on to ${name}: ${reply.because}`
+    const because = domain === first ? reply.because : `autopath continues with ${name}: ${reply.because}`
     return { ...reply, because, answers: withAlias(question.name, reply) }
   }
   return firstReply ?? next(question)

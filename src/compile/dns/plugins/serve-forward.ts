@@ -24,5 +24,5 @@ export function serveForward({ name, args, block }: Directive): Plugin {
 
 function describeTargets(to: readonly string[]): string {
   const named = to.map((target) => (target === '/etc/resolv.conf' ? 'the node’s nameservers' : target))
-  return named.length === 0 ? 'nobody: the Corefile names no target' : named.join(', ')
+  return named.length === 0 ? 'no upstream (the Corefile lists none)' : named.join(', ')
 }

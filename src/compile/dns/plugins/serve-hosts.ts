@@ -33,7 +33,7 @@ export function readHosts(
   // The file of CoreDNS's own container is of no interest, and inline lines usually stand alone.
   if (text === undefined && path !== '/etc/hosts' && directive.args.length > 0) {
     source.notes.note('dns.file-unknown', directive, {
-      message: `hosts reads ${path}, which the input does not hold; it is taken to be empty`,
+      message: `hosts reads ${path}, which is not in the input; it is assumed to be empty`,
     })
   }
   const fromFile = (text ?? '').split('\n').map((line) => line.replace(/#.*/, '').trim().split(/\s+/))
@@ -81,7 +81,7 @@ export function serveHosts(table: HostsTable): Plugin {
         return emptyReply(
           'SERVFAIL',
           'hosts',
-          `hosts has no ${question.name}, no zone to say so from, and no fallthrough`,
+          `the hosts plugin answers first, has no entry for ${question.name} and has no fallthrough`,
         )
       }
       const isAddressType = question.type === 'A' || question.type === 'AAAA'
@@ -102,9 +102,7 @@ function answerAddresses({ name, type }: Question, addresses: readonly string[],
     return kind === type ? [{ type: kind, name, ttl, address }] : []
   })
   const because =
-    answers.length === 0
-      ? `the Corefile’s hosts have ${name}, but no ${type} of it`
-      : `the Corefile’s hosts have ${name}`
+    answers.length === 0 ? `the hosts plugin has ${name}, but no ${type} record` : `the hosts plugin has ${name}`
   return { ...emptyReply('NOERROR', 'hosts', because), answers, isAuthoritative: true }
 }
 
@@ -113,5 +111,5 @@ function answerPointer({ name }: Question, { byAddress, ttl }: HostsTable): Repl
   const names = address === undefined ? undefined : byAddress.get(address)
   if (names === undefined) return undefined
   const answers = names.map((target): DnsRecord => ({ type: 'PTR', name, ttl, target }))
-  return { ...emptyReply('NOERROR', 'hosts', `the Corefile’s hosts have ${address}`), answers, isAuthoritative: true }
+  return { ...emptyReply('NOERROR', 'hosts', `the hosts plugin has ${address}`), answers, isAuthoritative: true }
 }

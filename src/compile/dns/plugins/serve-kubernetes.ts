@@ -129,12 +129,15 @@ function locate({ deps, folded, matched }: Place): Located {
   const parsed = parseQuestion(folded, matched, deps.options.isZonal)
   if (parsed.kind === 'apex') return { kind: 'there', because: `${folded} exists and has no records`, targets: [] }
   if (parsed.kind === 'invalid') return { kind: 'missing', because: parsed.because }
-  if (isReverseZone(matched)) return { kind: 'missing', because: 'reverse zones hold PTR records alone' }
+  if (isReverseZone(matched)) return { kind: 'missing', because: 'reverse zones contain only PTR records' }
   const { namespace } = parsed
   if (parsed.kind === 'namespace') {
     if (!deps.index.hasNamespace(namespace)) return { kind: 'missing', because: `there is no namespace ${namespace}` }
     if (parsed.branch === 'pod' && deps.options.pods === 'disabled') {
-      return { kind: 'missing', because: 'pod names are off: the Corefile does not say pods insecure or verified' }
+      return {
+        kind: 'missing',
+        because: 'pod records are disabled: the Corefile does not set pods insecure or verified',
+      }
     }
     return { kind: 'there', because: `namespace ${namespace} exists, and its name has no records`, targets: [] }
   }
@@ -181,7 +184,7 @@ function followAlias(question: Question, place: Place, { target, above, because 
   if (isLoop || above.length >= mostAliases) {
     const names = [...above.map((record) => record.name), question.name, to].map((name) => name.slice(0, -1))
     const round = names.slice(0, names.findIndex((name, at) => names.indexOf(name) < at) + 1 || undefined)
-    const how = `the names ${isLoop ? 'go round in a circle' : 'are too many in a row'}: ${round.join(' → ')}`
+    const how = `the names ${isLoop ? 'form a loop' : 'exceed the CNAME chain limit'}: ${round.join(' → ')}`
     return { kind: 'there', because: above.length === 0 ? `${because}, and ${how}` : how, answers: [], isLost: true }
   }
   const alias: PointerRecord = { type: 'CNAME', name: question.name, ttl: place.deps.options.ttl, target: to }
@@ -197,8 +200,7 @@ function followAlias(question: Question, place: Place, { target, above, because 
   const reply = place.deps.lookUp({ ...question, name: to })
   return {
     kind: 'there',
-    because:
-      reply.forwarded === undefined ? `${because}: ${reply.because}` : `${because}, which is asked outside the cluster`,
+    because: reply.forwarded === undefined ? `${because}: ${reply.because}` : `${because}, which is forwarded upstream`,
     answers: [alias, ...reply.answers],
     ...(reply.forwarded !== undefined && { forwarded: reply.forwarded }),
     ...(reply.unsure !== undefined && { unsure: reply.unsure }),
@@ -209,7 +211,7 @@ function answerAlias(question: Question, place: Place): Outcome {
   const located = locate(place)
   if (located.kind === 'missing') return located
   const [first] = located.targets
-  if (first?.kind !== 'name') return there(`${located.because}: an address, no other name`, [])
+  if (first?.kind !== 'name') return there(`${located.because}: it has an address but no CNAME`, [])
   const { ttl } = place.deps.options
   return there(located.because, [{ type: 'CNAME', name: question.name, ttl, target: fqdn(first.name) }])
 }
@@ -221,7 +223,7 @@ function answerService(question: Question, place: Place): Outcome {
     zone: place.zone,
     ttl: place.deps.options.ttl,
   })
-  const because = answers.length === 0 ? `${located.because}: nothing that has a port` : located.because
+  const because = answers.length === 0 ? `${located.because}: it has no ports` : located.because
   return there(because, answers, additional)
 }
 
@@ -240,7 +242,7 @@ function answerText(question: Question, place: Place): Outcome {
   if (parsed.kind === 'object' && parsed.topology !== undefined) return there(located.because, [])
   return {
     kind: 'missing',
-    because: 'CoreDNS says of a name without any record that it does not exist when asked for TXT',
+    because: 'CoreDNS returns NXDOMAIN for a TXT query if the name has no records',
   }
 }
 
@@ -299,7 +301,7 @@ function ownAddresses(question: Question, { deps, folded, matched }: Place): Out
 
 function answerNameservers(question: Question, { deps, zone }: Place): Outcome {
   const { own, options } = deps
-  if (own === undefined) return there('the input does not tell which Service CoreDNS has', [])
+  if (own === undefined) return there('the CoreDNS Service is not in the input', [])
   const target = `${own.name}.${own.namespace}.svc.${zone}`
   const additional = own.addresses.map((address): DnsRecord => {
     return { type: address.includes(':') ? 'AAAA' : 'A', name: target, ttl: options.ttl, address }

@@ -26,10 +26,10 @@ export function standIn({ clusterZones, searches, isService }: Setting): (questi
     const isAlias = reply.answers.length > 0
     const isMade = outside.some((domain) => isWithin(name, domain)) || explainAbsence(name, isService) !== undefined
     if (isMade && !isAlias) {
-      return { ...reply, rcode: 'NXDOMAIN', because: `${reply.because}; assumed not to be there` }
+      return { ...reply, rcode: 'NXDOMAIN', because: `${reply.because}; assumed not to exist` }
     }
     const added = isMade ? [] : addressOf(question, reply.forwarded.name)
-    return { ...reply, answers: [...reply.answers, ...added], because: `${reply.because}; a stand-in for its answer` }
+    return { ...reply, answers: [...reply.answers, ...added], because: `${reply.because}; placeholder response` }
   }
 }
 

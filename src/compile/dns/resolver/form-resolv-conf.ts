@@ -31,8 +31,8 @@ export function formResolvConf(pod: PodDns, kubelet: KubeletDns): Parsed<FormedR
   const base = baseOf(source, pod, kubelet)
   const conf = pod.dnsConfig === undefined ? base : addDnsConfig(base, pod.dnsConfig)
   if (source === 'none' && conf.nameservers.length === 0) {
-    const message = 'dnsPolicy None, and dnsConfig names no nameserver: the API server refuses such a pod'
-    findings.push(dnsFinding('dns.no-nameserver', { message, hint: 'name at least one in dnsConfig.nameservers' }))
+    const message = 'dnsPolicy None, and dnsConfig has no nameserver: the API server would reject such a pod'
+    findings.push(dnsFinding('dns.no-nameserver', { message, hint: 'add at least one to dnsConfig.nameservers' }))
   }
   return { value: { conf: cutToLimits(conf, findings), source }, findings }
 }
@@ -40,7 +40,7 @@ export function formResolvConf(pod: PodDns, kubelet: KubeletDns): Parsed<FormedR
 function chooseSource({ dnsPolicy, hostNetwork }: PodDns, { clusterDns }: KubeletDns, findings: Finding[]): DnsSource {
   const wanted = sourceOf(dnsPolicy, hostNetwork)
   if (wanted === undefined) {
-    const message = `dnsPolicy ${dnsPolicy} is none that Kubernetes knows; the kubelet takes it for ClusterFirst`
+    const message = `dnsPolicy ${dnsPolicy} is not valid; the kubelet treats it as ClusterFirst`
     findings.push(dnsFinding('dns.bad-policy', { message }))
   }
   const source = wanted ?? 'cluster'

@@ -9,17 +9,19 @@ export function noteResolver({ settings, asks, lookup }: ClusterResolution): rea
   const findings: Finding[] = []
   if (settings.isSearchIgnored) {
     const length = `search ${lookup.conf.searches.join(' ')}`.length
-    const message = `the search line has ${length} characters, and musl ignores one of 255 or more: names are asked as they are typed`
-    findings.push(dnsFinding('dns.search-line-ignored', { message, hint: 'shorten the list, or use whole names' }))
+    const message = `the search line has ${length} characters, and musl ignores one of 255 or more: no search domains apply`
+    findings.push(
+      dnsFinding('dns.search-line-ignored', { message, hint: 'shorten the list, or use fully qualified names' }),
+    )
   }
   if (asks === 'outside') {
     const { nameservers } = lookup.conf
     const asked = nameservers.length === 0 ? 'its node’s own nameservers' : listOf(nameservers)
-    const message = `the pod asks ${asked}, not the cluster’s DNS, so it knows no cluster names`
+    const message = `the pod queries ${asked}, not the cluster’s DNS, so it cannot resolve cluster names`
     findings.push(
       dnsFinding('dns.not-cluster-dns', {
         message,
-        hint: 'dnsPolicy ClusterFirst, or ClusterFirstWithHostNet on the host’s network, asks the cluster',
+        hint: 'dnsPolicy ClusterFirst, or ClusterFirstWithHostNet on the host network, uses cluster DNS',
       }),
     )
   }
@@ -31,8 +33,8 @@ export function noteResolver({ settings, asks, lookup }: ClusterResolution): rea
 }
 
 function tellOrder({ libc, nameservers }: ResolverSettings, asks: Asks): string {
-  if (libc === 'musl') return 'musl asks all at once and takes the first reply, whosever it is'
+  if (libc === 'musl') return 'musl queries all of them in parallel and uses the first response'
   return asks === 'cluster-first'
-    ? 'glibc asks the next only when one fails; the answers here are the cluster’s'
-    : `glibc asks ${nameservers[0]} first, which knows no cluster names, and the next only when that fails; the answers here are those of the first`
+    ? 'glibc queries the next only when one fails; the responses shown are from cluster DNS'
+    : `glibc queries ${nameservers[0]} first, which cannot resolve cluster names, and the next only when that fails; the responses shown are from the first`
 }

@@ -36,7 +36,7 @@ export function parseNodeResolvConf(text: string, file: string): Parsed<ResolvCo
     if (word === 'options') options = mergeOptions(options, rest)
     if (word === 'nameserver' && rest[0] !== undefined) nameservers.push(rest[0])
     if (word === 'nameserver' && rest[0] === undefined) {
-      const message = 'a nameserver line names no address; the kubelet starts no pod with this file'
+      const message = 'a nameserver line has no address; the kubelet starts no pod with this file'
       findings.push(dnsFinding('dns.node-resolv-conf', { origin: { file, line: index + 1 }, message }))
     }
   }

@@ -38,7 +38,7 @@ function findService(question: ObjectQuestion, view: ZoneView): Found {
   const { ignoresEmptyServices } = view.options
   const isExternal = service.type === 'ExternalName'
   if (ignoresEmptyServices && !isExternal && !isHeadless(service) && !hasServed(view, service)) {
-    return { because: `Service ${namespace}/${name} has no ready endpoint, and the Corefile says ignore empty_service` }
+    return { because: `Service ${namespace}/${name} has no ready endpoint, and the Corefile sets ignore empty_service` }
   }
   if (question.topology !== undefined && !isHeadless(service)) {
     return { because: `Service ${namespace}/${name} is not headless, and only headless ones have names by zone` }
@@ -53,15 +53,15 @@ function findExternal({ endpoint, port, protocol }: ObjectQuestion, service: Ser
   const external = service.externalName ?? ''
   const place = `Service ${namespace}/${name} is of type ExternalName`
   if ((endpoint ?? '') !== '' || (port ?? '') !== '' || (protocol ?? '') !== '') {
-    return { because: `${place}, which has no names below its own` }
+    return { because: `${place}, which has no subdomains` }
   }
   if (parseIp(external) !== undefined) {
     return {
-      because: `${place} and names an address, ${external}: a CNAME can only name a name; use a Service without selector and an EndpointSlice`,
+      because: `${place} and names an address, ${external}: a CNAME must point to a name; use a Service without selector and an EndpointSlice`,
     }
   }
   const target: Target = { kind: 'name', name: external, owner: `${name}.${namespace}.svc`, port: 0 }
-  return { targets: [target], because: `${place} and stands for ${external}` }
+  return { targets: [target], because: `${place} and is an alias of ${external}` }
 }
 
 function findAddresses(question: ObjectQuestion, service: Service): Found {
@@ -89,7 +89,7 @@ function findEndpoints(question: ObjectQuestion, service: Service, view: ZoneVie
   if (targets.length > 0 || topology !== undefined)
     return { targets, because: describeEndpoints(service, targets, question.endpoint) }
   if (question.endpoint !== undefined) return { because: explainEndpoint(question, slices) }
-  if (!view.options.hasEndpoints) return { because: 'the Corefile says noendpoints, so endpoints have no records' }
+  if (!view.options.hasEndpoints) return { because: 'the Corefile sets noendpoints, so endpoints have no records' }
   const hasAny = slices.some((slice) => slice.endpoints.some(isServed))
   return { because: hasAny ? explainPorts(question, service) : explainEmpty(service, slices) }
 }
@@ -156,7 +156,7 @@ function matchesPort({ port, protocol }: ObjectQuestion, { name = '', protocol: 
 /** More labels before the pod's name are not looked at, as in CoreDNS. */
 function findPod({ namespace, name }: ObjectQuestion, { index, options }: ZoneView): Found {
   if (options.pods === 'disabled')
-    return { because: 'pod names are off: the Corefile does not say pods insecure or verified' }
+    return { because: 'pod records are disabled: the Corefile does not set pods insecure or verified' }
   const text = /^[^-]+(-[^-]+){3}$/.test(name) ? name.replaceAll('-', '.') : name.replaceAll('-', ':')
   const ip = parseIp(text)
   const owner = `${name}.${namespace}.pod`
@@ -168,7 +168,7 @@ function findPod({ namespace, name }: ObjectQuestion, { index, options }: ZoneVi
   const pods = index.podsAt(text).filter(({ meta }) => meta.namespace === namespace)
   const [first] = pods
   if (first === undefined || ip === undefined)
-    return { because: `no live pod of namespace ${namespace} has the address ${text}` }
+    return { because: `no running pod in namespace ${namespace} has the address ${text}` }
   const targets = pods.map((): Target => ({ kind: 'address', address: text, family: ip.family, owner, port: 0 }))
   return { targets, because: `pod ${namespace}/${first.meta.name} has the address ${text}` }
 }

@@ -21,9 +21,7 @@ export function suggestNames(resolution: ClusterResolution, cluster: Cluster): S
   if (message === undefined) return { hints: [], findings: [] }
   return {
     hints: [],
-    findings: [
-      dnsFinding('dns.no-such-service', { message: `${message}, so ${lookup.name} is asked outside the cluster` }),
-    ],
+    findings: [dnsFinding('dns.no-such-service', { message: `${message}, so ${lookup.name} is forwarded upstream` })],
   }
 }
 
@@ -45,7 +43,7 @@ function suggestNamespaces(name: string, { attempts }: ClusterResolution, { serv
     .map(({ meta }) => meta.namespace)
   if (places.length === 0) return []
   const noun = places.length === 1 ? 'namespace' : 'namespaces'
-  return [`a Service ${name} is in ${noun} ${listOf(places, 5)}: ask for ${name}.${places[0]}`]
+  return [`a Service ${name} is in ${noun} ${listOf(places, 5)}: use ${name}.${places[0]}`]
 }
 
 /** What of the cluster a name that leaves it was meant for, whoever else has such a name. */

@@ -53,10 +53,9 @@ export function parseNftJson(text: string, file: string): NftParse {
     }
   }
   if (found.isCut()) {
-    const hint = 'take the listing again, into a file'
+    const hint = 'save the listing again, into a file'
     noteFinding(notes, 'nft.cut-json', {
-      message:
-        'the JSON ends before its brackets close: what follows is not known, and chains told before their rules look empty',
+      message: 'the JSON ends before its brackets close: later rules are missing, so some chains can look empty',
       hint,
     })
   }
@@ -67,7 +66,7 @@ export function parseNftJson(text: string, file: string): NftParse {
 function parseEntry(notes: Notes, { index, json }: JsonEntry): void {
   const entry = onlyEntry(json)
   if (entry === undefined) {
-    tellBad(notes, index, 'it is no object')
+    tellBad(notes, index, 'it is not an object')
     return
   }
   const [kind, inside] = entry
@@ -81,9 +80,9 @@ function parseEntry(notes: Notes, { index, json }: JsonEntry): void {
 }
 
 function tellBad(notes: Notes, index: number, why: string): void {
-  const hint = 'take the listing again; answers that would meet it may be wrong'
+  const hint = 'save the listing again; verdicts that depend on it may be wrong'
   noteFinding(notes, 'nft.bad-json', {
-    message: `an entry is left out, because ${why}`,
+    message: `an entry is skipped, because ${why}`,
     index: `nftables[${index}]`,
     hint,
   })
@@ -96,7 +95,7 @@ function parseObject(notes: Notes, told: Told): void {
   const family = families.find((one) => isObject(json) && one === json.family)
   const tableName = isObject(json) ? textOf(kind === 'table' ? json.name : json.table) : undefined
   if (!isObject(json) || family === undefined || tableName === undefined) {
-    tellBad(notes, index, 'its table is not told')
+    tellBad(notes, index, 'it has no table')
     return
   }
   const table = tableOf(notes, family, tableName)
@@ -152,7 +151,7 @@ function addSet(notes: Notes, table: DraftTable, { index, json }: ObjectTold): b
   table.sets.set(set.name, { ...set, ...(handle !== undefined && { handle }) })
   const bad = addJsonElements(table.sets.get(set.name) ?? set, json.elem, table)
   if (bad > 0) {
-    const message = `${bad} of the elements of set ${set.name} cannot be read and are left out`
+    const message = `${bad} of the elements of set ${set.name} cannot be read and are skipped`
     noteFinding(notes, 'nft.bad-element', { message, index: `nftables[${index}]` })
   }
   return true

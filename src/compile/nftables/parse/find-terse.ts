@@ -18,9 +18,9 @@ export function findTerse(notes: Notes, leads: readonly Lead[]): void {
     if (first === undefined) continue
     for (const set of still) table.sets.set(set.name, { ...set, isTerse: true })
     const { family, name } = table
-    const message = `no set or map of table ${family} ${name} has elements, and nothing leads to ${left.length === 1 ? 'chain' : `${left.length} chains such as`} ${first.name}: the listing seems to be that of nft -t, which leaves elements out`
+    const message = `no set or map of table ${family} ${name} has elements, and nothing leads to ${left.length === 1 ? 'chain' : `${left.length} chains such as`} ${first.name}: the listing appears to come from nft -t, which omits elements`
     const { line } = first
-    noteFinding(notes, 'nft.terse', { message, hint: 'take it without -t', ...(line !== undefined && { line }) })
+    noteFinding(notes, 'nft.terse', { message, hint: 'run nft without -t', ...(line !== undefined && { line }) })
   }
 }
 

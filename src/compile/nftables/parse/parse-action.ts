@@ -20,7 +20,7 @@ export function parseReject(cursor: NftCursor): Statement {
     return { kind: 'reject', type: 'tcp reset' }
   }
   const type = rejectTypes.find((one) => cursor.is(one))
-  if (type === undefined) cursor.failUnknown('an answer that Portolan does not know')
+  if (type === undefined) cursor.failUnknown('unsupported reject type')
   cursor.advance()
   cursor.take('type')
   return buildReject(cursor.scope.family, type ?? 'icmp', parseRight(cursor, [`${type}_code`]))
@@ -110,7 +110,7 @@ export function parseSetUpdate(cursor: NftCursor, operation: 'add' | 'update' | 
 export function parseOldSetUpdate(cursor: NftCursor): Statement {
   cursor.advance()
   const operation = cursor.is('add') ? 'add' : 'update'
-  if (!cursor.is(operation)) cursor.failUnknown('this is no statement that Portolan knows')
+  if (!cursor.is(operation)) cursor.failUnknown('the statement is not supported')
   cursor.advance()
   const key = parseValue(cursor, [''])
   const timeout = cursor.take('timeout') ? { timeoutMilliseconds: takeDuration(cursor) } : {}

@@ -10,11 +10,11 @@ const hooks: readonly Hook[] = ['ingress', 'prerouting', 'input', 'forward', 'ou
 export function parseBaseChain(cursor: NftCursor): BaseChain {
   cursor.advance()
   const type = types.find((one) => cursor.is(one))
-  if (type === undefined) cursor.fail(`\`${cursor.word}\` is no type of a chain`)
+  if (type === undefined) cursor.fail(`\`${cursor.word}\` is not a chain type`)
   cursor.advance()
   cursor.expect('hook')
   const hook = findHook(cursor.word)
-  if (hook === undefined) cursor.fail(`\`${cursor.word}\` is no hook`)
+  if (hook === undefined) cursor.fail(`\`${cursor.word}\` is not a hook`)
   cursor.advance()
   const devices: string[] = []
   let priority = 0
@@ -52,13 +52,13 @@ export function parseDevices(cursor: NftCursor): string[] {
 export function parsePriority(cursor: NftCursor, hook: Hook): number {
   const match = /^([a-z]*)([+-]?\d+)?$/.exec(cursor.word)
   if (match === null || cursor.word === '') {
-    cursor.fail(`\`${cursor.word}\` is no priority`)
+    cursor.fail(`\`${cursor.word}\` is not a priority`)
     return 0
   }
   const [, name = '', number] = match
   cursor.advance()
   const base = name === '' ? 0 : namedPriority(cursor.scope.family, hook, name)
-  if (base === undefined) cursor.fail(`\`${name}\` is no priority`)
+  if (base === undefined) cursor.fail(`\`${name}\` is not a priority`)
   const step = number === undefined ? takeStep(cursor) : Number(number)
   return (base ?? 0) + step
 }

@@ -30,7 +30,7 @@ function parseEnd(cursor: NftCursor, datatype: string): Expression {
     cursor.fail('a value is missing')
     return buildConstant(word, '')
   }
-  if (isForeignName(word, datatype)) cursor.failUnknown(`\`${word}\` is no value of type ${datatype}`)
+  if (isForeignName(word, datatype)) cursor.failUnknown(`\`${word}\` is not a value of type ${datatype}`)
   cursor.advance()
   if (datatype === 'classid' && cursor.is(':') && cursor.at === cursor.lastEnd) {
     cursor.advance()

@@ -99,18 +99,19 @@ function joinTables(reader: Reader, known: DraftTable, later: DraftTable): Draft
 function tellLines({ notes, foreign, cutLine }: Reader): void {
   if (foreign.count > 0 && notes.tables.size > 0) {
     const are = foreign.count === 1 ? 'is' : 'are'
-    const message = `${countOf(foreign.count, 'line')} that ${are} not part of a ruleset left out; the first is ${excerpt(foreign.text)}`
+    const message = `${countOf(foreign.count, 'line')} that ${are} not part of a ruleset skipped; the first is ${excerpt(foreign.text)}`
     noteFinding(notes, 'nft.foreign-lines', { message, line: foreign.line })
   }
   if (cutLine === undefined) return
-  const message = 'the listing ends before its braces close: rules after it are not known, and half a rule is left out'
-  noteFinding(notes, 'nft.cut', { message, line: cutLine, hint: 'take the listing again, into a file' })
+  const message =
+    'the listing ends before its braces close: rules after it are not known, and an incomplete rule is skipped'
+  noteFinding(notes, 'nft.cut', { message, line: cutLine, hint: 'save the listing again, into a file' })
 }
 
 function tellManaged(notes: Notes): void {
   const managed = [...notes.managed].filter((key) => notes.tables.has(key))
   if (managed.length === 0) return
   const message = `iptables-nft wrote ${managed.map((key) => `table ${key}`).join(', ')}`
-  const hint = 'iptables-save tells these tables in full'
+  const hint = 'iptables-save shows these tables in full'
   noteFinding(notes, 'nft.iptables-nft', { message, hint })
 }

@@ -39,7 +39,7 @@ export function parseMatch(cursor: NftCursor): Statement {
   if (object !== undefined) return object
   const left = parseLeft(cursor)
   const { sets } = cursor.scope
-  if (!looksAtPacket(left)) cursor.failUnknown('this is no statement that Portolan knows')
+  if (!looksAtPacket(left)) cursor.failUnknown('the statement is not supported')
   const datatypes = datatypesOf(left, sets)
   if (cursor.take('vmap')) return { kind: 'vmap', key: left, data: parseMapData(cursor, left, ['verdict']) }
   if (cursor.take('set')) return parseAssignment(cursor, left, datatypes)

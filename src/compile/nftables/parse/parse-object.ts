@@ -74,7 +74,7 @@ function parseWhole(cursor: NftCursor, kind: 'counter' | 'quota' | 'limit' | 'se
     cursor.expect('rate')
     draft.body = parseLimit(cursor)
   } else {
-    if (kind === 'counter' && !cursor.is('packets')) cursor.fail(`\`${cursor.word}\` is no count`)
+    if (kind === 'counter' && !cursor.is('packets')) cursor.fail(`\`${cursor.word}\` is not a count`)
     draft.body = kind === 'counter' ? parseCounter(cursor) : parseQuota(cursor)
   }
 }
@@ -85,7 +85,7 @@ function parseSynproxyPart(cursor: NftCursor, draft: Draft): void {
   const before = draft.body?.kind === 'synproxy' ? draft.body : { flags: [] }
   const part = parseSynproxy(cursor)
   draft.body = { ...before, ...part, kind: 'synproxy', flags: [...before.flags, ...part.flags] }
-  if (cursor.at === at) cursor.fail(`\`${cursor.word}\` is no part of a synproxy`)
+  if (cursor.at === at) cursor.fail(`\`${cursor.word}\` is not valid in a synproxy`)
 }
 
 function parseCtPart(cursor: NftCursor, draft: Draft): void {
@@ -96,7 +96,7 @@ function parseCtPart(cursor: NftCursor, draft: Draft): void {
   else if (cursor.take('timeout')) draft.timeoutMilliseconds = takeDuration(cursor)
   else if (cursor.take('size')) draft.size = cursor.takeNumber('the size')
   else if (cursor.take('policy')) draft.policy = parsePolicy(cursor)
-  else cursor.fail(`\`${cursor.word}\` is no part of this object`)
+  else cursor.fail(`\`${cursor.word}\` is not valid in this object`)
 }
 
 /** `= { established : 120, close : 20s }`. */
@@ -151,7 +151,7 @@ export function parseFlowtable(cursor: NftCursor, name: string): Flowtable {
     else if (cursor.take('devices')) flowtable = { ...flowtable, devices: parseDevices(cursor) }
     else if (cursor.take('counter')) flowtable = { ...flowtable, hasCounter: true }
     else if (cursor.take('flags')) flowtable = { ...flowtable, flags: takeWords(cursor, 'the flag') }
-    else if (!cursor.take(';')) cursor.fail(`\`${cursor.word}\` is no part of a flowtable`)
+    else if (!cursor.take(';')) cursor.fail(`\`${cursor.word}\` is not valid in a flowtable`)
   }
   cursor.close('}')
   return flowtable

@@ -65,12 +65,12 @@ export function skipForeignLine(reader: Reader, from: Place): void {
 /** Tells what cannot be read and goes on behind the statement, or behind the line where its braces do not close. */
 export function skipBadStatement(reader: Reader, from: Place, code: FindingCode): void {
   const { cursor, notes } = reader
-  const why = cursor.failure?.why ?? 'it is not understood'
+  const why = cursor.failure?.why ?? 'it cannot be parsed'
   const end = endOfStatement(cursor.text, from.at)
   if (end < cursor.text.length || cursor.text.endsWith('\n')) {
     const what = code === 'nft.bad-rule' ? 'rule' : 'line'
-    const message = `${what} left out, because ${why}: ${excerpt(cursor.text.slice(from.at, cursor.endOfLine(from.at)).trim())}`
-    const hint = 'take the listing again; a verdict that depends on it is unknown'
+    const message = `${what} skipped, because ${why}: ${excerpt(cursor.text.slice(from.at, cursor.endOfLine(from.at)).trim())}`
+    const hint = 'save the listing again; a verdict that depends on it is unknown'
     noteFinding(notes, code, { message, line: reader.lineAt(from.at), hint })
   }
   cursor.reset({ ...from, at: end })

@@ -64,7 +64,7 @@ function include(reader: Reader): void {
   const { cursor, notes } = reader
   const file = cursor.word
   const message = `the script includes ${file}, which is not read`
-  const hint = 'give the kernel’s own listing, `nft list ruleset`, instead'
+  const hint = 'use the output of `nft list ruleset` instead'
   noteFinding(notes, 'nft.include', { message, line: reader.lineAt(cursor.at), hint })
   pass(reader)
 }
@@ -102,7 +102,7 @@ function addChain(reader: Reader, at: number): void {
 
 function addNamedObject(reader: Reader): void {
   const kind = takeObjectKind(reader.cursor)
-  if (kind === undefined) reader.cursor.fail('this is no command that Portolan knows')
+  if (kind === undefined) reader.cursor.fail('the command is not supported')
   else addObject(reader, takeTable(reader), kind)
 }
 
@@ -148,7 +148,7 @@ function flush(reader: Reader): void {
   } else if (cursor.take('set') || cursor.take('map') || cursor.take('meter')) {
     const set = takeTable(reader).sets.get(cursor.takeName('the set'))
     if (set !== undefined) set.elements = []
-  } else cursor.fail('this is no command that Portolan knows')
+  } else cursor.fail('the command is not supported')
 }
 
 function remove(reader: Reader): void {
@@ -164,7 +164,7 @@ function remove(reader: Reader): void {
   else if (cursor.take('flowtable')) removeNamed(reader, 'flowtables')
   else {
     const kind = takeObjectKind(cursor)
-    if (kind === undefined) cursor.fail('this is no command that Portolan knows')
+    if (kind === undefined) cursor.fail('the command is not supported')
     const table = takeTable(reader)
     const name = cursor.takeName('the name of the object')
     table.objects = table.objects.filter((object) => object.kind !== kind || object.name !== name)

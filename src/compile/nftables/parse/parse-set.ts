@@ -51,7 +51,7 @@ function parsePart(cursor: NftCursor, set: DraftSet): DraftSet {
   if (cursor.take('policy'))
     return { ...set, policy: cursor.takeText('the policy') === 'memory' ? 'memory' : 'performance' }
   const state: State | undefined = parseState(cursor)
-  if (state === undefined) cursor.fail(`\`${cursor.word}\` is no part of a set`)
+  if (state === undefined) cursor.fail(`\`${cursor.word}\` is not valid in a set`)
   return state === undefined ? set : { ...set, statements: [...set.statements, state] }
 }
 

@@ -58,7 +58,8 @@ export function parseLimit(cursor: NftCursor): Limit {
   const match = /^(\d+)([a-z]*)\/([a-z]+)$/.exec(run)
   const per = periods.find((period) => period === match?.[3])
   const unit = match?.[2] || 'packets'
-  if (per === undefined || (unit !== 'packets' && unitBytes[unit] === undefined)) cursor.fail(`\`${run}\` is no rate`)
+  if (per === undefined || (unit !== 'packets' && unitBytes[unit] === undefined))
+    cursor.fail(`\`${run}\` is not a rate`)
   const kind = unit === 'packets' ? 'packets' : 'bytes'
   const rate = Number(match?.[1]) * (unitBytes[unit] ?? 1)
   const burst = cursor.take('burst') ? takeAmount(cursor) : usualBurst[kind]
@@ -97,7 +98,7 @@ function takeOver(cursor: NftCursor): boolean {
 
 export function takeDuration(cursor: NftCursor): number {
   const milliseconds = parseDurationMilliseconds(cursor.word)
-  if (milliseconds === undefined) cursor.fail(`\`${cursor.word}\` is no span of time`)
+  if (milliseconds === undefined) cursor.fail(`\`${cursor.word}\` is not a duration`)
   else cursor.advance()
   return milliseconds ?? 0
 }

@@ -100,8 +100,8 @@ function skipBadElement(reader: Reader, from: number): void {
   }
   const at = found?.index ?? cursor.text.length
   if (found !== null) {
-    const message = `element left out, because ${why}: \`${cursor.text.slice(from, at).trim().slice(0, 80)}\``
-    const hint = 'take the listing again; a verdict that can depend on it is unknown'
+    const message = `element skipped, because ${why}: \`${cursor.text.slice(from, at).trim().slice(0, 80)}\``
+    const hint = 'save the listing again; a verdict that can depend on it is unknown'
     noteFinding(notes, 'nft.bad-element', { message, line: reader.lineAt(from), hint })
   }
   cursor.reset({ at, depth })
@@ -135,7 +135,7 @@ function parseNamedObject(reader: Reader, table: DraftTable): void {
     skipForeignLine(reader, start)
     return
   }
-  const message = `an object of an unknown kind is left out: \`${line.trim()}\``
+  const message = `an object of an unknown kind is skipped: \`${line.trim()}\``
   noteFinding(notes, 'nft.unknown-object', { message, line: reader.lineAt(start.at) })
   skipBraces(reader, start.at + line.lastIndexOf('{'))
 }

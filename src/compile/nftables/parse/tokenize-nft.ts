@@ -108,7 +108,7 @@ export class NftCursor {
   takeNumber(what: string): number {
     const { word } = this
     if (this.isQuoted || !/^(0x[0-9a-fA-F]+|\d+)$/.test(word)) {
-      this.fail(`${what} is no number`)
+      this.fail(`${what} is not a number`)
       return 0
     }
     this.advance()

@@ -43,7 +43,7 @@ export function renderNftables(plan: ServicePlan, options: RenderOptions = {}): 
 function noteNodePorts({ ports }: ServicePlan, { sets, findings }: RenderContext): void {
   const first = ports.find(({ nodePort }) => nodePort !== 0)
   if (first === undefined || sets.get(setNames.nodePortIps)?.elements.size !== 0) return
-  const message = 'no known address of the node takes node ports: they answer nowhere, here and in other Services'
+  const message = 'no known node IP serves NodePorts, so all NodePorts on this node are unreachable'
   findings.push(findingAt(first.service.meta, 'nftables.no-node-port-address', message))
 }
 
