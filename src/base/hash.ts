@@ -1,13 +1,12 @@
 /** SHA-256 in the two texts that chain names use: RFC 4648 base32 and hex. */
 import { sha256 } from '@noble/hashes/sha2.js'
-import { utf8ToBytes } from '@noble/hashes/utils.js'
 
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'
 
 /** The first `length` base32 digits (upper case, no padding) of the text's SHA-256; `length` is at most 51. */
 export function sha256Base32(text: string, length: number): string {
-  const bytes = sha256(utf8ToBytes(text))
-  let digits = ''
+  const bytes = digestOf(text)
+  const digits: number[] = []
   let buffer = 0
   let bits = 0
   for (let index = 0; digits.length < length; index++) {
@@ -15,17 +14,29 @@ export function sha256Base32(text: string, length: number): string {
     bits += 8
     while (bits >= 5 && digits.length < length) {
       bits -= 5
-      digits += alphabet[(buffer >>> bits) & 31]
+      digits.push(alphabet.charCodeAt((buffer >>> bits) & 31))
     }
   }
-  return digits
+  return String.fromCharCode(...digits)
 }
 
 /** The first `length` upper-case hex digits of the text's SHA-256. */
 export function sha256Hex(text: string, length: number): string {
-  const bytes = sha256(utf8ToBytes(text)).subarray(0, Math.ceil(length / 2))
+  const bytes = digestOf(text).subarray(0, Math.ceil(length / 2))
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0'))
     .join('')
     .slice(0, length)
     .toUpperCase()
+}
+
+const [initial, hasher] = [sha256.create(), sha256.create()]
+const encoder = new TextEncoder()
+const [input, output] = [new Uint8Array(1024), new Uint8Array(32)]
+
+/** Reuses its buffers, because allocating them costs more than hashing a short name. The next call overwrites the result. */
+function digestOf(text: string): Uint8Array {
+  const { read, written } = encoder.encodeInto(text, input)
+  const bytes = read === text.length ? input.subarray(0, written) : encoder.encode(text)
+  initial._cloneInto(hasher).update(bytes).digestInto(output)
+  return output
 }

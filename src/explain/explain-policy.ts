@@ -42,7 +42,7 @@ export function explainPolicy(view: ServiceView): Layer {
     (route): PortAnswers => ({ route, answers: clientsOf(route).flatMap((one) => askClient(world, one, route) ?? []) }),
   )
   return layerOf('policy', {
-    facts: [read, ...silent, ...isolationFacts(world, routes)],
+    facts: [read, ...silent, ...(view.input.problemsOnly === true ? [] : isolationFacts(world, routes))],
     table: tableOf(answers),
     findings: answers.flatMap((one) => findingsOf(view, one)),
   })

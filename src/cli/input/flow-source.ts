@@ -2,17 +2,13 @@
 import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
-import { countOf } from '#base/text'
-import { type Directory, emptyDirectory } from '#flows/directory'
+import { emptyDirectory } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { flowsFileReader } from '#flows/read-flows-file'
-import { startProgress } from '#sources/progress'
 import { readChunks } from '#sources/read-chunks'
-import { parseFlowQuery, type Query } from '#wire/flow-query'
-import { type BrokerClient, openClient } from '../broker/broker-client'
-import { readBrokerDirectory } from '../broker/broker-directory'
 import type { Io } from '../io'
 import { asText, collect } from '../options'
+import type { FlowScope, FlowSource } from './broker-flows'
 
 export type FlowSourceFlags = {
   readonly flows?: readonly string[]
@@ -46,59 +42,23 @@ function refuseTwoSources(command: Command): void {
   throw new Failure('usage.bad-argument', `--flows cannot be combined with ${asked}; use files or a broker`)
 }
 
-export type FlowSource = {
-  /** Of the broker; nothing where flows are read from files. */
-  readonly directory: Directory
-  /** Chunk by chunk; what was found comes once all are read. */
-  readonly read: (take: (flows: readonly ObservedFlow[]) => void) => Promise<readonly Finding[]>
-}
-
-/** `namespace` narrows what is asked of a broker; `isAddedUp`: pods of one workload may count as one. */
-type Wanted = {
-  readonly namespace?: string
-  readonly objects: readonly string[]
-  readonly isAddedUp?: boolean
-  readonly needsOnlyRelatedPods?: boolean
-}
-
 export async function openFlowSource(
   io: Io,
   flags: FlowSourceFlags,
-  { namespace, objects, isAddedUp, needsOnlyRelatedPods }: Wanted,
+  wanted: FlowScope & { readonly objects: readonly string[] },
 ): Promise<FlowSource> {
   const { flows: files, broker } = flags
   if (files !== undefined) {
-    refuseBoth(flags, objects)
+    refuseBoth(flags, wanted.objects)
     return { directory: emptyDirectory, read: (take) => readFiles(io, files, take) }
   }
   if (broker === undefined) {
     throw new Failure('usage.bad-argument', '--flows FILE or --broker URL is required')
   }
-  const client = openClient({ ...flags, broker })
-  const query = queryOf(flags, namespace)
-  const path = isAddedUp === true ? 'connections' : 'flows'
-  if (needsOnlyRelatedPods && namespace !== undefined) {
-    const flows: ObservedFlow[] = []
-    const isTooMany = (): boolean => flows.length > maxBufferedFlows
-    const findings = await readBroker(io, client, {
-      path,
-      query,
-      take: (more) => flows.push(...more),
-      shouldStop: isTooMany,
-    })
-    // Without flows, the error message lists the workloads of other namespaces.
-    if (flows.length > 0 && !isTooMany()) {
-      const read: FlowSource['read'] = async (take) => {
-        take(flows)
-        return findings
-      }
-      return { directory: await readBrokerDirectory(client, { namespace, flows }), read }
-    }
-  }
-  return { directory: await readBrokerDirectory(client), read: (take) => readBroker(io, client, { path, query, take }) }
+  // Loading the API schemas takes longer than most commands do.
+  const { openBrokerFlows } = await import('./broker-flows')
+  return openBrokerFlows(io, { ...flags, broker }, wanted)
 }
-
-const maxBufferedFlows = 5000
 
 function refuseBoth({ flows = [], since, until }: FlowSourceFlags, objects: readonly string[]): void {
   if (since !== undefined || until !== undefined) {
@@ -153,54 +113,4 @@ function refuseForeign(file: string, { count, isBlank, found }: FileFacts): void
     'input.unreadable',
     `${name} contains no flows: line ${first.origin?.line}: ${first.message}; ${remedy}`,
   )
-}
-
-/** The broker would refuse it too, but only after a wait. */
-function queryOf({ since, until }: FlowSourceFlags, namespace: string | undefined): URLSearchParams {
-  const query: Query = {
-    ...(namespace !== undefined && { namespace }),
-    ...(since !== undefined && { since }),
-    ...(until !== undefined && { until }),
-  }
-  const [error] = parseFlowQuery(query, Date.now() * 1000).errors
-  if (error !== undefined) {
-    throw new Failure('usage.bad-argument', `--${error.field.replace(/^query\./, '')} ${error.message}`)
-  }
-  return new URLSearchParams(Object.entries(query).map(([name, value]): [string, string] => [name, String(value)]))
-}
-
-const lines = 'application/x-ndjson'
-
-type Asking = {
-  readonly path: 'flows' | 'connections'
-  readonly shouldStop?: () => boolean
-  readonly query: URLSearchParams
-  readonly take: (flows: readonly ObservedFlow[]) => void
-}
-
-async function readBroker(
-  io: Io,
-  client: BrokerClient,
-  { path, query, take, shouldStop }: Asking,
-): Promise<readonly Finding[]> {
-  const progress = startProgress({ say: (sentence) => io.err(`${sentence}\n`), now: () => performance.now() })
-  const reader = flowsFileReader(client.url)
-  const decoder = new TextDecoder()
-  let count = 0
-  for await (const chunk of await client.getStream(`/api/v1/${path}?${query}`, lines)) {
-    const flows = reader.add(decoder.decode(chunk, { stream: true }))
-    count += flows.length
-    take(flows)
-    if (shouldStop?.()) return []
-    progress.tell(() => `${countOf(count, 'flow')} read from ${client.url} so far`)
-  }
-  const findings = reader.end()
-  const cut = findings.find(({ code }) => code === 'flows.cut-short' || code === 'flows.not-json')
-  if (cut !== undefined) {
-    throw new Failure(
-      'broker.unreachable',
-      `${client.url} closed the connection after ${countOf(count, 'flow')}; try again`,
-    )
-  }
-  return findings
 }

@@ -34,7 +34,7 @@ export type DnsServer = {
 const mostLookups = 10
 
 export function buildDnsServer(input: DnsServerInput): Parsed<DnsServer> {
-  const { value: corefile, findings } = readCorefile(input)
+  const { value: corefile, findings } = cachedCorefile(input)
   const origin = input.cluster.configMaps.get(corefileKey)?.meta.origin ?? { file: 'no Corefile' }
   const notes = takeNotes(origin)
   const blocks = servedBlocks(corefile, input.cluster)
@@ -77,6 +77,16 @@ function dispatch(question: Question, chains: ReadonlyMap<string, Handler>): Rep
 }
 
 const corefileKey = 'kube-system/coredns'
+
+const corefiles = new WeakMap<Cluster['configMaps'], Map<string, Parsed<Corefile>>>()
+
+/** `check` builds one server per Service from the same ConfigMaps. */
+function cachedCorefile(input: DnsServerInput): Parsed<Corefile> {
+  const byDomain = corefiles.get(input.cluster.configMaps) ?? new Map<string, Parsed<Corefile>>()
+  const parsed = byDomain.get(input.clusterDomain) ?? readCorefile(input)
+  corefiles.set(input.cluster.configMaps, byDomain.set(input.clusterDomain, parsed))
+  return parsed
+}
 
 function readCorefile({ cluster, clusterDomain }: DnsServerInput): Parsed<Corefile> {
   const map = cluster.configMaps.get(corefileKey)

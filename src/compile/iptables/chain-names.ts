@@ -36,7 +36,8 @@ export function endpointChain(
   endpoint: string,
   naming: ChainNaming = 'kube-proxy',
 ): string {
-  return endpointPrefix + hashOf(name + protocol + endpoint, naming)
+  // join returns a flat string, which sorts faster than a concatenated one.
+  return [endpointPrefix, hashOf(name + protocol + endpoint, naming)].join('')
 }
 
 function hashOf(text: string, naming: ChainNaming): string {

@@ -39,12 +39,15 @@ export function normalizeRule({ clauses, action, line, counters }: Rule, family:
     if (header !== undefined) headers.push(header)
   }
   if (headers.length > 1) headers.sort((a, b) => headerRank[a.kind] - headerRank[b.kind])
-  const normalized: Draft = { clauses: headers.length === 0 ? matches : [...headers, ...matches] }
+  // Copying trims the spare capacity that push reserves, which would double the size of a rule.
+  const normalized: Draft = { clauses: headers.length === 0 ? matches.slice() : none.concat(headers, matches) }
   if (action !== undefined) normalized.action = normalizeAction(action, family)
   if (line !== undefined) normalized.line = line
   if (counters !== undefined) normalized.counters = counters
   return normalized
 }
+
+const none: readonly Clause[] = []
 
 type Draft = { -readonly [Key in keyof Rule]: Rule[Key] }
 
@@ -64,11 +67,11 @@ function normalizeHeader(clause: Header, family: Family): Header | undefined {
     case 'source':
     case 'destination': {
       const value = normalizeAddress(clause.value, family)
-      return !clause.not && value.endsWith('/0') ? undefined : { ...clause, value }
+      return !clause.not && value.endsWith('/0') ? undefined : withValue(clause, value)
     }
     case 'protocol': {
       const value = normalizeProtocol(clause.value)
-      return !clause.not && value === 'all' ? undefined : { ...clause, value }
+      return !clause.not && value === 'all' ? undefined : withValue(clause, value)
     }
     case 'in-interface':
     case 'out-interface':
@@ -78,6 +81,10 @@ function normalizeHeader(clause: Header, family: Family): Header | undefined {
     default:
       return clause satisfies never
   }
+}
+
+function withValue(clause: Header, value: string): Header {
+  return value === clause.value ? clause : { ...clause, value }
 }
 
 /** A length is always saved, host bits never; a mask is turned into a length where it has one. */

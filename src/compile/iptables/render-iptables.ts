@@ -75,10 +75,12 @@ function loadTable({ name, chains, lines }: RestoreTable): Table {
   const loaded = new Map<string, LoadedChain>()
   for (const chain of chains) loaded.set(chain.name, { ...chain, rules: [] })
   for (const line of lines) {
+    const chain = loaded.get(line.chain)
     if (line.kind === 'delete') loaded.delete(line.chain)
-    else for (const rule of line.rules) loaded.get(line.chain)?.rules.push(rule)
+    else if (chain?.rules.length === 0) chain.rules = line.rules.slice()
+    else for (const rule of line.rules) chain?.rules.push(rule)
   }
   return { name, chains: loaded }
 }
 
-type LoadedChain = Chain & { readonly rules: Rule[] }
+type LoadedChain = Omit<Chain, 'rules'> & { rules: Rule[] }

@@ -36,7 +36,7 @@ export function addressesIn(entries: readonly Fields[], key: string): string[] {
     const address = addressAt(entry, key)
     if (address !== undefined) addresses.push(address)
   }
-  return addresses
+  return addresses.slice()
 }
 
 /** Ranges under a key, trimmed as kube-proxy trims them, with bits beyond the length cleared. */

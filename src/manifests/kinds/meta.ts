@@ -89,7 +89,7 @@ function mendLabels(map: Fields): Labels {
       report(map, label, { code: 'manifest.bad-label', message, hint })
     } else {
       map.reading.hasLostField = true
-      report(map, label, { code: 'manifest.bad-label', message: wrongType(value, 'text') })
+      report(map, label, { code: 'manifest.bad-label', message: wrongType(value, 'a string') })
     }
   }
   return labels
@@ -133,7 +133,7 @@ function parseOwners(fields: Fields): readonly OwnerReference[] {
     if (controller !== undefined) owner.controller = controller
     owners.push(owner)
   }
-  return owners
+  return owners.slice()
 }
 
 function fillTexts(fields: Fields, meta: Writable<Meta>): void {

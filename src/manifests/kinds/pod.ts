@@ -70,7 +70,7 @@ export function parsePod(root: Fields, meta: Meta): Writable<Pod> {
     initContainers: parseContainers(spec, 'initContainers'),
     hostNetwork: flagAt(spec, 'hostNetwork', 'it is treated as false') ?? false,
     dnsPolicy: nameAt(spec, 'dnsPolicy') ?? 'ClusterFirst',
-    phase: wordAt(status, 'phase', phases, `${phase} counts`) ?? phase,
+    phase: wordAt(status, 'phase', phases, `it is treated as ${phase}`) ?? phase,
     podIPs,
     hostIPs: addressesOf(status, 'hostIPs', 'hostIP'),
     isReady: parseReady(status, podIPs.length > 0),
@@ -117,7 +117,8 @@ function parseContainers(spec: Fields, key: string): readonly Container[] {
     if (component !== undefined) container.component = component
     containers.push(container)
   }
-  return containers
+  // Copying trims the spare capacity that push reserves, here and for the ports.
+  return containers.slice()
 }
 
 function parseContainerPorts(container: Fields): readonly ContainerPort[] {
@@ -142,7 +143,7 @@ function parseContainerPorts(container: Fields): readonly ContainerPort[] {
     if (hostIP !== undefined) port.hostIP = hostIP
     ports.push(port)
   }
-  return ports
+  return ports.slice()
 }
 
 /** TCP when absent; undefined when it cannot be read, and then the port should be left out with it. */

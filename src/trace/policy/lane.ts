@@ -57,6 +57,8 @@ export function policiesFor(world: PolicyWorld, direction: Direction, subject: P
   const number = world.memory.policySets.get(text) ?? world.memory.policySets.size
   world.memory.policySets.set(text, number)
   const added = { policies, rules, number }
+  // Filling the gap keeps the array dense; writes to a sparse array are far slower.
+  while (known.length < subject.id) known.push(undefined)
   known[subject.id] = added
   return added
 }

@@ -36,7 +36,7 @@ export type WorldMemory = {
   /** Who holds an address; built when it is first asked for. */
   readonly holders: Map<string, Party>
   /** By class. */
-  readonly subjects: Readonly<Record<Direction, SubjectPolicies[]>>
+  readonly subjects: Readonly<Record<Direction, (SubjectPolicies | undefined)[]>>
   /** Numbers of sets of policies, by the places of these among all. */
   readonly policySets: Map<string, number>
   /** By class and peer: 0 unknown yet, 1 no, 2 yes, 3 maybe. */

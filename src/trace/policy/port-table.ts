@@ -1,6 +1,8 @@
 /** The decisions of one lane for every protocol and port, kept once for all lanes that decide alike. */
+
 import { type Direction, type PolicyProtocol, policyProtocols } from '#compile/policy/policy-rule'
 import type { Decision } from './answer'
+import { kubernetesSemantics } from './k8s-semantics'
 import { type LaneEnds, layLane } from './lane'
 import { signLane } from './lane-signature'
 import type { PolicyWorld } from './policy-world'
@@ -19,7 +21,7 @@ export function tableOf(world: PolicyWorld, direction: Direction, ends: LaneEnds
     nearTables.set(key, table)
     return table
   }
-  tables[direction][subject.id] ??= []
+  while (tables[direction].length <= subject.id) tables[direction].push([])
   const row = tables[direction][subject.id] ?? []
   const known = row[peer.id]
   if (known !== undefined) return known
@@ -36,9 +38,22 @@ function findTable(world: PolicyWorld, direction: Direction, ends: LaneEnds): Po
   const { tablesByText } = world.memory
   const known = tablesByText.get(text)
   if (known !== undefined) return known
-  const table = shareTable(world, buildTable(world, lane ?? layLane(world, direction, ends)))
-  tablesByText.set(text, table)
+  const laid = lane ?? layLane(world, direction, ends)
+  const shared = portsKey(world, laid) ?? text
+  const table = tablesByText.get(shared) ?? shareTable(world, buildTable(world, laid))
+  tablesByText.set(text, table).set(shared, table)
   return table
+}
+
+/** Under plain NetworkPolicy, a table depends only on the ports of the matching rules, so different policies share it. */
+function portsKey({ semantics }: PolicyWorld, { policies, matched, nearness, portNames }: Lane): string | undefined {
+  const isPlain =
+    semantics === kubernetesSemantics &&
+    policies.length > 0 &&
+    policies.every(({ tier }) => tier === 'normal') &&
+    matched.every(({ isCertain }) => isCertain)
+  if (!isPlain) return undefined
+  return matched.length === 0 ? nearness : JSON.stringify([nearness, matched.map(({ rule }) => rule.ports), portNames])
 }
 
 /** Tables that say the same are one, whatever rules made them. */

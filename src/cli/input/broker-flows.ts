@@ -1,0 +1,110 @@
+/** Reads recorded flows from a broker. */
+
+import { Failure } from '#base/failure'
+import type { Finding } from '#base/finding'
+import { countOf } from '#base/text'
+import type { Directory } from '#flows/directory'
+import type { ObservedFlow } from '#flows/observed-flow'
+import { flowsFileReader } from '#flows/read-flows-file'
+import { startProgress } from '#sources/progress'
+import { parseFlowQuery, type Query } from '#wire/flow-query'
+import { type BrokerClient, openClient } from '../broker/broker-client'
+import { readBrokerDirectory } from '../broker/broker-directory'
+import type { Io } from '../io'
+
+export type FlowSource = {
+  /** The pods and Services that the broker knows. Empty for files. */
+  readonly directory: Directory
+  /** Passes the flows in chunks, and returns the findings at the end. */
+  readonly read: (take: (flows: readonly ObservedFlow[]) => void) => Promise<readonly Finding[]>
+}
+
+export type FlowScope = {
+  readonly namespace?: string
+  /** The flows of all pods of a workload can be aggregated. */
+  readonly isAddedUp?: boolean
+  readonly needsOnlyRelatedPods?: boolean
+}
+
+type TimeRange = { readonly since?: string; readonly until?: string }
+
+export async function openBrokerFlows(
+  io: Io,
+  flags: TimeRange & { readonly broker: string; readonly tokenFile?: string },
+  { namespace, isAddedUp, needsOnlyRelatedPods }: FlowScope,
+): Promise<FlowSource> {
+  const client = openClient(flags)
+  const query = queryOf(flags, namespace)
+  const path = isAddedUp === true ? 'connections' : 'flows'
+  if (needsOnlyRelatedPods && namespace !== undefined) {
+    const flows: ObservedFlow[] = []
+    const isTooMany = (): boolean => flows.length > maxBufferedFlows
+    const findings = await readBroker(io, client, {
+      path,
+      query,
+      take: (more) => flows.push(...more),
+      shouldStop: isTooMany,
+    })
+    // Without flows, the error message lists the workloads of other namespaces.
+    if (flows.length > 0 && !isTooMany()) {
+      const read: FlowSource['read'] = async (take) => {
+        take(flows)
+        return findings
+      }
+      return { directory: await readBrokerDirectory(client, { namespace, flows }), read }
+    }
+  }
+  return { directory: await readBrokerDirectory(client), read: (take) => readBroker(io, client, { path, query, take }) }
+}
+
+const maxBufferedFlows = 5000
+
+/** The broker would refuse it too, but only after a wait. */
+function queryOf({ since, until }: TimeRange, namespace: string | undefined): URLSearchParams {
+  const query: Query = {
+    ...(namespace !== undefined && { namespace }),
+    ...(since !== undefined && { since }),
+    ...(until !== undefined && { until }),
+  }
+  const [error] = parseFlowQuery(query, Date.now() * 1000).errors
+  if (error !== undefined) {
+    throw new Failure('usage.bad-argument', `--${error.field.replace(/^query\./, '')} ${error.message}`)
+  }
+  return new URLSearchParams(Object.entries(query).map(([name, value]): [string, string] => [name, String(value)]))
+}
+
+const lines = 'application/x-ndjson'
+
+type Asking = {
+  readonly path: 'flows' | 'connections'
+  readonly shouldStop?: () => boolean
+  readonly query: URLSearchParams
+  readonly take: (flows: readonly ObservedFlow[]) => void
+}
+
+async function readBroker(
+  io: Io,
+  client: BrokerClient,
+  { path, query, take, shouldStop }: Asking,
+): Promise<readonly Finding[]> {
+  const progress = startProgress({ say: (sentence) => io.err(`${sentence}\n`), now: () => performance.now() })
+  const reader = flowsFileReader(client.url)
+  const decoder = new TextDecoder()
+  let count = 0
+  for await (const chunk of await client.getStream(`/api/v1/${path}?${query}`, lines)) {
+    const flows = reader.add(decoder.decode(chunk, { stream: true }))
+    count += flows.length
+    take(flows)
+    if (shouldStop?.()) return []
+    progress.tell(() => `${countOf(count, 'flow')} read from ${client.url} so far`)
+  }
+  const findings = reader.end()
+  const cut = findings.find(({ code }) => code === 'flows.cut-short' || code === 'flows.not-json')
+  if (cut !== undefined) {
+    throw new Failure(
+      'broker.unreachable',
+      `${client.url} closed the connection after ${countOf(count, 'flow')}; try again`,
+    )
+  }
+  return findings
+}
