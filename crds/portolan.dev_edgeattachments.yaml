@@ -54,7 +54,7 @@ spec:
                 - providerRef
               properties:
                 serviceRef:
-                  description: The tenant’s EdgeService; with a UID, this one and no successor of its name.
+                  description: The tenant’s EdgeService; a UID excludes later objects with the same name.
                   type: object
                   required:
                     - name

@@ -8,14 +8,14 @@ import { echo, policy, rest } from './agent/traffic-objects'
 const { web, bind, egress, ingress, state, start } = oneInterface(modelNode)
 const wrong = (match: RawRecord): readonly RawRecord[] => [{ ...echo, match }]
 test.each([
-  ['a rule’s name twice', [echo, echo], /the name "echo" is taken/],
+  ['a rule’s name twice', [echo, echo], /the name "echo" is used/],
   ['65 rules', Array.from({ length: 65 }, (_, index) => ({ ...rest, name: `r${index}` })), /65 items/],
   ['reversed ports', wrong({ protocols: ['TCP'], destinationPorts: [{ from: 90, to: 80 }] }), /90 to 80 is reversed/],
-  ['a network of another family', wrong({ ipFamily: 'IPv4', sources: ['fd00::/64'] }), /not of the family IPv4/],
+  ['a network of another family', wrong({ ipFamily: 'IPv4', sources: ['fd00::/64'] }), /does not match ipFamily IPv4/],
   ['a field that does not exist', wrong({ source: ['10.0.0.0/8'] }), /there is no such field/],
   ['host bits', wrong({ sources: ['10.0.0.1/8'] }), /host bits set/],
-  ['an action of its own', [{ name: 'echo', action: 'Drop' }], /none of Allow, Deny/],
-  ['rules that are no list', 'all', /a list is wanted/],
+  ['an action of its own', [{ name: 'echo', action: 'Drop' }], /not one of Allow, Deny/],
+  ['rules that are no list', 'all', /expected a list/],
   [
     'more entries than fit',
     wrong({

@@ -169,7 +169,9 @@ const anyMatch = fc.record(
 )
 
 test('CEL and our validator agree about every rule of random matches', () => {
-  const ofMatch = [...rules.values()].filter(({ message }) => /ports go|icmp goes|once in|family/i.test(message))
+  const ofMatch = [...rules.values()].filter(({ message }) =>
+    /ports require|icmp requires|protocols must|family/i.test(message),
+  )
   expect(ofMatch).toHaveLength(6)
   fc.assert(
     fc.property(anyMatch, (match) => {

@@ -143,7 +143,7 @@ test.each(['separate files', 'one file'])('ipvsadm output combines with the fire
     })
   expect(await send('203.0.113.1', '198.51.100.21:443')).toMatchObject({
     code: 0,
-    out: expect.stringMatching(/masquerade/i),
+    out: expect.stringMatching(/source always translated/),
   })
   expect((await send('203.0.113.200', '198.51.100.21:443')).out).toMatch(/^DROPPED.*KUBE-SOURCE-RANGES-FIREWALL/m)
 })

@@ -92,7 +92,7 @@ test('without the name of the node, what policy Local chooses is not judged', ()
   const text = saveOf(local, 'node-b')
   const explanation = explain(local, { nodeRulesets: [rulesetFrom(text)] })
   expect(codesOf(explanation)).toEqual([])
-  expect(layerIn(explanation, 'rules').facts[0]).toMatch(/say whose they are \(--ruleset NODE=FILE\)/)
+  expect(layerIn(explanation, 'rules').facts[0]).toMatch(/specify the node \(--ruleset NODE=FILE\)/)
 })
 
 test('the only node of a cluster needs no name', () => {

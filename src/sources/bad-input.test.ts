@@ -81,7 +81,7 @@ describe('input that cannot be read at all ends in one sentence with place and r
 
   test.each([
     ['binary.yaml', 'is a binary file, not text; provide YAML, JSON or a ruleset as its command prints it'],
-    ['latin1.yaml', 'is not UTF-8 text (line 3 is the first that is not); write it as UTF-8'],
+    ['latin1.yaml', 'is not UTF-8 text (invalid bytes in line 3); write it as UTF-8'],
   ])('%s', async (file, reason) => {
     const path = `test/bad-input/${file}`
     expect(await failureOf(path)).toEqual({ code: 'input.unreadable', message: `${path} ${reason}` })
@@ -152,13 +152,13 @@ describe('bad objects and fields are findings beside a right answer for the rest
       [
         "error: wrong-types.yaml:1 Service shop/web spec.ports[0].port: "http" is not a port number from 1 to 65535; it is skipped [manifest.wrong-type]",
         "error: wrong-types.yaml:1 Service shop/web spec.ports[1].port: the field is missing; this port is skipped; add port: NUMBER [manifest.wrong-type]",
-        "warning: wrong-types.yaml:1 Service shop/web spec.ports[2].targetPort: the text "8080" is not a valid port name; it is read as the number 8080; write it without quotes [service.target-port-digits]",
+        "warning: wrong-types.yaml:1 Service shop/web spec.ports[2].targetPort: the string "8080" is not a valid port name; it is read as the number 8080; write it without quotes [service.target-port-digits]",
         "error: wrong-types.yaml:11 Service shop/portless spec.ports: the Service has no ports, so it routes no traffic; add a port [service.no-ports]",
         "error: wrong-types.yaml:16 metadata.name: a Service has no metadata, and is skipped; add metadata.name [manifest.no-name]",
         "error: wrong-types.yaml:20 metadata.name: a Service has no metadata, and is skipped; add metadata.name [manifest.no-name]",
-        "error: wrong-types.yaml:24 Pod shop/web-0 metadata.labels: a list stands where a map is wanted; it is skipped [manifest.wrong-type]",
-        "error: wrong-types.yaml:24 Pod shop/web-0 spec.containers: a map stands where a list is wanted; it is skipped [manifest.wrong-type]",
-        "error: wrong-types.yaml:24 Pod shop/web-0 status.conditions: "ready" stands where a list is wanted; it is skipped [manifest.wrong-type]",
+        "error: wrong-types.yaml:24 Pod shop/web-0 metadata.labels: expected a map, got a list; it is skipped [manifest.wrong-type]",
+        "error: wrong-types.yaml:24 Pod shop/web-0 spec.containers: expected a list, got a map; it is skipped [manifest.wrong-type]",
+        "error: wrong-types.yaml:24 Pod shop/web-0 status.conditions: expected a list, got "ready"; it is skipped [manifest.wrong-type]",
         "error: wrong-types.yaml:24 Pod shop/web-0 spec.nodeName: 7 is not a string; it is read as "7"; put it in quotes: "7" [manifest.wrong-type]",
       ]
     `)
@@ -206,10 +206,10 @@ describe('bad objects and fields are findings beside a right answer for the rest
     expect(lines.map((line) => line.replaceAll('n'.repeat(70), 'NAME'))).toMatchInlineSnapshot(`
       [
         "error: long-names.yaml:1 Service shop/NAME metadata.labels.app: the value has 70 characters, but a label allows at most 63; it is still used; shorten it [manifest.bad-label]",
-        "error: long-names.yaml:1 Service shop/NAME metadata.name: the API server would reject this name: "NAME" has 70 characters, where the name of a Service takes at most 63; rename it [manifest.bad-name]",
+        "error: long-names.yaml:1 Service shop/NAME metadata.name: the API server would reject this name: "NAME" has 70 characters, but a Service name allows at most 63; rename it [manifest.bad-name]",
         "error: long-names.yaml:1 Service shop/NAME spec.ports[0].targetPort: the API server would reject this name: "NAME" has 70 characters, but a port name allows at most 15; rename it [manifest.bad-name]",
-        "error: long-names.yaml:1 Service shop/NAME spec.ports[0].name: the API server would reject this name: "NAME" has 70 characters, where the name of a port takes at most 63; rename it [manifest.bad-name]",
-        "error: long-names.yaml:8 Pod NAME/NAME metadata.namespace: the API server would reject this name: "NAME" has 70 characters, where the name of a Namespace takes at most 63; rename it [manifest.bad-name]",
+        "error: long-names.yaml:1 Service shop/NAME spec.ports[0].name: the API server would reject this name: "NAME" has 70 characters, but a port name allows at most 63; rename it [manifest.bad-name]",
+        "error: long-names.yaml:8 Pod NAME/NAME metadata.namespace: the API server would reject this name: "NAME" has 70 characters, but a Namespace name allows at most 63; rename it [manifest.bad-name]",
         "error: long-names.yaml:8 Pod NAME/NAME spec.containers[0].ports[0].name: the API server would reject this name: "NAME" has 70 characters, but a port name allows at most 15; rename it [manifest.bad-name]",
         "error: long-names.yaml:13 StatefulSet shop/NAME: its name has 70 characters, too many for the label its pods would carry; no pods are assumed; shorten the name [workload.name-too-long]",
       ]

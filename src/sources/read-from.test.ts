@@ -255,8 +255,14 @@ describe('a path that leads nowhere', () => {
     ['podz.yaml', 'there is no file or directory podz.yaml; did you mean pods.yaml?'],
     ['nodes.yaml', 'there is no file or directory nodes.yaml; check the path'],
     ['ci.yaml', 'there is no file or directory ci.yaml; check the path'],
-    ['pods.yaml/x', 'there is no file or directory pods.yaml/x; nor is there a folder pods.yaml; check the path'],
-    ['no/pods.yaml', 'there is no file or directory no/pods.yaml; nor is there a folder no; check the path'],
+    [
+      'pods.yaml/x',
+      'there is no file or directory pods.yaml/x; the directory pods.yaml does not exist either; check the path',
+    ],
+    [
+      'no/pods.yaml',
+      'there is no file or directory no/pods.yaml; the directory no does not exist either; check the path',
+    ],
   ])('%s', async (name, message) => {
     put('pods.yaml', service('web'))
     put('.ci', 'a hidden file that nobody means')

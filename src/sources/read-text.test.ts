@@ -51,7 +51,7 @@ describe('encodings', () => {
     [
       'Latin-1',
       Buffer.from('a: b\nc: caf\xe9\n', 'latin1'),
-      'is not UTF-8 text (line 2 is the first that is not); write it as UTF-8',
+      'is not UTF-8 text (invalid bytes in line 2); write it as UTF-8',
     ],
     [
       'UTF-16 without a mark',

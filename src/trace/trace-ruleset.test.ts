@@ -93,11 +93,11 @@ describe('the golden scenario', () => {
     const trace = ask({ from: outside, to: '192.168.50.11:31443' })
     expect(trace.branches?.map((branch) => [branch.when, branch.targets])).toEqual([
       [
-        'the client is in list KUBE-SEP-OQ6BRIBHDQ4LYMDD of the last 600 s',
+        'the client is in list KUBE-SEP-OQ6BRIBHDQ4LYMDD within the last 600 s',
         [{ address: '10.244.1.11:8443', share: 1 }],
       ],
       [
-        'the client is in list KUBE-SEP-UF36FKB4MVUNAFHY of the last 600 s',
+        'the client is in list KUBE-SEP-UF36FKB4MVUNAFHY within the last 600 s',
         [{ address: '10.244.2.11:8443', share: 1 }],
       ],
     ])

@@ -223,7 +223,8 @@ function judgeMain(grouped: Grouped, notes: Notes): ReturnType<typeof judge> {
 function remedyFor(groups: readonly Group[]): string {
   const keys = groups.flatMap((group) => group.whens.flat().map((one) => one.question.key))
   if (keys.some((key) => key.startsWith('destination-local:'))) return ' (pass --node-ip or --node-local)'
-  if (keys.some((key) => key.startsWith('out:'))) return ' (add the node’s ip route output as another --ruleset)'
+  if (keys.some((key) => key.startsWith('out:')))
+    return ' (add the node’s ip route output as another --ruleset, or use trace --out-interface)'
   return keys.some((key) => key === 'source:local') ? ' (pass --node-ip)' : ''
 }
 

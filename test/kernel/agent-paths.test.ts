@@ -127,10 +127,7 @@ describeKernel('path classes by networks of the VPC', () => {
       expect(passes()).toBe(true)
     }
     await told(() => write('- vpc: 7\n  Private: [10.0.0.0/8\n'), /paths\.yaml is not used: line \d+: it is no YAML/)
-    await told(
-      () => write('- vpc: 7\n  Private: [10.0.0.255-10.0.0.0]\n'),
-      /is no network of ADDRESS\/LENGTH.*count on/,
-    )
+    await told(() => write('- vpc: 7\n  Private: [10.0.0.255-10.0.0.0]\n'), /is not a CIDR.*count on/)
     await told(() => write('- vpc: 7\n  Private: [10.0.0.9/8]\n'), /has host bits set; write the network/)
     await told(() => write('Private: 10.0.0.0/8\n'), /paths\.yaml is not used: /)
     await told(() => rmSync(setting()), /there is no file or directory .*paths\.yaml.*count on/)

@@ -52,7 +52,7 @@ spec:
                   type: boolean
                   default: true
                 rules:
-                  description: In order; the first that matches decides, and what none matches is denied.
+                  description: Evaluated in order. The first match decides, and unmatched traffic is denied.
                   type: array
                   maxItems: 64
                   x-kubernetes-list-type: atomic
@@ -63,7 +63,7 @@ spec:
                       - action
                     properties:
                       name:
-                        description: Names the rule within its policy; counters go by it.
+                        description: Names the rule within its policy; counters use this name.
                         type: string
                         minLength: 1
                         maxLength: 63
@@ -74,7 +74,7 @@ spec:
                           - Allow
                           - Deny
                       match:
-                        description: Every field that is given must hold; a list holds when one of its items does, an empty one always.
+                        description: Every specified field must match. A list matches if it is empty or if any item matches.
                         type: object
                         properties:
                           paths:
@@ -150,7 +150,7 @@ spec:
                                   minimum: 1
                                   maximum: 65535
                                 to:
-                                  description: The last port; that of from when left out.
+                                  description: The last port. Defaults to from.
                                   type: integer
                                   format: int32
                                   minimum: 1
@@ -173,7 +173,7 @@ spec:
                                   minimum: 1
                                   maximum: 65535
                                 to:
-                                  description: The last port; that of from when left out.
+                                  description: The last port. Defaults to from.
                                   type: integer
                                   format: int32
                                   minimum: 1
@@ -203,17 +203,17 @@ spec:
                                   maximum: 255
                         x-kubernetes-validations:
                           - rule: (!has(self.sourcePorts) || self.sourcePorts.size() == 0) && (!has(self.destinationPorts) || self.destinationPorts.size() == 0) || !has(self.protocols) || self.protocols.all(p, !p.lowerAscii().startsWith('icmp'))
-                            message: ports go with TCP, UDP and SCTP only
+                            message: ports require TCP, UDP or SCTP
                           - rule: '!has(self.icmp) || self.icmp.size() == 0 || (has(self.protocols) && self.protocols.size() > 0 && self.protocols.all(p, p.lowerAscii().startsWith(''icmp'')))'
-                            message: icmp goes with the protocols ICMP and ICMPv6 only, which the rule must name
+                            message: icmp requires protocols to list only ICMP or ICMPv6
                           - rule: '!has(self.protocols) || self.protocols.all(p, self.protocols.exists_one(q, q.lowerAscii() == p.lowerAscii()))'
-                            message: a protocol stands once in the list
+                            message: protocols must be unique
                           - rule: '!has(self.ipFamily) || ((!has(self.sources) || self.sources.all(c, !isCIDR(c) || (cidr(c).ip().family() == 4) == (self.ipFamily == ''IPv4''))) && (!has(self.destinations) || self.destinations.all(c, !isCIDR(c) || (cidr(c).ip().family() == 4) == (self.ipFamily == ''IPv4''))))'
-                            message: with ipFamily, every network is of that family
+                            message: every CIDR must match ipFamily
                           - rule: '!has(self.ipFamily) || !has(self.protocols) || self.protocols.all(p, !p.lowerAscii().startsWith(''icmp'') || (p.lowerAscii() == ''icmp'') == (self.ipFamily == ''IPv4''))'
-                            message: ICMP is of the family IPv4, ICMPv6 of the family IPv6
+                            message: ICMP requires IPv4 and ICMPv6 requires IPv6
                           - rule: '!has(self.sources) || !has(self.destinations) || self.sources.size() == 0 || self.destinations.size() == 0 || self.sources.exists(s, self.destinations.exists(d, !isCIDR(s) || !isCIDR(d) || cidr(s).ip().family() == cidr(d).ip().family()))'
-                            message: some source and some destination must be of one family, or the rule matches nothing
+                            message: a source and a destination must share an IP family, or the rule matches nothing
                   x-kubernetes-validations:
                     - rule: self.all(one, self.exists_one(other, other.name == one.name))
                       message: rule names are unique within a policy

@@ -101,7 +101,7 @@ spec:
                   x-kubernetes-list-map-keys:
                     - node
                   items:
-                    description: Written by the node it names, and by no other.
+                    description: Written only by the named node.
                     type: object
                     required:
                       - node

@@ -13,5 +13,5 @@ test.each([
 ])('%s of %j', async (_, argv) => {
   const { code, err } = await runWords(argv)
   expect(code).toBe(2)
-  expect(err).toMatch(/\/proc\/none.* cannot be (made|written).*name another folder/)
+  expect(err).toMatch(/\/proc\/none.* cannot be (created|written).*another (folder|directory)/)
 })

@@ -21,7 +21,7 @@ describe('ClusterIPs', () => {
     expect(isIn('10.96.0.0/12', service('web').clusterIPs[0])).toBe(true)
     expect(service('web').meta.assumed).toEqual(['spec.clusterIP'])
     expect(find('service.assumed-cluster-ip').message).toBe(
-      '1 Service without a ClusterIP (shop/web) got assumed ones from 10.96.0.0/12',
+      'placeholder values are assumed for 1 Service without a ClusterIP (shop/web) from 10.96.0.0/12',
     )
   })
 
@@ -69,7 +69,7 @@ describe('ClusterIPs', () => {
       rawService('b', { clusterIP: '10.96.0.20' }),
     ])
     expect(find('service.cluster-ip-taken')).toMatchObject({
-      message: 'the ClusterIP 10.96.0.20 is that of Service shop/a too',
+      message: 'the ClusterIP 10.96.0.20 is also used by Service shop/a',
       object: { name: 'b' },
     })
   })
@@ -181,6 +181,6 @@ describe('node ports', () => {
   test('two Services with one node port are told', () => {
     const spec = { type: 'NodePort', ports: [{ port: 80, nodePort: 30080 }] }
     const { find } = buildFrom([rawService('a', spec), rawService('b', spec)])
-    expect(find('service.node-port-taken').message).toBe('the node port 30080/TCP is held by Service shop/a too')
+    expect(find('service.node-port-taken').message).toBe('the node port 30080/TCP is also used by Service shop/a')
   })
 })

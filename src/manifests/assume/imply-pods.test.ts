@@ -25,7 +25,7 @@ describe('a workload without pods implies them', () => {
     }
     expect(problems).toEqual([])
     expect(find('workload.implied-pods').message).toBe(
-      '1 workload without pods in the input got the 3 pods implied: Deployment shop/web (3)',
+      '1 workload without pods in the input, so 3 pods are assumed: Deployment shop/web (3)',
     )
   })
 
@@ -226,11 +226,11 @@ describe('workloads that cannot have their pods', () => {
     [-3, 0, '-3 is not a whole number of 0 or more; it is treated as 0'],
     [2.5, 1, '2.5 is not a whole number of 0 or more; it is treated as 1'],
     ['three', 1, '"three" is not a whole number of 0 or more; it is treated as 1'],
-    ['2', 2, 'the text "2" is read as 2'],
+    ['2', 2, 'the string "2" is read as 2'],
     [
       1_000_000_000_000,
       0,
-      'the workload asks for 1000000000000 pods, which makes more than the 150000 a cluster can hold; no pods are assumed',
+      'the workload requests 1000000000000 pods, which exceeds the cluster limit of 150000; no pods are assumed',
     ],
   ])('replicas %j imply %i pods, and the sentence says why', (replicas, count, message) => {
     const { pods, findings } = imply(rawWorkload('Deployment', 'web', { replicas }))

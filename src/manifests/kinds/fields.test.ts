@@ -52,8 +52,8 @@ describe('text', () => {
     ['', '', []],
     [7, '7', ['a: 7 is not a string; it is read as "7"; put it in quotes: "7"']],
     [true, 'true', ['a: true is not a string; it is read as "true"; put it in quotes: "true"']],
-    [[], undefined, ['a: a list is not a string; it is skipped']],
-    [{}, undefined, ['a: a map is not a string; it is skipped']],
+    [[], undefined, ['a: expected a string, got a list; it is skipped']],
+    [{}, undefined, ['a: expected a string, got a map; it is skipped']],
   ])('%j', (a, value, said) => {
     expect(read(a, textAt)).toMatchObject({ value, said })
   })
@@ -65,7 +65,7 @@ describe('text', () => {
   test('texts of a list', () => {
     expect(read(['x', 7, 'y'], textsAt)).toMatchObject({
       value: ['x', 'y'],
-      said: ['a[1]: 7 is not a string; it is skipped'],
+      said: ['a[1]: expected a string, got 7; it is skipped'],
     })
   })
 })
@@ -92,7 +92,7 @@ describe('numbers', () => {
   test.each([
     [80, 80, []],
     [65535, 65535, []],
-    ['80', 80, ['a: the text "80" is read as 80; write it without quotes']],
+    ['80', 80, ['a: the string "80" is read as 80; write it without quotes']],
     [0, undefined, ['a: 0 is not a port number from 1 to 65535; it is skipped']],
     [65536, undefined, ['a: 65536 is not a port number from 1 to 65535; it is skipped']],
     ['http', undefined, ['a: "http" is not a port number from 1 to 65535; it is skipped']],
@@ -123,13 +123,13 @@ describe('maps and lists', () => {
     const names = (fields: Fields) => mapsAt(fields, 'a').map((entry) => textAt(mapAt(entry, 'b'), 'c'))
     expect(read([{ b: { c: 'x' } }, 7, { b: { c: [] } }], names)).toMatchObject({
       value: ['x', undefined],
-      said: ['a[1]: 7 stands where a map is wanted; it is skipped', 'a[2].b.c: a list is not a string; it is skipped'],
+      said: ['a[1]: expected a map, got 7; it is skipped', 'a[2].b.c: expected a string, got a list; it is skipped'],
     })
   })
 
   test('keys with dots and slashes stand in brackets', () => {
     expect(read({ 'app/x': {} }, (fields) => textAt(mapAt(fields, 'a'), 'app/x')).said).toEqual([
-      'a["app/x"]: a map is not a string; it is skipped',
+      'a["app/x"]: expected a string, got a map; it is skipped',
     ])
   })
 
@@ -138,7 +138,7 @@ describe('maps and lists', () => {
       {
         code: 'manifest.wrong-type',
         severity: 'error',
-        message: '"x" stands where a map is wanted; it is skipped',
+        message: 'expected a map, got "x"; it is skipped',
         object: { kind: 'Pod', namespace: 'shop', name: 'web' },
         path: 'a',
         origin: { file: 'f' },
@@ -147,7 +147,7 @@ describe('maps and lists', () => {
   })
 
   test('long texts are shortened, and control characters are written out', () => {
-    expect(read('x'.repeat(500), itemsAt).said[0]).toContain(`"${'x'.repeat(57)}…" stands`)
+    expect(read('x'.repeat(500), itemsAt).said[0]).toContain(`"${'x'.repeat(57)}…"; it is skipped`)
     expect(read('\u001b[31m\n', itemsAt).said[0]).toContain('"\\u001b[31m\\n"')
   })
 
@@ -178,7 +178,7 @@ describe('addresses', () => {
       ['a: "fe80::1%eth0" carries a zone; the address is skipped; write the address without "%…"'],
     ],
     ['web', undefined, ['a: "web" is not an IP address; the address is skipped']],
-    [10.5, undefined, ['a: 10.5 stands where an IP address is wanted; it is skipped']],
+    [10.5, undefined, ['a: expected an IP address, got 10.5; it is skipped']],
   ])('%j', (a, value, said) => {
     expect(read(a, addressAt)).toMatchObject({ value, said })
   })
@@ -213,7 +213,7 @@ describe('addresses', () => {
         'a: "10.0.0.0/33" is not a valid CIDR because its length is out of range; it is skipped; write it as ADDRESS/LENGTH',
       ],
     ],
-    [8, undefined, ['a: 8 stands where an IP range is wanted; it is skipped']],
+    [8, undefined, ['a: expected a CIDR, got 8; it is skipped']],
   ])('the range %j', (a, value, said) => {
     expect(read(a, cidrAt)).toMatchObject({ value, said })
   })

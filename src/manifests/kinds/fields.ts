@@ -80,7 +80,7 @@ export function itemsAt(fields: Fields, key: string): readonly unknown[] {
 export function textsAt(fields: Fields, key: string): readonly string[] {
   return itemsAt(fields, key).flatMap((item, index) => {
     if (typeof item === 'string') return [item]
-    report(fields, `${key}[${index}]`, { message: wrongType(item, 'text') })
+    report(fields, `${key}[${index}]`, { message: wrongType(item, 'a string') })
     return []
   })
 }
@@ -91,7 +91,7 @@ export function textAt(fields: Fields, key: string): string | undefined {
   if (typeof value === 'string') return value
   if (value === undefined || value === null) return undefined
   if (typeof value !== 'number' && typeof value !== 'boolean') {
-    reportType(fields, key, 'text')
+    reportType(fields, key, 'a string')
     return undefined
   }
   const message = `${value} is not a string; it is read as "${value}"`
@@ -241,7 +241,7 @@ function reportType(fields: Fields, key: string, wanted: string): void {
 
 /** The sentence about a value of the wrong type that is left out. */
 export function wrongType(value: unknown, wanted: string): string {
-  return `${describeValue(value)} is not ${wanted}; it is skipped`
+  return `expected ${wanted}, got ${describeValue(value)}; it is skipped`
 }
 
 /** The path of a key in the object, `spec.ports[0].port`; of the map itself for an empty key. */

@@ -105,7 +105,7 @@ describe('names', () => {
     expect(find('manifest.bad-name')).toMatchObject({
       severity: 'error',
       path: 'metadata.name',
-      message: `the API server would reject this name: "${long}" has 70 characters, where the name of a Service takes at most 63`,
+      message: `the API server would reject this name: "${long}" has 70 characters, but a Service name allows at most 63`,
     })
   })
 

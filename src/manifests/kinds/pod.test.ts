@@ -145,8 +145,8 @@ describe('containers', () => {
     })
     expect(pod('web-0')).toMatchObject({ containers: [], hostNetwork: true })
     expect(findings.slice(0, 2).map(({ path, message }) => `${path}: ${message}`)).toEqual([
-      'spec.containers: "main" stands where a list is wanted; it is skipped',
-      'spec.hostNetwork: the text "yes" is read as true',
+      'spec.containers: expected a list, got "main"; it is skipped',
+      'spec.hostNetwork: the string "yes" is read as true',
     ])
   })
 })

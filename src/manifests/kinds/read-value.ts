@@ -43,7 +43,7 @@ function readPlain(schema: Exclude<Schema, { kind: 'optional' }>, value: unknown
 type Wrong = { readonly value: unknown; readonly wanted: string; readonly hint: string }
 
 function refuse({ told }: Hold, path: string, { value, wanted, hint }: Wrong): undefined {
-  told.push({ path, message: `${describeValue(value)} is not ${wanted}`, hint })
+  told.push({ path, message: `expected ${wanted}, got ${describeValue(value)}`, hint })
   return undefined
 }
 

@@ -145,7 +145,7 @@ describe('ports of a Service', () => {
   test('an entry that is no map is told', () => {
     expect(ports({ port: 80 }, 'https').findings[0]).toMatchObject({
       path: 'spec.ports[1]',
-      message: '"https" stands where a map is wanted; it is skipped',
+      message: 'expected a map, got "https"; it is skipped',
     })
   })
 
@@ -187,7 +187,7 @@ describe('ports of a Service', () => {
     const { service, findings } = buildFrom([rawService('web', { clusterIP: 10 })])
     expect(service('web').clusterIPs).toEqual([])
     expect(findings.filter(({ path }) => path === 'spec.clusterIP').map(({ message }) => message)).toEqual([
-      '10 stands where an IP address is wanted; it is skipped',
+      'expected an IP address, got 10; it is skipped',
     ])
   })
 

@@ -53,8 +53,10 @@ export function parseService(root: Fields, meta: Meta): ServiceText {
     externalIPs: addressesAt(spec, 'externalIPs', withoutLeadingZeros),
     loadBalancerIngress: parseIngress(root),
     loadBalancerSourceRanges: cidrsAt(spec, 'loadBalancerSourceRanges'),
-    externalTrafficPolicy: wordAt(spec, 'externalTrafficPolicy', trafficPolicies, 'Cluster counts') ?? 'Cluster',
-    internalTrafficPolicy: wordAt(spec, 'internalTrafficPolicy', trafficPolicies, 'Cluster counts') ?? 'Cluster',
+    externalTrafficPolicy:
+      wordAt(spec, 'externalTrafficPolicy', trafficPolicies, 'it is treated as Cluster') ?? 'Cluster',
+    internalTrafficPolicy:
+      wordAt(spec, 'internalTrafficPolicy', trafficPolicies, 'it is treated as Cluster') ?? 'Cluster',
     healthCheckNodePort: portOrZeroAt(spec, 'healthCheckNodePort'),
     publishNotReadyAddresses: flagAt(spec, 'publishNotReadyAddresses', 'it is treated as false') ?? false,
   }
@@ -130,16 +132,16 @@ function parseFamilies(spec: Fields, clusterIPs: readonly string[]): readonly Fa
 }
 
 function parseAffinity(spec: Fields): number | undefined {
-  if (wordAt(spec, 'sessionAffinity', affinities, 'None counts') !== 'ClientIP') return undefined
+  if (wordAt(spec, 'sessionAffinity', affinities, 'it is treated as None') !== 'ClientIP') return undefined
   const clientIp = mapAt(mapAt(spec, 'sessionAffinityConfig'), 'clientIP')
-  return numberAt(clientIp, 'timeoutSeconds', affinityBounds, '10800 counts') ?? 10800
+  return numberAt(clientIp, 'timeoutSeconds', affinityBounds, 'it is treated as 10800') ?? 10800
 }
 
 function parseIngress(root: Fields): readonly LoadBalancerIngress[] {
   if (!has(root, 'status')) return []
   return mapsAt(mapAt(mapAt(root, 'status'), 'loadBalancer'), 'ingress').map((entry) => {
     const ingress: Writable<LoadBalancerIngress> = {
-      ipMode: wordAt(entry, 'ipMode', ingressModes, 'VIP counts') ?? 'VIP',
+      ipMode: wordAt(entry, 'ipMode', ingressModes, 'it is treated as VIP') ?? 'VIP',
     }
     const ip = addressAt(entry, 'ip')
     const hostname = nameAt(entry, 'hostname')

@@ -50,24 +50,24 @@ test.each([
   [
     'a spec that is no map',
     object('TrafficPolicy', 'spec: 7'),
-    'spec: 7 stands where a map is wanted; write its fields as "name: value"',
+    'spec: expected a map, got 7; write its fields as "name: value"',
   ],
   [
     'rules that are no list',
     policy('{rules: {a: 1}}'),
-    'spec.rules: a map stands where a list is wanted; write each item after "- "',
+    'spec.rules: expected a list, got a map; write each item after "- "',
   ],
   [
     'a port as text',
     policy('{rules: [{name: a, action: Deny, match: {sourcePorts: [{from: "80"}]}}]}'),
-    'spec.rules[0].match.sourcePorts[0].from: rule "a": "80" stands where a whole number from 1 to 65535 is wanted; write the number without quotes',
+    'spec.rules[0].match.sourcePorts[0].from: rule "a": expected a whole number from 1 to 65535, got "80"; write the number without quotes',
   ],
   [
     'a flag as text',
     policy('{stateful: "yes", rules: []}'),
     'spec.stateful: "yes" is not true or false; write true or false without quotes',
   ],
-  ['a name too long', policy(`{rules: [{name: ${'n'.repeat(64)}, action: Deny}]}`), 'at most 63 are taken; shorten it'],
+  ['a name too long', policy(`{rules: [{name: ${'n'.repeat(64)}, action: Deny}]}`), 'the maximum is 63; shorten it'],
   [
     'a network twice',
     policy('{rules: [{name: a, action: Deny, match: {sources: [10.0.0.0/8, 10.0.0.0/8]}}]}'),
@@ -89,7 +89,7 @@ test.each([
   [
     'an interface’s name too long',
     object('VPCAttachment', 'status: {hostInterface: sixteen-letters-}'),
-    'status.hostInterface: it has 16 characters, where at most 15 are taken; shorten it',
+    'status.hostInterface: it has 16 characters, but the maximum is 15; shorten it',
   ],
   [
     'two entries of one node',
@@ -109,7 +109,7 @@ test('a UID or a generation that no API server gives is refused, as a snapshot c
   const withMeta = (meta: string): string =>
     `apiVersion: portolan.dev/v1alpha1\nkind: TrafficPolicy\nmetadata: {namespace: tenant, name: web, ${meta}}\nspec: {rules: []}\n`
   expect(read(withMeta(`uid: ${'u'.repeat(65)}`)).told[0]).toContain('metadata.uid')
-  expect(read(withMeta('uid: "builtin:default-deny-all:v1"')).told[0]).toContain('those of built-in policies')
+  expect(read(withMeta('uid: "builtin:default-deny-all:v1"')).told[0]).toContain('reserved for built-in policies')
   expect(read(withMeta('generation: 4294967296')).told[0]).toContain('metadata.generation')
   const { cluster } = read(withMeta('uid: u1, generation: 4294967295'))
   expect(cluster.trafficPolicies.get('tenant/web')).toMatchObject({ generation: 4294967295, meta: { uid: 'u1' } })
