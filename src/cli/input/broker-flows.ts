@@ -103,7 +103,7 @@ async function readBroker(
   if (cut !== undefined) {
     throw new Failure(
       'broker.unreachable',
-      `${client.url} closed the connection after ${countOf(count, 'flow')}; try again`,
+      `${client.url} interrupted its response after ${countOf(count, 'flow')}; retry`,
     )
   }
   return findings

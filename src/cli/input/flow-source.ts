@@ -39,7 +39,7 @@ function refuseTwoSources(command: Command): void {
   const written = (name: string): boolean => command.getOptionValueSource(name) === 'cli'
   const asked = written('broker') ? '--broker' : written('tokenFile') ? '--token-file' : undefined
   if (asked === undefined) return
-  throw new Failure('usage.bad-argument', `--flows cannot be combined with ${asked}; use files or a broker`)
+  throw new Failure('usage.bad-argument', `--flows and ${asked} cannot be combined; remove one of them`)
 }
 
 export async function openFlowSource(

@@ -83,7 +83,7 @@ function normalizeHeader(clause: Header, family: Family): Header | undefined {
   }
 }
 
-function withValue(clause: Header, value: string): Header {
+function withValue(clause: Exclude<Header, { readonly kind: 'fragment' }>, value: string): Header {
   return value === clause.value ? clause : { ...clause, value }
 }
 

@@ -65,7 +65,7 @@ test.each([
   [
     'a flag as text',
     policy('{stateful: "yes", rules: []}'),
-    'spec.stateful: "yes" is not true or false; write true or false without quotes',
+    'spec.stateful: expected true or false, got "yes"; write true or false without quotes',
   ],
   ['a name too long', policy(`{rules: [{name: ${'n'.repeat(64)}, action: Deny}]}`), 'the maximum is 63; shorten it'],
   [
