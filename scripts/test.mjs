@@ -13,6 +13,7 @@ const own = new Set([
   '--fuzz-broker',
   '--fuzz-iptables',
   '--fuzz-kube-proxy',
+  '--fuzz-parsers',
   '--fuzz-policy',
 ])
 /** Which suites each long run is about. */
@@ -65,6 +66,10 @@ function chosenRuns() {
         env: { PORTOLAN_SEED: chooseSeed(), PORTOLAN_FUZZ_FACTOR: '20' },
       },
     ]
+  }
+  if (flags.has('--fuzz-parsers')) {
+    const env = { PORTOLAN_SEED: chooseSeed(), PORTOLAN_FUZZ_FACTOR: process.env.PORTOLAN_FUZZ_FACTOR ?? '100' }
+    return [{ project: 'pure', filters: ['test/parsers.property.test.ts', '--testTimeout=0', ...filters], env }]
   }
   const reason = installSystemTools()
   if (reason) say(`${reason}; they are skipped`)
