@@ -65,8 +65,7 @@ export function startCapture(options: CaptureOptions): RunningCapture {
       mode: enforcement?.mode() ?? 'disabled',
       pods: pods.runningCount(),
       interfaces: source?.interfaceCount() ?? 0,
-      // One report is in flight in normal operation.
-      queuedReports: Math.max(0, spool.length() - 1),
+      queuedReports: sender.queuedReports(),
       lost: health.lost,
       problems: health.problems(),
     }

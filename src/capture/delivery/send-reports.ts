@@ -10,6 +10,8 @@ export type Sender = {
   /** Returns false if the spool is full. */
   readonly enqueue: (report: NodeReport) => boolean
   readonly sentFlows: () => number
+  /** Excludes the report in flight, unless the broker is unavailable. */
+  readonly queuedReports: () => number
   /** Keeps sending for a moment. What is left stays in the spool. */
   readonly stop: () => Promise<void>
 }
@@ -41,6 +43,7 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
   let offset: number | undefined
   let sending: Promise<void> | undefined
   let sentFlows = 0
+  let isUnavailable = false
 
   async function exchange(
     spooled?: Spooled,
@@ -72,6 +75,7 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
     for (let probes = isConnected ? 0 : 2; probes > 0; probes--) {
       const probe = await exchange()
       if ('error' in probe) return probe.error
+      isUnavailable = false
       health.setProblem('broker', undefined)
     }
     const oldest = spool.peek()
@@ -92,6 +96,7 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
       const error = await sendOldest(offset !== undefined && failures === 0).catch(messageOf)
       failures = error === undefined ? 0 : failures + 1
       if (error === undefined || signal.aborted) continue
+      isUnavailable = true
       health.setProblem('broker', `reports are queued: ${error}`)
       const delayMs = Math.min(maxBackoffMs, 125 * 2 ** failures) * (0.5 + Math.random() / 2)
       await sleep(delayMs, undefined, { signal }).catch(() => undefined)
@@ -110,6 +115,7 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
       return isQueued
     },
     sentFlows: () => sentFlows,
+    queuedReports: () => Math.max(0, spool.length() - (isUnavailable ? 0 : 1)),
     async stop() {
       const timer = setTimeout(() => stopping.abort(), stopTimeoutMs)
       await sending

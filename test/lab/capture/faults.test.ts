@@ -72,11 +72,14 @@ describeLab('flow capture under faults', () => {
 
   test('the spool survives a broker outage and a killed agent, and the late node still gets its flows', async () => {
     await recorder.broker.stop()
-    await recycleIp('outage')
-    await sleep(3000)
-    await metric('queued_reports').toBeGreaterThan(0)
-    await agent.stop('SIGKILL')
-    await recorder.startBroker()
+    try {
+      await metric('queued_reports').toBeGreaterThan(0)
+      await recycleIp('outage')
+      await sleep(3000)
+      await agent.stop('SIGKILL')
+    } finally {
+      await recorder.startBroker()
+    }
     await expect.poll(() => readdirSync(join(lab.directory, 'b')), patiently).toEqual([])
     agent = await recorder.startAgent('a')
     await recorded('namespace=outage').toEqual(recycled)
