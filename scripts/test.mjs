@@ -30,11 +30,14 @@ process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
 
 /** Test files with skipped tests, by the reason in the suite's title. */
 const skippedFiles = new Map()
+/** The first failure of each file, repeated at the end of the output. */
+const firstFailures = []
 
 installPackages()
 buildProgram()
 const counts = chosenRuns().map(runProject).reduce(addCounts, { passed: 0, failed: 0, skipped: 0 })
 for (const [reason, files] of skippedFiles) say(`\nSkipped (${reason}):\n  ${[...files].sort().join('\n  ')}`)
+for (const failure of firstFailures) say(`\nFailed: ${failure}`)
 process.exitCode = verdict(counts)
 console.log(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`)
 
@@ -49,6 +52,7 @@ function chosenRuns() {
           'test/pages.test.ts',
           'test/docs.test.ts',
           'test/crds.test.ts',
+          'test/documented-roles.test.ts',
           'test/generated-policies.test.ts',
           'test/cli-reference.test.ts',
           ...filters,
@@ -113,6 +117,7 @@ function readCounts(path, code) {
   if (!existsSync(path)) return { passed: 0, failed: code === 0 ? 0 : 1, skipped: 0 }
   const report = JSON.parse(readFileSync(path, 'utf8'))
   report.testResults.forEach(noteSkipped)
+  firstFailures.push(...report.testResults.filter(({ status }) => status === 'failed').map(describeFailure))
   const silent = report.testResults.filter(
     (file) => file.status === 'failed' && !file.assertionResults.some((test) => test.status === 'failed'),
   ).length
@@ -122,6 +127,11 @@ function readCounts(path, code) {
     failed: failed === 0 && code !== 0 ? 1 : failed,
     skipped: report.numPendingTests + report.numTodoTests,
   }
+}
+
+function describeFailure({ name, message, assertionResults }) {
+  const test = assertionResults.find(({ status }) => status === 'failed')
+  return `${relative(root, name)} ${test?.title ?? ''}\n${(test?.failureMessages[0] ?? message).slice(0, 600)}`
 }
 
 function noteSkipped({ name, status, assertionResults }) {
