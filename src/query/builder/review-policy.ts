@@ -11,7 +11,8 @@ import { rulesAt } from '#trace/policy/port-match'
 import type { PolicyWorld } from '#trace/policy/world'
 import { judgeFlow, nearnessBetween, newJudge, pairsOf } from '#verify/policy/audit-judge'
 import type { AuditVerdict, Pair } from '#verify/policy/audit-refusals'
-import { equivalenceKey, type FlowSummary, type Member, type RecordedFlows } from './recorded-flows'
+import { equivalenceKey } from './equivalence'
+import type { FlowSummary, Member, RecordedFlows } from './recorded-flows'
 
 type FlowSet = { count: number; readonly items: FlowSummary[] }
 
@@ -91,10 +92,10 @@ function evaluateFlows(
     const outcome = outcomeOf(results, wasDropped)
     if (outcome === undefined) continue
     add(sets[outcome], summary)
-    const paths = new Set<string>()
+    const paths: string[] = []
     for (const { verdict, rules } of results) {
       if (verdict.kind === 'unknown') doubts.add(verdict.sentence)
-      for (const path of rules) paths.add(path)
+      for (const path of rules) if (!paths.includes(path)) paths.push(path)
     }
     for (const path of paths) byRule.set(path, add(byRule.get(path) ?? noFlows(), summary))
   }

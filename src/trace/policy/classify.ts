@@ -40,16 +40,7 @@ function classOfAddress(world: PolicyWorld, party: Extract<Party, { kind: 'addre
 function findClass(world: PolicyWorld, party: Party, family: Family | undefined): PartyClass {
   const { cluster, semantics, classes, memory } = world
   const described = describe(world, party, addressOf(cluster, party, family))
-  const key = JSON.stringify([
-    described.kind,
-    described.isNodeKnown,
-    described.namespace,
-    textOfLabels(world, described.labels),
-    textOfLabels(world, described.namespaceLabels),
-    described.ports.map(textOfPort).sort(compareText),
-    atomOf(world, described),
-    semantics.distinguish(party, described.ip),
-  ])
+  const key = `${fixedKeyOf(described)}${atomOf(world, described)}\n${semantics.distinguish(party, described.ip)}`
   const id = memory.classIds.get(key)
   const known = id === undefined ? undefined : classes[id]
   if (known !== undefined) return known
@@ -95,12 +86,20 @@ function textOfPort({ name, protocol, port }: NamedPort): string {
   return `${name} ${protocol} ${port}`
 }
 
-function textOfLabels({ memory }: PolicyWorld, labels: Labels): string {
-  const known = memory.labelTexts.get(labels)
+const labelTexts = new WeakMap<Labels, string>()
+
+/** Shared between worlds, because the policy builder classifies the same pods after every edit. */
+function textOfLabels(labels: Labels): string {
+  const known = labelTexts.get(labels)
   if (known !== undefined) return known
   const text = JSON.stringify(Object.entries(labels).sort(([a], [b]) => compareText(a, b)))
-  memory.labelTexts.set(labels, text)
+  labelTexts.set(labels, text)
   return text
+}
+
+function fixedKeyOf({ kind, isNodeKnown, namespace, labels, namespaceLabels, ports }: Omit<PartyClass, 'id'>): string {
+  const portText = ports.length === 0 ? '' : JSON.stringify(ports.map(textOfPort).sort(compareText))
+  return `${kind} ${isNodeKnown} ${namespace} ${textOfLabels(labels)}${textOfLabels(namespaceLabels)}${portText}`
 }
 
 /** Who has an address in the cluster: a node before a pod, as host-networked pods share its address, or nobody known. */

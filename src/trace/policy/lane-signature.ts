@@ -1,5 +1,6 @@
 /** A number for what the decisions of a lane rest on, without laying it: lanes of one number decide alike. */
 import type { Direction, PeerMatch } from '#compile/policy/policy-rule'
+import { candidateRules } from './candidates'
 import type { LaneEnds } from './lane'
 import { matchPeer, policiesFor } from './lane'
 import type { PartyClass } from './party'
@@ -17,7 +18,7 @@ export function signLane(world: PolicyWorld, direction: Direction, { subject, pe
   const start = direction === 'ingress' ? 0 : 1
   let state = step(world, start, number)
   let usesNames = false
-  for (const rule of rules) {
+  for (const rule of candidateRules(world, rules, peer)) {
     const match = matchOf(world, rule, peer)
     if (match === 'no') continue
     state = step(world, state, 2 * rule.id + (match === 'yes' ? 0 : 1))

@@ -1,6 +1,6 @@
 /** One direction between two classes: which policies hold for the subject, and which of their rules match the peer. */
-import { groupBy } from '#base/group-by'
 import type { CompiledPolicy, Direction, Match, PeerMatch, PolicyRule } from '#compile/policy/policy-rule'
+import { candidatePolicies, candidateRules } from './candidates'
 import type { Nearness, PartyClass } from './party'
 import type { NumberedRule, PolicyWorld, SubjectPolicies } from './policy-world'
 import type { Lane, MatchedRule } from './semantics'
@@ -10,32 +10,13 @@ export type LaneEnds = { readonly subject: PartyClass; readonly peer: PartyClass
 export function layLane(world: PolicyWorld, direction: Direction, ends: LaneEnds): Lane {
   const { policies, rules } = policiesFor(world, direction, ends.subject)
   const matched: MatchedRule[] = []
-  for (const one of rules) {
+  for (const one of candidateRules(world, rules, ends.peer)) {
     const found = matchRule(world, one, ends.peer)
     if (found !== undefined) matched.push({ policy: one.policy, rule: one.rule, ...found })
   }
   const target = direction === 'ingress' ? ends.subject : ends.peer
   const portNames = world.semantics.portNames?.(direction, target) ?? target.ports
   return { direction, ...ends, policies, matched, portNames }
-}
-
-type NumberedPolicy = readonly [number, CompiledPolicy]
-
-const policyIndexes = new WeakMap<PolicyWorld, ReadonlyMap<string, readonly NumberedPolicy[]>>()
-
-/** A superset of the policies that select the subject, in order. Each is indexed by its namespace and one required label. */
-function candidatePolicies(world: PolicyWorld, { kind, namespace, labels }: PartyClass): Iterable<NumberedPolicy> {
-  if (world.semantics.name !== 'k8s' || kind !== 'pod') return world.policies.entries()
-  const index =
-    policyIndexes.get(world) ??
-    groupBy(world.policies.entries(), ([, { subject }]) =>
-      subject.kind === 'pods' && 'name' in subject.namespaces
-        ? `${subject.namespaces.name} ${Object.entries(subject.pods.matchLabels)[0] ?? ''}`
-        : '',
-    )
-  policyIndexes.set(world, index)
-  const keys = ['', `${namespace} `, ...Object.entries(labels).map((label) => `${namespace} ${label}`)]
-  return keys.flatMap((key) => index.get(key) ?? []).sort(([a], [b]) => a - b)
 }
 
 /** Computed once for each class. */

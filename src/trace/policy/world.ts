@@ -34,7 +34,6 @@ function newMemory(): WorldMemory {
     classIds: new Map(),
     partyIds: { ipv4: new WeakMap(), ipv6: new WeakMap(), any: new WeakMap() },
     addressIds: new Map(),
-    labelTexts: new WeakMap(),
     holders: new Map(),
     subjects: { ingress: [], egress: [] },
     policySets: new Map(),

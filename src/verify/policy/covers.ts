@@ -62,11 +62,13 @@ function coversNamespaces(outer: NamespaceMatch, inner: NamespaceMatch): boolean
 
 /** Every requirement of the outer one follows from the inner one's. */
 export function coversSelector(outer: LabelSelector, inner: LabelSelector): boolean {
-  const pairs = Object.entries(outer.matchLabels).map(
-    ([key, value]): Expression => ({ key, operator: 'In', values: [value] }),
-  )
+  // Lint compares every pair of rules, so the common case allocates nothing.
+  if (inner.matchExpressions.length === 0) {
+    for (const key in outer.matchLabels) if (inner.matchLabels[key] !== outer.matchLabels[key]) return false
+    if (outer.matchExpressions.length === 0) return true
+  }
   const known = requirementsOf(inner)
-  return [...pairs, ...outer.matchExpressions].every((wanted) => known.some((one) => implies(one, wanted)))
+  return requirementsOf(outer).every((wanted) => known.some((one) => implies(one, wanted)))
 }
 
 function requirementsOf({ matchLabels, matchExpressions }: LabelSelector): readonly Expression[] {

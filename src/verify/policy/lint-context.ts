@@ -1,4 +1,5 @@
 /** What the checks of lint ask about: the pods by class, what else may be a peer, and which policies hold for whom. */
+import { groupBy } from '#base/group-by'
 import type { CompiledPolicy, Direction, Match, PeerMatch } from '#compile/policy/policy-rule'
 import type { Pod } from '#model/pod'
 import type { PartyClass } from '#trace/policy/party'
@@ -21,12 +22,8 @@ export type LintContext = {
 
 export function lintContext(world: PolicyWorld): LintContext {
   const { cluster, semantics, policies } = world
-  const members = new Map<PartyClass, Pod[]>()
-  for (const pod of cluster.pods.values()) {
-    if (hasEnded(pod)) continue
-    const party = classOf(world, { kind: 'pod', pod })
-    members.set(party, [...(members.get(party) ?? []), pod])
-  }
+  const running = [...cluster.pods.values()].filter((pod) => !hasEnded(pod))
+  const members = groupBy(running, (pod) => classOf(world, { kind: 'pod', pod }))
   const pods = [...members].map(([party, own]) => ({ party, pods: own }))
   const nodes = [...cluster.nodes.values()].map((node) => classOf(world, { kind: 'node', node }))
   const outside = (['ipv4', 'ipv6'] as const).flatMap((family) => outsideRanges(world).all(family))

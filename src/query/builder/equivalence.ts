@@ -1,0 +1,64 @@
+/** Finds the flows that a policy cannot tell apart, so that they share one evaluation. */
+import type { Ip } from '#base/ip'
+import type { Cluster } from '#model/cluster'
+import { findAtom } from '#trace/policy/address-atoms'
+import type { Party } from '#trace/policy/party'
+import { addressOf } from '#trace/policy/party-facts'
+import type { PolicyWorld } from '#trace/policy/world'
+import type { AuditParty } from '#verify/policy/audit-parties'
+import type { Pair } from '#verify/policy/audit-refusals'
+
+type PodEnd = {
+  readonly party: Party
+  readonly ip: Ip | undefined
+  /** Equal for pods that differ at most in address, service account and `labelValues`. */
+  readonly shape: number
+  readonly labelValues: readonly string[]
+}
+
+export type PodPair = { readonly source: PodEnd; readonly target: PodEnd; readonly port: string }
+
+/** The work that no edit changes. Returns undefined unless the flow is between pods of two workloads. */
+export function podPairs(cluster: Cluster): (pairs: readonly Pair[]) => PodPair | undefined {
+  const shapeOf = numbering()
+  const endOf = cached(({ party, of, namespace, hasAllLabels, hasPorts }: AuditParty): PodEnd => {
+    const labels = Object.entries(of.labels).map(([key, value]) => (/^[\w.-]+$/.test(value) ? key : [key, value]))
+    const shape = shapeOf(JSON.stringify([namespace, hasAllLabels, hasPorts, of.ports, labels]))
+    return { party, ip: addressOf(cluster, party, undefined), shape, labelValues: Object.values(of.labels) }
+  })
+  return ([pair, other]) => {
+    if (pair === undefined || other !== undefined) return undefined
+    const { source, target, port, protocol } = pair
+    if (source.of.kind !== 'pod' || target.of.kind !== 'pod' || source.name === target.name) return undefined
+    return { source: endOf(source), target: endOf(target), port: `${port}${protocol}` }
+  }
+}
+
+/** A selector treats all label values that the policy does not mention alike. Pairs with the same key get the same verdict. */
+export function equivalenceKey({ atoms, semantics }: PolicyWorld, manifest: unknown): (pair: PodPair) => string {
+  const mentioned = new Set(JSON.stringify(manifest).match(/[\w.-]+/g))
+  const classOf = numbering()
+  const idOf = cached(({ party, ip, shape, labelValues }: PodEnd): number => {
+    const values = labelValues.map((value) => (mentioned.has(value) ? value : ''))
+    const range = ip && `${ip.family} ${findAtom(atoms[ip.family], ip)?.id}`
+    return classOf(`${shape} ${values.join()} ${range} ${semantics.distinguish(party, ip)}`)
+  })
+  return ({ source, target, port }) => `${idOf(source)} ${idOf(target)} ${port}`
+}
+
+function numbering(): (text: string) => number {
+  let count = 0
+  return cached(() => count++)
+}
+
+function cached<Key, Value>(compute: (key: Key) => Value): (key: Key) => Value {
+  const known = new Map<Key, Value>()
+  return (key) => {
+    let value = known.get(key)
+    if (value === undefined) {
+      value = compute(key)
+      known.set(key, value)
+    }
+    return value
+  }
+}
