@@ -55,13 +55,13 @@ export async function chooseCluster(
   if (options.kubeconfig !== undefined) {
     throw new Failure(
       'cluster.bad-config',
-      `${merged.place} holds no cluster and no context; give a kubeconfig, as kubectl config view --raw prints it`,
+      `${merged.place} has no clusters or contexts; create a kubeconfig with kubectl config view --raw`,
     )
   }
   if (options.context !== undefined) {
     throw new Failure(
       'usage.not-found',
-      `no context is named "${options.context}": there is no kubeconfig in KUBECONFIG or ~/.kube/config; name one with --kubeconfig`,
+      `no context is named "${options.context}": there is no kubeconfig in KUBECONFIG or ~/.kube/config; specify one with --kubeconfig`,
     )
   }
   return ownCluster(environment, accountFolder)
@@ -71,7 +71,7 @@ export async function chooseCluster(
 function refuseEmpty({ kubeconfig, context }: ClusterOptions): void {
   if (kubeconfig !== '' && context !== '') return
   const flag = kubeconfig === '' ? '--kubeconfig' : '--context'
-  throw new Failure('usage.bad-argument', `${flag} is given and empty; name one, or leave ${flag} out`)
+  throw new Failure('usage.bad-argument', `${flag} is empty; specify a value, or omit ${flag}`)
 }
 
 function filesOf({ kubeconfig }: ClusterOptions, { KUBECONFIG = '', HOME = '' }: Environment): readonly string[] {
@@ -89,7 +89,7 @@ async function readConfig(path: string): Promise<ConfigFile> {
   const fields = parseConfig(text, path)
   if (fields === undefined || fields === null) return { path, fields: {} }
   if (!isRecord(fields)) {
-    throw badConfig(path, `it holds ${describeKind(fields)} where a kubeconfig is a map`)
+    throw badConfig(path, `it contains ${describeKind(fields)} instead of a map`)
   }
   if (fields.kind !== undefined && fields.kind !== 'Config') {
     throw badConfig(path, `it is a ${plainText(String(fields.kind))}, not a kubeconfig (kind: Config)`)
@@ -110,7 +110,7 @@ function parseConfig(text: string, path: string): unknown {
     return parseAsKubectl(text)
   } catch (error) {
     const line = lineOf(error)
-    throw badConfig(path, `it is no YAML${line === undefined ? '' : `: line ${line} cannot be read`}`)
+    throw badConfig(path, `it is not valid YAML${line === undefined ? '' : `: line ${line} cannot be read`}`)
   }
 }
 
@@ -125,7 +125,7 @@ function describeKind(value: unknown): string {
 }
 
 function badConfig(path: string, fact: string): Failure {
-  return new Failure('cluster.bad-config', `${path} is no kubeconfig: ${fact}; compare kubectl config view --raw`)
+  return new Failure('cluster.bad-config', `${path} is not a kubeconfig: ${fact}; compare kubectl config view --raw`)
 }
 
 function mergeFiles(files: readonly ConfigFile[], place: string): Merged {
@@ -149,7 +149,7 @@ function mergeFiles(files: readonly ConfigFile[], place: string): Merged {
 function entriesOf({ path, fields }: ConfigFile, section: Section): readonly ConfigEntry[] {
   const list = fields[section]
   if (list === undefined || list === null) return []
-  if (!Array.isArray(list)) throw badConfig(path, `${section} is ${describeKind(list)} where a list is wanted`)
+  if (!Array.isArray(list)) throw badConfig(path, `${section} is ${describeKind(list)} instead of a list`)
   const names = new Set<string>()
   return list.map((entry: unknown, index): ConfigEntry => {
     const place = `${section}[${index}]`
@@ -158,10 +158,10 @@ function entriesOf({ path, fields }: ConfigFile, section: Section): readonly Con
     if (name === '') throw badConfig(path, `${place} has no name`)
     if (typeof name !== 'string') throw badConfig(path, `the name of ${place} is ${describeKind(name)} without quotes`)
     // client-go, tools/clientcmd/api/v1/conversion.go.
-    if (names.has(name)) throw badConfig(path, `${section} has two of the name "${plainText(name)}"`)
+    if (names.has(name)) throw badConfig(path, `${section} has two entries named "${plainText(name)}"`)
     names.add(name)
     const own = fields[sections[section]] ?? {}
-    if (!isRecord(own)) throw badConfig(path, `${place}.${sections[section]} is no map`)
+    if (!isRecord(own)) throw badConfig(path, `${place}.${sections[section]} is not a map`)
     return { name, fields: own, folder: dirname(path) }
   })
 }
@@ -173,14 +173,14 @@ function chooseContext(merged: Merged, asked: string | undefined): ChosenCluster
   if (name === '') {
     throw new Failure(
       'usage.bad-argument',
-      `${merged.place} names no current context: ${known}; name one with --context`,
+      `${merged.place} has no current context: ${known}; select one with --context`,
     )
   }
   const context = contexts.get(name)
   if (context === undefined) {
     const wanted = asked === undefined ? `the current context of ${merged.place} is` : 'no context is named'
     const rest = asked === undefined ? `"${plainText(name)}", which it does not have` : `"${name}" in ${merged.place}`
-    throw new Failure('usage.not-found', `${wanted} ${rest}: ${known}; name one of them with --context`)
+    throw new Failure('usage.not-found', `${wanted} ${rest}: ${known}; select one with --context`)
   }
   const cluster = part(merged, context, { key: 'cluster', among: clusters })
   // A context without a user asks as nobody, as kubectl does.
@@ -203,7 +203,7 @@ function part({ place }: Merged, context: ConfigEntry, { key, among }: Part): Co
   const fact = name === '' ? `names no ${key}` : `names ${key} "${plainText(name)}", which ${place} does not have`
   throw new Failure(
     'cluster.bad-config',
-    `context "${plainText(context.name)}" ${fact}; mend it with kubectl config set-context, or choose another with --context`,
+    `context "${plainText(context.name)}" ${fact}; fix it with kubectl config set-context, or choose another with --context`,
   )
 }
 
@@ -213,7 +213,7 @@ export function textAt(fields: RawRecord, key: string): string {
   if (value === undefined || value === null) return ''
   if (typeof value === 'string') return value
   // The value itself may be a secret.
-  const fact = `${key} of the kubeconfig is ${describeKind(value)}, where text is wanted`
+  const fact = `${key} of the kubeconfig is ${describeKind(value)}, but must be a string`
   throw new Failure('cluster.bad-config', `${fact}; put it in quotes`)
 }
 
@@ -221,7 +221,7 @@ export function textAt(fields: RawRecord, key: string): string {
 export function flagAt(fields: RawRecord, key: string): boolean {
   const value = fields[key] ?? false
   if (typeof value === 'boolean') return value
-  const fact = `${key} of the kubeconfig is ${describeKind(value)}, where true or false is wanted`
+  const fact = `${key} of the kubeconfig is ${describeKind(value)}, but must be true or false`
   throw new Failure('cluster.bad-config', `${fact}; write it without quotes`)
 }
 

@@ -54,7 +54,7 @@ async function readGroups(client: ApiClient): Promise<ReadonlyMap<string, readon
   })
   const listed = answer.groups ?? (answer.kind === 'APIGroupList' ? [] : undefined)
   if (!Array.isArray(listed)) {
-    const fact = 'what it answers to /apis is no list of API groups'
+    const fact = 'the response to /apis is not a list of API groups'
     throw failureOf({ kind: 'foreign', fact, isPassing: false }, client)
   }
   const versions = new Map<string, readonly string[]>([['', ['/api/v1']]])
@@ -100,7 +100,7 @@ function resourcesOf(
 ): readonly (Omit<ServedKind, 'wanted'> & { kind: string })[] {
   if ((resources ?? undefined) === undefined && own === 'APIResourceList') return []
   if (!Array.isArray(resources)) {
-    throw new ApiTrouble({ kind: 'foreign', fact: `what it answers to ${path} is no list of kinds`, isPassing: false })
+    throw new ApiTrouble({ kind: 'foreign', fact: `the response to ${path} is not a list of kinds`, isPassing: false })
   }
   return resources.filter(isRecord).flatMap(({ name, kind, namespaced, verbs }) => {
     const isListed = Array.isArray(verbs) && verbs.includes('list')

@@ -48,15 +48,15 @@ export function readExecPlugin({ name, fields, folder }: ConfigEntry): ExecPlugi
   const { exec } = fields
   if (exec === undefined || exec === null) return undefined
   const user = plainText(name)
-  if (!isRecord(exec)) throw badPlugin(user, 'exec is no map')
+  if (!isRecord(exec)) throw badPlugin(user, 'exec is not a map')
   const command = textAt(exec, 'command')
   if (command === '') throw badPlugin(user, 'exec has no command')
   const mode = textAt(exec, 'interactiveMode') || 'IfAvailable'
   if (mode !== 'Never' && mode !== 'IfAvailable' && mode !== 'Always') {
-    throw badPlugin(user, 'exec.interactiveMode is none of Never, IfAvailable and Always')
+    throw badPlugin(user, 'exec.interactiveMode must be Never, IfAvailable or Always')
   }
   const env = listAt(exec, { key: 'env', user }).map((one) => (isRecord(one) ? one : {}))
-  if (env.some((one) => textAt(one, 'name') === '')) throw badPlugin(user, 'exec.env holds what has no name')
+  if (env.some((one) => textAt(one, 'name') === '')) throw badPlugin(user, 'exec.env has an entry without a name')
   return {
     user,
     command: command.includes('/') && !isAbsolute(command) ? join(folder, command) : command,
@@ -72,17 +72,20 @@ export function readExecPlugin({ name, fields, folder }: ConfigEntry): ExecPlugi
 function listAt(fields: RawRecord, { key, user }: { readonly key: string; readonly user: string }): readonly unknown[] {
   const list = fields[key] ?? []
   if (Array.isArray(list)) return list
-  throw badPlugin(user, `exec.${key} is no list`)
+  throw badPlugin(user, `exec.${key} is not a list`)
 }
 
 function badPlugin(user: string, fact: string): Failure {
-  return new Failure('cluster.bad-config', `user "${user}" of the kubeconfig cannot be used: ${fact}; mend it there`)
+  return new Failure(
+    'cluster.bad-config',
+    `user "${user}" of the kubeconfig cannot be used: ${fact}; fix the kubeconfig`,
+  )
 }
 
 export async function runExecPlugin(plugin: ExecPlugin, run: PluginRun): Promise<Credential> {
   const isTerminal = process.stdin.isTTY === true
   if (plugin.interactive === 'Always' && !isTerminal) {
-    throw refused(plugin, 'wants to ask its user, and standard input is no terminal', 'log in with it first')
+    throw refused(plugin, 'is interactive, but standard input is not a terminal', 'log in with it first')
   }
   const asks = plugin.interactive !== 'Never' && isTerminal
   const output = await runProgram(plugin, run, asks)
@@ -104,7 +107,7 @@ function runProgram(plugin: ExecPlugin, run: PluginRun, asks: boolean): Promise<
       reject(failure)
     }
     const timer = setTimeout(
-      () => giveUp(refused(plugin, `gave no answer in ${milliseconds / 1000} s`, 'run it by hand to see why')),
+      () => giveUp(refused(plugin, `timed out after ${milliseconds / 1000} s`, 'run it by hand to see why')),
       milliseconds,
     )
     let output = ''
@@ -119,7 +122,7 @@ function runProgram(plugin: ExecPlugin, run: PluginRun, asks: boolean): Promise<
       clearTimeout(timer)
       words.end()
       if (code === 0) return resolve(output)
-      const end = code === null ? `was ended by ${signal}` : `ended with code ${code}`
+      const end = code === null ? `was terminated by ${signal}` : `exited with status ${code}`
       return reject(refused(plugin, end, 'log in with it again, or run it by hand to see why'))
     })
   })
@@ -185,8 +188,8 @@ function readCredential(plugin: ExecPlugin, output: string): Credential {
     const own = plainText(String(value.apiVersion))
     throw refused(
       plugin,
-      `answers in ${own}, and the kubeconfig asks for ${plugin.apiVersion}`,
-      'write the version that it speaks into exec.apiVersion',
+      `returned ${own}, but the kubeconfig requests ${plugin.apiVersion}`,
+      'set exec.apiVersion to the returned version',
     )
   }
   const { expirationTimestamp: expiry } = status

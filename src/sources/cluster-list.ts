@@ -81,7 +81,7 @@ async function readPages(query: string, { get, lookAhead, take, served, client }
   let page = await get(query)
   for (;;) {
     const token = tokenOf(page)
-    if (seen.has(token)) throw foreign('its list leads in a circle')
+    if (seen.has(token)) throw foreign('the server repeats a continue token')
     seen.add(token)
     const next = `${query}&continue=${encodeURIComponent(token)}`
     if (token !== '') lookAhead(next)
@@ -94,15 +94,15 @@ async function readPages(query: string, { get, lookAhead, take, served, client }
 function tokenOf({ metadata }: RawRecord): string {
   const { continue: token = '' } = isRecord(metadata) ? metadata : {}
   if (typeof token === 'string') return token
-  throw foreign('its list goes on nobody knows where')
+  throw foreign('the continue token is invalid')
 }
 
 /** Items of kinds that are built in have neither kind nor apiVersion. */
 function objectsOf({ items }: RawRecord, { wanted: { kind }, apiVersion }: ServedKind, context: string): RawObject[] {
   if (items === null) return []
-  if (!Array.isArray(items)) throw foreign('it is no list')
+  if (!Array.isArray(items)) throw foreign('it is not a list')
   return items.map((value: unknown): RawObject => {
-    if (!isRecord(value)) throw foreign('its list holds what is no object')
+    if (!isRecord(value)) throw foreign('a list item is not an object')
     const { name, namespace } = isRecord(value.metadata) ? value.metadata : {}
     const place = typeof namespace === 'string' && namespace !== '' ? { namespace: plainText(namespace) } : {}
     const origin = clusterOrigin(context, { kind, ...place, name: plainText(String(name ?? '')) })

@@ -123,14 +123,14 @@ function serverOf({ cluster, context }: ChosenCluster): URL {
   const fail = (fact: string): Failure =>
     new Failure(
       'cluster.bad-config',
-      `cluster "${plainText(cluster.name)}" of context ${context} ${fact}; mend server in the kubeconfig, as in https://192.0.2.1:6443`,
+      `cluster "${plainText(cluster.name)}" of context ${context} ${fact}; set server in the kubeconfig to a URL such as https://192.0.2.1:6443`,
     )
   if (text === '') throw fail('has no server')
   const full = text.includes('://') ? text : `http://${text}`
   const url = URL.canParse(full) ? new URL(full) : undefined
-  if (url === undefined) throw fail('has a server that is no address')
+  if (url === undefined) throw fail('has an invalid server URL')
   if (url.protocol !== 'https:' && url.protocol !== 'http:') {
-    throw fail(`has a server of ${url.protocol.replace(':', '')}, which is neither http nor https`)
+    throw fail(`has the server scheme ${url.protocol.replace(':', '')}, which is neither http nor https`)
   }
   if (url.username !== '' || url.password !== '') throw fail('has a server with a password in it')
   return url
@@ -233,8 +233,8 @@ function refuseUnsendable(headers: OutgoingHttpHeaders, { name }: ConfigEntry): 
       for (const one of [value].flat()) validateHeaderValue(header, String(one))
     } catch {
       const what = header === 'Authorization' ? 'token' : header
-      const fact = `the ${what} of user "${plainText(name)}" holds a character that no header takes`
-      throw new Failure('cluster.bad-config', `${fact}; write it again, or log in again`)
+      const fact = `the ${what} of user "${plainText(name)}" contains a character that is invalid in an HTTP header`
+      throw new Failure('cluster.bad-config', `${fact}; correct it, or log in again`)
     }
   }
 }

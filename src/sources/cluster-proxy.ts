@@ -11,7 +11,7 @@ export function proxyOf(configured: string, server: URL, environment: Environmen
   if (URL.canParse(url) && /^(?:https?|socks5?h?):$/.test(new URL(url).protocol)) return url
   // It may hold a password.
   const whose = configured === '' ? 'the environment (HTTPS_PROXY, HTTP_PROXY)' : 'proxy-url of the kubeconfig'
-  throw new Failure('cluster.bad-config', `${whose} names no proxy of http, https or socks5; write http://HOST:PORT`)
+  throw new Failure('cluster.bad-config', `${whose} is not an http, https or socks5 proxy; use http://HOST:PORT`)
 }
 
 function fromEnvironment({ protocol, hostname, port }: URL, environment: Environment): string {

@@ -182,7 +182,7 @@ function tellCount(client: ApiClient, count: number): string {
   const { context } = client
   const { pause } = client.waiting()
   const fact =
-    count === 0 ? `asking cluster ${context}` : `${countOf(count, 'object')} read from cluster ${context} so far`
+    count === 0 ? `reading cluster ${context}` : `${countOf(count, 'object')} read from cluster ${context} so far`
   return pause === '' ? fact : `${fact}: ${pause}`
 }
 
@@ -198,9 +198,9 @@ async function attempt<T>(work: () => Promise<T>): Promise<T | Trouble> {
 function unreadKind({ context }: ApiClient, kind: ClusterKind, { status, fact, remedy }: Trouble): Finding {
   const usual =
     status === 403
-      ? `allow this user the verb list on ${printResource(kind)}, as docs/getting-started/connect-to-a-cluster.md shows`
+      ? `grant this user list on ${printResource(kind)}; see docs/getting-started/connect-to-a-cluster.md`
       : 'try again, or give the objects with --from'
-  const message = `${pluralOf(kind)} of cluster ${context} cannot be read, and are not known: ${fact}`
+  const message = `${pluralOf(kind)} of cluster ${context} cannot be read: ${fact}`
   return sourceFinding(optionalKinds.includes(kind.kind) ? 'cluster.optional-kind' : 'cluster.unread-kind', {
     message,
     hint: remedy ?? usual,
@@ -212,7 +212,7 @@ function notServed({ context }: ApiClient, absent: readonly ClusterKind[]): read
   if (absent.length === 0) return []
   const groups = [...new Set(absent.map(({ groups: [group = ''] }) => group))].sort()
   const names =
-    absent.length <= 3 ? listOf(absent.map(pluralOf)) : `the ${absent.length} kinds asked for of ${listOf(groups)}`
+    absent.length <= 3 ? listOf(absent.map(pluralOf)) : `the ${absent.length} requested kinds of ${listOf(groups)}`
   const message = `cluster ${context} does not serve ${names}: it has no such objects`
   return [sourceFinding('cluster.kind-not-served', { message })]
 }

@@ -110,7 +110,7 @@ async function pauseFor(trouble: Trouble, attempt: number, { login, options, err
   const milliseconds = trouble.pauseMilliseconds ?? 500 * 2 ** (attempt - 1)
   if (milliseconds > mostPause) throw error
   const { pauses } = options.state
-  const clause = `${trouble.fact}; it is asked again after ${milliseconds / 1000} s`
+  const clause = `${trouble.fact}; retrying in ${milliseconds / 1000} s`
   pauses.add(clause)
   try {
     await options.sleep(milliseconds, login.signal)
@@ -139,7 +139,7 @@ async function sendOnce(login: Login, request: ApiRequest, asking: Asking): Prom
   const type = plainText(answer.type.slice(0, 60))
   throw new ApiTrouble({
     kind: isJson ? 'cut' : 'foreign',
-    fact: isJson ? 'the answer is no whole JSON' : `the answer is ${type || 'of no type'}, not JSON`,
+    fact: isJson ? 'the response is incomplete JSON' : `the response is ${type || 'of no type'}, not JSON`,
     isPassing: isJson,
   })
 }
@@ -230,10 +230,10 @@ function limitTime(asked: ClientRequest, { limits, isProxied, late }: TimeLimits
     timers.push(timer)
     return timer
   }
-  const connect = (): NodeJS.Timeout => start(limits.connectMilliseconds, 'no connection came about')
+  const connect = (): NodeJS.Timeout => start(limits.connectMilliseconds, 'the connection was not established')
   const proxied = isProxied ? connect() : undefined
   asked.once('socket', (socket) => {
-    start(limits.totalMilliseconds, 'the answer did not end')
+    start(limits.totalMilliseconds, 'the response did not finish')
     clearTimeout(proxied)
     const isSecure = socket instanceof TLSSocket
     const isGreeting = isSecure && socket.getFinished() === undefined
@@ -241,11 +241,11 @@ function limitTime(asked: ClientRequest, { limits, isProxied, late }: TimeLimits
     const connecting = connect()
     socket.once(isSecure ? 'secureConnect' : 'connect', () => clearTimeout(connecting))
   })
-  asked.setTimeout(limits.idleMilliseconds, () => late(`nothing came in ${limits.idleMilliseconds / 1000} s`))
+  asked.setTimeout(limits.idleMilliseconds, () => late(`no data arrived for ${limits.idleMilliseconds / 1000} s`))
   return () => timers.forEach(clearTimeout)
 }
 
-const cut: Trouble = { kind: 'cut', fact: 'the answer broke off', isPassing: true }
+const cut: Trouble = { kind: 'cut', fact: 'the response was interrupted', isPassing: true }
 
 const keepAliveMilliseconds = 15_000
 
@@ -265,7 +265,7 @@ async function readBody(message: IncomingMessage, mostBytes: number): Promise<st
   for await (const chunk of body as AsyncIterable<Buffer>) {
     size += chunk.length
     if (size > mostBytes) {
-      const fact = `the answer is larger than ${Math.floor(mostBytes / 1024 / 1024)} MB`
+      const fact = `the response is larger than ${Math.floor(mostBytes / 1024 / 1024)} MB`
       throw new ApiTrouble({ kind: 'too-large', fact, isPassing: false })
     }
     chunks.push(chunk)

@@ -41,7 +41,7 @@ export function explainStatus(
   const isStatus = isRecord(value) && value.kind === 'Status'
   const told = isStatus && typeof value.message === 'string' ? `: ${shorten(value.message, secrets)}` : ''
   if (status >= 300 && status < 400) {
-    return { kind: 'foreign', status, fact: `the server answers ${status}, which leads elsewhere`, isPassing: false }
+    return { kind: 'foreign', status, fact: `the server returned ${status}, a redirect`, isPassing: false }
   }
   const isPassing = status === 429 || status === 500 || (status >= 502 && status <= 504)
   const pause = pauseOf(retryAfter)
@@ -65,14 +65,14 @@ function because(outdated: string): string {
 function remedyOf(status: number, told: string): Pick<Trouble, 'remedy'> {
   if (status === 401) return { remedy: 'log in again, or choose another context with --context' }
   if (status !== 403 || !told.includes('"system:anonymous"')) return {}
-  return { remedy: 'the kubeconfig gives this user no credentials that count here: log in, or add them' }
+  return { remedy: 'the kubeconfig has no usable credentials for this user: log in, or add them' }
 }
 
 function saidOf(status: number, type: string): string {
-  if (status === 401) return 'the server does not know who asks (401)'
-  if (status === 403) return 'the server forbids it (403)'
-  if (status === 429) return 'the server has too much to do (429)'
-  return `the server answers ${status}${type === '' ? '' : ` with ${plainText(type.split(';')[0] ?? '')}`}`
+  if (status === 401) return 'authentication failed (401)'
+  if (status === 403) return 'access is forbidden (403)'
+  if (status === 429) return 'too many requests (429)'
+  return `the server returned ${status}${type === '' ? '' : ` with ${plainText(type.split(';')[0] ?? '')}`}`
 }
 
 /** Seconds, or a date, which API servers do not write. */
@@ -87,24 +87,24 @@ function shorten(message: string, secrets: readonly string[]): string {
 }
 
 const networkFacts: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'nothing listens there (ECONNREFUSED)',
-  ENOTFOUND: 'its name is not known (ENOTFOUND)',
-  EAI_AGAIN: 'its name cannot be asked for now (EAI_AGAIN)',
-  EHOSTUNREACH: 'there is no way to it (EHOSTUNREACH)',
-  ENETUNREACH: 'there is no way to it (ENETUNREACH)',
-  ETIMEDOUT: 'it does not answer (ETIMEDOUT)',
+  ECONNREFUSED: 'connection refused (ECONNREFUSED)',
+  ENOTFOUND: 'host not found (ENOTFOUND)',
+  EAI_AGAIN: 'temporary DNS failure (EAI_AGAIN)',
+  EHOSTUNREACH: 'no route to host (EHOSTUNREACH)',
+  ENETUNREACH: 'no route to host (ENETUNREACH)',
+  ETIMEDOUT: 'connection timed out (ETIMEDOUT)',
 }
 
 const tlsFacts: Readonly<Record<string, string>> = {
-  DEPTH_ZERO_SELF_SIGNED_CERT: 'its certificate is signed by itself, and not the authority of the kubeconfig',
-  SELF_SIGNED_CERT_IN_CHAIN: 'its certificate is not of the authority of the kubeconfig',
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its certificate is not of the authority of the kubeconfig',
-  UNABLE_TO_GET_ISSUER_CERT: 'its certificate is not of the authority of the kubeconfig',
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'its certificate is not of the authority of the kubeconfig',
-  CERT_SIGNATURE_FAILURE: 'its certificate is not of the authority of the kubeconfig',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'its certificate is self-signed and is not the CA in the kubeconfig',
+  SELF_SIGNED_CERT_IN_CHAIN: 'its certificate is not signed by the CA in the kubeconfig',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'its certificate is not signed by the CA in the kubeconfig',
+  UNABLE_TO_GET_ISSUER_CERT: 'its certificate is not signed by the CA in the kubeconfig',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'its certificate is not signed by the CA in the kubeconfig',
+  CERT_SIGNATURE_FAILURE: 'its certificate is not signed by the CA in the kubeconfig',
   CERT_HAS_EXPIRED: 'its certificate has expired',
   CERT_NOT_YET_VALID: 'its certificate is not valid yet',
-  ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate is of another name',
+  ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate does not match the host name',
 }
 
 export function explainNetwork(error: unknown, server: URL, { proxy, outdated }: Asker): Trouble {
@@ -112,9 +112,9 @@ export function explainNetwork(error: unknown, server: URL, { proxy, outdated }:
   if (proxy === '') return trouble
   const [, status] = /^Bad response: (\d+)$/.exec(reasonOf(error)) ?? []
   if (status !== undefined) {
-    return { kind: 'unreachable', fact: `the proxy ${proxy} answers ${status}`, isPassing: false }
+    return { kind: 'unreachable', fact: `the proxy ${proxy} returned ${status}`, isPassing: false }
   }
-  return { ...trouble, fact: `${trouble.fact}, by way of the proxy ${proxy}` }
+  return { ...trouble, fact: `${trouble.fact}, through the proxy ${proxy}` }
 }
 
 function explainConnection(error: unknown, server: URL, outdated: string): Trouble {
@@ -127,9 +127,9 @@ function explainConnection(error: unknown, server: URL, outdated: string): Troub
     const told = tlsFactOf(reason.replaceAll(' ', '_'))
     return { kind: 'tls', fact: `${told} (${code})${because(outdated)}`, isPassing: false }
   }
-  const https = server.protocol === 'http:' ? { remedy: `${writeHttps}, if it speaks https` } : {}
+  const https = server.protocol === 'http:' ? { remedy: `${writeHttps}, if the server uses TLS` } : {}
   if (code.startsWith('HPE_')) {
-    return { kind: 'foreign', fact: `what it answers is no HTTP (${code})`, isPassing: false, ...https }
+    return { kind: 'foreign', fact: `the response is not HTTP (${code})`, isPassing: false, ...https }
   }
   const fact = networkFacts[code]
   if (fact !== undefined) return { kind: 'unreachable', fact, isPassing: false }
@@ -138,7 +138,7 @@ function explainConnection(error: unknown, server: URL, outdated: string): Troub
     return { kind: 'unreachable', fact: `it cannot be reached (${code || 'no reason given'})`, isPassing: false }
   return {
     kind: 'cut',
-    fact: `it broke the connection off (${code})${because(outdated)}`,
+    fact: `it closed the connection (${code})${because(outdated)}`,
     isPassing: true,
     ...https,
   }
@@ -152,7 +152,7 @@ function tlsRemedyOf(code: string, error: unknown): Pick<Trouble, 'remedy'> {
   }
   if (code !== 'ERR_TLS_CERT_ALTNAME_INVALID') return {}
   const names = namesIn(error)
-  const known = names.length === 0 ? '' : `, which is of ${listOf(names, 5)}`
+  const known = names.length === 0 ? '' : `, which is valid for ${listOf(names, 5)}`
   return { remedy: `compare server of the kubeconfig with the certificate${known}, or set tls-server-name` }
 }
 
@@ -164,11 +164,11 @@ function namesIn(error: unknown): readonly string[] {
 }
 
 function tlsFactOf(reason: string): string {
-  if (/wrong_version_number|packet_length_too_long|record_layer_failure/i.test(reason)) return 'it speaks no TLS'
+  if (/wrong_version_number|packet_length_too_long|record_layer_failure/i.test(reason)) return 'it does not use TLS'
   if (/alert_(?:bad_|unsupported_|unknown_)?(?:certificate|ca)|certificate_required/i.test(reason)) {
-    return 'it refuses the client certificate, or wants one'
+    return 'it requires a valid client certificate'
   }
-  return 'no TLS connection can be made'
+  return 'the TLS handshake failed'
 }
 
 const writeHttps = 'write https:// before server in the kubeconfig'
@@ -180,19 +180,19 @@ export function failureOf({ kind, status, fact, remedy }: Trouble, { context, se
   const place = `the API server of context ${context} at ${server.origin}`
   const refuse = (said: string, usual: string): Failure =>
     new Failure('cluster.refused', `${place} ${said}: ${fact}; ${remedy ?? usual}`)
-  if (status === 401) return refuse('lets nobody in with these credentials', 'log in again')
+  if (status === 401) return refuse('rejected the credentials', 'log in again')
   if (kind === 'tls') return refuse('is not trusted', 'check server and certificates of the kubeconfig')
   if (kind === 'foreign' || status === 404) {
     const isOpen = server.protocol === 'http:' && status === 400
     const usual = isOpen ? writeHttps : 'check server in the kubeconfig'
-    return refuse('is no API server of Kubernetes', usual)
+    return refuse('is not a Kubernetes API server', usual)
   }
   if (status === 403) {
-    return refuse('does not say which kinds it has', 'bind the ClusterRole system:discovery to this user')
+    return refuse('denied API discovery', 'bind the ClusterRole system:discovery to this user')
   }
   const usual =
     kind === 'unreachable' || kind === 'timeout'
-      ? 'check that it runs, and server in the kubeconfig'
-      : 'try again, or ask kubectl get --raw /apis'
-  return new Failure('cluster.unreachable', `${place} cannot be asked: ${fact}; ${remedy ?? usual}`)
+      ? 'check that it is running, and the server URL in the kubeconfig'
+      : 'try again, or run kubectl get --raw /apis'
+  return new Failure('cluster.unreachable', `${place} is unavailable: ${fact}; ${remedy ?? usual}`)
 }

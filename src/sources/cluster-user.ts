@@ -40,7 +40,7 @@ export function hasOwnCredentials({ fields }: ConfigEntry): boolean {
 export function checkUser({ name, fields }: ConfigEntry): void {
   const isGiven = (key: string): boolean => fields[key] !== undefined && fields[key] !== null
   const refuse = (fact: string): Failure =>
-    new Failure('cluster.bad-config', `user "${plainText(name)}" of the kubeconfig ${fact}; leave one of them out`)
+    new Failure('cluster.bad-config', `user "${plainText(name)}" of the kubeconfig ${fact}; remove one of them`)
   if (isGiven('exec') && isGiven('auth-provider')) throw refuse('has exec and auth-provider')
   const hasName = textAt(fields, 'username') !== '' || textAt(fields, 'password') !== ''
   if (textAt(fields, 'token') !== '' && hasName) throw refuse('has a token and a password')
@@ -48,7 +48,7 @@ export function checkUser({ name, fields }: ConfigEntry): void {
   if (more === undefined || textAt(fields, 'as') !== '') return
   throw new Failure(
     'cluster.bad-config',
-    `user "${plainText(name)}" of the kubeconfig has ${more}, and as whom it asks is not said; add as, or leave it out`,
+    `user "${plainText(name)}" of the kubeconfig has ${more} but no user to impersonate; add "as", or remove the setting`,
   )
 }
 
@@ -83,7 +83,7 @@ function readToken(user: ConfigEntry, earlier: string): string {
   try {
     const token = readNamed(user, { key: 'tokenFile', path }).toString('utf8').trim()
     if (token !== '') return token
-    throw badFile(user, { key: 'tokenFile', path }, 'holds no token')
+    throw badFile(user, { key: 'tokenFile', path }, 'contains no token')
   } catch (error) {
     const other = earlier || own
     if (other === '') throw error
@@ -128,7 +128,7 @@ function escapeKey(key: string): string {
 /** Servers say no more than 401: that a year is over is seen here. */
 function outdatedOf({ certificate }: Certificates, token: string, now: number): string {
   const say = (what: string, end: number): string =>
-    end < now ? `the ${what} ended at ${new Date(end).toISOString()}` : ''
+    end < now ? `the ${what} expired at ${new Date(end).toISOString()}` : ''
   if (certificate !== '') {
     return say('client certificate', Date.parse(new X509Certificate(Buffer.from(certificate, 'base64')).validTo))
   }
@@ -169,12 +169,12 @@ function readCertificates({ cluster, user }: ChosenCluster, credential: Credenti
   const unusable = (reason: string, cause?: unknown): Failure =>
     new Failure(
       'cluster.bad-config',
-      `the certificates ${whose} cannot be used: ${reason}; write the kubeconfig again`,
+      `the certificates ${whose} cannot be used: ${reason}; regenerate the kubeconfig`,
       cause,
     )
   // What is no PEM is passed over in silence by OpenSSL.
   if (parts.some((text) => text !== undefined && !/-----BEGIN [A-Z ]+-----/.test(text)))
-    throw unusable('they are no PEM')
+    throw unusable('they are not in PEM format')
   try {
     createSecureContext({ ca, cert, key: ownKey })
   } catch (error) {
@@ -184,11 +184,9 @@ function readCertificates({ cluster, user }: ChosenCluster, credential: Credenti
 }
 
 function reasonOfTls(code: string, key: string | undefined): string {
-  if (/KEY_VALUES_MISMATCH/.test(code)) return 'the client key is not that of the client certificate'
+  if (/KEY_VALUES_MISMATCH/.test(code)) return 'the client key does not match the client certificate'
   const isLocked = key !== undefined && /ENCRYPTED/.test(key)
-  return isLocked
-    ? 'the client key is locked with a password, which kubectl does not take either'
-    : 'OpenSSL cannot read them'
+  return isLocked ? 'the client key is encrypted, which is not supported' : 'OpenSSL cannot read them'
 }
 
 /** client-go, transport/transport.go: an authority and no check of it contradict each other. */
@@ -196,7 +194,7 @@ export function readAuthority(cluster: ConfigEntry): string {
   const authority = pem(cluster, 'certificate-authority')
   if (authority === '' || !flagAt(cluster.fields, 'insecure-skip-tls-verify')) return authority
   const fact = `cluster "${plainText(cluster.name)}" has a certificate authority, and insecure-skip-tls-verify`
-  throw new Failure('cluster.bad-config', `${fact}; leave one of them out`)
+  throw new Failure('cluster.bad-config', `${fact}; remove one of them`)
 }
 
 function pem(entry: ConfigEntry, key: string): string {
@@ -212,7 +210,7 @@ function readNamed(entry: ConfigEntry, file: NamedFile): Buffer {
   try {
     return readFileSync(placeOf(entry, file))
   } catch (error) {
-    const fact = codeOf(error) === 'ENOENT' ? 'is not there' : `cannot be read (${codeOf(error)})`
+    const fact = codeOf(error) === 'ENOENT' ? 'does not exist' : `cannot be read (${codeOf(error)})`
     throw badFile(entry, file, fact, error)
   }
 }
@@ -223,5 +221,5 @@ function placeOf({ folder }: ConfigEntry, { path }: NamedFile): string {
 
 function badFile(entry: ConfigEntry, file: NamedFile, fact: string, cause?: unknown): Failure {
   const what = `${plainText(placeOf(entry, file))}, the ${file.key} of "${plainText(entry.name)}" in the kubeconfig`
-  return new Failure('cluster.bad-config', `${what}, ${fact}; put it there, or log in again`, cause)
+  return new Failure('cluster.bad-config', `${what}, ${fact}; restore it, or log in again`, cause)
 }

@@ -162,14 +162,11 @@ async function listFiles(
       const found = isFolder ? (await listFolder(path)).files : [path]
       if (isFolder ? known.has(path) : [...known.keys()].some((file) => file.startsWith(`${path}/`))) {
         const [now, before] = isFolder ? ['folder', 'file'] : ['file', 'folder']
-        throw new Failure(
-          'input.unreadable',
-          `${path} is a ${now} now, where a ${before} stood; put the ${before} back`,
-        )
+        throw new Failure('input.unreadable', `${path} is a ${now} now, but was a ${before}; restore the ${before}`)
       }
       files.push(...found)
     } catch (error) {
-      troubles.set(path, `${sentenceOf(error)}; what was read of it before counts on`)
+      troubles.set(path, `${sentenceOf(error)}; its last valid content remains in effect`)
       // A folder that is away for a moment takes nothing with it.
       const before = [...known.keys()].filter((file) => file === path || file.startsWith(`${path}/`))
       files.push(...before)
@@ -196,7 +193,7 @@ async function readAgain(file: string, before: Known | undefined, options: Readi
   if (before !== undefined && digest !== '' && digest === before.digest) return { ...before, stamp }
   if (trouble === undefined) return { stamp, digest, size, objects, findings, isPartial: false }
   if (before !== undefined && !before.isPartial) {
-    const kept = before.objects.length > 0 ? '; what was read of it before counts on' : ''
+    const kept = before.objects.length > 0 ? '; its last valid content remains in effect' : ''
     return { ...before, stamp, digest, trouble: `${trouble}${kept}` }
   }
   return { stamp, digest, size, objects, findings, isPartial: !isForeign, trouble }
@@ -211,7 +208,7 @@ async function isEndless(file: string): Promise<boolean> {
 }
 
 function pipeTrouble(file: string): string {
-  return `${file} is a pipe or a device now, where a file stood; put the file back; what was read of it before counts on`
+  return `${file} is a pipe or a device now, but was a file; restore the file; its last valid content remains in effect`
 }
 
 /** Empty where the file was written just now: a second write in the same tick would have the same stamp. */
@@ -257,7 +254,7 @@ async function readNow(file: string, options: Reading): Promise<ReadNow> {
     const { value: objects, findings } = parsed
     const broken = findings.find(({ code }) => code === 'manifest.broken-document')
     if (broken === undefined) return { digest, size, objects, findings, isForeign: false }
-    const trouble = `${name} is not used whole: line ${broken.origin?.line}: ${broken.message}`
+    const trouble = `${name} is only partly used: line ${broken.origin?.line}: ${broken.message}`
     return { digest, size, objects, findings, isForeign: false, trouble }
   } catch (error) {
     return { ...nothing, isForeign: false, trouble: sentenceOf(error) }
@@ -266,7 +263,7 @@ async function readNow(file: string, options: Reading): Promise<ReadNow> {
 
 function excessOf(file: string, most: number): string {
   const megabytes = Math.round(most / 1e6)
-  return `${file} is not used: with it the objects would be more than ${megabytes} MB; give fewer kinds and namespaces, those of this node’s attachments are enough`
+  return `${file} is not used: with it the objects would be more than ${megabytes} MB; include only the kinds and namespaces of this node’s attachments`
 }
 
 /** Bugs go on as what they are. */

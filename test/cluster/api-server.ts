@@ -1,4 +1,4 @@
-/** A small API server: discovery, lists in pages, and refusals, over the objects of files, as kube-apiserver answers. */
+/** An API server for injecting faults that kube-apiserver cannot produce on demand. Other tests use the lab. */
 import { createServer as createHttpServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createHttpsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
@@ -16,10 +16,6 @@ export type ApiServerOptions = {
   readonly token?: string
   /** No page is longer, whatever is asked for. */
   readonly mostItems?: number
-  /** Groups that this cluster does not have. */
-  readonly without?: readonly string[]
-  /** `pods`, `networkpolicies.networking.k8s.io`. */
-  readonly forbidden?: readonly string[]
   /** The address that it listens on. */
   readonly host?: string
   /** The path that it stands below, as behind Rancher. */
@@ -115,11 +111,10 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
 }
 
 /** Every kind that Portolan knows is served, whether there are objects of it or not. */
-function serve({ objects, without = [] }: ApiServerOptions): Served {
+function serve({ objects }: ApiServerOptions): Served {
   const served = new Map<string, Map<string, Resource>>()
   for (const { kind, groups, resource, isNamespaced, hasOwnObjects } of clusterKinds.values()) {
     for (const group of hasOwnObjects ? groups : groups.slice(0, 1)) {
-      if (without.includes(group)) continue
       const own = objects.filter((one) => one.kind === kind && groupOf(one.apiVersion) === group)
       const version = own[0]?.apiVersion ?? usualVersions[group] ?? `${group}/v1alpha1`
       const resources = served.get(version) ?? new Map<string, Resource>()
@@ -176,15 +171,6 @@ function answer(request: IncomingMessage, { served, options, version }: Serving)
   const [, namespace, name = ''] = /^(?:namespaces\/([^/]+)\/)?([a-z0-9]+)$/.exec(rest) ?? []
   const resource = resources.get(name)
   if (resource === undefined) return refuse(404, 'NotFound', 'the server could not find the requested resource')
-  const group = groupOf(groupVersion)
-  if (options.forbidden?.includes(group === '' ? name : `${name}.${group}`) === true) {
-    const scope = namespace === undefined ? 'at the cluster scope' : `in the namespace "${namespace}"`
-    return refuse(
-      403,
-      'Forbidden',
-      `${name} is forbidden: User "jane" cannot list resource "${name}" in API group "${group}" ${scope}`,
-    )
-  }
   return list(resource, {
     groupVersion,
     namespace,

@@ -49,7 +49,7 @@ type Answered = { readonly code: number; readonly out: string; readonly err: str
 async function ask(user: object, parts: Partial<ConfigParts> = {}): Promise<Answered> {
   const kubeconfig = writeConfig(folder, { server: server.url, cluster, user: { ...user }, ...parts })
   const ran = await run([...explain, '--kubeconfig', kubeconfig])
-  expect(`${ran.out}${ran.err}`).not.toMatch(/SECRET|bug of Portolan/)
+  expect(`${ran.out}${ran.err}`).not.toMatch(/SECRET|bug in Portolan/)
   return ran
 }
 
@@ -82,7 +82,7 @@ describe('the file', () => {
   const wrapped = (): string => base64(made.authority).replaceAll(/.{1,64}/g, '          $&\n')
 
   test.each<[string, object, RegExp]>([
-    ['two users of one name', { users: [{ name: 'u' }, { name: 'u' }] }, /users has two of the name "u"; compare/],
+    ['two users of one name', { users: [{ name: 'u' }, { name: 'u' }] }, /users has two entries named "u"; compare/],
     ['a name without quotes', { users: [{ name: 7, user: {} }] }, /the name of users\[0\] is a number without quotes;/],
   ])('with %s is refused', async (_, change, sentence) => {
     const path = write('refused', { ...configOf({ server: server.url, cluster, user: { token } }), ...change })
@@ -94,7 +94,7 @@ describe('the file', () => {
       expect(await run([...explain, flag, ''])).toEqual({
         code: 2,
         out: '',
-        err: `portolan: ${flag} is given and empty; name one, or leave ${flag} out\n`,
+        err: `portolan: ${flag} is empty; specify a value, or omit ${flag}\n`,
       })
     }
   })
@@ -114,7 +114,7 @@ describe('the file', () => {
       process.env.KUBECONFIG = ['', other, '', path].join(':')
       expect(await run(explain)).toMatchObject({ code: 0 })
       process.env.KUBECONFIG = [path, write('broken', 'clusters: [')].join(':')
-      expect((await run(explain)).err).toMatch(/broken is no kubeconfig: it is no YAML/)
+      expect((await run(explain)).err).toMatch(/broken is not a kubeconfig: it is not valid YAML/)
     } finally {
       if (before === undefined) delete process.env.KUBECONFIG
       else process.env.KUBECONFIG = before
@@ -204,7 +204,9 @@ describe('the server', () => {
     })
     const ran = await ask({ token }, { server: open.url })
     await open.close()
-    expect(ran.err).toMatch(/the server answers 400 with text\/plain; write https:\/\/ before server in the kubeconfig/)
+    expect(ran.err).toMatch(
+      /the server returned 400 with text\/plain; write https:\/\/ before server in the kubeconfig/,
+    )
   })
 
   test('is trusted by the authorities of this machine where the kubeconfig names none', async () => {
@@ -222,10 +224,10 @@ describe('the server', () => {
   test('with an authority and no check of it is refused, as a word that is neither true nor false', async () => {
     const both = { ...cluster, 'insecure-skip-tls-verify': true }
     expect((await ask({ token }, { cluster: both })).err).toMatch(
-      /cluster "c" has a certificate authority, and insecure-skip-tls-verify; leave one of them out/,
+      /cluster "c" has a certificate authority, and insecure-skip-tls-verify; remove one of them/,
     )
     expect((await ask({ token }, { cluster: { 'insecure-skip-tls-verify': 'true' } })).err).toMatch(
-      /insecure-skip-tls-verify of the kubeconfig is a string, where true or false is wanted; write it without quotes/,
+      /insecure-skip-tls-verify of the kubeconfig is a string, but must be true or false; write it without quotes/,
     )
   })
 
@@ -234,7 +236,7 @@ describe('the server', () => {
     expect(named).toMatchObject({ code: 0, err: '' })
     const other = await ask({ token }, { cluster: { ...cluster, 'tls-server-name': '192.0.2.7' } })
     expect(other.err).toMatch(
-      /its certificate is of another name \(ERR_TLS_CERT_ALTNAME_INVALID\); compare server .* which is of 127\.0\.0\.1, or set tls-server-name/,
+      /its certificate does not match the host name \(ERR_TLS_CERT_ALTNAME_INVALID\); compare server .* , which is valid for 127\.0\.0\.1, or set tls-server-name/,
     )
   })
 
@@ -271,13 +273,17 @@ describe('the user', () => {
     [
       'groups to be taken for, and nobody',
       { token, 'as-groups': ['system:masters'] },
-      /has as-groups, and as whom it asks is not said; add as, or leave it out/,
+      /has as-groups but no user to impersonate; add "as", or remove the setting/,
     ],
-    ['arguments that are no list', { exec: { command: 'x', args: '--a b' } }, /exec\.args is no list; mend it there/],
+    [
+      'arguments that are no list',
+      { exec: { command: 'x', args: '--a b' } },
+      /exec\.args is not a list; fix the kubeconfig/,
+    ],
     [
       'a variable without a name',
       { exec: { command: 'x', env: [{ value: 'a' }] } },
-      /exec\.env holds what has no name/,
+      /exec\.env has an entry without a name/,
     ],
   ])('with %s is refused', async (_, user, sentence) => {
     const ran = await ask(user)
@@ -288,7 +294,7 @@ describe('the user', () => {
   test('whose token file is empty or gone is told, unless there is a token beside it', async () => {
     const path = write('no-token', '\n')
     expect((await ask({ tokenFile: path })).err).toMatch(
-      /no-token, the tokenFile of "u" in the kubeconfig, holds no token; put it there, or log in again/,
+      /no-token, the tokenFile of "u" in the kubeconfig, contains no token; restore it, or log in again/,
     )
     expect(await ask({ tokenFile: path, token })).toMatchObject({ code: 0, err: '' })
     expect(await ask({ tokenFile: join(folder, 'gone'), token })).toMatchObject({ code: 0, err: '' })
@@ -306,7 +312,7 @@ describe('the user', () => {
     const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url')
     const old = [part({ alg: 'none' }), part({ exp: 1_577_836_800 }), 'SECRETsignature'].join('.')
     expect((await ask({ token: old })).err).toMatch(
-      /does not know who asks \(401\): Unauthorized: the token ended at 2020-01-01T00:00:00\.000Z; log in again, or choose/,
+      /authentication failed \(401\): Unauthorized: the token expired at 2020-01-01T00:00:00\.000Z; log in again, or choose/,
     )
     const place = mkdtempSync(join(folder, 'ended-'))
     const tls = makeCertificates(place, '127.0.0.1', { client: ['20200101000000Z', '20200201000000Z'] })
@@ -315,15 +321,13 @@ describe('the user', () => {
     const parts = { server: own.url, cluster: { 'certificate-authority-data': base64(tls.authority) } }
     const ran = await ask(user, parts)
     await own.close()
-    expect(ran.err).toMatch(/: the client certificate ended at 2020-02-01T00:00:00\.000Z; /)
+    expect(ran.err).toMatch(/: the client certificate expired at 2020-02-01T00:00:00\.000Z; /)
   })
 
   test('whose key is locked is told so', async () => {
     const key = '-----BEGIN ENCRYPTED PRIVATE KEY-----\nMIHsMFcG\n-----END ENCRYPTED PRIVATE KEY-----\n'
     const user = { 'client-certificate-data': base64(made.clientCertificate), 'client-key-data': base64(key) }
-    expect((await ask(user)).err).toMatch(
-      /the client key is locked with a password, which kubectl does not take either/,
-    )
+    expect((await ask(user)).err).toMatch(/the client key is encrypted, which is not supported/)
   })
 
   test('that may not even ask what there is, since nobody knows it, is told to log in', async () => {
@@ -340,7 +344,7 @@ describe('the user', () => {
     })
     const ran = await ask({}, { server: forbidden.url })
     await forbidden.close()
-    expect(ran.err).toMatch(/gives this user no credentials that count here: log in, or add them\n$/)
+    expect(ran.err).toMatch(/the kubeconfig has no usable credentials for this user: log in, or add them\n$/)
   })
 })
 
@@ -397,7 +401,7 @@ describe('a credential plugin', () => {
     const env = [{ name: 'AWS_SECRET_ACCESS_KEY', value: 'SECRET-c' }]
     const ran = await ask({ exec: plugin('./chatty', { args, env }) })
     expect(ran).toMatchObject({ code: 2, out: '' })
-    expect(ran.err).toMatch(/chatty of user "u" ended with code 1; log in with it again/)
+    expect(ran.err).toMatch(/chatty of user "u" exited with status 1; log in with it again/)
   })
 
   test('is understood where it says something useful, and where it asks without a line break', async () => {
@@ -439,7 +443,7 @@ describe('a credential plugin', () => {
 
   test('that wants a terminal, and has none, is told', async () => {
     const ran = await ask({ exec: plugin('./never', { interactiveMode: 'Always' }) })
-    expect(ran.err).toMatch(/wants to ask its user, and standard input is no terminal; log in with it first\n$/)
+    expect(ran.err).toMatch(/is interactive, but standard input is not a terminal; log in with it first\n$/)
   })
 })
 

@@ -85,7 +85,7 @@ describe('through a proxy', () => {
       expect(headers.filter(({ authorization }) => authorization !== undefined)).toEqual([])
       await expect(
         read(server.url, { folder, kinds, parts: own(url, { 'tls-server-name': undefined }) }),
-      ).rejects.toThrow(/its certificate is of another name/)
+      ).rejects.toThrow(/its certificate does not match the host name/)
     })
   })
 
@@ -111,9 +111,17 @@ describe('through a proxy', () => {
   })
 
   test.each<[string, (socket: Duplex) => void, RegExp]>([
-    ['says nothing', () => undefined, /cannot be asked: no connection came about in 0\.5 s; check that it runs/],
-    ['hangs up', (socket) => void socket.destroy(), /, by way of the proxy 127\.0\.0\.1:\d+; /],
-    ['leads nowhere', (socket) => void socket.write('HTTP/1.1 200 OK\r\n\r\n'), /no connection came about in 0\.5 s/],
+    [
+      'says nothing',
+      () => undefined,
+      /is unavailable: the connection was not established in 0\.5 s; check that it is running, and the server URL in the kubeconfig/,
+    ],
+    ['hangs up', (socket) => void socket.destroy(), /, through the proxy 127\.0\.0\.1:\d+; /],
+    [
+      'leads nowhere',
+      (socket) => void socket.write('HTTP/1.1 200 OK\r\n\r\n'),
+      /the connection was not established in 0\.5 s/,
+    ],
     ['speaks no HTTP', (socket) => void socket.end('SSH-2.0-OpenSSH\r\n\r\n'), /127\.0\.0\.1:\d+; /],
   ])('that %s, the reading ends with a sentence', async (_, onConnect, sentence) => {
     await proxying(onConnect, async ({ url }) => {

@@ -43,16 +43,16 @@ describe('discovery', () => {
   const group = /^\/apis\/networking\.k8s\.io\/v1$/
 
   test.each<[string, unknown, RegExp]>([
-    ['an empty object', {}, /what it answers to \/apis\/networking\.k8s\.io\/v1 is no list of kinds$/],
-    ['a failure with 200', { kind: 'Status', status: 'Failure' }, /is no list of kinds$/],
-    ['a login page', '<html>log in</html>', /the answer is text\/html, not JSON$/],
+    ['an empty object', {}, /the response to \/apis\/networking\.k8s\.io\/v1 is not a list of kinds$/],
+    ['a failure with 200', { kind: 'Status', status: 'Failure' }, /is not a list of kinds$/],
+    ['a login page', '<html>log in</html>', /the response is text\/html, not JSON$/],
   ])('of a group that is %s leaves its kinds unknown, not absent', async (_, body, sentence) => {
     expect((await trouble(answering(group, 200, body))).message).toMatch(sentence)
   })
 
   test('of a group that something else answers 404 leaves its kinds unknown; the server’s own word is taken', async () => {
     const page = await trouble(answering(group, 404, '<html>no such page</html>'))
-    expect(page.message).toMatch(/the server answers 404 with text\/html$/)
+    expect(page.message).toMatch(/the server returned 404 with text\/html$/)
     await serving({ meddle: answering(group, 404, { kind: 'Status', message: 'gone' }) }, async ({ url }) => {
       const { findings, unread } = await read(url, { folder, kinds: ['NetworkPolicy'] })
       expect(unread).toEqual([])
@@ -100,7 +100,7 @@ describe('discovery', () => {
     })
     await serving({ objects: [], meddle }, async ({ url }) => {
       const { unread } = await read(url, { folder, kinds: ['EndpointSlice'] })
-      expect(unread[0]?.finding.message).toMatch(/the server answers 503: starting$/)
+      expect(unread[0]?.finding.message).toMatch(/the server returned 503: starting$/)
     })
   })
 })
@@ -110,7 +110,7 @@ describe('a list', () => {
 
   test('that a load balancer answers 404 is unknown; a kind that went away is none, and told', async () => {
     expect((await trouble(answering(lists, 404, 'not here'))).message).toMatch(
-      /the server answers 404 with text\/html$/,
+      /the server returned 404 with text\/html$/,
     )
     await serving({ meddle: answering(lists, 404, { kind: 'Status' }) }, async ({ url }) => {
       const { findings, unread } = await read(url, { folder, kinds: ['NetworkPolicy'] })
@@ -302,7 +302,7 @@ describe('credentials that change while they are used', () => {
         }
         const kinds = ['TrafficPolicy', 'NetworkPolicy']
         const reading = read(server.url, { folder, kinds, parts: trusted({ exec }), sleep })
-        await expect(reading).rejects.toThrow(/fails-later of user "u" ended with code 1/)
+        await expect(reading).rejects.toThrow(/fails-later of user "u" exited with status 1/)
         const asked = server.requests.length
         await setTimeout(300)
         expect(server.requests.length).toBe(asked)
@@ -347,7 +347,7 @@ describe('a connection', () => {
       limits: { connectMilliseconds: 300 },
     })
     await expect(reading).rejects.toThrow(
-      /cannot be asked: no connection came about in 0\.3 s; check that it runs, and server in the kubeconfig$/,
+      /is unavailable: the connection was not established in 0\.3 s; check that it is running, and the server URL in the kubeconfig$/,
     )
     mute.close()
     expect(performance.now() - started).toBeLessThan(5000)
@@ -361,7 +361,7 @@ describe('a connection', () => {
     await new Promise<void>((ready) => other.listen(0, '127.0.0.1', ready))
     const { port } = other.address() as { readonly port: number }
     await expect(read(`http://127.0.0.1:${port}`, { folder, kinds: ['Pod'] })).rejects.toThrow(
-      /is no API server of Kubernetes: what it answers is no HTTP \(HPE_\w+\); write https:\/\/ before server .*, if it speaks https$/,
+      /is not a Kubernetes API server: the response is not HTTP \(HPE_\w+\); write https:\/\/ before server .*, if the server uses TLS$/,
     )
     other.close()
   })
@@ -399,7 +399,7 @@ describe('a connection', () => {
       const sleep = (milliseconds: number): Promise<void> => setTimeout(milliseconds)
       const { said, cluster } = await read(url, { folder, kinds: ['NetworkPolicy'], sleep })
       expect(cluster.networkPolicies.size).toBe(3)
-      expect(said[0]).toBe('asking cluster test: the server has too much to do (429); it is asked again after 3 s')
+      expect(said[0]).toBe('reading cluster test: too many requests (429); retrying in 3 s')
     })
     const slow: Meddle = (request, response) => {
       if (!/continue=/.test(request.url ?? '')) return false

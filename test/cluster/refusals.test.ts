@@ -1,14 +1,13 @@
 /** What a cluster refuses, hides or spoils: one sentence each, no secret in it, and never a wrong answer. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
+import { createServer, type IncomingHttpHeaders } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { dump } from 'js-yaml'
 import { afterAll, describe, expect, test } from 'vitest'
-import type { RawObject } from '../../src/manifests/text/raw-object'
 import type { RequestLimits } from '../../src/sources/cluster-request'
-import { type ApiServer, type ApiServerOptions, readSamples } from './api-server'
+import { type ApiServer, type ApiServerOptions, startApiServer } from './api-server'
 import { makeCertificates } from './certificates'
 import { configOf, run, writeConfig } from './kubeconfig'
 import { answering, policies, type Read, read as readServer, serving } from './serving'
@@ -24,16 +23,6 @@ function read(server: ApiServer, kinds: readonly string[], limits: Partial<Reque
 }
 
 describe('pages', () => {
-  test('a list of 1203 objects is read 500 at a time', async () => {
-    await serving({ objects: policies(1203) }, async (server) => {
-      const { cluster, findings } = await read(server, ['NetworkPolicy'])
-      expect(cluster.networkPolicies.size).toBe(1203)
-      expect(findings).toEqual([])
-      const lists = server.requests.filter((one) => one.includes('limit='))
-      expect(lists.map((one) => one.includes('continue='))).toEqual([false, true, true])
-    })
-  })
-
   test('a list whose token is too old is read again from its beginning, each object once', async () => {
     const state: { server?: ApiServer; count: number } = { count: 0 }
     const meddle: ApiServerOptions['meddle'] = ({ url = '' }) => {
@@ -60,7 +49,7 @@ describe('pages', () => {
       const { cluster, unread } = await read(server, ['NetworkPolicy'])
       expect(cluster.networkPolicies.size).toBe(0)
       expect(unread[0]?.finding.message).toMatch(
-        /NetworkPolicies of cluster test cannot be read.*the server answers 410/,
+        /NetworkPolicies of cluster test cannot be read.*the server returned 410/,
       )
       expect(server.requests.filter((one) => /limit=500$/.test(one)).length).toBe(4)
     })
@@ -70,7 +59,7 @@ describe('pages', () => {
     const body = { kind: 'List', metadata: { continue: 'again' }, items: [] }
     await serving({ meddle: answering(/limit=/, 200, body) }, async (server) => {
       const { unread } = await read(server, ['NetworkPolicy'])
-      expect(unread[0]?.finding.message).toMatch(/its list leads in a circle/)
+      expect(unread[0]?.finding.message).toMatch(/the server repeats a continue token/)
     })
   })
 })
@@ -88,7 +77,7 @@ describe('a server with too much to do', () => {
   test('is asked four times, ever later, and then told of', async () => {
     await serving({ meddle: answering(/limit=/, 503, 'busy') }, async (server) => {
       const { unread, pauses } = await read(server, ['NetworkPolicy'])
-      expect(unread[0]?.finding.message).toMatch(/the server answers 503 with text\/html$/)
+      expect(unread[0]?.finding.message).toMatch(/the server returned 503 with text\/html$/)
       expect(pauses).toEqual([500, 1000, 2000])
       expect(server.requests.filter((one) => one.includes('limit=')).length).toBe(4)
     })
@@ -113,7 +102,11 @@ describe('a server with too much to do', () => {
       return true
     }
     const large = answering(/limit=/, 200, { items: 'x'.repeat(200_000) })
-    const facts = [/nothing came in 0.15 s$/, /the answer did not end in 0.4 s$/, /the answer is larger than 0 MB$/]
+    const facts = [
+      /no data arrived for 0.15 s$/,
+      /the response did not finish in 0.4 s$/,
+      /the response is larger than 0 MB$/,
+    ]
     for (const [index, meddle] of [silent, endless, large].entries()) {
       await serving({ meddle }, async (server) => {
         const { unread } = await read(server, ['NetworkPolicy'], limits)
@@ -138,102 +131,59 @@ describe('a server with too much to do', () => {
   })
 })
 
-describe('what may not be read', () => {
-  test('makes the answer unknown where it rests on it: verb and resource are named', async () => {
-    const forbidden = ['networkpolicies.networking.k8s.io', 'deployments.apps']
-    await serving({ objects: await readSamples('samples/policies'), forbidden }, async (server) => {
-      const kubeconfig = writeConfig(folder, { server: server.url })
-      const ran = await run(['policy', 'matrix', '--kubeconfig', kubeconfig])
-      expect(ran).toMatchObject({ code: 3, out: expect.stringContaining(': unknown ') })
-      expect(ran.err).toMatch(
-        /^error: NetworkPolicies of cluster test cannot be read, and are not known: the server forbids it \(403\): networkpolicies is forbidden: User "jane" cannot list .*; allow this user the verb list on networkpolicies\.networking\.k8s\.io, as docs\/getting-started\/connect-to-a-cluster\.md shows \[cluster\.unread-kind\]$/m,
-      )
-      expect(ran.err).toMatch(/networkpolicies\.networking\.k8s\.io cannot be listed.*\[coverage\.gap\]$/m)
-    })
-  })
-
-  test('and only helps is told, and the answer given', async () => {
-    await serving({ objects: await readSamples('samples/shop'), forbidden: ['nodes'] }, async (server) => {
-      const kubeconfig = writeConfig(folder, { server: server.url })
-      const ran = await run(['endpoints', 'shop/web', '--kubeconfig', kubeconfig])
-      expect(ran.code).toBe(0)
-      expect(ran.out).toMatch(/shop\/web/)
-      expect(ran.err).toMatch(
-        /^error: Nodes of cluster test cannot be read.*verb list on nodes, as docs\/getting-started\/connect-to-a-cluster\.md/m,
-      )
-      const said = await run(['explain', 'shop/web', '--kubeconfig', kubeconfig])
-      expect(said).toMatchObject({ code: 0, out: expect.stringContaining('Nodes cannot be listed') })
-      const local = await run(['explain', 'shop/checkout', '--kubeconfig', kubeconfig])
-      expect(local).toMatchObject({ code: 3, out: expect.stringContaining('unknown, because nodes cannot be listed') })
-    })
-  })
-
-  test('a kind that the cluster does not serve is none of its objects, and a note', async () => {
-    const without = ['cilium.io', 'policy.networking.k8s.io']
-    await serving({ objects: await readSamples('samples/policies/cluster.yaml'), without }, async (server) => {
-      const kubeconfig = writeConfig(folder, { server: server.url })
-      const ran = await run(['policy', 'matrix', '--kubeconfig', kubeconfig])
-      expect(ran.code).toBe(0)
-      expect(ran.err).toMatch(
-        /^info: cluster test does not serve the 10 kinds asked for of cilium\.io and policy\.networking\.k8s\.io: it has no such objects \[cluster\.kind-not-served\]$/m,
-      )
-    })
-  })
-
-  test('kinds of one group are read in the versions that serve them', async () => {
-    const policy = (kind: string, version: string): RawObject => ({
-      kind,
-      apiVersion: `policy.networking.k8s.io/${version}`,
-      value: {
-        metadata: { name: kind.toLowerCase() },
-        spec: { tier: 'Admin', priority: 1, subject: { namespaces: {} } },
+describe('an authenticating proxy in front of the API server', () => {
+  test('receives basic authentication and impersonation headers', async () => {
+    const made = makeCertificates(mkdtempSync(join(folder, 'proxy-')))
+    const base64 = (text: string) => Buffer.from(text).toString('base64')
+    const seen: IncomingHttpHeaders[] = []
+    const server = await startApiServer({
+      objects: [],
+      tls: made,
+      token: 'nobody’s',
+      meddle: ({ headers }) => {
+        seen.push(headers)
+        return false
       },
-      origin: { file: 'test' },
     })
-    const objects = [policy('ClusterNetworkPolicy', 'v1alpha2'), policy('AdminNetworkPolicy', 'v1alpha1')]
-    await serving({ objects }, async (server) => {
-      const { cluster } = await read(server, ['AdminNetworkPolicy', 'ClusterNetworkPolicy'])
-      expect(cluster.tierPolicies.size).toBe(2)
-      expect(server.requests.filter((one) => one.includes('limit='))).toEqual([
-        'GET /apis/policy.networking.k8s.io/v1alpha1/adminnetworkpolicies?limit=500',
-        'GET /apis/policy.networking.k8s.io/v1alpha2/clusternetworkpolicies?limit=500',
-      ])
+    const user = { username: 'jane', password: 'pass', as: 'system:viewer', 'as-groups': ['a', 'b'], 'as-uid': '7' }
+    const kubeconfig = writeConfig(folder, {
+      server: server.url,
+      cluster: { 'certificate-authority-data': base64(made.authority) },
+      user: { ...user, 'as-user-extra': { 'why/so': ['x'], 'a(b)%é': ['grün'] } },
     })
-  })
-
-  test('a walk between nodes of kube-proxy rests on nothing of Cilium’s', async () => {
-    const forbidden = ['ciliumendpoints.cilium.io', 'ciliumidentities.cilium.io', 'ciliumnetworkpolicies.cilium.io']
-    await serving({ objects: await readSamples('samples/shop'), forbidden }, async (server) => {
-      const words = ['path', 'shop/client', 'shop/svc/web', '--kubeconfig', writeConfig(folder, { server: server.url })]
-      expect((await run([...words, '--datapath', 'iptables'])).err).not.toMatch(/the result is unknown/)
-      expect(await run(words)).toMatchObject({
-        code: 3,
-        out: expect.stringContaining('ciliumnetworkpolicies.cilium.io cannot be listed'),
-      })
+    await run([...explain, '--kubeconfig', kubeconfig])
+    await server.close()
+    expect(seen[0]).toMatchObject({
+      authorization: `Basic ${base64('jane:pass')}`,
+      'impersonate-user': 'system:viewer',
+      'impersonate-group': 'a, b',
+      'impersonate-uid': '7',
+      'impersonate-extra-why%2fso': 'x',
+      'impersonate-extra-a%28b%29%25%c3%a9': Buffer.from('grün').toString('latin1'),
     })
   })
 
-  test('no more is asked for than the command needs, in the namespace that it needs', async () => {
-    await serving({}, async (server) => {
-      await run([...explain, '--kubeconfig', writeConfig(folder, { server: server.url })])
-      expect(server.requests).toEqual([
-        'GET /apis',
-        'GET /apis/portolan.dev/v1alpha1',
-        'GET /apis/galactic.datumapis.com/v1alpha1',
-        'GET /apis/portolan.dev/v1alpha1/namespaces/tenant/trafficpolicies?limit=500',
-        'GET /apis/galactic.datumapis.com/v1alpha1/namespaces/tenant/trafficpolicies?limit=500',
-      ])
+  test('a server below a path is asked below it', async () => {
+    const asked: string[] = []
+    const server = createServer(({ url = '' }, response) => {
+      asked.push(url)
+      response.writeHead(200, { 'content-type': 'application/json' })
+      response.end(JSON.stringify({ groups: [] }))
     })
+    await new Promise<void>((ready) => server.listen(0, '127.0.0.1', ready))
+    const { port } = server.address() as AddressInfo
+    const parts = { server: `http://127.0.0.1:${port}/k8s/clusters/c-1/` }
+    await run([...explain, '--kubeconfig', writeConfig(folder, parts)])
+    server.close()
+    expect(asked).toEqual(['/k8s/clusters/c-1/apis'])
   })
 
-  test('of ConfigMaps those that are named are asked for, and no other', async () => {
-    await serving({ objects: await readSamples('samples/shop', 'samples/cilium') }, async (server) => {
-      await read(server, ['ConfigMap/coredns', 'ConfigMap/cilium-config'])
-      const asked = server.requests.filter((one) => one.includes('limit='))
-      expect(asked).toEqual([
-        'GET /api/v1/namespaces/kube-system/configmaps?limit=500&fieldSelector=metadata.name%3Dcoredns',
-        'GET /api/v1/configmaps?limit=500&fieldSelector=metadata.name%3Dcilium-config',
-      ])
+  test('that requires a client certificate is reported', async () => {
+    await serving({ tls: makeCertificates(mkdtempSync(join(folder, 'proxy-'))) }, async ({ url }) => {
+      const kubeconfig = writeConfig(folder, { server: url, cluster: { 'insecure-skip-tls-verify': true } })
+      expect((await run([...explain, '--kubeconfig', kubeconfig])).err).toMatch(
+        /requires a valid client certificate|closed the connection/,
+      )
     })
   })
 })
@@ -246,8 +196,8 @@ describe('one sentence each', () => {
     writeFileSync(path, dump(config))
     const ran = await run([...explain, '--kubeconfig', path])
     expect(ran).toMatchObject({ code: 2, out: '' })
-    expect(ran.err).toMatch(/^(?:asking cluster [^\n]+\n)*portolan: [^\n]+; [^\n]+\n$/)
-    expect(ran.err).not.toMatch(/SECRET|bug of Portolan/)
+    expect(ran.err).toMatch(/^(?:reading cluster [^\n]+\n)*portolan: [^\n]+; [^\n]+\n$/)
+    expect(ran.err).not.toMatch(/SECRET|bug in Portolan/)
     return ran.err
   }
 
@@ -275,7 +225,7 @@ describe('one sentence each', () => {
     const cluster = { 'certificate-authority-data': Buffer.from(tls.authority).toString('base64') }
     await serving({ tls, token: 'another' }, async ({ url }) => {
       expect(await to(url, { cluster })).toMatch(
-        /context test at https:\/\/127\.0\.0\.1:\d+ lets nobody in with these credentials: the server does not know who asks \(401\): Unauthorized; log in again/,
+        /context test at https:\/\/127\.0\.0\.1:\d+ rejected the credentials: authentication failed \(401\): Unauthorized; log in again/,
       )
     })
     const meddle = answering(/./, 401, { kind: 'Status', message: `token ${token} is old` })
@@ -286,10 +236,10 @@ describe('one sentence each', () => {
 
   test('a server that is not there, or has no name', async () => {
     expect(await to('https://127.0.0.1:1')).toMatch(
-      /cannot be asked: nothing listens there \(ECONNREFUSED\); check that it runs/,
+      /is unavailable: connection refused \(ECONNREFUSED\); check that it is running, and the server URL in the kubeconfig/,
     )
     expect(await to('https://no-such-host.invalid')).toMatch(
-      /cannot be asked: its name (?:is not known|cannot be asked for now) \((?:ENOTFOUND|EAI_AGAIN)\)/,
+      /is unavailable: its name (?:is not known|is unavailable for now) \((?:ENOTFOUND|EAI_AGAIN)\)/,
     )
   })
 
@@ -300,21 +250,21 @@ describe('one sentence each', () => {
       body: '<html>hello</html>',
     }))
     expect(await to(page.url)).toMatch(
-      /is no API server of Kubernetes: the answer is text\/html, not JSON; check server/,
+      /is not a Kubernetes API server: the response is text\/html, not JSON; check server/,
     )
     page.close()
     const away = await listening(() => ({ status: 302, headers: { location: 'https://login.example' }, body: '' }))
-    expect(await to(away.url)).toMatch(/is no API server of Kubernetes: the server answers 302, which leads elsewhere/)
+    expect(await to(away.url)).toMatch(/is not a Kubernetes API server: the server returned 302, a redirect/)
     away.close()
     const other = await listening(() => ({
       status: 200,
       headers: { 'content-type': 'application/json' },
       body: '{"hello":1}',
     }))
-    expect(await to(other.url)).toMatch(/what it answers to \/apis is no list of API groups/)
+    expect(await to(other.url)).toMatch(/the response to \/apis is not a list of API groups/)
     other.close()
     const none = await listening(() => ({ status: 404, body: 'not here' }))
-    expect(await to(none.url)).toMatch(/is no API server of Kubernetes: the server answers 404/)
+    expect(await to(none.url)).toMatch(/is not a Kubernetes API server: the server returned 404/)
     none.close()
   })
 
@@ -322,17 +272,19 @@ describe('one sentence each', () => {
     const place = mkdtempSync(join(folder, 'tls-'))
     const tls = makeCertificates(place)
     await serving({ tls, token }, async ({ url }) => {
-      expect(await to(url)).toMatch(/is not trusted: its certificate is not of the authority of the kubeconfig/)
+      expect(await to(url)).toMatch(/is not trusted: its certificate is not signed by the CA in the kubeconfig/)
       const other = makeCertificates(mkdtempSync(join(folder, 'other-'))).authority
       const cluster = { 'certificate-authority-data': Buffer.from(other).toString('base64') }
-      expect(await to(url, { cluster })).toMatch(/is not trusted: its certificate is not of the authority/)
+      expect(await to(url, { cluster })).toMatch(
+        /is not trusted: its certificate is not signed by the CA in the kubeconfig/,
+      )
       expect(await to(url.replace('https:', 'http:'))).toMatch(
-        /cannot be asked: it broke the connection off \(ECONNRESET\); write https:\/\/ before server in the kubeconfig/,
+        /is unavailable: it closed the connection \(ECONNRESET\); write https:\/\/ before server in the kubeconfig/,
       )
     })
     await serving({ token }, async ({ url }) => {
       expect(await to(url.replace('http:', 'https:'))).toMatch(
-        /is not trusted: it speaks no TLS \((?:EPROTO|ERR_SSL_\w+)\)/,
+        /is not trusted: it does not use TLS \((?:EPROTO|ERR_SSL_\w+)\)/,
       )
     })
   })
@@ -342,7 +294,7 @@ describe('one sentence each', () => {
     [
       'no current context',
       { ...good, 'current-context': '' },
-      /names no current context: there are test; name one with --context/,
+      /has no current context: there are test; select one with --context/,
     ],
     [
       'a current context that it lacks',
@@ -355,14 +307,14 @@ describe('one sentence each', () => {
       /context "test" names cluster "c", which \S+ does not have; mend it/,
     ],
     ['a user that it lacks', { ...good, users: [] }, /context "test" names user "u", which \S+ does not have; mend it/],
-    ['an entry without a name', { ...good, users: [{ user: {} }] }, /is no kubeconfig: users\[0\] has no name/],
-    ['clusters as a map', { ...good, clusters: { c: {} } }, /clusters is a map where a list is wanted/],
+    ['an entry without a name', { ...good, users: [{ user: {} }] }, /is not a kubeconfig: users\[0\] has no name/],
+    ['clusters as a map', { ...good, clusters: { c: {} } }, /clusters is a map instead of a list/],
     ['a Service', { apiVersion: 'v1', kind: 'Service' }, /it is a Service, not a kubeconfig/],
     ['no server', configOf({ server: '' }), /cluster "c" of context test has no server/],
     [
       'a server of ftp',
       configOf({ server: 'ftp://127.0.0.1' }),
-      /has a server of ftp, which is neither http nor https/,
+      /has the server scheme ftp, which is neither http nor https/,
     ],
     [
       'a password in the address',
@@ -372,7 +324,7 @@ describe('one sentence each', () => {
     [
       'a token that is a number',
       configOf({ server: 'https://127.0.0.1', user: { token: 12345 } }),
-      /token of the kubeconfig is a number, where text is wanted/,
+      /token of the kubeconfig is a number, but must be a string/,
     ],
     [
       'a certificate without its key',
@@ -382,17 +334,17 @@ describe('one sentence each', () => {
     [
       'certificates that are none',
       configOf({ server: 'https://127.0.0.1', cluster: { 'certificate-authority-data': 'aaaa' } }),
-      /cannot be used: they are no PEM/,
+      /cannot be used: they are not in PEM format/,
     ],
     [
       'a key file that does not exist',
       configOf({ server: 'https://127.0.0.1', user: { 'client-certificate': 'x.crt', 'client-key': 'x.key' } }),
-      /x\.crt, the client-certificate of "u" in the kubeconfig, is not there/,
+      /x\.crt, the client-certificate of "u" in the kubeconfig, does not exist/,
     ],
     [
       'a proxy that is none',
       configOf({ server: 'https://127.0.0.1', cluster: { 'proxy-url': `ftp://u:${token}@p` } }),
-      /names no proxy of http, https or socks5/,
+      /is not an http, https or socks5 proxy; use/,
     ],
     [
       'a plugin without a command',
@@ -408,7 +360,7 @@ describe('one sentence each', () => {
     writeFileSync(path, `users:\n- name: u\n  user:\n    token: "${token}\nclusters: [`)
     const { err, code } = await run([...explain, '--kubeconfig', path])
     expect(err).toMatch(
-      /^portolan: \S+ is no kubeconfig: it is no YAML: line \d+ cannot be read; compare kubectl config view --raw\n$/,
+      /^portolan: \S+ is not a kubeconfig: it is not valid YAML: line \d+ cannot be read; compare kubectl config view --raw\n$/,
     )
     expect([code, err.includes('SECRET')]).toEqual([2, false])
   })
@@ -416,12 +368,12 @@ describe('one sentence each', () => {
   test('a context that does not exist, and files beside a cluster', async () => {
     const kubeconfig = writeConfig(folder, { server: 'https://127.0.0.1:1' })
     expect((await run([...explain, '--kubeconfig', kubeconfig, '--context', 'prod'])).err).toMatch(
-      /^portolan: no context is named "prod" in \S+: there are test; name one of them with --context\n$/,
+      /^portolan: no context is named "prod" in \S+: there are test; select one with --context\n$/,
     )
     expect(await run([...explain, '--kubeconfig', kubeconfig, '--from', 'samples/traffic-policy'])).toEqual({
       code: 2,
       out: '',
-      err: 'portolan: --from cannot be combined with --kubeconfig; use files or a cluster\n',
+      err: 'portolan: --from names files, and --kubeconfig a cluster; remove one of them\n',
     })
   })
 })

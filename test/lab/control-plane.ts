@@ -21,6 +21,10 @@ export type ControlPlane = {
   readonly kubeconfig: string
   /** Like `kubeconfig`, for another user: `{ token }` or `{ tokenFile }`. */
   readonly kubeconfigFor: (user: object) => string
+  /** The API server's URL for processes outside the lab, and the admin's token. */
+  readonly server: string
+  readonly token: string
+  /** Also the CA of client certificates. Its key is server.key in the same directory. */
   readonly caFile: string
   readonly stopApiServer: () => Promise<void>
   readonly startApiServer: () => Promise<void>
@@ -31,7 +35,7 @@ const etcd = `etcd --data-dir=etcd --unsafe-no-fsync --listen-client-urls=http:/
   --advertise-client-urls=http://127.0.0.1:2379 --listen-peer-urls=http://127.0.0.1:2380`
 const apiServer = `kube-apiserver --etcd-servers=http://127.0.0.1:2379 --advertise-address=${hubIps[0]} --cert-dir=.
   --tls-cert-file=server.crt --tls-private-key-file=server.key --token-auth-file=tokens.csv --allow-privileged
-  --authorization-mode=Node,RBAC --service-account-issuer=https://kubernetes.default.svc
+  --client-ca-file=server.crt --authorization-mode=Node,RBAC --service-account-issuer=https://kubernetes.default.svc
   --service-account-key-file=server.crt --service-account-signing-key-file=server.key
   --service-cluster-ip-range=10.96.0.0/16,fd00:96::/112 --disable-admission-plugins=TaintNodesByCondition`
 /** No kubelet sends heartbeats, so the node lifecycle controller would evict every pod. */
@@ -39,13 +43,14 @@ const controllerManager = `kube-controller-manager --kubeconfig=admin.conf --lea
   --controllers=*,-node-lifecycle-controller --service-account-private-key-file=server.key --root-ca-file=server.crt
   --flex-volume-plugin-dir=flex --kube-api-qps=500 --kube-api-burst=500`
 const certificate = `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout server.key
-  -out server.crt -days 30 -subj /CN=kubernetes -addext subjectAltName=IP:${hubIps[0]},IP:10.96.0.1,IP:127.0.0.1`
+  -out server.crt -days 30 -subj /CN=kubernetes -addext subjectAltName=IP:${hubIps[0]},IP:10.96.0.1,IP:127.0.0.1,DNS:kubernetes`
 
 export async function startControlPlane(hub: Host, directory: string, hasControllers: boolean): Promise<ControlPlane> {
   const start = (command: string): LabProcess => hub.spawn(command.split(/\s+/), { cwd: directory })
   start(etcd)
   await hub.run(certificate.split(/\s+/), { cwd: directory })
-  const token = randomUUID()
+  // Shaped like a JWT, so that it also works as the cached token of an OIDC auth provider.
+  const token = `e30.${Buffer.from('{"exp":4000000000}').toString('base64url')}.${randomUUID()}`
   const caFile = join(directory, 'server.crt')
   writeFileSync(join(directory, 'tokens.csv'), `${token},admin,admin,system:masters\n`)
   const server = `https://127.0.0.1:${await hub.forward(6443)}`
@@ -79,6 +84,8 @@ export async function startControlPlane(hub: Host, directory: string, hasControl
   if (hasControllers) start(controllerManager)
   return {
     api,
+    server,
+    token,
     caFile,
     kubeconfig: writeKubeconfig('kubeconfig', server, { token }),
     kubeconfigFor: (user) => writeKubeconfig(`${randomUUID()}.conf`, server, user),

@@ -1,14 +1,9 @@
 /** docs/getting-started/connect-to-a-cluster.md holds roles that allow what the commands list, and nothing else. PORTOLAN_UPDATE_CASES=1 rewrites them. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { loadAll } from 'js-yaml'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { type ClusterCommand, commandKinds } from '../../src/cli/input/read-inputs-kinds'
-import { trafficGroup, trafficGroupAlias } from '../../src/model/traffic-policy'
-import { type ClusterKind, clusterKinds, kindsNamed } from '../../src/sources/cluster-kinds'
-import { readSamples, startApiServer } from './api-server'
-import { run, writeConfig } from './kubeconfig'
+import { type ClusterCommand, commandKinds } from '../src/cli/input/read-inputs-kinds'
+import { trafficGroup, trafficGroupAlias } from '../src/model/traffic-policy'
+import { type ClusterKind, clusterKinds, kindsNamed } from '../src/sources/cluster-kinds'
 
 const path = 'docs/getting-started/connect-to-a-cluster.md'
 const page = readFileSync(path, 'utf8')
@@ -80,40 +75,4 @@ test('resources are named as the CRDs name them', () => {
     expect(readFileSync(`crds/${trafficGroup}_${resource}.yaml`, 'utf8')).toContain(`kind: ${kind}\n`)
     expect(groups).toEqual([trafficGroup, trafficGroupAlias])
   }
-})
-
-type Rule = {
-  readonly apiGroups: readonly string[]
-  readonly resources: readonly string[]
-  readonly verbs: readonly string[]
-}
-
-/** `pods`, `deployments.apps`: what the role of the page does not allow. */
-function forbiddenBy(name: string): readonly string[] {
-  const documents = loadAll(page.match(yamlBlock)?.[1] ?? '') as {
-    metadata: { name: string }
-    rules: readonly Rule[]
-  }[]
-  const rules = documents.find(({ metadata }) => metadata.name === name)?.rules ?? []
-  expect(rules.every(({ verbs }) => verbs.join() === 'list')).toBe(true)
-  return [...clusterKinds.values()].flatMap(({ groups, resource, hasOwnObjects }) =>
-    (hasOwnObjects ? groups : groups.slice(0, 1))
-      .filter((group) => !rules.some((rule) => rule.apiGroups.includes(group) && rule.resources.includes(resource)))
-      .map((group) => (group === '' ? resource : `${resource}.${group}`)),
-  )
-}
-
-test.each([
-  ['portolan-services', 'samples/shop', ['trace', '--all', '--node', 'node-a']],
-  ['portolan-policies', 'samples/policies', ['policy', 'matrix']],
-  ['portolan-cilium', 'samples/cilium', ['maps', '--node', 'node-a']],
-  ['portolan-traffic', 'samples/traffic-policy', ['policy', 'show', 'tenant/web-0', '--node', 'x']],
-])('%s is enough for its commands', async (role, samples, words) => {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-role-'))
-  const server = await startApiServer({ objects: await readSamples(samples), forbidden: forbiddenBy(role) })
-  const ran = await run([...words, '--kubeconfig', writeConfig(folder, { server: server.url })])
-  await server.close()
-  rmSync(folder, { recursive: true })
-  expect(ran.err).not.toMatch(/cluster\.unread-kind|portolan:/)
-  expect(ran.out.length).toBeGreaterThan(30)
 })
