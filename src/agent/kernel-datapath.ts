@@ -129,7 +129,7 @@ function attempt<T>(log: AgentLog, work: () => T): T | undefined {
     return work()
   } catch (error) {
     if (!(error instanceof Failure)) throw error
-    log.warn(`interfaces that come and go are not heard of at once: ${error.message}`)
+    log.warn(`cannot watch interfaces, so changes are detected late: ${error.message}`)
     return undefined
   }
 }

@@ -20,7 +20,7 @@ export function buildMetricsRegistry(readView: ReadView, version: string, extra?
   addProcessMetrics(registry)
   const info = new Gauge({
     name: 'portolan_agent_info',
-    help: 'Always 1: the node that the agent speaks for, and its version.',
+    help: 'Always 1: the agent’s node and version.',
     labelNames: ['node', 'version'],
     registers: [registry],
   })

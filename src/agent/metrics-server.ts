@@ -54,7 +54,7 @@ type Served = { readonly registry: Omit<MetricsRegistry, 'names'>; readonly trou
 type Answer = { readonly status: number; readonly type: string; readonly body: string }
 
 async function answer({ method = '', url = '' }: IncomingMessage, { registry, trouble }: Served): Promise<Answer> {
-  if (method !== 'GET' && method !== 'HEAD') return say(405, `${method} is not answered here; use GET`)
+  if (method !== 'GET' && method !== 'HEAD') return say(405, `${method} is not allowed; use GET`)
   const [path] = url.split('?')
   // Liveness ignores the conditions behind /healthz, because a restart fixes none of them.
   if (path === '/livez') return say(200, 'ok')
@@ -62,7 +62,7 @@ async function answer({ method = '', url = '' }: IncomingMessage, { registry, tr
     const why = trouble()
     return why === undefined ? say(200, 'ok') : say(503, why)
   }
-  if (path !== '/metrics') return say(404, 'there are /metrics and /healthz')
+  if (path !== '/metrics') return say(404, 'not found; use /metrics or /healthz')
   try {
     return { status: 200, type: registry.contentType, body: await registry.scrape() }
   } catch (error) {
@@ -110,7 +110,7 @@ async function openPort(server: Server, { address, port }: { address: string; po
 
 function adviceFor(code: string | undefined): string | undefined {
   if (code === 'EADDRINUSE')
-    return 'something listens there already; end it, or choose another port with --metrics-listen'
+    return 'the port is in use; stop the other process, or choose another port with --metrics-listen'
   if (code === 'EACCES') return 'ports below 1024 need privileges; choose another with --metrics-listen'
   if (code === 'EADDRNOTAVAIL') return 'this machine does not have the address; choose another with --metrics-listen'
   return undefined

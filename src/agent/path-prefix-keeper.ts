@@ -17,7 +17,7 @@ export function pathPrefixFile(path: string): WatchPathPrefixes {
         const others = more.length === 0 ? '' : ` (and ${more.length} more)`
         const place = first === undefined || first.path === '' ? '' : `${first.path}: `
         tell(
-          `${path} is not used: ${place}${first?.message ?? 'it is no list'}${others}; ${first?.hint ?? 'write a list'}`,
+          `${path} is not used: ${place}${first?.message ?? 'it is not a list'}${others}; ${first?.hint ?? 'write a list'}`,
         )
       },
       tell: (trouble) => tell(trouble),
@@ -47,7 +47,7 @@ export function keepPathPrefixes({ pathPrefixes, log }: Options, wake: () => voi
       wake()
     },
     tell(trouble) {
-      const kept = `${trouble}; the networks of path classes that were read before count on`
+      const kept = `${trouble}; the previous path class CIDRs remain in effect`
       if (kept !== ofText) log.error(kept)
       ofText = kept
     },
@@ -61,7 +61,7 @@ export function keepPathPrefixes({ pathPrefixes, log }: Options, wake: () => voi
         const rows =
           wanted?.map(({ vpc, prefix, path }) => ({ vpc, prefix, pathClass: pathClasses.indexOf(path) })) ?? []
         const changed = datapath.setPathPrefixes(rows)
-        if (changed > 0) log.info({ changed, networks: rows.length }, 'networks of path classes are set')
+        if (changed > 0) log.info({ changed, networks: rows.length }, 'path class CIDRs are set')
         settledFor = datapath
       })
       if (ofTable !== undefined && ofTable !== before) log.error(ofTable)
@@ -78,7 +78,7 @@ function attempt(work: () => void): string | undefined {
     work()
     return undefined
   } catch (error) {
-    if (error instanceof Failure) return `networks of path classes cannot be set: ${error.message}`
+    if (error instanceof Failure) return `path class CIDRs cannot be set: ${error.message}`
     throw error
   }
 }

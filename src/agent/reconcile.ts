@@ -92,8 +92,8 @@ function restorePins({ memory, isResync, looksForGone, log }: PassFacts, datapat
   memory.lostPins = trouble?.why
   if (trouble !== undefined && trouble.why !== before) log.error(trouble.why)
   if (trouble === undefined && before !== undefined) log.info('everything is pinned again')
-  if (pins > 0) log.warn({ pins }, 'pins that were gone are made again, of what is held')
-  if (takenOver > 0) log.warn('interfaces of another datapath in the same folder are taken over; its mode is not')
+  if (pins > 0) log.warn({ pins }, 'restored missing pins')
+  if (takenOver > 0) log.warn('adopted the interfaces, but not the mode, of another datapath in the same directory')
 }
 
 const nothingDone: CarriedOut = { published: 0, unbound: [], failures: new Map() }
@@ -125,11 +125,11 @@ function warn(directions: InterfaceState['directions'], message: string): Interf
 function dropGone({ looksForGone, log }: PassFacts, datapath: AgentDatapath): void {
   if (!looksForGone) return
   const { gone, hookedAgain } = datapath.dropGone()
-  for (const { name, slot } of gone) log.info({ interface: name, slot }, 'an interface is gone, or its programs are')
+  for (const { name, slot } of gone) log.info({ interface: name, slot }, 'an interface or its programs were removed')
   for (const { name, slot } of hookedAgain) {
     log.warn(
       { interface: name, slot },
-      'another hand took programs off an interface, and they are put back; its packets were not decided meanwhile; find out who removes filters or the clsact queueing discipline there',
+      'reattached programs that another process removed; the interface was unprotected until now; find out what removes its filters or clsact qdisc',
     )
   }
 }
@@ -175,7 +175,7 @@ function noteUnreadable({ memory, log }: PassFacts, boundAt: BoundAt, rows: read
       memory.unreadable.add(bound.mapId)
       log.warn(
         { interface: name, direction },
-        'what is bound has lost its pin and cannot be read: it counts as empty, decides on, and is published anew or unbound',
+        'an installed policy lost its pin; it remains in effect until it is reinstalled or removed',
       )
     }
   }
@@ -183,7 +183,7 @@ function noteUnreadable({ memory, log }: PassFacts, boundAt: BoundAt, rows: read
 
 function sweepPins({ now, log }: PassFacts, datapath: AgentDatapath): void {
   const swept = datapath.sweepWhenDue(now)
-  if (swept > 0) log.info({ pins: swept }, 'pins of what is bound nowhere are removed')
+  if (swept > 0) log.info({ pins: swept }, 'removed unused pins')
 }
 
 function noteWork(
@@ -198,7 +198,7 @@ function noteWork(
     memory.failures.set(place, failure)
     const [slot, direction] = place.split(' ')
     const row = rows.find((one) => String(one.slot) === slot)
-    log.warn({ interface: row?.name, direction, failure }, 'a step failed and is tried again')
+    log.warn({ interface: row?.name, direction, failure }, 'a step failed; retrying')
   }
 }
 

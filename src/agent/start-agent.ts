@@ -147,7 +147,7 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
     const datapath = holder.datapath()
     if (modeBefore === undefined || datapath === undefined || datapath.isModeChosen()) return undefined
     const word = modeBefore.toLowerCase()
-    return `nothing is decided: the datapath is new and its mode off, and the one before it, whose mode was ${word}, is gone with its pins; set the mode with portolan agent mode ${word} (or --mode ${word}), and attach the interfaces again`
+    return `nothing is enforced: the new datapath is in mode off, and the previous one, in mode ${word}, was lost with its pins; set the mode with portolan agent mode ${word} (or --mode ${word}), and attach the interfaces again`
   }
 
   /** What is not pinned goes with this process: the last moment to make it good. */
@@ -157,11 +157,11 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
       if (trouble === undefined) return undefined
       const { why, isHeldAlone } = trouble
       return isHeldAlone
-        ? `${why}; the agent ends before that, and programs that TCX links hold go with it: their interfaces are open until they are attached again`
-        : `${why}; the agent ends, and the pins of its programs are there, so that what is bound stays`
+        ? `${why}; the agent is exiting, which detaches its TCX programs: their interfaces are unprotected until they are attached again`
+        : `${why}; the agent is exiting; its programs are pinned, so policies remain in effect`
     } catch (error) {
       const why = sentenceOfTrouble(error) ?? String(error)
-      return `whether everything is pinned cannot be looked at: ${why}; what is not pinned goes with the agent, and an interface of which the next one says that it is not attached is open: attach it again`
+      return `cannot check the pins: ${why}; unpinned programs detach when the agent exits; reattach any interface that the next agent reports as not attached`
     }
   }
 
@@ -272,7 +272,7 @@ function openLoop(clock: AgentClock, log: AgentLog, pass: () => Promise<number>)
       failuresInARow += 1
       const known = sentenceOfTrouble(error)
       // One thing that nobody thought of must not end the service of all the rest.
-      if (known === undefined) log.error({ err: error }, 'reconciling failed: this is a bug of Portolan')
+      if (known === undefined) log.error({ err: error }, 'reconciling failed: this is a bug in Portolan')
       else if (known !== failure) log.error(`reconciling failed: ${known}`)
       failure = known ?? String(error)
       return clock.now() + retryMs

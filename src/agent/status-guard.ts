@@ -33,7 +33,7 @@ export function guardStatuses(
     } else if (!isTold) {
       isTold = true
       log.error(
-        `another hand keeps changing the statuses of ${node}, and they are written anew at regular rounds alone from now on; end a second agent of this node, or give it a --status of its own`,
+        `another process keeps changing the status files of ${node}, so they are now restored only periodically; stop the second agent on this node, or give it another --status`,
       )
     }
   }
@@ -42,7 +42,7 @@ export function guardStatuses(
     cancel ??= clock.after(quietMs, () => {
       cancel = undefined
       // What nobody thought of must not end the agent.
-      look().catch((error: unknown) => log.error({ err: error }, 'looking at the statuses failed'))
+      look().catch((error: unknown) => log.error({ err: error }, 'cannot check the status files'))
     })
   })
   return {

@@ -76,6 +76,6 @@ function orFailure<T>(path: string, work: () => T): T {
     return work()
   } catch (cause) {
     const reason = cause instanceof Error ? cause.message : String(cause)
-    throw new Failure('input.unreadable', `the status ${path} is out of reach: ${reason}; check --status`, cause)
+    throw new Failure('input.unreadable', `the status ${path} is not accessible: ${reason}; check --status`, cause)
   }
 }

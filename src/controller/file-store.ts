@@ -124,7 +124,7 @@ function dropLost(folder: string, cluster: Cluster, { conditions }: Pick<Said, '
     } catch (cause) {
       throw new Failure(
         'input.unreadable',
-        `${path}, of an object that is gone, cannot be removed: ${(cause as Error).message}; remove it, or let the controller write to --status`,
+        `${path}, the status of a deleted object, cannot be removed: ${(cause as Error).message}; remove it, or let the controller write to --status`,
         cause,
       )
     }

@@ -57,9 +57,7 @@ export function startController({ store, clock, log }: ControllerOptions): Contr
     cancelTimer()
     if (objects === undefined) return
     if (objects.isPartial) {
-      log.warn(
-        'a part of the objects could never be read, so that nothing is concluded and no condition is written; mend what the log names above',
-      )
+      log.warn('some objects have never been readable, so no conditions are written; fix the errors logged above')
       return
     }
     const now = clock.now()

@@ -214,6 +214,6 @@ test('58: a status that cannot be read is no missing node: the condition says wh
   expect(judge('status: nothing\n')).toMatch(/^NoNodes: the status of VPCAttachment .* cannot be read.*: status: /)
   expect(judge('status: {}\n')).toMatch(/^NoNodes: VPCAttachment tenant\/web-0 is on no node; annotate/)
   expect(judge('status: {node: n1}\n', 'status: {nodes: 3}\n')).toMatch(
-    /^Pending: what n1 says of the binding cannot be read: status\.nodes: .*; /,
+    /^Pending: the binding status from n1 cannot be read: status\.nodes: .*; /,
   )
 })

@@ -45,7 +45,7 @@ export function judgeInstalled(facts: InstalledFacts): Judgement {
 function whyNotInstalled(facts: InstalledFacts): Answer | undefined {
   const { attachment, node, entry, unread } = facts
   if (unread?.attachment !== undefined) {
-    const message = `the status of VPCAttachment ${attachment} cannot be read, so that its node is not known: ${unread.attachment}`
+    const message = `the status of VPCAttachment ${attachment} cannot be read, so its node is unknown: ${unread.attachment}`
     return { reason: 'NoNodes', message }
   }
   if (node === undefined)
@@ -54,7 +54,7 @@ function whyNotInstalled(facts: InstalledFacts): Answer | undefined {
       message: `VPCAttachment ${attachment} is on no node; annotate a pod with portolan.dev/attachment, or write status.node`,
     }
   if (entry === undefined && unread?.binding !== undefined) {
-    return { reason: 'Pending', message: `what ${node} says of the binding cannot be read: ${unread.binding}` }
+    return { reason: 'Pending', message: `the binding status from ${node} cannot be read: ${unread.binding}` }
   }
   if (entry === undefined)
     return {
@@ -98,7 +98,7 @@ function testPending({ node, entry, generation }: Parameters<Test>[0]): Answer |
     if (said.state !== 'Applied') return [`${direction} is pending${withMessage(said.message)}`]
     if (said.observedGeneration === generation) return []
     return [
-      `${direction} is of generation ${said.observedGeneration} of the binding, which is at ${generation}; the agent has not read that generation yet`,
+      `${direction} has generation ${said.observedGeneration} of the binding, but the latest is ${generation}; the agent has not read that generation yet`,
     ]
   })
   return reasons.length === 0 ? undefined : { reason: 'Pending', message: `${node}: ${reasons.join('; ')}` }
@@ -115,7 +115,7 @@ const modeMessages: Readonly<Record<Mode, string>> = {
   Audit: 'counts packets but drops nothing (mode Audit); set the mode to enforce',
   Off: 'does not evaluate packets (mode Off); set the mode to enforce',
   Unsupported: 'cannot load the datapath, so nothing is protected; run portolan agent mode on that node for the cause',
-  Unknown: 'does not know its mode; portolan agent mode there says why',
+  Unknown: 'cannot read its mode; run portolan agent mode on that node for the cause',
 }
 
 /** Only True means protected. An entry without a mode is of an older writer: unknown. */

@@ -42,7 +42,7 @@ test('it is closed until Admitted is True, and not by another word for it', () =
   const conditions = (status: 'False' | 'Unknown') => ({ ...link, status: { conditions: [{ ...admitted, status }] } })
   for (const one of [conditions('False'), conditions('Unknown'), { ...link, status: {} }]) {
     expect(whyGateIsClosed(one, service)).toBe(
-      'EdgeAttachment provider/link is not Admitted; whoever admits attachments has to set that condition to True',
+      'EdgeAttachment provider/link is not Admitted; the controller that admits attachments must set that condition to True',
     )
   }
   const why = { ...link, status: { conditions: [{ ...admitted, status: 'False' as const, message: 'quota' }] } }
@@ -72,10 +72,14 @@ test('a UID is that of the reference, and that of the admission: either closes i
     spec: { serviceRef: { namespace: 'tenant', name: 'dns', uid }, providerRef: { name: 'resolver' } },
   })
   expect(whyGateIsClosed(named('u1'), service)).toBeUndefined()
-  expect(whyGateIsClosed(named('u2'), service)).toMatch(/another one of that name/)
+  expect(whyGateIsClosed(named('u2'), service)).toMatch(
+    /was recreated after the attachment was admitted; admit it again/,
+  )
   const knownAs = (serviceUid: string) => ({ ...link, status: { conditions: [admitted], serviceUid } })
   expect(whyGateIsClosed(knownAs('u1'), service)).toBeUndefined()
-  expect(whyGateIsClosed(knownAs('u0'), service)).toMatch(/another one of that name/)
+  expect(whyGateIsClosed(knownAs('u0'), service)).toMatch(
+    /was recreated after the attachment was admitted; admit it again/,
+  )
 })
 
 test('a provider without a namespace is one of the service’s own', () => {

@@ -33,7 +33,7 @@ function admissionOf({ status }: EdgeAttachment) {
 function notAdmitted({ meta, unreadStatus: [unread] = [] }: EdgeAttachment, why = ''): string {
   const reason = unread === undefined ? why : `its status cannot be read: ${unread.path}: ${unread.message}`
   const because = reason === '' ? '' : ` (${reason})`
-  return `EdgeAttachment ${keyOf(meta)} is not Admitted${because}; whoever admits attachments has to set that condition to True`
+  return `EdgeAttachment ${keyOf(meta)} is not Admitted${because}; the controller that admits attachments must set that condition to True`
 }
 
 function cannotBeRead(kind: string, { meta, problems }: Pick<EdgeService, 'meta' | 'problems'>): string {
@@ -44,14 +44,14 @@ function cannotBeRead(kind: string, { meta, problems }: Pick<EdgeService, 'meta'
 function askTermination(_: EdgeAttachment, { meta }: EdgeService): string | undefined {
   return meta.deletionTimestamp === undefined
     ? undefined
-    : `EdgeService ${keyOf(meta)} is being deleted; delete the attachment as well, or make the service anew and admit the attachment to it`
+    : `EdgeService ${keyOf(meta)} is being deleted; delete the attachment as well, or recreate the service and admit the attachment to it`
 }
 
 /** By the UID that the attachment names, and by the one that it was admitted to. */
 function askIdentity({ spec, status }: EdgeAttachment, { meta }: EdgeService): string | undefined {
   const known = [spec?.serviceRef.uid, status?.serviceUid].filter((uid) => uid !== undefined)
   if (known.every((uid) => uid === uidOf(meta))) return undefined
-  return `EdgeService ${keyOf(meta)} is another one of that name than the attachment was admitted to; admit it anew, or correct serviceRef.uid`
+  return `EdgeService ${keyOf(meta)} was recreated after the attachment was admitted; admit it again, or correct serviceRef.uid`
 }
 
 function askSpec(_: EdgeAttachment, service: EdgeService): string | undefined {

@@ -29,7 +29,7 @@ export const metricFamilies: readonly MetricFamily[] = [
   {
     name: `${prefix}rule_hits_total`,
     type: 'counter',
-    help: 'Decisions that a rule made, in audit as in enforce; packets of a connection it allowed are counted as established.',
+    help: 'Rule matches in audit and enforce mode. Later packets of an allowed connection count as established.',
     labels: ruleLabels,
     read: (view) => readRules(view, ({ hits }) => hits),
   },
@@ -43,14 +43,14 @@ export const metricFamilies: readonly MetricFamily[] = [
   {
     name: `${prefix}fallback_total`,
     type: 'counter',
-    help: 'Packets that were decided without a rule, by reason; those of policy_unavailable met no policy at all.',
+    help: 'Packets that were decided without a rule, by reason; policy_unavailable means that no policy was installed.',
     labels: [...interfaceLabels, 'reason'],
     read: readFallbacks,
   },
   {
     name: `${prefix}mode`,
     type: 'gauge',
-    help: '1 for what this node does with policy, 0 for the other modes; only enforce drops anything.',
+    help: '1 for the current mode of this node, 0 for the other modes; only enforce drops anything.',
     labels: ['mode'],
     read: ({ mode }) => nodeModes.map((one) => ({ shared: none, own: { mode: one }, value: one === mode ? 1 : 0 })),
   },

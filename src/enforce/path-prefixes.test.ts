@@ -62,8 +62,8 @@ test.each([
   ['- vpc: 7\n  Private: [10.0.0.0-10.0.0.255]\n', /^\[0\]\.Private\[0\]: .* is not a CIDR/],
   ['- vpc: 7\n  Private: ["::ffff:10.0.0.0/104"]\n', /^\[0\]\.Private\[0\]: .* is not a CIDR/],
   ['- vpc: 7\n  Private: [10.0.0.0/8]\n  Edge: [10.0.0.0/8]\n', /^Edge: 10\.0\.0\.0\/8 of VPC 7 is Private already/],
-  ['- vpc: 7\n  Private: [10.0.0.0/8]\n- vpc: 7\n  Edge: [11.0.0.0/8]\n', /^\[1\]: .*duplicate/],
-  ['- vpc: 7\n  Private: [10.0.0.0/8\n', /^line \d+: it is no YAML/],
+  ['- vpc: 7\n  Private: [10.0.0.0/8]\n- vpc: 7\n  Edge: [11.0.0.0/8]\n', /^\[1\]: .*twice/],
+  ['- vpc: 7\n  Private: [10.0.0.0/8\n', /^line \d+: it is not valid YAML/],
 ])('%j is refused whole, with the place and the reason', (text, why) => {
   expect(refusalOf(text)).toMatch(why)
 })
@@ -74,5 +74,5 @@ test('more networks than the table has rows are refused', () => {
     return `- vpc: ${vpc}\n  Private: [${list.join(', ')}]\n`
   }
   expect(prefixesOf(many(1, mostPrefixes))).toHaveLength(mostPrefixes)
-  expect(refusalOf(many(1, mostPrefixes) + many(2, 1))).toMatch(/16385 networks are more than the 16384/)
+  expect(refusalOf(many(1, mostPrefixes) + many(2, 1))).toMatch(/16385 CIDRs exceed the limit of 16384/)
 })

@@ -49,14 +49,14 @@ export type PathPrefixReading =
 /** YAML or JSON: a list with an item a VPC, and in it the networks of each class. `[]` has none; an empty text is one that is being written. */
 export function readPathPrefixes(text: string): PathPrefixReading {
   const isEmpty = text.split('\n').every((line) => /^\s*(#.*)?$/.test(line))
-  if (isEmpty) return refuse([{ path: '', message: 'it is empty', hint: 'write [] where there are to be no networks' }])
+  if (isEmpty) return refuse([{ path: '', message: 'it is empty', hint: 'write [] for an empty list' }])
   let value: unknown
   try {
     value = load(text)
   } catch (error) {
     if (!(error instanceof YAMLException)) throw error
     const line = error.mark === undefined ? '' : `line ${error.mark.line + 1}`
-    return refuse([{ path: line, message: `it is no YAML: ${error.reason}`, hint: 'correct that line' }])
+    return refuse([{ path: line, message: `it is not valid YAML: ${error.reason}`, hint: 'correct that line' }])
   }
   const told: Problem[] = []
   const vpcs = readValue(schema, value, '', { told, isStrict: true }) as Vpcs | undefined
@@ -92,8 +92,8 @@ function findRepeated(prefixes: readonly PathPrefix[]): readonly Problem[] {
 
 function findExcess({ length }: readonly PathPrefix[]): readonly Problem[] {
   if (length <= mostPrefixes) return []
-  const message = `${length} networks are more than the ${mostPrefixes} that the datapath has room for`
-  return [{ path: '', message, hint: 'join neighbouring networks' }]
+  const message = `${length} CIDRs exceed the limit of ${mostPrefixes} per node`
+  return [{ path: '', message, hint: 'merge adjacent CIDRs' }]
 }
 
 /** The narrowest network of the VPC decides, as in the datapath; `remote` is the end that is not behind the interface. */

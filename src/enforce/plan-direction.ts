@@ -64,8 +64,7 @@ export function planDirection(wanted: Wanted, found: Found): DirectionPlan {
   return wanted satisfies never
 }
 
-const whyItStays =
-  'what is bound stays, since it may be among the objects that could not be read; the log of the agent names what to correct'
+const whyItStays = 'the installed policy remains, because some objects could not be read; see the agent log'
 
 function stay(state: DirectionState): DirectionPlan {
   return { step: { do: 'nothing' }, outcome: () => state }

@@ -70,7 +70,7 @@ function stateWithout(wanted: Wanted, why: string): DirectionState {
 function planInterface(wanted: WantedInterface, facts: NodeFacts): PlannedInterface {
   const { takenBy } = wanted
   if (takenBy !== undefined) {
-    const message = `interface ${wanted.interface} is that of ${takenBy}, which is older or of a lesser name; correct status.hostInterface of one of them, or delete the one that is left over`
+    const message = `interface ${wanted.interface} belongs to ${takenBy}, which is older or sorts first by name; correct status.hostInterface of one of them, or delete the one that is left over`
     return { wanted, directions: bothDirections.map((direction) => idle(direction, { state: 'Failed', message })) }
   }
   const found = findRow(wanted.interface, facts.rows)
@@ -92,7 +92,7 @@ function planInterface(wanted: WantedInterface, facts: NodeFacts): PlannedInterf
 /** The agent's own network namespace first: names repeat in others. */
 export function findRow<Row extends NodeRow>(name: string | undefined, rows: readonly Row[]): Row | string {
   if (name === undefined)
-    return 'the attachment names no interface yet; whoever makes the interface writes its name into status.hostInterface'
+    return 'the attachment has no interface yet; the component that creates it must set status.hostInterface'
   const named = rows.filter((row) => row.name === name)
   const here = named.filter(({ isHere }) => isHere)
   const [row, ...others] = here.length > 0 ? here : named
@@ -100,7 +100,7 @@ export function findRow<Row extends NodeRow>(name: string | undefined, rows: rea
     return `interface ${name} is not attached to the datapath yet; attach it (portolan agent attach ${name}, as a CNI chain does)`
   if (others.length === 0) return row
   const where = here.length > 0 ? '' : ' of other network namespaces'
-  return `${others.length + 1} interfaces${where} are attached by the name ${name}, and which one is meant cannot be told; rename or detach the others`
+  return `${others.length + 1} interfaces${where} are attached as ${name}, so the name is ambiguous; rename or detach the others`
 }
 
 function idle(direction: Direction, state: DirectionState): PlannedDirection {

@@ -28,7 +28,7 @@ export function resolveReference(
   const policy = trafficPolicies.get(key)
   if (reference.name === reservedPolicyName) {
     if (policy === undefined || isOwnedByController(policy.meta)) return { kind: 'default' }
-    const message = `TrafficPolicy ${key} is not the controller's, and its name is reserved for the built-in policy; rename it and refer to it by that name, or delete it`
+    const message = `TrafficPolicy ${key} was not created by the controller, and its name is reserved for the built-in policy; rename it and refer to it by that name, or delete it`
     return { kind: 'foreign', message }
   }
   if (policy === undefined)

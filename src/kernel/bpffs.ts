@@ -148,7 +148,7 @@ export function makeFolder(path: string): void {
   }
 }
 
-const noDots = 'names on a bpffs hold no dots (EPERM); give a folder without one'
+const noDots = 'names on a bpffs cannot contain dots (EPERM); choose another directory'
 
 function codeOf(cause: unknown): unknown {
   return cause instanceof Error && 'code' in cause ? cause.code : undefined
@@ -158,7 +158,7 @@ function remedyOf(cause: unknown): string {
   const code = codeOf(cause)
   if (code === 'EROFS') return 'it is mounted read-only (EROFS); mount it read-write (mount -o remount,rw)'
   if (code === 'EACCES' || code === 'EPERM') return `its owner is another user (${code}); run as that user or as root`
-  if (code === 'ENOTDIR' || code === 'EEXIST') return `it is no folder (${code}); give the folder of a bpffs`
+  if (code === 'ENOTDIR' || code === 'EEXIST') return `it is not a directory (${code}); specify a directory on a bpffs`
   if (code === 'ENAMETOOLONG') return 'its name is too long (ENAMETOOLONG); give a shorter one'
   return cause instanceof Error ? cause.message : String(cause)
 }

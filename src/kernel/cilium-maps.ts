@@ -68,7 +68,7 @@ function tableBytes({ inner }: DumpedMap, row: DumpedRow): Uint8Array {
 /** From the pin, as anybody else would read it. */
 function readBack(bpf: Bpf, map: DumpedMap, path: string): void {
   const fd = openPin(bpf, path)
-  if (fd === undefined) throw new Failure('kernel.refused', `${path} is gone right after it was pinned`)
+  if (fd === undefined) throw new Failure('kernel.refused', `${path} disappeared after it was pinned`)
   const opened = { fd, shape: shapeOf(map) }
   try {
     const wanted = new Map(map.rows.map((row) => [hexOf(row.keyBytes), row]))
@@ -106,7 +106,7 @@ function isSame(bpf: Bpf, opened: BpfMap, { key, map, row }: ReadRow): boolean {
 export function readTable(bpf: Bpf, id: number, valueSize: number): Buffer | undefined {
   const result = bpf.call('mapById', 'open a table', (attributes) => attributes.u32(0, id))
   const shape: MapShape = { name: 'table', type: 'array', keySize: 4, valueSize, maxEntries: 1 }
-  const map = { fd: succeed(result, `opening the table ${id}`), shape }
+  const map = { fd: succeed(result, `opening the map ${id}`), shape }
   try {
     return lookUp(bpf, map, numberKey(0))
   } finally {

@@ -10,7 +10,7 @@ const place = ['prio', '1', 'handle', '0x7070']
 export function attachByClsact(interfaceName: string, hook: Hook, pinPath: string): void {
   tc(['qdisc', 'replace', 'dev', interfaceName, 'clsact'], (why) =>
     /must match existing|Exclusivity|File exists/.test(why)
-      ? `; ${interfaceName} has another queueing discipline in the place of clsact: remove that (tc qdisc delete dev ${interfaceName} ingress)`
+      ? `; ${interfaceName} has an ingress qdisc that conflicts with clsact; remove it (tc qdisc delete dev ${interfaceName} ingress)`
       : '',
   )
   const program = ['bpf', 'direct-action', 'object-pinned', pinPath]

@@ -135,7 +135,7 @@ function attachAgain({ bpf, tables }: InterfaceTools, { name, side, vpc }: Attac
   if (held.side !== side) {
     throw new Failure(
       'kernel.in-use',
-      `${name} is attached as the ${held.side} end already, and its directions would change places; say ${held.side}, or make the interface anew`,
+      `${name} is attached as the ${held.side} side already, so ingress and egress would swap; specify ${held.side}, or recreate the interface`,
     )
   }
   if (vpc === undefined || vpc === held.vpc) return held
@@ -154,7 +154,7 @@ function findHere(native: Native, { name, namespacePath }: Sought): NetworkInter
   const link = listInterfaces(native).find((one) => one.name === name)
   if (link !== undefined) return link
   const where = namespacePath === undefined ? '' : ` in ${namespacePath}`
-  throw new Failure('usage.not-found', `there is no interface ${name}${where}; make it first, then attach to it`)
+  throw new Failure('usage.not-found', `there is no interface ${name}${where}; create it first`)
 }
 
 type Found = { readonly link: NetworkInterface; readonly namespace: bigint }
@@ -303,7 +303,7 @@ function freeSlot(tools: InterfaceTools): number {
   const count = tools.tables.interfaces.shape.maxEntries - 1
   throw new Failure(
     'kernel.exhausted',
-    `all ${count} slots for interfaces are in use; remove interfaces, or make the datapath anew with more slots`,
+    `all ${count} slots for interfaces are in use; remove interfaces, or recreate the datapath with more slots`,
   )
 }
 

@@ -111,7 +111,7 @@ export function openTable(bpf: Bpf, path: string, shape: MapShape): BpfMap | und
   }
   throw new Failure(
     'kernel.refused',
-    `${path} holds a table of another layout than this version's; stop the agents of this node and remove the folder`,
+    `${path} is a BPF map with an incompatible layout; stop the agents on this node and remove the directory`,
   )
 }
 

@@ -26,7 +26,10 @@ export function parseFaults(text: string): readonly Fault[] {
     .filter((name) => name !== '')
     .map((name) => {
       if (Object.hasOwn(faults, name)) return name as Fault
-      throw new Failure('usage.bad-argument', `"${name}" is not a fault; known are ${Object.keys(faults).join(', ')}`)
+      throw new Failure(
+        'usage.bad-argument',
+        `"${name}" is not a known fault; choose from ${Object.keys(faults).join(', ')}`,
+      )
     })
 }
 

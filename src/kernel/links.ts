@@ -30,7 +30,7 @@ export function hasTcx(bpf: Bpf, programFd: number): boolean {
   const result = tryLink(bpf, 'ingress', programFd, 0x7fffffff)
   if (result === -enodev) return true
   if (result === -einval) return false
-  throw kernelFailure(-result, 'asking whether the kernel has TCX')
+  throw kernelFailure(-result, 'probing for TCX')
 }
 
 /** With `expected` the link changes only if it still holds that program. */
@@ -61,7 +61,7 @@ export type LinkInfo = {
 }
 
 export function readLink(bpf: Bpf, linkFd: number): LinkInfo {
-  const info = readObjectInfo(bpf, linkFd, 'reading what a link is')
+  const info = readObjectInfo(bpf, linkFd, 'reading link information')
   const attachType = info.readUInt32LE(20)
   return {
     id: info.readUInt32LE(4),

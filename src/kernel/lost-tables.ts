@@ -69,7 +69,7 @@ function lockAlone(native: Native, folders: Folders): ReturnType<typeof takeWrit
 function unreachable({ root }: Folders, lost: readonly string[]): Failure {
   return new Failure(
     'kernel.refused',
-    `${root} has lost ${listOf(lost)}, which the programs of its interfaces use: they go on as they are and cannot be reached; make the interfaces anew, remove the folder, then attach them again`,
+    `${root} has lost ${listOf(lost)}, which the programs of its interfaces use: they keep running but cannot be updated; recreate the interfaces, remove the directory, then attach them again`,
   )
 }
 

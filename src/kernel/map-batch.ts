@@ -37,7 +37,7 @@ export function readBatches(
       values = Buffer.alloc(size * rowSize(map.shape))
       continue
     }
-    if (result !== -enoent) succeed(result, `reading the rows of ${map.shape.name}`)
+    if (result !== -enoent) succeed(result, `reading the entries of ${map.shape.name}`)
     if (got > 0) take({ count: got, keys, values })
     // Fewer rows than asked for are not the end: only ENOENT is.
     if (result === -enoent) return

@@ -21,12 +21,12 @@ export function createMap(bpf: Bpf, shape: MapShape, inner?: BpfMap): BpfMap {
     if (inner !== undefined) attributes.u32(20, inner.fd)
     attributes.name(28, shape.name)
   })
-  return { fd: succeed(result, `creating the table ${shape.name}`), shape }
+  return { fd: succeed(result, `creating the map ${shape.name}`), shape }
 }
 
 /** What the kernel says of a map: a pin may have been made by a version with another layout. */
 export function readMapShape(bpf: Bpf, fd: number): MapShape & { readonly id: number } {
-  const info = readObjectInfo(bpf, fd, 'reading what a table is')
+  const info = readObjectInfo(bpf, fd, 'reading map information')
   const type = Object.entries(mapTypes).find(([, number]) => number === info.readUInt32LE(0))?.[0]
   return {
     id: info.readUInt32LE(4),
@@ -58,7 +58,7 @@ export function lookUp(bpf: Bpf, map: BpfMap, key: Uint8Array): Buffer | undefin
     attributes.pointer(16, value)
   })
   if (result === -enoent) return undefined
-  succeed(result, `reading a row of ${map.shape.name}`)
+  succeed(result, `reading an entry of ${map.shape.name}`)
   return value
 }
 
@@ -68,7 +68,7 @@ export function update(bpf: Bpf, map: BpfMap, key: Uint8Array, value: Uint8Array
     attributes.pointer(8, key)
     attributes.pointer(16, value)
   })
-  succeed(result, `writing a row of ${map.shape.name}`)
+  succeed(result, `writing an entry of ${map.shape.name}`)
 }
 
 /** Whether there was such a row. */
@@ -78,7 +78,7 @@ export function remove(bpf: Bpf, map: BpfMap, key: Uint8Array): boolean {
     attributes.pointer(8, key)
   })
   if (result === -enoent) return false
-  succeed(result, `removing a row of ${map.shape.name}`)
+  succeed(result, `removing an entry of ${map.shape.name}`)
   return true
 }
 

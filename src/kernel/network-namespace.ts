@@ -47,7 +47,7 @@ function cannotEnter(errno: number, path: string): Failure {
   if (errno === constants.errno.EINVAL) {
     return new Failure(
       'usage.not-found',
-      `${path} is no network namespace; give one such as /run/netns/NAME or /proc/PID/ns/net`,
+      `${path} is not a network namespace; specify one such as /run/netns/NAME or /proc/PID/ns/net`,
     )
   }
   return kernelFailure(errno, `entering the network namespace ${path}`)

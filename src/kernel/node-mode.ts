@@ -40,7 +40,9 @@ function readAskedMode(folder: string, native: Native): EnforcedMode | { readonl
     if (config === undefined) return { why: explainAbsence(folder) }
     try {
       const mode = readMode(bpf, { config })
-      return mode ?? { why: `${folder} holds a mode that this version does not know; set one with portolan agent mode` }
+      return (
+        mode ?? { why: `${folder} has a mode that this version does not support; set one with portolan agent mode` }
+      )
     } finally {
       closeMap(config)
     }
@@ -63,15 +65,15 @@ function explainAbsence(folder: string): string {
     readdirSync(foldersOf(folder).tables)
   } catch (cause) {
     const code = cause instanceof Error && 'code' in cause ? cause.code : undefined
-    if (code === 'EACCES') return `${folder} is another user's, who alone may look into it; run as that user or as root`
+    if (code === 'EACCES') return `${folder} is readable only by its owner; run as that user or as root`
   }
   const path = resolve(folder)
   if (existsSync(folder) && !isOnBpffs(path)) {
-    return `${folder} is not on a bpffs, so that nothing can be read there; what a running agent holds decides on; mount one (mkdir -p ${path} && mount -t bpf bpf ${path}), or name another folder with --bpffs`
+    return `${folder} is not on a bpffs, so its state cannot be read; a running agent keeps enforcing; mount a bpffs (mkdir -p ${path} && mount -t bpf bpf ${path}), or specify another directory with --bpffs`
   }
   return existsSync(folder)
-    ? `no mode is kept in ${folder} yet, and nothing was attached by it; set one with portolan agent mode`
-    : `there is no folder ${folder}; name the one on the bpffs with --bpffs`
+    ? `no mode is stored in ${folder} yet, and no interface is attached; set one with portolan agent mode`
+    : `the directory ${folder} does not exist; specify the pin directory with --bpffs`
 }
 
 /** Off needs no ability and is never refused for want of one; the others are, before anything is changed. */

@@ -50,9 +50,9 @@ function isSameFile(path: string, fd: number): boolean {
 
 function explainLoss(folder: string): string {
   const path = resolve(folder)
-  const stays = 'what is bound decides on while this agent runs, and nothing new can be installed'
+  const stays = 'installed policies remain in effect while this agent runs, but cannot be updated'
   if (isOnBpffs(path)) {
     return `${foldersOf(folder).root} was removed, and the pins of the datapath with it: ${stays}; everything is pinned again within 5 s`
   }
-  return `${folder} is no bpffs any more, and the pins of the datapath are gone with it: ${stays}; mount it again (mkdir -p ${path} && mount -t bpf bpf ${path}), and everything is pinned again within 5 s`
+  return `${folder} is no longer a bpffs, and the datapath pins are lost: ${stays}; mount it again (mkdir -p ${path} && mount -t bpf bpf ${path}), and everything is pinned again within 5 s`
 }

@@ -107,6 +107,6 @@ function probeProgram(bpf: Bpf): 'tcx' | 'clsact' {
   if (tc.status === 0) return 'clsact'
   throw new Failure(
     'kernel.unsupported',
-    'this kernel has no TCX (it came with Linux 6.6), and tc, by which older ones are reached, is not installed; install iproute2',
+    'this kernel has no TCX (Linux 6.6 or later), and tc, which the fallback needs, is not installed; install iproute2',
   )
 }

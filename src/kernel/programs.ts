@@ -57,7 +57,7 @@ export type ProgramInfo = {
 }
 
 export function readProgramInfo(bpf: Bpf, fd: number): ProgramInfo {
-  const info = readObjectInfo(bpf, fd, 'reading what a program is')
+  const info = readObjectInfo(bpf, fd, 'reading program information')
   return {
     id: info.readUInt32LE(4),
     name: info.toString('latin1', 64, 80).replace(/\0.*$/s, ''),

@@ -59,7 +59,10 @@ function openReadOnly(bpf: Bpf, { tables }: Folders): Tables {
     for (const [name, shape] of Object.entries(datapathMaps(usualSizes))) {
       const fd = openPin(bpf, join(tables, shape.name), 'read')
       if (fd === undefined) {
-        throw new Failure('kernel.refused', `${tables} holds no datapath; name the folder of the agent with --bpffs`)
+        throw new Failure(
+          'kernel.refused',
+          `${tables} contains no datapath; specify the agent’s pin directory with --bpffs`,
+        )
       }
       const { maxEntries } = readMapShape(bpf, fd)
       opened.push([name as DatapathMap, { fd, shape: { ...shape, maxEntries } }])

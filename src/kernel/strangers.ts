@@ -36,7 +36,7 @@ export function refuseStrangers(name: string): Failure {
 }
 
 function whyStrange(name: string): string {
-  return `${name} has programs of another datapath, which decide its packets: either it is attached by another --bpffs folder, or their pins are gone with their bpffs; where their agent still runs, mount the bpffs and it pins them again within 5 s, then attach again; else make the interface anew and attach that`
+  return `${name} has programs of another datapath, which filter its packets: they belong to another --bpffs directory, or their bpffs was unmounted; if their agent is running, mount the bpffs and it pins them again within 5 s, then attach again; otherwise recreate the interface`
 }
 
 /** By its name in the calling thread's network namespace; undefined where it has none, or is not there. */

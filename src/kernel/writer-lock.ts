@@ -15,10 +15,7 @@ export function takeWriterLock(native: Native, folder: string): WriterLock {
   if (result >= 0) return { fd, release: () => closeSync(fd) }
   closeSync(fd)
   if (result === -eagain) {
-    throw new Failure(
-      'kernel.in-use',
-      `another agent writes to ${folder}; stop it, or give this one a folder of its own`,
-    )
+    throw new Failure('kernel.in-use', `another agent writes to ${folder}; stop it, or use another directory`)
   }
   throw kernelFailure(-result, `locking ${folder}`)
 }

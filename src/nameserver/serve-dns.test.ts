@@ -99,7 +99,7 @@ test('an address that is taken is a failure that says so', async () => {
   const { port } = await start()
   const second = start('127.0.0.1', port)
   await expect(second).rejects.toThrow(Failure)
-  await expect(second).rejects.toThrow(`cannot listen on 127.0.0.1:${port}: another program listens there already`)
+  await expect(second).rejects.toThrow(`cannot listen on 127.0.0.1:${port}: the port is in use`)
   await expect(start('192.0.2.1', 5353)).rejects.toThrow('this machine has no such address')
 })
 

@@ -110,7 +110,7 @@ function explain(error: unknown, { address, port }: ListenAddress): Failure {
   const code = typeof error === 'object' && error !== null && 'code' in error ? String(error.code) : ''
   const place = printEndpoint(address, port)
   const why: Readonly<Record<string, string>> = {
-    EADDRINUSE: 'another program listens there already; choose another port',
+    EADDRINUSE: 'the port is in use; choose another port',
     EACCES: 'ports below 1024 need root; choose another port, such as 5353',
     EADDRNOTAVAIL: 'this machine has no such address; choose one of its own, such as 127.0.0.1',
   }

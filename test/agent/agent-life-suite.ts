@@ -106,7 +106,9 @@ export function agentLifeSuite(makeKernel: () => NodeKernel): void {
     await world().start({ objects: () => ({ refresh: () => {}, close: () => {} }) })
     expect(goes('egress')).toBe(true)
     await restart(objects)
-    expect(world().logged.join()).toMatch(/lost its pin and cannot be read: it counts as empty/)
+    expect(world().logged.join()).toMatch(
+      /an installed policy lost its pin; it remains in effect until it is reinstalled or removed/,
+    )
     expect(egress()).toMatchObject({ uid: 'uid-ping', hits: { 'echo allow': 0 } })
     expect(world().kernel.pins().length).toBe(swept.length + 1)
     expect(goes('egress')).toBe(true)
@@ -177,7 +179,7 @@ export function agentLifeSuite(makeKernel: () => NodeKernel): void {
     expect(state('egress')).toMatchObject({
       state: 'Pending',
       message: expect.stringMatching(
-        /^there is no TrafficPolicy tenant\/ping; .*; what is bound stays, since .*; the log/,
+        /^there is no TrafficPolicy tenant\/ping; .*; the installed policy remains, because some objects could not be read; see the agent log.*; the log/,
       ),
     })
     expect([goes('egress'), goes('ingress')]).toEqual([true, true])

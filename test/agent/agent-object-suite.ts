@@ -63,7 +63,7 @@ export function agentObjectSuite(makeKernel: () => NodeKernel): void {
   })
 
   test.each([
-    ['names another policy, which is not there', { egress: 'other', ingress: 'other' }, 'Pending'],
+    ['names another policy, which does not exist', { egress: 'other', ingress: 'other' }, 'Pending'],
     ['names none', {}, 'Applied'],
     ['names the reserved one', { egress: 'default-deny-all', ingress: 'default-deny-all' }, 'Applied'],
   ] as const)(
@@ -99,7 +99,9 @@ export function agentObjectSuite(makeKernel: () => NodeKernel): void {
     expect([goes('egress'), goes('ingress')]).toEqual([false, false])
     expect(egress().uid).toBeUndefined()
     expect(
-      world().logged.filter((line) => /^EdgeAttachment \S+ is not Admitted; whoever admits/.test(line)),
+      world().logged.filter((line) =>
+        /^EdgeAttachment \S+ is not Admitted; the controller that admits attachments must set/.test(line),
+      ),
     ).toHaveLength(2)
     await world().set([edge(), ...others])
     expect([goes('egress'), goes('ingress')]).toEqual([true, true])
@@ -109,7 +111,7 @@ export function agentObjectSuite(makeKernel: () => NodeKernel): void {
     ['is being deleted', edgeService('dns', { ...both, isDeleting: true })],
     ['is another one of its name', edgeService('dns', { ...both, uid: 'another' })],
     ['grants another provider', edgeService('dns', { ...both, provider: 'resolver' })],
-    ['is not there', edgeService('other', both)],
+    ['does not exist', edgeService('other', both)],
   ])('67: an edge link whose service %s is unbound both ways', async (_, changed) => {
     const link = edge({ serviceUid: 'uid-service-dns' })
     await start([link, edgeService('dns', both), policy('ping')])
@@ -174,7 +176,7 @@ export function agentObjectSuite(makeKernel: () => NodeKernel): void {
     expect(egress().uid).toBe(builtIn)
     expect(world().entry('evil/a-thief')?.egress).toMatchObject({
       state: 'Failed',
-      message: `interface ${device()} is that of VPCAttachment tenant/web, which is older or of a lesser name; correct status.hostInterface of one of them, or delete the one that is left over`,
+      message: `interface ${device()} belongs to VPCAttachment tenant/web, which is older or sorts first by name; correct status.hostInterface of one of them, or delete the one that is left over`,
     })
   })
 

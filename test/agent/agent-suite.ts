@@ -166,7 +166,10 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
   test('11: a tenant’s own object of the reserved name is nothing, the controller’s is the built-in policy', async () => {
     const own = policy('default-deny-all', { rules: [{ name: 'deny-all', action: 'Deny' }] })
     await start([web(), bind({ egress: 'default-deny-all' }), own])
-    expect(state('egress')).toMatchObject({ state: 'Pending', message: expect.stringMatching(/not the controller's/) })
+    expect(state('egress')).toMatchObject({
+      state: 'Pending',
+      message: expect.stringMatching(/was not created by the controller, and its name/),
+    })
     expect(egress().uid).toBeUndefined()
     const labels = { 'app.kubernetes.io/managed-by': 'portolan-controller' }
     await world().set([

@@ -85,24 +85,30 @@ for (const hooks of ['tcx', 'clsact'] as const)
         state: 'Applied',
         policy: { generation: 1 },
         message: expect.stringMatching(
-          /no bpffs any more.*what is bound decides on while this agent runs.*mount -t bpf bpf .*portolan-bpffs-.*pinned again/,
+          /is no longer a bpffs, and the datapath pins are lost.*installed policies remain in effect while this agent runs, but cannot be updated.*mount -t bpf bpf .*portolan-bpffs-.*pinned again/,
         ),
       })
       expect(world.entry('tenant/web')?.mode).toBe('Enforce')
-      expect(world.agent().trouble()).toMatch(/no bpffs any more/)
+      expect(world.agent().trouble()).toMatch(/is no longer a bpffs, and the datapath pins are lost/)
       expect(verdicts()).toEqual({ egress: true, ingress: false })
       await world.set(objects(device, 2, [rest]))
       expect(egress()).toMatchObject({
         state: 'Failed',
         policy: { generation: 1 },
-        message: expect.stringMatching(/generation 2 cannot be installed: .*no bpffs any more.*mount -t bpf bpf/),
+        message: expect.stringMatching(
+          /generation 2 cannot be installed: .*is no longer a bpffs, and the datapath pins are lost.*mount -t bpf bpf/,
+        ),
       })
       expect(verdicts()).toEqual({ egress: true, ingress: false })
       await world.set(objects(device))
       const counted = hits()
       expect(readNodeMode({ folder: node.folder })).toMatchObject({
         mode: 'unknown',
-        reasons: [expect.stringMatching(/is not on a bpffs.*what a running agent holds decides on; mount one/)],
+        reasons: [
+          expect.stringMatching(
+            /is not on a bpffs.*, so its state cannot be read; a running agent keeps enforcing; mount a bpffs/,
+          ),
+        ],
       })
       mount()
       await world.advance(5)
@@ -132,7 +138,7 @@ for (const hooks of ['tcx', 'clsact'] as const)
       unmount()
       await world.stop()
       expect(world.logged.join()).toMatch(
-        /no bpffs any more.*the agent ends before that, and programs that TCX links hold go/,
+        /is no longer a bpffs, and the datapath pins are lost.*the agent is exiting, which detaches its TCX programs: their interfaces are unprotected/,
       )
       expect(verdicts().ingress).toBe(hooks === 'tcx')
       mount()
@@ -216,7 +222,9 @@ for (const hooks of ['tcx', 'clsact'] as const)
       expect(verdicts()).toEqual({ egress: true, ingress: false })
       await world.start({ mode: 'enforce' })
       await world.advance(5)
-      expect(world.logged.join()).toMatch(/interfaces of another datapath in the same folder are taken over/)
+      expect(world.logged.join()).toMatch(
+        /adopted the interfaces, but not the mode, of another datapath in the same directory/,
+      )
       expect(egress()?.state).toBe('Applied')
       expect(verdicts()).toEqual({ egress: true, ingress: false })
       const left = readdirSync(node.folder).filter((name) => !name.endsWith('.debug'))
@@ -229,7 +237,9 @@ for (const hooks of ['tcx', 'clsact'] as const)
       unmount()
       mount()
       expect(() => node.attachAnew(device)).toThrow(
-        new RegExp(`${device} has programs of another datapath.*pins are gone.*agent.*pins them again`),
+        new RegExp(
+          `${device} has programs of another datapath.*which filter its packets: they belong to another --bpffs directory, or their bpffs was unmounted; if their agent is running.*agent.*pins them again`,
+        ),
       )
       expect(existsSync(foldersOf(node.folder).links) ? readdirSync(foldersOf(node.folder).links) : []).toEqual([])
       expect(verdicts()).toEqual({ egress: true, ingress: false })
@@ -262,11 +272,11 @@ for (const hooks of ['tcx', 'clsact'] as const)
       await until('the status tells', () => egress()?.state === 'Pending', 20_000, next.output)
       expect(files.entry('tenant/web')?.mode).toBe('Off')
       // The log's line comes after the status is written.
-      const lost = /nothing is decided: the datapath is new.*enforce, is gone.*portolan agent mode enforce/
+      const lost = /nothing is enforced: the new datapath.*enforce, was lost.*portolan agent mode enforce/
       await until('the log tells', () => lost.test(next.output()), 20_000, next.output)
       if (hooks === 'clsact') {
         // Filters outlive the agent, with the tables they read.
-        expect(egress()?.message).toMatch(/m1 has programs of another datapath.*make the interface anew/)
+        expect(egress()?.message).toMatch(/m1 has programs of another datapath.*otherwise recreate the interface/)
         expect(() => node.attachAnew('m1')).toThrow(/m1 has programs of another datapath/)
         expect([node.passes('m1', 'egress'), node.passes('m1', 'ingress')]).toEqual([true, false])
       } else {

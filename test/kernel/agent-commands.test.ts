@@ -59,14 +59,20 @@ describeKernel('the commands of a node', () => {
     const there = ['host0', '--netns', pair.host, '--bpffs', bpffs]
     expect(await refused('no-memory', ...there)).toMatch(/tp_counters.* failed: there is not enough memory; raise /)
     expect(await refused('refused-load', ...there)).toMatch(/loading the program .+ failed: the verifier/)
-    expect(await refused('toString', ...there)).toMatch(/"toString" is not a fault; known are no-tcx/)
+    expect(await refused('toString', ...there)).toMatch(/"toString" is not a known fault; choose from no-tcx/)
     expect(await refused('', 'no0', '--netns', pair.host, '--bpffs', bpffs)).toMatch(/no interface no0 in \/run\/netns/)
     expect(await refused('', 'host0', '--netns', 'none', '--bpffs', bpffs)).toMatch(/\/run\/netns\/none could not be/)
-    expect(await refused('', 'host0', '--netns', '/etc/passwd', '--bpffs', bpffs)).toMatch(/is no network namespace/)
+    expect(await refused('', 'host0', '--netns', '/etc/passwd', '--bpffs', bpffs)).toMatch(
+      /is not a network namespace; specify one/,
+    )
     const by = (path: string): Promise<string> => refused('', 'host0', '--netns', pair.host, '--bpffs', path)
-    expect(await by(`${bpffs}/my.pins`)).toMatch(/names on a bpffs hold no dots \(EPERM\); give a folder without one/)
+    expect(await by(`${bpffs}/my.pins`)).toMatch(
+      /names on a bpffs cannot contain dots \(EPERM\); choose another directory/,
+    )
     expect(await by(`${bpffs}/${'x'.repeat(256)}`)).toMatch(/too long \(ENAMETOOLONG\); give a shorter one/)
-    expect(await by(`${folder.path}/maps.debug`)).toMatch(/is no folder \(E[A-Z]+\); give the folder of a bpffs/)
+    expect(await by(`${folder.path}/maps.debug`)).toMatch(
+      /is not a directory \(E[A-Z]+\); specify a directory on a bpffs/,
+    )
     expect(await refused('', 'host0', '--netns', pair.host, '--bpffs', '/tmp')).toMatch(/mount -t bpf bpf \/tmp/)
     mustRun(['mount', '-o', 'remount,ro', folder.path])
     expect(await refused('', ...there)).toMatch(/cannot be written to: it is mounted read-only .*remount,rw/)
@@ -95,7 +101,9 @@ describeKernel('the commands of a node', () => {
     // The mode of the node is not the CNI chain's to change back.
     const second = await attach('-o', 'json', '--vpc', '7')
     expect(JSON.parse(second.out)).toEqual({ ...shown, vpc: 7, mode: 'audit', attached: 'before' })
-    expect(second.err).toMatch(/set before and stays; change it with portolan agent mode enforce/)
+    expect(second.err).toMatch(
+      /this node already has a mode, which is unchanged; change it with portolan agent mode enforce/,
+    )
     expect(JSON.parse((await attach('-o', 'json')).out)).toMatchObject({ token: shown.token, vpc: 7 })
     const turned = await portolan('agent', 'attach', 'host0', '--netns', pair.host, '--bpffs', bpffs)
     expect(turned).toMatchObject({ code: 2, err: expect.stringMatching(/attached as the host end already/) })
@@ -111,7 +119,7 @@ describeKernel('the commands of a node', () => {
     const unsupported = await mode()
     expect(unsupported).toMatchObject({ code: 1, out: 'unsupported\n' })
     expect(unsupported.err).toMatch(
-      /audit was set, and this node cannot do it: nothing is protected\nloading the program/,
+      /audit was set, but this node cannot run the datapath: nothing is protected\nloading the program/,
     )
     const refused = await mode('enforce')
     expect(refused).toMatchObject({ code: 2, out: '', err: expect.stringMatching(/the verifier or the mount refused/) })
@@ -131,7 +139,7 @@ describeKernel('the commands of a node', () => {
     expect(await portolan('agent', 'mode', '--bpffs', '/nowhere/bpf')).toMatchObject({
       code: 3,
       out: 'unknown\n',
-      err: 'there is no folder /nowhere/bpf; name the one on the bpffs with --bpffs\n',
+      err: 'the directory /nowhere/bpf does not exist; specify the pin directory with --bpffs\n',
     })
   })
 

@@ -125,7 +125,9 @@ describeKernel('mishaps of an agent’s process', () => {
     agent.child.kill('SIGTERM')
     expect(await agent.ended).toBe(0)
     mustRun(['mount', '-o', 'remount,rw', node.folder])
-    expect(agent.output()).toMatch(/read-only; .*; the agent ends, and the pins of its programs are there/)
+    expect(agent.output()).toMatch(
+      /read-only; .*; the agent is exiting; its programs are pinned, so policies remain in effect/,
+    )
     expect(agent.output()).not.toMatch(/are open/)
     expect(passes()).toBe(false)
   })
@@ -150,7 +152,7 @@ describeKernel('mishaps of an agent’s process', () => {
     await until(
       'it is logged',
       () =>
-        /from is a file now, where a folder stood; put the folder back; what was read of it before counts on/.test(
+        /from is a file now, but was a folder; restore the folder; its last valid content remains in effect/.test(
           agent.output(),
         ),
       5000,
@@ -176,7 +178,10 @@ describeKernel('mishaps of an agent’s process', () => {
     renameSync(join(folder, 'huge'), join(files.from, 'huge.yaml'))
     await until(
       'it is logged',
-      () => /huge\.yaml is not used: .*more than 32 MB; give fewer kinds/.test(agent.output()),
+      () =>
+        /huge\.yaml is not used: .*more than 32 MB; include only the kinds and namespaces of this node’s attachments/.test(
+          agent.output(),
+        ),
       5000,
       agent.output,
     )
@@ -198,7 +203,9 @@ describeKernel('mishaps of an agent’s process', () => {
         files.write(objects('m1', edit, edit % 2 === 0 ? [rest] : [echo, { ...rest, name: `r${edit}` }]))
       agent.child.kill(signal)
       expect(await agent.ended).toBe(0)
-      expect(agent.output()).toMatch(new RegExp(`"signal":"${signal}".*the agent ends; what is bound stays`))
+      expect(agent.output()).toMatch(
+        new RegExp(`"signal":"${signal}".*shutting down; installed policies remain in effect`),
+      )
       expect(node.pins()).toHaveLength(2)
       await start()
       await until('it is told', () => generation() === 15, 10_000, agent.output)

@@ -64,9 +64,7 @@ describeKernel('an agent’s process', () => {
 
     const second = start()
     expect(await second.ended).toBe(2)
-    expect(second.output()).toMatch(
-      /^portolan: another agent writes to .*; stop it, or give this one a folder of its own$/m,
-    )
+    expect(second.output()).toMatch(/^portolan: another agent writes to .*; stop it, or use another directory$/m)
 
     const [, url = ''] = /metrics on (\S+)/.exec(agent.output()) ?? []
     const scraped = runCommand(
@@ -82,7 +80,7 @@ describeKernel('an agent’s process', () => {
     await until('the new one is published', () => state()?.state === 'Applied', 4000)
     agent.child.kill('SIGTERM')
     expect(await agent.ended).toBe(0)
-    expect(agent.output()).toMatch(/the agent ends; what is bound stays/)
+    expect(agent.output()).toMatch(/shutting down; installed policies remain in effect/)
     expect(node.passes('p1', 'egress')).toBe(true)
   })
 

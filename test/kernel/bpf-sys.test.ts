@@ -95,10 +95,12 @@ describeKernel('bpf(2)', () => {
   test('a full hash says so, and a ring buffer of an odd size too', () => {
     const map = createMap(bpf, shape('hash', { maxEntries: 1 }))
     update(bpf, map, numberKey(1), Buffer.alloc(8))
-    expect(() => update(bpf, map, numberKey(2), Buffer.alloc(8))).toThrow(/the table is full .+ \(E2BIG\)/)
+    expect(() => update(bpf, map, numberKey(2), Buffer.alloc(8))).toThrow(
+      /the map is full or the index is out of range; increase its size or remove entries.+ \(E2BIG\)/,
+    )
     closeMap(map)
     const ring = shape('ringBuffer', { keySize: 0, valueSize: 0, maxEntries: 5000 })
-    expect(() => createMap(bpf, ring)).toThrow(/creating the table test_ringBuffer failed: .+ \(EINVAL\)/)
+    expect(() => createMap(bpf, ring)).toThrow(/creating the map test_ringBuffer failed: .+ \(EINVAL\)/)
   })
 
   test('what the verifier refuses is shown with its log and the program around it', () => {
@@ -119,7 +121,7 @@ describeKernel('bpf(2)', () => {
     const path = join(folder.path, encodePinName('my.pin'))
     pin(bpf, one.fd, path)
     expect(() => pin(bpf, one.fd, path)).toThrow(/\(EEXIST\)/)
-    expect(() => pin(bpf, one.fd, join(folder.path, 'with.dot'))).toThrow(/names that hold no dots;.+\(EPERM\)/)
+    expect(() => pin(bpf, one.fd, join(folder.path, 'with.dot'))).toThrow(/with no dots in pin names;.+\(EPERM\)/)
     repin(bpf, other.fd, path)
     const opened = openPin(bpf, path)
     expect(opened === undefined ? 0 : readMapShape(bpf, opened).id).toBe(readMapShape(bpf, other.fd).id)

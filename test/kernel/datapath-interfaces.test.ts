@@ -284,10 +284,10 @@ describeKernel('interfaces of the datapath', () => {
   test('what is missing is a sentence: no interface, no namespace, no bpffs, no ability, no capability', () => {
     const attach = (name: string, namespacePath: string) => () =>
       lab.datapath.attach({ name, namespacePath, side: 'host' })
-    expect(attach('nothing0', `/run/netns/${lab.host}`)).toThrow(/there is no interface nothing0 in .*make it first/)
+    expect(attach('nothing0', `/run/netns/${lab.host}`)).toThrow(/there is no interface nothing0 in .*create it first/)
     expect(attach('host0', '/run/netns/none')).toThrow(/namespace \/run\/netns\/none could not be opened/)
     expect(() => openDatapath({ folder: '/tmp' })).toThrow(/is not on a bpffs; mount one there/)
-    expect(() => parseFaults('no-tcx,whatever')).toThrow(/"whatever" is not a fault; known are no-tcx/)
+    expect(() => parseFaults('no-tcx,whatever')).toThrow(/"whatever" is not a known fault; choose from no-tcx/)
     expect(runPreflight({ folder: lab.folder.path })).toEqual({ ok: true, hooks: 'tcx' })
     const refusing = withFaults(loadNative(), new Set<Fault>(['refused-load']))
     const refused = runPreflight({ native: refusing })

@@ -72,7 +72,7 @@ describeKernel('tables that lost their pins', () => {
     const { folder, workload } = lose(table)
     for (const open of [openDatapath, openAttacher]) {
       expect(() => open({ folder: folder.path })).toThrow(
-        new RegExp(`has lost ${table}, which the programs of its interfaces use.*; make the interfaces anew`),
+        new RegExp(`has lost ${table}, which the programs of its interfaces use.*; recreate the interfaces`),
       )
     }
     expect(pings(workload, hostIp)).toBe(true)

@@ -242,7 +242,7 @@ describeKernel('publishing into the datapath', () => {
     expect(runCommand(['umount', '--lazy', other.folder.path]).ok).toBe(true)
     expect(pings(other.workload, hostIp)).toBe(true)
     expect(() => publish(other, 'egress', { ...denyAll, uid: 'egress-policy' })).toThrow(
-      /is no bpffs any more.+mount -t bpf bpf .+pinned again/,
+      /is no longer a bpffs, and the datapath pins are lost.+mount -t bpf bpf .+pinned again/,
     )
     expect(pings(other.workload, hostIp)).toBe(true)
     expect(pings(other.host, workloadIp)).toBe(false)

@@ -116,9 +116,9 @@ describeKernel('policy show', () => {
     reading.close()
     const none = `${lab.folder.path}/none`
     const { out, code } = await show([], none)
-    expect(out).toContain(`datapath    not read: there is no folder ${none}`)
+    expect(out).toContain(`datapath    not read: the directory ${none} does not exist`)
     expect(code).toBe(3)
-    expect(() => readDatapath({ folder: none })).toThrow(/holds no datapath/)
+    expect(() => readDatapath({ folder: none })).toThrow(/contains no datapath; specify the agent’s pin directory with/)
   })
 
   test('a snapshot whose pin was lost is bound, and cannot be read', () => {

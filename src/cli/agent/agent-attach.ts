@@ -87,8 +87,8 @@ function notesOf({ held, isNew, wasUp, mode }: Attached, asked: AttachOptions): 
   const wrong =
     mode === asked.mode || asked.mode === undefined
       ? []
-      : [`the mode of this node was set before and stays; change it with portolan agent mode ${asked.mode}`]
+      : [`this node already has a mode, which is unchanged; change it with portolan agent mode ${asked.mode}`]
   const idle = mode === 'off' ? ['the mode is off: nothing is denied until portolan agent mode enforce'] : []
-  const late = isNew && wasUp ? [`${held.name} was up already: what passed before was not decided`] : []
+  const late = isNew && wasUp ? [`${held.name} was already up, so earlier packets were not filtered`] : []
   return [...wrong, ...idle, ...late]
 }

@@ -34,7 +34,8 @@ async function runMode(io: Io, mode: Mode | undefined, { bpffs: folder, output }
   if (mode !== undefined) setNodeMode({ folder, native }, mode)
   const found = readNodeMode({ folder, native })
   io.out(output === 'json' ? `${JSON.stringify(found, undefined, 2)}\n` : `${found.mode}\n`)
-  if (found.mode === 'unsupported') io.err(`${found.asked} was set, and this node cannot do it: nothing is protected\n`)
+  if (found.mode === 'unsupported')
+    io.err(`${found.asked} was set, but this node cannot run the datapath: nothing is protected\n`)
   if ('reasons' in found) for (const reason of found.reasons) io.err(`${reason}\n`)
   return codes[found.mode]
 }

@@ -99,7 +99,7 @@ async function runAgent(io: Io, flags: AgentFlags): Promise<ExitCode> {
   if (role === 'route-reflector' && trafficPolicy) {
     throw new Failure(
       'usage.bad-argument',
-      'a route reflector forwards no packets, so that there is nothing to enforce; leave out --traffic-policy (or GALACTIC_ROUTER_TRAFFIC_POLICY), or --role route-reflector',
+      'a route reflector forwards no packets, so there is nothing to enforce; omit --traffic-policy (or GALACTIC_ROUTER_TRAFFIC_POLICY), or --role route-reflector',
     )
   }
   if (trafficPolicy) checkSource(flags)
@@ -130,7 +130,7 @@ async function runAgent(io: Io, flags: AgentFlags): Promise<ExitCode> {
     const place = metrics === undefined ? '' : `; metrics on ${metrics.url}/metrics`
     io.out(`portolan agent ${version} on ${node}: ${capture ? 'reporting pods and flows; ' : ''}${work}${place}\n`)
     const signal = await interrupted
-    log.info({ signal }, 'the agent ends; what is bound stays')
+    log.info({ signal }, 'shutting down; installed policies remain in effect')
     await metrics?.stop()
     return 0
   } finally {
@@ -225,7 +225,7 @@ async function checkPaths(from: readonly string[], status: string | undefined): 
     if (`${resolve(status)}${sep}`.startsWith(`${resolve(path)}${sep}`)) {
       throw new Failure(
         'usage.bad-argument',
-        `--status ${status} lies in ${path}, from which objects are read; give it a folder elsewhere`,
+        `--status ${status} is inside ${path}, which is an input; choose another directory`,
       )
     }
   }

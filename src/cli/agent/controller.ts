@@ -85,13 +85,13 @@ function checkPlaces({ from = [], status, once, output, broker, metricsListen }:
     throw usage('--broker and --metrics-listen cannot be combined with --from or --once')
   }
   if (from.length > 0 && status === undefined && once !== true) {
-    throw usage('there is nowhere to write conditions to; add --status with the folder of the agents, or --once')
+    throw usage('--from requires --status with the agents’ status directory, or --once')
   }
-  if (output !== undefined && once !== true) throw usage('-o is of --once: conditions that are kept go to --status')
+  if (output !== undefined && once !== true) throw usage('-o requires --once')
   for (const path of from) {
     if (status === undefined || path === '-') continue
     if (!`${resolve(status)}${sep}`.startsWith(`${resolve(path)}${sep}`)) continue
-    throw usage(`--status ${status} lies in ${path}, from which objects are read; give it a folder elsewhere`)
+    throw usage(`--status ${status} is inside ${path}, which is an input; choose another directory`)
   }
 }
 
@@ -103,9 +103,7 @@ async function runOnce(io: Io, store: ObjectStore, output: 'text' | 'wide' | 'js
   printFindings(io, findings)
   const { objects } = surveyConditions(cluster, Date.now())
   if (isPartial)
-    io.err(
-      'a part of the objects cannot be read, so that these answers may be wrong; nothing is written; correct the errors above\n',
-    )
+    io.err('some objects cannot be read, so these results may be wrong; nothing is written; correct the errors above\n')
   else for (const one of objects) if (one.isChanged) await store.apply(patchOf(one))
   const code = isPartial ? 3 : 0
   if (output === 'text' || output === 'wide') {
@@ -130,8 +128,8 @@ async function runUntilInterrupted(
   const log = openLog(io.err, logLevel)
   const interrupted = interruption()
   const controller = startController({ store, clock: systemClock, log })
-  io.out(`portolan controller ${version} keeps conditions in ${status}\n`)
-  log.info({ signal: await interrupted }, 'the controller ends; conditions stay as they are')
+  io.out(`portolan controller ${version} writes conditions to ${status}\n`)
+  log.info({ signal: await interrupted }, 'shutting down; conditions are unchanged')
   await controller.stop()
   return 0
 }

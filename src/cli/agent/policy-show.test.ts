@@ -129,7 +129,7 @@ chosen by   TrafficPolicyBinding tenant/web-0, generation 3
 
 ingress
   policy    TrafficPolicy tenant/web, generation 7
-  status    Applied since 2026-10-15T12:00:00Z, for generation 3, heard of 2026-10-15T12:05:00Z
+  status    Applied since 2026-10-15T12:00:00Z, for generation 3, last heartbeat 2026-10-15T12:05:00Z
   snapshot  tenant/web, generation 7, publication 12, compiled entries 2
 
   RULE       ACTION  HITS        BYTES
@@ -141,7 +141,7 @@ ingress
 
 egress
   policy    none: there is no TrafficPolicy tenant/gone; create it, or correct the reference
-  status    Pending since 2026-10-15T12:00:00Z, for generation 3, heard of 2026-10-15T12:05:00Z: there is no TrafficPolicy tenant/gone
+  status    Pending since 2026-10-15T12:00:00Z, for generation 3, last heartbeat 2026-10-15T12:05:00Z: there is no TrafficPolicy tenant/gone
   snapshot  none: every packet is denied as policy_unavailable; the policy and the status above say why
 
   WITHOUT A RULE      VERDICT  PACKETS
@@ -186,8 +186,8 @@ test('what is bound for an earlier lifetime of the interface, or cannot be read,
   const earlier = { ...ingress, bound: { snapshot: { ...snapshot, token: 9n } } }
   const unreadable = { ...egress, bound: {} }
   const { out } = await show(objects(), nodeOf({ ingress: earlier, egress: unreadable }))
-  expect(out).toContain('bound, and made for an earlier lifetime of the interface')
-  expect(out).toContain('bound, and it cannot be read')
+  expect(out).toContain('installed for an earlier instance of the interface; the agent will reinstall it')
+  expect(out).toContain('installed but unreadable')
   expect(out).not.toContain('  RULE ')
 })
 
@@ -210,11 +210,11 @@ test('an attachment that another node holds, or none, or nobody knows, is told a
   }
   expect(await ask(objects())).toEqual([
     1,
-    'VPCAttachment tenant/web-0 is on node n1, and this is n2; ask there, or add --node n1 if this is it\n',
+    'VPCAttachment tenant/web-0 is on node n1, and this is n2; run the command there, or add --node n1 if this is that node\n',
   ])
   expect(await ask(objects().replace('node: n1, hostInterface', 'hostInterface'))).toEqual([
     1,
-    'VPCAttachment tenant/web-0 is on no node yet; whoever places the workload writes status.node\n',
+    'VPCAttachment tenant/web-0 is not on a node yet: status.node is not set\n',
   ])
   expect(await ask(objects().replaceAll('name: web-0}', 'name: web-1}'))).toEqual([
     1,

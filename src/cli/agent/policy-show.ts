@@ -132,14 +132,13 @@ function whereElse({ vpcAttachments, edgeAttachments }: Cluster, name: string, n
     const known = [...vpcAttachments.keys(), ...edgeAttachments.keys()].sort()
     const those =
       known.length === 0
-        ? 'it holds none at all; check --from'
+        ? 'it has no attachments; check --from'
         : `it holds ${listOf(known.slice(0, 8))}${known.length > 8 ? ' and more' : ''}`
     return `there is no VPCAttachment and no EdgeAttachment ${name} in the input; ${those}`
   }
   const holder = found.map(({ status }) => status?.node).find((one) => one !== undefined)
-  if (holder === undefined)
-    return `${first.meta.kind} ${name} is on no node yet; whoever places the workload writes status.node`
-  return `${first.meta.kind} ${name} is on node ${holder}, and this is ${node}; ask there, or add --node ${holder} if this is it`
+  if (holder === undefined) return `${first.meta.kind} ${name} is not on a node yet: status.node is not set`
+  return `${first.meta.kind} ${name} is on node ${holder}, and this is ${node}; run the command there, or add --node ${holder} if this is that node`
 }
 
 type Context = { readonly cluster: Cluster; readonly node: string } & OpenedNode
@@ -179,7 +178,7 @@ function showAttachment(wanted: WantedInterface, context: Context): ShownAttachm
 
 function findHere({ interface: name, takenBy }: WantedInterface, datapath: DatapathReading) {
   if (takenBy !== undefined)
-    return `none: the interface is that of ${takenBy}; ask for that one, or correct status.hostInterface of one of them`
+    return `none: the interface belongs to ${takenBy}; show that attachment, or correct status.hostInterface of one of them`
   const rows = datapath.interfaces.map((held) => ({ ...held, isHere: datapath.isHere(held) }))
   return findRow(name, rows)
 }
@@ -199,8 +198,8 @@ function whyNone(row: string | object, reading: DirectionReading | undefined): s
   if (reading.bound === undefined)
     return 'none: every packet is denied as policy_unavailable; the policy and the status above say why'
   return reading.bound.snapshot === undefined
-    ? 'bound, and it cannot be read: its pin is lost, or a newer version wrote it; a running agent publishes it anew within five minutes'
-    : 'bound, and made for an earlier lifetime of the interface; the agent publishes anew'
+    ? 'installed but unreadable: its pin is lost, or a newer version wrote it; a running agent reinstalls it within five minutes'
+    : 'installed for an earlier instance of the interface; the agent will reinstall it'
 }
 
 function printWanted(wanted: Wanted): string {

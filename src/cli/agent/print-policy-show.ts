@@ -108,7 +108,7 @@ function printDirection({ direction, wanted, status, snapshot, noSnapshot, fallb
 }
 
 function printStatus({ state, since, heartbeat, observedGeneration, message }: ShownStatus): string {
-  const heard = heartbeat === null ? 'never heard of' : `heard of ${heartbeat}`
+  const heard = heartbeat === null ? 'no heartbeat' : `last heartbeat ${heartbeat}`
   const line = `${state} since ${since}, for generation ${observedGeneration}, ${heard}`
   return message === null ? line : `${line}: ${message}`
 }
