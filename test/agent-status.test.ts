@@ -228,7 +228,7 @@ test('an error that nobody thought of ends one pass, not the agent', async () =>
       }
     },
   })
-  expect(world.logged.join()).toMatch(/reconciling failed: this is a bug of Portolan/)
+  expect(world.logged.join()).toMatch(/reconciling failed: this is a bug in Portolan/)
   expect(world.entry('tenant/web')).toBeUndefined()
   await world.advance(5)
   expect(world.entry('tenant/web')?.egress?.state).toBe('Applied')

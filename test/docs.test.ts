@@ -39,7 +39,7 @@ function printFindingsPage(codes: ReadonlyMap<string, Meaning>): string {
     .map(([code, { severity, meaning }]) => `| \`${code}\` | ${severity} | ${meaning} |`)
   return `# Findings
 
-A finding describes a problem or an assumption in the input. Commands print its code in brackets. \`check --ignore\` takes the same codes.
+A finding reports a problem or an assumption in the input. Commands print its code in brackets. Codes are stable, but messages can change.
 
 | code | severity | meaning |
 |---|---|---|
@@ -95,7 +95,7 @@ test('the quickstart has commands to run', () => {
 
 test.each(quickstartCommands)('quickstart: portolan %s', async (line) => {
   const { out, err, code } = await runWords(line.split(/\s+/))
-  expect(err.includes('bug of Portolan'), err).toBe(false)
+  expect(err.includes('bug in Portolan'), err).toBe(false)
   expect(code, err).toBeLessThan(2)
   expect(out.length).toBeGreaterThan(50)
 })

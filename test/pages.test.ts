@@ -111,7 +111,7 @@ test('pages tell commands in running text', () => {
 test.each(inline)('$page: portolan $line', async ({ line }) => {
   const words = line.split(/\s+/).map((word) => placeholders[word] ?? word)
   const { err, code } = await run(words)
-  expect(err).not.toContain('bug of Portolan')
+  expect(err).not.toContain('bug in Portolan')
   expect([0, 1, 3], err).toContain(code)
 })
 

@@ -1,5 +1,5 @@
 /** Statements that only a bug in Portolan can make false. */
 
 export function invariant(condition: unknown, sentence: string): asserts condition {
-  if (!condition) throw new Error(`Portolan broke its own rule: ${sentence}. Please report this with the input.`)
+  if (!condition) throw new Error(`internal assertion failed: ${sentence}. Please report this with the input.`)
 }

@@ -81,5 +81,5 @@ test('names that carry terminal codes are printed without them', () => {
 test('a broken invariant says whose fault it is', () => {
   expect(() => {
     invariant(false, 'a chain has a name')
-  }).toThrow('Portolan broke its own rule: a chain has a name')
+  }).toThrow('internal assertion failed: a chain has a name')
 })

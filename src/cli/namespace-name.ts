@@ -7,5 +7,5 @@ export function isNamespace(text: string): boolean {
 
 /** A sentence without its end. */
 export function explainBadNamespace(text: string): string {
-  return `"${plainText(text)}" is not a namespace's name: 1 to 63 of a-z, 0-9 and "-", with no "-" at either end`
+  return `"${plainText(text)}" is not a namespace name: 1 to 63 of a-z, 0-9 and "-", with no "-" at either end`
 }

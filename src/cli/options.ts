@@ -28,7 +28,7 @@ export function asCidr(text: string): string {
   const parsed = parsePrefix(text)
   if (parsed === undefined) throw new InvalidArgumentError(`"${text}" is not a CIDR such as 10.244.0.0/16.`)
   if (parsed.hasHostBits)
-    throw new InvalidArgumentError(`"${text}" has bits beyond its length; write ${printPrefix(parsed.prefix)}.`)
+    throw new InvalidArgumentError(`"${text}" has host bits set; write ${printPrefix(parsed.prefix)}.`)
   return printPrefix(parsed.prefix)
 }
 
@@ -55,7 +55,9 @@ export function asNamespace(text: string): string {
 /** The kernel's rule for interface names (dev_valid_name): 15 characters, no blank, no slash. */
 export function asInterface(text: string): string {
   if (/^[^\s/:]{1,15}$/.test(text) && text !== '.' && text !== '..') return text
-  throw new InvalidArgumentError(`"${text}" is not an interface's name: 1 to 15 characters, no blank and no slash.`)
+  throw new InvalidArgumentError(
+    `"${text}" is not an interface name: use 1 to 15 characters without spaces or slashes.`,
+  )
 }
 
 export function asBoolean(text: string): boolean {
@@ -98,7 +100,7 @@ export function asProtocol(text: string): WalkProtocol {
   try {
     return parseProtocol(text)
   } catch {
-    throw new InvalidArgumentError(`"${text}" is none of tcp, udp, sctp, icmp, icmpv6.`)
+    throw new InvalidArgumentError(`"${text}" is not one of tcp, udp, sctp, icmp, icmpv6.`)
   }
 }
 
@@ -197,15 +199,15 @@ export function checkProxyOptions(options: ProxyOptions, family: Family): void {
     throw usage('--detect-local-mode InterfaceNamePrefix needs the prefix; add --pod-interface-name-prefix PREFIX')
   }
   if (bridge !== undefined && mode !== undefined && mode !== 'BridgeInterface') {
-    throw usage(`--pod-bridge-interface is for mode BridgeInterface, not ${mode}; leave one of them out`)
+    throw usage(`--pod-bridge-interface is for mode BridgeInterface, not ${mode}; remove one of them`)
   }
   if (prefix !== undefined && mode !== undefined && mode !== 'InterfaceNamePrefix') {
-    throw usage(`--pod-interface-name-prefix is for mode InterfaceNamePrefix, not ${mode}; leave one of them out`)
+    throw usage(`--pod-interface-name-prefix is for mode InterfaceNamePrefix, not ${mode}; remove one of them`)
   }
   if (clusterCidr?.some((cidr) => familyOf(cidr) === family) === false) {
     const name = family === 'ipv4' ? 'IPv4' : 'IPv6'
     throw usage(
-      `--cluster-cidr ${clusterCidr.join(',')} has no ${name} range, and ${name} rules are asked for; add one`,
+      `--cluster-cidr ${clusterCidr.join(',')} has no ${name} CIDR, but ${name} rules were requested; add one`,
     )
   }
 }

@@ -72,7 +72,7 @@ function explainError(error: unknown, io: Io): ExitCode {
   }
   const what = error instanceof Error ? (error.stack ?? error.message) : String(error)
   const shown = process.env.PORTOLAN_DEBUG === undefined ? what.split('\n')[0] : what
-  io.err(`portolan: this is a bug of Portolan: ${shown}\n`)
+  io.err(`portolan: this is a bug in Portolan: ${shown}\n`)
   io.err('Please report it with the command line and the input; PORTOLAN_DEBUG=1 shows where it happened.\n')
   return 4
 }

@@ -77,7 +77,7 @@ function checkTime(time: Instant, { now, futureSeconds, pastSeconds }: FlowLimit
   const latest = now + futureSeconds * microsPerSecond
   if (time > latest) return { field, message: `in the future: later than ${printInstant(latest)}` }
   const earliest = now - pastSeconds * microsPerSecond
-  if (time < earliest) return { field, message: `older than what is kept: before ${printInstant(earliest)}` }
+  if (time < earliest) return { field, message: `older than the retention period: before ${printInstant(earliest)}` }
   return undefined
 }
 

@@ -4,35 +4,34 @@ import type { Finding, FindingTable } from '#base/finding'
 export const flowFindings = {
   'flows.cut-short': {
     severity: 'error',
-    meaning: 'A row of a flows file ends in its middle; it is left out, and the rows after it are read.',
+    meaning: 'A record in a flow file is truncated and is skipped. Export the flows again.',
   },
-  'flows.not-json': { severity: 'error', meaning: 'A part of a flows file is no JSON; it is left out.' },
+  'flows.not-json': { severity: 'error', meaning: 'Part of a flow file is not valid JSON and is skipped.' },
   'flows.not-a-flow': {
     severity: 'warning',
-    meaning: 'An object of a flows file is no flow of the broker’s or of Hubble’s, or lacks what a flow must have.',
+    meaning: 'A record is not a broker or Hubble flow, or lacks a required field.',
   },
   'flows.no-port': {
     severity: 'warning',
-    meaning: 'A flow does not tell the port that was connected to, so that no rule can allow it.',
+    meaning: 'A flow has no destination port, so no rule can allow it.',
   },
   'flows.unknown-protocol': {
     severity: 'warning',
-    meaning: 'The protocol of a flow is none that policies know, so that no rule can allow it.',
+    meaning: 'Network policies do not support the protocol of a flow, so no rule can allow it.',
   },
   'flows.unknown-decision': {
     severity: 'warning',
-    meaning: 'Whether a flow was let through is not told in words that are known, so that no rule is made of it.',
+    meaning: 'A flow has an unrecognized verdict, so it produces no rule.',
   },
   'flows.more-pages': {
     severity: 'warning',
-    meaning: 'A flows file is one page of the broker’s answer, and the flows of the pages after it are not in it.',
+    meaning: 'A flow file contains only one page of a broker response. Export all flows as NDJSON.',
   },
   'flows.passed-over': {
     severity: 'info',
-    meaning:
-      'Entries of a Hubble file that tell of no new connection of a pod: replies, events of layer 7, lost events.',
+    meaning: 'Hubble entries that are not new pod connections are skipped: replies, L7 events and lost events.',
   },
-  'flows.more': { severity: 'warning', meaning: 'More rows of a flows file have the same fault than are listed.' },
+  'flows.more': { severity: 'warning', meaning: 'More records have the same problem than are listed.' },
 } as const satisfies FindingTable
 
 export type FlowFindingCode = keyof typeof flowFindings

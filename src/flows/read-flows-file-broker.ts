@@ -99,7 +99,7 @@ function readTrafficRow(row: Row, reading: RowReading): ObservedFlow | undefined
   const direction = directionOf(textIn(row, 'traffic_type'))
   if (name === null) return lacks('pod_name', reading)
   if (direction === undefined) return lacks('a traffic_type of INGRESS or EGRESS', reading)
-  if (time === undefined) return lacks('a time_stamp that is a time', reading)
+  if (time === undefined) return lacks('a valid time_stamp', reading)
   const peer = peerOf({
     kind: textIn(row, 'peer_kind'),
     namespace: textIn(row, 'peer_namespace'),
@@ -150,7 +150,7 @@ function complete(flow: ObservedFlow, reading: RowReading): ObservedFlow {
 }
 
 function lacks(what: string, reading: RowReading): undefined {
-  reading.tell('flows.not-a-flow', `the row lacks ${what}; it is left out`)
+  reading.tell('flows.not-a-flow', `the row lacks ${what} and is skipped`)
   return undefined
 }
 

@@ -50,7 +50,7 @@ export function portIn(row: Row, field: string, reading: RowReading): number | n
   if (value === undefined || value === null || value === '') return null
   const port = typeof value === 'number' ? value : /^\d{1,5}$/.test(String(value)) ? Number(value) : Number.NaN
   if (Number.isInteger(port) && port >= 0 && port <= 65535) return port
-  reading.tell('flows.no-port', `${field} is ${JSON.stringify(value)}, which is no port`)
+  reading.tell('flows.no-port', `${field} is ${JSON.stringify(value)}, which is not a port`)
   return null
 }
 
@@ -65,8 +65,7 @@ export function protocolOf(text: string, reading: RowReading): string {
 
 export function tellMissingPort(port: number | null, protocol: string, reading: RowReading): void {
   if (protocol !== 'TCP' && protocol !== 'UDP' && protocol !== 'SCTP') return
-  if (port === null || port === 0)
-    reading.tell('flows.no-port', `the ${protocol} port that was connected to is not told`)
+  if (port === null || port === 0) reading.tell('flows.no-port', `the ${protocol} destination port is missing`)
 }
 
 /** An entry that is well and tells nothing that is asked for. */
@@ -76,6 +75,6 @@ export function passOver(reading: RowReading): undefined {
 }
 
 export function lacks(what: string, reading: RowReading): undefined {
-  reading.tell('flows.not-a-flow', `the flow lacks ${what}; it is left out`)
+  reading.tell('flows.not-a-flow', `the flow lacks ${what} and is skipped`)
   return undefined
 }

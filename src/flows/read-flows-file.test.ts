@@ -136,7 +136,7 @@ describe('the shapes of rows', () => {
     const { value, findings } = readFlowsFile(lines(reply, request, host, { lost_events: { source: 'PERF' } }), 'h')
     expect(value).toEqual([])
     expect(findings).toMatchObject([
-      { code: 'flows.passed-over', message: '4 entries tell of no new connection of a pod and are passed over' },
+      { code: 'flows.passed-over', message: '4 entries are not new pod connections and are skipped' },
     ])
   })
 
@@ -207,7 +207,7 @@ describe('files that are not whole', () => {
     expect(findings.filter(({ code }) => code === 'flows.no-port')).toHaveLength(20)
     expect(findings.at(-1)).toMatchObject({
       code: 'flows.more',
-      message: '30 more rows are like those told as flows.no-port',
+      message: '30 more records have the problem flows.no-port',
     })
   })
 

@@ -173,18 +173,18 @@ function endSkippedLine(scan: Scan, reading: Reading): void {
   if (isHarmless) return
   tell(reading, 'flows.not-json', {
     line: scan.line,
-    message: 'here is no JSON object; the rest of the line is left out',
+    message: 'expected a JSON object; skipped the rest of the line',
   })
 }
 
 function tellCut(reading: Reading, line: number): void {
-  tell(reading, 'flows.cut-short', { line, message: 'the row that begins here is cut short; it is left out' })
+  tell(reading, 'flows.cut-short', { line, message: 'this record is truncated and is skipped' })
 }
 
 function takeObject<T>(text: string, line: number, sink: Sink<T>): void {
   const value = parseObject(text)
   if (value === undefined) {
-    tell(sink.reading, 'flows.not-json', { line, message: 'this object is no JSON; it is left out' })
+    tell(sink.reading, 'flows.not-json', { line, message: 'this record is not valid JSON and is skipped' })
     return
   }
   takeRow(value, line, sink)
@@ -218,11 +218,10 @@ function takeRow<T>(row: Row, line: number, sink: Sink<T>): void {
   if (flow !== undefined) sink.flows.push(flow)
 }
 
-const morePages =
-  'this is one page of the broker’s answer, and more follow it; with Accept: application/x-ndjson all flows come at once'
+const morePages = 'this is only one page of a broker response; request all flows with Accept: application/x-ndjson'
 
 function unknown(reading: RowReading): undefined {
-  reading.tell('flows.not-a-flow', 'this object is neither a flow of the broker’s nor of Hubble’s; it is left out')
+  reading.tell('flows.not-a-flow', 'this record is not a broker or Hubble flow and is skipped')
   return undefined
 }
 
@@ -243,13 +242,11 @@ function tell(
 function countMore({ file, counts }: Reading): readonly Finding[] {
   return [...counts].flatMap(([code, count]): readonly Finding[] => {
     if (code === 'flows.passed-over') {
-      const message = `${count} entries tell of no new connection of a pod and are passed over`
+      const message = `${count} entries are not new pod connections and are skipped`
       return [flowFinding(code, { message, origin: { file } })]
     }
     const more = count - mostOfOneCode
     if (more <= 0) return []
-    return [
-      flowFinding('flows.more', { message: `${more} more rows are like those told as ${code}`, origin: { file } }),
-    ]
+    return [flowFinding('flows.more', { message: `${more} more records have the problem ${code}`, origin: { file } })]
   })
 }

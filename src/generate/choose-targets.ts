@@ -138,17 +138,16 @@ function selectorOf(
   if (kept !== undefined) return kept
   if (labelSets.size === 0) {
     const untold = about('generate.no-labels', one, 'the flows do not include its labels; it gets no policy')
-    return { ...untold, hint: 'give its pods with --from, or ask a broker that knows them' }
+    return { ...untold, hint: 'add its pods with --from, or use a broker that recorded them' }
   }
   const all = labelsOfAll([...(living.size > 0 ? living : labelSets).values()])
-  if (!areLabels(all))
-    return about('generate.bad-name', one, 'it gets no policy: no pod can have the labels it is said to have')
+  if (!areLabels(all)) return about('generate.bad-name', one, 'it gets no policy: its recorded labels are invalid')
   const seen = seenLabels(surroundings, all)
   if (Object.keys(seen).length > 0) return narrowest(candidates, one, seen)
   const lacking =
     Object.keys(all).length === 0
-      ? 'outlives a roll-out and is on all of its pods'
-      : 'that its pods have is one that Cilium keeps'
+      ? 'is on all of its pods and survives a rollout'
+      : 'of its pods is part of their Cilium identity'
   return about('generate.no-labels', one, `no label ${lacking}; it gets no policy`)
 }
 

@@ -88,8 +88,7 @@ export function generatePolicies(
 function tellUnheld(target: Target, { held }: Proof): readonly Finding[] {
   const { kind, namespace, name, isHostNetwork, isRecorded } = target
   if (!isRecorded || isHostNetwork || held.has(`${namespace}/${policyName(target)}`)) return []
-  const message =
-    'its policy selects none of the pods that flows were recorded at: they had other labels than it has now'
+  const message = 'its policy selects none of the recorded pods, because their labels have changed'
   const hint = 'record flows for its current pods, then generate the policy again'
   return [{ ...generateFinding('generate.selects-nobody', { message, object: { kind, namespace, name } }), hint }]
 }
@@ -99,12 +98,12 @@ function tellRules({ target, ingress, egress, untold }: TargetRules, allowsDns: 
   const object = { kind, namespace, name }
   const notes = [...tellStrangers(object, [...ingress.values(), ...egress.values()]), ...tellUntold(object, untold)]
   if (ingress.size + egress.size === 0) {
-    const rest = allowsDns ? 'everything but the DNS' : 'everything'
+    const rest = allowsDns ? 'everything except DNS' : 'everything'
     const message = `it has no successful flows, so its policy denies ${rest}`
     return [generateFinding('generate.nothing-seen', { message, object })]
   }
   if (isRecorded) return notes
-  const message = 'nothing was recorded at its own pods: what it sends is not known, and its policy denies it'
+  const message = 'nothing was recorded at its own pods: its egress is unknown, so its policy denies all egress'
   return [generateFinding('generate.only-peers-told', { message, object }), ...notes]
 }
 

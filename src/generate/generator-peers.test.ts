@@ -208,7 +208,7 @@ describe('the proof', () => {
       connections: 1,
       allowed: 0,
       faults: [
-        'NetworkPolicy shop/db would deny shop/Deployment/web to shop/StatefulSet/db 3306/TCP, which was seen to pass',
+        'NetworkPolicy shop/db would deny shop/Deployment/web to shop/StatefulSet/db 3306/TCP, which succeeded when it was recorded',
       ],
     })
   })

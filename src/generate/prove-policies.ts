@@ -58,7 +58,9 @@ export function provePolicies(texts: readonly string[], { gathering, surrounding
     else if (verdict.kind === 'unknown' || !canBeMeant(surroundings, fact)) unknown++
     else if (denied.length < mostFaults) {
       const by = verdict.denials.flatMap(({ policies }) => policies.map(textOfRef)).join(' and ')
-      denied.push(`${by || 'a policy'} would deny ${describeFact(fact, verdict.peer)}, which was seen to pass`)
+      denied.push(
+        `${by || 'a policy'} would deny ${describeFact(fact, verdict.peer)}, which succeeded when it was recorded`,
+      )
     }
   }
   const held = heldPolicies(world, index, gathering)

@@ -1,4 +1,4 @@
-/** The demo: what `npm run demo -- --once` prints, that a day is counted once, and that without `--once` it stays up. */
+/** The demo: what `npm run demo -- --once` prints, that a day is counted once, and that without `--once` it keeps running. */
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
@@ -45,7 +45,7 @@ function startDemo(
 /** What stands under a heading, up to the next one. */
 function stopOf(out: string, title: string): string {
   const from = out.indexOf(title)
-  return from < 0 ? '' : (out.slice(from).split(/\n(?=\d+\. |Now yours)/)[0] ?? '')
+  return from < 0 ? '' : (out.slice(from).split(/\n(?=\d+\. |Next steps)/)[0] ?? '')
 }
 
 test('demo --once shows the tour and the recorded day, and ends', async () => {
@@ -67,7 +67,7 @@ test('demo --once shows the tour and the recorded day, and ends', async () => {
   // The third checkout was reported after its connection: 202 + 202 of the others and its 5.
   expect(edges).toMatch(/shop\/Deployment\/checkout +shop\/StatefulSet\/db +5432\/TCP +409 +ALLOW/)
 
-  expect(stopOf(out, 'Who was it that nobody reported?')).toMatch(/rejected +nearest: pod shop\/client-/)
+  expect(stopOf(out, 'Who owned an IP at a given time?')).toMatch(/rejected +nearest: pod shop\/client-/)
   const recycled = stopOf(out, 'One address, two workloads')
   expect(recycled).toMatch(/analytics\/report-7d9f5c8b64-j6n3x/)
   expect(recycled).toMatch(/shop\/db-backup-\d+-\w+/)
@@ -81,13 +81,13 @@ test('demo --once shows the tour and the recorded day, and ends', async () => {
   expect(policy).not.toMatch(/app: client|pod-template-hash|job-name/)
   expect(policy).toMatch(/proven: of \d+ connections that were seen \d+ allowed, none denied/)
 
-  const audit = stopOf(out, 'And a tighter one?')
+  const audit = stopOf(out, 'What would a stricter policy deny?')
   expect(audit).toMatch(/shop\/StatefulSet\/db ingress 5432\/TCP: 5 flows, seen \d+ times/)
   expect(audit).toMatch(/10\.244\.2\.31 \(unattributed\) +1 +3/)
   expect(audit).toMatch(/analytics\/Deployment\/report +2 +72/)
   expect(audit).not.toMatch(/db-backup/)
-  expect(out).toMatch(/\nNow yours\n/)
-  expect(out).not.toContain('stays up')
+  expect(out).toMatch(/\nNext steps\n/)
+  expect(out).not.toContain('keeps running')
 }, 120_000)
 
 test('the day is counted once, however often it is played into one database', async () => {
@@ -129,7 +129,7 @@ test('--tour prints the broker URL and runs until it is interrupted', async () =
     let out = ''
     child.stdout?.on('data', (chunk: Buffer) => {
       out += chunk.toString()
-      const found = /The broker stays up[\s\S]*?(http:\/\/[\d.:]+)\/docs/.exec(out)?.[1]
+      const found = /The broker keeps running[\s\S]*?(http:\/\/[\d.:]+)\/docs/.exec(out)?.[1]
       if (found !== undefined) done(found)
     })
     void ended.then(({ err, code }) => fail(new RangeError(`it ended with ${code}: ${err}`)))

@@ -111,7 +111,7 @@ test('a broker that refuses the token, or is away, is a sentence', async () => {
 
 test('only the time that was asked for counts', async () => {
   const { code, err } = await asking(`generate networkpolicy -A --broker ${broker.url} --since 2026-07-23T10:30:00Z`)
-  expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('at no workload was a flow recorded') })
+  expect({ code, err }).toEqual({ code: 2, err: expect.stringContaining('no workload has recorded flows') })
   const bad = await asking(`generate networkpolicy -A --broker ${broker.url} --since yesterday`)
   expect(bad).toMatchObject({ code: 2, err: expect.stringContaining('--since must be one time') })
 })

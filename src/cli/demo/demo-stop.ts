@@ -28,7 +28,7 @@ export async function showStop(
   io.out(indent(kept.map((line) => (stop.marks?.test(line) ? marked(io, line) : line)).join('\n')))
   if (kept.length < lines.length) io.out(`    … ${lines.length - kept.length} other lines\n`)
   if (stop.showsNotes === true && err !== '') io.out(indent(err))
-  if (code !== 0) io.out(`    (exit code ${code}: answered, and the answer is bad news)\n`)
+  if (code !== 0) io.out(`    (exit code ${code}: denied or problem found)\n`)
 }
 
 export function indent(text: string): string {

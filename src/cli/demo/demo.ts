@@ -35,7 +35,7 @@ export function addDemo(program: Command, context: CommandContext): void {
     .description('Run the web UI with a sample cluster and simulated traffic')
     .option('--tour', 'Print a command-line tour instead, and keep its broker running')
     .option('--once', 'Print the tour and exit')
-    .option('--listen <ip:port>', `where the broker listens (default: ${usualListen}, or a free port)`)
+    .option('--listen <ip:port>', `Listen address (default: ${usualListen}, or a free port)`)
     .option('--data <dir>', 'Keep the database in this directory (default: a temporary one)')
     .action(async (flags: DemoFlags) => {
       const listen = listenOf(flags)
@@ -63,7 +63,7 @@ function makeFolder(): string {
   } catch (error) {
     throw new Failure(
       'usage.bad-argument',
-      `no folder can be made in ${tmpdir()}: ${reasonOf(error)}; name one that can be written as TMPDIR`,
+      `cannot create a directory in ${tmpdir()}: ${reasonOf(error)}; set TMPDIR to a writable directory`,
       error,
     )
   }
@@ -81,7 +81,7 @@ function listenOf({ once, listen }: DemoFlags): Pick<DemoBrokerOptions, 'listen'
   if (!loopback.some((range) => containsIp(range, ip))) {
     throw new Failure(
       'usage.bad-argument',
-      `--listen ${listen}: the demo’s broker asks for no token, and listens on this machine alone; write 127.0.0.1:${port}`,
+      `--listen ${listen}: the demo has no authentication, so it listens only on loopback; use 127.0.0.1:${port}`,
     )
   }
   return { listen: { address: printIp(ip), port }, mayMove: listen === undefined }
@@ -130,10 +130,9 @@ async function showDay(io: Io, broker: DemoBroker, show: Show): Promise<void> {
   const played = await broker.play(recordedDay(cluster))
   io.out(`\n\n${heading(io, 'A RECORDED DAY')}
 
-A broker now listens on ${broker.url}, with a database of its own. It was told
-what agents told of this cluster on ${day}, in the same order: ${played.pods} reports of pods,
-${played.services} of Services, and ${played.flows} sightings of connections. Who had an address was
-decided when a connection arrived, for the moment at which it was seen.
+A broker now listens on ${broker.url}, with an embedded database. It has received
+sample agent reports for ${day}: ${played.pods} pod reports, ${played.services} Service reports and ${played.flows} flows.
+It resolved each peer to the pod that owned the IP at the time of the flow.
 `)
   const first = tour.length + 1
   io.out(
@@ -143,9 +142,9 @@ decided when a connection arrived, for the moment at which it was seen.
   for (const [index, stop] of recordedTour.entries()) await showStop(io, show, { stop, number: first + 1 + index })
 }
 
-const edgeTale = `The workloads of that day, by what they connected to; what went through a Service stands at the
-backend that took it. Hourly backups are one CronJob. Pods with the addresses of their nodes say so.
-Unattributed is an address that somebody else has today, and of which nobody knows who had it then.`
+const edgeTale = `These are the day's connections between workloads. Traffic through a Service appears at its backend,
+and the hourly backup pods appear as one CronJob. "Unattributed" is a pod IP with no known owner
+at the time of the flow.`
 
 async function readEdges(url: string): Promise<readonly EdgeRecord[]> {
   const page = listPage(EdgeRecord, 'edges')
@@ -158,9 +157,9 @@ type Closing = { readonly url: string; readonly tighter: string; readonly staysU
 function closing(io: Io, { url, tighter, staysUp }: Closing): string {
   const broker = staysUp
     ? `
-The broker stays up, its clock at the end of that day, until Ctrl-C ends it:
+The broker keeps running, with its clock at the end of that day, until you press Ctrl-C:
 
-  ${url}/docs                 every route, to try out
+  ${url}/docs                 API reference
   portolan flows --broker ${url} --to-workload db --not verdict=ALLOW
   portolan flows --broker ${url} --follow
   portolan who 10.244.1.31 --broker ${url} -o wide
@@ -169,7 +168,7 @@ The broker stays up, its clock at the end of that day, until Ctrl-C ends it:
     ${url}/api/v1/audit/policies      (kept in audit mode; see ${url}/api/v1/audit/summary)
 `
     : ''
-  return `\n${heading(io, 'Now yours')}
+  return `\n${heading(io, 'Next steps')}
 ${broker}
   kubectl get services,pods,endpointslices,nodes -A -o json > cluster.json
   portolan endpoints --from cluster.json

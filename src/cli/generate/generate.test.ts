@@ -28,14 +28,14 @@ describe('a workload is named by kind as for kubectl', () => {
       err: expect.stringContaining('shop/Deployment/db'),
     })
     expect((await generate('other/db', '-n', 'shop')).err).toContain(
-      'other/db is in namespace other and --namespace says',
+      'other/db is in namespace other but --namespace is',
     )
   })
 
   test('a Service is told to be none', async () => {
     expect(await generate('shop/svc/db')).toMatchObject({
       code: 2,
-      err: 'portolan: shop/svc/db is a Service, and policies are of pods; name the workload behind it\n',
+      err: 'portolan: shop/svc/db is a Service, but policies select pods; specify the workload behind it\n',
     })
   })
 })

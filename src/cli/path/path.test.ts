@@ -78,10 +78,10 @@ test('SOURCE’s namespace comes before that of --namespace, which is asked next
 test.each([
   ['business/a', 'nobody:80', 'TARGET business/nobody: no Pod has that name: there are business/a, business/b and'],
   ['business/a', 'B:80', 'TARGET business/B: no Pod has that name: there is business/b'],
-  ['business/a', 'node-a:22', 'no Pod has that name; of a node write node/node-a'],
-  ['business/a', 'Node-A:22', 'of a node write node/node-a'],
+  ['business/a', 'node-a:22', 'no Pod has that name; for a node, write node/node-a'],
+  ['business/a', 'Node-A:22', 'for a node, write node/node-a'],
   ['business/a', 'node/NODE-A:22', 'TARGET node/NODE-A: no Node has that name: there is node-a'],
-  ['business/a', 'google.com:443', 'names of the DNS are not looked up: write the address'],
+  ['business/a', 'google.com:443', 'DNS names are not resolved: use the IP address'],
   ['business/a', 'http://b:8080', 'TARGET: "http://b:8080" is a URL'],
   ['business/a:80', 'business/b:8080', 'SOURCE: "business/a:80" has a port; write business/a, and --sport 80'],
   [
@@ -90,8 +90,8 @@ test.each([
     'TARGET: "srv:8080:1" is neither a name nor an address; write NAME:PORT, ADDRESS:PORT or',
   ],
   ['business/a', 'business/b:', 'TARGET business/b: ends in a colon'],
-  ['business/a', 'business/b:8080/udp', 'port 8080/udp tells the protocol; write 8080, and --proto udp'],
-  ['business/a', 'fd00::1:80', 'an address of IPv6 has its port behind brackets: [fd00::1]:80'],
+  ['business/a', 'business/b:8080/udp', 'port 8080/udp includes a protocol; write 8080, and --proto udp'],
+  ['business/a', 'fd00::1:80', 'put an IPv6 address in brackets: [fd00::1]:80'],
   ['business/a', '', 'TARGET is empty; write one of NS/POD'],
   ['business/a', 'business/b:http', 'business/b has no port "http" over TCP: it has web 8080/TCP'],
 ])('%s to %s is refused with what would be taken', async (source, target, words) => {
@@ -125,7 +125,7 @@ test.each([
 
 test('an error that goes to somebody else than the sender of what it is about is told', async () => {
   const { out } = await path(...error, '--about', 'tcp,8.8.8.8:443,192.168.1.10:34567')
-  expect(out).toContain('an error goes to whoever sent what it is about, which is 8.8.8.8 here, and not 192.168.1.10')
+  expect(out).toContain('an ICMP error goes to the sender of the original packet, which is 8.8.8.8, not 192.168.1.10')
 })
 
 test.each(['tcp,192.168.1.10,8.8.8.8:443', 'tcp', 'icmp,8.8.8.8', 'foo,1.1.1.1:1,2.2.2.2:2', 'tcp,a:1,b:2'])(
@@ -138,7 +138,7 @@ test.each(['tcp,192.168.1.10,8.8.8.8:443', 'tcp', 'icmp,8.8.8.8', 'foo,1.1.1.1:1
 test('nobody answers an error', async () => {
   const { code, out } = await path('business/a', 'business/c', '--proto', 'icmp', '--port', '3', '--reply')
   expect(code).toBe(0)
-  expect(out).toContain('nobody answers ICMP type 3: --reply has nothing to walk')
+  expect(out).toContain('there is no reply to ICMP type 3; omit --reply')
   expect(out).not.toContain('the answer back')
 })
 

@@ -63,7 +63,7 @@ async function readWorld(io: Io, flags: AuditFlags): Promise<Context> {
 
 async function runAudit(io: Io, flags: AuditFlags): Promise<ExitCode> {
   if (flags.namespace !== undefined && flags.flows !== undefined) {
-    throw new Failure('usage.bad-argument', '--namespace is asked of a broker; leave it out with --flows')
+    throw new Failure('usage.bad-argument', '--namespace requires --broker; omit it with --flows')
   }
   const context = await readWorld(io, flags)
   const { namespace, from = [], policies = [] } = flags

@@ -50,7 +50,7 @@ async function runDiff(io: Io, [before, after]: readonly [string, string], optio
   if (meansCluster(options) && ![before, after].some((one) => /^cluster(?::|$)/.test(one))) {
     throw new Failure(
       'usage.bad-argument',
-      '--kubeconfig and --context are of a live cluster; name it as F1 or F2: cluster',
+      '--kubeconfig and --context apply to a live cluster; specify cluster as F1 or F2',
     )
   }
   const read = async (name: string): Promise<DiffSide> => ({

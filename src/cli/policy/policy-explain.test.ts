@@ -50,12 +50,12 @@ test('28: a corrupted entry ends with exit code 4 and both answers', async () =>
   expect(code).toBe(4)
   expect(out).toBe(`policy               tenant/web
 path                 Private
-verdict              unknown: the deciders disagree
+verdict              unknown: the evaluators disagree
 by policy            allow, rule, http (#0)
 by compiled entries  deny, no_match, -
 compiled entries     5
 `)
-  expect(err).toContain('this is a bug of Portolan')
+  expect(err).toContain('this is a bug in Portolan')
 })
 
 test('28: the same as JSON', async () => {

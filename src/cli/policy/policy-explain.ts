@@ -98,7 +98,7 @@ function asProtocol(text: string): EntryProtocol | number {
   if (number <= 255) return numbers.get(number) ?? number
   throw new Failure(
     'usage.bad-argument',
-    `--proto ${text} is no protocol; write ${listOf([...numbers.values()])}, or a number from 0 to 255`,
+    `--proto ${text} is not a protocol; use ${listOf([...numbers.values()])}, or a number from 0 to 255`,
   )
 }
 
@@ -128,7 +128,7 @@ async function runPolicyExplain(io: Io, options: ExplainOptions, parts: ExplainP
   io.out(printPolicyExplanation(explanation, options.output))
   if (outcome.kind === 'disagreed') {
     io.err(
-      `portolan: this is a bug of Portolan: its deciders disagree about ${printIp(packet.source)} to ${printIp(packet.destination)}\n` +
+      `portolan: this is a bug in Portolan: its evaluators disagree about ${printIp(packet.source)} to ${printIp(packet.destination)}\n` +
         'Please report it with the policy, the command line and the answers above.\n',
     )
   }
@@ -149,12 +149,12 @@ type FoundPath = { readonly path: PathClass; readonly why: string }
 async function findPath({ pathPrefixes, vpc, direction, src, dst }: ExplainOptions): Promise<FoundPath | undefined> {
   if (pathPrefixes === undefined) {
     const flag = vpc !== undefined ? '--vpc' : direction !== undefined ? '--direction' : undefined
-    if (flag !== undefined) throw usage(`${flag} is for --path-prefixes; add that with its file, or leave ${flag} out`)
+    if (flag !== undefined) throw usage(`${flag} requires --path-prefixes FILE; add it, or omit ${flag}`)
     return undefined
   }
   if (vpc === undefined || direction === undefined) {
     throw usage(
-      '--path-prefixes gives a class by the interface’s VPC and the far end of the packet; add --vpc NUMBER and --direction ingress|egress',
+      '--path-prefixes needs the interface’s VPC and the packet’s direction; add --vpc NUMBER and --direction ingress|egress',
     )
   }
   const { readPathPrefixes, findPathPrefix } = await import('#enforce/path-prefixes')
@@ -173,11 +173,11 @@ function packetOf(options: ExplainOptions, found: PathClass | undefined): Partia
   const { src: source, dst: destination, proto: protocol, fragment = false } = options
   const { sport, dport, icmpType, icmpCode } = options
   if (source.family !== destination.family) {
-    throw usage(`--src ${printIp(source)} and --dst ${printIp(destination)} are of two families; give both of one`)
+    throw usage(`--src ${printIp(source)} and --dst ${printIp(destination)} must use the same IP family`)
   }
   if ((protocol === 'icmp' && source.family === 'ipv6') || (protocol === 'icmpv6' && source.family === 'ipv4')) {
     const other = protocol === 'icmp' ? 'icmpv6' : 'icmp'
-    throw usage(`--proto ${protocol} is not of the family of ${printIp(source)}; write --proto ${other}`)
+    throw usage(`--proto ${protocol} does not match the IP family of ${printIp(source)}; write --proto ${other}`)
   }
   const isIcmp = protocol === 'icmp' || protocol === 'icmpv6'
   const hasPorts = typeof protocol === 'string' && !isIcmp && !fragment
@@ -190,9 +190,9 @@ function packetOf(options: ExplainOptions, found: PathClass | undefined): Partia
   const wrong = given.find(({ value, fits }) => value !== undefined && !fits)
   if (wrong !== undefined) {
     const what = fragment ? 'a later fragment (--fragment)' : `a packet of --proto ${protocol}`
-    throw usage(`${wrong.flag} says what ${what} has not; leave it out`)
+    throw usage(`${wrong.flag} does not apply to ${what}; omit it`)
   }
-  if (icmpCode !== undefined && icmpType === undefined) throw usage('--icmp-code is of a type; add --icmp-type')
+  if (icmpCode !== undefined && icmpType === undefined) throw usage('--icmp-code requires --icmp-type')
   const [unclassified] = pathClasses
   return {
     source,
@@ -271,7 +271,7 @@ function isAbout({ object }: Finding, { meta }: TrafficPolicy): boolean {
 }
 
 function noPolicy(name: string, isFile: boolean, known: readonly string[]): Failure {
-  if (isFile) return new Failure('usage.not-found', `${name} holds no TrafficPolicy; give --policy a file with one`)
+  if (isFile) return new Failure('usage.not-found', `${name} contains no TrafficPolicy; give --policy a file with one`)
   const those = known.length === 0 ? 'the input has none' : `the input has ${listOf([...known].sort())}`
   return new Failure('usage.not-found', `no TrafficPolicy is named "${name}": ${those}; write NAMESPACE/NAME`)
 }
@@ -280,5 +280,5 @@ const linkTypes = [130, 131, 132, 133, 134, 135, 136, 143]
 
 function noteLink(io: Io, { protocol, icmpType }: PartialPacket): void {
   if (protocol !== 'icmpv6' || icmpType === undefined || !linkTypes.includes(icmpType)) return
-  io.err('note: on its link, neighbour discovery and multicast listening pass before any rule is asked\n')
+  io.err('note: on-link neighbor discovery and MLD bypass the rules\n')
 }

@@ -50,7 +50,7 @@ export function addPolicyMatrix(policy: Command, { io, end }: CommandContext): v
 
 async function runMatrix(io: Io, options: MatrixCommandOptions): Promise<ExitCode> {
   if (options.explain === true && options.output !== 'text') {
-    throw new Failure('usage.bad-argument', `--explain is text, not ${options.output}; leave one of them out`)
+    throw new Failure('usage.bad-argument', `--explain requires text output, not ${options.output}; remove one of them`)
   }
   const without = options.ingress === true ? [] : routingKinds
   const context = await readContext(io, options, { command: 'policy matrix', targets: [options.focus], without })

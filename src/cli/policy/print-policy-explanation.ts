@@ -27,12 +27,12 @@ export function printPolicyExplanation(explanation: PolicyExplanation, output: '
 function answerLines({ outcome, rules }: PolicyExplanation): readonly (readonly string[])[] {
   if (outcome.kind === 'disagreed') {
     const answers = outcome.answers.map(({ name, decision }) => [`by ${name}`, printDecision(decision, rules)])
-    return [['verdict', 'unknown: the deciders disagree'], ...answers]
+    return [['verdict', 'unknown: the evaluators disagree'], ...answers]
   }
   if (outcome.kind === 'open') {
     return [
       ['verdict', 'unknown'],
-      ['reason', `too many packets fit; add ${flagsOf(outcome.missing)}`],
+      ['reason', `the packet is underspecified; add ${flagsOf(outcome.missing)}`],
       ['rule', '-'],
     ]
   }
@@ -41,7 +41,7 @@ function answerLines({ outcome, rules }: PolicyExplanation): readonly (readonly 
   if (verdicts.length > 1) {
     return [
       ['verdict', 'unknown'],
-      ['reason', `it depends on what is left out; add ${flagsOf(outcome.missing)}`],
+      ['reason', `it depends on unspecified fields; add ${flagsOf(outcome.missing)}`],
       ['rule', decisions.map((one) => `${printRule(one, rules)} ${one.verdict}`).join(', ')],
     ]
   }

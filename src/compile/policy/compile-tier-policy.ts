@@ -41,7 +41,7 @@ function compileRule(rule: TierRule): PolicyRule {
  * that accepts matches nothing, and one that denies or passes denies everything.
  */
 function failClosed({ path, action }: TierRule): PolicyRule {
-  const why = 'a peer is of a kind that Portolan does not know, and so the rule fails closed'
+  const why = 'a peer has an unknown type, so the rule fails closed'
   if (action === 'allow') return { path, action, peers: [{ kind: 'nobody', path, why }], ports: 'any' }
   return { path, action: 'deny', peers: [{ kind: 'everybody', path, why }], ports: 'any' }
 }
@@ -61,7 +61,7 @@ function compilePeer(peer: TierPeer): readonly PeerMatch[] {
     case 'domainNames':
       return [{ kind: 'names', path: peer.path, names: peer.names }]
     case 'unreadable':
-      return [{ kind: 'unknown', path: peer.path, why: 'its selector is one that nothing can read' }]
+      return [{ kind: 'unknown', path: peer.path, why: 'its selector is invalid' }]
     case 'unknown':
       return []
     default:

@@ -65,11 +65,11 @@ export function badWords(data: Readonly<Record<string, string>>): readonly BadWo
   for (const [key, words] of Object.entries(choices)) {
     const text = given(key)
     if (text !== undefined && !words.includes(text))
-      bad.push({ key, message: `"${text}" is none of ${words.join(', ')}` })
+      bad.push({ key, message: `"${text}" is not one of ${words.join(', ')}` })
   }
   const policy = given('enable-policy')
   if (policy !== undefined && readEnforcement(policy) === undefined) {
-    bad.push({ key: 'enable-policy', message: `"${policy}" is none of default, always, never` })
+    bad.push({ key: 'enable-policy', message: `"${policy}" is not one of default, always, never` })
   }
   for (const key of flags) {
     const text = given(key)

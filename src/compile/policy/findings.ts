@@ -4,17 +4,16 @@ import type { Finding, FindingTable } from '#base/finding'
 export const policyFindings = {
   'policy.agent-refuses': {
     severity: 'error',
-    meaning:
-      "The API server takes a policy, but Cilium's agent of the version asked for refuses it and enforces nothing of it.",
+    meaning: 'The API server accepts the policy, but this Cilium version rejects it and enforces none of it.',
   },
   'policy.port-name-disputed': {
     severity: 'warning',
     meaning:
-      'A rule of egress names a port that pods give to different numbers: up to 1.19 Cilium looks the name up among all pods together, and leaves such a port out.',
+      'An egress rule uses a port name that pods map to different numbers. Cilium 1.19 and earlier skip such a port. Use the number.',
   },
   'policy.not-read': {
     severity: 'warning',
-    meaning: 'The network plugin of the version asked for does not read policies of this kind.',
+    meaning: 'This version of the network plugin ignores this policy kind.',
   },
 } as const satisfies FindingTable
 

@@ -27,7 +27,7 @@ export function whyOpen({ peers }: PolicyRule): readonly string[] {
   if (peers === 'any') return []
   return peers.flatMap((peer) => {
     if (peer.kind === 'unknown') return [peer.why]
-    return isName(peer) ? ['which addresses its names have is known to the DNS cache alone, and none is given'] : []
+    return isName(peer) ? ['resolving its DNS names requires the FQDN cache, which is not in the input'] : []
   })
 }
 

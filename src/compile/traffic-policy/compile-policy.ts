@@ -60,7 +60,7 @@ function compileRules({ rules }: TrafficPolicySpec, told: Problem[]): readonly E
     }
     for (const entry of own) entries.push(entry)
     if (entries.length > maxEntries && entries.length - own.length <= maxEntries) {
-      const message = `rule "${rule.name}" brings the policy to ${entries.length} compiled entries, where ${maxEntries} fit`
+      const message = `rule "${rule.name}" brings the policy to ${entries.length} compiled entries, but only ${maxEntries} fit`
       told.push({ path, message, hint: 'shorten its lists: each combination of their items takes an entry' })
     }
   }

@@ -21,7 +21,7 @@ test('27: for 10,000 random policies and packets, policy and entries agree on ve
       const compilation = compilePolicy(policyOf(spec))
       if (compilation.kind === 'refused') {
         // The only reason left in this world: too many entries.
-        expect(compilation.problems[0]?.message).toMatch(/compiled entries, where 256 fit/)
+        expect(compilation.problems[0]?.message).toMatch(/compiled entries, but only 256 fit/)
         met.over++
         return
       }

@@ -13,12 +13,12 @@ export function lintRules(policy: TrafficPolicy, compiled: CompiledPolicy): read
   const { meta, spec } = policy
   const rules = spec?.rules ?? []
   if (rules.length === 0) {
-    const message = 'it has no rules, and what no rule matches is denied: it denies everything'
+    const message = 'it has no rules, so it denies everything'
     return [
       trafficFinding('traffic-policy.denies-all', meta, {
         path: 'spec.rules',
         message,
-        hint: 'add an Allow rule if that is not meant',
+        hint: 'add an Allow rule if that is not intended',
       }),
     ]
   }
@@ -62,13 +62,13 @@ function tellAlone(
   const name = before?.name ?? ''
   const takes =
     Object.keys(before?.match ?? {}).length === 0
-      ? `rule "${name}" before it takes every packet`
+      ? `rule "${name}" before it matches every packet`
       : isSame
         ? `rule "${name}" before it matches the same packets`
-        : `rule "${name}" before it takes every packet that it matches`
+        : `rule "${name}" before it matches every packet that it matches`
   const hint =
     before?.action === rule.action ? `delete it: nothing changes` : `put it before "${name}", or delete one of the two`
-  return { message: `rule "${rule.name}" never decides: ${takes}`, hint }
+  return { message: `rule "${rule.name}" is unreachable: ${takes}`, hint }
 }
 
 function tellTogether(
@@ -84,7 +84,7 @@ function tellTogether(
   const who = needed.length === 0 ? 'the rules' : `rules ${listOf(needed)}`
   const name = rules[earlier.length]?.name
   return {
-    message: `rule "${name}" never decides: ${who} before it take every packet that it matches`,
+    message: `rule "${name}" is unreachable: ${who} before it match every packet that it matches`,
     hint: 'put it before them, or delete it',
   }
 }
@@ -101,8 +101,8 @@ function lintItems(
   const redundant = redundantItems(match).map(({ at, item, within }) =>
     trafficFinding('traffic-policy.redundant-item', meta, {
       path: `${path}.${at}`,
-      message: `rule "${name}": ${item} lies within ${within}`,
-      hint: 'leave it out: nothing changes',
+      message: `rule "${name}": ${item} is contained in ${within}`,
+      hint: 'remove it',
     }),
   )
   const idle = idleItems(match, entries).map(({ at, item }) =>

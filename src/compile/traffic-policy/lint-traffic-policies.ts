@@ -111,7 +111,7 @@ function noSuch(meta: TrafficPolicy['meta'], field: string, what: string, path =
   return trafficFinding('traffic-policy.dangling-reference', meta, {
     path: `${path}.${field}.name`,
     message: `there is no ${what} in the input; references stay in their namespace`,
-    hint: 'add it, or name one that is there',
+    hint: 'add it, or correct the name',
   })
 }
 
@@ -132,7 +132,7 @@ function lintDoubles({ trafficPolicyBindings }: Cluster): readonly Finding[] {
       counting.set(key, binding)
       return []
     }
-    const message = `VPCAttachment ${key} is bound by TrafficPolicyBinding ${first.meta.name} already, which counts`
+    const message = `VPCAttachment ${key} is bound by TrafficPolicyBinding ${first.meta.name} already, which takes precedence`
     return [
       trafficFinding('traffic-policy.bound-twice', meta, {
         path: 'spec.vpcAttachmentRef',

@@ -52,7 +52,7 @@ test('a rule after one that takes every packet is never reached', () => {
     {
       code: 'traffic-policy.shadowed-rule',
       path: 'spec.rules[1]',
-      message: 'rule "bad" never decides: rule "all" before it takes every packet',
+      message: 'rule "bad" is unreachable: rule "all" before it matches every packet',
       hint: 'put it before "all", or delete one of the two',
     },
   ])
@@ -64,7 +64,7 @@ test('a rule with the match of another one is told as such', () => {
       '{name: a, action: Allow, match: {sources: [fd00::/8]}}\n{name: b, action: Allow, match: {sources: [fd00::/8]}}',
     ),
   )
-  expect(found?.message).toBe('rule "b" never decides: rule "a" before it matches the same packets')
+  expect(found?.message).toBe('rule "b" is unreachable: rule "a" before it matches the same packets')
   expect(found?.hint).toBe('delete it: nothing changes')
 })
 
@@ -77,7 +77,7 @@ test('a rule that several others take whole between them is shadowed, and they a
     {
       code: 'traffic-policy.shadowed-rule',
       path: 'spec.rules[3]',
-      message: 'rule "t" never decides: rules "low" and "high" before it take every packet that it matches',
+      message: 'rule "t" is unreachable: rules "low" and "high" before it match every packet that it matches',
       hint: 'put it before them, or delete it',
     },
   ])
@@ -175,7 +175,7 @@ test('more than 256 compiled entries are an error that names the rule', () => {
   expect(found).toEqual({
     code: 'traffic-policy.uncompilable',
     path: 'spec.rules[1]',
-    message: 'rule "more" brings the policy to 257 compiled entries, where 256 fit',
+    message: 'rule "more" brings the policy to 257 compiled entries, but only 256 fit',
     hint: 'shorten its lists: each combination of their items takes an entry',
   })
 })

@@ -116,22 +116,22 @@ function proveUnderCilium(context: Context, gathering: Gathering, { policies }: 
 
 export function choiceOf({ workload, namespace, allNamespaces }: GenerateRequest): TargetChoice {
   if (allNamespaces === true && (workload !== undefined || namespace !== undefined)) {
-    throw badRequest('--all-namespaces is every workload; leave it out, or NS/WORKLOAD and --namespace')
+    throw badRequest('--all-namespaces cannot be combined with NS/WORKLOAD or --namespace')
   }
   if (workload === undefined) {
-    if (namespace === undefined && allNamespaces !== true) throw badRequest('say of what: NS/WORKLOAD, -n NS or -A')
+    if (namespace === undefined && allNamespaces !== true) throw badRequest('specify NS/WORKLOAD, -n NS or -A')
     return namespace === undefined ? {} : { namespace }
   }
   const parts = workload.split('/')
   if (parts.length > 3 || parts.includes('')) throw badRequest(`"${workload}" is not NS/NAME, NS/KIND/NAME or NAME`)
   const [name = '', kind, own] = orderOf(parts, namespace)
   if (own !== undefined && namespace !== undefined && own !== namespace) {
-    throw badRequest(`${workload} is in namespace ${own} and --namespace says ${namespace}; leave one of them out`)
+    throw badRequest(`${workload} is in namespace ${own} but --namespace is ${namespace}; remove one of them`)
   }
   if (kind === 'Service')
-    throw badRequest(`${workload} is a Service, and policies are of pods; name the workload behind it`)
+    throw badRequest(`${workload} is a Service, but policies select pods; specify the workload behind it`)
   const place = own ?? namespace
-  if (place === undefined) throw badRequest(`say in which namespace ${workload} is: NS/${workload}, or --namespace NS`)
+  if (place === undefined) throw badRequest(`specify the namespace of ${workload}: NS/${workload}, or --namespace NS`)
   return { namespace: place, name, ...(kind !== undefined && { kind }) }
 }
 
@@ -150,18 +150,18 @@ export function refuseNone({ namespace, kind, name }: TargetChoice, { policies, 
   const asked = [namespace, kind, name].filter((part) => part !== undefined).join('/')
   const told = findings.filter(({ code }) => code === 'generate.no-labels' || code === 'generate.bad-name')
   if (told.length > 0) {
-    const next = told.find(({ hint }) => hint !== undefined)?.hint ?? 'give the pods a label that stays'
+    const next = told.find(({ hint }) => hint !== undefined)?.hint ?? 'give the pods a stable label'
     throw new QueryError('usage.not-found', `cannot generate a policy (see the findings above); ${next}`)
   }
   const near = known.filter((one) => namespace === undefined || one.startsWith(`${namespace}/`))
   const names = near.length > 0 ? near : known
   const heard =
     names.length === 0
-      ? 'the flows name no workload; give others, or a longer time'
+      ? 'the flows include no workload; use other flows or a longer time range'
       : `there are ${listOf(names)}; name one of them`
   const whom =
     name === undefined
-      ? `at no workload${asked === '' ? '' : ` of namespace ${asked}`} was a flow recorded`
-      : `nobody has heard of ${asked}`
+      ? `no workload${asked === '' ? '' : ` of namespace ${asked}`} has recorded flows`
+      : `no recorded workload matches ${asked}`
   throw new QueryError('usage.not-found', `${whom}: ${heard}`)
 }

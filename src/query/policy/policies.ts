@@ -55,7 +55,7 @@ export function policyFindings(context: Context): readonly Finding[] {
   const given = { '--cilium': options.cilium, '--enforcement': options.enforcement, '--dns-cache': options.dnsCache }
   const [flag] = Object.entries(given).find(([, value]) => value !== undefined) ?? []
   if (engine !== 'cilium' && flag !== undefined)
-    throw badRequest(`${flag} is about Cilium; add --semantics cilium, or leave it out`)
+    throw badRequest(`${flag} applies only to Cilium; add --semantics cilium, or omit it`)
   return [
     ...findings.filter(({ code }) => !/^service\.|^pod\.no-ready-condition$/.test(code)),
     ...noteSemantics(cluster, engine),

@@ -35,7 +35,8 @@ type Input = { readonly cluster: Cluster; readonly slices: readonly EndpointSlic
 
 export function routesBetween(input: Input, request: RouteRequest): Routes {
   const { source, target } = request
-  if (source.kind === 'service') throw badRequest(`--source: ${source.name} sends nothing; name its pods`)
+  if (source.kind === 'service')
+    throw badRequest(`--source: ${source.name} cannot be a source; specify one of its pods`)
   const notes = [source.note, target.note].filter((note) => note !== undefined)
   const reached =
     target.kind === 'service' ? throughService(input, target.service, request) : directly(target.parties, request)
@@ -89,9 +90,7 @@ function canBe(cluster: Cluster, { source, connection: { family } }: Route): boo
 function checkFamilies([source]: readonly NamedParty[], ends: Reached['ends']): void {
   const told = ends.flatMap(({ target }) => target.family ?? [])
   if (source?.family === undefined || told.length === 0 || told.includes(source.family)) return
-  throw badRequest(
-    '--source and --to are addresses of two families, so that no packet goes between them; name two of one',
-  )
+  throw badRequest('--source and --to must use the same IP family')
 }
 
 function isSame(a: Party, b: Party): boolean {
@@ -107,10 +106,10 @@ function directly(parties: readonly NamedParty[], { protocol, port }: RouteReque
   if (protocol === 'ICMP' || protocol === 'ICMPv6') {
     const usual = protocol === 'ICMP' ? 8 : 128
     const type = port === undefined ? usual : numberOf(port)
-    if (type === undefined || type > 255) throw badRequest(`--port ${port}: of ICMP the port is the type, 0 to 255`)
+    if (type === undefined || type > 255) throw badRequest(`--port ${port}: for ICMP, specify the type, 0 to 255`)
     return { ends: parties.map((target) => ({ target, port: type })), notes: [] }
   }
-  if (port === undefined) throw badRequest('no port is named; add --port with the port of the pod')
+  if (port === undefined) throw badRequest('a port is required; add --port with the container port')
   const number = numberOf(port)
   return { ends: parties.map((target) => ({ target, port: number ?? portNamed(target, port, protocol) })), notes: [] }
 }
@@ -126,7 +125,7 @@ function portNamed({ name, party }: NamedParty, wanted: string, protocol: Policy
   if (found !== undefined) return found.port
   const known =
     own.length === 0
-      ? 'it has none with a name'
+      ? 'it has no named ports'
       : `it has ${listOf(own.map((one) => `${one.name} (${one.protocol} ${one.port})`))}`
   throw badRequest(`--port ${wanted}: ${name} has no such port over ${protocol}: ${known}`)
 }
@@ -135,7 +134,7 @@ function throughService({ cluster, slices }: Input, service: Service, request: R
   const key = keyOf(service.meta)
   if (service.type === 'ExternalName') {
     throw badRequest(
-      `--to ${key}: the Service is a name for ${service.externalName ?? 'another host'}; name its address`,
+      `--to ${key}: the Service is an alias for ${service.externalName ?? 'another host'}; specify an IP address`,
     )
   }
   const own = slices.filter(
@@ -148,7 +147,7 @@ function throughService({ cluster, slices }: Input, service: Service, request: R
   if (first === undefined) {
     throw new QueryError(
       'usage.not-found',
-      `Service ${key} has no backends for port ${route.port}, so that no policy is asked: the connection is refused; see portolan explain ${key}`,
+      `Service ${key} has no backends for port ${route.port}, so the connection is refused before any policy applies; see portolan explain ${key}`,
     )
   }
   const backends = [first, ...rest]
@@ -194,8 +193,7 @@ function noteOf(service: Service, { port, protocol, backends }: ServiceRoute): s
 function noteOutside({ externalTrafficPolicy, type }: Service, { source }: RouteRequest): readonly string[] {
   const isOutside = source.kind === 'parties' && source.parties.every(({ party }) => party.kind === 'address')
   if (!isOutside) return []
-  if (type === 'ClusterIP')
-    return ['a ClusterIP is for the inside of the cluster: a client outside mostly has no way to it']
+  if (type === 'ClusterIP') return ['external clients usually have no route to a ClusterIP']
   return externalTrafficPolicy === 'Local'
     ? []
     : ['with externalTrafficPolicy Cluster the pod may see the address of the node in place of the client’s']

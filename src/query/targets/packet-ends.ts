@@ -61,7 +61,7 @@ export function readEnds(cluster: Cluster, words: PathWords): PathEnds {
   }
   notes.push(...checkAbout(question), ...noteUnanswered(question))
   if (question.entryNode !== undefined && (source.pod !== undefined || source.node !== undefined)) {
-    throw badRequest(`--node is where a packet from outside comes in, and ${source.name} is inside; leave it out`)
+    throw badRequest(`--node sets the entry node for external traffic, but ${source.name} is in the cluster; omit it`)
   }
   return { question, notes }
 }
@@ -69,7 +69,7 @@ export function readEnds(cluster: Cluster, words: PathWords): PathEnds {
 function noteUnanswered({ protocol, port, isReplyWanted }: WalkQuestion): readonly string[] {
   const isEcho =
     protocol === 'ICMP' ? [0, 8, 13, 14].includes(port) : protocol !== 'ICMPv6' || port === 128 || port === 129
-  return isReplyWanted && !isEcho ? [`nobody answers ${protocol} type ${port}: --reply has nothing to walk`] : []
+  return isReplyWanted && !isEcho ? [`there is no reply to ${protocol} type ${port}; omit --reply`] : []
 }
 
 /** The packet inside is of the family of the error that carries it, and was sent by whoever the error goes to. */
@@ -78,14 +78,14 @@ function checkAbout({ about, protocol, port, destination: { ip } }: WalkQuestion
   const isError = protocol === 'ICMP' ? [3, 11, 12].includes(port) : protocol === 'ICMPv6' && port < 128
   if (!isError) {
     const of = ip.family === 'ipv4' ? '--proto icmp --port 3' : '--proto icmpv6 --port 2'
-    throw badRequest(`--about is what an error of ICMP is about; add ${of} for one that says that a packet is too big`)
+    throw badRequest(`--about requires an ICMP error; add ${of} for "packet too big"`)
   }
   if (about.source.family !== ip.family || about.destination.family !== ip.family) {
-    throw badRequest('--about tells a packet of another family than the error’s')
+    throw badRequest('--about must use the same IP family as the ICMP error')
   }
   if (isSameIp(about.source, ip)) return []
   const [sender, receiver] = [printIp(about.source), printIp(ip)]
-  return [`an error goes to whoever sent what it is about, which is ${sender} here, and not ${receiver}`]
+  return [`an ICMP error goes to the sender of the original packet, which is ${sender}, not ${receiver}`]
 }
 
 type EndSetting = {
@@ -108,19 +108,19 @@ function endOf(cluster: Cluster, text: string, { words, isTarget, notes, home }:
   const end = parseEnd(text, { ...setting, ...(home !== undefined && { home }) })
   if (end.kind === 'service') return serviceEnd(end.service)
   const [first, ...others] = end.parties
-  if (others.length > 0) notes.push(`${end.name} has ${others.length + 1} pods; the packet is that of ${first.name}`)
+  if (others.length > 0) notes.push(`${end.name} has ${others.length + 1} pods; using ${first.name}`)
   const { party } = first
   if (party.kind === 'pod') return podEnd(cluster, party.pod)
   if (party.kind === 'node') {
     const name = party.node.meta.name
     return { name: `node ${name}`, ips: ipsOf(nodeIps(party.node)), node: name, isByName: true }
   }
-  throw badRequest(`${flag} ${text} is no pod, workload, Service, node or address`)
+  throw badRequest(`${flag} ${text} is not a pod, workload, Service, node or address`)
 }
 
 /** Why what has a colon, or nothing but digits, is no end. */
 function explainEnd(text: string, isTarget: boolean): string {
-  if (text.includes('://')) return `"${text}" is a URL; write the name or address alone, and the port behind it`
+  if (text.includes('://')) return `"${text}" is a URL; use NAME:PORT or ADDRESS:PORT`
   const [, name, port] = /^([^:]*[a-z][^:]*):([^:]+)$/i.exec(text) ?? []
   if (name !== undefined) return `"${text}" has a port; write ${name}, and --sport ${port}`
   if (/[g-z/]/i.test(text)) {
@@ -145,7 +145,7 @@ function podEnd(cluster: Cluster, pod: Pod): Named {
   const name = keyOf(pod.meta)
   const node = pod.nodeName === undefined ? undefined : cluster.nodes.get(pod.nodeName)
   const own = pod.podIPs.length > 0 || !pod.hostNetwork || node === undefined ? pod.podIPs : nodeIps(node)
-  if (own.length === 0) throw badRequest(`pod ${name} has no address, so that no packet comes from it or reaches it`)
+  if (own.length === 0) throw badRequest(`pod ${name} has no IP address`)
   return { name, ips: ipsOf(own), pod, isByName: true, ...(pod.nodeName !== undefined && { node: pod.nodeName }) }
 }
 
@@ -164,7 +164,7 @@ function holderOf(cluster: Cluster, ip: Ip): Named {
 
 function serviceEnd(service: Service): Named {
   const name = `Service ${keyOf(service.meta)}`
-  if (service.type === 'ExternalName') throw badRequest(`${name} is of type ExternalName: it is a name alone`)
+  if (service.type === 'ExternalName') throw badRequest(`${name} is of type ExternalName and has no IP address`)
   if (isHeadless(service)) throw badRequest(`${name} is headless: it has no address; name one of its pods`)
   const ips = ipsOf(service.clusterIPs)
   if (ips.length === 0) throw badRequest(`${name} has no cluster IP in the input`)
@@ -184,21 +184,19 @@ function familyBetween(source: Named, target: Named, words: PathWords): Family {
   const other = protocol === 'ICMP' ? 'ipv6' : 'ipv4'
   const isOther = asked !== undefined && [source, target].every(({ ips }) => ips.some((one) => one.family === other))
   const hint = isOther ? `; add --proto ${other === 'ipv6' ? 'icmpv6' : 'icmp'}` : hintBrackets(words.target)
-  throw badRequest(
-    `${source.name} and ${target.name} have no addresses ${what}, so that no packet goes between them${hint}`,
-  )
+  throw badRequest(`${source.name} and ${target.name} have no addresses ${what}, so they cannot connect${hint}`)
 }
 
 /** `fd00::1:80` is an address, too. */
 function hintBrackets(target: string): string {
   const [, address = '', port] = /^(.+):(\d+)$/.exec(target) ?? []
   const isMeant = parseIp(target)?.family === 'ipv6' && parseIp(address)?.family === 'ipv6'
-  return isMeant ? `; an address of IPv6 has its port behind brackets: [${address}]:${port}` : ''
+  return isMeant ? `; put an IPv6 address in brackets: [${address}]:${port}` : ''
 }
 
 function atFamily({ ips, pod, node, isByName }: Named, family: Family): WalkEnd {
   const ip = ips.find((one) => one.family === family) ?? ips[0]
-  if (ip === undefined) throw badRequest('an end has no address')
+  if (ip === undefined) throw badRequest('the source or the target has no address')
   return {
     ip,
     isByName,
@@ -213,7 +211,7 @@ type Asked = { readonly port: number; readonly code?: number }
 function portOf(target: Named, words: PathWords, behind: string | undefined): Asked {
   const { protocol, port: flag } = words
   if (behind !== undefined && flag !== undefined && behind !== flag) {
-    throw badRequest(`TARGET names port ${behind} and --port ${flag}; leave one of them out`)
+    throw badRequest(`TARGET names port ${behind} and --port ${flag}; remove one of them`)
   }
   const text = behind ?? flag
   if (protocol === 'ICMP' || protocol === 'ICMPv6') return icmpType(text, protocol)
@@ -222,10 +220,10 @@ function portOf(target: Named, words: PathWords, behind: string | undefined): As
     if (Number(text) >= 1 && Number(text) <= 65535) return { port: Number(text) }
     throw badRequest(`"${text}" is not a port from 1 to 65535`)
   }
-  if (text === '') throw badRequest(`TARGET ${words.target} ends in a colon; write the port behind it, or leave it out`)
+  if (text === '') throw badRequest(`TARGET ${words.target} ends in a colon; add the port, or remove the colon`)
   const [, number, proto] = /^([^/]+)\/(tcp|udp|sctp)$/i.exec(text) ?? []
   if (proto !== undefined)
-    throw badRequest(`port ${text} tells the protocol; write ${number}, and --proto ${proto.toLowerCase()}`)
+    throw badRequest(`port ${text} includes a protocol; write ${number}, and --proto ${proto.toLowerCase()}`)
   const named = namedPortsOf(target).find((one) => one.name === text && one.protocol === protocol)
   if (named !== undefined) return { port: named.port }
   const known = namedPortsOf(target).filter(({ name }) => name !== '')
@@ -241,7 +239,7 @@ function icmpType(text: string | undefined, protocol: WalkProtocol): Asked {
   if (isCode(type) && /^\d+(?:\/\d+)?$/.test(text) && (code === undefined || isCode(code))) {
     return { port: Number(type), ...(code !== undefined && { code: Number(code) }) }
   }
-  throw badRequest(`port ${text}: of ICMP the port is the type, 0 to 255, and may have a code, as in 3/4`)
+  throw badRequest(`port ${text}: for ICMP, specify the type, 0 to 255, and may have a code, as in 3/4`)
 }
 
 type KnownPort = { readonly name: string; readonly protocol: string; readonly port: number }
@@ -258,7 +256,7 @@ function onlyPort({ name, service }: Named, { protocol, target }: PathWords): nu
   const ports = (service?.ports ?? []).map(({ port, protocol: own }) => `${port}/${own}`)
   throw badRequest(
     ports.length === 0
-      ? `no port is named; write TARGET:PORT, or --proto icmp for a ping${hintBrackets(target)}`
-      : `${name} has ${listOf(ports)}; write which: TARGET:PORT`,
+      ? `a port is required; write TARGET:PORT, or --proto icmp for a ping${hintBrackets(target)}`
+      : `${name} has ${listOf(ports)}; choose one with TARGET:PORT`,
   )
 }

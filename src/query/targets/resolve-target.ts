@@ -55,7 +55,7 @@ const forms = 'NS/POD, NS/KIND/NAME, NS/svc/NAME, node/NAME, an IP address or in
 export function parseEnd(text: string, setting: EndSetting): PolicyEnd {
   const parts = text.split('/')
   if (parts.some((part) => part === '') || parts.length > 3) {
-    throw badRequest(`${setting.flag} ${text === '' ? 'is empty; write one' : `${text} is none`} of ${forms}`)
+    throw badRequest(`${setting.flag} ${text === '' ? 'is empty; write one' : `${text} is not one`} of ${forms}`)
   }
   const [first = '', second = '', third = ''] = parts
   if (parts.length === 1) return parseWord(text, setting)
@@ -95,7 +95,7 @@ function parseWord(text: string, setting: EndSetting): PolicyEnd {
   if (isInternet(text) && !(isEntity(text) && setting.semantics === 'cilium')) return internetEnd(setting)
   if (!isEntity(text)) return podEnd(setting, `${namespaceFor(setting, text)}/${text}`)
   if (setting.semantics === 'cilium') return single(text, { kind: 'entity', name: text })
-  throw badRequest(`${setting.flag} ${text} is an entity of Cilium; add --semantics cilium, or name ${forms}`)
+  throw badRequest(`${setting.flag} ${text} is a Cilium entity; add --semantics cilium, or name ${forms}`)
 }
 
 function single(name: string, party: Party): PolicyEnd {
@@ -124,7 +124,8 @@ function addressEnd(setting: EndSetting, text: string): PolicyEnd {
   const service = [...cluster.services.values()].find((one) => serviceAddresses(one).includes(text))
   if (service === undefined) return single(text, { kind: 'address', ip })
   const end = serviceEnd(setting, `${service.meta.namespace}/${service.meta.name}`)
-  if (!isTarget) throw badRequest(`${flag} ${text} is the address of ${end.name}, which sends nothing; name its pods`)
+  if (!isTarget)
+    throw badRequest(`${flag} ${text} is the address of ${end.name}, which cannot be a source; specify one of its pods`)
   return { ...end, family: ip.family, note: `${text} is an address of ${end.name}` }
 }
 
@@ -152,9 +153,9 @@ const mostNames = 8
 /** What a name may mean that no pod, workload or Service has. */
 function otherMeaning({ nodes }: Cluster, name: string): string {
   const node = [...nodes.keys()].find((one) => one.toLowerCase() === name.toLowerCase())
-  if (node !== undefined) return `; of a node write node/${node}`
+  if (node !== undefined) return `; for a node, write node/${node}`
   const isDns = name.includes('.') || name === 'localhost'
-  return isDns ? '; names of the DNS are not looked up: write the address' : ''
+  return isDns ? '; DNS names are not resolved: use the IP address' : ''
 }
 
 function nameOf({ meta }: Pod): string {
@@ -175,15 +176,15 @@ function podEnd(setting: EndSetting, key: string): PolicyEnd {
     if (workload !== undefined) {
       const words = [workload, second].flatMap((one) => (one === undefined ? [] : [one.kind.toLowerCase()]))
       const ways = [...words, ...(isService ? ['svc'] : [])].map((word) => `${namespace}/${word}/${name}`)
-      throw badRequest(`${flag} ${key} is no pod, and may mean others; write ${listOf(ways).replace(' and ', ' or ')}`)
+      throw badRequest(`${flag} ${key} is not a pod, and is ambiguous; write ${listOf(ways).replace(' and ', ' or ')}`)
     }
     if (isService && isTarget) return serviceEnd(setting, key)
-    if (isService) throw badRequest(`${flag} ${key} is no pod but a Service; write ${namespace}/svc/${name}`)
+    if (isService) throw badRequest(`${flag} ${key} is a Service, not a pod; write ${namespace}/svc/${name}`)
     const near = [...cluster.pods.keys()].filter((other) => other.startsWith(`${namespace}/`))
     const sentence = `${flag} ${key}: no Pod has that name${otherMeaning(cluster, name)}`
     throw notFound(sentence, near.length > 0 ? near : [...cluster.pods.keys()], { noun: 'Pod', name: key })
   }
-  if (hasEnded(pod)) throw badRequest(`${flag} ${key}: the pod has ended (${pod.phase}) and holds no address`)
+  if (hasEnded(pod)) throw badRequest(`${flag} ${key}: the pod has terminated (${pod.phase}) and has no IP address`)
   return single(key, { kind: 'pod', pod })
 }
 
@@ -195,7 +196,9 @@ function endOfKind(setting: EndSetting, { namespace, kind: word, name }: Named):
   if (kind === 'Service') {
     const end = serviceEnd(setting, `${namespace}/${name}`)
     if (setting.isTarget) return end
-    throw badRequest(`${setting.flag} ${namespace}/${word}/${name} is a Service, which sends nothing; name its pods`)
+    throw badRequest(
+      `${setting.flag} ${namespace}/${word}/${name} is a Service, which cannot be a source; specify one of its pods`,
+    )
   }
   return workloadEnd(setting, { namespace, kind: kind ?? word, name })
 }

@@ -9,7 +9,7 @@ import { QueryError } from '../query-error'
 export function qualify(text: string, namespace = 'default'): string {
   const parts = text.replace(/^([^/]+\/)?(?:svc|services?)\//i, '$1').split('/')
   if (parts.length > 2 || parts.some((part) => part === '')) {
-    throw new QueryError('usage.bad-argument', `"${text}" is not a Service's name; write NAMESPACE/NAME`)
+    throw new QueryError('usage.bad-argument', `"${text}" is not a Service name; write NAMESPACE/NAME`)
   }
   return parts.length === 2 ? parts.join('/') : `${namespace}/${parts.join('')}`
 }

@@ -107,7 +107,7 @@ export function explainPeer(peer: PeerMatch, of: PartyClass): string {
     case 'names':
       return of.kind === 'address'
         ? 'the input does not show what its names resolve to'
-        : 'its names lead out of the cluster'
+        : 'its DNS names resolve outside the cluster'
     case 'own':
       return `${peer.text} does not match`
     case 'everybody':

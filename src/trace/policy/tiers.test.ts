@@ -183,7 +183,7 @@ describe('subjects, peers and ports', () => {
     ['networks match pods as well', { networks: ['10.244.0.0/16'] }, 'y/b', 'no'],
     ['networks match nodes as well', { networks: ['192.168.1.0/24'] }, 'node n2', 'no'],
     ['names are not known', { domainNames: ['*.example.com'] }, '8.8.8.8', 'unknown'],
-    ['names lead out of the cluster', { domainNames: ['*.example.com'] }, 'y/b', 'yes'],
+    ['its DNS names resolve outside the cluster', { domainNames: ['*.example.com'] }, 'y/b', 'yes'],
     ['names of the cluster itself may not', { domainNames: ['b.y.svc.cluster.local'] }, 'y/b', 'unknown'],
   ])('egress to %s', (_, peer, target, expected) => {
     expect(ask(adminPolicy('a', 5, { egress: [to('Deny', peer)] })).may('x/a', target, 'TCP 80')).toBe(expected)

@@ -38,7 +38,7 @@ export function insertExample(kept: KeptExample[], added: KeptExample): void {
 
 export function showExample({ namespace, name, ...rest }: KeptExample): AuditExample {
   const { time, peer, peerAddress, direction, hits } = rest
-  const pod = namespace === null ? `${name} (namespace not told)` : `${namespace}/${name}`
+  const pod = namespace === null ? `${name} (unknown namespace)` : `${namespace}/${name}`
   return { time, pod, peer, peerAddress, direction, hits }
 }
 

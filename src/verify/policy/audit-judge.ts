@@ -70,8 +70,7 @@ const ported: Readonly<Record<PortedProtocol, number>> = { TCP: 0, UDP: 1, SCTP:
 
 export function judgeFlow(judge: AuditJudge, flow: ObservedFlow): AuditVerdict {
   const protocol = flow.protocol === 'TCP' ? flow.protocol : flow.protocol.toUpperCase()
-  if (!isPorted(protocol))
-    return unknown('protocol', `of ${protocol || 'a protocol that is not told'} no port is known`)
+  if (!isPorted(protocol)) return unknown('protocol', `${protocol || 'an unspecified protocol'} has no ports`)
   const port = connectedPort(flow)
   if (port === undefined) return unknown('no-port', 'the flow has no destination port')
   const isEgress = flow.direction === 'EGRESS'
@@ -106,10 +105,10 @@ export function isPorted(protocol: string): protocol is PortedProtocol {
 
 function unknownOwn({ namespace, name }: OwnEnd): AuditVerdict {
   if (namespace === null) {
-    const remedy = 'have pod.namespace recorded with the flow'
-    return unknown('namespace', `the namespace of pod ${name} is not told, nor which policies apply to it; ${remedy}`)
+    const remedy = 'record pod.namespace with the flow'
+    return unknown('namespace', `the namespace of pod ${name} is missing, so its policies are unknown; ${remedy}`)
   }
-  return unknown('labels', `the labels of ${namespace}/${name} are not known, nor which policies apply to it`)
+  return unknown('labels', `the labels of ${namespace}/${name} are missing, so its policies are unknown`)
 }
 
 function unknown(reason: string, sentence: string): AuditVerdict {
@@ -120,8 +119,8 @@ function unknown(reason: string, sentence: string): AuditVerdict {
 function nobody(why: NobodyReason): AuditVerdict {
   if (why === 'loopback' || why === 'itself') return allowed
   if (why === 'link-local')
-    return unknown(why, 'the peer is a link-local address, which policies see or not, as the node has it')
-  return unknown(why, 'the peer has no address that could be read')
+    return unknown(why, 'the peer is a link-local address, for which enforcement depends on the node')
+  return unknown(why, 'the peer has no valid address')
 }
 
 function ownPartyOf(judge: AuditJudge, end: OwnEnd): AuditParty | null {

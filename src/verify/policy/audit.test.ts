@@ -162,7 +162,7 @@ describe('what nobody can tell is apart, with its reason', () => {
   test('no port, no protocol with ports, no labels of the pod', () => {
     const audit = start(fromFrontend)
     expect(reasonOf(audit, flow({ ownPort: 0 }))).toBe('no-port: the flow has no destination port')
-    expect(reasonOf(audit, flow({ protocol: 'ICMP' }))).toBe('protocol: of ICMP no port is known')
+    expect(reasonOf(audit, flow({ protocol: 'ICMP' }))).toBe('protocol: ICMP has no ports')
     expect(reasonOf(audit, flow({ pod: { ...flow().pod, uid: 'gone', labels: null } }))).toContain(
       'labels: the labels of shop/db-0 are not known',
     )
@@ -172,10 +172,10 @@ describe('what nobody can tell is apart, with its reason', () => {
     const audit = start(fromFrontend)
     const nowhere = flow({ pod: { ...flow().pod, uid: null, namespace: null } })
     expect(reasonOf(audit, nowhere)).toBe(
-      'namespace: the namespace of pod db-0 is not told, nor which policies apply to it; have pod.namespace recorded with the flow',
+      'namespace: the namespace of pod db-0 is missing, so its policies are unknown; record pod.namespace with the flow',
     )
     auditFlows(audit, [nowhere])
-    expect(reportAudit(audit).unknowns).toMatchObject([{ examples: [{ pod: 'db-0 (namespace not told)' }] }])
+    expect(reportAudit(audit).unknowns).toMatchObject([{ examples: [{ pod: 'db-0 (unknown namespace)' }] }])
   })
 
   test('a policy that selects by a label that flows do not keep', () => {

@@ -106,7 +106,7 @@ const mostUnknowns = 100
 function addUnknown(tally: Tally, flow: ObservedFlow, verdict: Extract<AuditVerdict, { kind: 'unknown' }>): void {
   const { reason, sentence } = verdict
   const isFull = tally.unknowns.size >= mostUnknowns && !tally.unknowns.has(sentence)
-  const text = isFull ? `${reason}: of other pods or policies too` : sentence
+  const text = isFull ? `${reason}: also for other pods or policies` : sentence
   const known = tally.unknowns.get(text) ?? { reason, sentence: text, counts: none(), examples: [] }
   tally.unknowns.set(text, known)
   count(known.counts, flow)

@@ -61,7 +61,7 @@ export const lintFindings = {
   },
   'policy.redundant-rule': {
     severity: 'info',
-    meaning: 'Another rule allows or denies all that a rule does; without it nothing changes.',
+    meaning: 'Another rule with the same action matches all of this rule’s traffic. Delete the rule.',
   },
   'policy.shadowed-rule': {
     severity: 'warning',
@@ -73,12 +73,11 @@ export const lintFindings = {
   },
   'policy.empty-rule': {
     severity: 'warning',
-    meaning:
-      'A rule of a Cilium policy has no members ([{}]): in Cilium that allows nothing, where it would allow all in a NetworkPolicy.',
+    meaning: 'A Cilium rule is empty ({}). It allows nothing, unlike an empty NetworkPolicy rule.',
   },
   'policy.empty-peers': {
     severity: 'warning',
-    meaning: 'A list of peers of a Cilium policy is empty: it matches nobody, where a missing one matches everybody.',
+    meaning: 'A Cilium peer list is empty, so it matches no peer. Omit the list to match every peer.',
   },
   'policy.all-blocked': {
     severity: 'info',

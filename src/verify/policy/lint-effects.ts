@@ -81,9 +81,9 @@ function lintElement({ meta }: CiliumPolicy, section: string, element: CiliumEle
     const direction = section.startsWith('ingress') ? 'ingress' : 'egress'
     const message = section.endsWith('Deny')
       ? 'the rule is empty: in Cilium it denies nothing'
-      : `the rule is empty: in Cilium it allows nothing, and closes ${direction} but for other rules`
+      : `the rule is empty: in Cilium it allows nothing, and makes ${direction} default deny`
     const everybody = section.startsWith('ingress') ? 'fromEntities: [all]' : 'toEntities: [all]'
-    const hint = `write ${everybody} to mean everybody, or leave the rule out`
+    const hint = `write ${everybody} to match every peer, or delete the rule`
     return [lintFinding('policy.empty-rule', source, { message, path, hint })]
   }
   const empty = given.filter(([name, value]) => name in peerFields && Array.isArray(value) && value.length === 0)
@@ -91,7 +91,7 @@ function lintElement({ meta }: CiliumPolicy, section: string, element: CiliumEle
     lintFinding('policy.empty-peers', source, {
       message: `${section.startsWith('ingress') ? 'from' : 'to'}${peerFields[name]} is an empty list, and so matches nothing`,
       path,
-      hint: 'leave it out to match everybody, or fill it in',
+      hint: 'omit it to match every peer, or add peers',
     }),
   )
 }

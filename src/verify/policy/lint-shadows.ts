@@ -24,8 +24,8 @@ export function lintShadows(context: LintContext): readonly Finding[] {
     const message = isIsolated
       ? `${where} isolates the pods, so no connection reaches this rule`
       : isShadowed
-        ? `${where} decides all that this rule matches, and ${pastOf(because.rule)} it`
-        : `${where} ${pastOf(because.rule)} all that this rule does`
+        ? `${where} takes precedence for all of this rule’s traffic, and ${pastOf(because.rule)} it`
+        : `${where} ${pastOf(because.rule)} all of this rule’s traffic`
     const hint = isShadowed ? 'delete the rule, or put it before the other' : 'delete the rule'
     const code = isShadowed ? 'policy.shadowed-rule' : 'policy.redundant-rule'
     return lintFinding(code, policy.source, { message, path: rule.path, hint })

@@ -17,8 +17,8 @@ export function noteEmptySide(before: DiffSide, after: DiffSide): readonly Findi
       code: 'policy.no-workloads',
       severity: lintFindings['policy.no-workloads'].severity,
       origin: { file: side.file },
-      message: `no pod and no workload is in this input, so every connection of ${other.file} counts as ${side === after ? 'removed' : 'added'}`,
-      hint: `policies are compared where both inputs hold the cluster’s objects: put its policies and those objects into one folder`,
+      message: `this input has no pods or workloads, so every connection of ${other.file} counts as ${side === after ? 'removed' : 'added'}`,
+      hint: `add the workloads to both inputs, or use portolan check --apply`,
     },
   ]
 }

@@ -8,8 +8,8 @@ import { lintFinding } from './findings'
 export function noteSemantics({ ciliumPolicies }: Cluster, semantics: 'k8s' | 'cilium'): readonly Finding[] {
   const [first] = ciliumPolicies.values()
   if (semantics === 'cilium' || first === undefined) return []
-  const count = countOf(ciliumPolicies.size, 'policy of Cilium does', 'policies of Cilium do')
+  const count = countOf(ciliumPolicies.size, 'Cilium policy does', 'Cilium policies do')
   const source = { object: refOf(first.meta), origin: first.meta.origin }
-  const message = `${count} not count, as Kubernetes’ semantics know nothing of ${ciliumPolicies.size === 1 ? 'it' : 'them'}`
+  const message = `${count} not apply, because Kubernetes semantics ignore ${ciliumPolicies.size === 1 ? 'it' : 'them'}`
   return [lintFinding('policy.other-semantics', source, { message, hint: 'add --semantics cilium' })]
 }
