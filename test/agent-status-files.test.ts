@@ -102,7 +102,7 @@ test('a hand that keeps changing them is told once, and gets no contest: regular
   }, 5)
   try {
     await until('it is told', () =>
-      world.logged.some((line) => /another hand keeps changing the statuses of n1/.test(line)),
+      world.logged.some((line) => /another process keeps changing the status files of n1/.test(line)),
     )
     const before = changes
     await new Promise((resolve) => setTimeout(resolve, 500))

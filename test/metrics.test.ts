@@ -109,7 +109,7 @@ describe('the server', () => {
     expect(await ask('/healthz')).toEqual([200, 'ok\n'])
     trouble = 'the datapath cannot be opened'
     expect(await ask('/healthz')).toEqual([503, 'the datapath cannot be opened\n'])
-    expect(await ask('/')).toEqual([404, 'there are /metrics and /healthz\n'])
+    expect(await ask('/')).toEqual([404, 'not found; use /metrics or /healthz\n'])
     expect(await ask('/metrics', 'POST')).toEqual([405, 'POST is not answered here; use GET\n'])
     expect(await ask('/metrics?a=b', 'HEAD')).toEqual([200, ''])
   })
@@ -118,7 +118,7 @@ describe('the server', () => {
     const url = new URL(await start())
     const listen = { address: '127.0.0.1', port: Number(url.port) }
     await expect(startMetrics({ view: () => bigView(1, 1), version: '1', listen })).rejects.toThrow(
-      /^cannot serve metrics on 127\.0\.0\.1:\d+: something listens there already/,
+      /^cannot serve metrics on 127\.0\.0\.1:\d+: the port is in use/,
     )
   })
 

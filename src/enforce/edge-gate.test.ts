@@ -46,7 +46,7 @@ test('it is closed until Admitted is True, and not by another word for it', () =
     )
   }
   const why = { ...link, status: { conditions: [{ ...admitted, status: 'False' as const, message: 'quota' }] } }
-  expect(whyGateIsClosed(why, service)).toMatch(/is not Admitted \(quota\); whoever/)
+  expect(whyGateIsClosed(why, service)).toMatch(/is not Admitted \(quota\); the controller/)
   const { status: _, ...rest } = link
   const unreadStatus = [{ path: 'status.node', message: '7 is no text', hint: 'write text' }]
   expect(whyGateIsClosed({ ...rest, unreadStatus }, service)).toMatch(

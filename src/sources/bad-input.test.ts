@@ -157,9 +157,9 @@ describe('bad objects and fields are findings beside a right answer for the rest
         "error: wrong-types.yaml:16 metadata.name: a Service has no metadata, and is left out; add metadata.name [manifest.no-name]",
         "error: wrong-types.yaml:20 metadata.name: a Service has no metadata, and is left out; add metadata.name [manifest.no-name]",
         "error: wrong-types.yaml:24 Pod shop/web-0 metadata.labels: a list stands where a map is wanted; it is left out [manifest.wrong-type]",
-        "error: wrong-types.yaml:24 Pod shop/web-0 spec.containers: a map stands instead of a list; it is left out [manifest.wrong-type]",
-        "error: wrong-types.yaml:24 Pod shop/web-0 status.conditions: "ready" stands instead of a list; it is left out [manifest.wrong-type]",
-        "error: wrong-types.yaml:24 Pod shop/web-0 spec.nodeName: 7 stands but must be a string; it is read as "7"; put it in quotes: "7" [manifest.wrong-type]",
+        "error: wrong-types.yaml:24 Pod shop/web-0 spec.containers: a map stands where a list is wanted; it is left out [manifest.wrong-type]",
+        "error: wrong-types.yaml:24 Pod shop/web-0 status.conditions: "ready" stands where a list is wanted; it is left out [manifest.wrong-type]",
+        "error: wrong-types.yaml:24 Pod shop/web-0 spec.nodeName: 7 stands where text is wanted; it is read as "7"; put it in quotes: "7" [manifest.wrong-type]",
       ]
     `)
   })

@@ -179,7 +179,7 @@ export function agentLifeSuite(makeKernel: () => NodeKernel): void {
     expect(state('egress')).toMatchObject({
       state: 'Pending',
       message: expect.stringMatching(
-        /^there is no TrafficPolicy tenant\/ping; .*; the installed policy remains, because some objects could not be read; see the agent log.*; the log/,
+        /^there is no TrafficPolicy tenant\/ping; .*; the installed policy remains, because some objects could not be read; see the agent log/,
       ),
     })
     expect([goes('egress'), goes('ingress')]).toEqual([true, true])

@@ -153,7 +153,7 @@ describe('the server', () => {
   test('is asked for no namespace that would be another path', async () => {
     const asked = server.requests.length
     const kubeconfig = writeConfig(folder, { server: server.url, cluster, user: { token }, namespace: '..' })
-    const refused = /^portolan: "[^"]*" is not a namespace's name: 1 to 63 of .*; choose another with -n\n$/
+    const refused = /^portolan: "[^"]*" is not a namespace name: 1 to 63 of .*; name another with -n\n$/
     for (const words of [
       ['endpoints', '-n', '..'],
       ['endpoints', '../web'],
@@ -236,7 +236,7 @@ describe('the server', () => {
     expect(named).toMatchObject({ code: 0, err: '' })
     const other = await ask({ token }, { cluster: { ...cluster, 'tls-server-name': '192.0.2.7' } })
     expect(other.err).toMatch(
-      /its certificate does not match the host name \(ERR_TLS_CERT_ALTNAME_INVALID\); compare server .* , which is valid for 127\.0\.0\.1, or set tls-server-name/,
+      /its certificate does not match the host name \(ERR_TLS_CERT_ALTNAME_INVALID\); compare server .*, which is valid for 127\.0\.0\.1, or set tls-server-name/,
     )
   })
 
@@ -268,8 +268,8 @@ describe('the server', () => {
 
 describe('the user', () => {
   test.each<[string, object, RegExp]>([
-    ['a token and a password', { token, username: 'jane', password: 'SECRET' }, /has a token and a password; leave/],
-    ['exec and auth-provider', { exec: { command: 'x' }, 'auth-provider': {} }, /has exec and auth-provider; leave/],
+    ['a token and a password', { token, username: 'jane', password: 'SECRET' }, /has a token and a password; remove/],
+    ['exec and auth-provider', { exec: { command: 'x' }, 'auth-provider': {} }, /has exec and auth-provider; remove/],
     [
       'groups to be taken for, and nobody',
       { token, 'as-groups': ['system:masters'] },

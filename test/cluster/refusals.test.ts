@@ -238,7 +238,7 @@ describe('one sentence each', () => {
     expect(await to('https://127.0.0.1:1')).toMatch(
       /is unavailable: connection refused \(ECONNREFUSED\); check that it is running, and the server URL in the kubeconfig/,
     )
-    expect(await to('https://no-such-host.invalid')).toMatch(
+    expect(await to(`https://${'label-too-long-to-be-sent-'.repeat(3)}x.invalid`)).toMatch(
       /is unavailable: its name (?:is not known|is unavailable for now) \((?:ENOTFOUND|EAI_AGAIN)\)/,
     )
   })
@@ -304,9 +304,9 @@ describe('one sentence each', () => {
     [
       'a cluster that it lacks',
       { ...good, clusters: [] },
-      /context "test" names cluster "c", which \S+ does not have; mend it/,
+      /context "test" names cluster "c", which \S+ does not have; fix it/,
     ],
-    ['a user that it lacks', { ...good, users: [] }, /context "test" names user "u", which \S+ does not have; mend it/],
+    ['a user that it lacks', { ...good, users: [] }, /context "test" names user "u", which \S+ does not have; fix it/],
     ['an entry without a name', { ...good, users: [{ user: {} }] }, /is not a kubeconfig: users\[0\] has no name/],
     ['clusters as a map', { ...good, clusters: { c: {} } }, /clusters is a map instead of a list/],
     ['a Service', { apiVersion: 'v1', kind: 'Service' }, /it is a Service, not a kubeconfig/],
@@ -373,7 +373,7 @@ describe('one sentence each', () => {
     expect(await run([...explain, '--kubeconfig', kubeconfig, '--from', 'samples/traffic-policy'])).toEqual({
       code: 2,
       out: '',
-      err: 'portolan: --from names files, and --kubeconfig a cluster; remove one of them\n',
+      err: 'portolan: --from names files, and --kubeconfig a cluster; leave one of them out\n',
     })
   })
 })

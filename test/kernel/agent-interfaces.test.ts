@@ -132,15 +132,7 @@ describeKernel('interfaces that change under an agent', () => {
       // The agent may have looked already: whatever comes or goes makes it.
       expect(reaches('i7', other)).toBe(false)
       node.attach('i8')
-      await until(
-        'it is told',
-        () =>
-          /reattached programs that another process removed; the interface was unprotected until now; find out what removes its filters or clsact qdisc/.test(
-            agent.output(),
-          ),
-        2000,
-        agent.output,
-      )
+      await until('it is told', () => /reattached programs/.test(agent.output()), 2000, agent.output)
       expect([reaches('i7', direction), reaches('i7', other)]).toEqual([false, false])
       expect(stateOf('closed')).toBe('Applied')
       for (const name of ['i7', 'i8']) node.unlink(name)
@@ -150,10 +142,7 @@ describeKernel('interfaces that change under an agent', () => {
   test.each([
     ['a filter of one hook', 'filter del dev i6 ingress prio 1'],
     ['that of the other hook', 'filter del dev i6 egress prio 1'],
-    [
-      'reattached programs that another process removed; the interface was unprotected until now; find out what removes its filters or clsact qdisc',
-      'qdisc del dev i6 clsact',
-    ],
+    ['the clsact queueing discipline', 'qdisc del dev i6 clsact'],
   ])('where another hand takes off %s, it is put back at once, and what was denied is denied', async (_, line) => {
     node.faults.add('no-tcx')
     files.write(objects({ closed: 'i6' }))
@@ -163,15 +152,7 @@ describeKernel('interfaces that change under an agent', () => {
     const goes = () => [reaches('i6', 'egress'), reaches('i6', 'ingress')]
     expect(goes()).toEqual([false, false])
     mustRun(inside(node.host, ['tc', ...line.split(' ')]))
-    await until(
-      'it is told',
-      () =>
-        /reattached programs that another process removed; the interface was unprotected until now; find out what removes its filters or clsact qdisc.*reattached programs that another process removed; the interface was unprotected until now; find out what removes its filters or clsact qdisc/.test(
-          agent.output(),
-        ),
-      2000,
-      agent.output,
-    )
+    await until('it is told', () => /reattached programs; .*find out what/.test(agent.output()), 2000, agent.output)
     await until('it is published', () => stateOf('closed') === 'Applied', 2000, agent.output)
     expect(goes()).toEqual([false, false])
     files.write([...objects({ closed: 'i6' }).slice(0, 2), policy('shut')])

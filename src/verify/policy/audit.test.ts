@@ -164,7 +164,7 @@ describe('what nobody can tell is apart, with its reason', () => {
     expect(reasonOf(audit, flow({ ownPort: 0 }))).toBe('no-port: the flow has no destination port')
     expect(reasonOf(audit, flow({ protocol: 'ICMP' }))).toBe('protocol: ICMP has no ports')
     expect(reasonOf(audit, flow({ pod: { ...flow().pod, uid: 'gone', labels: null } }))).toContain(
-      'labels: the labels of shop/db-0 are not known',
+      'labels: the labels of shop/db-0 are missing',
     )
   })
 

@@ -91,7 +91,7 @@ describeLab('credentials', () => {
     [
       'speaks another version',
       `console.log(JSON.stringify({apiVersion:'v9',kind:'ExecCredential',status:{token:'SECRET'}}))`,
-      /returned v9, but the kubeconfig requests client.authentication.k8s.io\/v1; write/,
+      /returned v9, but the kubeconfig requests client.authentication.k8s.io\/v1; set/,
     ],
   ])('a plugin that %s is told, without what it printed', async (_, script, sentence) => {
     writePlugin('bad', script)
