@@ -23,7 +23,7 @@ test.each([
       destinations: Array.from({ length: 16 }, (_, index) => `11.${index}.0.0/16`),
       protocols: ['TCP', 'UDP'],
     }),
-    /512 compiled entries, where 256 fit/,
+    /512 compiled entries, but only 256 fit/,
   ],
 ])('a policy with %s is told in the status, denies, and nothing else suffers', async (_, rules, message) => {
   const bad = { ...policy('bad'), spec: { rules } }

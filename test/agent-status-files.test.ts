@@ -110,5 +110,5 @@ test('a hand that keeps changing them is told once, and gets no contest: regular
   } finally {
     clearInterval(hand)
   }
-  expect(world.logged.filter((line) => /another hand/.test(line))).toHaveLength(1)
+  expect(world.logged.filter((line) => /another process/.test(line))).toHaveLength(1)
 })

@@ -161,7 +161,7 @@ async function listFiles(
       const isFolder = path !== '-' && (await kindOfPath(path)) === 'folder'
       const found = isFolder ? (await listFolder(path)).files : [path]
       if (isFolder ? known.has(path) : [...known.keys()].some((file) => file.startsWith(`${path}/`))) {
-        const [now, before] = isFolder ? ['folder', 'file'] : ['file', 'folder']
+        const [now, before] = isFolder ? ['directory', 'file'] : ['file', 'directory']
         throw new Failure('input.unreadable', `${path} is a ${now} now, but was a ${before}; restore the ${before}`)
       }
       files.push(...found)

@@ -239,7 +239,7 @@ describe('one sentence each', () => {
       /is unavailable: connection refused \(ECONNREFUSED\); check that it is running, and the server URL in the kubeconfig/,
     )
     expect(await to(`https://${'label-too-long-to-be-sent-'.repeat(3)}x.invalid`)).toMatch(
-      /is unavailable: its name (?:is not known|is unavailable for now) \((?:ENOTFOUND|EAI_AGAIN)\)/,
+      /is unavailable: (?:host not found|temporary DNS failure) \((?:ENOTFOUND|EAI_AGAIN)\)/,
     )
   })
 

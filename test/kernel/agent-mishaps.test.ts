@@ -137,7 +137,12 @@ describeKernel('mishaps of an agent’s process', () => {
     await start()
     await until('it is told', () => generation() === 3, 10_000, agent.output)
     renameSync(files.from, join(folder, 'away'))
-    await until('it is logged', () => /there is no file or folder .*remains in effect/.test(agent.output()), 5000, agent.output)
+    await until(
+      'it is logged',
+      () => /there is no file or folder .*remains in effect/.test(agent.output()),
+      5000,
+      agent.output,
+    )
     expect([passes(), generation()]).toEqual([true, 3])
     renameSync(join(folder, 'away'), files.from)
     files.write(objects('m1', 4, [rest]))
@@ -147,7 +152,7 @@ describeKernel('mishaps of an agent’s process', () => {
     await until(
       'it is logged',
       () =>
-        /from is a file now, but was a folder; restore the folder; its last valid content remains in effect/.test(
+        /from is a file now, but was a directory; restore the directory; its last valid content remains in effect/.test(
           agent.output(),
         ),
       5000,

@@ -75,10 +75,11 @@ export function sampleCluster(lab: Lab) {
   }
 }
 
-/** No controller runs, so each workload gets one pod here. */
-function podOf({ kind, metadata: { name, namespace }, spec }: Json, index: number): Json[] {
+/** No controller runs, so a workload without pods gets one here. */
+function podOf({ kind, metadata: { name, namespace }, spec }: Json, index: number, all: Json[]): Json[] {
   const template = (spec?.jobTemplate?.spec ?? spec)?.template
-  if (template === undefined) return []
+  const isOwner = all.some(({ metadata }) => metadata.ownerReferences?.[0].name === name)
+  if (template === undefined || isOwner) return []
   const metadata = {
     ...template.metadata,
     name: `${name}-lab`,
