@@ -110,7 +110,7 @@ describe('the server', () => {
     trouble = 'the datapath cannot be opened'
     expect(await ask('/healthz')).toEqual([503, 'the datapath cannot be opened\n'])
     expect(await ask('/')).toEqual([404, 'not found; use /metrics or /healthz\n'])
-    expect(await ask('/metrics', 'POST')).toEqual([405, 'POST is not answered here; use GET\n'])
+    expect(await ask('/metrics', 'POST')).toEqual([405, 'POST is not allowed; use GET\n'])
     expect(await ask('/metrics?a=b', 'HEAD')).toEqual([200, ''])
   })
 

@@ -150,16 +150,16 @@ describe('bad objects and fields are findings beside a right answer for the rest
     })
     expect(lines).toMatchInlineSnapshot(`
       [
-        "error: wrong-types.yaml:1 Service shop/web spec.ports[0].port: "http" is not a port number from 1 to 65535; it is left out [manifest.wrong-type]",
-        "error: wrong-types.yaml:1 Service shop/web spec.ports[1].port: the field is missing; this port is left out; add port: NUMBER [manifest.wrong-type]",
-        "warning: wrong-types.yaml:1 Service shop/web spec.ports[2].targetPort: the text "8080" can name no container port; it is read as the number 8080; write it without quotes [service.target-port-digits]",
-        "error: wrong-types.yaml:11 Service shop/portless spec.ports: the Service has no ports, so it leads nowhere; add a port [service.no-ports]",
-        "error: wrong-types.yaml:16 metadata.name: a Service has no metadata, and is left out; add metadata.name [manifest.no-name]",
-        "error: wrong-types.yaml:20 metadata.name: a Service has no metadata, and is left out; add metadata.name [manifest.no-name]",
-        "error: wrong-types.yaml:24 Pod shop/web-0 metadata.labels: a list stands where a map is wanted; it is left out [manifest.wrong-type]",
-        "error: wrong-types.yaml:24 Pod shop/web-0 spec.containers: a map stands where a list is wanted; it is left out [manifest.wrong-type]",
-        "error: wrong-types.yaml:24 Pod shop/web-0 status.conditions: "ready" stands where a list is wanted; it is left out [manifest.wrong-type]",
-        "error: wrong-types.yaml:24 Pod shop/web-0 spec.nodeName: 7 stands where text is wanted; it is read as "7"; put it in quotes: "7" [manifest.wrong-type]",
+        "error: wrong-types.yaml:1 Service shop/web spec.ports[0].port: "http" is not a port number from 1 to 65535; it is skipped [manifest.wrong-type]",
+        "error: wrong-types.yaml:1 Service shop/web spec.ports[1].port: the field is missing; this port is skipped; add port: NUMBER [manifest.wrong-type]",
+        "warning: wrong-types.yaml:1 Service shop/web spec.ports[2].targetPort: the string "8080" is not a valid port name; it is read as the number 8080; write it without quotes [service.target-port-digits]",
+        "error: wrong-types.yaml:11 Service shop/portless spec.ports: the Service has no ports, so it routes no traffic; add a port [service.no-ports]",
+        "error: wrong-types.yaml:16 metadata.name: a Service has no metadata, and is skipped; add metadata.name [manifest.no-name]",
+        "error: wrong-types.yaml:20 metadata.name: a Service has no metadata, and is skipped; add metadata.name [manifest.no-name]",
+        "error: wrong-types.yaml:24 Pod shop/web-0 metadata.labels: expected a map, got a list; it is skipped [manifest.wrong-type]",
+        "error: wrong-types.yaml:24 Pod shop/web-0 spec.containers: expected a list, got a map; it is skipped [manifest.wrong-type]",
+        "error: wrong-types.yaml:24 Pod shop/web-0 status.conditions: expected a list, got "ready"; it is skipped [manifest.wrong-type]",
+        "error: wrong-types.yaml:24 Pod shop/web-0 spec.nodeName: 7 is not a string; it is read as "7"; put it in quotes: "7" [manifest.wrong-type]",
       ]
     `)
   })

@@ -153,7 +153,7 @@ describe('the server', () => {
   test('is asked for no namespace that would be another path', async () => {
     const asked = server.requests.length
     const kubeconfig = writeConfig(folder, { server: server.url, cluster, user: { token }, namespace: '..' })
-    const refused = /^portolan: "[^"]*" is not a namespace name: 1 to 63 of .*; name another with -n\n$/
+    const refused = /^portolan: "[^"]*" is not a namespace name: 1 to 63 of .*; choose another with -n\n$/
     for (const words of [
       ['endpoints', '-n', '..'],
       ['endpoints', '../web'],

@@ -373,7 +373,7 @@ describe('one sentence each', () => {
     expect(await run([...explain, '--kubeconfig', kubeconfig, '--from', 'samples/traffic-policy'])).toEqual({
       code: 2,
       out: '',
-      err: 'portolan: --from names files, and --kubeconfig a cluster; leave one of them out\n',
+      err: 'portolan: --from cannot be combined with --kubeconfig; use files or a cluster\n',
     })
   })
 })
