@@ -278,7 +278,11 @@ describe('maps', () => {
       'a redirect to a hostNetwork pod',
       [
         redirect('192.0.2.5', 'h'),
-        pod('business/h', { app: 'h' }, { ip: '192.168.1.10', nodeName: 'node-a', hostNetwork: true }),
+        pod(
+          'business/h',
+          { app: 'h' },
+          { ip: '192.168.1.10', nodeName: 'node-a', hostNetwork: true, ports: [{ name: 'web', containerPort: 80 }] },
+        ),
       ],
       /2\.5:80.*168\.1\.10:80/,
       'yyyyy',
@@ -316,6 +320,17 @@ describe('maps', () => {
       [balancer({}, { labels: { 'gateway.networking.k8s.io/gateway-name': 'g' } })],
       /l7-load/,
       '-----',
+    ],
+    ['a redirect to a pod that lacks the named port', [redirect('192.0.2.5', 'server')], /2\.5:53.*1\.20:53/, '-----'],
+    [
+      'a redirect of one port to the first backend port',
+      [
+        redirect('', 'server', {
+          redirectFrontend: { addressMatcher: { ip: '192.0.2.5', toPorts: [{ port: '99', protocol: 'TCP' }] } },
+        }),
+      ],
+      /2\.5:99.*1\.20:80\b/,
+      'yyyyy',
     ],
     ['aggregate identities', [], /Ingress: 14 ANY/, '----y'],
   ])('%s', (_, objects, entry, present, settings) => {

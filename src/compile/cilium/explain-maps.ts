@@ -1,5 +1,7 @@
 /** From objects to rows: each row with the object, field and part of the agent it comes from, as text, JSON and a drawing. */
+
 import { printOrigin, printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
 import { compareText, countOf } from '#base/text'
 import type { DumpedMap, DumpedRow } from './dumped-map'
 import { components, type RowSource } from './map-source'
@@ -64,10 +66,10 @@ function drawMap(drawing: Drawing, { layout, rows }: DumpedMap): void {
     `map ${layout.name}`,
     `[("${layout.name}<br/>${countOf(rows.length, 'entry', 'entries')}")]`,
   )
-  for (const [by, own] of groupRows(rows, ({ source }) => source.by)) {
+  for (const [by, own] of groupBy(rows, ({ source }) => source.by)) {
     const part = boxOf(drawing, `part ${by}`, `["${escapeLabel(components[by])}"]`)
     drawing.arrows.add(`  ${part} --> ${target}\n`)
-    for (const [kind, ofKind] of groupRows(own, ({ source }) => source.object?.kind ?? '')) {
+    for (const [kind, ofKind] of groupBy(own, ({ source }) => source.object?.kind ?? '')) {
       if (kind === '') continue
       const names = [
         ...new Set(ofKind.map(({ source }) => (source.object === undefined ? '' : printRef(source.object)))),
@@ -79,17 +81,6 @@ function drawMap(drawing: Drawing, { layout, rows }: DumpedMap): void {
       }
     }
   }
-}
-
-function groupRows<K>(rows: readonly DumpedRow[], keyOf: (row: DumpedRow) => K): ReadonlyMap<K, readonly DumpedRow[]> {
-  const groups = new Map<K, DumpedRow[]>()
-  for (const row of rows) {
-    const key = keyOf(row)
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [row])
-    else group.push(row)
-  }
-  return groups
 }
 
 function boxOf({ boxes }: Drawing, key: string, shape: string): string {

@@ -1,5 +1,6 @@
 /** Joins the lines of a Service dump into one row per frontend. */
 import type { Origin } from '#base/finding'
+import { groupBy } from '#base/group-by'
 import type { FoundFrontend, FoundRow } from './found-map'
 import type { ServiceLine } from './parse-cells'
 
@@ -9,13 +10,7 @@ export type ServicePart = ServiceLine & { readonly origin: Origin }
 type View = 'bpf' | 'ids' | 'agent'
 
 export function joinServices(parts: readonly ServicePart[], view: View = 'bpf'): readonly FoundRow[] {
-  const groups = new Map<string, ServicePart[]>()
-  for (const part of parts) {
-    const group = groups.get(part.frontend) ?? []
-    groups.set(part.frontend, group)
-    group.push(part)
-  }
-  return [...groups].map(([key, own]) => {
+  return [...groupBy(parts, ({ frontend }) => frontend)].map(([key, own]) => {
     const number = own.find((part) => (part.number ?? 0) > 0)?.number
     const origin = own[0]?.origin ?? { file: '' }
     return { key, fields: {}, frontend: frontendOf(own, view), ...(number !== undefined && { number }), origin }

@@ -51,11 +51,9 @@ function redirectsOf(world: NodeWorld, policy: CiliumLocalRedirectPolicy): reado
     )
     .sort((a, b) => compareText(a.meta.name, b.meta.name))
   return frontendsOf(world, policy).flatMap(({ ip, port, protocol, name }) => {
-    const target = targetPort(policy.ports, { name, protocol })
-    if (target === undefined) return []
     const backends = pods.flatMap((pod) => {
-      const declared = policy.ports.length > 1 ? namedPorts(pod) : []
-      const own = declared.find((one) => one.name === name && one.protocol === protocol)?.port ?? target
+      const own = targetPort(policy, pod, { name, protocol })
+      if (own === undefined) return []
       return addressesOf(pod)
         .filter((one) => one.ip.family === ip.family)
         .map((one) => ({ ...one, port: own, pod }))
@@ -101,8 +99,13 @@ function servicePorts(service: Service, wanted: readonly RedirectPort[]): readon
 
 type Wanted = { readonly name: string; readonly protocol: Protocol }
 
-/** One port serves all frontends; several go by name. */
-function targetPort(ports: readonly RedirectPort[], { name, protocol }: Wanted): number | undefined {
-  if (ports.length === 1) return ports[0]?.port
-  return ports.find((one) => one.name === name && one.protocol === protocol)?.port
+/** With one port on either side, the first backend port applies. Otherwise the policy and the pod must have the port's name. */
+function targetPort(
+  { frontend, ports }: CiliumLocalRedirectPolicy,
+  pod: Pod,
+  { name, protocol }: Wanted,
+): number | undefined {
+  if (ports.length === 1 || frontend.ports.length === 1) return ports[0]?.port
+  if (!ports.some((one) => one.name === name && one.protocol === protocol)) return undefined
+  return namedPorts(pod).find((one) => one.name === name && one.protocol === protocol)?.port
 }

@@ -60,9 +60,29 @@ function addRaw(
 function parseFile({ file, text }: DumpFile, draft: Draft): boolean {
   const body = unwrap(text)
   const trimmed = body.text.trim()
-  if (trimmed === '' || /^(?:No entries found|Cannot find|no maps found)/.test(trimmed)) return true
+  if (/^(?:No entries found|\[\s*\]$|\{\s*\}$)/.test(trimmed)) return addEmpty(file, draft)
+  if (trimmed === '' || /^(?:Cannot find|no maps found)/.test(trimmed)) return true
   const isJson = /^[[{]/.test(trimmed)
   return isJson ? parseJsonText(file, trimmed, draft) : parseLines(file, body, draft)
+}
+
+const listings = [
+  ['egress', /egress[-_ ]list/],
+  ['ipMasq', /ipmasq[-_ ]list/],
+  ['maglev', /maglev[-_ ]list/],
+  ['ipcache', /ipcache[-_ ]list/],
+  ['sourceRanges', /source-ranges/],
+  ['services', /(?:lb|service)[-_ ]list(?:\.\w+)?$/],
+] as const
+
+/** An empty listing has no header, so only the file name identifies its map. */
+function addEmpty(file: string, { maps, raws }: Draft): true {
+  const base = file.split('/').at(-1) ?? ''
+  const kind = listings.find(([, pattern]) => pattern.test(base))?.[0]
+  const name = mapNameOf(base)
+  if (kind !== undefined) maps.push({ kind, rows: [], isCut: false, origin: { file } })
+  else if (name !== undefined) raws.push({ name, rows: [], unread: 0, isCut: false, file })
+  return true
 }
 
 function tellUnknown(files: readonly DumpFile[]): readonly Finding[] {
@@ -105,7 +125,7 @@ function parseJsonText(file: string, text: string, { maps, raws, findings }: Dra
   if (isCut) findings.push(cutShort({ file }))
   const endpoint = endpointOf(file)
   const dump: JsonDump | undefined = parseDumpJson(value, { file, isCut, ...(endpoint !== undefined && { endpoint }) })
-  if (dump === undefined) return /^\[\s*\]$|^\{\s*\}$/.test(text)
+  if (dump === undefined) return false
   if (dump.kind === 'maps') maps.push(...dump.maps)
   else raws.push({ name: mapNameOf(file) ?? 'the map', rows: dump.rows, unread: 0, isCut, file })
   return true

@@ -171,9 +171,9 @@ function enter(draft: Draft): Next {
     question.entryNode !== undefined
       ? 'selected with --node'
       : holder !== undefined
-        ? `which ${printIp(question.destination.ip)} is routed to`
+        ? `${printIp(question.destination.ip)} is routed to this node`
         : local !== undefined
-          ? 'which has an endpoint: with externalTrafficPolicy Local, load balancer health checks exclude other nodes; select another with --node'
+          ? 'this node has an endpoint: with externalTrafficPolicy Local, load balancer health checks exclude other nodes; select another with --node'
           : 'the first node by name, because the input does not show where the address is routed; select another with --node'
   tell(draft, { hook: 'wire' }, [`entered at ${node.name}`, why])
   return { kind: 'from-netdev', node }
@@ -238,7 +238,7 @@ function answerFrom(draft: Draft, stop: Exclude<Stop, { readonly kind: 'nowhere'
         arrive(draft, 'cilium.left', `the reply goes to ${printIp(draft.packet.destination)}`, { kind: 'outside' }),
       )
     }
-    tell(draft, { hook: 'wire' }, [`entered at ${node.name}`, `which has ${printIp(draft.packet.destination)}`])
+    tell(draft, { hook: 'wire' }, [`entered at ${node.name}`, `this node has ${printIp(draft.packet.destination)}`])
     return { kind: 'from-netdev', node }
   }
   const node = net.node(stop.node)

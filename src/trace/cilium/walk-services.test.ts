@@ -368,11 +368,7 @@ test('without --node a load balancer brings in what stays local where an endpoin
     'entered at node-b',
     '198.51.100.7:43210 → 10.244.2.30:8080',
   ])
-  expect(
-    found.said(
-      'which has an endpoint: with externalTrafficPolicy Local, load balancer health checks exclude other nodes',
-    ),
-  ).toBeDefined()
+  expect(found.said('load balancer health checks exclude other nodes')).toBeDefined()
   expect(walk('198.51.100.7', '198.18.0.9:80', { entryNode: 'node-a' }).walk.request.drop?.number).toBe(158)
   const spread = preparePath([{ ...lb, spec: { ...lb.spec, externalTrafficPolicy: 'Cluster' } }])
   expect(spread.walk('198.51.100.7', '198.18.0.9:80').walk.request.steps[0]?.did).toBe('entered at node-a')

@@ -90,3 +90,11 @@ test('Maglev tables match backends that are listed without ports', () => {
   const files = ['lb4_services_v2', 'lb4_backends_v3', 'lb4_maglev'].map((name) => [name, printMapText(mapOf(name))])
   expect(diffDump(asked, Object.fromEntries(files))).toEqual([])
 })
+
+test.each([
+  ['cilium-dbg-bpf-egress-list.md', 'No entries found.\n'],
+  ['bpf-lb-list.json', '{}'],
+  ['cilium_lxc.json', '[]'],
+])('the empty map in %s is reported', (file, text) => {
+  expect(diffDump(asked, { [file]: text })).toContain('row-missing')
+})
