@@ -3,7 +3,7 @@
 import { printOrigin, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { compareText, countOf } from '#base/text'
-import type { DumpedMap, DumpedRow } from './dumped-map'
+import type { DumpedMap } from './dumped-map'
 import { components, type RowSource } from './map-source'
 
 export function explainMap({ layout, rows }: DumpedMap): string {
