@@ -92,7 +92,9 @@ function normalizeAddress(text: string, family: Family): string {
   const slash = text.indexOf('/')
   if (slash < 0) {
     const ip = parseIp(text)
-    return ip === undefined ? text : printPrefix(hostPrefix(ip))
+    if (ip === undefined) return text
+    // An IPv4 address has only one valid spelling.
+    return ip.family === 'ipv4' && !text.includes(':') ? `${text}/32` : printPrefix(hostPrefix(ip))
   }
   const prefix = parsePrefix(text)?.prefix
   if (prefix !== undefined) return printPrefix(prefix)

@@ -15,7 +15,7 @@ type VirtualServer = Row & {
 }
 
 export function isIpvsListing(text: string): boolean {
-  return /^ {0,16}Prot LocalAddress:Port +Scheduler/m.test(text)
+  return text.includes('Prot LocalAddress') && /^ {0,16}Prot LocalAddress:Port +Scheduler/m.test(text)
 }
 
 /** Separates the listing from other output in the same file. Both parts keep their line numbers. */

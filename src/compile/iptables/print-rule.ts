@@ -91,5 +91,6 @@ function quoteIfNeeded(value: string): string {
 }
 
 function quote(value: string): string {
+  if (!/["\\']/.test(value)) return `"${value}"`
   return `"${value.replace(/["\\']/g, '\\$&')}"`
 }

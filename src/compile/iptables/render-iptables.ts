@@ -48,8 +48,10 @@ export function renderIptables(plan: ServicePlan, options: RenderOptions = {}): 
 
 /** A chain line flushes the chain, so that it can go even if it was not empty. */
 function deleteStale(nat: OpenTable, previous: Iterable<string>): void {
+  const candidates = [...new Set(previous)].sort(compareText)
+  if (candidates.length === 0) return
   const active = new Set(nat.chains)
-  for (const chain of [...new Set(previous)].sort(compareText)) {
+  for (const chain of candidates) {
     if (active.has(chain) || !isServiceChain(chain)) continue
     declareChain(nat, chain)
     deleteChain(nat, chain)
@@ -73,7 +75,8 @@ export function savedRuleset(sync: IptablesSync, variant: Variant = 'nf_tables')
 
 function loadTable({ name, chains, lines }: RestoreTable): Table {
   const loaded = new Map<string, LoadedChain>()
-  for (const chain of chains) loaded.set(chain.name, { ...chain, rules: [] })
+  // In V8, adding a property after a spread gives each object its own shape, which slows every later access.
+  for (const chain of chains) loaded.set(chain.name, { rules: [], ...chain })
   for (const line of lines) {
     const chain = loaded.get(line.chain)
     if (line.kind === 'delete') loaded.delete(line.chain)

@@ -56,7 +56,7 @@ export function collectEndpoints(
   const found: PlannedEndpoint[] = []
   for (const slice of slices) {
     for (const slicePort of slice.ports) {
-      if (isPortOf(slicePort, port)) addEndpoints(found, slice, { ...options, number: slicePort.port ?? 0 })
+      if (isPortOf(slicePort, port)) addEndpoints(found, slice, { number: slicePort.port ?? 0, ...options })
     }
   }
   return withoutDoubles(found.sort((a, b) => compareText(a.text, b.text)))

@@ -1,5 +1,5 @@
 /** Putting parties into classes: those of one class are matched alike by every policy of the world. */
-import { type Family, type Ip, printIp } from '#base/ip'
+import { type Family, familyOf, type Ip, printIp } from '#base/ip'
 import { compareText } from '#base/text'
 import type { Labels } from '#model/meta'
 import { type NamedPort, namedPorts } from '#model/pod'
@@ -21,7 +21,9 @@ export function classOf(world: PolicyWorld, party: Party, family?: Family): Part
   const knownId = holder === undefined ? undefined : known.get(holder)
   const knownClass = knownId === undefined ? undefined : world.classes[knownId]
   if (knownClass !== undefined) return knownClass
-  const found = findClass(world, party, family)
+  const first = party.kind === 'pod' && !isOnHost(party) ? party.pod.podIPs[0] : undefined
+  const isFirstFamily = first !== undefined && familyOf(first) === family
+  const found = isFirstFamily ? classOf(world, party) : findClass(world, party, family)
   if (holder !== undefined) known.set(holder, found.id)
   return found
 }

@@ -24,17 +24,12 @@ export function policiesFor(world: PolicyWorld, direction: Direction, subject: P
   const known = world.memory.subjects[direction]
   const found = known[subject.id]
   if (found !== undefined) return found
-  const holds = (policy: CompiledPolicy): boolean =>
-    policy.direction === direction && world.semantics.matchSubject(policy.subject, subject)
-  const policies: CompiledPolicy[] = []
-  const numbers: number[] = []
-  for (const [number, policy] of candidatePolicies(world, subject)) {
-    if (!holds(policy)) continue
-    policies.push(policy)
-    numbers.push(number)
-  }
+  const selecting = candidatePolicies(world, subject).filter(
+    ([, policy]) => policy.direction === direction && world.semantics.matchSubject(policy.subject, subject),
+  )
+  const policies = selecting.map(([, policy]) => policy)
   const rules = policies.flatMap((policy) => policy.rules.map((rule) => numberRule(world, policy, rule)))
-  const text = numbers.join()
+  const text = selecting.map(([place]) => place).join()
   const number = world.memory.policySets.get(text) ?? world.memory.policySets.size
   world.memory.policySets.set(text, number)
   const added = { policies, rules, number }
