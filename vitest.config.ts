@@ -4,8 +4,8 @@ import { defineConfig } from 'vitest/config'
 /** Test files run in parallel. Each one has its own databases, ports, network namespaces and bpffs. */
 export default defineConfig({
   test: {
-    // No test may reach the developer's own cluster.
-    env: { KUBECONFIG: '/dev/null' },
+    // No test may reach the developer's own cluster, and no output may depend on how long a command takes.
+    env: { KUBECONFIG: '/dev/null', PORTOLAN_PROGRESS: '0' },
     maxWorkers: Math.min(4, availableParallelism()),
     projects: [
       {

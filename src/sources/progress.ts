@@ -11,16 +11,18 @@ export type ProgressOptions = {
   readonly say: (sentence: string) => void
   /** Milliseconds of any clock. */
   readonly now: () => number
+  /** If false, only announcements are printed, so the output does not depend on timing. */
+  readonly isPeriodic?: boolean
 }
 
 const quietMilliseconds = 2000
 const pauseMilliseconds = 1000
 
-export function startProgress({ say, now }: ProgressOptions): Progress {
+export function startProgress({ say, now, isPeriodic = true }: ProgressOptions): Progress {
   let next = now() + quietMilliseconds
   return {
     tell: (sentence) => {
-      if (now() < next) return
+      if (!isPeriodic || now() < next) return
       next = now() + pauseMilliseconds
       say(sentence())
     },

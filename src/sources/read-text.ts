@@ -50,6 +50,7 @@ export function progressOf({ say, now }: ReadOptions): Progress {
   return startProgress({
     say: say ?? ((sentence) => process.stderr.write(`${sentence}\n`)),
     now: now ?? (() => performance.now()),
+    isPeriodic: now !== undefined || process.env.PORTOLAN_PROGRESS !== '0',
   })
 }
 

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { gzipSync } from 'node:zlib'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { RawObject } from '../../src/manifests/text/raw-object'
 import type { ApiServerOptions } from './api-server'
 import { type Certificates, makeCertificates } from './certificates'
@@ -394,12 +394,14 @@ describe('a connection', () => {
   })
 
   test('that brings nothing for a while is told of, and so is a pause that the server asks for', async () => {
+    vi.stubEnv('PORTOLAN_PROGRESS', '1')
+    onTestFinished(() => void vi.unstubAllEnvs())
     const meddle = answering(/limit=/, 429, { kind: 'Status' }, { headers: { 'retry-after': '3' }, times: 1 })
     await serving({ objects: policies(3), meddle }, async ({ url }) => {
       const sleep = (milliseconds: number): Promise<void> => setTimeout(milliseconds)
       const { said, cluster } = await read(url, { folder, kinds: ['NetworkPolicy'], sleep })
       expect(cluster.networkPolicies.size).toBe(3)
-      expect(said[0]).toBe('reading cluster test: too many requests (429); retrying in 3 s')
+      expect(said).toContain('reading cluster test: too many requests (429); retrying in 3 s')
     })
     const slow: Meddle = (request, response) => {
       if (!/continue=/.test(request.url ?? '')) return false
@@ -408,7 +410,7 @@ describe('a connection', () => {
     }
     await serving({ objects: policies(600), meddle: slow }, async ({ url }) => {
       const { said } = await read(url, { folder, kinds: ['NetworkPolicy'] })
-      expect(said[0]).toBe('500 objects read from cluster test so far')
+      expect(said).toContain('500 objects read from cluster test so far')
     })
   })
 })

@@ -6,7 +6,7 @@ import { countOf } from '#base/text'
 import type { Directory } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { flowsFileReader } from '#flows/read-flows-file'
-import { startProgress } from '#sources/progress'
+import { progressOf } from '#sources/read-text'
 import { parseFlowQuery, type Query } from '#wire/flow-query'
 import { type BrokerClient, openClient } from '../broker/broker-client'
 import { readBrokerDirectory } from '../broker/broker-directory'
@@ -87,7 +87,7 @@ async function readBroker(
   client: BrokerClient,
   { path, query, take, shouldStop }: Asking,
 ): Promise<readonly Finding[]> {
-  const progress = startProgress({ say: (sentence) => io.err(`${sentence}\n`), now: () => performance.now() })
+  const progress = progressOf({ say: (sentence) => io.err(`${sentence}\n`) })
   const reader = flowsFileReader(client.url)
   const decoder = new TextDecoder()
   let count = 0
