@@ -43,6 +43,7 @@ const trace = (content: string | Buffer, to = '10.96.0.20:80') =>
   runWords(['trace', '-r', file('input', content), '--to', to, '--source', '10.244.1.30'])
 
 const wrappers: Record<string, (text: string) => string | Buffer> = {
+  'CR line endings': (text) => text.replaceAll('\n', '\r'),
   'a prompt': (text) => `$ cat file\n${text}\nme@host:~/work$ \n`,
   'a code fence': (text) => `\`\`\`text\n${text}\n\`\`\`\n`,
   'UTF-16': (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
@@ -151,7 +152,7 @@ test.each(['separate files', 'one file'])('ipvsadm output combines with the fire
 test('ip route output gives path and trace the interfaces of a packet', async () => {
   const rules = file(
     'calico',
-    '*filter\n:INPUT ACCEPT [0:0]\n:FORWARD ACCEPT [0:0]\n:OUTPUT ACCEPT [0:0]\n-A FORWARD ! -i eth0 -o cali1 -j DROP\nCOMMIT\n*nat\n:PREROUTING ACCEPT [0:0]\n:OUTPUT ACCEPT [0:0]\n:POSTROUTING ACCEPT [0:0]\nCOMMIT\n',
+    '*filter\n:INPUT ACCEPT [0:0]\n:FORWARD ACCEPT [0:0]\n:OUTPUT ACCEPT [0:0]\n-A FORWARD -s 10.9.0.0/16 -j ACCEPT\n-A FORWARD ! -i eth0 -o cali1 -j DROP\nCOMMIT\n*nat\n:PREROUTING ACCEPT [0:0]\n:OUTPUT ACCEPT [0:0]\n:POSTROUTING ACCEPT [0:0]\nCOMMIT\n',
   )
   const routes = file(
     'routes',
@@ -160,10 +161,36 @@ test('ip route output gives path and trace the interfaces of a packet', async ()
   const path = (to: string, ...files: string[]) =>
     runWords(['path', 'shop/web', to, '-f', file('input', yaml), ...files.flatMap((one) => ['-r', `node-b=${one}`])])
   expect(await path('shop/api:8080', rules)).toMatchObject({ code: 3, out: expect.stringMatching(/ip\s+route/) })
-  expect((await path('shop/api:8080', rules, routes)).code).toBe(1)
+  expect(await path('shop/api:8080', rules, routes)).toMatchObject({
+    code: 1,
+    out: expect.stringMatching(/^Closest +-A FORWARD -s 10\.9/m),
+  })
   expect((await path('ops/probe:8080', rules, routes)).code).toBe(0)
   const from = (source: string) =>
     runWords(['trace', '-r', rules, '-r', routes, '--source', source, '--to', '10.244.2.8:80'])
   expect([(await from('10.244.1.5')).code, (await from('203.0.113.1')).code]).toEqual([1, 0])
   expect((await trace('default dev eth1 table 2\n')).err).toContain('not in the main routing table')
+})
+
+test('rules are read despite color codes, and nft JSON despite a code fence', async () => {
+  const rules = async (...words: string[]) => (await runWords([...words, '-f', 'samples/shop', '--node', 'node-a'])).out
+  const [save, nft] = [await rules('iptables'), await rules('nftables', '--format', 'json')]
+  for (const [clean, pasted] of [
+    [save, save.replaceAll('KUBE', '\u001b[01;31m\u001b[KKUBE\u001b[m')],
+    [nft, `\`\`\`json\n$ nft -j list ruleset\n${nft}\n\`\`\`\n`],
+  ] as const)
+    expect(await trace(pasted)).toMatchObject({ code: 0, out: (await trace(clean)).out })
+})
+
+test('slow work prints progress unless PORTOLAN_PROGRESS is 0, as it is in tests', async () => {
+  let time = 0
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => (time += 1000))
+  try {
+    const check = () => runWords(['check', '-f', 'samples/shop'])
+    expect((await check()).err).toBe('')
+    vi.stubEnv('PORTOLAN_PROGRESS', undefined)
+    expect((await check()).err).toContain('checking Service 8 of 8')
+  } finally {
+    clock.mockRestore()
+  }
 })

@@ -101,7 +101,7 @@ function nearMisses(pods: readonly Pod[], namespace: string, selector: Labels): 
     if (key === undefined || missed.length > 1) continue
     const counts = values.get(key) ?? new Map<string, number>()
     values.set(key, counts)
-    const value = meta.labels[key] ?? 'not there'
+    const value = meta.labels[key] ?? 'unset'
     counts.set(value, (counts.get(value) ?? 0) + 1)
   }
   const near = [...values].map(([key, counts]) => {

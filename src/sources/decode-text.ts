@@ -73,12 +73,17 @@ function decodePlain(bytes: Buffer): Decoded {
   if (bytes.subarray(0, 8192).includes(0)) return refuseNulls(bytes)
   if (!isUtf8(bytes)) return refuseEncoding(bytes)
   const start = startsWith(bytes, [0xef, 0xbb, 0xbf]) ? 3 : 0
-  return { kind: 'text', text: bytes.toString('utf8', start) }
+  return { kind: 'text', text: withLineFeeds(bytes.toString('utf8', start)) }
+}
+
+/** The parsers would read a file with CR line endings as one line. */
+function withLineFeeds(text: string): string {
+  return text.includes('\n') ? text : text.replaceAll('\r', '\n')
 }
 
 function decodeUtf16(bytes: Buffer, encoding: 'utf-16le' | 'utf-16be'): Decoded {
   try {
-    return { kind: 'text', text: new TextDecoder(encoding, { fatal: true }).decode(bytes) }
+    return { kind: 'text', text: withLineFeeds(new TextDecoder(encoding, { fatal: true }).decode(bytes)) }
   } catch {
     return foreign(
       'has a UTF-16 byte order mark but is not valid UTF-16; write it as UTF-8, or write the whole file again',

@@ -20,7 +20,10 @@ type Candidate = {
 
 const maxTraces = 200
 
-export function nearestAllow(input: RulesetTraceInput, { verdict, hops }: Trace): Reason | undefined {
+export function nearestAllow(
+  input: RulesetTraceInput,
+  { verdict, hops }: Pick<Trace, 'verdict' | 'hops'>,
+): Reason | undefined {
   if (verdict.kind !== 'dropped' && verdict.kind !== 'rejected') return undefined
   // kube-proxy checks source ranges in the nat table and drops in the filter table.
   const visited = hops

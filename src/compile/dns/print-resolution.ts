@@ -99,7 +99,7 @@ const longestData = 72
 
 function costOf({ queries, seconds, passes, answers }: ClusterResolution): string {
   const again = `: glibc looks up ${passes} times, as ${answers.length} addresses need a larger buffer`
-  const questions = `${countOf(queries, 'question')}${passes === undefined ? '' : again}`
+  const questions = `${countOf(queries, 'query', 'queries')}${passes === undefined ? '' : again}`
   return seconds === 0 ? questions : `${questions}, ${countOf(seconds, 'second')} of waiting`
 }
 

@@ -41,7 +41,7 @@ function addNodes(draft: Draft, families: readonly Family[], taken: Set<string>)
     const addresses = known.length > 0 ? [...known, hostname(name)] : chooseAddresses(name, families, taken)
     draft.nodes.set(name, assumedNode(name, { labels, addresses, origin: mention.origin }))
   }
-  const source = mentions.size === 0 ? 'made up' : 'named by pods or slices'
+  const source = mentions.size === 0 ? 'as placeholders' : 'named by pods or slices'
   draft.findings.push(
     manifestFinding('cluster.assumed-nodes', {
       message: `the input has no Node, so ${listOf(names, 5)}, ${source}, ${names.length === 1 ? 'is' : 'are'} assumed`,

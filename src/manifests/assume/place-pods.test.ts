@@ -134,7 +134,7 @@ describe('nodes of an input without any', () => {
       meta: { assumed: ['*'] },
     })
     expect(find('cluster.assumed-nodes').message).toBe(
-      'the input has no Node, so node-a and node-b, made up, are assumed',
+      'the input has no Node, so node-a and node-b, as placeholders, are assumed',
     )
   })
 

@@ -1,6 +1,7 @@
 /** Parses the rules of one node from any mix of iptables-save, nft list ruleset and ipset save output. */
 
 import type { Finding } from '#base/finding'
+import { isShellLine } from '#base/shell-line'
 import { listOf } from '#base/text'
 import { rulesetFinding } from '#compile/iptables/findings'
 import { joinRulesets } from '#compile/iptables/join-rulesets'
@@ -36,10 +37,9 @@ export function parseNodeDump(
   { node, ignoreUnsupported }: DumpOptions = {},
 ): NodeDump {
   const draft: Draft = { rulesets: [], nftTables: new Map(), signs: new Set(), sets: new Map(), findings: [] }
-  const isIpvs = texts.some(({ text }) => isIpvsListing(text))
-  // Text copied from a web page has no-break spaces.
-  for (const { name, text } of texts) addText(draft, text.replaceAll('\u00a0', ' '), name)
+  for (const { name, text } of texts) addText(draft, cleanPaste(text), name)
   const { nftTables, findings, ...rest } = draft
+  const isIpvs = rest.rulesets.some(({ virtualServers }) => virtualServers !== undefined)
   const files = texts.map(({ name }) => name)
   if (
     (rest.sets.size > 0 || rest.routes !== undefined) &&
@@ -64,6 +64,19 @@ export function parseNodeDump(
     gaps,
     size: texts.reduce((sum, { text }) => sum + text.length, 0),
   }
+}
+
+// biome-ignore lint/suspicious/noControlCharactersInRegex: color codes start with ESC
+const colorCode = /\u001b\[[\d;]*[mK]/g
+
+/** Text from a web page has no-break spaces, and text from a terminal has color codes and prompts. */
+function cleanPaste(pasted: string): string {
+  const text = pasted
+    .replaceAll('\u00a0', ' ')
+    .replaceAll(colorCode, '')
+    .replaceAll(/\r+\n?/g, '\n')
+  if (!/^\{\s*"nftables"/m.test(text.slice(0, 1000))) return text
+  return text.replaceAll(/^[^\s{}].*/gm, (line) => (isShellLine(line) || line.startsWith('#') ? '' : line))
 }
 
 const rulesPattern = /^[ \t]*(?:[*:]\S|table |add |Chain )|^(?:\[\d+:\d+\] )?-[A-Z] /m

@@ -1,7 +1,8 @@
 /** One node's netfilter hooks on the way of a packet: what its rules and its connection tracking make of it. */
 import { type Ip, parseIp } from '#base/ip'
 import type { ConnectionState } from '#model/packet'
-import type { Hop, Verdict } from '#model/trace'
+import type { Hop, Reason, Verdict } from '#model/trace'
+import { nearestAllow } from '../nearest-allow'
 import { commentOf, describeRule, isIptablesRule, textOfRule } from '../netfilter/hop-rule'
 import { parseNatRange } from '../netfilter/nat-range'
 import type { Outcome } from '../netfilter/walk-hooks'
@@ -27,6 +28,8 @@ export type Crossing = {
   /** Where the source was replaced: why it is that one. */
   readonly sourceNote?: string
   readonly verdict: () => Verdict
+  /** After a drop by the real rules of a node, the rule that came closest to allowing the packet. */
+  readonly nearestAllow: () => Reason | undefined
   readonly tracked?: Tracked
 }
 
@@ -43,13 +46,11 @@ export function crossNode(input: CrossInput): readonly Crossing[] {
   const { world, node, way, flight, state, memory } = input
   const rules = world.rulesOf(node, flight)
   const tracked = findTracked(state, node, flight)
-  const { outcomes, isUnknown, verdict } = walkUsual(
-    {
-      ...traced(rules, tracked?.translated.destination ?? flight.destination, input),
-      isLocalSource: way === 'process',
-    },
-    (question: Question) => memory.answer(node, question),
-  )
+  const traceInput = {
+    ...traced(rules, tracked?.translated.destination ?? flight.destination, input),
+    isLocalSource: way === 'process',
+  }
+  const { outcomes, isUnknown, verdict } = walkUsual(traceInput, (question: Question) => memory.answer(node, question))
   return outcomes.map((outcome) => {
     const { path } = outcome
     const hops = flattenHops([{ ...path, share: 1 }])
@@ -61,6 +62,8 @@ export function crossNode(input: CrossInput): readonly Crossing[] {
       hops,
       ...end,
       verdict,
+      nearestAllow: () =>
+        rules.isComputed || outcomes.length > 1 ? undefined : nearestAllow(traceInput, { verdict: verdict(), hops }),
       ...(tracked !== undefined && { tracked }),
     }
   })

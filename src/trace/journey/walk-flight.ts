@@ -112,7 +112,7 @@ function afterNode(walk: FlightWalk, standing: Standing, { crossing, isSplit }: 
   const isReplyTracked = crossing.tracked?.isReply === true || crossing.tracked?.isRelated === true
   if (crossing.kind !== 'delivered' || crossing.delivered === 'local') {
     const steps = [...moved.steps, ...mark(hooks.after)]
-    if (crossing.kind !== 'delivered') return [stop({ ...moved, steps }, crossing.verdict())]
+    if (crossing.kind !== 'delivered') return [stop({ ...moved, steps }, dropVerdict(crossing))]
     return [atProcess(world, { ...keep(moved, crossing), steps }, { after: crossing.after, mark })]
   }
   const moving = onTheWayIn(flight, crossing.after)
@@ -378,4 +378,9 @@ function assumedMasquerade(world: JourneyWorld, standing: Standing, after: Fligh
     changes: [{ field: 'source', before: sourceText(after), after: sourceText(sent), by: 'conntrack' }],
   }
   return { after: sent, step, entry: firstEntry(node, flight, sent) }
+}
+
+function dropVerdict(crossing: Crossing): Verdict {
+  const [verdict, nearest] = [crossing.verdict(), crossing.nearestAllow()]
+  return nearest === undefined ? verdict : { ...verdict, because: [...verdict.because, nearest] }
 }

@@ -179,7 +179,7 @@ function followVerdict(run: Run, verdict: Leading, part: Part): void {
       return
     }
     case 'continue':
-      run.next.push(withHop(part.path, hop('went on')))
+      run.next.push(withHop(part.path, hop('continued')))
       return
     case 'return':
       run.live.push(withHop(part.path, hop('returned to the calling chain')))

@@ -81,7 +81,7 @@ function printBranches(branches: readonly Branch[]): string {
       ...(source === '' ? [] : [`  source translated ${source}`]),
     ]
   })
-  return `other answers\n${indent(lines.join('\n'))}`
+  return `other outcomes\n${indent(lines.join('\n'))}`
 }
 
 /** Many conditions that lead to one answer are cut in text; JSON has them all. */
@@ -128,7 +128,7 @@ function printHops(hops: readonly Hop[], isWide: boolean): string {
     if (tail !== '' && name !== undefined && !seen.has(tail)) seen.set(tail, name)
   }
   const table = printTable(
-    ['HOOK', 'TABLE  CHAIN', 'WHAT WAS DONE, AND WHY'],
+    ['HOOK', 'TABLE  CHAIN', 'ACTION AND REASON'],
     rows.map((row) => row.cells),
   )
   const [header, ...lines] = table.trimEnd().split('\n')

@@ -37,7 +37,9 @@ function printLeg(leg: Leg, title: string, style: WalkPrinting): string {
       `${where}${code}${reasonText(first)}`,
       ...rest.map(reasonText),
     ]),
-    ...verdict.because.flatMap(({ rule }) => (rule === undefined ? [] : `${label('Rule')}${plainText(rule)}`)),
+    ...verdict.because.flatMap(({ rule, code }) =>
+      rule === undefined ? [] : `${label(code === 'trace.nearest-allow' ? 'Closest' : 'Rule')}${plainText(rule)}`,
+    ),
     ...field(
       style,
       label('Packet'),
