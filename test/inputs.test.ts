@@ -109,9 +109,9 @@ test('input text stays text in CSV, Markdown and a terminal', async () => {
   expect((await matrix(yaml.replaceAll('ops', '=1+1'), '-o', 'csv')).out).toMatch(/^'=1\+1/m)
   expect((await matrix(yaml.replaceAll('ops', '<b>'), '-o', 'md')).out).toContain('| \\<b>/probe')
   const { out } = await trace(
-    '*filter\n:FORWARD ACCEPT [0:0]\n-A FORWARD -m comment --comment "\u001b[31m" -j DROP\nCOMMIT\n',
+    '*filter\n:FORWARD ACCEPT [0:0]\n-A FORWARD -m comment --comment "\u001b[2J" -j DROP\nCOMMIT\n',
   )
-  expect(out).toContain('?[31m')
+  expect(out).toContain('?[2J')
   expect(out).not.toContain('\u001b')
 })
 

@@ -6,17 +6,20 @@ import type { NumberedRule, PolicyWorld } from './policy-world'
 
 type NumberedPolicy = readonly [number, CompiledPolicy]
 
+const numberedPolicies = new WeakMap<PolicyWorld, readonly NumberedPolicy[]>()
 const policyIndexes = new WeakMap<PolicyWorld, ReadonlyMap<string, readonly NumberedPolicy[]>>()
 
 /** A superset of the policies that select the subject, in order. Each is indexed by its namespace and one required label. */
 export function candidatePolicies(
   world: PolicyWorld,
   { kind, namespace, labels }: PartyClass,
-): Iterable<NumberedPolicy> {
-  if (world.semantics.name !== 'k8s' || kind !== 'pod') return world.policies.entries()
+): readonly NumberedPolicy[] {
+  const all = numberedPolicies.get(world) ?? [...world.policies.entries()]
+  numberedPolicies.set(world, all)
+  if (world.semantics.name !== 'k8s' || kind !== 'pod') return all
   const index =
     policyIndexes.get(world) ??
-    groupBy(world.policies.entries(), ([, { subject }]) =>
+    groupBy(all, ([, { subject }]) =>
       subject.kind === 'pods' && 'name' in subject.namespaces
         ? `${subject.namespaces.name} ${Object.entries(subject.pods.matchLabels)[0] ?? ''}`
         : '',
