@@ -88,7 +88,7 @@ test.each([
   [`explain shop/web --from samples/shop --ruleset node-z=${save}`, 'no Node is named "node-z"'],
   ['explain shop/web --from samples/shop --node node-z', 'no Node is named "node-z"'],
   ['explain a/b/c --from samples/shop', '"a/b/c" is not a Service name; write NAMESPACE/NAME'],
-  ['explain shop/web --from samples/shop --conntrack samples/shop/web.yaml', 'holds no tracked connection'],
+  ['explain shop/web --from samples/shop --conntrack samples/shop/web.yaml', 'contains no tracked connection'],
 ])('%s is refused with a sentence', async (line, sentence) => {
   const { out, err, code } = await run(line)
   expect([out, code]).toEqual(['', 2])

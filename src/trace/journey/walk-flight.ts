@@ -177,9 +177,7 @@ function atProcess(world: JourneyWorld, standing: Standing, { after, mark }: Pic
 
 function whoTakes(flight: Flight): string {
   if (!isIcmp(flight)) return `: a process must listen on ${destinationText(flight)}`
-  return flight.port === (flight.protocol === 'ICMP' ? 8 : 128)
-    ? ', whose kernel answers it'
-    : ', whose kernel handles it'
+  return flight.port === (flight.protocol === 'ICMP' ? 8 : 128) ? ', whose kernel replies' : ', whose kernel handles it'
 }
 
 type Routed = { readonly step: WalkStep }
