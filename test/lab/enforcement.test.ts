@@ -4,6 +4,7 @@ import { openBpf } from '#kernel/bpf-sys'
 import { queryHook } from '#kernel/links'
 import { insideNamespace } from '#kernel/network-namespace'
 import { listInterfaces } from '#kernel/rtnetlink'
+import type { TestPostgres } from '../store/postgres'
 import { type Installation, installChart, portolan } from './chart'
 import { chainedPlugins, cniAdd, writeCniConfig } from './cnitool'
 import { hubIps, type Json } from './control-plane'
@@ -12,11 +13,13 @@ import { eventually } from './eventually'
 import { type Lab, startLab } from './lab'
 import type { LabPod } from './pods'
 import { allowPort, boundPolicy, optIn, trafficApi, waitForEnforcing } from './policy-objects'
+import { addPostgresSecret } from './postgres-secret'
 import { connects, serve } from './traffic'
 import { type Sandbox, wirePod } from './wire-pod'
 
 let lab: Lab
 let release: Installation
+let postgres: TestPostgres
 let web: LabPod
 let client: LabPod
 
@@ -59,14 +62,16 @@ async function brokerServices() {
 }
 
 // The tests share one installation and run in order.
-describeLab('enforcement, installed from the chart', () => {
+describeLab('enforcement, installed from the chart with PostgreSQL', () => {
   beforeAll(async () => {
     lab = await startLab({ nodes: [{ name: 'a' }, { name: 'b', proxy: 'nftables', wiring: 'bridge' }] })
     for (const { name } of lab.nodes) writeCniConfig(lab, name)
     // Node a's clock is a minute ahead of the controller's, and node b's is a minute behind.
     const skew = `const now=Date.now,skew=process.env.NODE_NAME=='a'?6e4:-6e4;Date.now=()=>now()+skew`
     const extraEnv = [{ name: 'NODE_OPTIONS', value: `--import=data:text/javascript,${encodeURIComponent(skew)}` }]
+    postgres = await addPostgresSecret(lab)
     release = await installChart(lab, {
+      broker: { database: { existingSecret: 'database' } },
       agent: { capture: { enabled: false }, extraEnv },
       enforcement: { enabled: true, cni: { enabled: true } },
     })
@@ -74,7 +79,7 @@ describeLab('enforcement, installed from the chart', () => {
     await serve(lab.hub, 80)
   })
   beforeEach(({ onTestFailed }) => onTestFailed(() => console.log(release.logs())))
-  afterAll(() => lab?.stop())
+  afterAll(() => lab?.stop().finally(postgres?.remove))
 
   test('the agent has three capabilities, and the other components have none', () => {
     const effective = [release.agent('a'), release.controller, release.broker].map(

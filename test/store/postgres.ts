@@ -8,6 +8,7 @@ import { join } from 'node:path'
 
 export type TestPostgres = {
   readonly url: (database?: string) => string
+  readonly socket: string
   readonly pid: () => number
   readonly stop: (mode?: 'fast' | 'immediate') => void
   readonly start: () => void
@@ -79,6 +80,7 @@ export async function startPostgres(settings: readonly string[] = [], keptFolder
   start()
   return {
     url: (database = 'postgres') => `postgres://${user}:${password}@127.0.0.1:${port}/${database}`,
+    socket: join(folder, `.s.PGSQL.${port}`),
     pid: () => Number(readFileSync(join(directory, 'postmaster.pid'), 'utf8').split('\n')[0]),
     start,
     stop,
