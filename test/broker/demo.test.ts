@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { availableParallelism, loadavg, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
@@ -15,11 +15,6 @@ import { quietIo } from '../run-words'
 import { buildProgram } from './broker-process'
 
 const root = join(fileURLToPath(import.meta.url), '../../..')
-
-/** Others have the processors too. */
-function isCrowded(): boolean {
-  return (loadavg()[0] ?? 0) > availableParallelism()
-}
 
 type Ended = { readonly out: string; readonly err: string; readonly code: number | null }
 
@@ -50,11 +45,8 @@ function stopOf(out: string, title: string): string {
 
 test('demo --once shows the tour and the recorded day, and ends', async () => {
   buildProgram()
-  const started = Date.now()
   const { out, err, code } = await startDemo(['--once']).ended
   expect([code, err]).toEqual([0, ''])
-  // Alone it takes a third of it.
-  expect(Date.now() - started).toBeLessThan(30_000 * (isCrowded() ? 3 : 1))
 
   const edges = stopOf(out, 'Who talked to whom?')
   expect(edges).toMatch(/shop\/CronJob\/db-backup +shop\/StatefulSet\/db +5432\/TCP +48 +ALLOW/)

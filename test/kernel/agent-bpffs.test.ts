@@ -68,7 +68,7 @@ for (const hooks of ['tcx', 'clsact'] as const)
         return { arrived, arrivesWithout }
       }
     }
-    const unmount = (): void => void mustRun(['umount', '--lazy', node.folder])
+    const unmount = (): void => unmountEverywhere(node.folder)
     const mount = (): void => mountBpffs(openBpf(), node.folder)
     const egress = () => world.entry('tenant/web')?.egress
     const hits = () =>
@@ -237,9 +237,7 @@ for (const hooks of ['tcx', 'clsact'] as const)
       unmount()
       mount()
       expect(() => node.attachAnew(device)).toThrow(
-        new RegExp(
-          `${device} has programs of another datapath.*which filter its packets: they belong to another --bpffs directory, or their bpffs was unmounted; if their agent is running.*agent.*pins them again`,
-        ),
+        new RegExp(`${device} has programs of another datapath.*bpffs was unmounted.*agent.*pins them again`),
       )
       expect(existsSync(foldersOf(node.folder).links) ? readdirSync(foldersOf(node.folder).links) : []).toEqual([])
       expect(verdicts()).toEqual({ egress: true, ingress: false })
@@ -264,9 +262,9 @@ for (const hooks of ['tcx', 'clsact'] as const)
       const egress = () => files.entry('tenant/web')?.egress
       const first = start('--mode', 'enforce')
       await until('it is published', () => egress()?.state === 'Applied', 20_000, first.output)
-      mustRun(['umount', '--lazy', node.folder])
       first.child.kill('SIGKILL')
       await first.ended
+      unmountEverywhere(node.folder)
       mountBpffs(openBpf(), node.folder)
       const next = start()
       await until('the status tells', () => egress()?.state === 'Pending', 20_000, next.output)

@@ -106,7 +106,7 @@ describeKernel('the commands of a node', () => {
     )
     expect(JSON.parse((await attach('-o', 'json')).out)).toMatchObject({ token: shown.token, vpc: 7 })
     const turned = await portolan('agent', 'attach', 'host0', '--netns', pair.host, '--bpffs', bpffs)
-    expect(turned).toMatchObject({ code: 2, err: expect.stringMatching(/attached as the host end already/) })
+    expect(turned).toMatchObject({ code: 2, err: expect.stringMatching(/attached as the host side already/) })
     expect((await mode('off')).out).toBe('off\n')
     expect((await attach()).err).toMatch(/the mode is off: nothing is denied until portolan agent mode enforce/)
     expect((await mode('enforce')).out).toBe('enforce\n')

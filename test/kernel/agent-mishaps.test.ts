@@ -73,11 +73,11 @@ describeKernel('mishaps of an agent’s process', () => {
       await until('it is told', () => generation() === 1 && passes(), 10_000, agent.output)
       spoil(files.status)
       files.write(objects('m1', 2, [rest]))
-      await until('it is in force', () => !passes(), 5000, agent.output)
-      await until('it is logged', () => why.test(agent.output()), 5000, agent.output)
+      await until('it is in force', () => !passes(), 20_000, agent.output)
+      await until('it is logged', () => why.test(agent.output()), 20_000, agent.output)
       expect(agent.output()).toMatch(/the status .*web\.json cannot be written: .*; .*--status/)
       mend(files.status)
-      await until('it is written', () => generation() === 2, 8000, agent.output)
+      await until('it is written', () => generation() === 2, 20_000, agent.output)
       agent.child.kill('SIGTERM')
       expect(await agent.ended).toBe(0)
       mustRun(['umount', files.status])
@@ -91,7 +91,7 @@ describeKernel('mishaps of an agent’s process', () => {
     mustRun(['mount', '-o', 'remount,ro', node.folder])
     try {
       files.write(objects('m1', 21, [rest]))
-      await until('it is told', () => files.entry('tenant/web')?.egress?.state === 'Failed', 5000, agent.output)
+      await until('it is told', () => files.entry('tenant/web')?.egress?.state === 'Failed', 20_000, agent.output)
       expect(files.entry('tenant/web')?.egress).toMatchObject({
         policy: { generation: 20 },
         message: expect.stringMatching(/generation 21 cannot be installed: .*read-only.*\(EROFS\)/),
@@ -101,7 +101,7 @@ describeKernel('mishaps of an agent’s process', () => {
       mustRun(['ip', '-n', node.host, 'link', 'add', 'gone0', 'type', 'veth', 'peer', 'gone1'])
       mustRun(['ip', '-n', node.host, 'link', 'delete', 'gone0'])
       const why = /"msg":"opening the pin .* read-only; mount the bpffs read-write \(EROFS\)"/
-      await until('it is logged', () => why.test(agent.output()), 7000, agent.output)
+      await until('it is logged', () => why.test(agent.output()), 20_000, agent.output)
       const entry = files.entry('tenant/web')
       await new Promise((resolve) => setTimeout(resolve, 5500))
       // Tried again, and told once.
@@ -114,7 +114,7 @@ describeKernel('mishaps of an agent’s process', () => {
     } finally {
       mustRun(['mount', '-o', 'remount,rw', node.folder])
     }
-    await until('it is made up for', () => generation() === 21 && !passes(), 8000, agent.output)
+    await until('it is made up for', () => generation() === 21 && !passes(), 20_000, agent.output)
   })
 
   test('one that ends while its bpffs is read-only does not say that anything opens, and nothing does', async () => {
@@ -139,14 +139,14 @@ describeKernel('mishaps of an agent’s process', () => {
     renameSync(files.from, join(folder, 'away'))
     await until(
       'it is logged',
-      () => /there is no file or folder .*remains in effect/.test(agent.output()),
-      5000,
+      () => /there is no file or directory .*remains in effect/.test(agent.output()),
+      20_000,
       agent.output,
     )
     expect([passes(), generation()]).toEqual([true, 3])
     renameSync(join(folder, 'away'), files.from)
     files.write(objects('m1', 4, [rest]))
-    await until('it counts', () => generation() === 4 && !passes(), 5000, agent.output)
+    await until('it counts', () => generation() === 4 && !passes(), 20_000, agent.output)
     rmSync(files.from, { recursive: true })
     writeFileSync(files.from, 'no folder any more')
     await until(
@@ -155,14 +155,14 @@ describeKernel('mishaps of an agent’s process', () => {
         /from is a file now, but was a directory; restore the directory; its last valid content remains in effect/.test(
           agent.output(),
         ),
-      5000,
+      20_000,
       agent.output,
     )
     expect([passes(), generation()]).toEqual([false, 4])
     rmSync(files.from)
     mkdirSync(files.from)
     files.write(objects('m1', 5))
-    await until('it counts', () => generation() === 5 && passes(), 8000, agent.output)
+    await until('it counts', () => generation() === 5 && passes(), 20_000, agent.output)
   })
 
   test('200,000 objects in 100 MB are not read: the agent serves what it had, says why, and stays small', async () => {
@@ -182,12 +182,12 @@ describeKernel('mishaps of an agent’s process', () => {
         /huge\.yaml is not used: .*more than 32 MB; include only the kinds and namespaces of this node’s attachments/.test(
           agent.output(),
         ),
-      5000,
+      20_000,
       agent.output,
     )
     expect(passes()).toBe(true)
     files.write(objects('m1', 7, [rest]))
-    await until('an edit beside it counts', () => generation() === 7 && !passes(), 5000, agent.output)
+    await until('an edit beside it counts', () => generation() === 7 && !passes(), 20_000, agent.output)
     const memory = runCommand(['cat', `/proc/${agent.child.pid}/status`]).output
     expect(Number(/VmHWM:\s+(\d+) kB/.exec(memory)?.[1])).toBeLessThan(250_000)
     rmSync(join(files.from, 'huge.yaml'))

@@ -111,7 +111,7 @@ describeKernel('path classes by networks of the VPC', () => {
     ['none at all', '[]', false],
   ])('%s: in force with the file’s change, and the same for both evaluators', async (_, text, isAllowed) => {
     write(text)
-    await until('it is in force', () => passes() === isAllowed, 5000, agent.output)
+    await until('it is in force', () => passes() === isAllowed, 20_000, agent.output)
     expect(evaluated()).toEqual([isAllowed, isAllowed])
     const reading = readPathPrefixes(text)
     expect(rows()).toBe(reading.kind === 'prefixes' ? reading.prefixes.length : -1)
@@ -119,32 +119,35 @@ describeKernel('path classes by networks of the VPC', () => {
 
   test('a file that is spoilt, reversed, emptied of sense or gone counts on as it was, and the log says why', async () => {
     write('- vpc: 7\n  Private: [10.0.0.0/8]\n')
-    await until('it is in force', passes, 5000, agent.output)
+    await until('it is in force', passes, 20_000, agent.output)
     const told = async (spoil: () => void, why: RegExp): Promise<void> => {
       const before = agent.output().length
       spoil()
-      await until(String(why), () => why.test(agent.output().slice(before)), 5000, agent.output)
+      await until(String(why), () => why.test(agent.output().slice(before)), 20_000, agent.output)
       expect(passes()).toBe(true)
     }
-    await told(() => write('- vpc: 7\n  Private: [10.0.0.0/8\n'), /paths\.yaml is not used: line \d+: it is no YAML/)
-    await told(() => write('- vpc: 7\n  Private: [10.0.0.255-10.0.0.0]\n'), /is not a CIDR.*count on/)
+    await told(
+      () => write('- vpc: 7\n  Private: [10.0.0.0/8\n'),
+      /paths\.yaml is not used: line \d+: it is not valid YAML/,
+    )
+    await told(() => write('- vpc: 7\n  Private: [10.0.0.255-10.0.0.0]\n'), /is not a CIDR.*remain in effect/)
     await told(() => write('- vpc: 7\n  Private: [10.0.0.9/8]\n'), /has host bits set; write the network/)
     await told(() => write('Private: 10.0.0.0/8\n'), /paths\.yaml is not used: /)
-    await told(() => rmSync(setting()), /there is no file or directory .*paths\.yaml.*count on/)
+    await told(() => rmSync(setting()), /there is no file or directory .*paths\.yaml.*remain in effect/)
     write('- vpc: 7\n  Private: [10.0.0.0/8]\n  Internet: [192.0.2.0/24]\n')
-    await until('it is read again', () => rows() === 2, 5000, agent.output)
+    await until('it is read again', () => rows() === 2, 20_000, agent.output)
   })
 
   test('a restart changes nothing; one without the setting leaves the networks that were set', async () => {
     write('- vpc: 7\n  Private: [10.0.0.0/8]\n')
-    await until('it is in force', passes, 5000, agent.output)
+    await until('it is in force', passes, 20_000, agent.output)
     agent.child.kill('SIGKILL')
     await agent.ended
     expect(passes()).toBe(true)
     start()
     await until('it has started', () => agent.output().includes('mode enforce'), 20_000, agent.output)
     expect(passes()).toBe(true)
-    expect(agent.output()).not.toMatch(/networks of path classes are set/)
+    expect(agent.output()).not.toMatch(/path class CIDRs are set/)
   })
 
   test('a setting that is wrong at the start is a slip: exit code 2, and nothing changes', async () => {

@@ -96,7 +96,7 @@ describeKernel('bpf(2)', () => {
     const map = createMap(bpf, shape('hash', { maxEntries: 1 }))
     update(bpf, map, numberKey(1), Buffer.alloc(8))
     expect(() => update(bpf, map, numberKey(2), Buffer.alloc(8))).toThrow(
-      /the map is full or the index is out of range; increase its size or remove entries.+ \(E2BIG\)/,
+      /the map is full or the index is out of range; increase its size or remove entries \(E2BIG\)/,
     )
     closeMap(map)
     const ring = shape('ringBuffer', { keySize: 0, valueSize: 0, maxEntries: 5000 })

@@ -1,5 +1,5 @@
 /** A bpffs of this process's own for a suite, in its own folder, unmounted and removed at the end. */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { openBpf } from '#kernel/bpf-sys'
@@ -17,7 +17,14 @@ export function createBpffsFolder(): BpffsFolder {
   const path = mkdtempSync(join(tmpdir(), 'portolan-bpffs-'))
   mounted.add(path)
   mountBpffs(openBpf(), path)
-  return { path, unmount: () => void mustRun(['umount', path]), remove: () => removeFolder(path) }
+  return { path, unmount: () => unmountEverywhere(path), remove: () => removeFolder(path) }
+}
+
+/** Each `ip netns exec` of a parallel test copies the mount, which keeps its pins alive until the mount point is removed. */
+export function unmountEverywhere(path: string): void {
+  mustRun(['umount', '--lazy', path])
+  rmdirSync(path)
+  mkdirSync(path)
 }
 
 function removeFolder(path: string): void {

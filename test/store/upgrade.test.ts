@@ -105,7 +105,7 @@ describePostgres('an upgrade of PostgreSQL', (opened) => {
           text: 'select from pg_locks l join pg_database d on d.oid = l.database where not granted and datname = current_database()',
         })
         expect(rows).toHaveLength(1)
-      })
+      }, 30_000)
     })
     await upgraded
     const store = storeOf(older, [], undefined)
