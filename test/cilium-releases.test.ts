@@ -332,6 +332,17 @@ describe('maps', () => {
       /2\.5:99.*1\.20:80\b/,
       'yyyyy',
     ],
+    [
+      'denied source ranges',
+      [
+        balancer(
+          { loadBalancerSourceRanges: ['10.0.0.0/8'] },
+          { annotations: { 'service.cilium.io/src-ranges-policy': 'deny' } },
+        ),
+      ],
+      /check source-range, deny/,
+      'yyyyy',
+    ],
     ['aggregate identities', [], /Ingress: 14 ANY/, '----y'],
   ])('%s', (_, objects, entry, present, settings) => {
     const config = { ...worldConfig, 'enable-local-redirect-policy': 'true', ...settings }
