@@ -36,8 +36,8 @@ function isTrue(condition: string, { packet, isLocalSource }: RulesetTraceInput)
     const isInside = containsIp(prefix, packet.source)
     return source[1] === 'not' || source[1] === 'outside' ? !isInside : isInside
   }
-  const link = /^it (comes|does not come) in through (\S+)$/.exec(condition)
-  if (link) return coversPattern(link[2] ?? '', packet.inInterface ?? '') === (link[1] === 'comes')
+  const link = /^it (arrives|does not arrive) on (\S+)$/.exec(condition)
+  if (link) return coversPattern(link[2] ?? '', packet.inInterface ?? '') === (link[1] === 'arrives')
   throw new Error(`the test does not know this condition: ${condition}`)
 }
 
