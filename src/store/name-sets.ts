@@ -10,6 +10,7 @@ export async function labelsId(session: Session, labels: Labels | null | undefin
   if (labels === null || labels === undefined) return null
   const text = jsonText(stableLabels(labels))
   const { rows } = await session.query<{ labels_id: number }>({
+    name: 'labels-id',
     text: `with known as (select labels_id from label_sets where labels_hash = $1::uuid and unused_since is null),
       given as (insert into label_sets (labels_hash, labels) select $1::uuid, $2::jsonb where not exists (select from known)
         on conflict (labels_hash) do update set unused_since = null returning labels_id)

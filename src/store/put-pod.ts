@@ -56,6 +56,7 @@ async function record(session: Session, report: Report): Promise<PodRow> {
     values: [`pod ${report.namespace}/${report.name}`],
   })
   const known = await session.query<PodRow>({
+    name: 'pod-instances',
     text: `select ${podColumns} from pods p where namespace = $1 and name = $2
       order by is_dead, started_at desc nulls last, last_seen desc limit 100`,
     values: [report.namespace, report.name],
@@ -158,7 +159,7 @@ async function write(session: Session, report: Report, before: number | undefine
   ]
   const { rows } =
     before === undefined
-      ? await session.query<PodRow>({ text: insertText, values: [...values, key] })
+      ? await session.query<PodRow>({ name: 'insert-pod', text: insertText, values: [...values, key] })
       : await session.query<PodRow>({ text: updateText, values: [...values, before, report.workload === undefined] })
   return rows[0] as PodRow
 }
@@ -193,6 +194,7 @@ const updateText = `with p as (
 async function holdAddresses(session: Session, report: Report, pod: PodRow): Promise<void> {
   if (report.addresses.length > 0) {
     await session.query({
+      name: 'release-addresses',
       text: `update pod_addresses set is_dead = true, died_at = ${instantSql(2)}, death_reason = 'address-left',
           allowed_until = last_seen
         where pod_id = $1::int8 and not is_dead and address <> all($3::text[])`,
@@ -200,6 +202,7 @@ async function holdAddresses(session: Session, report: Report, pod: PodRow): Pro
     })
   }
   await session.query({
+    name: 'hold-addresses',
     text: `insert into pod_addresses as a (address, pod_id, namespace, name, uid, workload_kind, workload_name, labels_id, end_id,
         is_host_network, started_at, held_from, last_seen)
       select given.address, p.pod_id, p.namespace, p.name, p.uid, p.workload_kind, p.workload_name, p.labels_id, p.end_id, coalesce(p.is_host_network, false), p.started_at,
@@ -218,6 +221,7 @@ async function holdAddresses(session: Session, report: Report, pod: PodRow): Pro
 async function endPredecessors(session: Session, report: Report, pod: PodRow): Promise<void> {
   const ended = `coalesce(least(${instantSql(4)}, ${instantSql(5)}), ${instantSql(5)})`
   await session.query({
+    name: 'end-predecessors',
     text: `with gone as (
         update pods set is_dead = true, died_at = ${ended}, death_reason = 'replaced', allowed_until = greatest(last_seen, ${ended})
         where namespace = $1 and name = $2 and pod_id <> $3::int8 and not is_dead

@@ -48,6 +48,7 @@ export async function takeReadyFlows(session: Session, arrival: Arrival): Promis
   if (held.size === 0) return ready
   const groups = [...held.values()]
   await session.query({
+    name: 'hold-flows',
     text: `insert into held_flows (awaited_node, latest, held_at, flows)
       select node, timestamptz 'epoch' + latest * interval '1 microsecond', ${instantSql(4)}, flows
       from unnest($1::text[], $2::int8[], $3::text[]) held(node, latest, flows)`,
@@ -109,7 +110,8 @@ async function readSources(
       from asked k join agents g on k.address::inet <<= any(g.pod_cidrs) where k.node_name is null
       union all
       select pending.address, g.node, g.reported_through, g.last_report, true
-      from agents g, unnest(g.pending_addresses) pending(address) where pending.address = any($1::text[])`,
+      from agents g, unnest(g.pending_addresses) pending(address)
+      where g.pending_addresses <> '{}' and pending.address = any($1::text[])`,
     values: [arrayText(addresses)],
   })
   const sources = new Map<string, AddressSource[]>()

@@ -42,6 +42,7 @@ export async function listAgents(session: Session): Promise<readonly StoredAgent
 async function advanceAgent(session: Session, { node, report, now, clockOffset, state }: AgentPost): Promise<boolean> {
   const cidrs = report.node?.podCidrs.flatMap((cidr) => parsePrefix(cidr)?.prefix ?? []).map(printPrefix)
   const { rows } = await session.query({
+    name: 'advance-agent',
     text: `insert into agents as a (node, stream, sequence, reported_through, last_report, clock_offset, pending_addresses,
         pod_cidrs, state)
       values ($1, $2, $3::int8, ${instantSql(4)}, ${instantSql(5)}, $6::int8, $7::text[], coalesce($8::text::inet[], '{}'), $9::jsonb)
