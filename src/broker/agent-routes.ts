@@ -5,10 +5,13 @@ import { AgentList, AgentParams, type AgentRecord, AgentReport, ReportReceipt } 
 import type { App } from './app'
 import type { Broker } from './broker'
 import { ingestLimits } from './ingest-batch'
+import { reportQueue } from './report-queue'
 
 const silentAfterSeconds = 30
 
 export function addAgentRoutes(app: App, { store, clock, settings, metrics }: Broker): void {
+  // A quarter of the pool stays free for queries and background jobs.
+  const enqueue = reportQueue(Math.floor(settings.poolSize * 0.75))
   app.post(
     '/api/v1/agents/:node/reports',
     {
@@ -25,9 +28,11 @@ export function addAgentRoutes(app: App, { store, clock, settings, metrics }: Br
     async ({ params: { node }, body: { report: sent, state, clockOffset }, caller }) => {
       const now = clock.now()
       if (sent === undefined) return { time: now, rejected: 0 }
-      const report = caller?.node === undefined ? sent : await store.agents.keepOwnPods(node, sent)
-      const limits = ingestLimits(settings)
-      const { stored, merged, bad } = await store.agents.report({ node, report, state, clockOffset, now, limits })
+      const { report, stored, merged, bad } = await enqueue(async () => {
+        const report = caller?.node === undefined ? sent : await store.agents.keepOwnPods(node, sent)
+        const limits = ingestLimits(settings)
+        return { report, ...(await store.agents.report({ node, report, state, clockOffset, now, limits })) }
+      })
       metrics.flowRows.inc({ outcome: 'stored' }, stored)
       metrics.flowRows.inc({ outcome: 'merged' }, merged)
       const rejected = bad.length + sent.flows.length - report.flows.length

@@ -1,6 +1,7 @@
 /** `portolan broker`: receives pods, Services and flows, says who each flow's peer was, and serves the answers until interrupted. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
+import { setFlagsFromString } from 'node:v8'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { systemClock } from '#broker/clock'
@@ -114,6 +115,8 @@ async function runBroker(
   refuseOpenDoor({ listen, tokens, authCluster, isInsecure: flags.insecure === true })
   const certificate = certificateOf(flags)
   const place = chooseDatabase(flags, settings)
+  // By default V8 lets the heap grow to four times its live size between collections.
+  setFlagsFromString('--heap-growing-percent=50')
   const interrupted = interruption()
   const store = await openPatiently(place, log)
   try {
