@@ -43,15 +43,17 @@ export function addMapRoute(app: App, backend: UiBackend): void {
     if (mode === 'allowed') return allowedMap(requireObjects(backend).context, [namespace].flat())
     const filter = readTrafficFilter({ ...others, namespace, since, until }, requireBroker(backend), reply)
     if (filter === undefined) return reply
-    const observed = await readObserved(backend, filter)
     const namespaces = [namespace].flat()
-    const map = mode === 'observed' ? observed : allowedMap(requireObjects(backend).context, namespaces, observed)
     const edges = {
       ...filter,
       ...(namespaces.length > 0 && { namespaces }),
       visibleNamespaces: request.caller?.namespaces,
     }
-    const older = Object.keys(others).length === 0 ? await requireBroker(backend).store.olderEdges(edges) : 0
+    const [observed, older] = await Promise.all([
+      readObserved(backend, filter),
+      Object.keys(others).length === 0 ? requireBroker(backend).store.olderEdges(edges) : 0,
+    ])
+    const map = mode === 'observed' ? observed : allowedMap(requireObjects(backend).context, namespaces, observed)
     const note = `Outside this time range: ${countOf(older, 'older edge')} of running workloads.`
     return older === 0 ? map : { ...map, notes: [...map.notes, note] }
   })
