@@ -38,7 +38,8 @@ const typeParsers = {
 export function openPostgres(options: PostgresOptions): Engine {
   const connections: Connections = { open: new Set(), suspect: new WeakSet() }
   const main = openPool(options, options.poolSize, connections)
-  const bulk = openPool(options, options.batchConnections, connections)
+  // Pods stay cached. At the default cost, each batch would scan all of them instead of using their indexes.
+  const bulk = openPool(options, options.batchConnections, connections, ['random_page_cost = 1.1'])
   // A health check must not wait in the queue of a busy pool.
   const pinging = { ...openPool(options, 1, connections), deadlineMillis: pingMillis }
   return {
@@ -65,6 +66,7 @@ function openPool(
   { database, statementTimeoutMillis }: PostgresOptions,
   max: number,
   connections: Connections,
+  extraSettings: readonly string[] = [],
 ): WatchedPool {
   const pool = new Pool({
     ...socketOptions,
@@ -76,7 +78,7 @@ function openPool(
     // The pool waits for what this returns, which its types do not say.
     onConnect: (client) => {
       const timer = setTimeout(() => destroy(client), socketOptions.connectionTimeoutMillis)
-      return client.query(sessionSettings(statementTimeoutMillis)).finally(() => clearTimeout(timer))
+      return client.query(sessionSettings(statementTimeoutMillis, extraSettings)).finally(() => clearTimeout(timer))
     },
   })
   // The pool discards an idle connection that breaks. Without a listener the process would exit.
@@ -138,7 +140,7 @@ export async function openListener(
 /** Brokers look for connections of this name to know whether anybody listens. */
 export const listenerName = 'portolan-listen'
 
-function sessionSettings(statementTimeoutMillis: number): string {
+function sessionSettings(statementTimeoutMillis: number, extraSettings: readonly string[]): string {
   const timeout = Math.max(0, Math.trunc(statementTimeoutMillis))
   return [
     ...[`timezone = 'UTC'`, `datestyle = 'ISO, YMD'`, 'standard_conforming_strings = on'],
@@ -156,6 +158,7 @@ function sessionSettings(statementTimeoutMillis: number): string {
       'tcp_user_timeout = 30000',
     ],
     `idle_in_transaction_session_timeout = '60s'`,
+    ...extraSettings,
   ]
     .map((setting) => `set ${setting}`)
     .join('; ')
