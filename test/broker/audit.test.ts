@@ -205,7 +205,7 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
     const range = await refused(policiesPath, wrong)
     expect(range.status).toBe(422)
     expect(range.errors[0]?.field).toBe('NetworkPolicy shop/web spec.ingress[0].ports[0].port')
-    expect((await refused(policiesPath, ciliumWeb)).errors[0]?.message).toMatch(/put it with semantics=cilium/)
+    expect((await refused(policiesPath, ciliumWeb)).errors[0]?.message).toMatch(/send it with semantics=cilium/)
     expect((await refused(policiesPath, { kind: 'Pod', apiVersion: 'v1', metadata: { name: 'a' } })).status).toBe(422)
     expect((await refused(`${policiesPath}/shop/another`, webFromFrontend)).errors[0]?.message).toMatch(
       /must contain one policy, named shop\/another; it contains NetworkPolicy shop\/web/,
