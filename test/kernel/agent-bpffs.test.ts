@@ -13,9 +13,10 @@ import { type AgentWorld, agentWorld } from '../agent/agent-world'
 import { attachment, binding, echo, policy, rest } from '../agent/traffic-objects'
 import { type KernelNode, kernelNode } from './agent-kernel'
 import { agentFiles, spawnAgent, until } from './agent-process'
+import { unmountEverywhere } from './bpffs-folder'
 import { describeKernel } from './describe-kernel'
 import { endWithUs, inside } from './namespace'
-import { mustRun, runCommand, sleep } from './run-command'
+import { runCommand, sleep } from './run-command'
 
 const objects = (device: string, generation = 1, rules = [echo]): readonly RawRecord[] => [
   attachment('web', { device }),
