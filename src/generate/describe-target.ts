@@ -40,7 +40,7 @@ export function headerOf(rules: TargetRules, isCilium: boolean): readonly string
   const told = [...refused.values()].sort((a, b) => compareText(a.text, b.text))
   for (const { text, hits, lastSeen } of told.slice(0, mostRefused)) {
     lines.push(
-      `failed when recorded, so not allowed: ${text}, ${countOf(hits, 'time')}, last at ${printNaive(lastSeen)}`,
+      `failed when recorded, so it gets no rule: ${text}, ${countOf(hits, 'time')}, last at ${printNaive(lastSeen)}`,
     )
   }
   if (told.length > mostRefused) lines.push(`and ${told.length - mostRefused} more that were not allowed`)

@@ -75,7 +75,7 @@ spec:
   egress:
     - {}
 ---
-# failed when recorded, so not allowed: egress to 203.0.113.66 25/TCP, 4 times, last at 2026-07-23T09:14:31
+# failed when recorded, so it gets no rule: egress to 203.0.113.66 25/TCP, 4 times, last at 2026-07-23T09:14:31
 apiVersion: cilium.io/v2
 kind: CiliumNetworkPolicy
 metadata:

@@ -63,6 +63,8 @@ function lintDirection(policy: NetworkPolicy, direction: Direction): readonly Fi
   }
   // A policy without any rule is one that is meant to close what it closes.
   if (!isNamed || hasRules || policy[other].length === 0) return []
+  // A generated policy denies a direction without recorded flows on purpose.
+  if (policy.meta.labels['app.kubernetes.io/managed-by'] === 'portolan') return []
   const cause = hasPolicyTypes ? `policyTypes names ${type}` : `policyTypes is missing, which implies ${type}`
   return [
     lintFinding('policy.isolates-by-accident', sourceOf(policy), {
