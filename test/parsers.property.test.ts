@@ -126,3 +126,11 @@ test('a raw map row with long runs of spaces does not hang the parser', () => {
   const parsed = runInNewContext('run()', { run }, { timeout: 30_000 })
   expect([parsed.badLines, parsed.rows.length]).toEqual([[1], 1])
 })
+
+test('a hosts file named like an Object property is treated as missing', () => {
+  const resolve = (file: string) => {
+    const data = { Corefile: corefile.replace('hosts {', `hosts ${file} {`) }
+    return withBase([object('v1', 'ConfigMap', 'kube-system/coredns', { data })]).dns({ name: 'backend.shop' })
+  }
+  expect(resolve('constructor')).toEqual(resolve('missing'))
+})

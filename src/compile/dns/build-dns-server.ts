@@ -127,8 +127,8 @@ function globOf(name: string): RegExp {
 }
 
 function fileReader(cluster: Cluster): (path: string) => string | undefined {
-  const data = cluster.configMaps.get(corefileKey)?.data ?? {}
-  return (path) => data[path.split('/').at(-1) ?? '']
+  const files = new Map(Object.entries(cluster.configMaps.get(corefileKey)?.data ?? {}))
+  return (path) => files.get(path.split('/').at(-1) ?? '')
 }
 
 /** Blocks of plain DNS on the port that the DNS Service sends to: 53, unless no block has it. */

@@ -71,10 +71,9 @@ const colorCode = /\u001b\[[\d;]*[mK]/g
 
 /** Text from a web page has no-break spaces, and text from a terminal has color codes and prompts. */
 function cleanPaste(pasted: string): string {
-  const text = pasted
-    .replaceAll('\u00a0', ' ')
-    .replaceAll(colorCode, '')
-    .replaceAll(/\r+\n?/g, '\n')
+  let text = pasted.replaceAll('\u00a0', ' ')
+  if (text.includes('\u001b')) text = text.replaceAll(colorCode, '')
+  if (text.includes('\r')) text = text.replaceAll(/\r+\n?/g, '\n')
   if (!/^\{\s*"nftables"/m.test(text.slice(0, 1000))) return text
   return text.replaceAll(/^[^\s{}].*/gm, (line) => (isShellLine(line) || line.startsWith('#') ? '' : line))
 }
