@@ -134,3 +134,19 @@ test('a hosts file named like an Object property is treated as missing', () => {
   }
   expect(resolve('constructor')).toEqual(resolve('missing'))
 })
+
+test.each(targets.filter(([name]) => /^(iptables|nft|Corefile)/.test(name)))(
+  '%s survives Object property names in place of keywords',
+  (_, valid, run) => {
+    const keywords = ['filter', 'nat', 'tcp', 'udp', 'rewrite'].filter((word) => valid.includes(word))
+    for (const text of keywords.flatMap((word) =>
+      ['__proto__', 'constructor'].map((name) => valid.replace(word, name)),
+    )) {
+      try {
+        run(text)
+      } catch (error) {
+        expect(error).toBeInstanceOf(QueryError)
+      }
+    }
+  },
+)

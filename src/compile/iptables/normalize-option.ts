@@ -1,5 +1,7 @@
 /** Options of matches and targets as iptables-save writes them back (iptables 1.8.9), whatever way they were given. */
+
 import type { Family } from '#base/ip'
+import { lookupTable } from '#base/lookup-table'
 import { saveProbability } from './probability'
 import type { Option } from './rule'
 import { option } from './rule-parts'
@@ -67,10 +69,10 @@ const markTarget = eachOption(({ flag, values }) => {
   }
 })
 
-const stateOrder: Readonly<Record<string, readonly string[]>> = {
+const stateOrder: Readonly<Record<string, readonly string[]>> = lookupTable({
   '--ctstate': ['INVALID', 'NEW', 'RELATED', 'ESTABLISHED', 'UNTRACKED', 'SNAT', 'DNAT'],
   '--state': ['INVALID', 'NEW', 'RELATED', 'ESTABLISHED', 'UNTRACKED'],
-}
+})
 
 const states = eachOption(({ flag, not, values }) => {
   const order = stateOrder[flag]

@@ -1,5 +1,7 @@
 /** iptables rules as data: what the renderer builds, the printers print, the parser reads and the tracer walks. */
+
 import type { Family } from '#base/ip'
+import { lookupTable } from '#base/lookup-table'
 
 /** One option of a match or target: `! --dport 80:90` is `{ flag: '--dport', not: true, values: ['80:90'] }`. */
 export type Option = { readonly flag: string; readonly not: boolean; readonly values: readonly string[] }
@@ -52,13 +54,13 @@ export type Ruleset = {
 }
 
 /** The chains the kernel calls, in the order `iptables-save` lists them. */
-export const builtinChains: Readonly<Record<string, readonly string[]>> = {
+export const builtinChains: Readonly<Record<string, readonly string[]>> = lookupTable({
   raw: ['PREROUTING', 'OUTPUT'],
   mangle: ['PREROUTING', 'INPUT', 'FORWARD', 'OUTPUT', 'POSTROUTING'],
   nat: ['PREROUTING', 'INPUT', 'OUTPUT', 'POSTROUTING'],
   filter: ['INPUT', 'FORWARD', 'OUTPUT'],
   security: ['INPUT', 'FORWARD', 'OUTPUT'],
-}
+})
 
 /** The first value of an option of a rule's match, undefined when the rule has no such match or option. */
 export function optionOf(rule: Rule, match: string, flag: string): Option | undefined {

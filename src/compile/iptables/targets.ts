@@ -1,7 +1,8 @@
 /** The targets of iptables' own extensions, by what they do to the walk; any other name in `-j` is a user chain. */
+import { lookupTable } from '#base/lookup-table'
 
 /** `ends`: the walk of this table ends here. `goes-on`: the next rule follows. */
-export const knownTargets: Readonly<Record<string, 'ends' | 'goes-on'>> = {
+export const knownTargets: Readonly<Record<string, 'ends' | 'goes-on'>> = lookupTable({
   ACCEPT: 'ends',
   DROP: 'ends',
   QUEUE: 'ends',
@@ -45,7 +46,7 @@ export const knownTargets: Readonly<Record<string, 'ends' | 'goes-on'>> = {
   TRACE: 'goes-on',
   TTL: 'goes-on',
   ULOG: 'goes-on',
-}
+})
 
 export function isKnownTarget(name: string): boolean {
   return Object.hasOwn(knownTargets, name)

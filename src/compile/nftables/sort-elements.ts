@@ -1,5 +1,7 @@
 /** The order in which `nft list` (1.0.6) shows the elements of a set, whichever order they were added in. */
+
 import { parseIp } from '#base/ip'
+import { lookupTable } from '#base/lookup-table'
 import { compareText } from '#base/text'
 import type { Element, Expression } from './expression'
 import { symbols } from './symbols'
@@ -39,7 +41,7 @@ function partKey(part: Expression, type: string): string {
 }
 
 /** Bytes of numbers; those of the host's byte order (`mark`) are left out here, as no set of kube-proxy has them. */
-const widths: Readonly<Record<string, number>> = { inet_proto: 1, inet_service: 2, ether_type: 2 }
+const widths: Readonly<Record<string, number>> = lookupTable({ inet_proto: 1, inet_service: 2, ether_type: 2 })
 
 function textKey(text: string, type: string): string {
   const symbol = symbols[type]?.[text]

@@ -1,4 +1,5 @@
 /** The names that nft prints for numbers of a data type. Without them `echo-reply-echo-request` could not be told as 0-8. */
+import { lookupTable } from '#base/lookup-table'
 
 type Names = Readonly<Record<string, number>>
 
@@ -130,7 +131,7 @@ const icmpCodes: Names = {
 }
 
 /** By data type. */
-export const symbols: Readonly<Record<string, Names>> = {
+export const symbols: Readonly<Record<string, Names>> = lookupTable({
   inet_proto: protocols,
   dscp,
   ecn: inOrder('not-ect ect1 ect0 ce'),
@@ -150,4 +151,4 @@ export const symbols: Readonly<Record<string, Names>> = {
   nf_proto: { ipv4: 2, ipv6: 10 },
   arp_op: { ...inOrder('request reply rrequest rreply', 1), inrequest: 8, inreply: 9, nak: 10 },
   boolean: inOrder('missing exists'),
-}
+})

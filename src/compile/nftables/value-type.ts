@@ -1,4 +1,5 @@
 /** Data types of nftables: how nft 1.0.6 writes their values, and how many of them on a line of a named set. */
+import { lookupTable } from '#base/lookup-table'
 import type { Expression, Selector } from './expression'
 import type { DataType } from './ruleset'
 import { symbols } from './symbols'
@@ -77,7 +78,7 @@ const ports: Fields = { sport: 'inet_service', dport: 'inet_service' }
 type Fields = Readonly<Record<string, string>>
 
 /** Fields of headers that are not plain numbers. */
-const payloadTypes: Readonly<Record<string, Fields>> = {
+const payloadTypes: Readonly<Record<string, Fields>> = lookupTable({
   ether: { saddr: 'ether_addr', daddr: 'ether_addr', type: 'ether_type' },
   vlan: { type: 'ether_type' },
   arp: {
@@ -101,7 +102,7 @@ const payloadTypes: Readonly<Record<string, Fields>> = {
   dccp: { ...ports, type: 'dccp_pkttype' },
   ah: { nexthdr: 'inet_proto' },
   comp: { nexthdr: 'inet_proto' },
-}
+})
 
 const metaTypes: Fields = {
   protocol: 'ether_type',

@@ -1,5 +1,6 @@
 /** What a matched rule's target does to a packet: go on, return, or end the table's walk. */
 
+import { lookupTable } from '#base/lookup-table'
 import { cameBack } from '../netfilter/connection'
 import { type Effect, end, endUnknown, hopAt, optionValue, type Place } from '../netfilter/place'
 import { assume, type HopEvent, type Path, withHop } from '../path'
@@ -61,7 +62,7 @@ export function applyTarget(place: Place, path: Path): Effect {
   }
 }
 
-const plainTargets: Readonly<Record<string, string>> = {
+const plainTargets: Readonly<Record<string, string>> = lookupTable({
   LOG: 'logged',
   NFLOG: 'logged',
   ULOG: 'logged',
@@ -71,7 +72,7 @@ const plainTargets: Readonly<Record<string, string>> = {
   SET: 'set changed',
   TEE: 'copied',
   AUDIT: 'audited',
-}
+})
 
 function goOn(path: Path, hop: HopEvent): Effect {
   return { kind: 'continue', paths: [withHop(path, hop)] }

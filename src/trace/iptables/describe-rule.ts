@@ -1,4 +1,5 @@
 /** What a rule asks for, in words: the reason a packet met it. */
+import { lookupTable } from '#base/lookup-table'
 import type { Clause, Option, Rule } from '#compile/iptables/rule'
 
 export function describeRule(rule: Rule): string {
@@ -37,7 +38,7 @@ function describeMatch(name: string, options: readonly Option[]): string {
     .join(', ')
 }
 
-const words: Readonly<Record<string, string>> = {
+const words: Readonly<Record<string, string>> = lookupTable({
   '--dport': 'port',
   '--sport': 'source port',
   '--dports': 'ports',
@@ -54,7 +55,7 @@ const words: Readonly<Record<string, string>> = {
   '--match-set': 'a member of set',
   '--icmp-type': 'ICMP type',
   '--icmpv6-type': 'ICMPv6 type',
-}
+})
 
 const silent = new Set(['--mode', '--packet', '--mask', '--rsource', '--reap', '--name'])
 

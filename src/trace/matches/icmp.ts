@@ -1,10 +1,11 @@
 /** icmp and icmp6: type and code. */
+import { lookupTable } from '#base/lookup-table'
 import type { Option } from '#compile/iptables/rule'
 import type { Decide, View } from '../netfilter/view'
 import { known, negateIf, type Test, undecidable } from '../question'
 
 /** Names that `iptables-save` never prints but scripts write, as type or type and code. */
-const names: Readonly<Record<string, { readonly icmp?: string; readonly icmp6?: string }>> = {
+const names: Readonly<Record<string, { readonly icmp?: string; readonly icmp6?: string }>> = lookupTable({
   any: { icmp: '255' },
   'echo-reply': { icmp: '0', icmp6: '129' },
   pong: { icmp: '0' },
@@ -23,7 +24,7 @@ const names: Readonly<Record<string, { readonly icmp?: string; readonly icmp6?: 
   'neighbor-solicitation': { icmp6: '135' },
   'neighbour-advertisement': { icmp6: '136' },
   'neighbor-advertisement': { icmp6: '136' },
-}
+})
 
 export function compileIcmp(name: 'icmp' | 'icmp6', options: readonly Option[]): Decide {
   const protocol = name === 'icmp' ? 'icmp' : 'icmpv6'

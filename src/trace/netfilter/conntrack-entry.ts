@@ -1,5 +1,7 @@
 /** Connections as the kernel tracks them, read from and written as `conntrack -L` prints them (conntrack-tools 1.4, libnetfilter_conntrack snprintf_default.c). */
+
 import { canonicalIp } from '#base/ip'
+import { lookupTable } from '#base/lookup-table'
 
 /** One direction of a connection; ports are absent where the protocol has none. */
 export type ConntrackTuple = {
@@ -81,7 +83,13 @@ function portOf(text: string | undefined): number | undefined {
   return text !== undefined && /^\d{1,5}$/.test(text) ? Number(text) : undefined
 }
 
-const protocolNumbers: Readonly<Record<string, number>> = { tcp: 6, udp: 17, sctp: 132, icmp: 1, icmpv6: 58 }
+const protocolNumbers: Readonly<Record<string, number>> = lookupTable({
+  tcp: 6,
+  udp: 17,
+  sctp: 132,
+  icmp: 1,
+  icmpv6: 58,
+})
 
 /** Seconds until the kernel forgets it, as the defaults of nf_conntrack_proto_*.c have it. */
 export function conntrackTimeout({ protocol, state, isUnreplied }: Omit<ConntrackEntry, 'line' | 'text'>): number {

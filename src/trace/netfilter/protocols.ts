@@ -1,6 +1,7 @@
 /** Protocol names as iptables prints them, and their numbers. */
+import { lookupTable } from '#base/lookup-table'
 
-const numbers: Readonly<Record<string, number>> = {
+const numbers: Readonly<Record<string, number>> = lookupTable({
   all: 0,
   icmp: 1,
   igmp: 2,
@@ -20,7 +21,7 @@ const numbers: Readonly<Record<string, number>> = {
   udplite: 136,
   mh: 135,
   'ipv6-mh': 135,
-}
+})
 
 /** 0 is every protocol; undefined for a name that is not known. */
 export function protocolNumber(text: string): number | undefined {

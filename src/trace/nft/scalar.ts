@@ -1,5 +1,7 @@
 /** Single values of nftables: addresses, numbers and texts, and the patterns that rules and sets hold for them. */
+
 import { compareIp, type Ip, isSameIp, parseIp, printIp } from '#base/ip'
+import { lookupTable } from '#base/lookup-table'
 import { containsIp, type Prefix, prefixOf, printPrefix } from '#base/prefix'
 import type { Expression, Value } from '#compile/nftables/expression'
 import { symbols } from '#compile/nftables/symbols'
@@ -30,11 +32,12 @@ export function parseScalar(value: Value['value'], kind: ScalarKind): Scalar | u
   if (typeof value === 'number') return value
   if (typeof value === 'boolean') return Number(value)
   if (/^(0x[0-9a-f]+|\d+)$/i.test(value)) return Number(value)
-  return symbols[kind.type]?.[value] ?? services[value]
+  const named = symbols[kind.type] ?? {}
+  return Object.hasOwn(named, value) ? named[value] : services[value]
 }
 
 /** Ports that `nft` names when it is asked to. */
-const services: Readonly<Record<string, number>> = {
+const services: Readonly<Record<string, number>> = lookupTable({
   ftp: 21,
   ssh: 22,
   telnet: 23,
@@ -58,7 +61,7 @@ const services: Readonly<Record<string, number>> = {
   mysql: 3306,
   postgresql: 5432,
   x11: 6000,
-}
+})
 
 export function parsePattern(expression: Expression, kind: ScalarKind): Pattern | undefined {
   if (expression.kind === 'wildcard') return { kind: 'any' }

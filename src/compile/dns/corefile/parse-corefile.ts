@@ -1,5 +1,7 @@
 /** Corefile text as data: snippets and imports put in their place, zones and ports of each server block told apart. */
+
 import type { Finding, Origin, Parsed } from '#base/finding'
+import { lookupTable } from '#base/lookup-table'
 import { zonesOfOrigin } from '../domain-name'
 import { corefileFinding } from '../findings'
 import type { Corefile, Directive, ServerBlock } from './corefile'
@@ -99,14 +101,14 @@ function blocksOf(keys: readonly string[], body: readonly Token[], { reading, li
   return [...places.values()].map((place) => ({ ...place, directives, line }))
 }
 
-const usualPorts: Readonly<Record<string, number>> = {
+const usualPorts: Readonly<Record<string, number>> = lookupTable({
   dns: 53,
   tls: 853,
   quic: 853,
   https: 443,
   https3: 443,
   grpc: 443,
-}
+})
 
 function parseKey(key: string): {
   readonly transport: string

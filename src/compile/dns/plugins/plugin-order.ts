@@ -1,5 +1,6 @@
 /** The plugins of CoreDNS in the order they are asked (plugin.cfg, 1.14), and what each of them can do to an answer. */
 
+import { lookupTable } from '#base/lookup-table'
 import type { Directive } from '../corefile/corefile'
 import { foldName, matchZone, zonesOfOrigin } from '../domain-name'
 import type { Question } from '../record'
@@ -17,7 +18,7 @@ export const pluginOrder: readonly string[] =
   )
 
 /** Plugins that Portolan knows of but whose records it has not: which questions one may answer. */
-const scopes: Readonly<Record<string, (question: Question, directive: Directive) => boolean>> = {
+const scopes: Readonly<Record<string, (question: Question, directive: Directive) => boolean>> = lookupTable({
   view: () => true,
   local: ({ name }) => /^(localhost\.|(.*\.)?(0|127|255)\.in-addr\.arpa\.$)/.test(foldName(name)),
   dns64: ({ type }) => type === 'AAAA',
@@ -38,7 +39,7 @@ const scopes: Readonly<Record<string, (question: Question, directive: Directive)
   nomad: ({ name }, { args }) => isInAny(name, args.length === 0 ? ['service.nomad'] : args),
   erratic: () => true,
   whoami: () => true,
-}
+})
 
 /** True when the plugin, which is not modelled, may answer the question; always for one that nobody knows. */
 export function mayAnswer(directive: Directive, question: Question): boolean {

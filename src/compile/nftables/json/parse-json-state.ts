@@ -1,9 +1,10 @@
 /** Counters, limits, quotas and their like out of nft's JSON. */
+import { lookupTable } from '#base/lookup-table'
 import type { State } from '../expression'
 import type { Json } from './json-text'
 import { fieldOf, isObject, numberOf, textOf } from './parse-json-entries'
 
-const unitBytes: Readonly<Record<string, number>> = { bytes: 1, kbytes: 1024, mbytes: 1024 * 1024 }
+const unitBytes: Readonly<Record<string, number>> = lookupTable({ bytes: 1, kbytes: 1024, mbytes: 1024 * 1024 })
 const periods = ['second', 'minute', 'hour', 'day', 'week'] as const
 
 /** Undefined for any other key, and for what is no state of it. */

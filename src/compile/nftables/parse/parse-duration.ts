@@ -1,6 +1,7 @@
 /** Spans of time as nft prints them: `1d2h3m4s5ms`, or seconds alone. */
+import { lookupTable } from '#base/lookup-table'
 
-const unitMilliseconds: Readonly<Record<string, number>> = {
+const unitMilliseconds: Readonly<Record<string, number>> = lookupTable({
   w: 604_800_000,
   d: 86_400_000,
   h: 3_600_000,
@@ -8,7 +9,7 @@ const unitMilliseconds: Readonly<Record<string, number>> = {
   s: 1000,
   ms: 1,
   '': 1000,
-}
+})
 
 export function parseDurationMilliseconds(text: string): number | undefined {
   if (!/^(?:\d+(?:ms|[wdhms]))+$|^\d+$/.test(text)) return undefined

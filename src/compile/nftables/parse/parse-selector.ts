@@ -1,4 +1,5 @@
 /** Where a value comes from, as text: `ip saddr`, `meta mark`, `ct original proto-dst`, `fib daddr . iif type`. */
+import { lookupTable } from '#base/lookup-table'
 import type { Expression, Selector } from '../expression'
 import type { TableFamily } from '../ruleset'
 import {
@@ -17,14 +18,14 @@ import type { NftCursor } from './tokenize-nft'
 export type ParseOperand = (cursor: NftCursor) => Expression
 
 /** nft's older words, and the ones it has in JSON. */
-const metaAliases: Readonly<Record<string, string>> = {
+const metaAliases: Readonly<Record<string, string>> = lookupTable({
   ibridgename: 'ibrname',
   obridgename: 'obrname',
   ibriport: 'ibrname',
   obriport: 'obrname',
   secpath: 'ipsec',
   prandom: 'random',
-}
+})
 
 const payloadBases = new Set(['ll', 'nh', 'th', 'ih'])
 const headerFields = new Set([...payloadFields.keys(), ...extensionFields.keys()])

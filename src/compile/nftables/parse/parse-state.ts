@@ -1,9 +1,10 @@
 /** What counts and bounds, as text: `counter packets 1 bytes 60`, `limit rate 10/second burst 5 packets`, `ct count over 3`. */
+import { lookupTable } from '#base/lookup-table'
 import type { Limit, State } from '../expression'
 import { parseDurationMilliseconds } from './parse-duration'
 import type { NftCursor } from './tokenize-nft'
 
-const unitBytes: Readonly<Record<string, number>> = { bytes: 1, kbytes: 1024, mbytes: 1024 * 1024 }
+const unitBytes: Readonly<Record<string, number>> = lookupTable({ bytes: 1, kbytes: 1024, mbytes: 1024 * 1024 })
 const periods = ['second', 'minute', 'hour', 'day', 'week'] as const
 /** The kernel's own burst, which nft leaves out. */
 const usualBurst = { packets: 5, bytes: 0 } as const

@@ -1,5 +1,6 @@
 /** The numbers behind names, a table a data type, for listings with `-n`, `-S` and older words. */
 
+import { lookupTable } from '#base/lookup-table'
 import { symbols } from '../symbols'
 import { serviceNames } from './parse-services'
 
@@ -22,7 +23,7 @@ function numbersOf(text: string): Readonly<Record<string, number>> {
 }
 
 /** Of types that nft prints by number, or by names that are the machine's own. */
-const furtherNames: Readonly<Record<string, string>> = {
+const furtherNames: Readonly<Record<string, string>> = lookupTable({
   iface_type: 'ether=1 ppp=0x200 ipip=0x300 ipip6 loopback=0x304 sit=0x308 ipgre=0x30a',
   igmp_type: `membership-query=17 membership-report-v1 membership-report-v2=22 leave-group membership-report-v3=34`,
   dccp_pkttype: 'request=0 response data ack dataack closereq close reset sync syncack',
@@ -33,16 +34,16 @@ const furtherNames: Readonly<Record<string, string>> = {
     label=1024`,
   devgroup: 'default=0',
   inet_service: serviceNames,
-}
+})
 
 /** Second names. */
-const aliases: Readonly<Record<string, string>> = {
+const aliases: Readonly<Record<string, string>> = lookupTable({
   inet_proto: 'icmpv6=58 comp=108 mh=135 ospfigp=89',
   pkt_type: 'unicast=0',
   ether_type: 'vlan=0x8100',
   icmpv6_type: 'mld-listener-reduction=132',
   tcp_flag: 'ece=64',
-}
+})
 
 const tables = new Map<string, SymbolTable>()
 for (const type of new Set([...Object.keys(symbols), ...Object.keys(furtherNames)])) {
