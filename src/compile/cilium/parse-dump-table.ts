@@ -104,9 +104,7 @@ export function parseTable({ file, lines, firstLine, isCut, endpoint }: TableTex
   for (const [at, header] of lines.entries()) {
     const columns = columnsOf(header)
     const isCache = columns[0]?.name === 'Key'
-    const reader = isCache
-      ? cacheReader(cellsOf(lines[at + 1] ?? '', columns))
-      : readers.find(({ titles }) => titles.every((title) => columns.some(({ name }) => name === title)))
+    const reader = isCache ? cacheReader(cellsOf(lines[at + 1] ?? '', columns)) : readerOf(columns)
     if (reader === undefined) continue
     const bad: number[] = []
     const body = lines.slice(at + 1, isCut ? -1 : undefined).flatMap((text, index): readonly Line[] => {
@@ -130,6 +128,17 @@ export function parseTable({ file, lines, firstLine, isCut, endpoint }: TableTex
     return { maps: [map], badLines: bad }
   }
   return undefined
+}
+
+function readerOf(columns: readonly Column[]): Reader | undefined {
+  return readers.find(({ titles }) => titles.every((title) => columns.some(({ name }) => name === title)))
+}
+
+export function isTableHeader(line: string): boolean {
+  // Skips most entries without splitting them into columns.
+  if (!/^\s*(?!Allow|Deny)[A-Z]/.test(line)) return false
+  const columns = columnsOf(line)
+  return columns[0]?.name === 'Key' || readerOf(columns) !== undefined
 }
 
 function versionsOf(line = ''): Pick<FoundMap, 'versions'> {

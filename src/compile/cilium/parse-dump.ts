@@ -7,6 +7,7 @@ import type { FoundMap } from './found-map'
 import { type JsonDump, parseDumpJson } from './parse-dump-json'
 import { parseTable } from './parse-dump-table'
 import { parseRawText, type RawRows } from './raw-rows'
+import { splitListings } from './split-listings'
 
 /** Of a folder much is no dump of a map, which is told once. */
 export type DumpFile = { readonly file: string; readonly text: string; readonly isPart?: boolean }
@@ -165,12 +166,9 @@ function parseLines(file: string, { text, firstLine, isCut }: Body, draft: Draft
   if (raw !== undefined) return addBytes(file, raw, draft)
   const lines = text.split(/\r?\n/)
   let found = false
-  // `bpf policy get --all` prints a table for each endpoint, under its number.
-  const heads = lines.flatMap((line, at) => (line.startsWith('Endpoint ID:') ? [at] : []))
-  const starts = heads.length === 0 ? [0] : heads
-  for (const [index, from] of starts.entries()) {
-    const part = lines.slice(from, starts[index + 1])
-    const endpoint = Number(/^Endpoint ID: *(\d+)/.exec(part[0] ?? '')?.[1] ?? endpointOf(file))
+  const starts = splitListings(lines)
+  for (const [index, { from, endpoint = Number(endpointOf(file)) }] of starts.entries()) {
+    const part = lines.slice(from, starts[index + 1]?.from)
     if (part.some((line) => line.startsWith('Policy stats empty'))) {
       found = true
       draft.maps.push({ kind: 'policy', endpoint, rows: [], isCut: false, origin: { file, line: firstLine + from } })
