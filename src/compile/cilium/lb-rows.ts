@@ -92,7 +92,8 @@ export function startLb({ settings }: NodeWorld): Lb {
       const there = places.get(key)
       const owner = there === undefined ? undefined : services[there]
       // A load balancer IP can be a node IP, as with the ServiceLB of k3s. The Service keeps its frontend.
-      if (owner !== undefined && frontend.type === 'HostPort' && owner.type !== 'HostPort') return owner
+      const isService = owner !== undefined && owner.type !== 'HostPort' && owner.type !== 'LocalRedirect'
+      if (isService && frontend.type === 'HostPort') return owner
       // Where the protocol is not told the last Service at an address and port has it.
       const revNat = (there ?? services.length) + 1
       const row = { ...frontend, protocol: number, revNat, isWildcard: false }

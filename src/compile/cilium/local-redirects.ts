@@ -99,13 +99,15 @@ function servicePorts(service: Service, wanted: readonly RedirectPort[]): readon
 
 type Wanted = { readonly name: string; readonly protocol: Protocol }
 
-/** With one port on either side, the first backend port applies. Otherwise the policy and the pod must have the port's name. */
+/** Ports are matched by name, unless either side has only one. A redirect never changes the protocol. */
 function targetPort(
   { frontend, ports }: CiliumLocalRedirectPolicy,
   pod: Pod,
   { name, protocol }: Wanted,
 ): number | undefined {
-  if (ports.length === 1 || frontend.ports.length === 1) return ports[0]?.port
-  if (!ports.some((one) => one.name === name && one.protocol === protocol)) return undefined
-  return namedPorts(pod).find((one) => one.name === name && one.protocol === protocol)?.port
+  const first = ports[0]?.protocol === protocol ? ports[0].port : undefined
+  if (frontend.ports.length === 1) return first
+  const isListed = ports.some((one) => one.name === name && one.protocol === protocol)
+  const named = isListed ? namedPorts(pod).find((one) => one.name === name && one.protocol === protocol) : undefined
+  return named?.port ?? (ports.length === 1 ? first : undefined)
 }
