@@ -23,6 +23,7 @@ export const ciliumCapabilities = {
   hostDnsRules: '1.19',
   vrrpAndIgmp: '1.19',
   cidrSetChecksFamily: '1.19',
+  kafkaAndL7ProtoRemoved: '1.20',
   tunnelProtocols: '1.20',
   clusterMeshEntity: '1.20',
   namedPortsPerPeer: '1.20',

@@ -8,6 +8,20 @@ import { tunnelProtocols } from './policy-rule'
 const most = 40
 
 export function portsFault(rule: PortRule, place: Place): AgentFault | undefined {
+  return removedRulesFault(rule, place) ?? validationFault(rule, place)
+}
+
+function removedRulesFault({ path, rules }: PortRule, { settings }: Place): AgentFault | undefined {
+  const field = (['kafka', 'l7proto', 'l7'] as const).find((name) => rules?.[name] !== undefined)
+  if (field === undefined || !supports(settings.version, 'kafkaAndL7ProtoRemoved')) return undefined
+  return {
+    path: `${path}.rules.${field}`,
+    why: `${field} rules were removed in Cilium ${ciliumCapabilities.kafkaAndL7ProtoRemoved}`,
+    hint: 'remove the rules block to allow every request on the port',
+  }
+}
+
+function validationFault(rule: PortRule, place: Place): AgentFault | undefined {
   const { path, ports, rules, listener, serverNames = [] } = rule
   const hasRules = rules !== undefined && !isEmpty(rules)
   const hasDns = (rules?.dns?.length ?? 0) > 0

@@ -92,8 +92,8 @@ function l7RulesAt(entry: Fields): L7Rules | undefined {
     refuse(entry, 'rules', `${present.join(' and ')} stand in one list of rules`, 'write two toPorts')
   if (present.length === 0) refuse(entry, 'rules', `it has none of ${l7Kinds.join(', ')}`)
   const rules: Writable<L7Rules> = {}
-  const http = ciliumItemsAt(fields, 'http')?.length
-  const kafka = ciliumItemsAt(fields, 'kafka')?.length
+  const http = countRules(fields, 'http', ['method', 'path', 'host', 'headers', 'headerMatches'])
+  const kafka = countRules(fields, 'kafka', ['role', 'apiKey', 'apiVersion', 'clientID', 'topic'])
   const dns = ciliumMapsAt(fields, 'dns')?.map(fqdnOf)
   const l7proto = ciliumTextAt(fields, 'l7proto')
   const l7 = ciliumItemsAt(fields, 'l7')?.length
@@ -103,6 +103,13 @@ function l7RulesAt(entry: Fields): L7Rules | undefined {
   if (l7proto !== undefined) rules.l7proto = l7proto
   if (l7 !== undefined) rules.l7 = l7
   return rules
+}
+
+/** The API server drops a misspelled field, which widens the rule. */
+function countRules(fields: Fields, key: string, known: readonly string[]): number | undefined {
+  const rules = ciliumMapsAt(fields, key)
+  for (const rule of rules ?? []) tellUnknown(rule, known)
+  return rules?.length
 }
 
 const namePattern = /^([-a-zA-Z0-9_]+[.]?)+$/

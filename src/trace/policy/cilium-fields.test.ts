@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { parseDnsCache } from '#compile/policy/cilium-dns-cache'
 import type { CiliumOptions } from '#compile/policy/cilium-options'
-import { ciliumVersions } from '#model/cilium-version'
+import { ciliumVersions, supports } from '#model/cilium-version'
 import { ccnp, cnp } from '../../../test/policy/ask-cilium'
 import { ask, client, expectAtB, fromClient, server, tcp } from '../../../test/policy/cilium-cases'
 import { networkPolicy, type Raw } from '../../../test/policy/policy-objects'
@@ -209,8 +209,9 @@ describe('ports and what follows', () => {
     ['serverNames', { serverNames: ['a.example.com'] }],
     ['terminatingTLS', { terminatingTLS: { secret: { name: 's' } } }],
     ['originatingTLS', { originatingTLS: { secret: { name: 's' } } }],
-  ])('C32: %s redirects to the proxy, and what it judges is left to it', (_, more) => {
+  ])('C32: %s redirects to the proxy, and what it judges is left to it', (kind, more) => {
     for (const version of ciliumVersions) {
+      if (['kafka', 'l7proto'].includes(kind) && supports(version, 'kafkaAndL7ProtoRemoved')) continue
       const policy = cnp('business/p', { ...server, ingress: [{ ...fromClient, toPorts: [tcp('80', more)] }] })
       const { decision, because } = ask([policy], { version }).answer('ingress', 'A', 'B', 'TCP 80')
       expect([decision, because.map(({ code }) => code)]).toEqual([
