@@ -21,7 +21,7 @@ test('where the proxy sees answers of DNS, a packet to an address outside is unk
     {
       code: 'cilium.open-rule',
       sentence:
-        'CiliumNetworkPolicy business/names spec.egress[0] decides here: which addresses its names have is known to the DNS cache alone, and none is given',
+        'CiliumNetworkPolicy business/names spec.egress[0] decides here: resolving its DNS names requires the FQDN cache, which is not in the input',
     },
   ])
   expect(walk('A', '93.184.216.34:80').fate).toBe('133')

@@ -1,5 +1,4 @@
 /** What one node's hooks did to a packet, a step for each hook that it passed. */
-import { printIp } from '#base/ip'
 import type { Hop } from '#model/trace'
 import type { HeaderChange, WalkStep } from '#model/walk'
 import type { Crossing } from './cross-node'
@@ -144,16 +143,15 @@ function passed(
     }
   }
   const because = change.field === 'destination' ? whyDestination(told, hops) : whySource(crossing, hops)
-  const word = change.field === 'destination' ? 'sent to' : 'source becomes'
-  const from = change.field === 'destination' ? `, for ${printIp(before.destination)}` : ''
-  return { did: `${word} ${change.after}${from}`, because }
+  const word = change.field === 'destination' ? 'DNAT to' : 'source becomes'
+  return { did: `${word} ${change.after}`, because }
 }
 
 function whyDestination({ crossing, flights: [before] }: Told, hops: readonly Hop[]): string {
   const service = hops.map(serviceNamed).find((name) => name !== undefined)
-  const whose = service === undefined ? 'a rule' : `the rules of Service ${service}`
-  const which = crossing.share < 1 - 1e-9 ? 'one of the endpoints, chosen at random' : 'the endpoint'
-  return `${whose} for ${destinationText(before)}: ${which}`
+  const owner = service === undefined ? 'a DNAT rule' : `Service ${service}`
+  const choice = crossing.share < 1 - 1e-9 ? ', which picks an endpoint at random' : ''
+  return `${destinationText(before)} matches ${owner}${choice}`
 }
 
 /** kube-proxy names the Service in comments of iptables rules and in names of nftables chains. */

@@ -36,7 +36,7 @@ describe.each(['iptables', 'nftables'] as const)('%s mode', (datapath) => {
 
   test('a ClusterIP is translated on the sending node, and the answer un-translated there', () => {
     const walked = walk(plain, 'shop/a', '10.96.0.50:80', { backend: '10.244.2.30:8080' })
-    expect(steps(walked.request)).toContain('n1 PREROUTING: sent to 10.244.2.30:8080, for 10.96.0.50 (50 %)')
+    expect(steps(walked.request)).toContain('n1 PREROUTING: DNAT to 10.244.2.30:8080 (50 %)')
     expect(walked.request.targets).toEqual([
       { address: '10.244.1.20:8080', share: 0.5 },
       { address: '10.244.2.30:8080', share: 0.5 },
@@ -142,7 +142,7 @@ describe.each(['iptables', 'nftables'] as const)('%s mode', (datapath) => {
 
   test('a process of a node is translated in OUTPUT, and its answer in INPUT', () => {
     const walked = walk(plain, 'node/n1', '10.96.0.50:80')
-    expect(steps(walked.request)[1]).toBe('n1 OUTPUT: sent to 10.244.1.20:8080, for 10.96.0.50 (50 %)')
+    expect(steps(walked.request)[1]).toBe('n1 OUTPUT: DNAT to 10.244.1.20:8080 (50 %)')
     expect(steps(walked.reply)).toContain('n1 INPUT: source becomes 10.96.0.50:80')
     expect(walked.reply?.verdict.because[0].code).toBe('path.answered')
   })
