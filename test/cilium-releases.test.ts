@@ -1,9 +1,12 @@
 /** Behavior taken from Cilium's source and expected test data. Each list has one result per release, oldest first. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { ciliumVersions } from '#model/cilium-version'
 import { askMaps, egressPolicy, service, worldConfig } from './cilium/ask-maps'
-import { cnp, exampleWorld } from './policy/ask-cilium'
+import { askCilium, cnp, exampleWorld } from './policy/ask-cilium'
 import { ask, client, isRefused, server, tcp } from './policy/cilium-cases'
 import { clusterPolicy, networkPolicy, node, pod, type Raw } from './policy/policy-objects'
 import { runWords } from './run-words'
@@ -20,6 +23,12 @@ const object = (apiVersion: string, kind: string, name: string, rest: Raw, names
 })
 const run = (line: string, input: unknown) =>
   runWords(line.split(' '), { stdin: Readable.from([Buffer.from(JSON.stringify(input))]) })
+const save = (text: string) => {
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  writeFileSync(join(directory, 'input'), text)
+  return join(directory, 'input')
+}
 const runOn = (line: string, objects: Raw[]) =>
   run(`${line} --from -`, { apiVersion: 'v1', kind: 'List', items: [...exampleWorld, ...objects] })
 const balancer = (spec: Raw = {}, meta: Raw = {}, ip = '192.0.2.80') => ({
@@ -172,6 +181,37 @@ describe('maps', () => {
     ['a Service for nodes with another label', [annotated('node', 'edge')], /ClusterIP/, 'y----'],
     ['a Service with another node selector', [annotated('node-selector', 'role in (edge)')], /ClusterIP/, 'yy---'],
     ['the second address of an endpoint', slice([{ addresses: ['10.9.0.1', '10.9.0.2'] }]), /10\.9\.0\.2:80/, 'yyyyy'],
+    [
+      'a redirect from UDP to a TCP port',
+      [
+        redirect('', 'server', {
+          redirectFrontend: { addressMatcher: { ip: '192.0.2.5', toPorts: [{ port: '99', protocol: 'UDP' }] } },
+        }),
+      ],
+      /LocalRedirect/,
+      '-----',
+    ],
+    [
+      'a host port whose address a redirect names',
+      [redirect('192.0.2.5', 'server'), hostPort({ hostIP: '192.0.2.5' })],
+      /2\.5:80.*HostPort/,
+      'yyyyy',
+    ],
+    [
+      'a redirect of a whole Service to one named pod port',
+      [
+        service('business/server', { ports: [{ name: 'web', port: 80 }] }),
+        redirect('', '', {
+          redirectFrontend: { serviceMatcher: { serviceName: 'server', namespace: 'business' } },
+          redirectBackend: {
+            localEndpointSelector: { matchLabels: { app: 'server' } },
+            toPorts: [{ name: 'web', port: '81', protocol: 'TCP' }],
+          },
+        }),
+      ],
+      /0\.50:80.*1\.20:8080/,
+      'yyyyy',
+    ],
     ['a redirect without a local pod', [redirect('192.0.2.5', 'none')], /LocalRedirect/, '-----'],
     ['a redirect to the named port of a pod', [redirect('192.0.2.5', 'server')], /2\.5:80.*1\.20:8080/, 'yyyyy'],
     [
@@ -416,6 +456,43 @@ describe('maps', () => {
   })
 })
 
+describe('L7 rules', () => {
+  const policy = (rules: Raw) => ingress({ toPorts: [{ ports: [{ port: '9092', protocol: 'TCP' }], rules }] })
+
+  test.each([{ kafka: [{ topic: 'orders' }] }, { l7proto: 'memcache' }])('1.20 rejects %j', (rules) => {
+    const isRemoved = ({ message }: { message: string }) => message.includes('removed in Cilium 1.20')
+    expect(perRelease((version) => askCilium([policy(rules)], { version }).findings.some(isRemoved))).toBe('----y')
+  })
+
+  test.each([
+    ['http', 'paths'],
+    ['kafka', 'Topic'],
+  ])('a %s rule has no field %s', (kind, field) => {
+    const { findings } = askCilium([policy({ [kind]: [{ [field]: 'x' }] })])
+    expect(findings.map(({ path }) => path)).toContain(`spec.ingress[0].toPorts[0].rules.${kind}[0].${field}`)
+  })
+})
+
+test.each([
+  ['titles', (text: string) => text],
+  [
+    'commands',
+    (text: string) =>
+      text
+        .replace(/^# cilium_policy_v2_0*(\d+).*/gm, '$ cilium-dbg bpf policy get $1')
+        .replace(/^# .*/gm, '$ cilium-dbg'),
+  ],
+  ['no separator', (text: string) => text.replace(/^# cilium_(?:ipcache|lb4).*\n/gm, '')],
+])('maps diff reads every listing of a file with %s', async (_, rewrite) => {
+  const sample = ['--from', 'samples/cilium', '--node', 'node-a']
+  const diff = (text: string) => runWords(['maps', 'diff', '--dump', save(text), ...sample])
+  const healthy = rewrite((await runWords(['maps', ...sample])).out)
+  expect(await diff(healthy)).toMatchObject({ code: 0, out: 'Compared 10 maps: no differences\n', err: '' })
+  const { out } = await diff(healthy.replaceAll('8080/TCP', '8081/TCP'))
+  expect(out).toContain('maps-diff.policy-missing')
+  expect(out).toContain('maps-diff.stale-backend')
+})
+
 describe('Hubble recordings', () => {
   const flow = {
     time: '2026-01-01T00:00:00Z',
@@ -444,6 +521,63 @@ describe('Hubble recordings', () => {
 
   test('a socket event is not a malformed flow', async () => {
     expect((await check({ ...flow, verdict: 'TRACED', Type: 'SOCK', l4: {} })).err).not.toContain('not-a-flow')
+  })
+
+  test.each(['path --flow', 'policy audit --flows'])('%s warns about an unrecognized verdict', async (command) => {
+    const { err } = await run(`${command} - --from samples/cilium`, [flow, { ...flow, verdict: 'ALLOWED' }])
+    expect(err).toMatch(/warning: .*lacks a known verdict/)
+  })
+
+  test('a relabeled pod is reported once', async () => {
+    const source = { ...flow.source, labels: ['k8s:app=old'] }
+    const flows = [1, 2, 3].map((port) => ({ ...flow, source, l4: { UDP: { destination_port: port } } }))
+    const { err } = await run('path --flow - --from samples/cilium', flows)
+    expect(err.match(/.*other-identity/g)).toEqual([expect.stringContaining('(3 packets)')])
+  })
+
+  const checkWith = (items: readonly Raw[], one: object) =>
+    run(
+      `path --flow - --datapath cilium --from ${save(JSON.stringify({ apiVersion: 'v1', kind: 'List', items }))}`,
+      one,
+    )
+
+  test('a proxied packet belongs to the pod whose identity it carries', async () => {
+    const proxied = {
+      ...flow,
+      IP: { source: '10.244.1.187', destination: '10.244.1.20' },
+      l4: { TCP: { source_port: 40000, destination_port: 8080 } },
+      source: { identity: 1001, labels: ['k8s:app=client', 'k8s:io.kubernetes.pod.namespace=business'] },
+      destination: { namespace: 'business', pod_name: 'b', ID: 102 },
+    }
+    expect(await check(proxied)).toMatchObject({ code: 0, err: '' })
+    const { out, err } = await generate(proxied)
+    expect(out).toMatch(/fromEndpoints:[\s\S]*app: client/)
+    expect(out + err).not.toMatch(/CIDR|identity-/)
+    expect((await run('policy audit --flows - --from samples/cilium', proxied)).out).toContain('1 allowed')
+  })
+
+  test('the cluster name is compared only if the input has cilium-config', async () => {
+    const one = { ...flow, source: { ...flow.source, labels: ['k8s:io.cilium.k8s.policy.cluster=east'] } }
+    expect((await check(one)).err).toContain('=east')
+    expect((await checkWith(exampleWorld, one)).err).not.toContain('=east')
+  })
+
+  test('a probe from a router address that the input lacks is unknown, not dropped', async () => {
+    const { code, out, err } = await checkWith([...exampleWorld, cnp('business/p', { ...client, ingress: [{}] })], {
+      ...flow,
+      IP: { source: '10.244.1.187', destination: '10.244.1.10' },
+      source: { identity: 1, labels: ['reserved:host'] },
+    })
+    expect(code).toBe(3)
+    expect(out).toMatch(/add the CiliumNode objects\n.*1 unknown\n$/)
+    expect(err).not.toContain('error')
+  })
+
+  test('namespace labels are compared only if the input has the Namespace', async () => {
+    const one = { ...flow, source: { ...flow.source, labels: ['k8s:io.cilium.k8s.namespace.labels.tier=old'] } }
+    expect((await checkWith(exampleWorld, one)).err).toContain('tier=old')
+    const podsAndNodes = exampleWorld.filter(({ kind }) => kind === 'Pod' || kind === 'Node')
+    expect((await checkWith(podsAndNodes, one)).err).not.toContain('tier=old')
   })
 
   test('the host is remote-node in the tunnel', async () => {

@@ -124,12 +124,18 @@ type Stamped = { readonly flow: Asked; readonly peer: ObservedPeer; readonly add
 
 function identifyStamped(index: DirectoryIndex, { flow, peer, address }: Stamped): PeerIdentity {
   if (peer.kind === 'service') return identifyService(index, { flow, peer, address })
-  const pod = findPod(index, peer, flow.lastSeen)
+  const pod = peer.isUnnamed ? findByLabels(index, peer) : findPod(index, peer, flow.lastSeen)
   if (peer.kind === 'node') return identifyHost(index, { peer, address, pod })
   const labels = peer.labels ?? (pod === undefined ? null : pod.labels)
-  const { namespace, name } = peer
+  const { namespace, name } = peer.isUnnamed ? (pod ?? peer) : peer
   const workload = peer.workload ?? pod?.workload ?? null
   return withLabels({ kind: 'pod', address, namespace, name, workload, pod }, labels)
+}
+
+function findByLabels(index: DirectoryIndex, { namespace, labels }: ObservedPeer): KnownPod | undefined {
+  const textOf = (all: Labels | null): string => JSON.stringify(Object.entries(stableLabels(all ?? {})).sort())
+  const wanted = textOf(labels)
+  return index.podsByNamespace.get(namespace)?.find((pod) => !pod.isHostNetwork && textOf(pod.labels) === wanted)
 }
 
 /** Without a label a selector would take in everybody of the namespace, and without a namespace nobody knows whom it selects. */

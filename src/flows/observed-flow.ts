@@ -5,7 +5,11 @@ import type { Peer, StoredFlow } from './flow'
 export type PeerEntity = 'host' | 'remote-node' | 'kube-apiserver'
 
 /** When the peer was decided is of no matter here, and a file may not tell it. `entity` is Cilium's word for a node. */
-export type ObservedPeer = Omit<Peer, 'resolvedAt'> & { readonly entity?: PeerEntity }
+export type ObservedPeer = Omit<Peer, 'resolvedAt'> & {
+  readonly entity?: PeerEntity
+  /** Only the pod's namespace and labels were recorded. `name` is a placeholder. */
+  readonly isUnnamed?: boolean
+}
 
 export type ObservedPod = StoredFlow['pod'] & {
   /** Absent: not told, and then what else is known of the pod counts. */

@@ -1,7 +1,8 @@
 /** Flows as `hubble observe -o json` prints them (flow/flow.proto of Cilium 1.18), with or without the wrapping `{"flow": …}`. */
 
 import type { PeerOutcome } from './flow'
-import type { Labels, Workload } from './holder'
+import type { Workload } from './holder'
+import { podLabels, podOfIdentity } from './identity-labels'
 import type { ObservedFlow, ObservedPeer, PeerEntity } from './observed-flow'
 import {
   dnsDetail,
@@ -16,7 +17,7 @@ import {
   tellMissingPort,
   textIn,
 } from './read-flows-file-row'
-import { replyOf } from './recorded-flow-hubble'
+import { hasBadVerdict, knownVerdict, replyOf } from './recorded-flow-hubble'
 
 const otherEntries = ['lost_events', 'node_status', 'agent_event', 'debug_event']
 
@@ -41,6 +42,7 @@ export function readHubbleRow(entry: Row, reading: RowReading): ObservedFlow | u
   const decision = decisions[textIn(flow, 'verdict') ?? '']
   const direction = directionOf(flow)
   if (flow === entry && !('verdict' in flow)) return passOver(reading)
+  if (hasBadVerdict(flow)) return lacks(knownVerdict, reading)
   if (replyOf(flow).isReply === true || flow.Type === 'L7' || flow.Type === 'SOCK' || decision === undefined)
     return passOver(reading)
   if (time === undefined) return lacks('its time', reading)
@@ -61,7 +63,7 @@ export function readHubbleRow(entry: Row, reading: RowReading): ObservedFlow | u
       uid: textIn(own.row, 'pod_uid'),
       address: own.address,
       workload: workloadIn(own.row),
-      labels: podLabels(own),
+      labels: podLabels(own.labels),
     },
     direction,
     protocol: protocolOf(protocol, reading),
@@ -125,18 +127,6 @@ function workloadIn(row: Row | undefined): Workload | null {
   return kind === null || name === null ? null : { kind, name }
 }
 
-/** The pod's own among the labels of its identity: Cilium adds the namespace, its labels and the service account. */
-function podLabels({ labels }: End): Labels | null {
-  const own = labels
-    .filter((label) => label.startsWith('k8s:') && !/^k8s:io\.(cilium|kubernetes)\./.test(label))
-    .map((label) => label.slice('k8s:'.length))
-    .map((label): [string, string] => {
-      const at = label.indexOf('=')
-      return at < 0 ? [label, ''] : [label.slice(0, at), label.slice(at + 1)]
-    })
-  return own.length === 0 ? null : Object.fromEntries(own)
-}
-
 const neverHeld: PeerOutcome = { kind: 'never-held' }
 const resolved: PeerOutcome = { kind: 'resolved' }
 
@@ -150,10 +140,15 @@ function peerOf(end: End): { readonly peer: ObservedPeer | null; readonly outcom
     return { peer: { kind: 'node', namespace, name, uid, workload, labels: null, entity }, outcome: resolved }
   }
   if (end.name === null) {
+    const pod = podOfIdentity(end.labels)
+    if (pod !== undefined) {
+      const identity = `identity-${Number(end.row?.identity ?? 0)}`
+      return { peer: { kind: 'pod', ...pod, name: identity, isUnnamed: true, uid, workload }, outcome: resolved }
+    }
     const isWorld = end.labels.some((label) => label.startsWith('reserved:world'))
     return { peer: null, outcome: isWorld ? neverHeld : null }
   }
-  return { peer: { kind: 'pod', namespace, name, uid, workload, labels: podLabels(end) }, outcome: resolved }
+  return { peer: { kind: 'pod', namespace, name, uid, workload, labels: podLabels(end.labels) }, outcome: resolved }
 }
 
 function entityOf(labels: readonly string[]): PeerEntity | undefined {

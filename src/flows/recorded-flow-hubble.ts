@@ -40,6 +40,7 @@ export type RecordedFlow = {
 export function readRecordedFlow(entry: Row, line: number, reading: RowReading): RecordedFlow | undefined {
   const flow = rowIn(entry, 'flow') ?? entry
   const verdict = hubbleVerdicts.find((one) => one === textIn(flow, 'verdict'))
+  if (hasBadVerdict(flow)) return lacks(knownVerdict, reading)
   if (verdict === undefined || flow.Type === 'L7' || flow.Type === 'SOCK' || flow.l7 !== undefined)
     return passOver(reading)
   const [source, destination] = (['source', 'destination'] as const).map((side) => endOf(flow, side))
@@ -64,6 +65,13 @@ export function readRecordedFlow(entry: Row, line: number, reading: RowReading):
     ...(eventType !== undefined && { eventType }),
     ...(node !== null && { node: node.slice(node.lastIndexOf('/') + 1) }),
   }
+}
+
+export const knownVerdict = `a known verdict (${hubbleVerdicts.join(', ')})`
+
+/** VERDICT_UNKNOWN is the protobuf default, and means the same as an absent verdict. */
+export function hasBadVerdict({ verdict }: Row): boolean {
+  return verdict !== undefined && verdict !== 'VERDICT_UNKNOWN' && !hubbleVerdicts.some((one) => one === verdict)
 }
 
 /** A first packet of TCP and its answer tell it by their flags. */

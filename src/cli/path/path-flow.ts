@@ -71,15 +71,17 @@ function textOf(checked: readonly Checked[], { walks, ...style }: Printing): str
     const recorded = seen.filter((part) => part !== undefined).join(' ')
     const before = checked[at - 1]?.flow
     const head = before !== undefined && packetText(before) === packetText(flow) ? '' : `${packetText(flow)}\n`
-    const why = check.agrees && leg.verdict.kind === 'allowed' ? '' : `: ${leg.verdict.because[0].sentence}`
+    const why =
+      check.agrees && leg.verdict.kind === 'allowed' ? '' : `: ${check.doubt ?? leg.verdict.because[0].sentence}`
     return `${head}${String(flow.line).padStart(6)}  ${recorded} ${sign} ${check.computed}${why}\n`
   })
   const [only, second] = walks
   const whole =
-    only === undefined || second !== undefined
+    only === undefined || second !== undefined || only.check.doubt !== undefined
       ? ''
       : `\n${printWalk(only.walk, { title: packetText(only.flow), notes: [], ...style })}`
-  const summary = `${countOf(checked.length, 'recorded packet')}: ${differing === 0 ? 'none differs from the expected result' : `${differing} ${differing === 1 ? 'differs' : 'differ'} from the expected result`}\n`
+  const unknown = checked.filter(({ check }) => check.computed === 'unknown').length
+  const summary = `${countOf(checked.length, 'recorded packet')}: ${differing === 0 ? 'none differs from the expected result' : `${differing} ${differing === 1 ? 'differs' : 'differ'} from the expected result`}${unknown === 0 ? '' : `, ${unknown} unknown`}\n`
   return `${plainLines(lines)}${summary}${whole}`
 }
 

@@ -1,5 +1,6 @@
 /** Follows packets that Hubble recorded and compares each verdict with the recorded one. */
 
+import type { Finding } from '#base/finding'
 import { printIp } from '#base/ip'
 import type { HubbleRow } from '#flows/print-hubble'
 import { hubbleRows } from '#flows/print-hubble'
@@ -43,12 +44,12 @@ export function replayFlows(context: Context, request: ReplayRequest): Report<re
     const key = keyOf(question)
     const known = walks.get(key) ?? follow(question)
     walks.set(key, known)
-    return [{ flow, ...known, check: checkFlow(flow, { ...known, file }) }]
+    return [{ flow, ...known, check: checkFlow(flow, { ...known, cluster: context.cluster, file }) }]
   })
   return {
     result,
     status: statusOfChecks(result),
-    findings: [...walker.findings, ...read.findings, ...result.flatMap(({ check }) => check.findings)],
+    findings: [...walker.findings, ...read.findings, ...oncePerCause(result)],
   }
 }
 
@@ -57,6 +58,24 @@ export type Checked = {
   readonly walk: Walk
   readonly rows: readonly HubbleRow[]
   readonly check: FlowCheck
+}
+
+/** A recording repeats each peer and connection many times. The first packet represents the others. */
+function oncePerCause(checked: readonly Checked[]): readonly Finding[] {
+  const causes = new Map<string, { readonly finding: Finding; count: number }>()
+  for (const { flow, check } of checked) {
+    const { source, destination, protocol, isReply, sourcePort, port, dropReason } = flow
+    const connection = [source.address, destination.address, protocol, isReply ? sourcePort : port, dropReason]
+    for (const finding of check.findings) {
+      const key = JSON.stringify([finding.code, check.peers.get(finding) ?? connection])
+      const cause = causes.get(key) ?? { finding, count: 0 }
+      cause.count++
+      causes.set(key, cause)
+    }
+  }
+  return [...causes.values()].map(({ finding, count }) =>
+    count === 1 ? finding : { ...finding, message: `${finding.message} (${count} packets)` },
+  )
 }
 
 function keyOf({ source, destination, protocol, port, entryNode, isReplyWanted }: WalkQuestion): string {
@@ -69,7 +88,10 @@ function statusOfChecks(checked: readonly Checked[]): Status {
   const isBad = checked.some(
     ({ walk, check }) =>
       (!check.agrees && check.computed !== 'unknown') ||
-      [walk.request, walk.reply].some((leg) => leg !== undefined && !['allowed', 'unknown'].includes(leg.verdict.kind)),
+      (check.doubt === undefined &&
+        [walk.request, walk.reply].some(
+          (leg) => leg !== undefined && !['allowed', 'unknown'].includes(leg.verdict.kind),
+        )),
   )
   if (isBad) return 'failed'
   return checked.some(({ check }) => check.computed === 'unknown') ? 'unknown' : 'ok'

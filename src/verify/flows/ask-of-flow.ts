@@ -1,8 +1,12 @@
 /** The packet that a recorded flow tells of, as it would go between the objects now; of an answer the request that it answers. */
+
 import { familyOf, type Ip, parseIp, printIp } from '#base/ip'
+import { podOfIdentity } from '#flows/identity-labels'
 import type { RecordedEnd, RecordedFlow } from '#flows/recorded-flow-hubble'
 import type { Cluster } from '#model/cluster'
 import { nodeIps } from '#model/node'
+import type { Pod } from '#model/pod'
+import { matchesSelector } from '#model/selector'
 import type { WalkEnd, WalkQuestion } from '#model/walk'
 import { hasEnded } from '#trace/policy/party-facts'
 
@@ -40,10 +44,10 @@ function requestType(type: number): number {
 }
 
 /** A pod by its name, where the input still has it: it is the policy for it that is asked, whatever address it has now. */
-function endOf({ pods, nodes }: Cluster, { address, namespace, pod: name }: RecordedEnd): WalkEnd | undefined {
+function endOf({ pods, nodes }: Cluster, { address, namespace, pod: name, labels }: RecordedEnd): WalkEnd | undefined {
   const recorded = parseIp(address)
   if (recorded === undefined) return undefined
-  const named = name === undefined ? undefined : pods.get(`${namespace}/${name}`)
+  const named = name === undefined ? podWithIdentity(pods, address, labels) : pods.get(`${namespace}/${name}`)
   const own = named === undefined || hasEnded(named) ? undefined : addressOf(named.podIPs, recorded)
   if (named !== undefined && own !== undefined) {
     return { ip: own, pod: named, ...(named.nodeName !== undefined && { node: named.nodeName }) }
@@ -53,6 +57,19 @@ function endOf({ pods, nodes }: Cluster, { address, namespace, pod: name }: Reco
   const holder = [...pods.values()].find((one) => one.podIPs.includes(address) && !hasEnded(one))
   if (holder === undefined) return { ip: recorded }
   return { ip: recorded, pod: holder, ...(holder.nodeName !== undefined && { node: holder.nodeName }) }
+}
+
+/** Pods with the same labels get the same verdict, so any of them represents a proxied client. */
+function podWithIdentity(pods: Cluster['pods'], address: string, identity: readonly string[]): Pod | undefined {
+  const wanted = podOfIdentity(identity)
+  if (wanted === undefined) return undefined
+  const running = [...pods.values()].filter((pod) => !hasEnded(pod) && !pod.hostNetwork && pod.podIPs.length > 0)
+  if (running.some(({ podIPs }) => podIPs.includes(address))) return undefined
+  const selector = { matchLabels: wanted.labels, matchExpressions: [] }
+  // Extra labels can mean another identity, so the pod with the fewest is the best match.
+  return running
+    .filter(({ meta }) => meta.namespace === wanted.namespace && matchesSelector(selector, meta.labels))
+    .sort((a, b) => Object.keys(a.meta.labels).length - Object.keys(b.meta.labels).length)[0]
 }
 
 function addressOf(texts: readonly string[], like: Ip): Ip | undefined {

@@ -46,7 +46,7 @@ function seen(net: Net, text: string, isReplyWanted = false) {
   if (flow === undefined || question === undefined) throw new Error(`no packet in ${text}`)
   const walk = walkCilium(net, { ...question, ...(isReplyWanted && { isReplyWanted }) })
   const rows = hubbleRows(walk, { describe: ciliumNames(net), time: '2026-01-01T00:00:00Z' })
-  return { walk, rows, check: checkFlow(flow, { walk, rows, file: 'flows.json' }) }
+  return { walk, rows, check: checkFlow(flow, { cluster: net.cluster, walk, rows, file: 'flows.json' }) }
 }
 
 const denied = { verdict: 'DROPPED', drop_reason_desc: 'POLICY_DENIED', event_type: { type: 1, sub_type: 133 } }
@@ -135,7 +135,7 @@ describe('what a walk would be seen as', () => {
 describe('a recorded packet against the objects', () => {
   test('the same drop for the same reason is no news', () => {
     const { check } = seen(netOf([p2]), line('c', 'b', denied))
-    expect(check).toEqual({ agrees: true, computed: 'DROPPED POLICY_DENIED', findings: [] })
+    expect(check).toEqual({ agrees: true, computed: 'DROPPED POLICY_DENIED', findings: [], peers: new Map() })
   })
 
   const errorOf = (type: number, code: number, more: Raw): string =>

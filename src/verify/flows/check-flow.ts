@@ -6,6 +6,8 @@ import { listOf } from '#base/text'
 import { identityNumbers } from '#compile/identities/numbers'
 import type { HubbleRow } from '#flows/print-hubble'
 import type { RecordedEnd, RecordedFlow } from '#flows/recorded-flow-hubble'
+import type { Cluster } from '#model/cluster'
+import { nodeIps } from '#model/node'
 import type { Walk } from '#model/walk'
 import { isRemoteNode } from '#trace/cilium/find-service'
 import { isError } from './ask-of-flow'
@@ -15,14 +17,22 @@ export type FlowCheck = {
   readonly agrees: boolean
   /** `DROPPED POLICY_DENIED`, `FORWARDED`, or `FORWARDED, later DROPPED POLICY_DENIED`. */
   readonly computed: string
+  /** Why the verdict is unknown, if the path itself does not say. */
+  readonly doubt?: string
   readonly findings: readonly Finding[]
+  /** The findings that concern the source or destination, and so recur for each of its packets. */
+  readonly peers: ReadonlyMap<Finding, RecordedEnd>
+}
+
+type Replay = {
+  readonly cluster: Cluster
+  readonly walk: Walk
+  readonly rows: readonly HubbleRow[]
+  readonly file: string
 }
 
 /** `rows` are those that Hubble would print of the walk. */
-export function checkFlow(
-  flow: RecordedFlow,
-  { walk, rows, file }: { readonly walk: Walk; readonly rows: readonly HubbleRow[]; readonly file: string },
-): FlowCheck {
+export function checkFlow(flow: RecordedFlow, { cluster, walk, rows, file }: Replay): FlowCheck {
   const leg = flow.isReply === true && walk.reply !== undefined ? walk.reply : walk.request
   const own = rows
     .map(({ flow: row }) => row)
@@ -38,18 +48,34 @@ export function checkFlow(
     flowCheckFinding(code, { message, origin: { file, line: flow.line }, ...(hint !== undefined && { hint }) }),
   ]
   const found = verdictFindings(flow, { own, drop, leg, computed }, tell)
-  const ends = endFindings(flow, own, tell)
-  if (found.length > 0 && computed !== 'unknown' && isError(flow)) {
-    const sentence = `the verdict for an ICMP error depends on the packet it quotes, which Hubble does not record; an unrelated error is ${computed}`
-    return {
-      agrees: false,
-      computed: 'unknown',
-      findings: [...tell('flow-check.open', `${packetText(flow)}: ${sentence}`), ...ends],
-    }
+  const peers = endFindings(flow, own, { cluster, tell })
+  const doubt = found.length > 0 ? doubtOf(cluster, flow, computed) : undefined
+  if (doubt !== undefined) {
+    const findings = [...tell('flow-check.open', `${packetText(flow)}: ${doubt}`), ...peers.keys()]
+    return { agrees: false, computed: 'unknown', doubt, findings, peers }
   }
   const agrees = found.length === 0
   const isOnItsWay = agrees && drop !== undefined && flow.verdict !== 'DROPPED' && flow.verdict !== 'ERROR'
-  return { agrees, computed: isOnItsWay ? `FORWARDED, later ${computed}` : computed, findings: [...found, ...ends] }
+  return {
+    agrees,
+    computed: isOnItsWay ? `FORWARDED, later ${computed}` : computed,
+    findings: [...found, ...peers.keys()],
+    peers,
+  }
+}
+
+function doubtOf(cluster: Cluster, flow: RecordedFlow, computed: string): string | undefined {
+  const unlisted = [flow.source, flow.destination].find((end) => isUnlistedNodeAddress(cluster, end))
+  if (unlisted !== undefined)
+    return `${unlisted.address} belongs to a node, but the input does not list it; add the CiliumNode objects`
+  if (computed === 'unknown' || !isError(flow)) return undefined
+  return `the verdict for an ICMP error depends on the packet it quotes, which Hubble does not record; an unrelated error is ${computed}`
+}
+
+/** Only a CiliumNode lists a node's router, health and ingress addresses. */
+function isUnlistedNodeAddress({ ciliumNodes, nodes }: Cluster, { identity, address }: RecordedEnd): boolean {
+  const isOfNode = isNode(identity) || identity === identityNumbers.health || identity === identityNumbers.ingress
+  return isOfNode && ciliumNodes.size === 0 && ![...nodes.values()].some((node) => nodeIps(node).includes(address))
 }
 
 type Tell = (code: FlowCheckCode, message: string, hint?: string) => readonly Finding[]
@@ -110,22 +136,28 @@ function packetText({ protocol, source, destination, sourcePort, port, isReply }
 }
 
 /** Each end is compared with the row of the walk that has its address. */
-function endFindings(flow: RecordedFlow, own: readonly Row[], tell: Tell): readonly Finding[] {
-  return (['source', 'destination'] as const).flatMap((side) => {
+function endFindings(
+  flow: RecordedFlow,
+  own: readonly Row[],
+  facts: Pick<Side, 'cluster' | 'tell'>,
+): FlowCheck['peers'] {
+  const peers = new Map<Finding, RecordedEnd>()
+  for (const side of ['source', 'destination'] as const) {
     const recorded = flow[side]
-    const row = own.find((one) => addressOf(one, side) === recorded.address)
-    const end = row?.[side]
-    return typeof end === 'object' && end !== null ? endFinding(recorded, end as Row, { flow, side, tell }) : []
-  })
+    const end = own.find((one) => addressOf(one, side) === recorded.address)?.[side]
+    if (typeof end !== 'object' || end === null || isUnlistedNodeAddress(facts.cluster, recorded)) continue
+    for (const finding of endFinding(recorded, end as Row, { ...facts, flow, side })) peers.set(finding, recorded)
+  }
+  return peers
 }
 
 function addressOf({ IP: ip }: Row, side: 'source' | 'destination'): string | undefined {
   return typeof ip === 'object' && ip !== null ? textOf((ip as Row)[side]) : undefined
 }
 
-type Side = { readonly flow: RecordedFlow; readonly side: string; readonly tell: Tell }
+type Side = { readonly cluster: Cluster; readonly flow: RecordedFlow; readonly side: string; readonly tell: Tell }
 
-function endFinding(recorded: RecordedEnd, end: Row, { flow, side, tell }: Side): readonly Finding[] {
+function endFinding(recorded: RecordedEnd, end: Row, { cluster, flow, side, tell }: Side): readonly Finding[] {
   const [was, is] = [recorded.pod, textOf(end.pod_name)].map((name) => (name === '' ? undefined : name))
   if (was !== undefined && was !== is) {
     const holder = is === undefined ? 'no pod in the input' : `${textOf(end.namespace)}/${is}`
@@ -136,7 +168,10 @@ function endFinding(recorded: RecordedEnd, end: Row, { flow, side, tell }: Side)
   }
   if (isNode(recorded.identity) && isNode(end.identity)) return []
   const labels = labelsOf(end)
-  const differing = recorded.labels.length === 0 || labels.length === 0 ? [] : difference(recorded.labels, labels)
+  const differing =
+    recorded.labels.length === 0 || labels.length === 0
+      ? []
+      : difference(recorded.labels, labels, (label) => isDetermined(cluster, recorded, label))
   if (differing.length > 0) {
     return tell(
       'flow-check.other-identity',
@@ -152,6 +187,14 @@ function endFinding(recorded: RecordedEnd, end: Row, { flow, side, tell }: Side)
   )
 }
 
+/** Namespace labels and the cluster name come from objects that the input may lack. */
+function isDetermined({ namespaces, configMaps }: Cluster, { namespace = '' }: RecordedEnd, label: string): boolean {
+  if (label.startsWith('k8s:io.cilium.k8s.namespace.labels.'))
+    return namespaces.get(namespace)?.meta.assumed.includes('*') === false
+  if (!label.startsWith('k8s:io.cilium.k8s.policy.cluster=')) return true
+  return [...configMaps.values()].some(({ meta }) => meta.name === 'cilium-config')
+}
+
 /** A node is `host` to itself, and `remote-node` or `kube-apiserver` in the tunnel and on other nodes. */
 function isNode(identity: unknown): boolean {
   return typeof identity === 'number' && (identity === identityNumbers.host || isRemoteNode(identity))
@@ -165,12 +208,16 @@ function labelsOf({ labels }: Row): readonly string[] {
 }
 
 /** Names that DNS gave, and where the node drew the world’s line, are not the objects’. */
-function difference(recorded: readonly string[], own: readonly string[]): readonly string[] {
+function difference(
+  recorded: readonly string[],
+  own: readonly string[],
+  isCompared: (label: string) => boolean,
+): readonly string[] {
   const isTold = (label: string): boolean => !/^(?:fqdn:|cidr:|reserved:world)/.test(label)
   const [a, b] = [new Set(recorded.filter(isTold)), new Set(own.filter(isTold))]
   return [
-    ...[...a].filter((label) => !b.has(label)).map((label) => `${label} (recorded only)`),
-    ...[...b].filter((label) => !a.has(label)).map((label) => `${label} (expected only)`),
+    ...[...a].filter((label) => !b.has(label) && isCompared(label)).map((label) => `${label} (recorded only)`),
+    ...[...b].filter((label) => !a.has(label) && isCompared(label)).map((label) => `${label} (expected only)`),
   ]
 }
 

@@ -1,0 +1,24 @@
+/** Reads a pod's namespace and labels from the labels of its Cilium identity. */
+import type { Labels } from './holder'
+
+/** Omits the labels that Cilium adds: namespace, namespace labels, cluster and service account. */
+export function podLabels(identity: readonly string[]): Labels | null {
+  const own = identity
+    .filter((label) => label.startsWith('k8s:') && !/^k8s:io\.(cilium|kubernetes)\./.test(label))
+    .map((label) => label.slice('k8s:'.length))
+    .map((label): [string, string] => {
+      const at = label.indexOf('=')
+      return at < 0 ? [label, ''] : [label.slice(0, at), label.slice(at + 1)]
+    })
+  return own.length === 0 ? null : Object.fromEntries(own)
+}
+
+/** Cilium's L7 proxy can send from a node address with the client's identity. Hubble then records labels, but no pod name. */
+export function podOfIdentity(
+  identity: readonly string[],
+): { readonly namespace: string; readonly labels: Labels } | undefined {
+  const prefix = 'k8s:io.kubernetes.pod.namespace='
+  const namespace = identity.find((label) => label.startsWith(prefix))?.slice(prefix.length)
+  const labels = podLabels(identity)
+  return namespace === undefined || labels === null ? undefined : { namespace, labels }
+}
