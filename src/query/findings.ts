@@ -28,6 +28,10 @@ export const queryFindings = {
     meaning:
       'After the change, network policy denies connections to a workload that it allows now. An error if pods lose cluster DNS.',
   },
+  'change.service-port-removed': {
+    severity: 'warning',
+    meaning: 'The change removes a Service port, or turns a NodePort or LoadBalancer Service into a ClusterIP Service.',
+  },
   'change.traffic-denied': {
     severity: 'error',
     meaning: 'After the change, network policy would deny recorded traffic.',

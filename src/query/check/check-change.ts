@@ -22,6 +22,7 @@ import { policiesOf } from '../policy/policies'
 import { changedConnections, type Recorded } from './changed-connections'
 import { type CheckRequest, type CheckResult, findingKey, isGap, mergeProblems, summarize } from './check'
 import { asProblem, type Found, findProblems, type Steps } from './find-problems'
+import { removedPorts } from './removed-ports'
 import { indexObjects } from './suppression'
 
 export type Change = { readonly before: Context; readonly after: Context }
@@ -82,7 +83,11 @@ export function* queryChange({ before, after }: Change, request: CheckRequest, r
   const { connections, closed } = changedConnections(before, after, recorded)
   const [isNew, isResolved] = [isAbsentFrom(old), isAbsentFrom(next)]
   const audit = replay?.audit
-  const effects = [...closed, ...(replay === undefined ? [] : trafficFindings(after, replay))]
+  const effects = [
+    ...closed,
+    ...removedPorts(before.cluster, after.cluster),
+    ...(replay === undefined ? [] : trafficFindings(after, replay)),
+  ]
   const found = [
     ...next.filter((one) => isNew(one) || isGap(one.problem)),
     ...effects.map((finding) => ({ problem: asProblem(finding) })),

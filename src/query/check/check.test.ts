@@ -291,3 +291,20 @@ describe('check with a change', () => {
     expect(codes(withBase([policy]).check({ apply, flows: flowsFrom('ops/probe') }))).toEqual([])
   })
 })
+
+const onPorts = (...ports: number[]) => ({
+  ports: ports.map((port) => ({ name: `p${port}`, port, targetPort: 'http' })),
+})
+
+test.each([
+  [onPorts(80), onPorts(81), true],
+  [{ type: 'LoadBalancer' }, { type: 'ClusterIP' }, true],
+  [onPorts(80), onPorts(80, 81), false],
+  [{ type: 'NodePort' }, { type: 'LoadBalancer' }, false],
+  [{ clusterIP: 'None' }, { clusterIP: 'None', ...onPorts(81) }, false],
+])('changing a Service from %j to %j cuts off clients: %s', (before, after, isReported) => {
+  const result = analyzeDocuments([deployment('web'), service('web', before)]).check({
+    apply: files(service('web', after)),
+  })
+  expect(codes(result)).toEqual(isReported ? ['change.service-port-removed'] : [])
+})

@@ -1,0 +1,38 @@
+/** Service ports that a change removes. Clients lose them even though network policy still allows the connection. */
+
+import type { Finding } from '#base/finding'
+import { listOf } from '#base/text'
+import type { Cluster } from '#model/cluster'
+import { isHeadless, type Service } from '#model/service'
+import { queryFinding } from '../findings'
+
+export function removedPorts(before: Cluster, after: Cluster): readonly Finding[] {
+  return [...after.services].flatMap(([key, service]) => {
+    const old = before.services.get(key)
+    if (old === undefined || !isProxied(old) || !isProxied(service)) return []
+    const kept = portsOf(service)
+    const removed = portsOf(old).filter((port) => !kept.includes(port))
+    if (isExposed(old) && !isExposed(service)) removed.push(`its ${old.type} addresses`)
+    if (removed.length === 0) return []
+    const { namespace, name, origin } = service.meta
+    return queryFinding('change.service-port-removed', {
+      object: { kind: 'Service', namespace, name },
+      origin,
+      message: `clients could no longer connect to ${listOf(removed)}`,
+      hint: 'move the clients first, or keep the old ports and type',
+    })
+  })
+}
+
+/** Clients of other Services connect directly, whichever ports the Service lists. */
+function isProxied(service: Service): boolean {
+  return service.type !== 'ExternalName' && !isHeadless(service)
+}
+
+function isExposed({ type }: Service): boolean {
+  return type === 'NodePort' || type === 'LoadBalancer'
+}
+
+function portsOf({ ports }: Service): readonly string[] {
+  return ports.map(({ port, protocol }) => `port ${port}/${protocol}`)
+}
