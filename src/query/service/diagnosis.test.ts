@@ -82,7 +82,7 @@ test.each([
 })
 
 describe('DNS under network policy', () => {
-  const ports = (port: number) => ['UDP', 'TCP'].map((protocol) => ({ protocol, port }))
+  const ports = (port: number | string) => ['UDP', 'TCP'].map((protocol) => ({ protocol, port }))
   const dns = [
     pod('kube-system/dns', '10.244.2.2'),
     object('v1', 'Service', 'kube-system/kube-dns', {
@@ -103,13 +103,24 @@ describe('DNS under network policy', () => {
       },
     ],
   })
-  const egress = (peer: object, port: number) =>
+  const egress = (peer: object, port: number | string) =>
     networkPolicy('shop/dns', {
       podSelector: {},
       policyTypes: ['Egress'],
       egress: [{ to: [peer], ports: ports(port) }],
     })
   const pods = { namespaceSelector: {}, podSelector: app('dns') }
+
+  test.each([
+    ['http', true],
+    ['dns', false],
+  ])('without DNS pods, allowing only the port named %s blocks DNS: %s', (name, isBlocked) => {
+    expect(
+      withBase([egress(pods, name)])
+        .lint()
+        .some(({ code }) => code === 'policy.dns-blocked'),
+    ).toBe(isBlocked)
+  })
 
   test.each([
     ['resolved', [egress(pods, 1053)]],

@@ -82,7 +82,7 @@ type Asked = {
   readonly protocol: (typeof protocols)[number]
 }
 
-/** Where the input holds no DNS pods, a rule for port 53 to anybody counts. */
+/** Without DNS pods in the input, any rule for port 53 or for a port named after DNS is enough. */
 function reachesDns({ world }: LintContext, { subject, policies, targets, protocol }: Asked): boolean {
   if (targets.length > 0) {
     return targets.some(
@@ -98,7 +98,7 @@ function reachesDns({ world }: LintContext, { subject, policies, targets, protoc
           ports.some(
             (port) =>
               (port.protocol ?? protocol) === protocol &&
-              (port.kind === 'named' || (port.range.from <= 53 && port.range.to >= 53)),
+              (port.kind === 'named' ? /dns|domain|53/.test(port.name) : port.range.from <= 53 && port.range.to >= 53),
           )),
     ),
   )
