@@ -1,5 +1,5 @@
 /** What a command may touch of the world: two streams out, one in, and the kernel where that is meant. */
-import type { TerminalStyle } from '#base/terminal'
+import { type TerminalStyle, wrap } from '#base/terminal'
 
 export type Io = {
   readonly out: (text: string) => void
@@ -30,6 +30,15 @@ export function processIo(): Io {
 
 export function terminalStyle({ isTerminal, isMonochrome, columns }: Io): TerminalStyle {
   return { hasColor: isTerminal && isMonochrome !== true, width: columns }
+}
+
+/** Wraps uncolored text in a terminal, with a hanging indent. Table rows and piped output stay on one line. */
+export function wrapProse(io: Io, text: string): string {
+  if (!io.isTerminal) return text
+  return text.replaceAll(/^( *)(\S.*)$/gm, (line, indent: string, rest: string) => {
+    const isTableRow = rest.split(/ {2,}/).length > 2
+    return isTableRow ? line : indent + wrap(terminalStyle(io), rest, indent.length + 2).join(`\n${indent}  `)
+  })
 }
 
 /** A stream that takes no more is told on the other one, where that is possible, and ends the program. */

@@ -94,6 +94,8 @@ function findCandidates(gathering: Gathering, index: DirectoryIndex): readonly C
     return known
   }
   for (const pod of index.pods) {
+    // An agent reports its node as a pod without a namespace.
+    if (pod.namespace === '') continue
     const candidate = add(pod.namespace, pod.workload, pod.name)
     addLabels(candidate, pod.labels, !pod.isDead)
     if (pod.isHostNetwork) candidate.isHostNetwork = true

@@ -111,7 +111,7 @@ function tellUntold(object: ObjectRef, untold: ReadonlySet<string>): readonly Fi
   if (untold.size === 0) return []
   const names = listOf([...untold].sort(compareText))
   const message = `the endpoints or target ports of ${names} are not known: the rule uses the recorded address and port, and may not match after DNAT`
-  const hint = 'give Services and EndpointSlices with --from'
+  const hint = 'add Services and EndpointSlices with --context NAME or --from PATH'
   return [generateFinding('generate.service-untold', { message, object, hint })]
 }
 

@@ -48,9 +48,7 @@ describe('the API server', () => {
   test('without known endpoints is its Service’s address, with a comment that this will not match', () => {
     const { spec, comments } = policyOf([toService], { known: directory({ services: [service] }) })
     expect(spec.egress).toEqual([{ to: [block('10.96.0.1/32')], ports: [tcp(6443)] }])
-    expect(comments).toContain(
-      'its endpoints are not known: the address of its Service does not match once it is translated',
-    )
+    expect(comments).toContain('its endpoints are not known: the address of its Service does not match after DNAT')
   })
 
   test('another port of a control plane’s node is that node', () => {
@@ -98,6 +96,19 @@ describe('both ends', () => {
     const { spec } = policyOf([observed(), other], { kind, of: 'web' })
     expect(JSON.stringify(spec.egress)).toContain('3306')
     expect(generate([observed(), other], { kind }).proof).toMatchObject({ connections: 2, allowed: 2, faults: [] })
+  })
+
+  test('a node is not listed as a workload without flows', () => {
+    const node = knownPod({
+      namespace: '',
+      name: 'node-a',
+      uid: 'node',
+      addresses: ['192.168.7.11'],
+      workload: null,
+      isHostNetwork: true,
+    })
+    const { findings } = generate([observed()], { known: directory({ pods: [node, knownPod()] }) })
+    expect(findings.map(({ message }) => message)).toEqual([expect.stringMatching(/1 workload: shop\/web$/)])
   })
 
   test('a peer at whose pods nothing was recorded gets no policy, unless it is named', () => {

@@ -176,7 +176,7 @@ function rulesOfEndpoints(identity: ServiceIdentity, at: Connection, target: Map
   if (behind.length > 0) {
     return behind.map((one) => ({ peer: { kind: 'address', address: one.address }, ports, comments: target.comments }))
   }
-  const comment = `service ${namespace}/svc/${name} has no selector, and its endpoints are not known: its own address does not match once it is translated`
+  const comment = `service ${namespace}/svc/${name} has no selector, and its endpoints are not known: its own address does not match after DNAT`
   return [{ peer: { kind: 'address', address }, ports, comments: [...target.comments, comment] }]
 }
 
@@ -187,6 +187,6 @@ function apiServerRules(index: DirectoryIndex, identity: ApiServer, at: Connecti
   const ports = [{ protocol: at.protocol, port }]
   const behind = identity.isService ? [...index.apiServers.keys()] : [identity.address]
   if (behind.length > 0) return behind.map((address) => ({ peer: { kind: 'api-server', address }, ports }))
-  const comment = 'its endpoints are not known: the address of its Service does not match once it is translated'
+  const comment = 'its endpoints are not known: the address of its Service does not match after DNAT'
   return [{ peer: { kind: 'api-server', address: identity.address }, ports, comments: [comment] }]
 }

@@ -71,7 +71,7 @@ test('demo --once shows the tour and the recorded day, and ends', async () => {
   expect(policy).toContain('cidr: 198.51.100.20/32')
   expect(policy).toContain('app: db-backup')
   expect(policy).not.toMatch(/app: client|pod-template-hash|job-name/)
-  expect(policy).toMatch(/proven: of \d+ connections that were seen \d+ allowed, none denied/)
+  expect(policy).toMatch(/checked against \d+ recorded connections: \d+ allowed, none denied/)
 
   const audit = stopOf(out, 'What would a stricter policy deny?')
   expect(audit).toMatch(/shop\/StatefulSet\/db ingress 5432\/TCP: 5 flows, seen \d+ times/)

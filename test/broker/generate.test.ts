@@ -82,7 +82,7 @@ test('policies come from a broker’s flows, pods and Services', async () => {
   const { out, err, code } = await asking(`generate networkpolicy -n shop --broker ${broker.url}`)
   expect({ code, err }).toEqual({
     code: 0,
-    err: expect.stringContaining('2 policies, proven: of 3 connections that were seen 3 allowed'),
+    err: expect.stringContaining('2 policies, checked against 3 recorded connections: 3 allowed'),
   })
   expect(out).toContain('# unattributed peer 10.244.1.99 at 2026-07-23T10:00:00')
   expect(out).not.toContain('late')

@@ -9,7 +9,7 @@ import type { CommandContext, ExitCode } from '../command'
 import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../input/flow-source'
 import { contextOf } from '../input/read-context'
 import { meansCluster, type ObjectFlags, readObjects } from '../input/read-inputs-objects'
-import type { Io } from '../io'
+import { type Io, wrapProse } from '../io'
 import { addCoverageOption, addObjectOptions, asNamespace } from '../options'
 import { printFindings } from '../print-findings'
 import { exitCodes } from '../print-report'
@@ -81,7 +81,7 @@ async function runGenerate(io: Io, kind: PolicyKind, { workload, flags }: Asked)
     writePolicies(flags.outputDir, generated.policies, flags.force === true)
     for (const { fileName } of generated.policies) io.out(`${flags.outputDir}/${fileName}\n`)
   }
-  io.err(`${summaryOf(result)}\n`)
+  io.err(wrapProse(io, `${summaryOf(result)}\n`))
   return exitCodes[status]
 }
 
@@ -98,5 +98,5 @@ function tellFaults(io: Io, { proof }: Generated): ExitCode {
 function summaryOf({ policies, proof }: GenerateResult): string {
   const { connections, allowed, denied, unknown } = proof
   const open = unknown === 0 ? '' : `, ${unknown} unknown (missing labels, ports or endpoints)`
-  return `${countOf(policies.length, 'policy', 'policies')}, ${denied === 0 ? 'proven' : 'not proven'}: of ${countOf(connections, 'connection')} that ${connections === 1 ? 'was' : 'were'} seen ${allowed} allowed, ${denied === 0 ? 'none' : denied} denied${open}`
+  return `${countOf(policies.length, 'policy', 'policies')}, checked against ${countOf(connections, 'recorded connection')}: ${allowed} allowed, ${denied === 0 ? 'none' : denied} denied${open}`
 }
