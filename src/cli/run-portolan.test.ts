@@ -50,3 +50,17 @@ test('an option with one value is taken once', async () => {
   expect(code).toBe(2)
   expect(err).toBe('portolan: --to is given twice; specify it once\n')
 })
+
+test.each([
+  'policy lint --from samples/policies',
+  'policy audit --flows samples/flows/shop.jsonl --policies samples/flows/proposed.yaml',
+])('%s starts with its summary and fits an 80-column terminal', async (line) => {
+  const { out } = await runWords(line.split(' '), { isTerminal: true, columns: 80 })
+  expect(out).toMatch(/^\d+ (policies|flows)/)
+  expect(out.split('\n').filter((one) => one.length > 80)).toEqual([])
+})
+
+test('endpoints reports problems only for the requested Service', async () => {
+  expect((await run('endpoints', 'shop/web', '--from', 'samples/shop')).err).toBe('')
+  expect((await run('endpoints', 'shop/empty', '--from', 'samples/shop')).err).toContain('app=ghost')
+})

@@ -3,13 +3,14 @@ import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { canonicalIp, explainBadIp } from '#base/ip'
 import { parsePort } from '#base/port-range'
+import { wrap } from '#base/terminal'
 import { plainText, printTable } from '#base/text'
 import { canonicalAddress } from '#flows/address'
 import { parseTimeOrAge } from '#wire/flow-query'
 import { AddressAnswer, OwnershipRecord, PodAnswer } from '#wire/owner-record'
 import { listPage } from '#wire/schema-parts'
 import type { CommandContext, ExitCode } from '../command'
-import type { Io } from '../io'
+import { type Io, terminalStyle } from '../io'
 import { addBrokerOptions, type BrokerClient, type BrokerFlags, openClient } from './broker-client'
 
 type WhoFlags = BrokerFlags & { readonly at?: string; readonly output: 'text' | 'wide' | 'json' }
@@ -47,7 +48,7 @@ async function runWho(io: Io, ip: string, flags: WhoFlags): Promise<ExitCode> {
   )
   const node = await nodeOf(client, answer)
   if (flags.output === 'json') io.out(`${JSON.stringify({ ...answer, node }, undefined, 2)}\n`)
-  else io.out(printAnswer(answer, node))
+  else io.out(printAnswer(io, answer, node))
   if (flags.output === 'wide') io.out(await printHistory(client, address))
   return answer.answer === 'resolved' ? 0 : 1
 }
@@ -84,9 +85,15 @@ function readAsked(text: string): { readonly address: string; readonly target: T
   return { address, target: { port, protocol: protocol.toUpperCase() } }
 }
 
-function printAnswer({ address, at, answer, because, holder }: AddressAnswer, node: string | undefined): string {
+function printAnswer(
+  io: Io,
+  { address, at, answer, because, holder }: AddressAnswer,
+  node: string | undefined,
+): string {
+  const layOut = (text: string): string =>
+    io.isTerminal ? wrap(terminalStyle(io), text, 13).join(`\n${' '.repeat(13)}`) : plainText(text)
   const print = (rows: readonly (readonly [string, string])[]): string =>
-    `${address} at ${at}\n${rows.map(([name, text]) => `  ${name.padEnd(10)} ${plainText(text)}\n`).join('')}`
+    `${address} at ${at}\n${rows.map(([name, text]) => `  ${name.padEnd(10)} ${layOut(text)}\n`).join('')}`
   if (node !== undefined) {
     const why = holder?.namespace === '' ? 'the agent of this node reports the IP' : because
     return print([

@@ -9,7 +9,7 @@ import { prepareDns, queryDns } from '#query/service/dns'
 import type { CommandContext, ExitCode } from '../command'
 import { readContext } from '../input/read-context'
 import { dnsPolicyKinds } from '../input/read-inputs-kinds'
-import type { Io } from '../io'
+import { type Io, wrapProse } from '../io'
 import { addCoverageOption, addObjectOptions, addSlicesOption, type FromOptions } from '../options'
 import { printFindings } from '../print-findings'
 import { printReport, withCoverage } from '../print-report'
@@ -79,6 +79,6 @@ function print(io: Io, report: DnsReport, output: DnsOptions['output']): ExitCod
     result,
   } = report
   return printReport(io, report, output, () =>
-    withCoverage(printResolution(resolution, { who, policy, hints }), result.coverage, 1),
+    withCoverage(wrapProse(io, printResolution(resolution, { who, policy, hints })), result.coverage, 1),
   )
 }

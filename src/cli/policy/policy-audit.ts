@@ -11,7 +11,7 @@ import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../i
 import type { ContextFlags } from '../input/read-context'
 import { readContext } from '../input/read-context'
 import { findCluster, meansCluster, refuseBoth } from '../input/read-inputs-objects'
-import type { Io } from '../io'
+import { type Io, wrapProse } from '../io'
 import { addObjectOptions, asNamespace, asText, collect } from '../options'
 import { printReport, withCoverage } from '../print-report'
 import { addPolicyWorldOptions } from './policy-world'
@@ -73,5 +73,7 @@ async function runAudit(io: Io, flags: AuditFlags): Promise<ExitCode> {
   })
   const query = queryAudit(context, source.directory)
   const report = query.finish(await source.read(query.add))
-  return printReport(io, report, flags.output, () => withCoverage(printAudit(report.audit), report.result.coverage))
+  return printReport(io, report, flags.output, () =>
+    withCoverage(wrapProse(io, printAudit(report.audit)), report.result.coverage),
+  )
 }

@@ -7,6 +7,7 @@ import { queryLint } from '#query/policy/lint'
 import type { CommandContext } from '../command'
 import type { ContextFlags } from '../input/read-context'
 import { readContext } from '../input/read-context'
+import { wrapProse } from '../io'
 import { addObjectOptions } from '../options'
 import { printReport } from '../print-report'
 import { addPolicyWorldOptions } from './policy-world'
@@ -21,7 +22,7 @@ export function addPolicyLint(policy: Command, { io, end }: CommandContext): voi
     .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'json', 'yaml']).default('text'))
     .action(async (options: LintOptions) => {
       const report = queryLint(await readContext(io, options, { command: 'policy lint' }))
-      end(printReport(io, report, options.output, () => printText(report.result, report.policyCount)))
+      end(printReport(io, report, options.output, () => wrapProse(io, printText(report.result, report.policyCount))))
     })
 }
 
@@ -31,5 +32,5 @@ function printText(found: readonly Finding[], total: number): string {
     return count === 0 ? [] : [severity === 'info' ? countOf(count, 'note') : countOf(count, severity)]
   })
   const summary = `${countOf(total, 'policy checked', 'policies checked')}: ${counts.length === 0 ? 'nothing found' : listOf(counts)}\n`
-  return `${found.map((finding) => `${printFinding(finding)}\n`).join('')}${summary}`
+  return `${summary}${found.map((finding) => `${printFinding(finding)}\n`).join('')}`
 }

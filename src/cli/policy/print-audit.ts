@@ -9,7 +9,7 @@ export function printAudit(report: AuditReport): string {
     printCounts(report),
     section('Would be denied', report.groups.map(printGroup)),
     table('By policy', ['POLICY', 'FLOWS', 'SEEN'], policyRows(report)),
-    table('With whom', ['PEER', 'FLOWS', 'SEEN'], offenderRows(report)),
+    table('By peer', ['PEER', 'FLOWS', 'SEEN'], offenderRows(report)),
     section('Unknown', report.unknowns.map(printUnknown)),
   ].join('')
 }

@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander'
 import { dump } from 'js-yaml'
 import { Failure } from '#base/failure'
+import type { Finding } from '#base/finding'
 import { compareText, listOf, printTable } from '#base/text'
 import { diffSlices, type SliceDifference } from '#compile/endpointslices/diff-slices'
 import { printEndpointSlice } from '#compile/endpointslices/print-endpoint-slice'
@@ -61,7 +62,10 @@ async function runEndpoints(io: Io, names: readonly string[], options: Endpoints
   )
   const keys = keysIn(input.namespace)
   for (const key of keys) requireService(input.cluster, key)
-  printFindings(io, input.findings)
+  printFindings(
+    io,
+    input.findings.filter((finding) => !isAboutOtherService(finding, keys)),
+  )
   const isAsked = (slice: EndpointSlice): boolean => isOf(slice, keys, options.namespace)
   if (options.slices === 'diff') {
     const found = selectSlices(input.cluster, 'input').value.filter(isAsked)
@@ -71,6 +75,11 @@ async function runEndpoints(io: Io, names: readonly string[], options: Endpoints
   const slices = input.slices.filter(isAsked)
   const why = slices.length > 0 ? '' : whyNone(input.cluster, { keys, namespace: options.namespace, mode })
   printSlices(io, { slices, why }, options)
+}
+
+function isAboutOtherService({ code, object }: Finding, keys: readonly string[]): boolean {
+  if (keys.length === 0 || object?.kind !== 'Service' || !code.startsWith('endpointslices.')) return false
+  return !keys.includes(`${object.namespace}/${object.name}`)
 }
 
 /** Of Services that are asked for by name; alone, `-n` is all of it. */

@@ -23,9 +23,8 @@ function adviseAllow(walk: TierWalk, lane: Lane, at: LanePoint): readonly string
   const wish = `${side} ${describeParty(peer.party)}, ${describePoint(at)}`
   const denying = walk.normal === undefined ? (walk.baseline ?? walk.admin) : undefined
   if (walk.normal !== undefined) {
-    const names = listOf(walk.normal.policies.map(describePolicy), 5)
-    const one = walk.normal.policies.length === 1 ? names : `one of ${names}`
-    return [`in ${one} or a new NetworkPolicy, allow ${direction} ${wish}`]
+    const names = walk.normal.policies.slice(0, 5).map(describePolicy).join(', ')
+    return [`in ${names} or a new NetworkPolicy, allow ${direction} ${wish}`]
   }
   if (denying === undefined) return []
   const rule = nameOf(denying)
