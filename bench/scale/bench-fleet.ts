@@ -35,12 +35,14 @@ export function benchFleet(isQuick: boolean, say: (text: string) => void): Promi
       // Flows that wait for their peer's node are stored too, in held_flows.
       const { rows } = await engine.query<{ node: string; hits: number }>({
         text: `select node, sum(hits)::int8 as hits from (select detail ->> 'node' as node, hits from flows
-          union all select flow ->> 'node', 1 from held_flows, jsonb_array_elements(flows::jsonb) flow) stored group by node`,
+          union all select flow ->> 'node', jsonb_array_length(flow -> 'starts')
+          from held_flows, jsonb_array_elements(flows::jsonb) flow) stored group by node`,
       })
       const stored = new Map(rows.map(({ node, hits }) => [node, hits]))
-      const wrong = sent.reduce((sum, count, node) => sum + Math.abs(count - (stored.get(`node-${node}`) ?? 0)), 0)
-      const total = sent.reduce((sum, count) => sum + count, 0)
-      const result = `${wrong} of ${total} connections lost or doubled, at ${Math.round(total / podsPerNode / seconds)} reports/s`
+      const wrong = sent.reduce((sum, { count }, node) => sum + Math.abs(count - (stored.get(`node-${node}`) ?? 0)), 0)
+      const total = sent.reduce((sum, { count }) => sum + count, 0)
+      const reports = sent.reduce((sum, agent) => sum + agent.reports, 0)
+      const result = `${wrong} of ${total} connections lost or doubled, at ${Math.round(reports / seconds)} reports/s`
       return [
         [
           `${agents} agents for ${seconds} s, two brokers, one killed`,
@@ -57,8 +59,8 @@ export function benchFleet(isQuick: boolean, say: (text: string) => void): Promi
   })
 }
 
-/** Sends at most one report per second, and returns the number of acknowledged connections. */
-async function runAgent(node: number, { agents, ports, until }: Fleet): Promise<number> {
+/** Each pod opens one connection per second. Those that open while a report is unacknowledged go into the next one. */
+async function runAgent(node: number, { agents, ports, until }: Fleet): Promise<{ count: number; reports: number }> {
   const addressOf = (owner: number, pod: number): string => `10.${100 + (owner >> 8)}.${owner & 255}.${pod + 1}`
   const own = Array.from({ length: podsPerNode }, (_, pod) => ({
     namespace: namespaceOf(node),
@@ -75,8 +77,14 @@ async function runAgent(node: number, { agents, ports, until }: Fleet): Promise<
   const pods = own.map(({ address, ...pod }) => ({ ...pod, ...shared, addresses: [address] }))
   let [sequence, broker] = [0, node]
   await sleep((node / agents) * 1000)
+  const start = Date.now()
+  let [sentSeconds, podsDue] = [0, 0]
   for (; Date.now() < until; sequence++) {
-    const [time, tick, hasAllPods] = [Date.now() * 1000, sleep(1000), sequence % 60 === 0]
+    const [now, tick] = [Date.now(), sleep(1001)]
+    const [time, hasAllPods] = [(start + sentSeconds * 1000) * 1000, now >= podsDue]
+    const starts = Array.from({ length: Math.floor((now - start) / 1000) + 1 - sentSeconds }, (_, index) => index * 1e6)
+    sentSeconds += starts.length
+    if (hasAllPods) podsDue = now + 60_000
     const peer = addressOf((node + 1 + (sequence % 7)) % agents, sequence % podsPerNode)
     const flows = own.map((pod) => ({
       pod,
@@ -86,14 +94,14 @@ async function runAgent(node: number, { agents, ports, until }: Fleet): Promise<
       protocol: 'TCP',
       port: 8080,
       decision: 'ALLOW',
-      starts: [0],
+      starts,
       packets: 9,
       bytes: 900,
     }))
     const report = {
       stream: 'bench',
       sequence,
-      through: time,
+      through: now * 1000,
       pendingAddresses: [],
       hasAllPods,
       pods: hasAllPods ? pods : [],
@@ -106,7 +114,7 @@ async function runAgent(node: number, { agents, ports, until }: Fleet): Promise<
     }
     await tick
   }
-  return sequence * podsPerNode
+  return { count: sentSeconds * podsPerNode, reports: sequence }
 }
 
 function post(url: string, body: string): Promise<boolean> {

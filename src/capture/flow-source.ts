@@ -26,12 +26,20 @@ export type Observation = Pick<Identity, 'pod' | 'direction' | 'protocol' | 'pee
   readonly bytes: number | undefined
 }
 
-export type FlowBatch = { readonly add: (observation: Observation) => void; readonly take: () => ReportedFlow[] }
+export type FlowBatch = {
+  readonly add: (observation: Observation) => void
+  /** Observations since the last `take`. */
+  readonly size: () => number
+  readonly take: () => ReportedFlow[]
+}
 
 export function createFlowBatch(): FlowBatch {
   const flows = new Map<string, ReportedFlow>()
+  let size = 0
   return {
+    size: () => size,
     add(one) {
+      size += Math.max(1, one.connections)
       const key = keyOf(one)
       let flow = flows.get(key)
       if (flow === undefined) {
@@ -49,6 +57,7 @@ export function createFlowBatch(): FlowBatch {
     take() {
       const taken = [...flows.values()]
       flows.clear()
+      size = 0
       return taken
     },
   }

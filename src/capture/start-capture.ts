@@ -43,6 +43,8 @@ const collectIntervalMs = 500
 const resyncMicros = 60 * microsPerSecond
 const retryMicros = 5 * microsPerSecond
 const maxFlowsPerReport = 1000
+/** An overloaded broker gets fewer and larger reports, within these limits. */
+const maxMerge = { micros: 20 * microsPerSecond, observations: 5000 }
 
 export function startCapture(options: CaptureOptions): RunningCapture {
   const { node, client, hubbleFile, enforcement } = options
@@ -51,7 +53,7 @@ export function startCapture(options: CaptureOptions): RunningCapture {
   const stream = randomUUID()
   const sender = startSender({ node, stream, post: options.post, spool, clock, health, state })
   const informer = watchPods({ node, client, pods, clock, beforeNewAddress: () => source?.refresh?.() })
-  const due = { source: 0, node: 0, allPods: 0 }
+  const due = { source: 0, node: 0, allPods: 0, report: 0 }
   let source: FlowSource | undefined
   let nodeFacts: NodeFacts | undefined
   let sequence = 0
@@ -114,9 +116,11 @@ export function startCapture(options: CaptureOptions): RunningCapture {
   function report(through: Instant): void {
     const isSynced = informer.hasSynced()
     const { commit, ...changes } = pods.changes(through, isSynced && through >= due.allPods)
-    const flows = batch.take()
     const hasPodNews = changes.pods.length > 0 || changes.hasAllPods
-    if (!hasPodNews && flows.length === 0 && spool.length() > 0) return
+    const canMerge = !isStopping && through < due.report && batch.size() < maxMerge.observations
+    if (!hasPodNews && (batch.size() === 0 ? spool.length() > 0 : canMerge && sender.isBehind())) return
+    due.report = through + maxMerge.micros
+    const flows = batch.take()
     const common = { stream, through: isSynced ? through : 0, pendingAddresses: changes.pendingAddresses }
     const enqueue = (part: ReportedFlow[], podNews: object): boolean =>
       sender.enqueue({ ...common, sequence: ++sequence, pods: [], hasAllPods: false, flows: part, ...podNews })

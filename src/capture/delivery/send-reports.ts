@@ -12,6 +12,8 @@ export type Sender = {
   readonly sentFlows: () => number
   /** Excludes the report in flight, unless the broker is unavailable. */
   readonly queuedReports: () => number
+  /** The broker is reachable, but has not yet acknowledged every report. */
+  readonly isBehind: () => boolean
   /** Keeps sending for a moment. What is left stays in the spool. */
   readonly stop: () => Promise<void>
 }
@@ -44,6 +46,7 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
   let sending: Promise<void> | undefined
   let sentFlows = 0
   let isUnavailable = false
+  let isReachable = true
 
   async function exchange(
     spooled?: Spooled,
@@ -56,6 +59,7 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
     }
     const sentAt = clock.now()
     const response = await post(path, body, signal)
+    isReachable = !('error' in response) || response.status === 503
     if ('error' in response) return response
     const receipt = response.body as ReportReceipt | undefined
     if (!Number.isSafeInteger(receipt?.time) || receipt === undefined)
@@ -115,6 +119,7 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
       return isQueued
     },
     sentFlows: () => sentFlows,
+    isBehind: () => isReachable && spool.length() > 0,
     queuedReports: () => Math.max(0, spool.length() - (isUnavailable ? 0 : 1)),
     async stop() {
       const timer = setTimeout(() => stopping.abort(), stopTimeoutMs)

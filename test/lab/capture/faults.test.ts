@@ -70,6 +70,20 @@ describeLab('flow capture under faults', () => {
     await recorded('namespace=reuse').toEqual(recycled)
   })
 
+  test('a slow broker gets merged reports with every connection', async () => {
+    const busy = await withPeer(lab.addPod({ name: 'busy', namespace: 'slow', node: 'a' }))
+    await busy.send('tcp', server.ip, 8080)
+    await recorded('namespace=slow').toEqual(bothEnds('busy', 1))
+    recorder.broker.child.kill('SIGSTOP')
+    for (let second = 0; second < 6; second++) await Promise.all([busy.send('tcp', server.ip, 8080), sleep(1000)])
+    const queued = await agent.metric('portolan_capture_queued_reports')
+    recorder.broker.child.kill('SIGCONT')
+    await busy.delete()
+    await metric('interfaces').toBe(1)
+    expect(queued).toBeLessThan(3)
+    await recorded('namespace=slow').toEqual(bothEnds('busy', 7))
+  })
+
   test('the spool survives a broker outage and a killed agent, and the late node still gets its flows', async () => {
     await recorder.broker.stop()
     try {
