@@ -64,3 +64,10 @@ test('endpoints reports problems only for the requested Service', async () => {
   expect((await run('endpoints', 'shop/web', '--from', 'samples/shop')).err).toBe('')
   expect((await run('endpoints', 'shop/empty', '--from', 'samples/shop')).err).toContain('app=ghost')
 })
+
+test('trace fits an 80-column terminal and drops only the table header', async () => {
+  const words = 'trace --ruleset samples/outage/node-a.save --to 10.96.0.20:80'.split(' ')
+  const { out } = await runWords(words, { isTerminal: true, columns: 80 })
+  expect(out.split('\n').filter((line) => line.length > 80)).toEqual([])
+  expect(out.split(/\s+/)).toEqual((await run(...words)).out.replace(/HOOK.*/, '').split(/\s+/))
+})

@@ -12,7 +12,7 @@ import { contextOf, readQueryObjects } from '../input/read-context'
 import { readRulesets, refuseTooLarge } from '../input/read-inputs'
 import type { Objects } from '../input/read-inputs-objects'
 import { findCluster, meansCluster } from '../input/read-inputs-objects'
-import type { Io } from '../io'
+import { type Io, terminalStyle } from '../io'
 import {
   addCoverageOption,
   addObjectOptions,
@@ -102,9 +102,10 @@ async function runTrace(io: Io, options: TraceOptions, isGiven: IsGiven): Promis
   checkFamily(options, tracePacket(context, request).destination.family, isGiven)
   const report = queryTrace(context, request)
   const { result, packet, computed } = report
+  const terminal = io.isTerminal ? terminalStyle(io) : undefined
   const title = `${titleOf(packet)}${computed === undefined ? '' : `, in ${computed}`}`
   return printReport(io, report, output, () =>
-    withCoverage(printTrace(result, { title, isWide: output === 'wide' }), result.coverage, 1),
+    withCoverage(printTrace(result, { title, isWide: output === 'wide', terminal }), result.coverage, 1),
   )
 }
 

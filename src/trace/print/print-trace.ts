@@ -1,4 +1,5 @@
 /** A trace as text for a terminal: verdict, targets, source translation, other answers, hops. */
+import { field, type TerminalStyle } from '#base/terminal'
 import { countOf, plainText, printTable } from '#base/text'
 import type { Branch, Hop, Masquerade, Reason, Target, Trace } from '#model/trace'
 
@@ -7,22 +8,30 @@ export type TracePrinting = {
   readonly title: string
   /** Print each rule's text under its hop, every branch's hops, and where chains end. */
   readonly isWide: boolean
+  /** Wraps the text. Without it, each hop stays on one line, for grep. */
+  readonly terminal?: TerminalStyle | undefined
 }
 
 export function printTrace(trace: Trace, printing: TracePrinting): string {
-  const parts = [
+  const summary = [
     `${printing.title}\n`,
     printVerdict(trace),
     printTargets(trace.targets),
     printMasquerade(trace.masquerade),
     trace.simulated === undefined ? '' : printSimulated(trace.simulated),
     (trace.branches ?? []).length === 0 ? '' : printBranches(trace.branches ?? []),
-    printHops(trace.hops, printing.isWide),
   ]
-  return parts
+  return [...summary.map((part) => wrapLines(part, printing)), printHops(trace.hops, printing)]
     .filter((part) => part !== '')
     .join('\n')
     .replaceAll(/[^\n]+/g, plainText)
+}
+
+function wrapLines(text: string, { terminal }: TracePrinting): string {
+  if (terminal === undefined) return text
+  return text.replaceAll(/^( *(?:[A-Z]+ {2,})?)(\S.*)$/gm, (_line, label: string, rest: string) =>
+    field(terminal, label, [rest]).join('\n'),
+  )
 }
 
 function printVerdict(trace: Trace): string {
@@ -96,14 +105,16 @@ function printSource(entries: readonly Masquerade[]): string {
   return `when ${entries.map((entry) => entry.condition).join('; or when ')}`
 }
 
+type Row = { readonly cells: readonly string[]; readonly under: string | undefined }
+
 type Block = { readonly share: number | undefined; readonly hops: readonly Hop[] }
 
 /** Hops in blocks of one share each; a block whose end repeats an earlier block's is cut short. */
-function printHops(hops: readonly Hop[], isWide: boolean): string {
+function printHops(hops: readonly Hop[], { isWide, terminal }: TracePrinting): string {
   const isReturn = (hop: Hop): boolean => hop.action === 'end-of-chain'
   const blocks = blocksOf(isWide ? hops : hops.filter((hop) => !isReturn(hop)))
   const seen = new Map<string, string>()
-  const rows: { readonly cells: readonly string[]; readonly under: string | undefined }[] = []
+  const rows: Row[] = []
   for (const block of blocks) {
     const tailAt =
       block.share === undefined
@@ -127,15 +138,33 @@ function printHops(hops: readonly Hop[], isWide: boolean): string {
     const name = block.hops.find((hop) => hop.after !== undefined)?.after
     if (tail !== '' && name !== undefined && !seen.has(tail)) seen.set(tail, name)
   }
+  return printRows(rows, terminal)
+}
+
+function printRows(rows: readonly Row[], terminal: TerminalStyle | undefined): string {
   const table = printTable(
     ['HOOK', 'TABLE  CHAIN', 'ACTION AND REASON'],
     rows.map((row) => row.cells),
   )
   const [header, ...lines] = table.trimEnd().split('\n')
+  if (terminal !== undefined && lines.some((line) => line.length + 2 > (terminal.width ?? Number.POSITIVE_INFINITY)))
+    return `${rows.flatMap((row) => stackRow(row, terminal)).join('\n')}\n`
   const withRules = lines.flatMap((line, index) =>
     rows[index]?.under === undefined ? [line] : [line, `    ${rows[index]?.under}`],
   )
   return `${indent([header, ...withRules].join('\n'))}`
+}
+
+/** For a terminal that is narrower than the table: the action goes under its chain. */
+function stackRow(
+  { cells: [hook = '', chain = '', action = ''], under }: Row,
+  terminal: TerminalStyle,
+): readonly string[] {
+  return [
+    ...(hook === '' ? [] : [`  ${hook.padEnd(12)} ${chain}`.trimEnd()]),
+    ...field(terminal, '    ', [action]),
+    ...(under === undefined ? [] : [`      ${under}`]),
+  ]
 }
 
 function blocksOf(hops: readonly Hop[]): readonly Block[] {
@@ -161,7 +190,7 @@ function place(hop: Hop): string {
   return `${hop.at.hook} ${hop.at.table ?? ''} ${hop.at.chain ?? ''} ${hop.at.line ?? ''}`
 }
 
-function rowOf(hop: Hop, isWide: boolean): { readonly cells: readonly string[]; readonly under: string | undefined } {
+function rowOf(hop: Hop, isWide: boolean): Row {
   const line = hop.at.line === undefined ? '' : ` line ${hop.at.line}`
   const chain = hop.at.chain === undefined ? '' : `${hop.at.chain}${line}`
   const share = hop.share === undefined ? '' : ` [${printShare(hop.share)}]`
