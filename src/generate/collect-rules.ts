@@ -110,7 +110,8 @@ function addOwn(collecting: Collecting, fact: Fact, usesFqdns: boolean): void {
     if (untold !== undefined) one.untold.add(untold)
     const drafts = isEgress ? one.egress : one.ingress
     for (const rule of (usesFqdns && fqdnRules(fact)) || rulesOfPeer(collecting.surroundings, peer.identity, fact)) {
-      if (isEgress && fact.port === dnsPort) for (const port of rule.ports) one.dnsPorts.add(portText(port))
+      if (isEgress && (fact.servicePort ?? fact.port) === dnsPort)
+        for (const port of rule.ports) one.dnsPorts.add(portText(port))
       addRule(drafts, { ...rule, time: lastSeen, isOwn: true })
       widen(one, fact)
     }

@@ -15,6 +15,8 @@ export type Fact = {
   readonly isEgress: boolean
   readonly protocol: PortedProtocol
   readonly port: number
+  /** Set if the Service is unknown and `port` is the recorded port of its backend. */
+  servicePort?: number
   isAllowed: boolean
   datagramPath?: string
   firstSeen: number
@@ -72,14 +74,15 @@ function gatherFlow({ ends, kinds, facts, contradictions }: Gathering, flow: Obs
   const own = ownEndOf(ends, flow)
   const protocol = flow.protocol.toUpperCase()
   if (!isPorted(protocol)) return 'protocol'
-  const port = connectedPort(flow)
-  if (port === undefined) return 'no-port'
+  const calledPort = connectedPort(flow)
+  if (calledPort === undefined) return 'no-port'
   const peer = peerEndOf(ends, flow)
   if (peer.identity.kind === 'nobody') return peer.identity.why
   if (own.namespace === null) return 'no-namespace'
   noteContradiction(contradictions, ends.index, own, flow)
   const isEgress = flow.direction === 'EGRESS'
   const isAllowed = wasLetThrough(flow)
+  const port = backendPortOf(flow, peer) ?? calledPort
   const ownKind = kindOfOwn(kinds, own)
   const key =
     ((kindOfPeer(kinds, peer) * 65536 + port) * 4 + protocolNumbers[protocol]) * 4 +
@@ -92,7 +95,8 @@ function gatherFlow({ ends, kinds, facts, contradictions }: Gathering, flow: Obs
   if (known === undefined) {
     const fact: Fact = { own, peer, isEgress, protocol, port, isAllowed, firstSeen, lastSeen, hits }
     if (dnsName !== null) fact.dnsNames = new Set([dnsName])
-    const datagramPath = protocol === 'UDP' ? datagramPathOf(flow, port) : undefined
+    if (port !== calledPort) fact.servicePort = calledPort
+    const datagramPath = protocol === 'UDP' ? datagramPathOf(flow, calledPort) : undefined
     if (datagramPath !== undefined) fact.datagramPath = datagramPath
     facts[ownKind]?.set(key, fact)
     return undefined
@@ -103,6 +107,12 @@ function gatherFlow({ ends, kinds, facts, contradictions }: Gathering, flow: Obs
   known.lastSeen = Math.max(known.lastSeen, lastSeen)
   known.hits += hits
   return undefined
+}
+
+/** A Service that is deleted or hidden from the user has no known targetPort, but agents record the port after DNAT. */
+function backendPortOf({ direction, detail }: ObservedFlow, { identity }: PeerEnd): number | undefined {
+  const isUnknown = identity.kind === 'service' && identity.service === undefined
+  return isUnknown && direction === 'EGRESS' ? detail?.backend?.port : undefined
 }
 
 /** Cilium's audit mode lets through what a policy would deny, and its verdict is AUDIT. */

@@ -239,3 +239,14 @@ describe('the proof', () => {
     expect(proof).toMatchObject({ connections: 1, unknown: 1, faults: [] })
   })
 })
+
+test.each([
+  [8080, { backend: { address: '10.2.0.1', port: 8080, namespace: 'data', name: 'db-0', workload: null } }],
+  [80, {}],
+])('an unknown Service gets a warning and a rule for the recorded port %i', (port, detail) => {
+  const peer = { kind: 'service', namespace: 'data', name: 'db', labels: { app: 'db' } } as const
+  const flows = [observed({ direction: 'EGRESS', peerAddress: '10.96.0.5', port: 80, peer, detail })]
+  expect(policyOf(flows).spec.egress).toMatchObject([{ ports: [tcp(port)] }])
+  expect(codesOf(generate(flows))).toContain('generate.service-untold')
+  expect(generate(flows).proof).toMatchObject({ allowed: 0, unknown: 1, faults: [] })
+})

@@ -26,7 +26,7 @@ export type PeerRule = RuleOfPeer & {
 /** The selection is absent where whoever has the labels is meant, as by a Service's selector. */
 export type RuleOfPeer = { readonly peer: RulePeer; readonly selection?: PodSelection }
 
-type Connection = Pick<Fact, 'isEgress' | 'protocol' | 'port'>
+type Connection = Pick<Fact, 'isEgress' | 'protocol' | 'port' | 'servicePort'>
 
 export function rulesOfPeer(surroundings: Surroundings, identity: PeerIdentity, at: Connection): readonly PeerRule[] {
   const ports: readonly PolicyPort[] = [{ protocol: at.protocol, port: at.port }]
@@ -144,7 +144,14 @@ function peersBehind(
 type MappedPort = { readonly port: number | string; readonly comments: readonly string[] }
 
 /** Policies match after the Service's address was translated: the port is the backend's. */
-function mappedPort({ service, namespace, name }: ServiceIdentity, { protocol, port }: Connection): MappedPort {
+function mappedPort(
+  { service, namespace, name }: ServiceIdentity,
+  { protocol, port, servicePort }: Connection,
+): MappedPort {
+  if (servicePort !== undefined) {
+    const comment = `service ${namespace}/svc/${name}: allowing the backend port recorded for ${servicePort}/${protocol}`
+    return { port, comments: [comment] }
+  }
   const target = targetPortOf(service, { protocol, port })
   if (target !== undefined) return { port: target, comments: [] }
   const comment = `service ${namespace}/svc/${name}: port ${port}/${protocol} could not be mapped to a targetPort; allowing the Service port as observed`
