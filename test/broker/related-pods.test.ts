@@ -41,7 +41,7 @@ test('generating for one namespace reads only related pods, and gives the same p
       .join(' '),
   ).toBe('backend db late-neighbor late-peer next-owner same-labels web')
 
-  const generate = (choice: string) => runWords(['generate', 'networkpolicy', choice, '--broker', broker.url])
+  const generate = (...words: string[]) => runWords(['generate', 'networkpolicy', ...words, '--broker', broker.url])
   const one = await generate('shop/web')
   expect(one.out).toContain('app: late')
   expect(one.out).toBe((await generate('-A')).out)
@@ -51,4 +51,9 @@ test('generating for one namespace reads only related pods, and gives the same p
       ? Promise.reject(new Failure('broker.refused', 'unknown parameter'))
       : client.getStream(path, accept)
   expect((await readBrokerDirectory({ ...client, getStream: withoutFilter }, scope)).pods).toHaveLength(8)
+
+  const dns = { namespace: 'kube-system', name: 'kube-dns' }
+  await broker.send('/pod/spec', podPost({ ...dns, ip: '192.168.0.53', seen: time, hostNetwork: true }))
+  await broker.send('/svc/spec', servicePost({ ...dns, ip: '10.96.0.10' }))
+  expect((await generate('shop/web', '--allow-dns')).out).toContain('192.168.0.53/32')
 })

@@ -67,7 +67,8 @@ async function runGenerate(io: Io, kind: PolicyKind, { workload, flags }: Asked)
   const source = await openFlowSource(io, flags, {
     objects: flags.from ?? [],
     isAddedUp: true,
-    needsOnlyRelatedPods: !hasObjects,
+    // The DNS rule depends on pods that no flow may mention.
+    needsOnlyRelatedPods: !hasObjects && !flags.allowDns,
     ...(choice.namespace !== undefined && { namespace: choice.namespace }),
   })
   const objects = hasObjects ? await readObjects(io, flags, { command: 'generate' }) : undefined
