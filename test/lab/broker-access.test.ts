@@ -203,6 +203,14 @@ describeLab('broker access with Kubernetes tokens', () => {
     expect(await broker.store.podByUid('db')).toMatchObject({ nodeName: 'node-b', isDead: false })
   })
 
+  test('the map does not look behind a Service in a hidden namespace', async () => {
+    const call = flowPost({ ...ownFlow, type: 'EGRESS', peer: '10.66.0.2', peerPort: '80' })
+    await send('/api/v1/flows', [call])
+    const mapFor = async (account: string) => broker.read('/api/v1/map?port=80', bearer(await tokenOf(account)))
+    expect(await mapFor('viewer')).toMatchObject({ edges: [{ to: 'hidden/Pod/hidden-db' }] })
+    expect(await mapFor('developer')).toMatchObject({ edges: [{ to: 'hidden/Service/hidden-db' }] })
+  })
+
   test('an agent token that is not bound to a pod is rejected with the reason', async () => {
     const response = await broker.post('/api/v1/agents/node-a/reports', {}, bearer(await tokenOf('portolan-agent')))
     expect(await response.json()).toMatchObject({ status: 403, detail: expect.stringContaining('has no node name') })

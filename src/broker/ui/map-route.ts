@@ -3,7 +3,7 @@
 import Type from 'typebox'
 import { Failure } from '#base/failure'
 import { countOf } from '#base/text'
-import { emptyDirectory, indexDirectory } from '#flows/directory'
+import { type DirectoryIndex, emptyDirectory, indexDirectory } from '#flows/directory'
 import { printInstant } from '#flows/instant'
 import { allowedMap } from '#query/map/allowed-map'
 import type { NetworkMap } from '#query/map/network-map'
@@ -50,7 +50,7 @@ export function addMapRoute(app: App, backend: UiBackend): void {
       visibleNamespaces: request.caller?.namespaces,
     }
     const [observed, older] = await Promise.all([
-      readObserved(backend, filter),
+      readObserved(backend, filter, request.caller?.namespaces),
       Object.keys(others).length === 0 ? requireBroker(backend).store.olderEdges(edges) : 0,
     ])
     const map = mode === 'observed' ? observed : allowedMap(requireObjects(backend).context, namespaces, observed)
@@ -59,13 +59,20 @@ export function addMapRoute(app: App, backend: UiBackend): void {
   })
 }
 
-async function readObserved(backend: UiBackend, filter: TrafficFilter): Promise<NetworkMap> {
+async function readObserved(
+  backend: UiBackend,
+  filter: TrafficFilter,
+  visible: readonly string[] | undefined,
+): Promise<NetworkMap> {
   const { sums, isTruncated, asOf } = await requireBroker(backend).store.traffic.sums(filter, maxSums)
   // Reading every pod is slow, and only these peers need a lookup.
   const needsDirectory = sums.some(
     ({ peer, detail }) => peer.kind === 'private-network' || (peer.kind === 'service' && detail?.backend === undefined),
   )
-  const map = observedMap(sums, needsDirectory ? await backend.directory() : indexDirectory(emptyDirectory))
+  const map = observedMap(
+    sums,
+    needsDirectory ? visiblePart(await backend.directory(), visible) : indexDirectory(emptyDirectory),
+  )
   const notes = [
     ...(isTruncated ? ['Showing only drops and the busiest traffic. Add a filter or narrow the time range.'] : []),
     ...(asOf === undefined
@@ -73,4 +80,13 @@ async function readObserved(backend: UiBackend, filter: TrafficFilter): Promise<
       : [`Summarized at ${printInstant(asOf).slice(11, 19)} UTC. Choose a range under 3 hours to see newer flows.`]),
   ]
   return { ...map, notes }
+}
+
+function visiblePart(directory: DirectoryIndex, visible: readonly string[] | undefined): DirectoryIndex {
+  if (visible === undefined) return directory
+  return indexDirectory({
+    ...emptyDirectory,
+    pods: visible.flatMap((namespace) => directory.podsByNamespace.get(namespace) ?? []),
+    services: directory.services.filter(({ namespace }) => visible.includes(namespace)),
+  })
 }
