@@ -141,4 +141,13 @@ describeBroker({}, (broker) => {
     expect(receipt).toMatchObject({ rejected: 1, reason: expect.stringContaining('time_stamp') })
     expect(await flows(8)).toHaveLength(1)
   })
+
+  test('a pod with a future start does not replace the later pods with its name', async () => {
+    const now = (broker().clock.now() - at(0)) / 1e6
+    await report('a', now, { pods: [{ ...pod('web-0', '10.1.0.77', now + 1e6), uid: 'future' }] })
+    await broker().clock.advance(2)
+    await report('b', now + 2, { pods: [pod('web-0', '10.2.0.77', now + 1)] })
+    expect(await broker().store.podByUid('uid-web-0')).toMatchObject({ nodeName: 'b', isDead: false })
+    expect(await broker().store.podByUid('future')).toMatchObject({ isDead: true })
+  })
 })

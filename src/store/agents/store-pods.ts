@@ -32,7 +32,8 @@ export async function storePods(engine: Engine, post: AgentPost, previousThrough
     const storedStart = stored?.addresses.join() === addresses.join() ? stored.started_at : null
     const endedAt = pod.endedAt === undefined ? undefined : pod.endedAt + clockOffset
     const record = { metadata: { namespace, name, uid, labels }, spec: { hostNetwork } }
-    const startedAt = storedStart ?? pod.startedAt + clockOffset
+    // A start in the future would make this pod replace every later pod with its name.
+    const startedAt = Math.min(storedStart ?? pod.startedAt + clockOffset, now)
     const identity = { namespace, name, uid, labels, record, workload: pod.workload ?? null }
     const placement = { addresses, nodeName: node, isHostNetwork: hostNetwork }
     await putPod(engine, { ...identity, ...placement, startedAt, seenAt: endedAt ?? through }, now)
