@@ -97,6 +97,21 @@ describePostgres('backup commands, PostgreSQL', (opened) => {
     expect(rows.map(({ tablename }) => tablename).sort()).toEqual([...backupTables, ...derivedTables].sort())
   })
 
+  test('restore a day whose detach is pending', async () => {
+    const { store, engine } = opened()
+    await ingest(store, [egress('8.8.8.8', noon), egress('8.8.8.8', noon - 5 * day)])
+    const lines: string[] = []
+    await store.backup(async (line) => void lines.push(line))
+    save(lines)
+    await engine.transaction(async (dump) => {
+      await dump.query({ text: 'lock flows in access share mode' })
+      await store.passes.retain(noon, { flowDays: 1, podDays: 0 })
+    })
+    expect(await allFlows(store)).toHaveLength(1)
+    await restoreBackup(engine, await verifyBackup(file), true)
+    expect(await allFlows(store)).toHaveLength(2)
+  })
+
   test('copy a running broker, and reject bad files before opening the target', async () => {
     const broker = await openBroker({ database: (await createDatabase()).url() })
     onTestFinished(broker.stop)
