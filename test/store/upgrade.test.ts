@@ -1,5 +1,8 @@
 /** Opening a database that an older version left: columns are added, old rows stay as they were. */
-import { expect, test, vi } from 'vitest'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { printInstant } from '#flows/instant'
 import { openEmbedded } from '#store/embedded-engine'
 import { migrate } from '#store/migrate'
@@ -68,6 +71,33 @@ test('no backfill: the old row names nobody, embedded', async () => {
   const engine = await openEmbedded()
   await upgrade(engine)
   await engine.close()
+})
+
+test('a schema 09 database reopens from disk, and its unresolved flows get their owners', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-upgrade-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const older = await openEmbedded(directory)
+  expect(await migrate(older, '09-edges-by-batch')).toHaveLength(9)
+  for (const text of [
+    `create table flows_20260723 partition of flows for values from ('2026-07-23') to ('2026-07-24')`,
+    `insert into flows (day, flow_key, flow_id, first_seen, last_seen, hits, pod_namespace, pod_name, direction, protocol, peer_ip,
+        peer_port, decision, peer_range, peer_end)
+      values ('2026-07-23', gen_random_uuid(), gen_random_uuid(), '2026-07-23 09:00Z', '2026-07-23 09:00Z', 3, 'shop', 'web', 'EGRESS',
+        'TCP', '10.0.0.9', 5432, 'ALLOW', 'private', 2)`,
+    `insert into pods (pod_key, uid, namespace, name, addresses, content_hash, first_seen, last_seen, started_at, end_id)
+      select name, 'uid-' || name, 'shop', name, '{}', '', now(), now(), '2026-07-01', 1 from unnest('{web,db}'::text[]) name`,
+    `insert into pod_addresses (address, pod_id, namespace, name, uid, end_id, is_host_network, started_at, held_from, last_seen)
+      select '10.0.0.9', pod_id, namespace, name, uid, end_id, false, started_at, started_at, last_seen from pods where name = 'db'`,
+  ])
+    await older.query({ text })
+  await older.close()
+
+  const engine = await openEmbedded(directory)
+  onTestFinished(engine.close)
+  await migrate(engine)
+  await storeOf(engine, [], undefined).passes.reviewOwners()
+  const { rows } = await engine.query({ text: 'select hits, pod_uid, peer_uid, inferred_kind from flows' })
+  expect(rows).toEqual([{ hits: 3, pod_uid: 'uid-web', peer_uid: 'uid-db', inferred_kind: 'pod' }])
 })
 
 describePostgres('an upgrade of PostgreSQL', (opened) => {
