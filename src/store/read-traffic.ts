@@ -18,6 +18,9 @@ const hoursIntoDay = (time: string): string =>
 const slotOf = (time: string): string => `floor(${hoursIntoDay(time)})::int4 + 1`
 const hitsInSlots = (first: string, last: string): string =>
   `(select sum(hit::float8) from (select unnest(e.hits_by_hour[${first}:${last}]) as hit) slots)`
+/** Retention adds expired hits to a later day's row. Dividing by them caps the result at that day's hourly counts. */
+const withCarriedHits = (total: string): string =>
+  `greatest(${total}, case when (first at time zone 'UTC') < g.day and (last at time zone 'UTC') >= g.day then g.hits end)`
 
 type Text = string | null
 type EndRow = readonly [
@@ -57,7 +60,7 @@ async function readSums(session: Session, filter: TrafficFilter, limit: number):
       ), scaled as materialized (
         select g.*, case when first >= ${since} and last < ${until} then 1 else coalesce((
           select coalesce(${hitsInSlots(slotOf(since), `ceil(${hoursIntoDay(until)})::int4`)}, 0)
-            / nullif(${hitsInSlots(slotOf('first'), slotOf('last'))}, 0)
+            / nullif(${withCarriedHits(hitsInSlots(slotOf('first'), slotOf('last')))}, 0)
           from edges e where ${isSameEdge}
         ), 1) end as share from grouped g
       )
@@ -131,7 +134,7 @@ async function readHours(session: Session, filter: TrafficFilter): Promise<reado
       ), spread as (
         select coalesce(h.hour, date_trunc('hour', last, 'UTC')) as hour, g.hits * coalesce(h.share, 1) as hits, is_inside, is_ingress, decision
         from grouped g left join lateral (
-          select ${hourStart} as hour, e.hits_by_hour[slot]::float8 / sum(e.hits_by_hour[slot]) over () as share
+          select ${hourStart} as hour, e.hits_by_hour[slot]::float8 / ${withCarriedHits('sum(e.hits_by_hour[slot]) over ()')} as share
           from edges e, generate_subscripts(e.hits_by_hour, 1) slot
           where first < date_trunc('hour', last, 'UTC') and ${isSameEdge} and e.hits_by_hour[slot] > 0
             and ${hourStart} > first - interval '1 hour' and ${hourStart} <= last

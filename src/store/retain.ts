@@ -72,7 +72,7 @@ function expireDay(session: PassSession, day: string, today: string, detaches: b
     const inside = await withoutTimeout(timed)
     await lockForPartitions(inside)
     await inside.query({ text: `set local lock_timeout = '1s'` })
-    const carried = await carry(inside, day, today)
+    const carried = await carry(inside, day, today, detaches)
     if (detaches) await inside.query({ text: 'insert into expired_days values ($1::date)', values: [day] })
     else await dropDay(inside, day)
     for (const table of ['traffic_sums', 'connection_sums', 'traffic_days']) {
@@ -136,7 +136,10 @@ async function unlessLocked<Result>(work: Promise<Result>): Promise<Result | und
  * node or nobody as the peer is never superseded: there the address is all there is. Where a newer day has the same flow, the two
  * become one row there.
  */
-async function carry(session: Session, day: string, today: string): Promise<number> {
+async function carry(session: Session, day: string, today: string, detaches: boolean): Promise<number> {
+  // The expired day stays readable until its detach begins, so the originals would count twice.
+  const deleteOriginals =
+    ', moved as (delete from flows where day = $1::date and flow_key in (select flow_key from kept))'
   const service = `pod_namespace, pod_name, pod_uid, direction, protocol, decision, peer_namespace,
     coalesce(case direction when 'INGRESS' then own_port else peer_port end, -1), coalesce(peer_workload_name, peer_name)`
   const { rows } = await session.query<{ count: number }>({
@@ -161,7 +164,7 @@ async function carry(session: Session, day: string, today: string): Promise<numb
         select flow_key, max(day) as day from flows where day > $1::date and flow_key in (select flow_key from kept) group by flow_key
       ), carried as materialized (
         select coalesce(latest.day, $2::date) as day, flow_key, ${valueColumns} from kept left join latest using (flow_key)
-      ), merged as (${mergeFlowsSql('carried')} returning f.day)
+      ), merged as (${mergeFlowsSql('carried')} returning f.day)${detaches ? deleteOriginals : ''}
       select count(*) from merged`,
     values: [day, today],
   })

@@ -90,6 +90,20 @@ describePostgres('PostgreSQL faults', (opened) => {
     expect(await runSql(url(), `select to_regclass('flows_20260718') as name`)).toEqual([{ name: null }])
   })
 
+  test('a carried flow counts once while the detach cannot begin', async () => {
+    const { store, engine } = opened()
+    await putPod(store, 'shop/web', '10.0.0.1')
+    await ingest(store, [flow, egress('8.8.8.8', noon - 5 * day)])
+    const retain = () => store.passes.retain(noon, { flowDays: 1, podDays: 0 })
+    await engine.transaction(async (vacuum) => {
+      await vacuum.query({ text: 'lock only flows in share update exclusive mode' })
+      await retain()
+    })
+    expect(await allFlows(store)).toMatchObject([{ hits: 2 }])
+    await retain()
+    expect(await allFlows(store)).toMatchObject([{ hits: 2 }])
+  })
+
   test('the first flow reaches another broker, and a reconnect is reported as missed events', async () => {
     const [reader, writer] = [await open(`${url()}?application_name=x`), await open(url())]
     const events: unknown[] = []
