@@ -61,7 +61,7 @@ type Setting = {
 /** Rules whose subject holds that of a policy; asked once a subject. */
 function indexBySubject(rules: readonly PlacedRule[]): (policy: CompiledPolicy) => readonly Indexed[] {
   const bySubject = new Map<string, readonly Indexed[]>()
-  const placed = rules.map((rule, place): Indexed => ({ ...rule, place }))
+  const placed = rules.map(({ policy, rule }, place): Indexed => ({ policy, rule, place }))
   return (policy) => {
     const key = JSON.stringify({ ...policy.subject, path: '', detail: '' })
     const known = bySubject.get(key)

@@ -3,11 +3,15 @@ import { type UseQueryResult, useQuery } from '@tanstack/react-query'
 import type { ServerRecord, TargetList } from '#wire/map-record'
 import { api, bodyOf, isUnauthorized } from './client'
 
+export const serverQuery = {
+  queryKey: ['server'],
+  queryFn: (): Promise<ServerRecord> => bodyOf(api.GET('/api/v1/server')),
+  staleTime: 15_000,
+}
+
 export function useServer(): UseQueryResult<ServerRecord> {
   return useQuery({
-    queryKey: ['server'],
-    queryFn: () => bodyOf(api.GET('/api/v1/server')),
-    staleTime: 15_000,
+    ...serverQuery,
     refetchInterval: ({ state }) => (isUnauthorized(state.error) ? false : 15_000),
   })
 }
