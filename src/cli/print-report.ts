@@ -1,6 +1,7 @@
 /** Prints the report of a query and maps its status to an exit code. */
 
 import { dump } from 'js-yaml'
+import { wrap } from '#base/terminal'
 import { plainText } from '#base/text'
 import type { Coverage } from '#query/coverage/coverage'
 import type { Report, Status } from '#query/report'
@@ -10,16 +11,23 @@ import { printFindings } from './print-findings'
 
 export const exitCodes: Readonly<Record<Status, ExitCode>> = { ok: 0, failed: 1, unknown: 3 }
 
-/** `printText` handles every format other than JSON and YAML. */
+/** `printText` handles every format other than JSON and YAML. Notes come after the result. */
 export function printReport(
   io: Io,
   { result, status, findings }: Report<unknown>,
   output: string,
   printText: () => string,
 ): ExitCode {
-  printFindings(io, findings)
+  printFindings(
+    io,
+    findings.filter(({ severity }) => severity !== 'info'),
+  )
   if (output === 'json') io.out(`${JSON.stringify(result, undefined, 2)}\n`)
   else io.out(output === 'yaml' ? dump(result, { noRefs: true, lineWidth: 120 }) : printText())
+  printFindings(
+    io,
+    findings.filter(({ severity }) => severity === 'info'),
+  )
   return exitCodes[status]
 }
 
@@ -31,7 +39,11 @@ export function printCoverage({ gaps, assumptions }: Coverage): string {
     ...gaps.slice(0, maxGaps).flatMap(({ message, hint }) => [`Not covered  ${message}`, `${indent}Fix: ${hint}`]),
     ...(gaps.length > maxGaps ? [`Not covered  ${gaps.length - maxGaps} more (see -o json)`] : []),
     ...(gaps.length > 0 ? [`${indent}Add --ignore-unsupported for the result without this input.`] : []),
-    ...assumptions.flatMap((text) => wrap(text).map((line, at) => `${at === 0 ? 'Assumed      ' : indent}${line}`)),
+    ...assumptions.flatMap((text) =>
+      wrap({ hasColor: false, width: 80 }, text, indent.length).map(
+        (line, at) => `${at === 0 ? 'Assumed      ' : indent}${line}`,
+      ),
+    ),
   ]
   return lines.map((line) => `${plainText(line)}\n`).join('')
 }
@@ -41,8 +53,4 @@ export function withCoverage(text: string, coverage: Coverage, paragraph = 0): s
   const parts = text.split(/(?<=\n)(?=\n)/)
   parts.splice(paragraph + 1, 0, printCoverage(coverage))
   return parts.join('')
-}
-
-function wrap(line: string): readonly string[] {
-  return line.match(/\S.{0,66}(?= |$)|\S+/g) ?? []
 }

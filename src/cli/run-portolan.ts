@@ -4,7 +4,7 @@ import { Failure, failureCodes } from '#base/failure'
 import type { AddCommand, ExitCode } from './command'
 import { commandHelp } from './command-help'
 import { loadCommands } from './commands'
-import type { Io } from './io'
+import { type Io, wrapProse } from './io'
 import { version } from './version'
 
 /** The exit code of the command line `argv` (without the program's own name). */
@@ -67,7 +67,7 @@ function refuseRepeats(command: Command): void {
 function explainError(error: unknown, io: Io): ExitCode {
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2
   if (error instanceof Failure) {
-    io.err(`portolan: ${error.message}\n`)
+    io.err(wrapProse(io, `portolan: ${error.message}\n`))
     return failureCodes[error.code]
   }
   const what = error instanceof Error ? (error.stack ?? error.message) : String(error)

@@ -15,7 +15,7 @@ import { diffMaps } from '#verify/cilium/diff-maps'
 import { isStateDump } from '#verify/cilium/diff-state'
 import type { CommandContext, ExitCode } from '../command'
 import { readClusterInput } from '../input/read-inputs'
-import type { Io } from '../io'
+import { type Io, wrapProse } from '../io'
 import { asText, collect } from '../options'
 import { printFindings } from '../print-findings'
 import { warnOfDetectedVersion } from './cilium-version-option'
@@ -67,7 +67,9 @@ async function runDiff(io: Io, options: DiffOptions): Promise<ExitCode> {
   const isWhole = dump.maps.every(({ isCut, unread = 0 }) => !isCut && unread === 0)
   const sorted = [...findings].sort((a, b) => rank[a.severity] - rank[b.severity])
   io.out(
-    options.output === 'json' ? `${JSON.stringify(sorted, undefined, 2)}\n` : printText(sorted, { compared, isWhole }),
+    options.output === 'json'
+      ? `${JSON.stringify(sorted, undefined, 2)}\n`
+      : wrapProse(io, printText(sorted, { compared, isWhole })),
   )
   return sorted.some(({ severity }) => severity !== 'info') ? 1 : 0
 }
@@ -126,5 +128,5 @@ function printText(findings: readonly Finding[], { compared, isWhole }: Compared
   const isPartial = !isWhole || findings.some(({ code }) => code === 'maps-diff.not-compared')
   const result = differences === 0 ? 'no differences' : countOf(differences, 'difference')
   const summary = `Compared ${countOf(compared, 'map')}${isPartial ? ' in part' : ''}: ${result}\n`
-  return `${findings.map((finding) => `${printFinding(finding)}\n`).join('')}${summary}`
+  return summary + findings.map((finding) => `${printFinding(finding)}\n`).join('')
 }
