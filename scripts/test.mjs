@@ -61,7 +61,10 @@ function chosenRuns() {
       },
     ]
   }
-  if (flags.has('--fast')) return [{ project: 'pure', filters, env: {} }]
+  if (flags.has('--fast')) {
+    const slow = ['**/*.property.*', '**/large-input.*'].map((pattern) => `--exclude=${pattern}`)
+    return [{ project: 'pure', filters: [...slow, ...filters], env: {} }]
+  }
   if (flags.has('--fuzz-model')) {
     return [
       {

@@ -62,7 +62,7 @@ test.each([
   ['- vpc: 7\n  Private: [10.0.0.0-10.0.0.255]\n', /^\[0\]\.Private\[0\]: .* is not a CIDR/],
   ['- vpc: 7\n  Private: ["::ffff:10.0.0.0/104"]\n', /^\[0\]\.Private\[0\]: .* is not a CIDR/],
   ['- vpc: 7\n  Private: [10.0.0.0/8]\n  Edge: [10.0.0.0/8]\n', /^Edge: 10\.0\.0\.0\/8 of VPC 7 is Private already/],
-  ['- vpc: 7\n  Private: [10.0.0.0/8]\n- vpc: 7\n  Edge: [11.0.0.0/8]\n', /^\[1\]: .*twice/],
+  ['- vpc: 7\n  Private: [10.0.0.0/8]\n- vpc: 7\n  Edge: [11.0.0.0/8]\n', /^\[1\]: .*duplicate/],
   ['- vpc: 7\n  Private: [10.0.0.0/8\n', /^line \d+: it is not valid YAML/],
 ])('%j is refused whole, with the place and the reason', (text, why) => {
   expect(refusalOf(text)).toMatch(why)

@@ -264,7 +264,7 @@ test.each([
   [
     'a path that is none',
     '{paths: [private]}',
-    'paths[0]: rule "web": "private" is none of Private, Internet, VIP, Service, Edge',
+    'paths[0]: rule "web": "private" is not one of Private, Internet, VIP, Service, Edge',
   ],
   ['a misspelt field, which would match more', '{source: [10.0.0.0/8]}', 'source: rule "web": there is no such field'],
   [
