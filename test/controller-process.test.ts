@@ -57,6 +57,6 @@ test('a folder that is not there is made and watched; SIGTERM ends it with 0', {
   child.kill('SIGTERM')
   expect(await ended).toBe(0)
   expect(out).toContain('writes conditions to ')
-  expect(err).toContain('shutting down; conditions stay as they are')
+  expect(err).toContain('shutting down; conditions are unchanged')
   expect(isSaying('"reason": "Enforcing"')).toBe(true)
 })
