@@ -81,7 +81,8 @@ async function measureLoss({ recorder, load, clusterIp, seconds }: Setup, client
   await sleep(15_000)
   const flows = await recorder.flows('port=80&port=8080&verdict=ALLOW')
   const recorded = flows.reduce((sum, { hits }) => sum + hits, 0)
-  const title = `${Math.round(opened / taken)} new connections/s for ${Math.round(taken)} s, both ends recorded`
+  const failed = (await recorder.flows('port=80&port=8080&verdict=DROP')).length
+  const title = `${Math.round(opened / taken)} new connections/s for ${Math.round(taken)} s, both ends recorded, ${failed} as failed`
   return [title, String(recorded), String(2 * opened), (recorded / (2 * opened)).toFixed(6), '1', '']
 }
 

@@ -46,6 +46,8 @@ export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable 
         known !== undefined &&
         ((opens > 0 && known.flags !== 0 && known.lastSequence !== activity.firstSequence) ||
           (known.link !== link && known.link?.removedAt !== undefined))
+      // A handshake can straddle two drains. If the port was reused since, its reply is the first packet of this one.
+      if (isReused && known.link === link && activity.isFirstFromPod !== known.isFirstFromPod) known.flags |= flags
       const connection = known === undefined || isReused ? open(tuple, time, activity.isFirstFromPod) : known
       if (connection === undefined) return
       if (connection.link === undefined || flags & packetKinds.any) connection.link = link

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest'
+import { type Ip, parseIp } from '#base/ip'
+import { ipProtocols, packetKinds, toPodShift } from '#compile/capture/capture-maps'
+import { packTuple } from '#compile/capture/tuple'
+import { createHealth } from '../capture-health'
+import { outcomeOf, outcomes } from './connection'
+import { createConnectionTable } from './connection-table'
+
+const end = (address: string, port: number) => ({ ip: parseIp(address) as Ip, port })
+const tuple = packTuple(ipProtocols.tcp, end('10.244.1.2', 40000), end('10.96.0.5', 80))
+const syn = packetKinds.any | packetKinds.open
+const handshake = syn | ((packetKinds.any | packetKinds.accept) << toPodShift)
+
+test.each([
+  ['its reply', false, outcomes.allowed],
+  ['a new SYN', true, 'silent'],
+])('a SYN ends one drain, and the next drain, which reuses its port, starts with %s', (_, isFirstFromPod, outcome) => {
+  const table = createConnectionTable(createHealth(console))
+  const link = { createdAt: 0, attachedAt: 0 }
+  const common = { tuple, interfaceIndex: 1, micros: 0, packets: 1, bytes: 60, opens: 1 }
+  table.addActivity({ ...common, flags: syn, isFirstFromPod: true, firstSequence: 1, lastSequence: 1 }, link, 0)
+  table.addActivity({ ...common, flags: handshake, isFirstFromPod, firstSequence: 2, lastSequence: 2 }, link, 1)
+  expect([...table.active].map((connection) => outcomeOf(connection, 'EGRESS', 6e6))).toEqual([
+    outcome,
+    outcomes.allowed,
+  ])
+})
