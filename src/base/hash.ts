@@ -29,6 +29,12 @@ export function sha256Hex(text: string, length: number): string {
     .toUpperCase()
 }
 
+/** A global in Node and in browsers. Pure modules compile without the types of either. */
+declare const TextEncoder: new () => {
+  encode(text: string): Uint8Array
+  encodeInto(text: string, into: Uint8Array): { read: number; written: number }
+}
+
 const [initial, hasher] = [sha256.create(), sha256.create()]
 const encoder = new TextEncoder()
 const [input, output] = [new Uint8Array(1024), new Uint8Array(32)]
