@@ -110,7 +110,8 @@ export function isLinkLocal(address: string): boolean {
 function identifyApiServer(index: DirectoryIndex, flow: Asked, address: string): PeerIdentity | undefined {
   const { peer, direction, peerPort } = flow
   const isService = peer?.kind === 'service' && `${peer.namespace}/${peer.name}` === apiServerName
-  if (isService) return { kind: 'api-server', address, isService }
+  // Policies see the backend. The recorded one applies where the Service's endpoints are unknown.
+  if (isService) return { kind: 'api-server', address: flow.detail?.backend?.address || address, isService }
   if (peer?.entity === 'kube-apiserver') return { kind: 'api-server', address, isService: false }
   const ports = index.apiServers.get(address)
   if (ports === undefined || peer?.kind === 'pod' || peer?.kind === 'service') return undefined

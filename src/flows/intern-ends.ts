@@ -103,6 +103,8 @@ const nobody = { namespace: null, name: '', labels: null, workload: null } as co
 
 function ownPart({ index }: Ends, { pod, peerAddress, peerPort, direction, peer, detail }: ObservedFlow): string {
   if (peerAddress === null || peerAddress === pod.address) return ' itself'
+  if (peer?.name === 'kubernetes' && detail?.backend !== undefined)
+    return ` ${direction} ${peerPort} ${detail.backend.address}`
   const isLinkLocal = peerAddress.startsWith('169.254.') || peerAddress.startsWith('fe')
   const isPortAsked = isLinkLocal || index.apiServers.has(peerAddress) || peer?.kind === 'service'
   if (isPortAsked)

@@ -29,6 +29,15 @@ describe('the API server', () => {
   }))
   const known = directory({ services: [{ ...service, endpoints }] })
 
+  test('is the recorded backends if its endpoints are unknown', () => {
+    const flows = endpoints.map(({ address }) => ({
+      ...toService,
+      detail: { node: 'a', backend: { address, port: 6443, namespace: null, name: null, workload: null } },
+    }))
+    const { spec } = policyOf(flows, { known: directory({ services: [service] }) })
+    expect(spec.egress).toEqual([{ to: [block('172.18.0.2/32'), block('172.18.0.5/32')], ports: [tcp(6443)] }])
+  })
+
   test('is the addresses of its endpoints, at their port', () => {
     const { spec, comments } = policyOf([toService], { known })
     expect(spec.egress).toEqual([{ to: [block('172.18.0.2/32'), block('172.18.0.5/32')], ports: [tcp(6443)] }])
@@ -48,7 +57,7 @@ describe('the API server', () => {
   test('without known endpoints is its Service’s address, with a comment that this will not match', () => {
     const { spec, comments } = policyOf([toService], { known: directory({ services: [service] }) })
     expect(spec.egress).toEqual([{ to: [block('10.96.0.1/32')], ports: [tcp(6443)] }])
-    expect(comments).toContain('its endpoints are not known: the address of its Service does not match after DNAT')
+    expect(comments).toContain('its endpoints are not in the input, so this rule may miss some or all of them')
   })
 
   test('another port of a control plane’s node is that node', () => {

@@ -194,6 +194,6 @@ function apiServerRules(index: DirectoryIndex, identity: ApiServer, at: Connecti
   const ports = [{ protocol: at.protocol, port }]
   const behind = identity.isService ? [...index.apiServers.keys()] : [identity.address]
   if (behind.length > 0) return behind.map((address) => ({ peer: { kind: 'api-server', address }, ports }))
-  const comment = 'its endpoints are not known: the address of its Service does not match after DNAT'
+  const comment = 'its endpoints are not in the input, so this rule may miss some or all of them'
   return [{ peer: { kind: 'api-server', address: identity.address }, ports, comments: [comment] }]
 }
