@@ -38,7 +38,13 @@ test.each(both)(`generated policies deny none of the flows they came from (%s, s
         policies.map(({ text }) => text),
         kind,
       )
-      if (policies.length > 0) expect(kindsOf(audit, passed).filter((verdict) => verdict !== 'allowed')).toEqual([])
+      for (const flow of policies.length > 0 ? passed : []) {
+        const service = smallCluster.services.find(({ addresses }) => addresses.includes(flow.peerAddress ?? ''))
+        const hasNoTarget = service?.ports.every(
+          ({ port, protocol }) => port !== flow.peerPort || protocol !== flow.protocol,
+        )
+        expect(hasNoTarget ? ['allowed', 'unknown'] : ['allowed']).toContain(judgeFlow(audit.judge, flow).kind)
+      }
     }),
     runs,
   )

@@ -258,6 +258,7 @@ describe('what is behind a Service', () => {
     expect(told({})).toMatchObject({ names: ['default/svc/kubernetes'], proof: { allowed: 1, unknown: 1 } })
     const endpoints = [{ address: '203.0.113.9', ports: [{ protocol: 'TCP', port: 8080 }] }]
     expect(told({ selector: null, endpoints })).toMatchObject({ names: ['default/svc/kubernetes'] })
-    expect(told({}, 'ciliumnetworkpolicy')).toMatchObject({ names: [], proof: { allowed: 2, unknown: 0 } })
+    // The API server's target port is still unknown.
+    expect(told({}, 'ciliumnetworkpolicy')).toMatchObject({ names: [], proof: { allowed: 1, unknown: 1 } })
   })
 })

@@ -68,19 +68,41 @@ export function newJudge(world: PolicyWorld, index: DirectoryIndex, ends: Ends =
 const allowed: AuditVerdict = { kind: 'allowed' }
 const ported: Readonly<Record<PortedProtocol, number>> = { TCP: 0, UDP: 1, SCTP: 2 }
 
-export function judgeFlow(judge: AuditJudge, flow: ObservedFlow): AuditVerdict {
+export function judgeFlow(judge: AuditJudge, recorded: ObservedFlow): AuditVerdict {
+  const flow = withRecordedBackend(judge, recorded)
   const protocol = flow.protocol === 'TCP' ? flow.protocol : flow.protocol.toUpperCase()
   if (!isPorted(protocol)) return unknown('protocol', `${protocol || 'an unspecified protocol'} has no ports`)
   const port = connectedPort(flow)
   if (port === undefined) return unknown('no-port', 'the flow has no destination port')
   const isEgress = flow.direction === 'EGRESS'
+  if (lacksBackends(judge, flow) && judge.world.policies.length > 0) {
+    const service = flow.peer ?? flow.inferredPeer
+    return unknown('backends', `the backends of ${service?.namespace}/svc/${service?.name} are unknown`)
+  }
   return judgeEnds(judge, {
     own: ownEndOf(judge.ends, flow),
     peer: peerEndOf(judge.ends, flow),
     protocol,
     port,
     isEgress,
+    backendPort: flow.detail?.backend?.port,
   })
+}
+
+/** Whether the flow goes to a Service with neither a known selector nor known endpoints. */
+function lacksBackends({ ends }: AuditJudge, flow: ObservedFlow): boolean {
+  if (flow.direction !== 'EGRESS' || (flow.peer ?? flow.inferredPeer)?.kind !== 'service') return false
+  const { identity } = peerEndOf(ends, flow)
+  if (identity.kind !== 'service') return identity.kind === 'unattributed'
+  return identity.selector === null && !identity.service?.endpoints.length
+}
+
+/** A recorded backend that is not a pod needs no labels, so it can replace such a Service. */
+function withRecordedBackend(judge: AuditJudge, flow: ObservedFlow): ObservedFlow {
+  const backend = flow.detail?.backend
+  if (backend?.name !== null || !lacksBackends(judge, flow)) return flow
+  const { inferredPeer: _service, ...rest } = flow
+  return { ...rest, peer: null, outcome: null, peerAddress: backend.address, peerPort: backend.port }
 }
 
 export type EndsConnection = {
@@ -89,6 +111,7 @@ export type EndsConnection = {
   readonly protocol: PortedProtocol
   readonly port: number
   readonly isEgress: boolean
+  readonly backendPort?: number | undefined
 }
 
 /** Of ends that the judge's own `ends` keep. */
@@ -147,7 +170,7 @@ function placesOf(judge: AuditJudge, asked: Asked): readonly AuditPlace[] {
     judge.places[peer.id] = made
     return made
   }
-  const key = `${peer.id} ${port} ${protocol} ${isEgress}`
+  const key = `${peer.id} ${port} ${protocol} ${isEgress} ${asked.backendPort}`
   const known = judge.placesAtPort.get(key)
   if (known !== undefined) return known
   const made = makePlaces(judge, asked)
@@ -155,8 +178,8 @@ function placesOf(judge: AuditJudge, asked: Asked): readonly AuditPlace[] {
   return made
 }
 
-function makePlaces(judge: AuditJudge, { peer, protocol, port, isEgress }: Asked): readonly AuditPlace[] {
-  const question = { identity: peer.identity, at: { protocol, port }, isTarget: isEgress }
+function makePlaces(judge: AuditJudge, { peer, protocol, port, isEgress, backendPort }: Asked): readonly AuditPlace[] {
+  const question = { identity: peer.identity, at: { protocol, port, backendPort }, isTarget: isEgress }
   return peerPlaces(judge.world, judge.index, question).map((place) => ({
     ...place,
     party: withKnownName(judge, place.party),
@@ -183,6 +206,11 @@ function judgePlaces(judge: AuditJudge, own: AuditParty, asked: Asked): AuditVer
       protocol,
       port,
     }
+    if (place.unknownPort !== undefined && dependsOnPort(judge.world, pair, place.unknownPort.name)) {
+      const called = `${place.name ?? place.party.name} for ${port}/${protocol}`
+      open = unknown('target-port', `the target port of ${called} is unknown, and the verdict depends on it`)
+      continue
+    }
     const refusal = judgePair(judge, pair)
     if (refusal === undefined) continue
     const verdict = verdictOf(judge.refusals, refusal, { pair, peer: place.name ?? place.party.name })
@@ -192,17 +220,45 @@ function judgePlaces(judge: AuditJudge, own: AuditParty, asked: Asked): AuditVer
   return open ?? allowed
 }
 
+/** A rule that uses the target port's own name matches whatever its number is. */
+function dependsOnPort(world: PolicyWorld, { source, target, protocol }: Pair, portName: string | undefined): boolean {
+  const nearness = nearnessBetween(source, target)
+  let depends = false
+  for (const direction of ['egress', 'ingress'] as const) {
+    const [subject, peer] = direction === 'egress' ? [source.of, target.of] : [target.of, source.of]
+    const decisions = new Set(tableOf(world, direction, { subject, peer, nearness }).protocols[protocol].decisions)
+    if (decisions.size === 1 && decisions.has('denied')) return false
+    if (decisions.size === 1) continue
+    const rules = layLane(world, direction, { subject, peer, nearness }).matched
+    const isByName = rules.some(
+      ({ rule: { ports }, isCertain }) =>
+        isCertain &&
+        ports !== 'any' &&
+        ports.some((one) => one.kind === 'named' && one.name === portName && (one.protocol ?? protocol) === protocol),
+    )
+    depends ||= !isByName || rules.some(({ rule }) => rule.action !== 'allow')
+  }
+  return depends
+}
+
 /** What the policies see of a flow: one pair, or one for each kind of backend of a Service; none where nobody can be told. */
-export function pairsOf(judge: AuditJudge, flow: ObservedFlow): readonly Pair[] {
+export function pairsOf(judge: AuditJudge, recorded: ObservedFlow): readonly Pair[] {
+  const flow = withRecordedBackend(judge, recorded)
   const protocol = flow.protocol.toUpperCase()
   const port = connectedPort(flow)
   const own = ownPartyOf(judge, ownEndOf(judge.ends, flow))
   if (!isPorted(protocol) || port === undefined || own === null) return []
   const peer = peerEndOf(judge.ends, flow)
   const isEgress = flow.direction === 'EGRESS'
-  return placesOf(judge, { peer, protocol, port, isEgress }).map((place) => {
+  return placesOf(judge, { peer, protocol, port, isEgress, backendPort: flow.detail?.backend?.port }).map((place) => {
     const [source, target] = isEgress ? [own, place.party] : [place.party, own]
-    return { source, target, protocol, port: isSameAtEveryPort(peer) ? port : place.port }
+    return {
+      source,
+      target,
+      protocol,
+      port: isSameAtEveryPort(peer) ? port : place.port,
+      isPortUnknown: place.unknownPort !== undefined,
+    }
   })
 }
 

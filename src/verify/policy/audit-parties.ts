@@ -32,7 +32,12 @@ export type AuditPlace = {
   readonly port: number
   /** Of a Service, as it was asked for, where the party is a backend. */
   readonly name?: string
+  /** Set if the target port's number is unknown. `port` is then the Service port, as a placeholder. */
+  readonly unknownPort?: { readonly name: string | undefined }
 }
+
+/** `backendPort` is the port after DNAT, if an agent recorded it. */
+type CalledPort = ConnectedPort & { readonly backendPort?: number | undefined }
 
 /** Undefined where too little is known of the pod. */
 export function ownParty(world: PolicyWorld, index: DirectoryIndex, end: OwnEnd): AuditParty | undefined {
@@ -51,7 +56,7 @@ export function ownParty(world: PolicyWorld, index: DirectoryIndex, end: OwnEnd)
 export function peerPlaces(
   world: PolicyWorld,
   index: DirectoryIndex,
-  asked: { readonly identity: PeerIdentity; readonly at: ConnectedPort; readonly isTarget: boolean },
+  asked: { readonly identity: PeerIdentity; readonly at: CalledPort; readonly isTarget: boolean },
 ): readonly AuditPlace[] {
   const { identity, at, isTarget } = asked
   const { port } = at
@@ -193,7 +198,7 @@ function unreadMeta(name: string): Meta {
 
 type ServiceAsked = {
   readonly identity: ServiceIdentity
-  readonly at: ConnectedPort
+  readonly at: CalledPort
   readonly isTarget: boolean
 }
 
@@ -201,28 +206,17 @@ type ServiceAsked = {
 function servicePlaces(world: PolicyWorld, index: DirectoryIndex, asked: ServiceAsked): readonly AuditPlace[] {
   const { identity, at, isTarget } = asked
   const { namespace, name, selector, service } = identity
-  const target = isTarget ? (targetPortOf(service, at) ?? at.port) : at.port
-  if (selector === null) return endpointPlaces(world, { identity, at })
+  const target = isTarget ? targetPortOf(service, at) : at.port
   const called = `${namespace}/svc/${name}`
-  const backends = backendsOf(index, namespace, selector)
-  if (backends.length === 0) {
-    const ports = typeof target === 'string' ? [{ name: target, protocol: at.protocol, port: at.port }] : null
-    const stand: PodFacts = {
-      namespace,
-      name: `behind ${name}`,
-      labels: selector,
-      address: null,
-      isHostNetwork: false,
-      known: undefined,
-      workload: null,
-    }
-    const party = withPorts(podParty(index, stand), ports)
-    const notes = { name: called, namespace, hasAllLabels: false, hasPorts: ports !== null }
-    return [
-      { party: auditParty(world, party, notes), port: typeof target === 'number' ? target : at.port, name: called },
-    ]
+  const place = { ...backendPort(target, at), name: called }
+  if (selector === null) {
+    const addresses = service?.endpoints.map((one) => one.address) ?? []
+    const behind = addresses.length === 0 ? [identity.address] : addresses
+    return behind.map((one) => ({ ...place, name: one, party: addressParty(world, one, 'address') }))
   }
-  return backends.flatMap((pod) => {
+  // Every backend declares a named target port, even if its container ports are unknown.
+  const implied = typeof target === 'string' ? [{ name: target, protocol: at.protocol, port: place.port }] : null
+  const places = backendsOf(index, namespace, selector).flatMap((pod): readonly AuditPlace[] => {
     const { labels, workload, isHostNetwork, addresses } = pod
     const facts = {
       namespace,
@@ -239,10 +233,28 @@ function servicePlaces(world: PolicyWorld, index: DirectoryIndex, asked: Service
       hasAllLabels: pod.hasAllLabels,
       hasPorts: hasPorts(index, facts),
     }
-    const party = auditParty(world, podParty(index, facts), notes)
-    const numbers = portNumbersAt({ ports: knownPorts(index, facts) ?? null }, at.protocol, target)
-    return (numbers.length === 0 ? [at.port] : numbers).map((port) => ({ party, port, name: called }))
+    const ports = knownPorts(index, facts)
+    const party = auditParty(world, withPorts(podParty(index, facts), ports === undefined ? implied : null), notes)
+    if (ports === undefined || target === undefined) return [{ ...place, party }]
+    return portNumbersAt({ ports }, at.protocol, target).map((port) => ({ party, port, name: called }))
   })
+  if (places.length > 0) return places
+  const standIn = podParty(index, {
+    namespace,
+    name: `behind ${name}`,
+    labels: selector,
+    address: null,
+    isHostNetwork: false,
+    known: undefined,
+    workload: null,
+  })
+  const notes = { name: called, namespace, hasAllLabels: false, hasPorts: implied !== null }
+  return [{ ...place, party: auditParty(world, withPorts(standIn, implied), notes) }]
+}
+
+function backendPort(target: number | string | undefined, at: CalledPort): Pick<AuditPlace, 'port' | 'unknownPort'> {
+  if (typeof target === 'number') return { port: target }
+  return at.backendPort === undefined ? { port: at.port, unknownPort: { name: target } } : { port: at.backendPort }
 }
 
 function withPorts(party: Party, ports: readonly KnownPort[] | null): Party {
@@ -255,20 +267,7 @@ function withPorts(party: Party, ports: readonly KnownPort[] | null): Party {
   return { ...party, pod: { ...party.pod, containers: [{ name: 'main', ports: named }] } }
 }
 
-/** Of a Service without selector; without endpoints its own address is all there is. */
-function endpointPlaces(
-  world: PolicyWorld,
-  { identity, at }: { readonly identity: ServiceIdentity; readonly at: ConnectedPort },
-): readonly AuditPlace[] {
-  const { service, address } = identity
-  const target = targetPortOf(service, at)
-  const port = typeof target === 'number' ? target : at.port
-  const addresses = service?.endpoints.map((one) => one.address) ?? []
-  const behind = addresses.length === 0 ? [address] : addresses
-  return behind.map((one) => ({ party: addressParty(world, one, 'address'), port }))
-}
-
-type ApiServerAsked = { readonly address: string; readonly isService: boolean; readonly at: ConnectedPort }
+type ApiServerAsked = { readonly address: string; readonly isService: boolean; readonly at: CalledPort }
 
 /** Cilium has a name for it; Kubernetes' policies see the addresses behind its Service. */
 function apiServerPlaces(
@@ -276,23 +275,27 @@ function apiServerPlaces(
   index: DirectoryIndex,
   { address, isService, at }: ApiServerAsked,
 ): readonly AuditPlace[] {
-  const port = isService ? apiServerPort(index, at) : at.port
+  const place = backendPort(isService ? apiServerTarget(index, at) : at.port, at)
   const notes = { name: 'the API server', namespace: '', hasAllLabels: true, hasPorts: true }
   if (world.semantics.name === 'cilium') {
-    return [{ party: auditParty(world, { kind: 'entity', name: 'kube-apiserver' }, notes), port }]
+    return [{ party: auditParty(world, { kind: 'entity', name: 'kube-apiserver' }, notes), ...place }]
   }
   const behind = isService ? [...index.apiServers.keys()] : [address]
   return (behind.length === 0 ? [address] : behind).flatMap((one) => {
     const ip = parseIp(one)
-    return ip === undefined ? [] : [{ party: auditParty(world, { kind: 'address', ip }, notes), port }]
+    return ip === undefined ? [] : [{ party: auditParty(world, { kind: 'address', ip }, notes), ...place }]
   })
 }
 
 /** The port of its endpoints behind the one of the Service. */
 export function apiServerPort(index: DirectoryIndex, at: ConnectedPort): number {
+  return apiServerTarget(index, at) ?? at.port
+}
+
+function apiServerTarget(index: DirectoryIndex, at: ConnectedPort): number | undefined {
   const [service] = index.servicesByName.get('default/kubernetes') ?? []
   const target = targetPortOf(service, at)
   if (typeof target === 'number') return target
   const [ports] = [...index.apiServers.values()]
-  return ports?.[0]?.port ?? at.port
+  return ports?.[0]?.port
 }

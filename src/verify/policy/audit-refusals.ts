@@ -7,6 +7,8 @@ import type { AuditParty } from './audit-parties'
 export type PortedProtocol = 'TCP' | 'UDP' | 'SCTP'
 
 export type Pair = {
+  /** `port` is a placeholder for an unknown target port. */
+  readonly isPortUnknown?: boolean
   readonly source: AuditParty
   readonly target: AuditParty
   readonly protocol: PortedProtocol

@@ -6,6 +6,7 @@ import { parseCluster } from '#manifests/parse-cluster'
 import { ciliumSemantics } from '#trace/policy/cilium-semantics'
 import { kubernetesSemantics } from '#trace/policy/k8s-semantics'
 import { preparePolicies } from '#trace/policy/world'
+import { directory, knownPod, knownService, observed } from '../../../test/support/observed'
 import { type Audit, auditFlows, judgeFlow, reportAudit, startAudit } from './audit'
 
 const at = (text: string): number => parseInstant(text) ?? Number.NaN
@@ -150,6 +151,43 @@ spec:
     const onPort = (port: number): string => policy(`  - ports: [{ port: ${port} }]`)
     expect(kindOf(start(onPort(3306), known), toService)).toBe('allowed')
     expect(kindOf(start(onPort(80), known), toService)).toBe('denied')
+  })
+})
+
+describe('a flow to port 80 of a Service', () => {
+  const rules = [
+    '[{ ports: [{ port: 80 }] }]',
+    '[{ ports: [{ port: 8080 }] }]',
+    '[{ ports: [{ port: http }] }]',
+    '[{}]',
+    '[]',
+  ]
+  const egress = (rule: string) => policy(`    ${rule}`).replace('Ingress', 'Egress').replace('ingress', 'egress')
+  const services = [knownService({ ports: [{ protocol: 'TCP', port: 80, targetPort: 'http', nodePort: 0 }] })]
+  const named = { services, pods: [knownPod()] }
+  const declared = {
+    services,
+    pods: [
+      knownPod({ ports: [] }),
+      knownPod({ name: 'web-2', ports: [{ name: 'http', protocol: 'TCP', port: 8080 }] }),
+    ],
+  }
+  const manual = { services: [knownService({ selector: null })] }
+  const backend = { address: '10.244.1.11', port: 8080, namespace: null, name: null, workload: null }
+
+  test.each([
+    ['no spec', {}, {}, 'target-port target-port policy allowed denied'],
+    ['no spec and a recorded backend', {}, { backend }, 'denied allowed policy allowed denied'],
+    ['a named target port', named, {}, 'target-port target-port allowed allowed denied'],
+    ['a named target port and a recorded backend', named, { backend }, 'denied allowed allowed allowed denied'],
+    ['a target port that only one pod declares', declared, {}, 'denied allowed allowed allowed denied'],
+    ['no selector', manual, {}, 'backends backends backends backends backends'],
+    ['no selector and a recorded backend', manual, { backend }, 'denied allowed denied allowed denied'],
+  ])('with %s is evaluated at the target port, or is unknown', (_, known, detail, expected) => {
+    const peer = { kind: 'service', name: 'web', labels: { app: 'web' } } as const
+    const call = observed({ direction: 'EGRESS', peerAddress: '10.96.1.20', peer, detail })
+    const verdicts = rules.map((rule) => judgeFlow(start(egress(rule), directory(known)).judge, call))
+    expect(verdicts.map((one) => (one.kind === 'unknown' ? one.reason : one.kind)).join(' ')).toBe(expected)
   })
 })
 
