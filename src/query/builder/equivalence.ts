@@ -27,7 +27,7 @@ export function podPairs(cluster: Cluster): (pairs: readonly Pair[]) => PodPair 
     return { party, ip: addressOf(cluster, party, undefined), shape, labelValues: Object.values(of.labels) }
   })
   return ([pair, other]) => {
-    if (pair === undefined || other !== undefined) return undefined
+    if (pair === undefined || other !== undefined || pair.isPortUnknown) return undefined
     const { source, target, port, protocol } = pair
     if (source.of.kind !== 'pod' || target.of.kind !== 'pod' || source.name === target.name) return undefined
     return { source: endOf(source), target: endOf(target), port: `${port}${protocol}` }
@@ -35,8 +35,14 @@ export function podPairs(cluster: Cluster): (pairs: readonly Pair[]) => PodPair 
 }
 
 /** A selector treats all label values that the policy does not mention alike. Pairs with the same key get the same verdict. */
-export function equivalenceKey({ atoms, semantics }: PolicyWorld, manifest: unknown): (pair: PodPair) => string {
-  const mentioned = new Set(JSON.stringify(manifest).match(/[\w.-]+/g))
+export function equivalenceKey(
+  { atoms, semantics, cluster }: PolicyWorld,
+  manifest: unknown,
+): (pair: PodPair) => string {
+  const text = JSON.stringify(manifest)
+  // toServices selects pods with the selectors of Services.
+  const selectors = text.includes('"toServices"') ? [...cluster.services.values()].map(({ selector }) => selector) : []
+  const mentioned = new Set(`${text}${JSON.stringify(selectors)}`.match(/[\w.-]+/g))
   const classOf = numbering()
   const idOf = cached(({ party, ip, shape, labelValues }: PodEnd): number => {
     const values = labelValues.map((value) => (mentioned.has(value) ? value : ''))

@@ -83,3 +83,23 @@ test('a review, which shares evaluations, denies as many flows as an audit of ev
     }),
   )
 })
+
+test('toServices distinguishes pods by label values that only the Service mentions', () => {
+  const metadata = { namespace: 'shop', name: 'b' }
+  const service = {
+    apiVersion: 'v1',
+    kind: 'Service',
+    metadata,
+    spec: { selector: { app: 'c' }, ports: [{ port: 80 }] },
+  }
+  const spec = {
+    endpointSelector: {},
+    egress: [{ toServices: [{ k8sService: { namespace: 'shop', serviceName: 'b' } }] }],
+  }
+  const text = JSON.stringify({ apiVersion: 'cilium.io/v2', kind: 'CiliumNetworkPolicy', metadata, spec })
+  const manifests = [{ name: 'service', text: JSON.stringify(service) }]
+  const context = parseInputs({ manifests })
+  const { denied } = analyze({ manifests: [...manifests, { name: 'draft', text }] }).audit({ flows })
+  const review = reviewPolicy(context, prepareFlows(context, flows, indexDirectory(emptyDirectory)), text)
+  expect(review.denied.count).toBe(denied.flows)
+})
