@@ -101,7 +101,7 @@ function observe(flow: ObservedFlow, row: Row, time: Instant): Observation | und
     pod: { ...pod, address },
     direction,
     protocol,
-    peer,
+    peer: (direction === 'INGRESS' ? proxiedIdentity(rowIn(row, 'source')) : undefined) ?? peer,
     decision,
     time,
     port: (direction === 'EGRESS' ? flow.peerPort : flow.ownPort) ?? undefined,
@@ -118,6 +118,15 @@ function observe(flow: ObservedFlow, row: Row, time: Instant): Observation | und
     packets: undefined,
     bytes: undefined,
   }
+}
+
+/** Cilium's L7 proxy sends from a node address with the client's identity. The broker would resolve that address to the node. */
+function proxiedIdentity(source: Row | undefined): string | undefined {
+  if (textIn(source, 'pod_name') !== null || !Array.isArray(source?.labels)) return undefined
+  const isPod = source.labels.some(
+    (label) => typeof label === 'string' && label.startsWith('k8s:io.kubernetes.pod.namespace='),
+  )
+  return isPod ? `identity-${typeof source.identity === 'number' ? source.identity : 0}` : undefined
 }
 
 function namespacedName(row: Row | undefined): { readonly namespace: string; readonly name: string } | undefined {

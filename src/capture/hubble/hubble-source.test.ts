@@ -1,0 +1,37 @@
+import { appendFileSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { startClock } from '../capture-clock'
+import { createHealth } from '../capture-health'
+import { createFlowBatch } from '../flow-source'
+import { openHubbleSource } from './hubble-source'
+
+const namespace = 'k8s:io.kubernetes.pod.namespace=shop'
+
+test.each([
+  ['the L7 proxy', 'identity-4711', { identity: 4711, labels: [namespace, 'k8s:app=web'] }],
+  ['the L7 proxy for a pod without labels', 'identity-4712', { identity: 4712, labels: [namespace] }],
+  ['a pod', '10.244.0.9', { identity: 4711, pod_name: 'web', labels: [namespace, 'k8s:app=web'] }],
+  ['the node', '10.244.0.9', { identity: 1, labels: ['reserved:host'] }],
+])('a packet from %s has the peer %s', async (_, peer, client) => {
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-hubble-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const [path, batch] = [join(directory, 'events.log'), createFlowBatch()]
+  appendFileSync(path, '')
+  const source = openHubbleSource({ path, spool: undefined, clock: startClock(), health: createHealth(console) })
+  await source.collect(batch, false)
+  const flow = {
+    time: '2026-09-10T11:00:00Z',
+    verdict: 'FORWARDED',
+    traffic_direction: 'INGRESS',
+    IP: { source: '10.244.0.9', destination: '10.244.0.2' },
+    l4: { TCP: { source_port: 40000, destination_port: 80 } },
+    source: client,
+    destination: { namespace: 'shop', pod_name: 'api' },
+  }
+  appendFileSync(path, `${JSON.stringify({ flow })}\n`)
+  await source.collect(batch, false)
+  source.close()
+  expect(batch.take()).toMatchObject([{ pod: { name: 'api' }, port: 80, peer }])
+})
