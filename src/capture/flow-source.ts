@@ -66,7 +66,8 @@ export function createFlowBatch(): FlowBatch {
 function keyOf(one: Observation): string {
   const { pod, service, backend } = one
   // The broker counts connections per hour, so a backlog must not merge across hours.
-  const period = one.openedAt === undefined ? Math.floor(one.time / 3.6e9) : 'open'
+  // Further traffic goes to the owner of the peer's IP at one instant, so it merges only within a second.
+  const period = one.openedAt === undefined ? Math.floor(one.time / 3.6e9) : `open ${Math.floor(one.time / 1e6)}`
   let key = `${pod.uid ?? `${pod.namespace}/${pod.name}`} ${one.direction} ${one.protocol} ${one.peer} ${one.port} ${period}`
   if (one.decision !== 'ALLOW') key += ` ${one.decision} ${one.failure} ${one.rule}`
   if (service !== undefined)
