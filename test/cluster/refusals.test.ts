@@ -220,14 +220,9 @@ describe('one sentence each', () => {
     return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close: () => server.close() }
   }
 
-  test('credentials that are not taken; the server’s words never repeat them', async () => {
+  test('a token that the server repeats in its error is redacted', async () => {
     const tls = makeCertificates(mkdtempSync(join(folder, 'known-')))
     const cluster = { 'certificate-authority-data': Buffer.from(tls.authority).toString('base64') }
-    await serving({ tls, token: 'another' }, async ({ url }) => {
-      expect(await to(url, { cluster })).toMatch(
-        /context test at https:\/\/127\.0\.0\.1:\d+ rejected the credentials: authentication failed \(401\): Unauthorized; log in again/,
-      )
-    })
     const meddle = answering(/./, 401, { kind: 'Status', message: `token ${token} is old` })
     await serving({ tls, token: 'another', meddle }, async ({ url }) => {
       expect(await to(url, { cluster })).toMatch(/token … is old/)
@@ -268,16 +263,11 @@ describe('one sentence each', () => {
     none.close()
   })
 
-  test('certificates that are not trusted, and TLS where there is none', async () => {
+  test('a load balancer that has its own CA and drops plain HTTP, and one without TLS', async () => {
     const place = mkdtempSync(join(folder, 'tls-'))
     const tls = makeCertificates(place)
     await serving({ tls, token }, async ({ url }) => {
       expect(await to(url)).toMatch(/is not trusted: its certificate is not signed by the CA in the kubeconfig/)
-      const other = makeCertificates(mkdtempSync(join(folder, 'other-'))).authority
-      const cluster = { 'certificate-authority-data': Buffer.from(other).toString('base64') }
-      expect(await to(url, { cluster })).toMatch(
-        /is not trusted: its certificate is not signed by the CA in the kubeconfig/,
-      )
       expect(await to(url.replace('https:', 'http:'))).toMatch(
         /is unavailable: it closed the connection \(ECONNRESET\); write https:\/\/ before server in the kubeconfig/,
       )

@@ -1,13 +1,18 @@
 /** Kubeconfig credentials, TLS settings and proxies against the real API server. */
-import { chmodSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { dump } from 'js-yaml'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { chooseCluster } from '../../../src/sources/cluster-config'
 import { readExecPlugin, runExecPlugin } from '../../../src/sources/cluster-exec'
 import { readLiveCluster } from '../../../src/sources/cluster-read'
-import { run, writeConfig } from '../../cluster/kubeconfig'
+import { makeCertificates } from '../../cluster/certificates'
+import { configOf, run, writeConfig } from '../../cluster/kubeconfig'
+import { read } from '../../cluster/serving'
+import type { Json } from '../control-plane'
 import { describeLab } from '../describe-lab'
 import { type Lab, startLab } from '../lab'
 import { sampleCluster } from './sample-cluster'
@@ -23,9 +28,11 @@ let token: string
 const base64 = (name: string) => readFileSync(join(folder, name), 'base64')
 const authority = () => ({ 'certificate-authority-data': base64('server.crt') })
 
-function ask(user: object, cluster: object = {}) {
+async function ask(user: object, cluster: object = {}) {
   const parts = { server: lab.server, cluster: { ...authority(), ...cluster }, user: { ...user } }
-  return run([...explain, ...packet, '--kubeconfig', writeConfig(folder, parts)])
+  const ran = await run([...explain, ...packet, '--kubeconfig', writeConfig(folder, parts)])
+  for (const text of [token, 'SECRET', 'bug in Portolan']) expect(ran.out + ran.err).not.toContain(text)
+  return ran
 }
 
 describeLab('credentials', () => {
@@ -134,11 +141,11 @@ describeLab('credentials', () => {
     )
   })
 
-  test('a proxy of the kubeconfig carries every question', async () => {
+  test('a proxy of the kubeconfig carries every request, and receives its own password but not the token', async () => {
     const asked: string[] = []
     const proxy = createServer()
-    proxy.on('connect', ({ url = '' }, socket) => {
-      asked.push(url)
+    proxy.on('connect', ({ url = '', headers }, socket) => {
+      asked.push(`${url} ${headers['proxy-authorization']} ${headers.authorization}`)
       const [host = '', port = ''] = url.split(':')
       const there = connect(Number(port), host, () => socket.write('HTTP/1.1 200 OK\r\n\r\n'))
       there.pipe(socket).pipe(there)
@@ -146,10 +153,17 @@ describeLab('credentials', () => {
     })
     await new Promise<void>((ready) => proxy.listen(0, '127.0.0.1', ready))
     const { port } = proxy.address() as AddressInfo
-    const ran = await ask({ token }, { 'proxy-url': `http://127.0.0.1:${port}` })
-    proxy.close()
-    expect(ran.out).toMatch(answer)
-    expect(asked).toContain(lab.server.replace('https://', ''))
+    const cluster = { 'proxy-url': `http://jane:p%40ss@127.0.0.1:${port}`, 'tls-server-name': 'kubernetes' }
+    onTestFinished(() => void proxy.close())
+    expect((await ask({ token }, cluster)).out).toMatch(answer)
+    expect((await ask({ token }, { ...cluster, 'tls-server-name': 'api.example' })).err).toMatch(
+      /does not match the host name/,
+    )
+    const [parts, environment] = [{ cluster, user: { token } }, { SSL_CERT_FILE: lab.caFile }]
+    expect(
+      (await read(lab.server, { folder, kinds: ['TrafficPolicy'], parts, environment })).cluster.trafficPolicies.size,
+    ).toBe(3)
+    expect([...new Set(asked)]).toEqual([`${new URL(lab.server).host} Basic ${btoa('jane:p@ss')} undefined`])
   })
 
   test('a proxy that is not there, or lets nobody through, is told as such', async () => {
@@ -201,7 +215,179 @@ describeLab('credentials', () => {
       /no TrafficPolicy is named "other\/web": the input has none/,
     )
   })
+  const usual = (): string => dump(configOf({ server: lab.server, cluster: authority(), user: { token } }))
+  const wrapped = (): string => base64('server.crt').replaceAll(/.{1,64}/g, '          $&\n')
+
+  test.each<[string, (text: string) => string]>([
+    ['a key that stands twice, of which the later counts', (text) => `current-context: gone\n${text}`],
+    ['a second document, which is passed over', (text) => `${text}---\nkind: Secret\n`],
+    ['an end mark and nothing after it', (text) => `---\n${text}---\n`],
+    ['a byte order mark', (text) => `\ufeff${text}`],
+    [
+      'a user taken over from another place',
+      (text) => `x: &x {token: ${token}}\n${text.replace(/token:.*/, '<<: *x')}`,
+    ],
+    ['a date for a name', (text) => text.replaceAll(/\btest\b/g, '2024-01-01')],
+    ['lines that end as on Windows', (text) => text.replaceAll('\n', '\r\n')],
+    ['data with line breaks in it', (text) => text.replace(/(data: )\S+/, (_, key) => `${key}|\n${wrapped()}`)],
+  ])('a kubeconfig may have %s', async (_, change) => {
+    const path = write('written', change(usual()))
+    expect(await run([...explain, ...packet, '--kubeconfig', path])).toMatchObject({ code: 0, err: '' })
+  })
+
+  test('each kubeconfig resolves paths in its own directory, and a broken one is reported', async () => {
+    const own = mkdtempSync(join(folder, 'own-'))
+    mkdirSync(join(own, 'pki'))
+    writeFileSync(join(own, 'pki', 'ca.crt'), readFileSync(lab.caFile))
+    const path = join(own, 'config')
+    writeFileSync(
+      path,
+      dump(configOf({ server: lab.server, user: { token }, cluster: { 'certificate-authority': './pki/ca.crt' } })),
+    )
+    const other = write('elsewhere', { kind: 'Config', preferences: {}, users: null, clusters: [] })
+    const before = process.env.KUBECONFIG
+    try {
+      process.env.KUBECONFIG = ['', other, '', path].join(':')
+      expect(await run([...explain, ...packet])).toMatchObject({ code: 0 })
+      process.env.KUBECONFIG = [path, write('broken', 'clusters: [')].join(':')
+      expect((await run([...explain, ...packet])).err).toMatch(/broken is not a kubeconfig: it is not valid YAML/)
+    } finally {
+      if (before === undefined) delete process.env.KUBECONFIG
+      else process.env.KUBECONFIG = before
+    }
+  })
+
+  test('the system trust store applies if the kubeconfig has no CA', async () => {
+    const parts = { user: { token }, cluster: {} }
+    const SSL_CERT_FILE = lab.caFile
+    const trusted = await read(lab.server, { folder, kinds: ['TrafficPolicy'], parts, environment: { SSL_CERT_FILE } })
+    expect(trusted.cluster.trafficPolicies.size).toBe(3)
+    const SSL_CERT_DIR = folder
+    const absent = { SSL_CERT_FILE: join(folder, 'absent'), SSL_CERT_DIR }
+    const listed = await read(lab.server, { folder, kinds: ['TrafficPolicy'], parts, environment: absent })
+    expect(listed.cluster.trafficPolicies.size).toBe(3)
+    await expect(read(lab.server, { folder, kinds: ['TrafficPolicy'], parts })).rejects.toThrow(/is not trusted/)
+  })
+
+  test('tls-server-name can be an IP address', async () => {
+    const named = await ask({ token }, { 'tls-server-name': '127.0.0.1' })
+    expect(named).toMatchObject({ code: 0, err: '' })
+    const other = await ask({ token }, { 'tls-server-name': '192.0.2.7' })
+    expect(other.err).toMatch(
+      /its certificate does not match the host name \(ERR_TLS_CERT_ALTNAME_INVALID\); compare server .*, which is valid for .*127\.0\.0\.1.*, or set tls-server-name/,
+    )
+  })
+
+  test('an empty or missing token file is an error, unless there is also a token', async () => {
+    const path = write('no-token', '\n')
+    expect((await ask({ tokenFile: path })).err).toMatch(
+      /no-token, the tokenFile of "u" in the kubeconfig, contains no token; restore it, or log in again/,
+    )
+    expect(await ask({ tokenFile: path, token })).toMatchObject({ code: 0, err: '' })
+    expect(await ask({ tokenFile: join(folder, 'gone'), token })).toMatchObject({ code: 0, err: '' })
+  })
+
+  test('a plugin does not run if the kubeconfig has a token', async () => {
+    writePlugin('never', 'process.exit(9)')
+    expect(await ask({ token, exec: pluginOf('./never') })).toMatchObject({ code: 0, err: '' })
+  })
+
+  test('a plugin receives the CA as data, and its own settings', async () => {
+    const told = join(folder, 'told.json')
+    writePlugin(
+      'curious',
+      `require('fs').writeFileSync(${JSON.stringify(told)}, process.env.KUBERNETES_EXEC_INFO)
+      ${credential(`{ token: '${token}' }`)}`,
+    )
+    const extensions = [{ name: 'client.authentication.k8s.io/exec', extension: { audience: 'a1' } }]
+    const parts = {
+      server: `${lab.server}/`,
+      'certificate-authority-data': undefined,
+      'certificate-authority': 'server.crt',
+      extensions,
+    }
+    expect(await ask({ exec: { ...pluginOf('./curious'), provideClusterInfo: true } }, parts)).toMatchObject({
+      code: 0,
+    })
+    expect(JSON.parse(readFileSync(told, 'utf8')).spec.cluster).toEqual({
+      server: `${lab.server}/`,
+      'certificate-authority-data': base64('server.crt'),
+      config: { audience: 'a1' },
+    })
+  })
+
+  test('a plugin may print its credential as YAML, but none that is empty', async () => {
+    const lines = [
+      'apiVersion: client.authentication.k8s.io/v1',
+      'kind: ExecCredential',
+      'status:',
+      `  token: ${token}`,
+    ]
+    const yaml = [...lines, '  expirationTimestamp: 2099-01-01T00:00:00Z'].join('\n')
+    writePlugin('yaml', `console.log(${JSON.stringify(yaml)})`)
+    expect(await ask({ exec: pluginOf('./yaml') })).toMatchObject({ code: 0, err: '' })
+    writePlugin('empty', credential(`{ token: '', clientCertificateData: '' }`))
+    expect((await ask({ exec: pluginOf('./empty') })).err).toMatch(
+      /printed neither a token nor a certificate with its key; log in with it again\n$/,
+    )
+  })
+
+  test.each<[string, object, RegExp]>([
+    ['no credentials', {}, /the kubeconfig has no usable credentials for this user: log in, or add them\n$/],
+    [
+      'a wrong token',
+      { token: 'SECRET' },
+      /rejected the credentials: authentication failed \(401\): Unauthorized; log in again/,
+    ],
+    [
+      'an expired token',
+      { token: `eyJhbGciOiJub25lIn0.${Buffer.from('{"exp":1577836800}').toString('base64url')}.SECRET` },
+      /\(401\): Unauthorized: the token expired at 2020-01-01T00:00:00\.000Z; log in again, or choose/,
+    ],
+  ])('a user with %s is rejected with the next step', async (_, user, message) => {
+    expect(await ask(user)).toEqual({ code: 2, out: '', err: expect.stringMatching(message) })
+  })
+
+  test('an expired client certificate, a wrong CA and plain HTTP are each reported', async () => {
+    const other = mkdtempSync(join(folder, 'other-'))
+    makeCertificates(other, '127.0.0.1', { client: ['20200101000000Z', '20200201000000Z'] })
+    const user = { 'client-certificate': `${other}/client.crt`, 'client-key': `${other}/client.key` }
+    expect((await ask(user)).err).toMatch(/: the client certificate expired at 2020-02-01T00:00:00\.000Z; /)
+    for (const ca of [undefined, readFileSync(`${other}/ca.crt`, 'base64')])
+      expect((await ask({ token }, { 'certificate-authority-data': ca })).err).toMatch(
+        /is not trusted: its certificate is self-signed and is not the CA in the kubeconfig/,
+      )
+    expect((await ask({ token }, { server: lab.server.replace('https:', 'http:') })).err).toMatch(
+      /; write https:\/\/ before server in the kubeconfig/,
+    )
+  })
+
+  test('an impersonated name is sent as UTF-8', async () => {
+    expect((await ask({ token, as: 'jürgen€' })).err).toContain('jürgen€')
+    await lab.kubectl(['create', 'clusterrolebinding', 'utf8', '--clusterrole=cluster-admin', '--group=größe'])
+    await expect
+      .poll(async () => (await ask({ token, as: 'jürgen€', 'as-groups': ['größe'] })).out, { timeout: 30_000 })
+      .toMatch(answer)
+  })
+
+  test('disable-compression stops requesting gzip', async () => {
+    const encodings: unknown[] = []
+    const note = ({ request }: Json) => encodings.push(request.getHeader('accept-encoding'))
+    subscribe('http.client.request.start', note)
+    await ask({ token }, { 'disable-compression': true }).finally(() => unsubscribe('http.client.request.start', note))
+    expect(encodings.length).toBeGreaterThan(1)
+    expect(encodings).not.toContain('gzip')
+  })
 })
+
+function write(name: string, content: string | object): string {
+  const path = join(folder, name)
+  writeFileSync(path, typeof content === 'string' ? content : dump(content))
+  return path
+}
+
+const credential = (given: string): string =>
+  `console.log(JSON.stringify({ apiVersion: 'client.authentication.k8s.io/v1', kind: 'ExecCredential', status: ${given} }))`
 
 function pluginOf(command: string): object {
   return { apiVersion: 'client.authentication.k8s.io/v1', command, interactiveMode: 'Never' }
