@@ -5,11 +5,12 @@ import { AgentList, AgentParams, type AgentRecord, AgentReport, ReportReceipt } 
 import type { App } from './app'
 import type { Broker } from './broker'
 import { ingestLimits } from './ingest-batch'
+import { readPlacement } from './read-placement'
 import { reportQueue } from './report-queue'
 
 const silentAfterSeconds = 30
 
-export function addAgentRoutes(app: App, { store, clock, settings, metrics }: Broker): void {
+export function addAgentRoutes(app: App, { store, clock, settings, metrics, authCluster }: Broker): void {
   // A quarter of the pool stays free for queries and background jobs.
   const enqueue = reportQueue(Math.floor(settings.poolSize * 0.75))
   app.post(
@@ -29,9 +30,12 @@ export function addAgentRoutes(app: App, { store, clock, settings, metrics }: Br
       const now = clock.now()
       if (sent === undefined) return { time: now, rejected: 0 }
       const { report, stored, merged, bad } = await enqueue(async () => {
-        const report = caller?.node === undefined ? sent : await store.agents.keepOwnPods(node, sent)
-        const limits = ingestLimits(settings)
-        return { report, ...(await store.agents.report({ node, report, state, clockOffset, now, limits })) }
+        const post = { node, report: sent, state, clockOffset, now, limits: ingestLimits(settings) }
+        const report =
+          authCluster && caller?.node !== undefined
+            ? await store.agents.keepOwnPods(post, (owner) => readPlacement(authCluster, owner))
+            : sent
+        return { report, ...(await store.agents.report({ ...post, report })) }
       })
       metrics.flowRows.inc({ outcome: 'stored' }, stored)
       metrics.flowRows.inc({ outcome: 'merged' }, merged)

@@ -1,4 +1,5 @@
 /** What every route and loop of a broker works with. */
+import type { ClusterClient } from '#sources/cluster-client'
 import type { Store } from '#store/store'
 import type { AuditSlots } from './audit-slots'
 import type { Clock } from './clock'
@@ -15,6 +16,8 @@ export type Broker = {
   readonly metrics: Metrics
   readonly live: LiveFlows
   readonly audits: AuditSlots
+  /** Set with --kubernetes-auth. */
+  readonly authCluster?: ClusterClient | undefined
   readonly version: string
   readonly isReadOnly: boolean
 }

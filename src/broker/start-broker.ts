@@ -83,6 +83,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     metrics,
     live,
     audits,
+    authCluster: options.authCluster,
     version: options.version,
     isReadOnly: options.isReadOnly === true,
   }

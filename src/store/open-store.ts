@@ -151,7 +151,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
         if (keys.length > 0) events.publish(keys)
         return result
       },
-      keepOwnPods: (node, report) => keepOwnPods(engine, node, report),
+      keepOwnPods: (sent, read) => keepOwnPods(engine, sent, read),
       list: () => listAgents(engine),
     },
     passes: passesOf(engine),

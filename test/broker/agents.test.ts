@@ -142,6 +142,16 @@ describeBroker({}, (broker) => {
     expect(await flows(8)).toHaveLength(1)
   })
 
+  test('a claim to the address of a pod that still runs on another node ends before that pod started', async () => {
+    const pods = [pod('claim', '10.2.0.1', 100), pod('free', '10.1.0.9', 100)]
+    const sent = { stream: 's', sequence, through: at(112), pendingAddresses: [], hasAllPods: false, pods, flows: [] }
+    const kept = await broker().store.agents.keepOwnPods(
+      { node: 'a', report: sent, clockOffset: 5, now: at(112) },
+      async ({ name }) => (name === 'new' ? { uid: 'uid-new', node: 'b', addresses: ['10.2.0.1'] } : undefined),
+    )
+    expect(kept.pods.map(({ endedAt }) => endedAt)).toEqual([at(10.5) - 6, undefined])
+  })
+
   test('a pod with a future start does not replace the later pods with its name', async () => {
     const now = (broker().clock.now() - at(0)) / 1e6
     await report('a', now, { pods: [{ ...pod('web-0', '10.1.0.77', now + 1e6), uid: 'future' }] })

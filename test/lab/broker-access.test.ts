@@ -1,5 +1,5 @@
 /** Kubernetes tokens against a real API server, with the chart's RBAC rules. */
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type ClusterClient, connectCluster } from '#sources/cluster-client'
 import { flowPost, podPost, servicePost } from '../broker/messages'
 import { openBroker, type TestBroker } from '../broker/running-broker'
@@ -12,6 +12,17 @@ const bearer = (token: string) => ({ Authorization: `Bearer ${token}` })
 const time = '2026-09-10T11:00:00'
 const hiddenFlow = { pod: 'hidden-db', namespace: 'hidden', ip: '10.66.0.1', peer: '10.66.0.2', time }
 const ownFlow = { pod: 'web', namespace: 'default', ip: '10.1.0.1', peer: '203.0.113.1', time }
+
+const state = {
+  version: '1',
+  source: 'bpf',
+  mode: 'off',
+  pods: 1,
+  interfaces: 1,
+  queuedReports: 0,
+  lost: {},
+  problems: [],
+}
 
 describeLab('broker access with Kubernetes tokens', () => {
   let lab: Lab
@@ -181,16 +192,6 @@ describeLab('broker access with Kubernetes tokens', () => {
     const pods = [
       { ...foreign, uid: 'db', addresses: [], hostNetwork: false, labels: {}, startedAt: now, endedAt: now },
     ]
-    const state = {
-      version: '1',
-      source: 'bpf',
-      mode: 'off',
-      pods: 1,
-      interfaces: 1,
-      queuedReports: 0,
-      lost: {},
-      problems: [],
-    }
     const body = {
       clockOffset: 0,
       state,
@@ -216,6 +217,112 @@ describeLab('broker access with Kubernetes tokens', () => {
     expect(await response.json()).toMatchObject({ status: 403, detail: expect.stringContaining('has no node name') })
   })
 
+  const podsPath = '/api/v1/namespaces/default/pods'
+  const ago = (seconds: number) => broker.clock.now() - seconds * 1e6
+  let sequence = 1
+  const reportBody = (more: object) => ({
+    clockOffset: 0,
+    state,
+    report: {
+      stream: 's',
+      sequence: ++sequence,
+      through: ago(0),
+      pendingAddresses: [],
+      hasAllPods: false,
+      pods: [],
+      flows: [],
+      ...more,
+    },
+  })
+  const fromA = async (more: object) =>
+    broker.send('/api/v1/agents/node-a/reports', reportBody(more), bearer(await agentToken()))
+  const fromB = (more: object) => send('/api/v1/agents/node-b/reports', reportBody(more))
+  const remove = (name: string) => lab.api('DELETE', `${podsPath}/${name}?gracePeriodSeconds=0`)
+  const ownerOf = async (address: string, age = 0) => {
+    const found = await broker.store.holderAt(address, ago(age))
+    return found.kind === 'resolved' ? found.holder.uid : undefined
+  }
+  async function runPod(name: string, nodeName: string, podIP: string, age: number) {
+    const spec = { nodeName, serviceAccountName: 'nobody', containers: [{ name: 'a', image: 'a' }] }
+    const { uid } = (await lab.api('POST', podsPath, { metadata: { name }, spec })).metadata
+    await lab.api('PATCH', `${podsPath}/${name}/status`, { status: { phase: 'Running', podIP } })
+    return { namespace: 'default', name, uid, addresses: [podIP], hostNetwork: false, labels: {}, startedAt: ago(age) }
+  }
+  const flowOf = (name: string, age: number) => ({
+    pod: { namespace: 'default', name, address: '10.7.9.9' },
+    direction: 'EGRESS',
+    protocol: 'TCP',
+    decision: 'ALLOW',
+    peer: '203.0.113.7',
+    port: 78,
+    time: ago(age),
+    starts: [0],
+  })
+
+  describe('a name or address that two nodes report', () => {
+    test('stays with the pod that the API server shows', async () => {
+      const real = await runPod('kept-0', 'node-b', '10.7.0.1', 60)
+      const local = await runPod('local', 'node-a', '10.7.1.1', 5)
+      await fromB({ pods: [real] })
+      const { addresses } = real
+      const invented = { ...real, name: 'invented', uid: 'invented', startedAt: ago(5) }
+      for (const claim of [
+        { pods: [{ ...local, name: real.name, uid: 'same-name' }] },
+        { pods: [invented] },
+        { pods: [{ ...invented, addresses: [] }] },
+        { pods: [{ ...local, addresses }] },
+        { pods: [local, { ...local, name: 'renamed', addresses }] },
+        { node: { uid: 'node-a', createdAt: ago(5), addresses, podCidrs: [] } },
+      ]) {
+        expect(await fromA({ ...claim, flows: [flowOf(real.name, 1)] })).toMatchObject({ rejected: 1 })
+        expect(await broker.store.podByUid(real.uid)).toMatchObject({ isDead: false })
+        expect(await ownerOf('10.7.0.1')).toBe(real.uid)
+      }
+    })
+
+    test('stays with a node until that node is deleted', async () => {
+      const { uid } = (await lab.api('POST', '/api/v1/nodes', { metadata: { name: 'node-b' } })).metadata
+      const node = { uid, createdAt: ago(60), addresses: ['10.7.0.2'], podCidrs: [] }
+      const claim = { node: { ...node, uid: 'node-a', createdAt: ago(5) } }
+      await fromB({ node })
+      await fromA(claim)
+      expect(await ownerOf('10.7.0.2')).toBe(uid)
+      await lab.api('DELETE', '/api/v1/nodes/node-b')
+      await fromA(claim)
+      expect(await ownerOf('10.7.0.2')).toBe('node-a')
+    })
+
+    test.each([
+      ['a StatefulSet pod', 'db-0', 'db-0', '10.7.0.3', '10.7.1.3'],
+      ['an IP', 'first', 'second', '10.7.0.4', '10.7.0.4'],
+    ])('follows %s that moves while the old agent is silent', async (_, oldName, name, oldIp, ip) => {
+      const old = await runPod(oldName, 'node-b', oldIp, 60)
+      await fromB({ pods: [old], through: ago(50) })
+      await remove(oldName)
+      const moved = await runPod(name, 'node-a', ip, 20)
+      expect(await fromA({ pods: [moved], flows: [flowOf(name, 10)] })).toMatchObject({ rejected: 0 })
+      expect(await broker.store.podByUid(old.uid)).toMatchObject({ isDead: true })
+      expect([await ownerOf(oldIp, 40), await ownerOf(ip)]).toEqual([old.uid, moved.uid])
+      await fromB({ pods: [{ ...old, endedAt: ago(30) }] })
+      expect([await ownerOf(oldIp, 40), await ownerOf(ip)]).toEqual([old.uid, moved.uid])
+    })
+
+    test('moves although the API server still shows the pod of a dead node', async () => {
+      await fromB({ pods: [await runPod('stuck', 'node-b', '10.7.0.5', 60)] })
+      const next = await runPod('next', 'node-a', '10.7.0.5', 20)
+      await fromA({ pods: [next] })
+      expect(await ownerOf('10.7.0.5')).toBe(next.uid)
+    })
+
+    test('keeps a deleted predecessor and its flows from a backlog', async () => {
+      const current = await runPod('late-0', 'node-b', '10.7.0.6', 20)
+      await fromB({ pods: [current] })
+      const pods = [{ ...current, uid: 'earlier', startedAt: ago(60) }]
+      expect(await fromA({ pods, flows: [flowOf('late-0', 40)] })).toMatchObject({ rejected: 0 })
+      expect([await ownerOf('10.7.0.6', 40), await ownerOf('10.7.0.6')]).toEqual(['earlier', current.uid])
+    })
+  })
+
   test('RBAC decides the scope, and static tokens work without the API server', async () => {
     const status = async (path: string, token: string) => {
       const response = await broker.get(`/api/v1/${path}`, bearer(token))
@@ -227,7 +334,14 @@ describeLab('broker access with Kubernetes tokens', () => {
     expect(await status('flows', await tokenOf('nobody'))).toBe(403)
     expect(await status('flows', await tokenOf('viewer', { audiences: ['another-service'] }))).toBe(401)
     const unseen = await tokenOf('viewer')
+    const [agent, pod] = [bearer(await agentToken()), await runPod('last', 'node-b', '10.7.0.7', 60)]
+    const report = async (pods: object[]) =>
+      (await broker.post('/api/v1/agents/node-a/reports', reportBody({ pods }), agent)).status
+    await fromB({ pods: [pod] })
+    await report([])
     await lab.stopApiServer()
+    expect(await report([{ ...pod, uid: 'contested' }])).toBe(503)
+    expect(await report([{ ...pod, uid: 'free', name: 'free', addresses: ['10.7.1.7'] }])).toBe(200)
     expect([await status('flows', unseen), await status('flows', staticToken)]).toEqual([503, 200])
   })
 })

@@ -5,8 +5,8 @@ import type { AgentState, NodeReport } from '#wire/agent-report'
 
 export type AgentStore = {
   readonly report: (post: AgentPost) => Promise<ReportResult>
-  /** The report without the pods that are known to run on other nodes, and without their flows. */
-  readonly keepOwnPods: (node: string, report: NodeReport) => Promise<NodeReport>
+  /** Removes the report's claims to other nodes' pods, and ends the pods that it is confirmed to replace. */
+  readonly keepOwnPods: (sent: SentReport, read: ReadPlacement) => Promise<NodeReport>
   /** Sorted by node name. */
   readonly list: () => Promise<readonly StoredAgent[]>
 }
@@ -19,6 +19,18 @@ export type AgentPost = {
   readonly now: Instant
   readonly limits: { readonly futureSeconds: number; readonly pastSeconds: number }
 }
+
+export type SentReport = Pick<AgentPost, 'node' | 'report' | 'clockOffset' | 'now'>
+
+/** A Node has an empty namespace. */
+export type OwnerName = { readonly namespace: string; readonly name: string }
+export type Placement = {
+  readonly uid: string
+  readonly node: string | undefined
+  readonly addresses: readonly string[]
+}
+/** Undefined if the object is deleted or has finished. */
+export type ReadPlacement = (owner: OwnerName) => Promise<Placement | undefined>
 
 export type ReportResult = { readonly stored: number; readonly merged: number; readonly bad: readonly BadRow[] }
 

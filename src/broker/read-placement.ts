@@ -1,0 +1,33 @@
+/** Reads from the API server where a pod runs, to settle conflicts between agents. */
+import { canonicalAddresses } from '#flows/address'
+import { isHostName } from '#flows/flow-detail'
+import type { ClusterClient } from '#sources/cluster-client'
+import type { OwnerName, Placement } from '#store/agents/agent-store'
+
+type PodOrNode = {
+  readonly metadata: { readonly uid: string }
+  readonly spec?: { readonly nodeName?: string }
+  readonly status?: {
+    readonly phase?: string
+    readonly podIPs?: readonly { readonly ip: string }[]
+    readonly addresses?: readonly { readonly address: string }[]
+  }
+}
+
+export async function readPlacement(
+  client: ClusterClient,
+  { namespace, name }: OwnerName,
+): Promise<Placement | undefined> {
+  const isNode = namespace === ''
+  // Agents choose these names, and they become part of a URL.
+  if (!isHostName(name) || !(isNode || isHostName(namespace))) return undefined
+  const path = isNode ? `/api/v1/nodes/${name}` : `/api/v1/namespaces/${namespace}/pods/${name}`
+  const found = (await client.get(path)) as PodOrNode | undefined
+  const { phase, podIPs = [], addresses = [] } = found?.status ?? {}
+  if (found === undefined || phase === 'Succeeded' || phase === 'Failed') return undefined
+  return {
+    uid: found.metadata.uid,
+    node: isNode ? name : found.spec?.nodeName,
+    addresses: canonicalAddresses([...podIPs.map(({ ip }) => ip), ...addresses.map(({ address }) => address)]),
+  }
+}
