@@ -11,6 +11,9 @@ const introduction = `# Command line
 
 This page is generated from \`--help\`. Results go to stdout and diagnostics to stderr. Color follows \`NO_COLOR\`.
 
+In a terminal, text wraps to its width (or \`COLUMNS\`), and table cells that do not fit move under their row. Rules, map entries and
+commands stay on one line. In a pipe, each table row is one line.
+
 | Exit status | Meaning |
 |---|---|
 | 0 | Success |

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { field, wrap } from './terminal'
+import { field, fitText, printTable, tableLayout, wrap } from './terminal'
 
 test('a field wraps under its label, and color does not count as width', () => {
   const lines = field({ hasColor: true, width: 40 }, 'FAIL  ', ['the Service has no ready endpoint on node-a'], 'bad')
@@ -13,4 +13,34 @@ test('a long word stays whole, and control characters are replaced', () => {
 
 test('a wide terminal still wraps at 100 columns', () => {
   expect(wrap({ hasColor: false, width: 300 }, 'word '.repeat(30).trim()).map(({ length }) => length)).toEqual([99, 49])
+})
+
+const narrow = { hasColor: false, isTerminal: true, width: 40 }
+
+test('a command in a sentence stays on one line', () => {
+  expect(wrap(narrow, 'add the output of kubectl get pods -A -o yaml, then retry')).toEqual([
+    'add the output of',
+    'kubectl get pods -A -o yaml, then retry',
+  ])
+})
+
+test('a JSON log line is not wrapped', () => {
+  const line = `${JSON.stringify({ msg: 'word '.repeat(20) })}\n`
+  expect(fitText(narrow, line)).toBe(line)
+})
+
+test('a secondary column moves under its row in a terminal, and not in a pipe', () => {
+  const header = ['POD', 'ADDRESS', 'READY']
+  const rows = [['shop/checkout-84b6cd5f79-r7xqd', '10.244.2.9', 'true']]
+  const style = { ...narrow, secondary: ['POD'] }
+  expect(printTable(header, rows, style)).toBe(
+    'ADDRESS     READY\n10.244.2.9  true\n  pod: shop/checkout-84b6cd5f79-r7xqd\n',
+  )
+  expect(printTable(header, rows, { ...style, isTerminal: false })).toBe(printTable(header, rows))
+})
+
+test('a streamed row that is wider than the samples still fits', () => {
+  const { printRow } = tableLayout(['FROM', 'TO'], [['a', 'b']], narrow)
+  const name = 'shop/checkout-84b6cd5f79-r7xqd'
+  expect(printRow([name, name])).toBe(`${name}\n  ${name}\n`)
 })

@@ -1,10 +1,12 @@
-/** Text layout for a terminal: wrapping, labeled fields and color. Input text never reaches the terminal as control codes. */
+/** Text layout for a terminal: wrapping, labeled fields, tables and color. Input text never reaches the terminal as control codes. */
 import { plainText } from './text'
 
 export type TerminalStyle = {
   readonly hasColor: boolean
-  /** Default and maximum: 100 columns. */
+  /** Default: 100 columns. Only table rows use more. */
   readonly width?: number | undefined
+  /** In a pipe, a table row or a finding stays on one line, for grep and awk. */
+  readonly isTerminal?: boolean
 }
 
 const maxWidth = 100
@@ -17,16 +19,28 @@ export function paint({ hasColor }: TerminalStyle, tone: Tone, text: string): st
   return hasColor ? `\u001b[${colorCodes[tone]}m${text}\u001b[0m` : text
 }
 
+const commandStart = '(?:portolan|helm|cilium-dbg|mkdir) |conntrack -|kubectl (?:-n|get|describe|label|apply|config) '
+const commandLine = new RegExp(`^ *(?:${commandStart})`)
+/** A command in a sentence, the parts of `A => B : TCP 80`, a percentage, or a word. */
+const unbreakable = new RegExp(
+  `(?<=^| )(?:\\(?(?:${commandStart}).*?(?:[,;:.)](?= )|(?= (?:for|on|to|with|and|or|can) | \\[)|$)|(?:=>|: \\S+|-> (?:TCP|UDP|SCTP|All)) \\S+|\\S+ %\\S*|[^ ]*)`,
+  'g',
+)
+
 /** Breaks at spaces only, so an address or a name is never split. `indent` is the width already used on each line. */
 export function wrap(style: TerminalStyle, text: string, indent = 0): readonly string[] {
   const width = Math.max(minTextWidth, Math.min(style.width ?? maxWidth, maxWidth) - indent)
+  return fill(plainText(text).match(unbreakable) ?? [], width, ' ')
+}
+
+function fill(parts: readonly string[], width: number, separator: string): readonly string[] {
   const lines: string[] = []
   let line = ''
-  for (const word of plainText(text).split(' ')) {
-    if (line !== '' && line.length + word.length >= width) {
-      lines.push(line)
-      line = word
-    } else line = line === '' ? word : `${line} ${word}`
+  for (const part of parts) {
+    if (line !== '' && line.length + separator.length + part.length > width) {
+      lines.push(line.trimEnd())
+      line = part
+    } else line = line === '' ? part : line + separator + part
   }
   return [...lines, line]
 }
@@ -42,4 +56,78 @@ export function field(
   return paragraphs
     .flatMap((text) => wrap(style, text, label.length))
     .map((line, index) => `${index === 0 ? first : ' '.repeat(label.length)}${line}`.trimEnd())
+}
+
+/** In a terminal, wraps the long lines of uncolored text with a hanging indent. Commands and JSON log lines stay whole. */
+export function fitText(style: TerminalStyle, text: string): string {
+  if (style.isTerminal !== true) return text
+  const width = style.width ?? maxWidth
+  return text.replaceAll(/^( *)(\S{1,12}(?: \S{1,8})?(?<!:) {2,})?(\S.*)$/gm, (line, indent, label, rest) => {
+    const limit = / {2}| => /.test(rest) ? width : Math.min(width, maxWidth)
+    if (line.length <= limit || commandLine.test(line) || line.startsWith('{"')) return line
+    if (label !== undefined) return field(style, indent + label, [rest]).join('\n')
+    return indent + wrap(style, rest, indent.length + 2).join(`\n${indent}  `)
+  })
+}
+
+type Row = readonly string[]
+
+export type TableStyle = Partial<TerminalStyle> & {
+  readonly indent?: number
+  /** The columns that move first in a narrow terminal. The others move from the right. */
+  readonly secondary?: readonly string[]
+}
+
+export type TableLayout = { readonly header: string; readonly printRow: (row: Row) => string }
+
+/** Left-aligned columns under a header. In a terminal, cells that do not fit move under their row, with a label. */
+export function printTable(header: Row, rows: readonly Row[], style: TableStyle = {}): string {
+  const layout = tableLayout(header, rows, style)
+  return layout.header + rows.map(layout.printRow).join('')
+}
+
+const gap = '  '
+
+/** For rows that arrive over time: `samples` decide the column widths. */
+export function tableLayout(header: Row, samples: readonly Row[], style: TableStyle): TableLayout {
+  const { indent = 0, secondary = [], width = maxWidth } = style
+  const room = style.isTerminal === true ? width - indent : Number.POSITIVE_INFINITY
+  const columns = header.map((title, at) => ({
+    title,
+    at,
+    size: samples.reduce((size, row) => Math.max(size, row[at]?.length ?? 0), title.length),
+  }))
+  let kept = columns
+  for (const title of [...secondary, ...header.toReversed()]) {
+    if (kept.length === 1 || kept.reduce((sum, { size }) => sum + size + gap.length, -gap.length) <= room) break
+    kept = kept.filter((column) => column.title !== title)
+  }
+  const moved = columns
+    .filter((column) => !kept.includes(column))
+    .sort((a, b) => Number(secondary.includes(a.title)) - Number(secondary.includes(b.title)))
+  const print = (row: Row, details: readonly string[]): string => {
+    const cells = kept.map(({ at, size }) => plainText(row[at] ?? '').padEnd(size))
+    const aligned = cells.join(gap).trimEnd()
+    // A row can be wider than the samples.
+    const [first = '', ...rest] = aligned.length <= room ? [aligned] : cells.map((cell) => cell.trimEnd())
+    const parts = [...rest, ...details].filter((text) => text !== '')
+    const under = (parts.length === 0 ? [] : fill(parts, room - gap.length, gap)).flatMap((line) =>
+      line.length + gap.length <= room
+        ? gap + line
+        : wrap({ hasColor: false, width }, line, indent + 2 * gap.length).map(
+            (text, at) => gap.repeat(at === 0 ? 1 : 2) + text,
+          ),
+    )
+    return [...(first === '' && under.length > 0 ? [] : [first]), ...under]
+      .map((line) => `${' '.repeat(indent)}${line}\n`)
+      .join('')
+  }
+  return {
+    header: print(header, []),
+    printRow: (row) =>
+      print(
+        row,
+        moved.map(({ title, at }) => (row[at] ? `${title.toLowerCase()}: ${plainText(row[at])}` : '')),
+      ),
+  }
 }

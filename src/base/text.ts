@@ -1,4 +1,4 @@
-/** Text for people: plurals, columns, and byte-order comparison. */
+/** Text for people: plurals, lists, and byte-order comparison. */
 
 /** Compares by UTF-16 code unit, as Go and the C locale do for ASCII names. */
 export function compareText(a: string, b: string): number {
@@ -21,18 +21,4 @@ export function listOf(items: readonly string[], most = 10): string {
 export function plainText(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
   return text.replaceAll(/[\u0000-\u001f\u007f-\u009f]/g, '?')
-}
-
-/** Left-aligned columns two blanks apart, the last one unpadded, under a header row. */
-export function printTable(header: readonly string[], rows: readonly (readonly string[])[]): string {
-  const plain = rows.map((row) => row.map(plainText))
-  const widths = header.map((title, column) =>
-    plain.reduce((width, row) => Math.max(width, (row[column] ?? '').length), title.length),
-  )
-  const printRow = (row: readonly string[]): string =>
-    row
-      .map((cell, column) => (column === row.length - 1 ? cell : cell.padEnd(widths[column] ?? 0)))
-      .join('  ')
-      .trimEnd()
-  return [header, ...plain].map((row) => `${printRow(row)}\n`).join('')
 }

@@ -5,7 +5,8 @@ import { printFinding, printOrigin } from './finding'
 import { sha256Base32, sha256Hex } from './hash'
 import { invariant } from './invariant'
 import { hasPort, parsePort, parsePortRange, printPortRange } from './port-range'
-import { countOf, listOf, printTable } from './text'
+import { printTable } from './terminal'
+import { countOf, listOf } from './text'
 
 test.each([
   ['default/kubernetes:httpstcp', 'NPX46M4PTMTKRN6Y'],

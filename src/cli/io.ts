@@ -1,5 +1,5 @@
 /** What a command may touch of the world: two streams out, one in, and the kernel where that is meant. */
-import { type TerminalStyle, wrap } from '#base/terminal'
+import { fitText, type TerminalStyle } from '#base/terminal'
 
 export type Io = {
   readonly out: (text: string) => void
@@ -29,16 +29,12 @@ export function processIo(): Io {
 }
 
 export function terminalStyle({ isTerminal, isMonochrome, columns }: Io): TerminalStyle {
-  return { hasColor: isTerminal && isMonochrome !== true, width: columns }
+  return { hasColor: isTerminal && isMonochrome !== true, width: columns, isTerminal }
 }
 
-/** Wraps uncolored text in a terminal, with a hanging indent. Table rows and piped output stay on one line. */
+/** Fits text for people to the terminal. Piped output is unchanged. */
 export function wrapProse(io: Io, text: string): string {
-  if (!io.isTerminal) return text
-  return text.replaceAll(/^( *)(\S.*)$/gm, (line, indent: string, rest: string) => {
-    const isTableRow = rest.split(/ {2,}/).length > 2
-    return isTableRow ? line : indent + wrap(terminalStyle(io), rest, indent.length + 2).join(`\n${indent}  `)
-  })
+  return fitText(terminalStyle(io), text)
 }
 
 /** A stream that takes no more is told on the other one, where that is possible, and ends the program. */

@@ -1,8 +1,7 @@
 /** Findings on standard error: the worst first, many of one kind cut short. */
 import { type Finding, printFinding, type Severity } from '#base/finding'
-import { wrap } from '#base/terminal'
 import { countOf } from '#base/text'
-import { type Io, terminalStyle } from './io'
+import type { Io } from './io'
 
 const rank: Readonly<Record<Severity, number>> = { error: 0, warning: 1, info: 2 }
 
@@ -15,15 +14,10 @@ export function printFindings(io: Io, findings: readonly Finding[]): void {
   for (const finding of sorted) {
     const count = (shown.get(finding.code) ?? 0) + 1
     shown.set(finding.code, count)
-    if (count <= mostOfOneCode) io.err(`${layOut(io, printFinding(finding))}\n`)
+    if (count <= mostOfOneCode) io.err(`${printFinding(finding)}\n`)
   }
   for (const [code, count] of shown) {
     if (count > mostOfOneCode)
       io.err(`… and ${countOf(count - mostOfOneCode, 'more finding', 'more findings')} [${code}]\n`)
   }
-}
-
-/** Outside a terminal a finding stays on one line, for grep. */
-function layOut(io: Io, line: string): string {
-  return io.isTerminal ? wrap(terminalStyle(io), line, 2).join('\n  ') : line
 }

@@ -1,7 +1,7 @@
 /** Prints the report of a query and maps its status to an exit code. */
 
 import { dump } from 'js-yaml'
-import { wrap } from '#base/terminal'
+import { fitText, type TerminalStyle, wrap } from '#base/terminal'
 import { plainText } from '#base/text'
 import type { Coverage } from '#query/coverage/coverage'
 import type { Report, Status } from '#query/report'
@@ -34,7 +34,7 @@ export function printReport(
 const maxGaps = 5
 const indent = ' '.repeat(13)
 
-export function printCoverage({ gaps, assumptions }: Coverage): string {
+export function printCoverage(style: TerminalStyle, { gaps, assumptions }: Coverage): string {
   const lines = [
     ...gaps.slice(0, maxGaps).flatMap(({ message, hint }) => [`Not covered  ${message}`, `${indent}Fix: ${hint}`]),
     ...(gaps.length > maxGaps ? [`Not covered  ${gaps.length - maxGaps} more (see -o json)`] : []),
@@ -45,12 +45,12 @@ export function printCoverage({ gaps, assumptions }: Coverage): string {
       ),
     ),
   ]
-  return lines.map((line) => `${plainText(line)}\n`).join('')
+  return fitText(style, lines.map((line) => `${plainText(line)}\n`).join(''))
 }
 
 /** Inserts the coverage after the paragraph that has the verdict. */
-export function withCoverage(text: string, coverage: Coverage, paragraph = 0): string {
+export function withCoverage(text: string, coverage: string, paragraph = 0): string {
   const parts = text.split(/(?<=\n)(?=\n)/)
-  parts.splice(paragraph + 1, 0, printCoverage(coverage))
+  parts.splice(paragraph + 1, 0, coverage)
   return parts.join('')
 }

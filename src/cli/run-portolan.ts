@@ -8,7 +8,8 @@ import { type Io, wrapProse } from './io'
 import { version } from './version'
 
 /** The exit code of the command line `argv` (without the program's own name). */
-export async function runPortolan(argv: readonly string[], io: Io): Promise<ExitCode> {
+export async function runPortolan(argv: readonly string[], streams: Io): Promise<ExitCode> {
+  const io: Io = { ...streams, err: (text) => streams.err(wrapProse(streams, text)) }
   let code: ExitCode = 0
   try {
     const program = buildProgram(await loadCommands(argv), io, (ended) => {
@@ -67,7 +68,7 @@ function refuseRepeats(command: Command): void {
 function explainError(error: unknown, io: Io): ExitCode {
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2
   if (error instanceof Failure) {
-    io.err(wrapProse(io, `portolan: ${error.message}\n`))
+    io.err(`portolan: ${error.message}\n`)
     return failureCodes[error.code]
   }
   const what = error instanceof Error ? (error.stack ?? error.message) : String(error)

@@ -11,7 +11,8 @@ import { recordedDay } from '../../src/cli/demo/demo-day'
 import { edgeTable } from '../../src/cli/demo/demo-edges'
 import { readFrom } from '../../src/sources/read-from'
 import type { EdgeRecord } from '../../src/wire/edge-record'
-import { quietIo } from '../run-words'
+import { quietIo, runWords } from '../run-words'
+import { expectToFit, tooWide } from '../support/terminal-width'
 import { buildProgram } from './broker-process'
 
 const root = join(fileURLToPath(import.meta.url), '../../..')
@@ -100,6 +101,36 @@ test('the day is counted once, however often it is played into one database', as
   expect(tables[0]?.split('\n').length).toBeGreaterThan(15)
   expect(tables[1]).toBe(tables[0])
   rmSync(folder, { recursive: true, force: true })
+})
+
+test('the tour fits 80 columns, except for its rules and YAML', async () => {
+  const { out } = await runWords(['demo', '--once'], { isTerminal: true, isMonochrome: true, columns: 80 })
+  expect(out).toContain('Next steps')
+  expect(tooWide(out.replaceAll(/^ *#.*/gm, ''), 80)).toEqual([])
+})
+
+test('broker queries fit 80 and 120 columns', async () => {
+  const data = mkdtempSync(join(tmpdir(), 'portolan-demo-test-'))
+  const broker = await startDemoBroker(quietIo, { data, listen: { address: '127.0.0.1', port: 0 }, mayMove: false })
+  try {
+    await broker.play(recordedDay((await readFrom([join(root, 'samples/shop')])).value))
+    const audit = 'policy audit --policies samples/recorded-day/tighter.yaml'
+    for (const line of [
+      'flows',
+      'flows -o wide --limit 50',
+      'who 10.244.1.31 --at 2026-10-06T17:00:00Z -o wide',
+      'status',
+      audit,
+    ]) {
+      for (const columns of [80, 120]) {
+        const { code } = await expectToFit([...line.split(' '), '--broker', broker.url], columns)
+        expect(code, line).toBeLessThan(2)
+      }
+    }
+  } finally {
+    await broker.stop()
+    rmSync(data, { recursive: true, force: true })
+  }
 })
 
 test('nothing is left of it where nobody reads on', async () => {

@@ -32,13 +32,13 @@ export function parseStory(path: string): Story {
 }
 
 /** The story with the output of its commands as it is now. */
-export async function playStory(story: Story): Promise<string> {
+export async function playStory(story: Story, run = runLine): Promise<string> {
   const place = mkdtempSync(join(tmpdir(), 'portolan-story-'))
   try {
     const parts = [story.head]
     for (const section of story.sections) {
       if (section.kind === 'file') writeFileSync(join(place, section.name), section.body)
-      const body = section.kind === 'file' ? section.body : await runLine(section.name, place)
+      const body = section.kind === 'file' ? section.body : await run(section.name, place)
       parts.push(`-- ${section.kind === 'run' ? 'run: ' : ''}${section.name} --\n${body}`)
     }
     return parts.join('')
@@ -48,7 +48,7 @@ export async function playStory(story: Story): Promise<string> {
 }
 
 /** Standard output, then standard error behind `! `, then the exit code when it is not 0. `> FILE` keeps the output. */
-async function runLine(line: string, place: string): Promise<string> {
+export async function runLine(line: string, place: string): Promise<string> {
   const [command = '', kept] = line.split(' > ')
   const words = command.split(' ').map((word) => word.replace(/^CASE\//, `${place}/`))
   if (words[0] !== 'portolan') throw new Error(`a story runs portolan, not "${words[0]}"`)

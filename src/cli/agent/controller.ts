@@ -6,7 +6,7 @@ import { Failure } from '#base/failure'
 import type { ObjectStore } from '#controller/object-store'
 import type { ClusterOptions } from '#sources/cluster-config'
 import type { CommandContext, ExitCode } from '../command'
-import type { Io } from '../io'
+import { type Io, terminalStyle } from '../io'
 import { addObjectOptions } from '../options'
 import { printFindings } from '../print-findings'
 import { version } from '../version'
@@ -107,7 +107,7 @@ async function runOnce(io: Io, store: ObjectStore, output: 'text' | 'wide' | 'js
   else for (const one of objects) if (one.isChanged) await store.apply(patchOf(one))
   const code = isPartial ? 3 : 0
   if (output === 'text' || output === 'wide') {
-    io.out(printConditionTables(objects, cluster, output === 'wide'))
+    io.out(printConditionTables(objects, cluster, { ...terminalStyle(io), isWide: output === 'wide' }))
     if (objects.length === 0)
       io.err('the input has no TrafficPolicy, no TrafficPolicyBinding and no EdgeService; check --from\n')
     return code

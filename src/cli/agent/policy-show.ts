@@ -18,7 +18,7 @@ import { keyOf } from '#model/meta'
 import { uidOf } from '#model/traffic-policy'
 import type { CommandContext, ExitCode } from '../command'
 import { type ObjectFlags, readObjects } from '../input/read-inputs-objects'
-import type { Io } from '../io'
+import { type Io, terminalStyle, wrapProse } from '../io'
 import { addObjectOptions } from '../options'
 import { addBpffsOption, type BpffsOption, openNative } from './bpffs-option'
 import {
@@ -74,7 +74,7 @@ async function runPolicyShow(io: Io, asked: Asked, open: OpenNode): Promise<Exit
   const cluster = await readShown(io, asked)
   const here = wantedOfNode(cluster, node).filter((one) => `${one.namespace}/${one.attachment}` === name)
   if (here.length === 0) {
-    io.out(`${whereElse(cluster, name, node)}\n`)
+    io.out(wrapProse(io, `${whereElse(cluster, name, node)}\n`))
     return 1
   }
   const { mode, datapath } = await open(io, asked.bpffs)
@@ -84,6 +84,7 @@ async function runPolicyShow(io: Io, asked: Asked, open: OpenNode): Promise<Exit
       printPolicyShow(
         here.map((wanted) => showAttachment(wanted, context)),
         asked.output,
+        terminalStyle(io),
       ),
     )
   } finally {

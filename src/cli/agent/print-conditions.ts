@@ -1,5 +1,6 @@
 /** What a controller judged, as `kubectl get` shows it: a table for each kind. */
-import { printTable } from '#base/text'
+
+import { printTable, type TerminalStyle } from '#base/terminal'
 import type { Condition } from '#enforce/condition'
 import type { JudgedObject } from '#enforce/condition-survey'
 import type { Cluster } from '#model/cluster'
@@ -11,12 +12,17 @@ type Objects = Pick<Cluster, 'trafficPolicyBindings' | 'edgeServices'>
 export function printConditionTables(
   judged: readonly JudgedObject[],
   { trafficPolicyBindings, edgeServices }: Objects,
-  isWide: boolean,
+  { isWide, ...style }: TerminalStyle & { readonly isWide: boolean },
 ): string {
   const wide = (...more: readonly string[]): readonly string[] => (isWide ? more : [])
   const table = (kind: JudgedObject['kind'], header: readonly string[], cells: Cells): string => {
     const rows = judged.filter((one) => one.kind === kind).map((one) => [...namesOf(one), ...cells(one)])
-    return rows.length === 0 ? '' : printTable(['NAMESPACE', 'NAME', ...header], rows)
+    return rows.length === 0
+      ? ''
+      : printTable(['NAMESPACE', 'NAME', ...header], rows, {
+          ...style,
+          secondary: ['MESSAGE', 'EGRESS', 'INGRESS', 'ATTACHMENT'],
+        })
   }
   const bindings = table(
     'TrafficPolicyBinding',

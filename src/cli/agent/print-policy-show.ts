@@ -1,6 +1,6 @@
 /** One attachment as its node has it: both directions with what they are to have, what is said of them and what they hold. */
 import { dump } from 'js-yaml'
-import { printTable } from '#base/text'
+import { fitText, printTable, type TerminalStyle } from '#base/terminal'
 import type { Direction } from '#compile/traffic-policy/entry'
 import type { FallbackReason } from '#compile/traffic-policy/reasons'
 
@@ -64,15 +64,19 @@ export type ShownAttachment = {
   readonly directions: readonly ShownDirection[]
 }
 
-export function printPolicyShow(shown: readonly ShownAttachment[], output: 'text' | 'json' | 'yaml'): string {
+export function printPolicyShow(
+  shown: readonly ShownAttachment[],
+  output: 'text' | 'json' | 'yaml',
+  style: TerminalStyle,
+): string {
   const [one, ...others] = shown
   const whole = others.length === 0 ? one : shown
   if (output === 'json') return `${JSON.stringify(whole, undefined, 2)}\n`
   if (output === 'yaml') return dump(whole, { noRefs: true, lineWidth: 120 })
-  return shown.map(printAttachment).join('\n')
+  return fitText(style, shown.map((attachment) => printAttachment(attachment, style)).join('\n'))
 }
 
-function printAttachment(shown: ShownAttachment): string {
+function printAttachment(shown: ShownAttachment, style: TerminalStyle): string {
   const head = printPairs(
     [
       ['attachment', `${shown.kind} ${shown.attachment}`],
@@ -86,7 +90,7 @@ function printAttachment(shown: ShownAttachment): string {
     ],
     '',
   )
-  return `${head}${shown.directions.map(printDirection).join('')}`
+  return `${head}${shown.directions.map((direction) => printDirection(direction, style)).join('')}`
 }
 
 function printPairs(pairs: readonly (readonly [string, string])[], indent: string): string {
@@ -94,7 +98,10 @@ function printPairs(pairs: readonly (readonly [string, string])[], indent: strin
   return pairs.map(([key, value]) => `${indent}${key.padEnd(width - indent.length)}  ${value}\n`).join('')
 }
 
-function printDirection({ direction, wanted, status, snapshot, noSnapshot, fallbacks }: ShownDirection): string {
+function printDirection(
+  { direction, wanted, status, snapshot, noSnapshot, fallbacks }: ShownDirection,
+  style: TerminalStyle,
+): string {
   const lines = printPairs(
     [
       ['policy', wanted],
@@ -103,7 +110,7 @@ function printDirection({ direction, wanted, status, snapshot, noSnapshot, fallb
     ],
     '  ',
   )
-  const rules = snapshot === null || snapshot.rules.length === 0 ? '' : `\n${indented(printRules(snapshot.rules))}`
+  const rules = snapshot === null || snapshot.rules.length === 0 ? '' : `\n${printRules(snapshot.rules, style)}`
   return `\n${direction}\n${lines}${rules}${printFallbacks(fallbacks, snapshot === null)}`
 }
 
@@ -120,14 +127,14 @@ function printSnapshotLine({ policy, uid, generation, clusterGeneration, ...rest
   return `${name}, generation ${generation}${behind}, publication ${rest.publication}, compiled entries ${rest.entries}${state}`
 }
 
-function printRules(rules: readonly ShownRule[]): string {
+function printRules(rules: readonly ShownRule[], style: TerminalStyle): string {
   const cells = rules.map(({ name, index, action, hits, bytes }) => [
     name === null ? `#${index}` : `${name} (#${index})`,
     action,
     hits === null ? 'unreadable' : String(hits),
     bytes === null ? 'unreadable' : String(bytes),
   ])
-  return printTable(['RULE', 'ACTION', 'HITS', 'BYTES'], cells)
+  return printTable(['RULE', 'ACTION', 'HITS', 'BYTES'], cells, { ...style, indent: 2 })
 }
 
 const passing: readonly string[] = ['established', 'icmp_error', 'link'] satisfies readonly FallbackReason[]
@@ -140,9 +147,5 @@ function printFallbacks(fallbacks: ShownDirection['fallbacks'], isUnbound: boole
   )
   if (told.length === 0) return ''
   const rows = told.map(([reason, hits]) => [reason, passing.includes(reason) ? 'allow' : 'deny', String(hits)])
-  return `\n${indented(printTable(['WITHOUT A RULE', 'VERDICT', 'PACKETS'], rows))}`
-}
-
-function indented(text: string): string {
-  return text.replaceAll(/^(?=.)/gm, '  ')
+  return `\n${printTable(['WITHOUT A RULE', 'VERDICT', 'PACKETS'], rows, { indent: 2 })}`
 }

@@ -6,7 +6,7 @@ import { filterNames, parseFlowQuery, type Query } from '#wire/flow-query'
 import type { FlowRecord } from '#wire/flow-record'
 import type { CommandContext, ExitCode } from '../command'
 import { followFlows, readFlows } from '../input/read-flows'
-import type { Io } from '../io'
+import { type Io, terminalStyle } from '../io'
 import { addBrokerOptions, type BrokerFlags, openClient } from './broker-client'
 import { flowTable } from './print-flows'
 
@@ -79,7 +79,7 @@ async function runFlows(io: Io, flags: FlowsFlags): Promise<ExitCode> {
 
 function printerOf(io: Io, { output, follow }: FlowsFlags): (flows: readonly FlowRecord[]) => void {
   if (output === 'json') return (flows) => io.out(flows.map((flow) => `${JSON.stringify(flow)}\n`).join(''))
-  const table = flowTable({ isWide: output === 'wide', isLive: follow === true })
+  const table = flowTable({ ...terminalStyle(io), isWide: output === 'wide', isLive: follow === true })
   return (flows) => io.out(table(flows))
 }
 

@@ -1,9 +1,9 @@
 /** Flows as a table: who connected to whom, on which port, and what became of it. */
 import { printEndpoint } from '#base/ip'
-import { plainText, printTable } from '#base/text'
+import { type TableLayout, type TerminalStyle, tableLayout } from '#base/terminal'
 import type { FlowRecord } from '#wire/flow-record'
 
-export type FlowTableOptions = {
+export type FlowTableOptions = TerminalStyle & {
   readonly isWide: boolean
   /** Rows come one by one, so the columns are as wide as names usually are. */
   readonly isLive: boolean
@@ -22,30 +22,20 @@ const wideColumns = [
 ] as const
 
 /** Prints the header with the first rows, and then rows alone. */
-export function flowTable({ isWide, isLive }: FlowTableOptions): (flows: readonly FlowRecord[]) => string {
+export function flowTable({ isWide, isLive, ...style }: FlowTableOptions): (flows: readonly FlowRecord[]) => string {
   const header: readonly string[] = isWide ? wideColumns : columns
-  let widths: readonly number[] | undefined = isLive ? usualWidths : undefined
-  let isFirst = true
+  const secondary = [...wideColumns.slice(columns.length).reverse(), 'LAST SEEN', 'SEEN']
+  let layout: TableLayout | undefined
   return (flows) => {
     if (flows.length === 0) return ''
-    const rows = flows.map((flow) => rowOf(flow, isWide).map(plainText))
-    if (widths === undefined) {
-      widths = header.map((title, column) => Math.max(title.length, ...rows.map((row) => (row[column] ?? '').length)))
-      isFirst = false
-      return printTable(header, rows)
-    }
-    const lines = isFirst ? [header, ...rows] : rows
-    isFirst = false
-    return lines.map((line) => printLine(line, widths ?? [])).join('')
+    const rows = flows.map((flow) => rowOf(flow, isWide))
+    const isFirst = layout === undefined
+    layout ??= tableLayout(header, isLive ? [usualRow] : rows, { ...style, secondary })
+    return (isFirst ? layout.header : '') + rows.map(layout.printRow).join('')
   }
 }
 
-const usualWidths = [27, 36, 36, 9, 17, 5, 24, 24, 11, 40, 7, 9]
-
-function printLine(cells: readonly string[], widths: readonly number[]): string {
-  const text = cells.map((cell, column) => (column === cells.length - 1 ? cell : cell.padEnd(widths[column] ?? 0)))
-  return `${text.join('  ').trimEnd()}\n`
-}
+const usualRow = [27, 36, 36, 9, 17, 5, 24, 24, 11, 40, 7, 9].map((width) => ' '.repeat(width))
 
 function rowOf(flow: FlowRecord, isWide: boolean): readonly string[] {
   const isEgress = flow.direction === 'EGRESS'

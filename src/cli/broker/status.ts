@@ -1,8 +1,10 @@
 /** `portolan status`: the last report of every agent. */
 import { type Command, Option } from 'commander'
-import { countOf, plainText, printTable } from '#base/text'
+import { fitText, printTable, type TerminalStyle } from '#base/terminal'
+import { countOf, plainText } from '#base/text'
 import { AgentList, type AgentRecord } from '#wire/agent-report'
 import type { CommandContext } from '../command'
+import { terminalStyle, wrapProse } from '../io'
 import { addBrokerOptions, type BrokerFlags, openClient } from './broker-client'
 
 type StatusFlags = BrokerFlags & { readonly output: 'text' | 'wide' | 'json' }
@@ -16,16 +18,19 @@ export function addStatus(program: Command, { io, end }: CommandContext): void {
       const client = openClient(flags)
       const { items } = await client.getJson('/api/v1/agents', AgentList)
       if (flags.output === 'json') io.out(`${JSON.stringify({ items }, undefined, 2)}\n`)
-      else if (items.length > 0) io.out(printStatus(items, flags.output === 'wide'))
+      else if (items.length > 0) io.out(printStatus(items, flags.output === 'wide', terminalStyle(io)))
       else
         io.out(
-          `FAIL   No agent has reported to ${client.url}\nFix    Install the Helm chart, or run: portolan agent --node NAME --broker URL\n`,
+          wrapProse(
+            io,
+            `FAIL   No agent has reported to ${client.url}\nFix    Install the Helm chart, or run: portolan agent --node NAME --broker URL\n`,
+          ),
         )
       end(items.length > 0 && items.every(({ health }) => health === 'ok') ? 0 : 1)
     })
 }
 
-function printStatus(agents: readonly AgentRecord[], isWide: boolean): string {
+function printStatus(agents: readonly AgentRecord[], isWide: boolean, style: TerminalStyle): string {
   const healthy = agents.filter(({ health }) => health === 'ok').length
   const verdict = `${healthy === agents.length ? 'OK  ' : 'FAIL'}   ${healthy} of ${countOf(agents.length, 'agent')} healthy\n`
   const header = ['NODE', 'STATUS', 'LAST REPORT', 'SOURCE', 'MODE', 'PODS', 'LOST']
@@ -41,9 +46,13 @@ function printStatus(agents: readonly AgentRecord[], isWide: boolean): string {
       ...(isWide ? [agent.interfaces, agent.queuedReports, `${agent.clockOffsetSeconds}s`, agent.version] : []),
     ].map(String),
   )
-  const table = printTable(isWide ? [...header, 'INTERFACES', 'QUEUED', 'CLOCK OFFSET', 'VERSION'] : header, rows)
+  const table = printTable(
+    isWide ? [...header, 'INTERFACES', 'QUEUED', 'CLOCK OFFSET', 'VERSION'] : header,
+    rows,
+    style,
+  )
   const notes = agents.flatMap((agent) => notesOf(agent).map((note) => `${plainText(`${agent.node}: ${note}`)}\n`))
-  return [verdict, table, ...(notes.length > 0 ? [notes.join('')] : [])].join('\n')
+  return [verdict, table, ...(notes.length > 0 ? [fitText(style, notes.join(''))] : [])].join('\n')
 }
 
 function notesOf({ health, problems, lost, clockOffsetSeconds }: AgentRecord): readonly string[] {

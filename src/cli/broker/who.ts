@@ -3,8 +3,8 @@ import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { canonicalIp, explainBadIp } from '#base/ip'
 import { parsePort } from '#base/port-range'
-import { wrap } from '#base/terminal'
-import { plainText, printTable } from '#base/text'
+import { printTable, wrap } from '#base/terminal'
+import { plainText } from '#base/text'
 import { canonicalAddress } from '#flows/address'
 import { parseTimeOrAge } from '#wire/flow-query'
 import { AddressAnswer, OwnershipRecord, PodAnswer } from '#wire/owner-record'
@@ -49,7 +49,7 @@ async function runWho(io: Io, ip: string, flags: WhoFlags): Promise<ExitCode> {
   const node = await nodeOf(client, answer)
   if (flags.output === 'json') io.out(`${JSON.stringify({ ...answer, node }, undefined, 2)}\n`)
   else io.out(printAnswer(io, answer, node))
-  if (flags.output === 'wide') io.out(await printHistory(client, address))
+  if (flags.output === 'wide') io.out(await printHistory(io, client, address))
   return answer.answer === 'resolved' ? 0 : 1
 }
 
@@ -122,7 +122,7 @@ function printAnswer(
 
 const mostOwners = 100
 
-async function printHistory(client: BrokerClient, address: string): Promise<string> {
+async function printHistory(io: Io, client: BrokerClient, address: string): Promise<string> {
   const page = await client.getJson(
     `/api/v1/addresses/${encodeURIComponent(address)}/history?limit=${mostOwners}`,
     listPage(OwnershipRecord, 'owner'),
@@ -136,5 +136,5 @@ async function printHistory(client: BrokerClient, address: string): Promise<stri
     one.deathReason ?? '',
   ])
   const more = page.next === null ? '' : `the newest ${mostOwners}; the broker has more\n`
-  return `\n${printTable(['FROM', 'UNTIL', 'KIND', 'NAME', 'WORKLOAD', 'ENDED'], rows)}${more}`
+  return `\n${printTable(['FROM', 'UNTIL', 'KIND', 'NAME', 'WORKLOAD', 'ENDED'], rows, { ...terminalStyle(io), secondary: ['ENDED', 'WORKLOAD', 'UNTIL'] })}${more}`
 }

@@ -1,7 +1,7 @@
 /** Prints the result of `check` for a terminal or as Markdown. */
 import { printOrigin } from '#base/finding'
 import { markdownText } from '#base/markdown'
-import { field, wrap } from '#base/terminal'
+import { field, fitText, wrap } from '#base/terminal'
 import { countOf, listOf } from '#base/text'
 import type { CheckResult } from '#query/check/check'
 import { describeConnections } from '#verify/policy/connection-text'
@@ -30,7 +30,10 @@ export function printCheck(result: CheckResult, style: ProblemStyle): string {
     field(style, 'FIXED  ', truncate(change?.resolved.map(headline) ?? [], 5, style), 'good'),
     connections.length === 0
       ? []
-      : ['Connections (+ opened, - closed, ~ changed)', ...truncate(connections, 15, style).map((line) => `  ${line}`)],
+      : [
+          'Connections (+ opened, - closed, ~ changed)',
+          ...truncate(connections, 15, style).map((line) => fitText(style, `  ${line}`)),
+        ],
     footer.flatMap((text) => wrap(style, text)),
   ]
   return sections

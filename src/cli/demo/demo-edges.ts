@@ -2,12 +2,14 @@
  * Who talked to whom, out of the broker's edges: each pair of workloads and port once, whichever ends were watched. What went
  * through a Service stands at the backend that took it.
  */
-import { compareText, printTable } from '#base/text'
+
+import { printTable, type TerminalStyle } from '#base/terminal'
+import { compareText } from '#base/text'
 import type { EdgeRecord } from '#wire/edge-record'
 
 type Row = { readonly from: string; readonly to: string; readonly port: string; hits: number; readonly verdict: string }
 
-export function edgeTable(edges: readonly EdgeRecord[]): string {
+export function edgeTable(edges: readonly EdgeRecord[], style?: TerminalStyle): string {
   const rows = new Map<string, Row & { readonly ends: Map<EdgeRecord['observedAt'], number> }>()
   for (const edge of edges) {
     const { from, to, port, protocol, decision, observedAt, hits } = edge
@@ -26,6 +28,7 @@ export function edgeTable(edges: readonly EdgeRecord[]): string {
   return printTable(
     ['FROM', 'TO', 'PORT', 'SEEN', 'VERDICT'],
     sorted.map(({ from, to, port, hits, verdict }) => [from, to, port, String(hits), verdict]),
+    { ...style, indent: 4, secondary: ['SEEN'] },
   )
 }
 

@@ -1,4 +1,6 @@
 /** One stop of the demo: its tale, the command as it would be typed, and what the command says. */
+
+import { wrap } from '#base/terminal'
 import type { Captured } from '../capture'
 import { type Io, terminalStyle } from '../io'
 import type { Stop } from './demo-tour'
@@ -24,14 +26,20 @@ export async function showStop(
   const { out, err, code } = await run(stop.command, names)
   const lines = out.trimEnd().split('\n')
   const kept = stop.only === undefined ? lines : lines.filter((line) => stop.only?.test(line))
-  io.out(`\n${heading(io, `${number}. ${stop.title}`)}\n${stop.tale}\n\n${command(io, `portolan ${typed}`)}\n\n`)
+  io.out(
+    `\n${heading(io, `${number}. ${stop.title}`)}\n${paragraph(io, stop.tale)}\n\n${command(io, `portolan ${typed}`)}\n\n`,
+  )
   io.out(indent(kept.map((line) => (stop.marks?.test(line) ? marked(io, line) : line)).join('\n')))
   if (kept.length < lines.length) io.out(`    … ${lines.length - kept.length} other lines\n`)
   if (stop.showsNotes === true && err !== '') io.out(indent(err))
   if (code !== 0) io.out(`    (exit code ${code}: denied or problem found)\n`)
 }
 
-export function indent(text: string): string {
+export function paragraph(io: Io, text: string): string {
+  return wrap(terminalStyle(io), text.replaceAll('\n', ' ')).join('\n')
+}
+
+function indent(text: string): string {
   const lines = text.trimEnd().split('\n')
   return `${lines.map((line) => `    ${line}`.trimEnd()).join('\n')}\n`
 }

@@ -16,12 +16,12 @@ import { interruption } from '../broker/serving'
 import { type Captured, capture } from '../capture'
 import type { CommandContext } from '../command'
 import { requireFolder } from '../input/require-folder'
-import type { Io } from '../io'
+import { type Io, terminalStyle } from '../io'
 import { sampleFolder } from '../sample-folder'
 import { type DemoBroker, type DemoBrokerOptions, startDemoBroker } from './demo-broker'
 import { day, recordedDay } from './demo-day'
 import { edgeTable } from './demo-edges'
-import { command, heading, indent, type Names, type Show, showStop, wordsOf } from './demo-stop'
+import { command, heading, type Names, paragraph, type Show, showStop, wordsOf } from './demo-stop'
 import { clusterCidr, recordedTour, tour } from './demo-tour'
 import { runLiveDemo } from './live-demo'
 
@@ -100,8 +100,9 @@ async function runDemo({ io, runOn }: CommandContext, demo: Demo): Promise<void>
     RULES: join(demo.folder, 'node-b.save'),
     TIGHTER: join(sampleFolder('recorded-day'), 'tighter.yaml'),
   }
+  const indented = { isTerminal: io.isTerminal, isMonochrome: true, columns: io.columns && io.columns - 4 }
   const run = (command: string, given: Names): Promise<Captured> =>
-    capture(io, (captured) => runOn(captured, wordsOf(command, given)))
+    capture(io, (captured) => runOn({ ...captured, ...indented }, wordsOf(command, given)))
   // Where it cannot listen or write, that is told at once and not after the tour.
   const broker = await startDemoBroker(io, demo)
   try {
@@ -120,7 +121,7 @@ async function showCluster(io: Io, show: Show): Promise<void> {
   const made = await run(`iptables --from SAMPLE --node node-b --cluster-cidr ${clusterCidr}`, names)
   writeFileSync(names.RULES ?? '', made.out)
   io.out(
-    `${heading(io, 'PORTOLAN, A GUIDED TOUR')}\n\nThe cluster in ${names.SAMPLE} has two nodes, a shop, and a few things that go wrong.\n`,
+    `${heading(io, 'PORTOLAN, A GUIDED TOUR')}\n\n${paragraph(io, `The cluster in ${names.SAMPLE} has two nodes, a shop, and a few faults.`)}\n`,
   )
   for (const [index, stop] of tour.entries()) await showStop(io, show, { stop, number: index + 1 })
 }
@@ -128,17 +129,15 @@ async function showCluster(io: Io, show: Show): Promise<void> {
 async function showDay(io: Io, broker: DemoBroker, show: Show): Promise<void> {
   const { value: cluster } = await readFrom([show.names.SAMPLE ?? ''])
   const played = await broker.play(recordedDay(cluster))
-  io.out(`\n\n${heading(io, 'A RECORDED DAY')}
-
-A broker now listens on ${broker.url}, with an embedded database. It has received
+  const intro = `A broker now listens on ${broker.url}, with an embedded database. It has received
 sample agent reports for ${day}: ${played.pods} pod reports, ${played.services} Service reports and ${played.flows} flows.
-It resolved each peer to the pod that owned the IP at the time of the flow.
-`)
+It resolved each peer to the pod that owned the IP at the time of the flow.`
+  io.out(`\n\n${heading(io, 'A RECORDED DAY')}\n\n${paragraph(io, intro)}\n`)
   const first = tour.length + 1
   io.out(
-    `\n${heading(io, `${first}. Who talked to whom?`)}\n${edgeTale}\n\n${command(io, `curl ${broker.url}/api/v1/edges`)}\n\n`,
+    `\n${heading(io, `${first}. Who talked to whom?`)}\n${paragraph(io, edgeTale)}\n\n${command(io, `curl ${broker.url}/api/v1/edges`)}\n\n`,
   )
-  io.out(indent(edgeTable(await readEdges(broker.url))))
+  io.out(edgeTable(await readEdges(broker.url), terminalStyle(io)))
   for (const [index, stop] of recordedTour.entries()) await showStop(io, show, { stop, number: first + 1 + index })
 }
 
@@ -157,7 +156,7 @@ type Closing = { readonly url: string; readonly tighter: string; readonly staysU
 function closing(io: Io, { url, tighter, staysUp }: Closing): string {
   const broker = staysUp
     ? `
-The broker keeps running, with its clock at the end of that day, until you press Ctrl-C:
+The broker keeps running until you press Ctrl-C. Its clock stays on that day.
 
   ${url}/docs                 API reference
   portolan flows --broker ${url} --to-workload db --not verdict=ALLOW
@@ -165,7 +164,8 @@ The broker keeps running, with its clock at the end of that day, until you press
   portolan who 10.244.1.31 --broker ${url} -o wide
   portolan generate ciliumnetworkpolicy -n shop --broker ${url}
   curl -X PUT -H 'Content-Type: application/yaml' --data-binary @${tighter} \\
-    ${url}/api/v1/audit/policies      (kept in audit mode; see ${url}/api/v1/audit/summary)
+    ${url}/api/v1/audit/policies
+  curl ${url}/api/v1/audit/summary
 `
     : ''
   return `\n${heading(io, 'Next steps')}
@@ -173,7 +173,7 @@ ${broker}
   kubectl get services,pods,endpointslices,nodes -A -o json > cluster.json
   portolan endpoints --from cluster.json
   portolan iptables  --from cluster.json --node NODE --cluster-cidr CIDR
-  portolan trace     --ruleset node.save --all       (node.save is iptables-save of a node)
-  portolan broker    --data flows                    (agents report to it: docs/guides/run-the-broker.md)
+  portolan trace     --ruleset node.save --all   # a node's iptables-save output
+  portolan broker    --data flows                # docs/guides/run-the-broker.md
 `
 }

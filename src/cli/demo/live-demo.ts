@@ -30,7 +30,8 @@ export async function runLiveDemo(io: Io, options: DemoBrokerOptions, interrupte
 
   ${broker.url}/
 
-Select "db" to see its callers and build its policy, or the red edge to see why it is dropped.
+Select "db" to see its callers and build its policy.
+Select the red edge to see why it is dropped.
 For the command-line tour, run: portolan demo --tour
 Press Ctrl-C to stop.
 `)

@@ -9,10 +9,10 @@ import { prepareDns, queryDns } from '#query/service/dns'
 import type { CommandContext, ExitCode } from '../command'
 import { readContext } from '../input/read-context'
 import { dnsPolicyKinds } from '../input/read-inputs-kinds'
-import { type Io, wrapProse } from '../io'
+import { type Io, terminalStyle, wrapProse } from '../io'
 import { addCoverageOption, addObjectOptions, addSlicesOption, type FromOptions } from '../options'
 import { printFindings } from '../print-findings'
-import { printReport, withCoverage } from '../print-report'
+import { printCoverage, printReport, withCoverage } from '../print-report'
 import { addPodDnsOptions, type PodDnsOptions, readResolverRequest } from './pod-dns'
 import { listenAddress, serveCluster } from './serve-cluster'
 
@@ -79,6 +79,10 @@ function print(io: Io, report: DnsReport, output: DnsOptions['output']): ExitCod
     result,
   } = report
   return printReport(io, report, output, () =>
-    withCoverage(wrapProse(io, printResolution(resolution, { who, policy, hints })), result.coverage, 1),
+    withCoverage(
+      wrapProse(io, printResolution(resolution, { who, policy, hints }, terminalStyle(io))),
+      printCoverage(terminalStyle(io), result.coverage),
+      1,
+    ),
   )
 }

@@ -9,7 +9,7 @@ import type { CommandContext, ExitCode } from '../command'
 import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../input/flow-source'
 import { contextOf } from '../input/read-context'
 import { meansCluster, type ObjectFlags, readObjects } from '../input/read-inputs-objects'
-import { type Io, wrapProse } from '../io'
+import type { Io } from '../io'
 import { addCoverageOption, addObjectOptions, asNamespace } from '../options'
 import { printFindings } from '../print-findings'
 import { exitCodes } from '../print-report'
@@ -82,7 +82,7 @@ async function runGenerate(io: Io, kind: PolicyKind, { workload, flags }: Asked)
     writePolicies(flags.outputDir, generated.policies, flags.force === true)
     for (const { fileName } of generated.policies) io.out(`${flags.outputDir}/${fileName}\n`)
   }
-  io.err(wrapProse(io, `${summaryOf(result)}\n`))
+  io.err(`${summaryOf(result)}\n`)
   return exitCodes[status]
 }
 

@@ -17,7 +17,7 @@ import { requireNode } from '#query/targets/require-node'
 import type { CommandContext } from '../command'
 import { readClusterInput } from '../input/read-inputs'
 import { requireFolder } from '../input/require-folder'
-import type { Io } from '../io'
+import { type Io, wrapProse } from '../io'
 import { printFindings } from '../print-findings'
 import { warnOfDetectedVersion } from './cilium-version-option'
 import { addMapsDiff } from './maps-diff'
@@ -71,7 +71,7 @@ async function runMaps(io: Io, name: string | undefined, options: MapsOptions): 
   if (options.load !== undefined) {
     requireFolder(options.load, '--load')
     io.out(printLoaded(loadMaps(options.load, chosen)))
-  } else io.out(printMaps(chosen, { ...options, hasHeads: name === undefined || chosen.length > 1, maps }))
+  } else io.out(printMaps(io, chosen, { ...options, hasHeads: name === undefined || chosen.length > 1, maps }))
 }
 
 function checkMapsOptions({ explain, raw, load, output }: MapsOptions): void {
@@ -105,10 +105,12 @@ function chooseMaps(all: readonly DumpedMap[], asked: string | undefined): reado
 
 type PrintOptions = MapsOptions & { readonly hasHeads: boolean; readonly maps: NodeMaps }
 
-function printMaps(chosen: readonly DumpedMap[], options: PrintOptions): string {
+function printMaps(io: Io, chosen: readonly DumpedMap[], options: PrintOptions): string {
   if (options.output === 'mermaid') return drawMaps(chosen)
   if (options.output === 'json') return `${JSON.stringify(jsonOf(chosen, options), undefined, 2)}\n`
-  const print = options.raw === true ? printMapRaw : options.explain === true ? explainMap : printMapText
+  // Only the indented explanations wrap: entries keep the format of cilium-dbg.
+  const explain = (map: DumpedMap): string => explainMap(map).replaceAll(/^ .*/gm, (line) => wrapProse(io, line))
+  const print = options.raw === true ? printMapRaw : options.explain === true ? explain : printMapText
   if (!options.hasHeads) return chosen.map(print).join('')
   const filled = chosen.filter(({ rows }) => rows.length > 0)
   const empty = chosen.filter(({ rows }) => rows.length === 0)

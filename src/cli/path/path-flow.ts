@@ -2,6 +2,7 @@
 
 import { Failure } from '#base/failure'
 import { printEndpoint } from '#base/ip'
+import { fitText, type TerminalStyle } from '#base/terminal'
 import { countOf, plainText } from '#base/text'
 import { printHubbleRows } from '#flows/print-hubble'
 import type { RecordedEnd, RecordedFlow } from '#flows/recorded-flow-hubble'
@@ -54,7 +55,7 @@ function jsonOf({ flow, walk, check }: Checked): unknown {
 /** Of events that have no point. */
 const eventNames: Readonly<Record<number, string>> = { 5: 'by policy' }
 
-type Printing = { readonly walks: readonly Checked[]; readonly isWide: boolean; readonly hasColor: boolean }
+type Printing = TerminalStyle & { readonly walks: readonly Checked[]; readonly isWide: boolean }
 
 /** A line for each flow; a single packet is walked in full below. */
 function textOf(checked: readonly Checked[], { walks, ...style }: Printing): string {
@@ -82,7 +83,7 @@ function textOf(checked: readonly Checked[], { walks, ...style }: Printing): str
       : `\n${printWalk(only.walk, { title: packetText(only.flow), notes: [], ...style })}`
   const unknown = checked.filter(({ check }) => check.computed === 'unknown').length
   const summary = `${countOf(checked.length, 'recorded packet')}: ${differing === 0 ? 'none differs from the expected result' : `${differing} ${differing === 1 ? 'differs' : 'differ'} from the expected result`}${unknown === 0 ? '' : `, ${unknown} unknown`}\n`
-  return `${plainLines(lines)}${summary}${whole}`
+  return fitText(style, plainLines(lines) + summary) + whole
 }
 
 function plainLines(lines: readonly string[]): string {

@@ -174,12 +174,12 @@ async function runPath(io: Io, words: Words, options: PathOptions): Promise<Exit
     about,
   })
   const { walk, notes, result } = report
-  if (output === 'hubble' || output === 'mermaid') io.err(printCoverage(result.coverage))
+  if (output === 'hubble' || output === 'mermaid') io.err(printCoverage(terminalStyle(io), result.coverage))
   return printReport(io, report, output, () => {
     if (output === 'hubble') return printHubbleRows(hubbleRows(walk, { describe: report.names(), time }))
     if (output === 'mermaid') return drawWalk(walk)
     const style = { title: `${source} → ${target}`, notes, isWide: output === 'wide', ...terminalStyle(io) }
-    return withCoverage(printWalk(walk, style), result.coverage)
+    return withCoverage(printWalk(walk, style), printCoverage(terminalStyle(io), result.coverage))
   })
 }
 

@@ -11,9 +11,9 @@ import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../i
 import type { ContextFlags } from '../input/read-context'
 import { readContext } from '../input/read-context'
 import { findCluster, meansCluster, refuseBoth } from '../input/read-inputs-objects'
-import { type Io, wrapProse } from '../io'
+import { type Io, terminalStyle, wrapProse } from '../io'
 import { addObjectOptions, asNamespace, asText, collect } from '../options'
-import { printReport, withCoverage } from '../print-report'
+import { printCoverage, printReport, withCoverage } from '../print-report'
 import { addPolicyWorldOptions } from './policy-world'
 import { printAudit } from './print-audit'
 
@@ -74,6 +74,9 @@ async function runAudit(io: Io, flags: AuditFlags): Promise<ExitCode> {
   const query = queryAudit(context, source.directory)
   const report = query.finish(await source.read(query.add))
   return printReport(io, report, flags.output, () =>
-    withCoverage(wrapProse(io, printAudit(report.audit)), report.result.coverage),
+    withCoverage(
+      wrapProse(io, printAudit(report.audit, terminalStyle(io))),
+      printCoverage(terminalStyle(io), report.result.coverage),
+    ),
   )
 }

@@ -11,7 +11,7 @@ import type { CommandContext, ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
 import { readContext } from '../input/read-context'
 import { meansCluster } from '../input/read-inputs-objects'
-import type { Io } from '../io'
+import { type Io, wrapProse } from '../io'
 import { printFindings } from '../print-findings'
 import { exitCodes } from '../print-report'
 import { addPolicyWorldOptions } from './policy-world'
@@ -59,7 +59,7 @@ async function runDiff(io: Io, [before, after]: readonly [string, string], optio
   })
   const { result, findings, status } = queryDiff(await read(before), await read(after), options)
   printFindings(io, findings)
-  io.out(print(result, options.output))
+  io.out(print(io, result, options.output))
   return exitCodes[status]
 }
 
@@ -75,10 +75,10 @@ function sideOf(path: string, { kubeconfig, context, ...options }: DiffOptions):
   }
 }
 
-function print(changes: readonly MatrixChange[], output: DiffOptions['output']): string {
+function print(io: Io, changes: readonly MatrixChange[], output: DiffOptions['output']): string {
   switch (output) {
     case 'text':
-      return changes.length === 0 ? 'no connection differs\n' : printDiffText(changes)
+      return changes.length === 0 ? 'no connection differs\n' : wrapProse(io, printDiffText(changes))
     case 'json':
       return `${JSON.stringify(changes, undefined, 2)}\n`
     case 'yaml':

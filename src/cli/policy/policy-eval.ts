@@ -9,7 +9,7 @@ import type { ContextFlags } from '../input/read-context'
 import { readContext } from '../input/read-context'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, asNamespace, asProtocol } from '../options'
-import { printReport, withCoverage } from '../print-report'
+import { printCoverage, printReport, withCoverage } from '../print-report'
 import { addPolicyWorldOptions } from './policy-world'
 import { printAnswers } from './print-policy-answer'
 
@@ -59,6 +59,6 @@ async function runEval(io: Io, options: EvalOptions): Promise<ExitCode> {
   const report = queryEvaluate(context, { source, to, port, protocol })
   const style = { notes: report.notes, isWide: options.output === 'wide', ...terminalStyle(io) }
   return printReport(io, report, options.output, () =>
-    withCoverage(printAnswers(report.answers, style), report.result.coverage),
+    withCoverage(printAnswers(report.answers, style), printCoverage(terminalStyle(io), report.result.coverage)),
   )
 }

@@ -15,7 +15,7 @@ import { pathWords } from '#model/traffic-policy-schema'
 import { type OpenDeciders, openKernelDecider } from '../agent/ask-kernel'
 import type { CommandContext, ExitCode } from '../command'
 import { findCluster, meansCluster, type ObjectFlags, type Objects, readObjects } from '../input/read-inputs-objects'
-import type { Io } from '../io'
+import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, asIp, asNamespace, asNumber } from '../options'
 import { printFindings } from '../print-findings'
 import { type PolicyExplanation, printPolicyExplanation } from './print-policy-explanation'
@@ -125,7 +125,7 @@ async function runPolicyExplain(io: Io, options: ExplainOptions, parts: ExplainP
     compiledEntries: compiled.entries.length,
     outcome,
   }
-  io.out(printPolicyExplanation(explanation, options.output))
+  io.out(printPolicyExplanation(explanation, options.output, terminalStyle(io)))
   if (outcome.kind === 'disagreed') {
     io.err(
       `portolan: this is a bug in Portolan: its evaluators disagree about ${printIp(packet.source)} to ${printIp(packet.destination)}\n` +

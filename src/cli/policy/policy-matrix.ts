@@ -13,7 +13,7 @@ import { printCsvRow, printMarkdownRow, printMatrixDot, printRow } from '#verify
 import type { CommandContext, ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
 import { readContext } from '../input/read-context'
-import type { Io } from '../io'
+import { type Io, wrapProse } from '../io'
 import { addObjectOptions } from '../options'
 import { printFindings } from '../print-findings'
 import { exitCodes } from '../print-report'
@@ -58,7 +58,10 @@ async function runMatrix(io: Io, options: MatrixCommandOptions): Promise<ExitCod
   const explained = (row: CoveredRow): string =>
     `${[printRow(row), ...explainRow(policiesOf(context).world, row)].join('\n')}\n`
   if (options.output === 'dot') io.out(printMatrixDot(graphRows(batches)))
-  else await printRows(io, batches, options.explain === true ? { row: explained } : formats[options.output])
+  else if (options.output === 'text') {
+    const fitted: Io = { ...io, out: (text) => io.out(wrapProse(io, text)) }
+    await printRows(fitted, batches, options.explain === true ? { row: explained } : formats.text)
+  } else await printRows(io, batches, formats[options.output])
   const { findings, status } = finish()
   printFindings(io, findings)
   return exitCodes[status]

@@ -1,10 +1,13 @@
 /** An audit as text: the counts, what would be denied with its newest examples, and by policy, by peer and unknown. */
 import { printRef } from '#base/finding'
-import { countOf, listOf, plainText, printTable } from '#base/text'
+import { printTable, type TerminalStyle } from '#base/terminal'
+import { countOf, listOf, plainText } from '#base/text'
 import { printInstant } from '#flows/instant'
 import type { AuditExample, AuditGroup, AuditReport, Counts } from '#verify/policy/audit'
 
-export function printAudit(report: AuditReport): string {
+export function printAudit(report: AuditReport, style: TerminalStyle): string {
+  const table = (title: string, header: readonly string[], rows: readonly (readonly string[])[]): string =>
+    rows.length === 0 ? '' : `\n${title}\n${printTable(header, rows, style)}`
   return [
     printCounts(report),
     section('Would be denied', report.groups.map(printGroup)),
@@ -24,10 +27,6 @@ function section(title: string, parts: readonly string[]): string {
   return parts.length === 0 ? '' : `\n${title}\n${parts.join('')}`
 }
 
-function table(title: string, header: readonly string[], rows: readonly (readonly string[])[]): string {
-  return rows.length === 0 ? '' : `\n${title}\n${printTable(header, rows)}`
-}
-
 function printGroup(group: AuditGroup): string {
   const { subject, direction, port, protocol, isByRule, policies, examples } = group
   const by = listOf(policies.map(printRef)) || 'no policy that selects it'
@@ -45,7 +44,7 @@ function printExamples(examples: readonly AuditExample[]): string {
 }
 
 function exampleText({ time, pod, peer, peerAddress, direction }: AuditExample): string {
-  const there = peer === '' ? (peerAddress ?? 'nobody') : withAddress(peer, peerAddress)
+  const there = peer === '' ? (peerAddress ?? 'an unknown peer') : withAddress(peer, peerAddress)
   return `${printInstant(time)}  ${direction === 'EGRESS' ? `${pod} to ${there}` : `${there} to ${pod}`}`
 }
 

@@ -1,4 +1,6 @@
 /** What a traffic policy does with a packet, as six lines or as JSON. */
+
+import { fitText, type TerminalStyle } from '#base/terminal'
 import type { PacketExplanation, PacketField } from '#compile/traffic-policy/explain-packet'
 import type { Decision } from '#compile/traffic-policy/policy-packet'
 
@@ -11,7 +13,11 @@ export type PolicyExplanation = {
   readonly outcome: PacketExplanation
 }
 
-export function printPolicyExplanation(explanation: PolicyExplanation, output: 'text' | 'json'): string {
+export function printPolicyExplanation(
+  explanation: PolicyExplanation,
+  output: 'text' | 'json',
+  style: TerminalStyle,
+): string {
   if (output === 'json') return `${JSON.stringify(shapeOf(explanation), undefined, 2)}\n`
   const { policy, path, compiledEntries } = explanation
   const lines = [
@@ -21,7 +27,7 @@ export function printPolicyExplanation(explanation: PolicyExplanation, output: '
     ['compiled entries', String(compiledEntries)],
   ]
   const width = Math.max(...lines.map(([key = '']) => key.length)) + 2
-  return lines.map(([key = '', value = '']) => `${key.padEnd(width)}${value}\n`).join('')
+  return fitText(style, lines.map(([key = '', value = '']) => `${key.padEnd(width)}${value}\n`).join(''))
 }
 
 function answerLines({ outcome, rules }: PolicyExplanation): readonly (readonly string[])[] {

@@ -3,7 +3,8 @@ import { type Command, Option } from 'commander'
 import { dump } from 'js-yaml'
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
-import { compareText, listOf, printTable } from '#base/text'
+import { printTable, type TerminalStyle } from '#base/terminal'
+import { compareText, listOf } from '#base/text'
 import { diffSlices, type SliceDifference } from '#compile/endpointslices/diff-slices'
 import { printEndpointSlice } from '#compile/endpointslices/print-endpoint-slice'
 import { selectSlices } from '#compile/endpointslices/select-slices'
@@ -14,7 +15,7 @@ import { qualify, requireService } from '#query/targets/service-name'
 import type { CommandContext } from '../command'
 import { readClusterInput } from '../input/read-inputs'
 import type { ObjectFlags } from '../input/read-inputs-objects'
-import type { Io } from '../io'
+import { type Io, terminalStyle, wrapProse } from '../io'
 import { addObjectOptions } from '../options'
 import { printFindings } from '../print-findings'
 
@@ -146,8 +147,8 @@ function printSlices(io: Io, { slices, why }: Shown, { output, headers }: Endpoi
   else if (output === 'yaml') io.out(dump(list))
   else if (output === 'name') {
     for (const { meta } of slices) io.out(`endpointslice.discovery.k8s.io/${meta.name}\n`)
-  } else if (slices.length === 0) io.out(`No EndpointSlices: ${why}.\n`)
-  else io.out(withHeader(sliceTable(slices, output === 'wide'), headers))
+  } else if (slices.length === 0) io.out(wrapProse(io, `No EndpointSlices: ${why}.\n`))
+  else io.out(withHeader(sliceTable(slices, output === 'wide', terminalStyle(io)), headers))
 }
 
 function withHeader(table: string, isShown: boolean): string {
@@ -162,13 +163,17 @@ function sliceObject(slice: EndpointSlice): object {
   return printEndpointSlice({ ...slice, meta: { ...slice.meta, annotations: marked } })
 }
 
-function sliceTable(slices: readonly EndpointSlice[], isWide: boolean): string {
+function sliceTable(slices: readonly EndpointSlice[], isWide: boolean, style: TerminalStyle): string {
   const header = ['SERVICE', 'SLICE', 'ADDRESS', 'PORTS', 'READY', 'TARGET', 'NODE']
   const more = ['SERVING', 'TERMINATING', 'ZONE', 'HOSTNAME', 'HINTS']
   const sorted = [...slices].sort((a, b) => compareText(serviceOf(a), serviceOf(b)))
   const rows = sorted.flatMap((slice) => sliceRows(slice, isWide))
   const hasAssumed = slices.some((slice) => slice.meta.assumed.length > 0)
-  return printTable([...header, ...(isWide ? more : []), ...(hasAssumed ? ['ASSUMED'] : [])], rows)
+  const secondary = ['ASSUMED', ...more.toReversed(), 'SLICE', 'TARGET', 'PORTS']
+  return printTable([...header, ...(isWide ? more : []), ...(hasAssumed ? ['ASSUMED'] : [])], rows, {
+    ...style,
+    secondary,
+  })
 }
 
 function sliceRows(slice: EndpointSlice, isWide: boolean): readonly (readonly string[])[] {
@@ -231,7 +236,7 @@ function printDiff(io: Io, differences: readonly SliceDifference[], { output, he
   else if (output === 'yaml') io.out(dump(differences))
   else if (differences.length === 0) io.out('The EndpointSlices in the input match the computed ones.\n')
   else {
-    const table = printTable(['SERVICE', 'ADDRESS', 'SLICE', 'DIFFERENCE'], differences.map(diffRow))
+    const table = printTable(['SERVICE', 'ADDRESS', 'SLICE', 'DIFFERENCE'], differences.map(diffRow), terminalStyle(io))
     io.out(withHeader(table, headers))
   }
 }

@@ -1,8 +1,8 @@
 /** Prints an explanation: the verdict, cause and fix first, or every layer with `-o wide`. */
 
 import { printOrigin, printRef, type Severity } from '#base/finding'
-import { field, paint, type Tone, wrap } from '#base/terminal'
-import { countOf, plainText, printTable } from '#base/text'
+import { field, fitText, paint, type Tone, tableLayout, wrap } from '#base/terminal'
+import { countOf, plainText } from '#base/text'
 import type { ExplainFinding, Layer, LayerName, LayerStatus, LayerTable } from '#explain/explanation'
 import { groupByCause } from '#explain/group-by-cause'
 import type { Report } from '#query/report'
@@ -43,7 +43,7 @@ export function printExplanation(
   const [label, tone] = verdicts[status]
   const verdict = (text: string): string => joinLines(field(style, label, [`Service ${text}`], tone))
   if (style.isWide)
-    return `${verdict(sentence)}${printCoverage(coverage)}\n${layers.map((layer) => printLayer(layer, style)).join('')}`
+    return `${verdict(sentence)}${printCoverage(style, coverage)}\n${layers.map((layer) => printLayer(layer, style)).join('')}`
   const problems = groupByCause(
     findings.filter(
       ({ severity, code }) => severity !== 'info' || (status === 'unknown' && code.startsWith('ruleset.')),
@@ -62,7 +62,7 @@ export function printExplanation(
   const footer = `${unchecked.length === 0 ? '' : `Not checked: ${unchecked.join(', ')}. `}Use -o wide for ${more}all checks.`
   const [first, ...rest] = blocks
   return [
-    first + printCoverage(coverage),
+    first + printCoverage(style, coverage),
     ...rest,
     ...overview(layers, style).map(joinLines),
     joinLines(wrap(style, footer)),
@@ -82,7 +82,7 @@ function overview(layers: readonly Layer[], style: ProblemStyle): readonly (read
   return [
     routing === undefined
       ? field(style, 'DNS    ', name?.facts.slice(0, 1) ?? [])
-      : truncate(tableLines(routing), maxRows, style).map((line) => `  ${line}`),
+      : truncate(tableLines(routing, style, 2), maxRows, style).map((line) => `  ${line}`),
     field(style, 'Denied ', truncate(blocked, 3, style)),
   ].filter((lines) => lines.length > 0)
 }
@@ -94,15 +94,17 @@ function joinLines(lines: readonly string[]): string {
 function printLayer(layer: Layer, style: ProblemStyle): string {
   const lines = [
     `${paint(style, tones[layer.status], marks[layer.status])} ${titles[layer.layer]}`,
-    ...layer.facts.map((fact) => `    ${plainText(fact)}`),
-    ...(layer.table === undefined ? [] : tableLines(layer.table).map((line) => `      ${line}`)),
+    ...layer.facts.map((fact) => fitText(style, `    ${plainText(fact)}`)),
+    ...(layer.table === undefined ? [] : tableLines(layer.table, style, 6).map((line) => `      ${line}`)),
     ...layer.findings.flatMap((finding) => findingLines(finding, style)),
   ]
   return `${lines.join('\n')}\n`
 }
 
-function tableLines({ columns, rows }: LayerTable): readonly string[] {
-  return printTable(columns, rows).trimEnd().split('\n')
+/** The header, then one entry per row. */
+function tableLines({ columns, rows }: LayerTable, style: ProblemStyle, indent: number): readonly string[] {
+  const { header, printRow } = tableLayout(columns, rows, { ...style, indent })
+  return [header, ...rows.map(printRow)].map((text) => text.slice(indent).trimEnd())
 }
 
 /** What it is, where it is, what shows it, what to do. */
@@ -115,8 +117,11 @@ function findingLines(finding: ExplainFinding, style: ProblemStyle): readonly st
     ...(hint === undefined ? [] : [`fix     ${hint}`]),
   ]
   return [
-    `    ${paint(style, tones[severity], severity)}: ${plainText(message)} [${code}]`,
-    ...under.map((text) => `      ${plainText(text)}`),
+    fitText(style, `    ${severity}: ${plainText(message)} [${code}]`).replace(
+      severity,
+      paint(style, tones[severity], severity),
+    ),
+    ...under.map((text) => fitText(style, `      ${plainText(text)}`)),
   ]
 }
 

@@ -1,21 +1,23 @@
 /** The table of `trace --all`: one row a target, with shares, source translation and what is odd. */
 
-import { countOf, printTable } from '#base/text'
+import { fitText, printTable, type TerminalStyle } from '#base/terminal'
+import { countOf } from '#base/text'
 import type { TraceAllReport } from '#query/trace/trace'
 import { printShare } from '#trace/print/print-trace'
 import { summarizeHidden } from '#verify/survey-entry'
 import { type SurveyRow, summarizeSurvey } from '#verify/survey-services'
 
-export function printSurvey({ rows, hidden, notes }: TraceAllReport, isWide: boolean): string {
-  const lines = rows.flatMap((row) => tableRows(row, isWide))
+export function printSurvey({ rows, hidden, notes }: TraceAllReport, isWide: boolean, style: TerminalStyle): string {
+  const lines = rows.flatMap((row) => tableRows(row, isWide, style))
   const table = printTable(
     ['SERVICE', 'DESTINATION', 'VERDICT', 'TARGET', 'SHARE', 'SOURCE TRANSLATED', 'NOTE'],
-    isWide ? lines : lines.map((line) => line.map(cut)),
+    isWide || style.isTerminal === true ? lines : lines.map((line) => line.map(cut)),
+    { ...style, secondary: ['NOTE', 'SOURCE TRANSLATED', 'SERVICE'] },
   )
   const left = summarizeHidden(hidden)
   const parts = [...(rows.length === 0 ? [] : [table]), `${summarizeSurvey(rows)}\n`]
   for (const line of [...(left === undefined ? [] : [left]), ...notes]) parts.push(`${line}\n`)
-  return parts.join('\n')
+  return fitText(style, parts.join('\n'))
 }
 
 const widestCell = 60
@@ -27,17 +29,19 @@ function cut(cell: string): string {
 /** Long lists of targets are cut unless all are asked for. */
 const mostTargets = 6
 
-function tableRows(row: SurveyRow, isWide: boolean): readonly (readonly string[])[] {
+function tableRows(row: SurveyRow, isWide: boolean, { isTerminal }: TerminalStyle): readonly (readonly string[])[] {
   const { trace } = row
   const start = [row.name, `${row.destination}/${row.protocol}`, trace.verdict.kind]
   const notes = [...row.anomalies, ...notesOf(row)]
   const source = sourceOf(row)
   if (trace.targets.length === 0) return [[...start, '', '', source, notes.join('; ')]]
   const shown = isWide ? trace.targets : trace.targets.slice(0, mostTargets)
+  // In a terminal, other lines can come between the targets of one destination.
+  const repeated = isTerminal === true ? start.with(0, '') : ['', '', '']
   const rows = shown.map((target, index) => {
     const first = index === 0
     return [
-      ...(first ? start : ['', '', '']),
+      ...(first ? start : repeated),
       target.address,
       printShare(target.share),
       first ? source : '',

@@ -25,7 +25,7 @@ import {
   asText,
   collect,
 } from '../options'
-import { printReport, withCoverage } from '../print-report'
+import { printCoverage, printReport, withCoverage } from '../print-report'
 import { printSurvey } from './print-survey'
 import { checkFamily, checkUsage, type IsGiven, type TraceOptions } from './trace-usage'
 
@@ -96,7 +96,7 @@ async function runTrace(io: Io, options: TraceOptions, isGiven: IsGiven): Promis
     // Measured: the results for 150,000 destinations (107 MB of rules) take 2.5 GB.
     refuseTooLarge('--all', { size: rules[0]?.size ?? 0, heapPerCharacter: 25 })
     const report = queryTraceAll(context, { node, nodeIps, family })
-    return printReport(io, report, output, () => printSurvey(report, output === 'wide'))
+    return printReport(io, report, output, () => printSurvey(report, output === 'wide', terminalStyle(io)))
   }
   const request = { ...options, to, nodeIps, protocol: options.proto }
   checkFamily(options, tracePacket(context, request).destination.family, isGiven)
@@ -105,7 +105,11 @@ async function runTrace(io: Io, options: TraceOptions, isGiven: IsGiven): Promis
   const terminal = io.isTerminal ? terminalStyle(io) : undefined
   const title = `${titleOf(packet)}${computed === undefined ? '' : `, in ${computed}`}`
   return printReport(io, report, output, () =>
-    withCoverage(printTrace(result, { title, isWide: output === 'wide', terminal }), result.coverage, 1),
+    withCoverage(
+      printTrace(result, { title, isWide: output === 'wide', terminal }),
+      printCoverage(terminalStyle(io), result.coverage),
+      1,
+    ),
   )
 }
 

@@ -1,5 +1,7 @@
 /** A lookup as text for people: every question in order with its result and why, the answers, the cost, and how to lower it. */
-import { countOf, listOf, plainText, printTable } from '#base/text'
+
+import { printTable, type TerminalStyle } from '#base/terminal'
+import { countOf, listOf, plainText } from '#base/text'
 import { describeHeard } from './hear-cluster'
 import { printRecord, printRecordData } from './record'
 import type { ClusterResolution } from './resolve-in-cluster'
@@ -8,13 +10,13 @@ import { printResolvConf } from './resolver/resolv-conf'
 
 export type Asker = { readonly who: string; readonly policy: string; readonly hints: readonly string[] }
 
-export function printResolution(resolution: ClusterResolution, asker: Asker): string {
+export function printResolution(resolution: ClusterResolution, asker: Asker, style: TerminalStyle): string {
   const { lookup, answers, advice } = resolution
   const title = `${lookup.name}${lookup.type === undefined ? '' : ` ${lookup.type}`}, from ${asker.who} (${lookup.libc})`
   const parts = [
     `${title}\n`,
     `${headline(resolution)}\n`,
-    resolution.attempts.length === 0 ? '' : printAttempts(resolution.attempts),
+    resolution.attempts.length === 0 ? '' : printAttempts(resolution.attempts, style),
     section(resolution.blocked === undefined ? 'suggestions' : 'fix', asker.hints),
     section('answers', answers.map(printRecord)),
     section(
@@ -103,7 +105,7 @@ function costOf({ queries, seconds, passes, answers }: ClusterResolution): strin
   return seconds === 0 ? questions : `${questions}, ${countOf(seconds, 'second')} of waiting`
 }
 
-function printAttempts(attempts: readonly Attempt[]): string {
+function printAttempts(attempts: readonly Attempt[], style: TerminalStyle): string {
   const isRepeated = attempts.some(({ sends }) => sends > 1)
   const header = ['NAME', 'TYPE', ...(isRepeated ? ['SENT'] : []), 'RESULT', 'WHY']
   const rows = attempts.map((attempt) => [
@@ -113,5 +115,5 @@ function printAttempts(attempts: readonly Attempt[]): string {
     attempt.isAssumed === true ? 'unknown' : describeHeard(attempt),
     attempt.because,
   ])
-  return printTable(header, rows).replaceAll(/^(?=.)/gm, '  ')
+  return printTable(header, rows, { ...style, indent: 2 })
 }

@@ -1,6 +1,6 @@
 /** A trace as text for a terminal: verdict, targets, source translation, other answers, hops. */
-import { field, type TerminalStyle } from '#base/terminal'
-import { countOf, plainText, printTable } from '#base/text'
+import { field, printTable, type TerminalStyle } from '#base/terminal'
+import { countOf, plainText } from '#base/text'
 import type { Branch, Hop, Masquerade, Reason, Target, Trace } from '#model/trace'
 
 export type TracePrinting = {

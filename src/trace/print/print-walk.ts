@@ -1,6 +1,6 @@
 /** A walk as text for a terminal: the verdict first, then each node's programs with their steps, and the state that is left. */
 import { type ObjectRef, type Origin, printOrigin, printRef } from '#base/finding'
-import { field, paint, type TerminalStyle, type Tone, wrap } from '#base/terminal'
+import { field, fitText, paint, type TerminalStyle, type Tone, wrap } from '#base/terminal'
 import { plainText } from '#base/text'
 import type { Reason, VerdictKind } from '#model/trace'
 import type { HeaderChange, Leg, StateRow, Walk, WalkPacket, WalkPlace, WalkStep } from '#model/walk'
@@ -108,13 +108,13 @@ function printSteps(steps: readonly WalkStep[], style: WalkPrinting): string {
     const isRouting = step.at.hook === 'routing' || (isLastOnNode && step.at.hook !== 'POSTROUTING')
     if (!style.isWide && !isChanged && !isRouting && step.policy === undefined && next !== undefined) continue
     if (style.isWide && (isNewNode || placeLine(last.at) !== placeLine(step.at))) {
-      lines.push(`  ${paint(style, 'faint', plainText(placeLine(step.at)))}`)
+      lines.push(paint(style, 'faint', fitText(style, `  ${plainText(placeLine(step.at))}`)))
     }
     const share =
       step.share === undefined || step.share === last?.share ? '' : ` (${printShare(step.share)} of connections)`
     const number = `${String(index + 1).padStart(style.isWide ? 7 : 4)}  `
     const details = [
-      ...(style.isWide ? detailLines(step, style) : []),
+      ...(style.isWide ? detailLines(step, style, number.length) : []),
       ...(isChanged ? wrap(style, `now ${packetText(step.packet)}`, number.length) : []),
     ]
     lines.push(
@@ -130,9 +130,16 @@ function placeLine({ device, hook, program }: WalkPlace): string {
   return program === undefined ? where : `${where}: ${program}`
 }
 
-function detailLines(step: WalkStep, style: TerminalStyle): readonly string[] {
+/** Rules and map entries stay on one line. */
+function detailLines(step: WalkStep, style: TerminalStyle, margin: number): readonly string[] {
+  const wrapped = (text: string): readonly string[] =>
+    fitText(style, ' '.repeat(margin) + plainText(text))
+      .split('\n')
+      .map((line) => line.slice(margin))
   const origin = (place: Place, indent: string): readonly string[] =>
-    placeText(place) === '' ? [] : [paint(style, 'faint', plainText(`${indent}from ${placeText(place)}`))]
+    placeText(place) === ''
+      ? []
+      : wrapped(`${indent}from ${placeText(place)}`).map((line) => paint(style, 'faint', line))
   return [
     ...origin(step, ''),
     ...(step.lookups ?? []).flatMap((lookup) => [
@@ -140,7 +147,7 @@ function detailLines(step: WalkStep, style: TerminalStyle): readonly string[] {
       ...origin(lookup, '  '),
     ]),
     ...(step.hops ?? []).flatMap(({ rule }) => (rule ? plainText(rule) : [])),
-    ...changeLines(step.changes ?? []).map(plainText),
+    ...changeLines(step.changes ?? []).flatMap(wrapped),
   ]
 }
 

@@ -1,0 +1,24 @@
+/** Every command of the golden tests fits a terminal, loses no name or address, and keeps the formats that programs read. */
+import { basename } from 'node:path'
+import { test } from 'vitest'
+import { expectToFit } from '../support/terminal-width'
+import { parseStory, playStory, runLine, storyPaths } from './story'
+
+test.each(storyPaths().map((path) => [basename(path), path]))('%s fits 80 columns', async (_, path) => {
+  await playStory(parseStory(path), async (line, place) => {
+    if (/ > |--output-dir/.test(line)) return runLine(line, place)
+    const words = line.split(' ').map((word) => word.replace(/^CASE\//, `${place}/`))
+    return (await expectToFit(words.slice(1), 80)).out
+  })
+})
+
+test.each([
+  'endpoints --from samples/shop -o wide',
+  'policy matrix --from samples/policies --explain',
+  'policy diff samples/policies/cluster.yaml samples/policies',
+  'controller --from samples/traffic-policy --once -o wide',
+  'trace --ruleset samples/outage/node-a.save --all',
+  'path --flow samples/flows/hubble.jsonl --from samples/cilium',
+])('portolan %s fits 80 and 120 columns', async (line) => {
+  for (const columns of [80, 120]) await expectToFit(line.split(' '), columns)
+})
