@@ -37,17 +37,12 @@ export async function benchAgent({ rounds, idleSeconds, folder }: AgentBench): P
     const median = edits.sort((one, other) => one - other)[Math.floor(edits.length / 2)] ?? Number.NaN
     return [
       row(
-        `agent: ${interfaces} interfaces × 64 rules, both directions, from objects to in force`,
+        `agent: ${interfaces} interfaces × 64 rules, both directions, from objects to enforced`,
         `${took} ms`,
         '2000 ms',
       ),
-      row('agent: one edited policy in force and told, after its file changed', `${median.toFixed(0)} ms`, '100 ms'),
-      row(
-        'agent: share of a core with nothing to do',
-        `${(100 * idle.share).toFixed(2)} %`,
-        '1 %',
-        `${idle.megabytes} MB`,
-      ),
+      row('agent: from a policy file edit to enforced and reported', `${median.toFixed(0)} ms`, '100 ms'),
+      row('agent: idle CPU usage', `${(100 * idle.share).toFixed(2)} %`, '1 %', `${idle.megabytes} MB`),
     ]
   } finally {
     removeNamespaces([host])
@@ -123,7 +118,7 @@ function stateOf(status: string, name: string): string | undefined {
 function measureEdit(from: string, status: string, generation: number): number {
   const start = performance.now()
   writePolicy(from, generation)
-  waitUntil('the edit is told', () => entryOf(status, 'bench0')?.egress?.policy?.generation === generation)
+  waitUntil('the edit is reported', () => entryOf(status, 'bench0')?.egress?.policy?.generation === generation)
   return performance.now() - start
 }
 

@@ -22,7 +22,7 @@ export async function benchCheck(rounds: number, folder: string): Promise<readon
     cluster(5000, 1, policies).filter(({ kind }) => kind !== 'Service')
   return [
     row(
-      'check of 10,000 pods, 2,000 Services and 1,000 policies, against a tenth',
+      'check of 10,000 pods, 2,000 Services and 1,000 policies, against a cluster a tenth the size',
       '5 s, 600 MB, ratio 12',
       await measure('check -o json', cluster(2000, 5, 1000)),
       await measure('check -o json', cluster(200, 5, 100)),

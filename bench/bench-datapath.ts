@@ -122,7 +122,7 @@ const goals: Readonly<Record<string, string>> = {
   'no match, stateful': '6',
   'no match, stateful, IPv6': '6',
   established: '4',
-  'established, the answer': '4',
+  'established, reply packet': '4',
   'established, IPv6': '4',
 }
 
@@ -152,7 +152,7 @@ function testRunRows(datapath: DatapathCase, rounds: number): readonly Row[] {
     bindBoth(datapath, { token, entries, stateful: true })
     inTurn([
       ['established', ingress, benchFrame(firstPort)],
-      ['established, the answer', egress, answerOf(benchFrame(firstPort))],
+      ['established, reply packet', egress, answerOf(benchFrame(firstPort))],
       ['no match, stateful', ingress, benchFrame(firstPort - 1)],
       ...lookUps,
     ])
@@ -190,7 +190,7 @@ function lookUpPrograms({ bpf, tables }: DatapathCase): readonly (readonly [stri
     a.mov(0, -1)
     a.exit()
     const { fd } = loadProgram(bpf, 'bench_look_up', assemble(a.listing), () => tables[name].fd)
-    return [`nothing but a look-up by ${keySize} bytes`, fd, benchFrame(firstPort)]
+    return [`map lookup only, ${keySize}-byte key`, fd, benchFrame(firstPort)]
   })
 }
 
@@ -234,7 +234,7 @@ function hookRows(datapath: DatapathCase, rounds: number): readonly Row[] {
   const [ours, theirs] = [times.datapath - times.drop, times.nftables - times.drop]
   return [
     [
-      'no match on the ingress hook, less injecting and dropping, against 64 linear nftables rules',
+      'no match on the ingress hook, excluding injection and drop time, against 64 linear nftables rules',
       `${Math.round(ours)} ns`,
       `${Math.round(theirs)} ns`,
       `1 : ${(theirs / ours).toFixed(1)}`,

@@ -21,7 +21,7 @@ export function benchFlows({ rounds, file, run, say }: PolicyBench): readonly (r
   const [audited, generated] = [median(audits), median(generations)]
   return [
     [
-      'policies of 300 workloads from 1 M flows, proven, against 10 s',
+      'generate and verify policies for 300 workloads from 1 M flows, against 10 s',
       seconds(generated),
       '10.00 s',
       (generated / 10_000).toFixed(2),
@@ -29,7 +29,7 @@ export function benchFlows({ rounds, file, run, say }: PolicyBench): readonly (r
       `${generatePeak} MB`,
     ],
     [
-      '1 M distinct flows against 500 policies, against 5 s',
+      'audit of 1 M distinct flows with 500 policies, against 5 s',
       seconds(audited),
       '5.00 s',
       (audited / 5000).toFixed(2),

@@ -28,7 +28,7 @@ export async function benchGenerate(rows: number, rounds: number, say: (sentence
     const megabytes = Math.max(...runs.map((run) => run.megabytes))
     return [
       [
-        `the same from a broker on PostgreSQL, whole command, against 10 s`,
+        `generate from a broker on PostgreSQL, whole command, against 10 s`,
         `${seconds.toFixed(2)} s`,
         '10.00 s',
         (seconds / 10).toFixed(2),
@@ -98,7 +98,7 @@ function generate(port: number): Promise<{ readonly seconds: number; readonly me
     child.once('close', (code) => {
       clearInterval(poll)
       if (code === 0) done({ seconds: (performance.now() - start) / 1000, megabytes })
-      else fail(new Error(`portolan generate ended with ${code}: ${errors.slice(0, 500)}`))
+      else fail(new Error(`portolan generate exited with status ${code}: ${errors.slice(0, 500)}`))
     })
   })
 }

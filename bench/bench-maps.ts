@@ -18,7 +18,7 @@ export function benchMaps({ rounds, file, run, say }: MapsBench): readonly (read
   const maps: Measured[] = []
   const journeys: Measured[] = []
   for (let round = 1; round <= rounds; round++) {
-    say(`maps of Cilium, round ${round} of ${rounds} …`)
+    say(`Cilium maps, round ${round} of ${rounds} …`)
     json.push(run('json', input))
     maps.push(run('maps', input))
     journeys.push(run('journeys', input))
@@ -52,12 +52,19 @@ export function benchMaps({ rounds, file, run, say }: MapsBench): readonly (read
       '3',
       peaks,
     ),
-    row('the same, and their bytes and text', of(maps, 'maps', 'dump'), '', ''),
-    row('the same, with objects and slices', of(maps, 'objects', 'slices', 'maps', 'dump'), '', ''),
-    path('a path between pods of two nodes and back, once their maps are there', of(maps, 'path')),
-    path('a path by kube-proxy’s iptables rules to all five pods of a Service and back', of(journeys, 'iptables')),
-    path('the same by nftables rules', of(journeys, 'nftables')),
-    ['1,000 Maglev tables of 16,381 rows, against 2 s', seconds(tables), '2.00 s', (tables / 2000).toFixed(2), '1', ''],
+    row('all maps, including encoding and printing', of(maps, 'maps', 'dump'), '', ''),
+    row('all maps, including object parsing and EndpointSlices', of(maps, 'objects', 'slices', 'maps', 'dump'), '', ''),
+    path('Cilium path and reply between two nodes, with maps already built', of(maps, 'path')),
+    path('iptables path and reply to all five pods of a Service', of(journeys, 'iptables')),
+    path('nftables path and reply to all five pods of a Service', of(journeys, 'nftables')),
+    [
+      '1,000 Maglev tables of 16,381 entries, against 2 s',
+      seconds(tables),
+      '2.00 s',
+      (tables / 2000).toFixed(2),
+      '1',
+      '',
+    ],
   ]
 }
 

@@ -29,7 +29,7 @@ export async function benchMetrics(rounds: number): Promise<readonly Row[]> {
   const [text, usual, http] = [times.text, times.usual, times.http].map((all) => median(all.slice(1)))
   return [
     row('27,206 series as text, against prom-client', text, usual),
-    row('the same scraped over HTTP, compressed', http, undefined),
+    row('27,206 series scraped over HTTP, compressed', http, undefined),
   ]
 }
 

@@ -41,7 +41,7 @@ export function benchPolicies({ rounds, file, run, say }: PolicyBench): readonly
       `${peak} MB`,
     ],
     [
-      'the same with 8,000 pods in the 300 workloads, against 2,000',
+      'matrix of 8,000 pods in 300 workloads, against 2,000',
       seconds(larger),
       seconds(matrix),
       (larger / matrix).toFixed(2),
@@ -49,7 +49,7 @@ export function benchPolicies({ rounds, file, run, say }: PolicyBench): readonly
       '',
     ],
     [
-      'printing the matrix, against making it',
+      'printing the matrix, against computing it',
       seconds(of('small', 'print')),
       seconds(of('small', 'matrix')),
       (of('small', 'print') / of('small', 'matrix')).toFixed(2),
@@ -57,7 +57,7 @@ export function benchPolicies({ rounds, file, run, say }: PolicyBench): readonly
       '',
     ],
     [
-      'single verdicts, against a million a second',
+      'single verdicts, against 1 million per second',
       `${verdicts.toFixed(1)} M/s`,
       '1.0 M/s',
       (1 / verdicts).toFixed(2),

@@ -28,7 +28,7 @@ export async function benchStore(size: StoreSize, rounds: number, say: (sentence
   try {
     return await onPostgres({ subject: 'the store is', connections: atOnce, say }, async ({ engine, url }) => {
       const store = storeOf(engine, [], url)
-      say(`writing ${size.pods} pods and ${size.pastHolders} past holders …`)
+      say(`writing ${size.pods} pods and ${size.pastHolders} past IP owners …`)
       await seedHolders(engine, size)
       const ratios: { readonly own: number; readonly copy: number }[] = []
       for (let round = 1; round <= rounds; round++) {
@@ -40,7 +40,7 @@ export async function benchStore(size: StoreSize, rounds: number, say: (sentence
       const edges = await measureEdges(engine, store, size.edges)
       return [
         [
-          'stamped ingest, 4 batches at once, against \\copy of the same rows',
+          'ingest with peer resolution, 4 concurrent batches, against \\copy of the same rows',
           rate(own),
           rate(copy),
           (own / copy).toFixed(2),
@@ -48,7 +48,7 @@ export async function benchStore(size: StoreSize, rounds: number, say: (sentence
           '',
         ],
         [
-          `${size.edges} edges of a day read whole, against 1 s`,
+          `read all ${size.edges} edges of a day, against 1 s`,
           `${(edges / 1000).toFixed(2)} s`,
           '1.00 s',
           (edges / 1000).toFixed(2),

@@ -62,7 +62,7 @@ async function runProgram(program: string, args: readonly string[], stdin?: stri
   if (stdin !== undefined) child.stdin?.end(readFileSync(stdin))
   const code = await new Promise<number | null>((resolve) => child.on('close', resolve))
   clearInterval(poll)
-  if (code !== 0) throw new Error(`${program} ended with ${code}: ${errors.slice(0, 500)}`)
+  if (code !== 0) throw new Error(`${program} exited with status ${code}: ${errors.slice(0, 500)}`)
   return { times: { whole: performance.now() - start }, peakMegabytes: Math.round(peak / 1024) }
 }
 
@@ -116,7 +116,7 @@ async function benchRules(): Promise<readonly (readonly string[])[]> {
   const megabytes = Math.round(readFileSync(file).length / 1e6)
   return [
     row(`objects → slices → rules (${megabytes} MB of JSON)`, of(rules, 'slices', 'rules'), '2', peaks),
-    row('the same, and the parsed JSON → objects', of(rules, 'objects', 'slices', 'rules'), '', ''),
+    row('parsed JSON → objects → slices → rules', of(rules, 'objects', 'slices', 'rules'), '', ''),
     row('whole file → printed rules', of(rules, 'parse', 'objects', 'slices', 'rules', 'print'), '3', ''),
     nftRow,
   ]
@@ -139,7 +139,7 @@ async function benchTrace(): Promise<readonly (readonly string[])[]> {
   const peaks = `${median(ours.map((run) => run.peakMegabytes))} MB : ${median(theirs.map((run) => run.peakMegabytes))} MB`
   return [
     [
-      'parse and trace a save, whole process, against iptables-restore --test',
+      'parse and trace iptables-save output, whole process, against iptables-restore --test',
       seconds(whole(ours)),
       seconds(whole(theirs)),
       (whole(ours) / whole(theirs)).toFixed(2),
@@ -164,7 +164,7 @@ function writeBigSave(file: string): string {
     ],
     { encoding: 'utf8' },
   )
-  if (status !== 0) throw new Error(`no ruleset was made: ${stderr}`)
+  if (status !== 0) throw new Error(`cannot generate the ruleset: ${stderr}`)
   const rules = readFileSync(file, 'utf8').match(/^-A /gm)?.length ?? 0
   say(`${rules} rules`)
   return '10.96.3.7:80'
