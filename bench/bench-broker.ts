@@ -25,7 +25,7 @@ export async function benchBroker(
   const folder = mkdtempSync(join(tmpdir(), 'portolan-bench-broker-'))
   try {
     return await onPostgres({ subject: 'the broker is', connections: 2, say }, async (database) => {
-      say(`writing ${size.pods} pods and ${size.pastHolders} past holders …`)
+      say(`writing ${size.pods} pods and ${size.pastHolders} past IP owners …`)
       await seedHolders(database.engine, size)
       const broker = await startBroker(['--database', database.url])
       // Caches, code and plans are then as warm as in a broker that has run for a minute.
@@ -75,7 +75,7 @@ function rowsOf(measured: readonly Round[], memory: number): readonly (readonly 
       `${memory} MB (300)`,
     ],
     [
-      `health meanwhile, 99th of 100 (median ${median(health).toFixed(0)} ms), against 100 ms`,
+      `/health latency during ingest, p99 (median ${median(health).toFixed(0)} ms), against 100 ms`,
       `${slow.toFixed(0)} ms`,
       '100 ms',
       (slow / 100).toFixed(2),
@@ -91,14 +91,14 @@ async function measureEmbedded(
   data: string,
   say: (sentence: string) => void,
 ): Promise<readonly string[]> {
-  say('the same with the embedded database …')
+  say('batches into the embedded database …')
   const broker = await startBroker(['--data', data])
   const some = { ...size, flows: Math.min(size.flows, 50_000) }
   const { rowsPerSecond, health } = await ingest(broker.port, randomBatches(some, 7).map(bodyOf), some.flows)
   const memory = broker.peakMegabytes()
   await broker.end()
   return [
-    `the same into the embedded database, without pods (health: median ${median(health).toFixed(0)} ms)`,
+    `batches over HTTP into the embedded database, without pods (health: median ${median(health).toFixed(0)} ms)`,
     rate(rowsPerSecond),
     '',
     '',
@@ -206,10 +206,10 @@ export async function startBroker(place: readonly string[]) {
   const port = await new Promise<number>((done, fail) => {
     child.stdout.on('data', (chunk) => {
       output += String(chunk)
-      const found = /answers on http:\/\/127\.0\.0\.1:(\d+)/.exec(output)?.[1]
+      const found = /listening on http:\/\/127\.0\.0\.1:(\d+)/.exec(output)?.[1]
       if (found !== undefined) done(Number(found))
     })
-    child.once('exit', (code) => fail(new Error(`the broker ended with ${code}`)))
+    child.once('exit', (code) => fail(new Error(`the broker exited with status ${code}`)))
   })
   return {
     port,

@@ -1,4 +1,4 @@
-# A provider’s link to a VPC; the service’s namespace alone chooses its policies. Needs Kubernetes 1.31 or later; made of src/model by npm run cases.
+# A provider’s link to a VPC. Its EdgeService selects the policies. Needs Kubernetes 1.31 or later; generated from src/model by npm run cases.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -37,7 +37,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A provider’s link to a VPC; the service’s namespace alone chooses its policies.
+          description: A provider’s link to a VPC. Its EdgeService selects the policies.
           required:
             - spec
           properties:
@@ -73,7 +73,7 @@ spec:
                       minLength: 1
                       maxLength: 64
                 providerRef:
-                  description: The provider of this namespace, which the service must grant.
+                  description: A provider in this namespace. It must match the providerRef of the EdgeService.
                   type: object
                   required:
                     - name

@@ -1,4 +1,4 @@
-# Rules about the traffic of one direction of an interface. Needs Kubernetes 1.31 or later; made of src/model by npm run cases.
+# Firewall rules for one direction of an interface. Needs Kubernetes 1.31 or later; generated from src/model by npm run cases.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -32,7 +32,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: Rules about the traffic of one direction of an interface.
+          description: Firewall rules for one direction of an interface.
           required:
             - spec
           properties:
@@ -78,7 +78,7 @@ spec:
                         type: object
                         properties:
                           paths:
-                            description: Path classes; with any given, traffic without a class does not match.
+                            description: Path classes. If set, unclassified traffic does not match.
                             type: array
                             maxItems: 5
                             x-kubernetes-list-type: set
@@ -118,7 +118,7 @@ spec:
                                 - rule: isCIDR(self) && cidr(self) in [cidr(self).masked()]
                                   message: must be a network as ADDRESS/LENGTH without host bits; IPv4-mapped IPv6 is refused
                           protocols:
-                            description: Without it, every protocol; with ports, TCP, UDP and SCTP.
+                            description: Defaults to every protocol, or to TCP, UDP and SCTP if ports are set.
                             type: array
                             maxItems: 5
                             x-kubernetes-list-type: atomic
@@ -182,7 +182,7 @@ spec:
                                 - rule: '!has(self.to) || self.from <= self.to'
                                   message: from must not be above to
                           icmp:
-                            description: ICMP types, each with a code or with any.
+                            description: ICMP types, each with an optional code.
                             type: array
                             maxItems: 16
                             x-kubernetes-list-type: atomic

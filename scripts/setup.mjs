@@ -73,7 +73,7 @@ export function buildProgram() {
   const started = new Date()
   const done = spawnSync('npm', ['run', '--silent', 'build'], { cwd: root, encoding: 'utf8' })
   if (done.status !== 0 || !existsSync(output)) {
-    stop(`${done.stdout ?? ''}${done.stderr ?? ''}\nThe build failed: mend what it names above, then run it again.`)
+    stop(`${done.stdout ?? ''}${done.stderr ?? ''}\nThe build failed. Fix the errors above, then run this again.`)
   }
   // A file saved while the build ran may not be in it: the output counts as old as the build's start.
   utimesSync(output, started, started)
@@ -97,7 +97,7 @@ export function installSystemTools() {
   const why = `${update.code === 0 ? '' : update.output}${install.output}`
   return stop(
     `${why}\nThese packages could not be installed: ${missing.join(', ')}. Run \`apt-get update\` and ` +
-      `\`apt-get install ${missing.join(' ')}\` by hand, mend what it reports, then run this again.`,
+      `\`apt-get install ${missing.join(' ')}\` manually, fix its errors, then run this again.`,
   )
 }
 

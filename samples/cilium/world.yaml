@@ -1,4 +1,4 @@
-# Two nodes and a gateway, three pods and a Service, as the pages of docs/guides/inspect-cilium-maps.md tell of them.
+# Two nodes and a gateway, three pods and a Service, for docs/guides/inspect-cilium-maps.md.
 apiVersion: v1
 kind: Node
 metadata: { name: node-a, labels: { kubernetes.io/hostname: node-a } }

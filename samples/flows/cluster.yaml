@@ -1,4 +1,4 @@
-# What a shop runs, for the recorded day in shop.jsonl: workloads, Services, one node and the API server's address.
+# The objects for the recorded day in shop.jsonl: workloads, Services, one node and the API server's address.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,4 +1,4 @@
-# A tighter policy for the database than what was seen of it: the web tier, and nobody else.
+# A database policy that is stricter than the recorded traffic: it allows only the web tier.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# A web shop and its monitoring, as manifests: the pods are those that the workloads imply.
+# A web shop and its monitoring, as manifests: Portolan derives the pods from the workloads.
 apiVersion: v1
 kind: Namespace
 metadata:

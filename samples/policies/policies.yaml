@@ -1,4 +1,4 @@
-# Everything in the shop is closed, and then what it needs is opened.
+# Default deny for the shop, with rules for the connections that it needs.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

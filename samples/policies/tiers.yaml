@@ -1,4 +1,4 @@
-# What the platform's owners decide before and after the policies of namespaces.
+# Admin policies, evaluated before and after NetworkPolicies.
 apiVersion: policy.networking.k8s.io/v1alpha1
 kind: AdminNetworkPolicy
 metadata:

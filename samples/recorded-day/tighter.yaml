@@ -1,4 +1,4 @@
-# The database opens to the shop alone: its checkout, its catalog, its replica and its backups.
+# The database allows only the shop: its checkout, its catalog, its replica and its backups.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# A database of two, each with a name of its own behind a headless Service.
+# Two database pods, each with a DNS name under a headless Service.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,4 +1,4 @@
-# What every cluster has: the API server as a Service, DNS, and kube-proxy on each node.
+# System components: the API server as a Service, DNS, and kube-proxy on each node.
 apiVersion: v1
 kind: Service
 metadata:

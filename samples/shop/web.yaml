@@ -1,4 +1,4 @@
-# The shop window: three ready pods and a canary that is not ready, behind a ClusterIP and a headless Service.
+# The web tier: three ready pods and a canary that is not ready, behind a ClusterIP and a headless Service.
 apiVersion: v1
 kind: Service
 metadata:

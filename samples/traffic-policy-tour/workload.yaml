@@ -1,4 +1,4 @@
-# The workload's interface on node-a, and the policy of what it sends; what is sent to it has the built-in policy.
+# The workload's interface on node-a, with an egress policy. Ingress uses the built-in policy.
 apiVersion: portolan.dev/v1alpha1
 kind: VPCAttachment
 metadata:

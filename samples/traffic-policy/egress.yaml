@@ -1,4 +1,4 @@
-# What the workload may send: names, the database, and nothing else; replies need no rule.
+# Egress: only DNS and the database. Replies need no rule.
 apiVersion: portolan.dev/v1alpha1
 kind: TrafficPolicy
 metadata:

@@ -38,7 +38,7 @@ test.each([
   ['10.0.0.256', 'four numbers'],
   ['::ffff:10.0.0.1', 'write 10.0.0.1'],
   ['fe80::1%eth0', 'zone'],
-  ['10.0.0.0/8', 'range'],
+  ['10.0.0.0/8', 'CIDR'],
   ['0x0a.0.0.1', 'not an IP address'],
   ['1::2::3', 'not an IP address'],
   ['web', 'not an IP address'],

@@ -35,8 +35,8 @@ export function explainBadIp(text: string): string {
   }
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(text)
   if (mapped) return `"${text}" is an IPv4 address written as IPv6; write ${mapped[1]}`
-  if (text.includes('%')) return `"${text}" carries a zone; write the address without "%…"`
-  if (text.includes('/')) return `"${text}" is a range, where one address is wanted`
+  if (text.includes('%')) return `"${text}" has a zone ID; write the address without "%…"`
+  if (text.includes('/')) return `"${text}" is a CIDR, not a single IP address`
   return `"${text}" is not an IP address`
 }
 

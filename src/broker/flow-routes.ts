@@ -90,7 +90,7 @@ const secondsPerDay = 86_400
 
 function addEdges(app: App, { store, clock, log }: Broker): void {
   const parameters = {
-    since: timeParameter('from this time on, by the hour; a day ago when absent'),
+    since: timeParameter('Start of the time range, in whole hours. Defaults to 24 hours ago'),
     until: timeParameter('End of the time range. Defaults to now'),
     namespace: Type.Optional(
       Type.Unsafe<string | string[]>({

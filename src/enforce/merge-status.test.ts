@@ -1,4 +1,4 @@
-/** What several field managers say of one object, and that each keeps its own part (case 64). */
+/** What several field managers say of one object, and that each keeps its own part. */
 import { expect, test } from 'vitest'
 import { parseCluster } from '#manifests/parse-cluster'
 import { mergeStatuses, type Said } from './merge-status'

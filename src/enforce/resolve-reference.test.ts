@@ -34,7 +34,7 @@ test('what does not compile is not taken for missing', () => {
   )
 })
 
-test('the reserved name is the built-in policy, unless somebody else has taken it (case 11)', () => {
+test('the reserved name is the built-in policy, unless somebody else has taken it', () => {
   expect(resolve('default-deny-all')).toEqual({ kind: 'default' })
   expect(resolve('default-deny-all', policy('default-deny-all', owned))).toEqual({ kind: 'default' })
   expect(resolve('default-deny-all', policy('default-deny-all', rules)).kind).toBe('foreign')

@@ -121,7 +121,6 @@ function otherwise(view: ServiceView, rest: readonly SliceDifference[]): readonl
 }
 
 function differenceText(one: SliceDifference): string {
-  if (one.kind === 'changed')
-    return `${one.field} is ${one.input || 'unset'}, the pod implies ${one.computed || 'unset'}`
+  if (one.kind === 'changed') return `${one.field} is ${one.input || 'unset'}, expected ${one.computed || 'unset'}`
   return one.kind === 'missing' ? 'the pod is not in it' : 'no selected pod has this address'
 }

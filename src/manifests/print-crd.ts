@@ -14,7 +14,7 @@ export function crdFileName({ plural }: ApiKind): string {
 const oldest = '1.31'
 
 export function printCrd(kind: ApiKind): string {
-  const head = `# ${kind.description} Needs Kubernetes ${oldest} or later; made of src/model by npm run cases.\n`
+  const head = `# ${kind.description} Needs Kubernetes ${oldest} or later; generated from src/model by npm run cases.\n`
   return head + dump(crdOf(kind), { noRefs: true, lineWidth: -1 })
 }
 

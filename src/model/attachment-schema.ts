@@ -32,7 +32,7 @@ export const vpcAttachmentKind = {
     isOpen: true,
     fields: {
       node: optional({ ...node, description: 'The node that the interface is on; it selects the agent.' }),
-      hostInterface: optional({ ...hostInterface, description: 'The device on the node’s side.' }),
+      hostInterface: optional({ ...hostInterface, description: 'The name of the host-side interface.' }),
       podName: optional({ ...nameOfObject, description: 'The annotated pod that has the interface.' }),
       podUid: optional({ ...uid, description: 'The UID of that pod.' }),
       vpc: optional({ ...base62, description: 'The VPC’s 48-bit number in base62.' }),
@@ -60,12 +60,12 @@ export const edgeServiceKind = {
   kind: 'EdgeService',
   plural: 'edgeservices',
   shortNames: ['edgesvc'],
-  description: 'What a tenant grants to a provider at the edge of a VPC, and the policies of that link.',
+  description: 'Grants a provider a link to a tenant’s VPC, and selects the policies for that link.',
   spec: {
     kind: 'map',
     fields: {
-      providerRef: { ...providerReference, description: 'The provider that is granted.' },
-      vpcRef: { ...localReference, description: 'The VPC of this namespace.' },
+      providerRef: { ...providerReference, description: 'The provider that may attach.' },
+      vpcRef: { ...localReference, description: 'A VPC in this namespace.' },
       capabilities: optional({
         kind: 'list',
         item: { kind: 'text', minLength: 1, maxLength: 63 },
@@ -74,7 +74,7 @@ export const edgeServiceKind = {
       }),
       trafficPolicy: optional({
         kind: 'map',
-        description: 'Policies of this namespace; a direction without one has the built-in policy that denies all.',
+        description: 'TrafficPolicies in this namespace. A direction without one denies all traffic.',
         fields: { ingressPolicyRef: optional(localReference), egressPolicyRef: optional(localReference) },
       }),
     },
@@ -93,7 +93,7 @@ export const edgeAttachmentKind = {
   kind: 'EdgeAttachment',
   plural: 'edgeattachments',
   shortNames: ['edgeatt'],
-  description: 'A provider’s link to a VPC; the service’s namespace alone chooses its policies.',
+  description: 'A provider’s link to a VPC. Its EdgeService selects the policies.',
   spec: {
     kind: 'map',
     fields: {
@@ -102,7 +102,10 @@ export const edgeAttachmentKind = {
         description: 'The tenant’s EdgeService; a UID excludes later objects with the same name.',
         fields: { name: nameOfObject, namespace, uid: optional(uid) },
       },
-      providerRef: { ...localReference, description: 'The provider of this namespace, which the service must grant.' },
+      providerRef: {
+        ...localReference,
+        description: 'A provider in this namespace. It must match the providerRef of the EdgeService.',
+      },
     },
   },
   status: {

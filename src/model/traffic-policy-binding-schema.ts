@@ -15,14 +15,14 @@ const directionSchema = {
     state: { kind: 'text', words: bindingStates },
     policy: optional({
       kind: 'map',
-      description: 'What is installed.',
+      description: 'The installed policy.',
       fields: {
         name: { kind: 'text', maxLength: 253 },
         uid: { kind: 'text', maxLength: 64 },
         generation,
       },
     }),
-    observedGeneration: { ...generation, description: 'The generation of the binding that was acted on.' },
+    observedGeneration: { ...generation, description: 'The binding generation that the agent last processed.' },
     lastTransitionTime: time,
     message: optional({ kind: 'text', maxLength: 4096 }),
   },
@@ -43,9 +43,15 @@ const nodeSchema = {
 const specSchema = {
   kind: 'map',
   fields: {
-    vpcAttachmentRef: { ...localReference, description: 'The attachment of this namespace that is bound.' },
-    ingressPolicyRef: optional({ ...localReference, description: 'Without it, the built-in policy that denies all.' }),
-    egressPolicyRef: optional({ ...localReference, description: 'Without it, the built-in policy that denies all.' }),
+    vpcAttachmentRef: { ...localReference, description: 'The VPCAttachment to bind, in this namespace.' },
+    ingressPolicyRef: optional({
+      ...localReference,
+      description: 'Defaults to the built-in policy, which denies all traffic.',
+    }),
+    egressPolicyRef: optional({
+      ...localReference,
+      description: 'Defaults to the built-in policy, which denies all traffic.',
+    }),
   },
 } as const
 
@@ -53,7 +59,7 @@ export const trafficPolicyBindingKind = {
   kind: 'TrafficPolicyBinding',
   plural: 'trafficpolicybindings',
   shortNames: ['tpb'],
-  description: 'Gives each direction of an attachment a policy.',
+  description: 'Binds an ingress and an egress TrafficPolicy to an attachment.',
   spec: specSchema,
   status: {
     kind: 'map',
@@ -72,7 +78,7 @@ export const trafficPolicyBindingKind = {
       name: 'Enforcing',
       path: '.status.conditions[?(@.type=="Enforcing")].status',
       type: 'string',
-      description: 'True when the node drops what the policies deny; nothing else means protected.',
+      description: 'True when the node drops what the policies deny. Otherwise the workload may be unprotected.',
     },
     { name: 'Reason', path: '.status.conditions[?(@.type=="Enforcing")].reason', type: 'string' },
     { name: 'Age', path: '.metadata.creationTimestamp', type: 'date' },

@@ -61,7 +61,7 @@ const portRanges = { kind: 'list', item: portRange, maxItems: mostListed, merge:
 
 const icmp = {
   kind: 'list',
-  description: 'ICMP types, each with a code or with any.',
+  description: 'ICMP types, each with an optional code.',
   item: {
     kind: 'map',
     fields: {
@@ -163,7 +163,7 @@ const matchSchema = {
   fields: {
     paths: optional({
       kind: 'list',
-      description: 'Path classes; with any given, traffic without a class does not match.',
+      description: 'Path classes. If set, unclassified traffic does not match.',
       item: { kind: 'text', words: pathWords },
       maxItems: pathWords.length,
       merge: 'set',
@@ -173,7 +173,7 @@ const matchSchema = {
     destinations: optional(cidrs),
     protocols: optional({
       kind: 'list',
-      description: 'Without it, every protocol; with ports, TCP, UDP and SCTP.',
+      description: 'Defaults to every protocol, or to TCP, UDP and SCTP if ports are set.',
       item: { kind: 'text', words: protocolWords },
       maxItems: 5,
       merge: 'atomic',
@@ -240,7 +240,7 @@ export const trafficPolicyKind = {
   kind: 'TrafficPolicy',
   plural: 'trafficpolicies',
   shortNames: ['tpol'],
-  description: 'Rules about the traffic of one direction of an interface.',
+  description: 'Firewall rules for one direction of an interface.',
   spec: specSchema,
   status: { kind: 'map', fields: { conditions: optional(conditionsSchema) } },
   rules: [reservedName],

@@ -13,7 +13,7 @@ export const queryFindings = {
   'environment.slices-differ': {
     severity: 'warning',
     meaning:
-      'The EndpointSlices of a cluster differ from those that its pods imply. Portolan uses those of the cluster.',
+      'The EndpointSlices of a cluster differ from those computed from its pods. Portolan uses those of the cluster.',
   },
   'environment.generated-policy-denies': {
     severity: 'error',

@@ -177,7 +177,7 @@ describe('bad objects and fields are findings beside a right answer for the rest
         "error: bad-addresses.yaml:1 Service shop/octal spec.clusterIP: "010.0.0.1" has a part with a leading zero, which some programs read as octal; the address is skipped; write 10.0.0.1 if that is meant [manifest.bad-address]",
         "error: bad-addresses.yaml:6 Service shop/mapped spec.clusterIP: "::ffff:10.0.0.1" is an IPv4 address written as IPv6; the address is skipped; write 10.0.0.1 [manifest.bad-address]",
         "error: bad-addresses.yaml:11 Service shop/ranges spec.externalIPs[1]: "192.0.2.300" is not an IPv4 address: it takes four numbers from 0 to 255; the address is skipped [manifest.bad-address]",
-        "error: bad-addresses.yaml:11 Service shop/ranges spec.externalIPs[2]: "192.0.2.1/32" is a range, where one address is wanted; the address is skipped [manifest.bad-address]",
+        "error: bad-addresses.yaml:11 Service shop/ranges spec.externalIPs[2]: "192.0.2.1/32" is a CIDR, not a single IP address; the address is skipped [manifest.bad-address]",
         "warning: bad-addresses.yaml:11 Service shop/ranges spec.loadBalancerSourceRanges[0]: "10.1.2.3/8" has host bits set; it is read as 10.0.0.0/8; write 10.0.0.0/8 [manifest.host-bits]",
         "error: bad-addresses.yaml:11 Service shop/ranges spec.loadBalancerSourceRanges[1]: "10.0.0.0/40" is not a valid CIDR because its length is out of range; it is skipped; write it as ADDRESS/LENGTH [manifest.bad-cidr]",
         "error: bad-addresses.yaml:21 Node node-a status.addresses[0].address: "172.18.0" is not an IPv4 address: it takes four numbers from 0 to 255; the address is skipped [manifest.bad-address]",

@@ -41,8 +41,8 @@ test('a folder that is not there says nothing; what is no status is told, with t
   const { nodes, troubles } = readStatusFolder(folder)
   expect(nodes).toHaveLength(1)
   expect(troubles.map((one) => one.replace(`${place}/`, '').split(':')[0])).toEqual([
-    'cut.json is left out',
-    'list.json is left out',
+    'cut.json is skipped',
+    'list.json is skipped',
   ])
 })
 

@@ -30,7 +30,7 @@ export function readStatusFolder(folder: string): StatusFolder {
       const reading = isController ? readConditionPatch(value) : readStatusPatch(value)
       if (reading.kind === 'refused') {
         const [problem] = reading.problems
-        troubles.push(`${path} is left out: ${problem?.path ?? ''}: ${problem?.message ?? ''}; ${problem?.hint ?? ''}`)
+        troubles.push(`${path} is skipped: ${problem?.path ?? ''}: ${problem?.message ?? ''}; ${problem?.hint ?? ''}`)
       } else if ('conditions' in reading.patch.status) conditions.push(reading.patch as ConditionPatch)
       else nodes.push(reading.patch as StatusPatch)
     }
@@ -68,7 +68,7 @@ function readJson(path: string, troubles: string[]): unknown {
     return JSON.parse(readFileSync(path, 'utf8'))
   } catch (cause) {
     if (codeOf(cause) !== 'ENOENT')
-      troubles.push(`${path} is left out: ${reasonOf(cause)}; delete it, and whoever writes it writes it anew`)
+      troubles.push(`${path} is skipped: ${reasonOf(cause)}; delete it, and the agent or controller recreates it`)
     return undefined
   }
 }

@@ -91,7 +91,7 @@ export function flowQueryParameters(): Readonly<Record<string, TSchema>> {
   return Object.fromEntries([
     ...filterNames().map(({ name, meaning }) => [name, repeatable(meaning)] as const),
     ['since', timeParameter('Only flows seen at or after this time, or within an age such as -15m')] as const,
-    ['until', timeParameter('flows first seen before this time')] as const,
+    ['until', timeParameter('Only flows first seen before this time')] as const,
   ])
 }
 

@@ -10,12 +10,12 @@ export const PostedPod = Type.Object(
   {
     pod_name: Type.String({ description: 'If blank, the report is ignored' }),
     pod_namespace: Type.Optional(nullableText('Defaults to the value in the manifest')),
-    pod_ip: Type.Optional(nullableText('the primary address')),
+    pod_ip: Type.Optional(nullableText('Primary pod IP')),
     pod_ips: Type.Optional(
       Type.Unsafe<readonly unknown[] | null>({ type: ['array', 'null'], description: 'All IPv4 and IPv6 addresses' }),
     ),
     pod_obj: Type.Optional(nullableObject('The Pod manifest. Only metadata and spec.hostNetwork are stored')),
-    time_stamp: Type.Optional(nullableText('when the sender saw the pod, UTC')),
+    time_stamp: Type.Optional(nullableText('When the sender saw the pod, UTC')),
     node_name: Type.Optional(nullableText('Node name')),
     is_dead: Type.Optional(nullableFlag('If true, marks the pod as terminated, like /pod/mark_dead')),
     pod_identity: Type.Optional(nullableText('Display name')),
@@ -35,7 +35,7 @@ export const PodRecord = Type.Object(
     pod_ips: Type.Array(Type.String()),
     pod_namespace: nullableText('Namespace'),
     pod_obj: nullableObject('The stored part of the manifest'),
-    time_stamp: Type.String({ description: 'when it was last reported, UTC' }),
+    time_stamp: Type.String({ description: 'When it was last reported, UTC' }),
     node_name: Type.String(),
     is_dead: Type.Boolean(),
     pod_identity: nullableText('Display name'),

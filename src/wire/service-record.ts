@@ -11,8 +11,8 @@ export const PostedService = Type.Object(
     svc_ip: Type.String({ description: 'If blank or None, the report is ignored' }),
     svc_name: Type.Optional(nullableText('Defaults to the value in the manifest')),
     svc_namespace: Type.Optional(nullableText('Defaults to the value in the manifest')),
-    service_spec: Type.Optional(nullableObject('the manifest; status and managedFields are not kept')),
-    time_stamp: Type.Optional(nullableText('when the sender saw the Service, UTC')),
+    service_spec: Type.Optional(nullableObject('The Service manifest; status and managedFields are not kept')),
+    time_stamp: Type.Optional(nullableText('When the sender saw the Service, UTC')),
   },
   { description: 'One address of a Service.' },
 )
@@ -23,7 +23,7 @@ export const ServiceRecord = Type.Object(
     svc_name: nullableText('Name'),
     svc_namespace: nullableText('Namespace'),
     service_spec: nullableObject('The stored part of the manifest'),
-    time_stamp: Type.String({ description: 'when it was last reported, UTC' }),
+    time_stamp: Type.String({ description: 'When it was last reported, UTC' }),
   },
   { description: 'One address of a Service.' },
 )

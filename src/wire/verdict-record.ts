@@ -19,9 +19,9 @@ export const VerdictRecord = Type.Object(
     dst_pod: nullableText('Destination pod name'),
     dst_port: Type.Integer(),
     protocol: Type.String(),
-    reason: nullableText('why it would be denied'),
+    reason: nullableText('Why the flow would be denied'),
     observed_at: Type.String({ description: 'UTC' }),
-    verdict: word(verdictWords, 'what the policy would have done'),
+    verdict: word(verdictWords, 'The verdict if the policy were enforced'),
   },
   { description: 'The verdict of an audit policy for one flow.' },
 )

@@ -77,7 +77,7 @@ describeKernel('policy show', () => {
     const [ingress, egress] = directions
     expect(ingress.snapshot).toBeNull()
     expect(ingress.noSnapshot).toBe(
-      'none: every packet is denied as policy_unavailable; the policy and the status above say why',
+      'none: every packet is denied as policy_unavailable; the policy and the status above give the reason',
     )
     // Three answers of each family, and the host's neighbour discovery.
     expect(ingress.fallbacks.policy_unavailable).toBeGreaterThanOrEqual(6)

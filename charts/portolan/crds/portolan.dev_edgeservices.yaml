@@ -1,4 +1,4 @@
-# What a tenant grants to a provider at the edge of a VPC, and the policies of that link. Needs Kubernetes 1.31 or later; made of src/model by npm run cases.
+# Grants a provider a link to a tenant’s VPC, and selects the policies for that link. Needs Kubernetes 1.31 or later; generated from src/model by npm run cases.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -35,7 +35,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: What a tenant grants to a provider at the edge of a VPC, and the policies of that link.
+          description: Grants a provider a link to a tenant’s VPC, and selects the policies for that link.
           required:
             - spec
           properties:
@@ -52,7 +52,7 @@ spec:
                 - vpcRef
               properties:
                 providerRef:
-                  description: The provider that is granted.
+                  description: The provider that may attach.
                   type: object
                   required:
                     - name
@@ -66,7 +66,7 @@ spec:
                       minLength: 1
                       maxLength: 63
                 vpcRef:
-                  description: The VPC of this namespace.
+                  description: A VPC in this namespace.
                   type: object
                   required:
                     - name
@@ -84,7 +84,7 @@ spec:
                     minLength: 1
                     maxLength: 63
                 trafficPolicy:
-                  description: Policies of this namespace; a direction without one has the built-in policy that denies all.
+                  description: TrafficPolicies in this namespace. A direction without one denies all traffic.
                   type: object
                   properties:
                     ingressPolicyRef:

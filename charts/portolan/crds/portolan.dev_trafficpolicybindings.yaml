@@ -1,4 +1,4 @@
-# Gives each direction of an attachment a policy. Needs Kubernetes 1.31 or later; made of src/model by npm run cases.
+# Binds an ingress and an egress TrafficPolicy to an attachment. Needs Kubernetes 1.31 or later; generated from src/model by npm run cases.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -36,7 +36,7 @@ spec:
         - name: Enforcing
           type: string
           jsonPath: .status.conditions[?(@.type=="Enforcing")].status
-          description: True when the node drops what the policies deny; nothing else means protected.
+          description: True when the node drops what the policies deny. Otherwise the workload may be unprotected.
         - name: Reason
           type: string
           jsonPath: .status.conditions[?(@.type=="Enforcing")].reason
@@ -46,7 +46,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: Gives each direction of an attachment a policy.
+          description: Binds an ingress and an egress TrafficPolicy to an attachment.
           required:
             - spec
           properties:
@@ -62,7 +62,7 @@ spec:
                 - vpcAttachmentRef
               properties:
                 vpcAttachmentRef:
-                  description: The attachment of this namespace that is bound.
+                  description: The VPCAttachment to bind, in this namespace.
                   type: object
                   required:
                     - name
@@ -72,7 +72,7 @@ spec:
                       minLength: 1
                       maxLength: 253
                 ingressPolicyRef:
-                  description: Without it, the built-in policy that denies all.
+                  description: Defaults to the built-in policy, which denies all traffic.
                   type: object
                   required:
                     - name
@@ -82,7 +82,7 @@ spec:
                       minLength: 1
                       maxLength: 253
                 egressPolicyRef:
-                  description: Without it, the built-in policy that denies all.
+                  description: Defaults to the built-in policy, which denies all traffic.
                   type: object
                   required:
                     - name
@@ -124,7 +124,7 @@ spec:
                               - Pending
                               - Failed
                           policy:
-                            description: What is installed.
+                            description: The installed policy.
                             type: object
                             required:
                               - name
@@ -143,7 +143,7 @@ spec:
                                 minimum: 0
                                 maximum: 9007199254740991
                           observedGeneration:
-                            description: The generation of the binding that was acted on.
+                            description: The binding generation that the agent last processed.
                             type: integer
                             format: int64
                             minimum: 0
@@ -168,7 +168,7 @@ spec:
                               - Pending
                               - Failed
                           policy:
-                            description: What is installed.
+                            description: The installed policy.
                             type: object
                             required:
                               - name
@@ -187,7 +187,7 @@ spec:
                                 minimum: 0
                                 maximum: 9007199254740991
                           observedGeneration:
-                            description: The generation of the binding that was acted on.
+                            description: The binding generation that the agent last processed.
                             type: integer
                             format: int64
                             minimum: 0

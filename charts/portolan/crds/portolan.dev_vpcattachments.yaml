@@ -1,4 +1,4 @@
-# A workload’s interface in a VPC. Needs Kubernetes 1.31 or later; made of src/model by npm run cases.
+# A workload’s interface in a VPC. Needs Kubernetes 1.31 or later; generated from src/model by npm run cases.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -73,7 +73,7 @@ spec:
                   minLength: 1
                   maxLength: 253
                 hostInterface:
-                  description: The device on the node’s side.
+                  description: The name of the host-side interface.
                   type: string
                   minLength: 1
                   maxLength: 15

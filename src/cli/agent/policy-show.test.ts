@@ -142,7 +142,7 @@ ingress
 egress
   policy    none: there is no TrafficPolicy tenant/gone; create it, or correct the reference
   status    Pending since 2026-10-15T12:00:00Z, for generation 3, last heartbeat 2026-10-15T12:05:00Z: there is no TrafficPolicy tenant/gone
-  snapshot  none: every packet is denied as policy_unavailable; the policy and the status above say why
+  snapshot  none: every packet is denied as policy_unavailable; the policy and the status above give the reason
 
   WITHOUT A RULE      VERDICT  PACKETS
   policy_unavailable  deny     3
@@ -218,7 +218,7 @@ test('an attachment that another node holds, or none, or nobody knows, is told a
   ])
   expect(await ask(objects().replaceAll('name: web-0}', 'name: web-1}'))).toEqual([
     1,
-    'there is no VPCAttachment and no EdgeAttachment tenant/web-0 in the input; it holds tenant/web-1\n',
+    'there is no VPCAttachment and no EdgeAttachment tenant/web-0 in the input; it has tenant/web-1\n',
   ])
 })
 

@@ -134,7 +134,7 @@ function whereElse({ vpcAttachments, edgeAttachments }: Cluster, name: string, n
     const those =
       known.length === 0
         ? 'it has no attachments; check --from'
-        : `it holds ${listOf(known.slice(0, 8))}${known.length > 8 ? ' and more' : ''}`
+        : `it has ${listOf(known.slice(0, 8))}${known.length > 8 ? ' and more' : ''}`
     return `there is no VPCAttachment and no EdgeAttachment ${name} in the input; ${those}`
   }
   const holder = found.map(({ status }) => status?.node).find((one) => one !== undefined)
@@ -197,7 +197,7 @@ function showPaths(vpc: number, datapath: DatapathReading): string | null {
 function whyNone(row: string | object, reading: DirectionReading | undefined): string {
   if (reading === undefined) return typeof row === 'string' ? row : 'unknown'
   if (reading.bound === undefined)
-    return 'none: every packet is denied as policy_unavailable; the policy and the status above say why'
+    return 'none: every packet is denied as policy_unavailable; the policy and the status above give the reason'
   return reading.bound.snapshot === undefined
     ? 'installed but unreadable: its pin is lost, or a newer version wrote it; a running agent reinstalls it within five minutes'
     : 'installed for an earlier instance of the interface; the agent will reinstall it'
@@ -222,7 +222,7 @@ function chooserOf({ kind, namespace, attachment, binding }: WantedInterface, { 
   if (binding !== undefined) {
     return `TrafficPolicyBinding ${binding.namespace}/${binding.name}, generation ${binding.generation}`
   }
-  if (kind === 'VPCAttachment') return 'no binding: the built-in policy, both ways'
+  if (kind === 'VPCAttachment') return 'no binding: the built-in policy in both directions'
   const service = edgeAttachments.get(`${namespace}/${attachment}`)?.spec?.serviceRef
   return service === undefined ? 'no service' : `EdgeService ${service.namespace}/${service.name}`
 }

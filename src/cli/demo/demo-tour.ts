@@ -55,7 +55,7 @@ export const tour: readonly Stop[] = [
     showsNotes: true,
   },
   {
-    title: 'Everything at once',
+    title: 'Every destination of a node',
     tale: 'For any iptables-save file, --all lists each destination with its backends and problems.',
     command: 'trace --ruleset RULES --all',
     showsNotes: true,

@@ -36,15 +36,15 @@ test('a file that is there stays, with all others unwritten, until it is forced'
 test('what cannot be replaced is told before anything is', () => {
   writeFileSync(join(folder, 'a.yaml'), 'old\n')
   mkdirSync(join(folder, 'c.yaml'))
-  expect(() => writePolicies(folder, policies, true)).toThrow(/c\.yaml is no file that could be replaced; name another/)
+  expect(() => writePolicies(folder, policies, true)).toThrow(/c\.yaml is not a regular file; choose another/)
   expect(readFileSync(join(folder, 'a.yaml'), 'utf8')).toBe('old\n')
   expect(existsSync(join(folder, 'b.yaml'))).toBe(false)
 })
 
 test('a folder below a file is refused', () => {
   writeFileSync(join(folder, 'file'), '')
-  expect(() => writePolicies(join(folder, 'file'), policies, true)).toThrow(/is a file, where a folder is wanted/)
+  expect(() => writePolicies(join(folder, 'file'), policies, true)).toThrow(/is a file; specify a directory/)
   expect(() => writePolicies(join(folder, 'file', 'out'), policies, true)).toThrow(
-    /cannot be written: .*; name another/,
+    /cannot be written: .*; choose another/,
   )
 })

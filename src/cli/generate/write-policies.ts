@@ -9,20 +9,20 @@ import { reasonOf } from '#sources/system-error'
 
 export function writePolicies(folder: string, policies: readonly GeneratedPolicy[], isForced: boolean): void {
   if (existsSync(folder) && !statSync(folder).isDirectory()) {
-    throw new Failure('usage.bad-argument', `--output-dir ${folder} is a file, where a folder is wanted; name another`)
+    throw new Failure('usage.bad-argument', `--output-dir ${folder} is a file; specify a directory`)
   }
   const there = policies.map(({ fileName }) => fileName).filter((name) => existsSync(join(folder, name)))
   if (there.length > 0 && !isForced) {
     throw new Failure(
       'usage.bad-argument',
-      `${folder} has ${listOf(there, 3)} already; add --force to replace what is there, or name another folder`,
+      `${folder} has ${listOf(there, 3)} already; add --force to overwrite, or choose another directory`,
     )
   }
   const blocked = there.filter((name) => !statSync(join(folder, name)).isFile())
   if (blocked.length > 0) {
     throw new Failure(
       'usage.bad-argument',
-      `${join(folder, listOf(blocked, 3))} is no file that could be replaced; name another folder`,
+      `${join(folder, listOf(blocked, 3))} is not a regular file; choose another directory`,
     )
   }
   const temporary = (name: string): string => join(folder, `.${name}.${process.pid}.part`)
@@ -36,7 +36,7 @@ export function writePolicies(folder: string, policies: readonly GeneratedPolicy
     }
     throw new Failure(
       'usage.bad-argument',
-      `${folder} cannot be written: ${reasonOf(error)}; name another folder`,
+      `${folder} cannot be written: ${reasonOf(error)}; choose another directory`,
       error,
     )
   }

@@ -31,7 +31,7 @@ export function addPolicyDiff(policy: Command, { io, end }: CommandContext): voi
   addPolicyWorldOptions(command)
     .option('--kubeconfig <file>', 'Kubeconfig file for the cluster argument')
     .option('--context <name>', 'Kubeconfig context for the cluster argument')
-    .option('--services', 'Services as targets too')
+    .option('--services', 'Include Services as targets')
     .option('--ipv6', 'Include IPv6 ranges')
     .addOption(
       new Option('-o, --output <format>', 'Output format')

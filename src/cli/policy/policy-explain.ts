@@ -129,7 +129,7 @@ async function runPolicyExplain(io: Io, options: ExplainOptions, parts: ExplainP
   if (outcome.kind === 'disagreed') {
     io.err(
       `portolan: this is a bug in Portolan: its evaluators disagree about ${printIp(packet.source)} to ${printIp(packet.destination)}\n` +
-        'Please report it with the policy, the command line and the answers above.\n',
+        'Please report it with the policy, the command line and the results above.\n',
     )
   }
   noteLink(io, packet)
@@ -165,7 +165,7 @@ async function findPath({ pathPrefixes, vpc, direction, src, dst }: ExplainOptio
   }
   const remote = direction === 'ingress' ? src : dst
   const found = findPathPrefix(reading.prefixes, vpc, remote)
-  if (found === undefined) return { path: pathClasses[0], why: `no network of VPC ${vpc} holds ${printIp(remote)}` }
+  if (found === undefined) return { path: pathClasses[0], why: `no CIDR of VPC ${vpc} contains ${printIp(remote)}` }
   return { path: found.path, why: `${printPrefix(found.prefix)} of VPC ${vpc}` }
 }
 
@@ -226,7 +226,7 @@ async function readPolicy(io: Io, options: ExplainOptions): Promise<PolicyInput>
   if (more.length > 0) {
     const names = listOf([...policies.keys()].sort())
     throw usage(
-      `${name} holds ${countOf(found.length, 'TrafficPolicy', 'TrafficPolicies')}: ${names}; name one: --from ${name} --policy NS/NAME`,
+      `${name} contains ${countOf(found.length, 'TrafficPolicy', 'TrafficPolicies')}: ${names}; name one: --from ${name} --policy NS/NAME`,
     )
   }
   // What is refused is told by the compiler, in one sentence with the rest.

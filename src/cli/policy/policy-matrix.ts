@@ -32,7 +32,7 @@ type MatrixCommandOptions = ContextFlags & {
 export function addPolicyMatrix(policy: Command, { io, end }: CommandContext): void {
   const command = policy.command('matrix').description('List every connection that network policies allow')
   addPolicyWorldOptions(addObjectOptions(command))
-    .option('--services', 'Services as targets too: the ports whose backends can be reached')
+    .option('--services', 'Include Service ports that have reachable backends')
     .option('--ingress', 'Include Ingress and Gateway API routes as sources')
     .option('--ipv6', 'Include IPv6 ranges')
     .option('--exposure', 'Include pods that could be created later')

@@ -17,7 +17,7 @@ export function chooseClusterDomain(given: string | undefined, zones: readonly s
 function compareDomain(domain: string, zones: readonly string[], isAssumed: boolean): readonly Finding[] {
   if (zones.length === 0) return []
   if (isAssumed && domain !== usualClusterDomain) {
-    const message = `the kubelets are taken to have the cluster domain ${domain}, as the Corefile serves it`
+    const message = `the kubelets are assumed to use the cluster domain ${domain}, as the Corefile serves it`
     return [dnsFinding('dns.cluster-domain-assumed', { message, hint: 'pass --cluster-domain' })]
   }
   if (zones.includes(fqdn(domain.toLowerCase())) || zones.includes('.')) return []

@@ -69,7 +69,7 @@ function lintPolicy(policy: TrafficPolicy, uses: readonly Use[], cluster: Cluste
 /** What decides replies: of a policy that nothing binds, the policy itself, as it may be bound both ways. */
 function othersOf(policy: TrafficPolicy, uses: readonly Use[], cluster: Cluster): readonly OtherDirection[] {
   if (uses.length === 0)
-    return policy.spec === undefined ? [] : [{ name: 'the policy, bound the other way,', spec: policy.spec }]
+    return policy.spec === undefined ? [] : [{ name: 'the same policy in the other direction', spec: policy.spec }]
   const others = new Map(uses.map(({ direction, other }) => [other, direction === 'ingress' ? 'egress' : 'ingress']))
   return [...others].flatMap(([key, direction]): readonly OtherDirection[] => {
     if (key === undefined) return [{ name: `the built-in ${direction} policy`, spec: defaultDenyAll.spec }]

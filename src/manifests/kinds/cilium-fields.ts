@@ -10,7 +10,7 @@ import { type Fields, has, mapAt, pathOf, report } from './fields'
 export const refusedCode = 'policy.refused'
 
 export function refuse(fields: Fields, key: string, why: string, hint?: string): void {
-  const message = `the API server refuses this object: ${why}; it is left out`
+  const message = `the API server would reject this object: ${why}; it is skipped`
   report(fields, key, { code: refusedCode, message, ...(hint !== undefined && { hint }) })
 }
 
@@ -26,7 +26,7 @@ export function tellUnknown(fields: Fields, known: readonly string[]): void {
     const meant = known.find((name) => name.toLowerCase() === key.toLowerCase())
     report(fields, key, {
       code: 'policy.unknown-field',
-      message: 'the CRD knows no such field: kubectl refuses it, and the API server drops it; it is left out',
+      message: 'unknown field: kubectl rejects it, and the API server drops it; it is skipped',
       ...(meant !== undefined && { hint: `write ${meant}` }),
     })
   }
@@ -35,7 +35,7 @@ export function tellUnknown(fields: Fields, known: readonly string[]): void {
 export function ciliumMapAt(fields: Fields, key: string): Fields | undefined {
   if (!has(fields, key)) return undefined
   if (!isRecord(fields.values[key])) {
-    refuse(fields, key, `${describeValue(fields.values[key])} stands where a map is wanted`)
+    refuse(fields, key, `expected a map, got ${describeValue(fields.values[key])}`)
     return undefined
   }
   return mapAt(fields, key)
@@ -46,14 +46,14 @@ export function ciliumItemsAt(fields: Fields, key: string): readonly unknown[] |
   if (!has(fields, key)) return undefined
   const value = fields.values[key]
   if (Array.isArray(value)) return value
-  refuse(fields, key, `${describeValue(value)} stands where a list is wanted`)
+  refuse(fields, key, `expected a list, got ${describeValue(value)}`)
   return undefined
 }
 
 export function ciliumMapsAt(fields: Fields, key: string): readonly Fields[] | undefined {
   return ciliumItemsAt(fields, key)?.flatMap((values, index) => {
     if (isRecord(values)) return [{ reading: fields.reading, values, parent: fields, key, index }]
-    refuse(fields, `${key}[${index}]`, `${describeValue(values)} stands where a map is wanted`)
+    refuse(fields, `${key}[${index}]`, `expected a map, got ${describeValue(values)}`)
     return []
   })
 }
@@ -63,7 +63,7 @@ export function ciliumTextAt(fields: Fields, key: string): string | undefined {
   const value = fields.values[key]
   if (typeof value === 'string') return value
   const isPlain = typeof value === 'number' || typeof value === 'boolean'
-  const why = `${describeValue(value)} stands where text is wanted`
+  const why = `expected a string, got ${describeValue(value)}`
   refuse(fields, key, why, isPlain ? `put it in quotes: "${value}"` : undefined)
   return isPlain ? String(value) : undefined
 }
@@ -72,7 +72,7 @@ export function ciliumTextsAt(fields: Fields, key: string): readonly CiliumText[
   return ciliumItemsAt(fields, key)?.flatMap((item, index) => {
     const at = `${key}[${index}]`
     if (typeof item === 'string') return [{ path: pathOf(fields, at), text: item }]
-    refuse(fields, at, `${describeValue(item)} stands where text is wanted`)
+    refuse(fields, at, `expected a string, got ${describeValue(item)}`)
     return []
   })
 }
@@ -82,7 +82,7 @@ export function ciliumNumberAt(fields: Fields, key: string, from: number, to: nu
   const value = fields.values[key]
   if (typeof value === 'number' && Number.isInteger(value) && value >= from && value <= to) return value
   const isText = typeof value === 'string' && /^\d+$/.test(value)
-  const why = `${describeValue(value)} is no whole number from ${from} to ${to}`
+  const why = `${describeValue(value)} is not a whole number from ${from} to ${to}`
   refuse(fields, key, why, isText ? 'write it without quotes' : undefined)
   return undefined
 }
@@ -91,7 +91,7 @@ export function ciliumFlagAt(fields: Fields, key: string): boolean | undefined {
   if (!has(fields, key)) return undefined
   const value = fields.values[key]
   if (typeof value === 'boolean') return value
-  refuse(fields, key, `${describeValue(value)} stands where true or false is wanted`)
+  refuse(fields, key, `expected true or false, got ${describeValue(value)}`)
   return undefined
 }
 
@@ -101,7 +101,7 @@ export function ciliumWordAt<T extends string>(fields: Fields, key: string, word
   const word = words.find((one) => one === text)
   if (word !== undefined) return word
   const meant = words.find((one) => one.toLowerCase() === text.toLowerCase())
-  refuse(fields, key, `"${text}" is none of ${words.join(', ')}`, meant === undefined ? undefined : `write ${meant}`)
+  refuse(fields, key, `"${text}" is not one of ${words.join(', ')}`, meant === undefined ? undefined : `write ${meant}`)
   return undefined
 }
 
@@ -130,7 +130,7 @@ function selectorIn(selector: Fields): LabelSelector {
   for (const key of Object.keys(labels?.values ?? {})) {
     const value = labels === undefined ? undefined : ciliumTextAt(labels, key)
     if (value === undefined || labels === undefined) continue
-    if (value.length > 63 || !labelValue.test(value)) refuse(labels, key, `"${value}" is no value of a label`)
+    if (value.length > 63 || !labelValue.test(value)) refuse(labels, key, `"${value}" is not a valid label value`)
     matchLabels[key] = value
   }
   return { matchLabels, matchExpressions: (ciliumMapsAt(selector, 'matchExpressions') ?? []).flatMap(expressionOf) }
@@ -141,7 +141,7 @@ function expressionOf(entry: Fields): readonly Expression[] {
   const key = ciliumTextAt(entry, 'key')
   const operator = ciliumWordAt(entry, 'operator', operators)
   const values = (ciliumTextsAt(entry, 'values') ?? []).map(({ text }) => text)
-  if (key === undefined) refuse(entry, 'key', 'an expression without key')
-  if (!has(entry, 'operator')) refuse(entry, 'operator', 'an expression without operator')
+  if (key === undefined) refuse(entry, 'key', 'an expression has no key')
+  if (!has(entry, 'operator')) refuse(entry, 'operator', 'an expression has no operator')
   return key === undefined || operator === undefined ? [] : [{ key, operator, values }]
 }

@@ -18,7 +18,7 @@ export function parseCidrGroup(root: Fields, meta: Meta): CiliumCidrGroup | unde
   checkVersion(root, ['cilium.io/v2', 'cilium.io/v2alpha1'])
   const spec = mapAt(root, 'spec')
   tellUnknown(spec, ['externalCIDRs'])
-  if (!has(spec, 'externalCIDRs')) refuse(spec, 'externalCIDRs', 'externalCIDRs is wanted')
+  if (!has(spec, 'externalCIDRs')) refuse(spec, 'externalCIDRs', 'externalCIDRs is required')
   const cidrs = ciliumTextsAt(spec, 'externalCIDRs') ?? []
   return isRefusedSince(root, before) ? undefined : { meta, cidrs }
 }
@@ -28,7 +28,7 @@ export function parseCiliumIdentity(root: Fields, meta: Meta): CiliumIdentityObj
   if (!/^[1-9]\d{0,9}$/.test(meta.name)) {
     report(mapAt(root, 'metadata'), 'name', {
       code: 'manifest.bad-value',
-      message: `"${meta.name}" is no number of an identity; the object is left out`,
+      message: `"${meta.name}" is not a numeric identity; the object is skipped`,
     })
     return undefined
   }
@@ -41,14 +41,14 @@ export function parseCiliumEndpoint(root: Fields, meta: Meta): CiliumEndpointObj
   const status = mapAt(root, 'status')
   const identity = mapAt(status, 'identity')
   const addressing = mapsAt(mapAt(status, 'networking'), 'addressing')
-  const number = numberAt(identity, 'id', { from: 1, to: 0xffffffff, noun: 'a number of an identity' })
+  const number = numberAt(identity, 'id', { from: 1, to: 0xffffffff, noun: 'a numeric identity' })
   const endpoint: Writable<CiliumEndpointObject> = {
     meta,
     labels: textsAt(identity, 'labels'),
     addresses: addressing.flatMap((entry) => ['ipv4', 'ipv6'].flatMap((key) => addressOf(entry, key))),
   }
   if (number !== undefined) endpoint.identity = number
-  const id = numberAt(status, 'id', { from: 1, to: 65535, noun: 'a number of an endpoint' })
+  const id = numberAt(status, 'id', { from: 1, to: 65535, noun: 'an endpoint ID' })
   if (id !== undefined) endpoint.id = id
   return endpoint
 }
@@ -64,7 +64,7 @@ export function parseCiliumNode(root: Fields, meta: Meta): CiliumNodeObject {
     podCIDRs: itemsAt(mapAt(spec, 'ipam'), 'podCIDRs').length > 0 ? cidrsAt(mapAt(spec, 'ipam'), 'podCIDRs') : [],
     healthIps: ['ipv4', 'ipv6'].flatMap((key) => addressOf(mapAt(spec, 'health'), key)),
     ingressIps: ['ipv4', 'ipv6'].flatMap((key) => addressOf(mapAt(spec, 'ingress'), key)),
-    encryptionKey: numberAt(mapAt(spec, 'encryption'), 'key', { from: 0, to: 255, noun: 'a number of a key' }) ?? 0,
+    encryptionKey: numberAt(mapAt(spec, 'encryption'), 'key', { from: 0, to: 255, noun: 'a key index' }) ?? 0,
   }
 }
 

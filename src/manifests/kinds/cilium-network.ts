@@ -34,7 +34,7 @@ export function parseEgressGatewayPolicy(root: Fields, meta: Meta): CiliumEgress
   checkVersion(root, ['cilium.io/v2'])
   const spec = mapAt(root, 'spec')
   tellUnknown(spec, ['selectors', 'destinationCIDRs', 'excludedCIDRs', 'egressGateway', 'egressGateways'])
-  for (const key of ['selectors', 'destinationCIDRs']) if (!has(spec, key)) refuse(spec, key, `${key} is wanted`)
+  for (const key of ['selectors', 'destinationCIDRs']) if (!has(spec, key)) refuse(spec, key, `${key} is required`)
   const single = ciliumMapAt(spec, 'egressGateway')
   const gateway = single === undefined ? undefined : gatewayOf(single)
   const policy = {
@@ -63,12 +63,12 @@ function egressSelectorOf(entry: Fields): EgressSelector {
 
 function gatewayOf(entry: Fields): EgressGateway {
   tellUnknown(entry, ['nodeSelector', 'interface', 'egressIP'])
-  if (!has(entry, 'nodeSelector')) refuse(entry, 'nodeSelector', 'nodeSelector is wanted')
+  if (!has(entry, 'nodeSelector')) refuse(entry, 'nodeSelector', 'nodeSelector is required')
   const nodeSelector = ciliumLabelSelectorAt(entry, 'nodeSelector') ?? { matchLabels: {}, matchExpressions: [] }
   const device = ciliumTextAt(entry, 'interface')
   const text = ciliumTextAt(entry, 'egressIP')
   const ip = text === undefined || text === '' ? undefined : parseIp(text)
-  if (text !== undefined && text !== '' && ip === undefined) refuse(entry, 'egressIP', `"${text}" is no address`)
+  if (text !== undefined && text !== '' && ip === undefined) refuse(entry, 'egressIP', `"${text}" is not an IP address`)
   return {
     path: pathOf(entry, ''),
     nodeSelector,
@@ -82,7 +82,7 @@ function rangesAt(spec: Fields, key: string): readonly CiliumText[] {
   const texts = ciliumTextsAt(spec, key) ?? []
   for (const [index, { text }] of texts.entries()) {
     if (!text.includes('/') || parseIp(text.split('/')[0] ?? '') === undefined) {
-      refuse(spec, `${key}[${index}]`, `"${text}" is no range such as 10.0.0.0/8`)
+      refuse(spec, `${key}[${index}]`, `"${text}" is not a CIDR such as 10.0.0.0/8`)
     }
   }
   return texts
@@ -94,11 +94,11 @@ export function parseLocalRedirectPolicy(root: Fields, meta: Meta): CiliumLocalR
   const spec = mapAt(root, 'spec')
   const frontend = frontendOf(mapAt(spec, 'redirectFrontend'), meta.namespace)
   if (frontend === undefined) {
-    refuse(spec, 'redirectFrontend', 'one of addressMatcher and serviceMatcher is wanted, and not both')
+    refuse(spec, 'redirectFrontend', 'exactly one of addressMatcher and serviceMatcher is required')
   }
   const backend = mapAt(spec, 'redirectBackend')
   const backends = ciliumLabelSelectorAt(backend, 'localEndpointSelector')
-  if (backends === undefined) refuse(backend, 'localEndpointSelector', 'localEndpointSelector is wanted')
+  if (backends === undefined) refuse(backend, 'localEndpointSelector', 'localEndpointSelector is required')
   if (isRefusedSince(root, before) || frontend === undefined || backends === undefined) return undefined
   return {
     meta,
@@ -133,7 +133,7 @@ function redirectPortsAt(fields: Fields): readonly RedirectPort[] {
     const name = nameAt(entry, 'name')
     const protocol = (nameAt(entry, 'protocol') ?? 'TCP').toUpperCase() as Protocol
     if (!(Number.isInteger(port) && port > 0 && port < 65536)) {
-      refuse(entry, 'port', 'a port from 1 to 65535 is wanted')
+      refuse(entry, 'port', 'a port from 1 to 65535 is required')
       return []
     }
     return [{ port, protocol, ...(name !== undefined && { name }) }]
@@ -147,7 +147,7 @@ export function parseCiliumEndpointSlice(root: Fields, meta: Meta): readonly Cil
   return mapsAt(root, 'endpoints').flatMap((entry) => {
     const name = plainNameAt(entry, 'name')
     if (name === undefined) return []
-    const number = numberAt(entry, 'id', { from: 1, to: 0xffffffff, noun: 'a number of an identity' })
+    const number = numberAt(entry, 'id', { from: 1, to: 0xffffffff, noun: 'a numeric identity' })
     const addressing = mapsAt(mapAt(entry, 'networking'), 'addressing')
     const endpoint: Writable<CiliumEndpointObject> = {
       meta: { ...meta, kind: 'CiliumEndpointSlice', namespace, name },

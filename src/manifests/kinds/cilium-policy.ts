@@ -50,11 +50,11 @@ export function parseCiliumPolicy(root: Fields, meta: Meta): CiliumPolicy | unde
 export function checkVersion(root: Fields, versions: readonly string[]): void {
   const { apiVersion } = root.values
   if (typeof apiVersion !== 'string' || apiVersion === '' || versions.includes(apiVersion)) return
-  refuse(root, 'apiVersion', `there is no version ${apiVersion} of the kind`, `write ${versions[0]}`)
+  refuse(root, 'apiVersion', `this kind has no version ${apiVersion}`, `write ${versions[0]}`)
 }
 
 function tellNoSpec(root: Fields): void {
-  const message = 'the API server takes this object, but the agent refuses it: it has neither spec nor specs'
+  const message = 'the API server accepts this object, but the agent rejects it: it has neither spec nor specs'
   report(root, 'spec', { code: 'policy.not-enforced', message, hint: 'write a spec' })
 }
 
@@ -73,7 +73,7 @@ function specOf(fields: Fields): CiliumSpec {
   const endpointSelector = ciliumSelectorAt(fields, 'endpointSelector')
   const nodeSelector = ciliumSelectorAt(fields, 'nodeSelector')
   if (has(fields, 'endpointSelector') === has(fields, 'nodeSelector')) {
-    refuse(fields, '', 'exactly one of endpointSelector and nodeSelector is wanted')
+    refuse(fields, '', 'exactly one of endpointSelector and nodeSelector is required')
   }
   const sections: Partial<Record<CiliumSection, readonly CiliumElement[]>> = {}
   for (const section of ciliumSections) {
@@ -155,7 +155,7 @@ function authenticationAt(fields: Fields): AuthenticationMode | undefined {
   const entry = ciliumMapAt(fields, 'authentication')
   if (entry === undefined) return undefined
   tellUnknown(entry, ['mode'])
-  if (!has(entry, 'mode')) refuse(entry, 'mode', 'an authentication without mode')
+  if (!has(entry, 'mode')) refuse(entry, 'mode', 'authentication.mode is required')
   return ciliumWordAt(entry, 'mode', ['disabled', 'required', 'test-always-fail'] as const)
 }
 
@@ -163,7 +163,7 @@ function entitiesAt(fields: Fields, key: string): readonly CiliumText[] | undefi
   const entities = ciliumTextsAt(fields, key)
   for (const [index, { text }] of (entities ?? []).entries()) {
     if ((ciliumEntities as readonly string[]).includes(text)) continue
-    refuse(fields, `${key}[${index}]`, `"${text}" is none of ${ciliumEntities.join(', ')}`)
+    refuse(fields, `${key}[${index}]`, `"${text}" is not one of ${ciliumEntities.join(', ')}`)
   }
   return entities
 }
@@ -175,15 +175,15 @@ function cidrRule(fields: Fields): CidrRule {
   tellUnknown(fields, ['cidr', 'cidrGroupRef', 'cidrGroupSelector', 'except'])
   const kinds = ['cidr', 'cidrGroupRef', 'cidrGroupSelector'].filter((key) => has(fields, key))
   if (kinds.length !== 1) {
-    const found = kinds.length === 0 ? 'none is there' : `${kinds.join(' and ')} are there`
-    refuse(fields, '', `exactly one of cidr, cidrGroupRef and cidrGroupSelector is wanted, and ${found}`)
+    const found = kinds.length === 0 ? 'none is set' : `${kinds.join(' and ')} are set`
+    refuse(fields, '', `exactly one of cidr, cidrGroupRef and cidrGroupSelector is required, but ${found}`)
   }
   const rule: Writable<CidrRule> = { path: pathOf(fields, ''), except: ciliumTextsAt(fields, 'except') ?? [] }
   const cidr = ciliumTextAt(fields, 'cidr')
   const groupRef = ciliumTextAt(fields, 'cidrGroupRef')
   const groupSelector = ciliumLabelSelectorAt(fields, 'cidrGroupSelector')
   if (groupRef !== undefined && (groupRef.length > 253 || !groupName.test(groupRef))) {
-    refuse(fields, 'cidrGroupRef', `"${groupRef}" is no name of an object`)
+    refuse(fields, 'cidrGroupRef', `"${groupRef}" is not a valid object name`)
   }
   if (cidr !== undefined) rule.cidr = cidr
   if (groupRef !== undefined) rule.groupRef = groupRef
@@ -205,7 +205,7 @@ function serviceOf(fields: Fields): ServiceRef {
   const name = byName === undefined ? undefined : ciliumTextAt(byName, 'serviceName')
   const selector = bySelector === undefined ? undefined : ciliumLabelSelectorAt(bySelector, 'selector')
   if (bySelector !== undefined && !has(bySelector, 'selector'))
-    refuse(bySelector, 'selector', 'a Service selector is wanted')
+    refuse(bySelector, 'selector', 'a Service selector is required')
   if (name !== undefined) service.name = name
   if (selector !== undefined) service.selector = selector
   return service

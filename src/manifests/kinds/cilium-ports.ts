@@ -38,7 +38,7 @@ export function toPortsAt(fields: Fields, isDeny: boolean): readonly PortRule[] 
 function portRule(entry: Fields, isDeny: boolean): PortRule {
   tellUnknown(entry, isDeny ? ['ports'] : allowKeys)
   const ports = ciliumMapsAt(entry, 'ports') ?? []
-  if (ports.length > most) refuse(entry, 'ports', `${ports.length} ports, where ${most} is the most`)
+  if (ports.length > most) refuse(entry, 'ports', `${ports.length} ports, but ${most} is the maximum`)
   const rule: Writable<PortRule> = {
     path: pathOf(entry, ''),
     ports: ports.map(portOf),
@@ -62,7 +62,7 @@ function portOf(entry: Fields): CiliumPort {
   const endPort = ciliumNumberAt(entry, 'endPort', 0, 65535)
   const protocol = ciliumWordAt(entry, 'protocol', portProtocols)
   if (text !== undefined && !portPattern.test(text))
-    refuse(entry, 'port', `"${text}" is neither a port nor a name of one`)
+    refuse(entry, 'port', `"${text}" is not a port number or port name`)
   if (text !== undefined) port.port = text
   if (endPort !== undefined) port.endPort = endPort
   if (protocol !== undefined) port.protocol = protocol
@@ -74,8 +74,8 @@ function listenerAt(entry: Fields): CiliumListener | undefined {
   if (listener === undefined) return undefined
   tellUnknown(listener, ['envoyConfig', 'name', 'priority'])
   const name = ciliumTextAt(listener, 'name') ?? ''
-  if (name === '') refuse(listener, 'name', 'a listener without name')
-  if (!has(listener, 'envoyConfig')) refuse(listener, 'envoyConfig', 'a listener without envoyConfig')
+  if (name === '') refuse(listener, 'name', 'listener.name is required')
+  if (!has(listener, 'envoyConfig')) refuse(listener, 'envoyConfig', 'listener.envoyConfig is required')
   const priority = ciliumNumberAt(listener, 'priority', 1, 100)
   return priority === undefined ? { name } : { name, priority }
 }
@@ -89,7 +89,7 @@ function l7RulesAt(entry: Fields): L7Rules | undefined {
   tellUnknown(fields, [...l7Kinds, 'l7'])
   const present = l7Kinds.filter((kind) => has(fields, kind))
   if (present.length > 1)
-    refuse(entry, 'rules', `${present.join(' and ')} stand in one list of rules`, 'write two toPorts')
+    refuse(entry, 'rules', `${present.join(' and ')} cannot be combined in one rules block`, 'write two toPorts')
   if (present.length === 0) refuse(entry, 'rules', `it has none of ${l7Kinds.join(', ')}`)
   const rules: Writable<L7Rules> = {}
   const http = countRules(fields, 'http', ['method', 'path', 'host', 'headers', 'headerMatches'])
@@ -120,13 +120,13 @@ export function fqdnOf(entry: Fields): FqdnSelector {
   const matchName = ciliumTextAt(entry, 'matchName')
   const matchPattern = ciliumTextAt(entry, 'matchPattern')
   if ((matchName === undefined) === (matchPattern === undefined)) {
-    refuse(entry, '', 'exactly one of matchName and matchPattern is wanted')
+    refuse(entry, '', 'exactly one of matchName and matchPattern is required')
   }
   if (matchName !== undefined && (matchName.length > 255 || !namePattern.test(matchName))) {
-    refuse(entry, 'matchName', `"${matchName}" is no name of the DNS`)
+    refuse(entry, 'matchName', `"${matchName}" is not a valid DNS name`)
   }
   if (matchPattern !== undefined && (matchPattern.length > 255 || !patternPattern.test(matchPattern))) {
-    refuse(entry, 'matchPattern', `"${matchPattern}" is no pattern of names`)
+    refuse(entry, 'matchPattern', `"${matchPattern}" is not a valid DNS pattern`)
   }
   return {
     path: pathOf(entry, ''),
@@ -139,7 +139,7 @@ export function icmpsAt(fields: Fields): readonly IcmpRule[] | undefined {
   return ciliumMapsAt(fields, 'icmps')?.map((entry) => {
     tellUnknown(entry, ['fields'])
     const entries = ciliumMapsAt(entry, 'fields') ?? []
-    if (entries.length > most) refuse(entry, 'fields', `${entries.length} types, where ${most} is the most`)
+    if (entries.length > most) refuse(entry, 'fields', `${entries.length} types, but ${most} is the maximum`)
     return { path: pathOf(entry, ''), fields: entries.flatMap(icmpField) }
   })
 }
@@ -149,7 +149,11 @@ function icmpField(entry: Fields): readonly IcmpField[] {
   const family = ciliumWordAt(entry, 'family', ['IPv4', 'IPv6'] as const) ?? 'IPv4'
   const { type } = entry.values
   if (typeof type !== 'number' && typeof type !== 'string') {
-    refuse(entry, 'type', has(entry, 'type') ? `${describeValue(type)} is no type of ICMP` : 'a field without type')
+    refuse(
+      entry,
+      'type',
+      has(entry, 'type') ? `${describeValue(type)} is not an ICMP type` : 'the ICMP type is required',
+    )
     return []
   }
   if (icmpNumber(family, type) === undefined) {
@@ -163,12 +167,12 @@ function icmpField(entry: Fields): readonly IcmpField[] {
 function tellBadType(entry: Fields, type: number | string): void {
   const isName = typeof type === 'string' && (icmpNumber('IPv4', type) ?? icmpNumber('IPv6', type)) !== undefined
   if (!isName) {
-    refuse(entry, 'type', `${describeValue(type)} is no type of ICMP`, 'write a number from 0 to 255, or its name')
+    refuse(entry, 'type', `${describeValue(type)} is not an ICMP type`, 'write a number from 0 to 255, or its name')
     return
   }
   report(entry, 'type', {
     code: 'policy.not-enforced',
-    message: `the API server takes this object, but the agent cannot read it: ${describeValue(type)} is a type of the other family; the field is left out`,
+    message: `the API server accepts this object, but the agent cannot read it: ${describeValue(type)} is an ICMP type of the other IP family; the field is skipped`,
     hint: 'set family to IPv6',
   })
 }

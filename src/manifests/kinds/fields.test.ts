@@ -175,7 +175,7 @@ describe('addresses', () => {
     [
       'fe80::1%eth0',
       undefined,
-      ['a: "fe80::1%eth0" carries a zone; the address is skipped; write the address without "%…"'],
+      ['a: "fe80::1%eth0" has a zone ID; the address is skipped; write the address without "%…"'],
     ],
     ['web', undefined, ['a: "web" is not an IP address; the address is skipped']],
     [10.5, undefined, ['a: expected an IP address, got 10.5; it is skipped']],

@@ -1,4 +1,4 @@
-/** Chooses between the real EndpointSlices of a cluster and those that its pods imply. */
+/** Chooses between the real EndpointSlices of a cluster and those computed from its pods. */
 
 import type { Finding, Parsed } from '#base/finding'
 import { selectSlices } from '#compile/endpointslices/select-slices'
@@ -21,7 +21,7 @@ export const slicesOf = perContext(({ cluster, options }): Parsed<readonly Endpo
     computed.set(key, real)
     findings.push(
       queryFinding('environment.slices-differ', {
-        message: "the cluster's EndpointSlices differ from those that the pods imply, and the cluster's are used",
+        message: "the cluster's EndpointSlices differ from those computed from its pods, and the cluster's are used",
         object: refOf(meta),
         hint: 'compare them with portolan endpoints --slices diff, or add --slices computed',
       }),

@@ -120,7 +120,7 @@ function reasonOfRule({ policy, rule, peers, isCertain }: RuleAtPort, did: strin
     policy.tier === 'normal' || kind === 'BaselineAdminNetworkPolicy' ? '' : ` (priority ${policy.priority})`
   const whom = peers.length === 0 ? (rule.peers === 'any' ? 'anybody' : 'nobody') : peers.map(describePeer).join(' or ')
   const side = lane.direction === 'ingress' ? 'from' : 'to'
-  const may = isCertain ? '' : ', if that is what the peer is: the input does not show'
+  const may = isCertain ? '' : ', if the peer matches, which the input does not show'
   return {
     code: isCertain ? codes[rule.action] : 'policy.undecidable-peer',
     sentence: `${describePolicy(policy)}${priority} ${describeRule(rule)} ${did} ${side} ${whom}${may}${translationNote(peers, lane)}`,
@@ -144,7 +144,7 @@ function reasonOfDefault({ lane, walk }: Context): PolicyReason {
   if (subject.kind !== 'pod') {
     const sentence =
       subject.party.kind === 'pod'
-        ? `${who} counts as its node: what policies do to host-networked pods is undefined upstream for NetworkPolicy, and the cluster-wide policies leave them out`
+        ? `${who} is treated as its node: NetworkPolicy behavior is undefined for host-network pods, and cluster-wide policies exclude them`
         : `policies apply only to pods, so nothing restricts the ${direction} of ${who}`
     return { code: 'policy.no-subject', sentence }
   }

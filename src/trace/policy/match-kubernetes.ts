@@ -74,7 +74,7 @@ export function explainSubject({ subject, source }: CompiledPolicy, of: PartyCla
 
 /** A host-networked pod is described as its node: its own names and labels are looked at here alone. */
 function explainHost({ subject, source }: Pick<CompiledPolicy, 'subject' | 'source'>, { party }: PartyClass): string {
-  if (source.object.kind !== 'NetworkPolicy') return 'it leaves host-networked pods out'
+  if (source.object.kind !== 'NetworkPolicy') return 'it excludes host-network pods'
   if (subject.kind === 'pods' && party.kind === 'pod') {
     const { namespace, labels } = party.pod.meta
     if ('name' in subject.namespaces && subject.namespaces.name !== namespace) {
@@ -83,7 +83,7 @@ function explainHost({ subject, source }: Pick<CompiledPolicy, 'subject' | 'sour
     const mismatch = explainMismatch(subject.pods, labels)
     if (mismatch !== undefined) return `pod label ${mismatch}`
   }
-  return 'upstream does not define what it does to host-networked pods; they count as their node here'
+  return 'upstream does not define what it does to host-networked pods; Portolan treats them as their node'
 }
 
 /** What is wrong with the namespace, if it is that. */

@@ -316,7 +316,7 @@ describe('10–18: what policies never do, and what surrounds them', () => {
     expect(asked.may('y/client', 'x/host', 'TCP 80')).toBe('yes')
     expect(asked.may('x/host', 'x/web', 'TCP 80')).toBe('no')
     const { ingress, notes } = asked.answer('y/client', 'x/host', 'TCP 80')
-    expect(sentencesOf(ingress)).toContain('undefined upstream')
+    expect(sentencesOf(ingress)).toContain('undefined for host-network pods')
     expect(notes.join()).toContain('host-networked pod x/host')
     expect(ingress.others[0]?.why).toContain('upstream does not define')
     const elsewhere = askPolicies([...world, host, networkPolicy('y/deny', { podSelector: {} })])

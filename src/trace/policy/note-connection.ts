@@ -9,7 +9,7 @@ export function noteConnection(source: PartyClass, target: PartyClass, { protoco
     'replies to an allowed connection need no rule; Kubernetes does not define how a policy change affects open connections',
     ...hosts.map(
       ({ party }) =>
-        `${describeParty(party)} has the address of its node: upstream does not define what NetworkPolicies do to it, and it counts as the node here`,
+        `${describeParty(party)} has the address of its node: upstream does not define what NetworkPolicies do to it, and Portolan treats it as the node`,
     ),
     ...(protocol === 'ICMP' || protocol === 'ICMPv6' ? ['NetworkPolicy covers only TCP, UDP and SCTP'] : []),
   ]

@@ -172,7 +172,7 @@ describe('subjects, peers and ports', () => {
     const asked = askPolicies([...world, host, adminPolicy('a', 5, { ingress: [from('Deny')] })])
     expect(asked.may('y/b', 'x/host', 'TCP 80')).toBe('yes')
     expect(asked.may('x/host', 'x/a', 'TCP 80')).toBe('yes')
-    expect(asked.answer('y/b', 'x/host', 'TCP 80').ingress.others[0]?.why).toBe('it leaves host-networked pods out')
+    expect(asked.answer('y/b', 'x/host', 'TCP 80').ingress.others[0]?.why).toBe('it excludes host-network pods')
   })
 
   test.each([

@@ -29,7 +29,7 @@ export const lintFindings = {
   },
   'policy.namespace-unlabelled': {
     severity: 'warning',
-    meaning: 'A namespaceSelector asks for a label that no namespace of the input has.',
+    meaning: 'A namespaceSelector requires a label that no namespace in the input has.',
   },
   'policy.isolates-by-accident': {
     severity: 'warning',

@@ -1,8 +1,8 @@
 /** Every command of the golden tests fits a terminal, loses no name or address, and keeps the formats that programs read. */
 import { basename } from 'node:path'
 import { test } from 'vitest'
-import { expectToFit } from '../support/terminal-width'
-import { parseStory, playStory, runLine, storyPaths } from './story'
+import { parseStory, playStory, runLine, storyPaths } from './stories/story'
+import { expectToFit } from './support/terminal-width'
 
 test.each(storyPaths().map((path) => [basename(path), path]))('%s fits 80 columns', async (_, path) => {
   await playStory(parseStory(path), async (line, place) => {
