@@ -63,6 +63,10 @@ describe('against a broker', () => {
     expect(out).toMatch(/ db\/db-0 +203\.0\.113\.9 +443\/TCP +DROP +1$/m)
   })
 
+  test('the workloads of an ingress flow are in the order of FROM and TO', async () => {
+    expect((await ask('flows', '-o', 'wide', '--port', '3306')).out).toMatch(/INGRESS +Deployment\/web · /)
+  })
+
   test('filters, negation, width and JSON', async () => {
     expect((await ask('flows', '--from-namespace', 'shop')).out.split('\n')).toHaveLength(3)
     expect((await ask('flows', '--not', 'verdict=ALLOW')).out).not.toContain('web-1')

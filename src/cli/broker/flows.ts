@@ -30,7 +30,7 @@ export function addFlows(program: Command, { io, end }: CommandContext): void {
     .option('--not <filter=value>', 'Exclude flows that match a filter, such as --not port=53; may repeat', gather)
     .option('--since <time>', 'Start time, or an age such as 15m')
     .option('--until <time>', 'Only flows first seen before this time')
-    .option('--limit <number>', 'Maximum number of flows, newest first', asLimit, 50)
+    .option('--limit <number>', 'Maximum number of stored flows, newest first by first seen', asLimit, 50)
     .option('-f, --follow', 'Stream new flows until interrupted')
   addBrokerOptions(command)
     .addOption(

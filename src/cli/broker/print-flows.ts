@@ -40,7 +40,7 @@ const usualRow = [27, 36, 36, 9, 17, 5, 24, 24, 11, 40, 7, 9].map((width) => ' '
 function rowOf(flow: FlowRecord, isWide: boolean): readonly string[] {
   const isEgress = flow.direction === 'EGRESS'
   const [own, peer] = [nameOfPod(flow), nameOfPeer(flow)]
-  const target = isEgress ? flow.peer : flow.pod
+  const [source, target] = isEgress ? [flow.pod, flow.peer] : [flow.peer, flow.pod]
   const row = [
     flow.lastSeen,
     isEgress ? own : peer,
@@ -56,7 +56,7 @@ function rowOf(flow: FlowRecord, isWide: boolean): readonly string[] {
     isEgress ? ownAddress : peerAddress,
     addressOf(isEgress ? peerAddress : ownAddress, target.port),
     flow.direction,
-    [flow.pod.workload, flow.peer.workload].map((one) => (one === null ? '-' : `${one.kind}/${one.name}`)).join(' · '),
+    [source.workload, target.workload].map((one) => (one === null ? '-' : `${one.kind}/${one.name}`)).join(' · '),
     String(flow.packets ?? '-'),
     String(flow.bytes ?? '-'),
     notesOf(flow),
