@@ -69,9 +69,8 @@ const waiting = `f.peer_kind is null and f.day >= $1::date
     and f.first_seen between (select min(seen) from chunk) and (select max(seen) from chunk)`
 
 /**
- * A row that gets a peer gets another key, so it is taken out and put in again, where it may meet the same flow, stamped when it
- * arrived: then their counts are added. A row that still has none learns why, if that has changed. Edges follow both, and a row
- * that waits to be audited waits under its new key, unless it went into another, which is audited by itself.
+ * A row that gets a peer gets a new key, and merges with any row that has that key. If several rows get the same key, each
+ * run moves one. A row that still has no peer gets the current reason. Edges and the audit queue follow the rows.
  */
 const chunkText = `
 with chunk as (
@@ -84,26 +83,27 @@ with chunk as (
   select distinct peer_ip, peer_range, seen, protocol, target_port from chunk
 ), answered as materialized (
   select l.*, ${stampColumns} from asked l ${chosenHolder}
-), changed as (
-  select c.day, c.flow_key, c.peer_end as old_end, ${prefixed('a', looked)}
+), outdated as (
+  select ${prefixed('c', kept)}, c.flow_key, c.peer_end as old_end, ${prefixed('a', looked)}
   from chunk c join answered a on a.peer_ip = c.peer_ip and a.seen = c.seen and a.protocol = c.protocol
     and a.target_port is not distinct from c.target_port
   where a.peer_kind is not null or (a.peer_outcome, a.rejected_reason, a.rejected_namespace, a.rejected_name)
     is distinct from (c.peer_outcome, c.rejected_reason, c.rejected_namespace, c.rejected_name)
+), changed as (
+  select distinct on (1, day) case when o.peer_kind is null then o.flow_key else ${flowKeySql('o')} end as new_key,
+    day, flow_key, old_end, ${looked} from outdated o
 ), taken as (
   delete from flows f using changed c
   where f.day = c.day and f.flow_key = c.flow_key and c.peer_kind is not null and ${waiting}
-  returning ${prefixed('f', kept)}, f.flow_key as old_key, f.peer_end as old_end, ${prefixed('c', looked)}
-), keyed as materialized (
-  select ${flowKeySql('t')} as new_key, t.* from taken t
+  returning ${prefixed('f', kept)}, f.flow_key as old_key, c.new_key, f.peer_end as old_end, ${prefixed('c', looked)}
 ), stamped as (
   insert into flows as e (${kept}, flow_key, peer_resolved_at, ${looked})
-  select ${kept}, new_key, ${instantSql(6)}, ${looked} from keyed order by new_key, day
+  select ${kept}, new_key, ${instantSql(6)}, ${looked} from taken order by new_key, day
   on conflict (day, flow_key) do update set hits = e.hits + excluded.hits, is_repeated = true, ${addVolumeSql('e')},
     first_seen = least(e.first_seen, excluded.first_seen), last_seen = greatest(e.last_seen, excluded.last_seen)
   returning is_repeated, day, flow_key
 ), unqueued as (
-  delete from audit_queue q using keyed k where q.day = k.day and q.flow_key = k.old_key returning k.day, k.new_key, q.scope
+  delete from audit_queue q using taken k where q.day = k.day and q.flow_key = k.old_key returning k.day, k.new_key, q.scope
 ), requeued as (
   insert into audit_queue (day, flow_key, scope)
   select u.day, u.new_key, u.scope from unqueued u join stamped s on s.day = u.day and s.flow_key = u.new_key

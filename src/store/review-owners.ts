@@ -38,47 +38,57 @@ async function reviewSome(session: Session): Promise<number> {
   if (rows.length === 0) return 0
   // As in late resolution: statistics underestimate these rows, and a nested loop over them is quadratic.
   await session.query({ text: 'set local enable_nestloop = off' })
-  const adopt = { text: adoptText, values: [arrayText(rows.flatMap(({ pod_name }) => pod_name ?? []))] }
-  // Rows that get the same key are merged one per round.
-  for (let moved = 1; moved > 0; ) moved = (await session.query<{ moved: number }>(adopt)).rows[0]?.moved ?? 0
-  await session.query({ text: inferText, values: [arrayText(rows.flatMap(({ addresses }) => addresses))] })
+  const statements = [
+    { text: adoptText, values: [arrayText(rows.flatMap(({ pod_name }) => pod_name ?? []))] },
+    { text: inferText, values: [arrayText(rows.flatMap(({ addresses }) => addresses))] },
+  ]
+  for (const statement of statements) {
+    // Rows that get the same key are merged one per round.
+    for (let left = 1; left > 0; ) left = (await session.query<{ left: number }>(statement)).rows[0]?.left ?? 0
+  }
   return rows.length
 }
 
-/** Retention can have carried a row to a later day than its times, which is all that the edge queue knows. */
-const outdateSql = (rows: string): string =>
-  `outdated as (update traffic_days set version = version + 1 where day in (select day from ${rows}))`
+/**
+ * Gives the rows that meet `condition` new values for `columns`, and the key that follows from them. `lookUp` is a
+ * query for the values of one row `f`. If it returns nothing, the row stays.
+ */
+function rekeySql(condition: string, columns: readonly string[], lookUp: string): string {
+  const updated = valueColumns.replace(/\w+/g, (column) => `${columns.includes(column) ? 'k' : 'f'}.${column}`)
+  // An inferred peer is part of the key. Otherwise the row would absorb flows to the IP's next owner.
+  const key = flowKeySql('m', `coalesce(m.peer_kind, 'inferred ' || m.inferred_kind)`)
+  // Retention can have carried a row to a later day than its times, which is all that the edge queue knows.
+  const outdate = 'update traffic_days set version = version + 1 where day in (select day from taken)'
+  return `with candidates as materialized (
+      select * from flows f where ${condition}
+    ), matched as materialized (
+      select f.day, f.flow_key as old_key, ${updated} from candidates f cross join lateral (${lookUp}) k(${columns})
+    ), keyed as materialized (
+      select distinct on (1, 2) day, ${key} as new_key, old_key, ${columns} from matched m
+    ), taken as (
+      delete from flows f using keyed k where f.day = k.day and f.flow_key = k.old_key and ${condition}
+      returning f.day, k.new_key as flow_key, k.old_key, ${updated}, f.pod_end as old_pod_end, f.peer_end as old_end
+    ), merged as (
+      ${mergeFlowsSql('taken')} returning f.day, f.flow_key, f.flow_id
+    ), unqueued as (
+      delete from audit_queue q using taken t where q.day = t.day and q.flow_key = t.old_key returning t.day, t.flow_key, t.flow_id, q.scope
+    ), requeued as (
+      insert into audit_queue (day, flow_key, scope) select day, flow_key, scope from unqueued join merged using (day, flow_key, flow_id)
+    ), rolled as (${moveEdgesSql('taken')}
+    ), outdated as (${outdate})
+    select (select count(*) from matched) - count(*) as left from merged`
+}
 
-const withoutPod = 'f.pod_name = any($1::text[]) and f.pod_end is null'
-const podColumns = ['pod_uid', 'pod_workload_kind', 'pod_workload_name', 'pod_labels_id', 'pod_end']
-const adoptedColumns = valueColumns.replace(/\w+/g, (column) => `${podColumns.includes(column) ? 'k' : 'f'}.${column}`)
+/** A flow that arrived before its own pod gets the pod's identity. */
+const adoptText = rekeySql(
+  'f.pod_name = any($1::text[]) and f.pod_end is null',
+  ['pod_uid', 'pod_workload_kind', 'pod_workload_name', 'pod_labels_id', 'pod_end'],
+  `select p.uid, p.workload_kind, p.workload_name, p.labels_id, p.end_id from pods p
+  where p.namespace = f.pod_namespace and p.name = f.pod_name and (f.pod_uid is null or p.uid = f.pod_uid)
+    and (p.started_at is null or p.started_at <= f.last_seen) and p.end_id is not null
+  order by p.started_at desc nulls last, p.is_dead, p.last_seen desc limit 1`,
+)
 
-/** A flow that arrived before its own pod gets the pod's identity, and with the UID a new key. */
-const adoptText = `with orphans as materialized (
-    select * from flows f where ${withoutPod}
-  ), matched as materialized (
-    select f.day, f.flow_key as old_key, ${adoptedColumns} from orphans f cross join lateral (
-      select p.uid, p.workload_kind, p.workload_name, p.labels_id, p.end_id from pods p
-      where p.namespace = f.pod_namespace and p.name = f.pod_name and (f.pod_uid is null or p.uid = f.pod_uid)
-        and (p.started_at is null or p.started_at <= f.last_seen) and p.end_id is not null
-      order by p.started_at desc nulls last, p.is_dead, p.last_seen desc limit 1
-    ) k(${podColumns})
-  ), keyed as materialized (
-    select distinct on (1, 2) day, ${flowKeySql('m')} as new_key, old_key, ${podColumns} from matched m
-  ), taken as (
-    delete from flows f using keyed k where f.day = k.day and f.flow_key = k.old_key and ${withoutPod}
-    returning f.day, k.new_key as flow_key, k.old_key, ${adoptedColumns}, f.pod_end as old_pod_end, f.peer_end as old_end
-  ), merged as (
-    ${mergeFlowsSql('taken')} returning f.day, f.flow_key, f.flow_id
-  ), unqueued as (
-    delete from audit_queue q using taken t where q.day = t.day and q.flow_key = t.old_key returning t.day, t.flow_key, t.flow_id, q.scope
-  ), requeued as (
-    insert into audit_queue (day, flow_key, scope) select day, flow_key, scope from unqueued join merged using (day, flow_key, flow_id)
-  ), rolled as (${moveEdgesSql('taken')})
-  , ${outdateSql('taken')}
-  select count(*) as moved from merged`
-
-const withoutPeer = 'f.peer_ip = any($1::text[]) and f.peer_kind is null'
 const peerColumns = [
   'peer_namespace',
   'peer_name',
@@ -89,18 +99,13 @@ const peerColumns = [
   'peer_end',
 ]
 
-/** The row keeps its key and its outcome. Storing the lookup's result lets filters, edges and the map use it. */
-const inferText = `with unresolved as materialized (
-    select day, flow_key, peer_ip, peer_range, protocol, last_seen as seen, peer_end as old_end,
-      case when direction = 'EGRESS' then peer_port end as target_port
-    from flows f where ${withoutPeer}
-  ), found as materialized (
-    select l.day, l.flow_key, l.old_end, ${stampColumns} from unresolved l ${chosenHolder}
-  ), inferred as (
-    update flows f set inferred_kind = a.peer_kind, ${peerColumns.map((column) => `${column} = a.${column}`)}
-    from found a where f.day = a.day and f.flow_key = a.flow_key and ${withoutPeer} and a.peer_kind is not null
-      and (f.peer_name, f.peer_uid) is distinct from (a.peer_name, a.peer_uid)
-    returning f.*, f.pod_end as old_pod_end, a.old_end
-  ), rolled as (${moveEdgesSql('inferred')})
-  , ${outdateSql('inferred')}
-  select count(*) from inferred`
+/** The row keeps its null peer and its outcome. Storing the lookup's result lets filters, edges and the map use it. */
+const inferText = rekeySql(
+  'f.peer_ip = any($1::text[]) and f.peer_kind is null',
+  ['inferred_kind', ...peerColumns],
+  `select peer_kind, ${peerColumns} from (
+    select ${stampColumns} from (
+      select f.peer_ip, f.peer_range, f.protocol, f.last_seen as seen, case when f.direction = 'EGRESS' then f.peer_port end as target_port
+    ) l ${chosenHolder}
+  ) a where a.peer_kind is not null and (f.peer_name, f.peer_uid) is distinct from (a.peer_name, a.peer_uid)`,
+)

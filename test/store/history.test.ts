@@ -54,6 +54,34 @@ describeStores('history', (opened) => {
     expect((await store.traffic.sums(lastDay, 10)).sums.map(({ peer }) => peer.workload?.name)).toContain('db')
   })
 
+  test('a peer that was reported late keeps its own flows when its IP is reused', async () => {
+    const { store } = opened()
+    const peers = async () => (await allFlows(store)).map(({ inferredPeer, hits }) => `${inferredPeer?.name} ${hits}`)
+    await pod('web', '10.0.0.1')
+    await ingest(store, [egress('10.0.0.8', noon - 900 * second)])
+    await pod('db', '10.0.0.8', { finishedAt: noon - 850 * second })
+    await store.passes.reviewOwners()
+    await ingest(store, [egress('10.0.0.8', noon - 700 * second)])
+    expect(await peers()).toEqual(['undefined 1', 'db 1'])
+    await pod('cache', '10.0.0.8', { startedAt: noon - 800 * second })
+    await store.passes.reviewOwners()
+    expect(await peers()).toEqual(['cache 1', 'db 1'])
+    expect(await edges()).toEqual(['web > db 1', 'web > cache 1'])
+  })
+
+  test('late resolution merges rows with and without an inferred peer', async () => {
+    const { store } = opened()
+    await pod('web', '10.0.0.1')
+    await ingest(store, [egress('10.0.0.8', noon - 90 * second)])
+    await pod('db', '10.0.0.8', { finishedAt: noon - 80 * second })
+    await store.passes.reviewOwners()
+    await ingest(store, [egress('10.0.0.8', noon - 70 * second)])
+    await pod('db', '10.0.0.8')
+    for (const now of [noon, noon + second]) await store.passes.lateResolve(now, { windowSeconds: 600 })
+    expect(await allFlows(store)).toMatchObject([{ peer: { name: 'db' }, hits: 2 }])
+    expect(await edges()).toEqual(['web > db 2'])
+  })
+
   test('flows that arrive before their own pod merge with later ones', async () => {
     const { store } = opened()
     const own = { namespace: 'shop', name: 'web', address: null }
