@@ -21,6 +21,7 @@ const failureMillis = 30_000
 export function watchWrites(engine: Engine): WriteHealth {
   let storedAt = Number.NEGATIVE_INFINITY
   let failure: { readonly at: number; readonly reason: string } | undefined
+  let pendingWrites = 0
   let probed: string | undefined
   let running: { readonly since: number; readonly done: Promise<void> } | undefined
   const runProbe = async (): Promise<void> => {
@@ -29,6 +30,7 @@ export function watchWrites(engine: Engine): WriteHealth {
   }
   return {
     observe: async (write) => {
+      pendingWrites++
       try {
         const result = await write
         if (result.stored + result.merged === 0) return result
@@ -43,6 +45,8 @@ export function watchWrites(engine: Engine): WriteHealth {
         // A full disk, an I/O error, a blocked write or a missing privilege: the probe does not see these.
         if (/^(53100|58030|57014|42501)$/.test(code)) failure = { at: performance.now(), reason: error.message }
         throw error
+      } finally {
+        pendingWrites--
       }
     },
     problem: async () => {
@@ -51,17 +55,17 @@ export function watchWrites(engine: Engine): WriteHealth {
       if (engine.kind === 'embedded' || now - storedAt < freshMillis) return undefined
       running ??= { since: now, done: runProbe() }
       if (now - running.since > stuckMillis) return 'the database does not respond on the connections that store flows'
-      await Promise.race([running.done, sleep(waitMillis, undefined, { ref: false })])
+      // The probe queues behind pending writes. The next check then gets its result.
+      if (pendingWrites === 0) await Promise.race([running.done, sleep(waitMillis, undefined, { ref: false })])
       return probed
     },
   }
 }
 
-function probe(engine: Engine): Promise<string | undefined> {
-  return engine.bulk.transaction(async (session) => {
-    // The first statement fails on a read-only database, the second if a shard is unreachable.
-    await session.query({ text: 'delete from held_flows where false' })
-    await session.query({ text: `select count(*) from flows where day = current_date and first_seen = 'infinity'` })
-    return undefined
+async function probe(engine: Engine): Promise<undefined> {
+  // The delete fails on a read-only database, the select if a shard is unreachable.
+  await engine.bulk.query({
+    text: `with written as (delete from held_flows where false)
+      select count(*) from flows where day = current_date and first_seen = 'infinity'`,
   })
 }
