@@ -202,7 +202,13 @@ function countPacket(context: Context): void {
   a.atomic('add', 'u32', 0, activity.packets, 1)
   a.mov(1, reg(kinds))
   if (!isFromPod) a.alu('lsh', 1, toPodShift)
+  // Most packets add no flag, and can skip the locked instruction.
+  const flagged = a.newLabel('flagged')
+  a.load('u32', 2, 0, activity.flags)
+  a.alu('and', 2, reg(1))
+  a.jumpIf('eq', 2, reg(1), flagged)
   a.atomic('or', 'u32', 0, activity.flags, 1)
+  a.place(flagged)
 
   // A SYN with a new sequence number reuses the ports; with the same number it is a retransmission.
   const opened = a.newLabel('opened')

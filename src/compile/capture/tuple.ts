@@ -36,7 +36,7 @@ export function tuplePort(tuple: Tuple, side: Side): number {
 export function tupleAddress(tuple: Tuple, side: Side): string {
   const word = (at: number): number =>
     read16(tuple, keyLayout[side] + at) * 0x10000 + read16(tuple, keyLayout[side] + at + 2)
-  if (tupleByte(tuple, keyLayout.family) === 4) return printIp({ family: 'ipv4', words: [word(0)] })
+  if (tupleByte(tuple, keyLayout.family) === 4) return printCachedIpv4(word(0))
   return printIp({ family: 'ipv6', words: [0, 4, 8, 12].map(word) })
 }
 
@@ -50,6 +50,23 @@ export function hasUnicastLocal(tuple: Tuple): boolean {
 export function readIp(view: DataView, at: number, size: number): Ip {
   if (size === 4) return { family: 'ipv4', words: [view.getUint32(at)] }
   return { family: 'ipv6', words: [0, 4, 8, 12].map((word) => view.getUint32(at + word)) }
+}
+
+export function readAddress(view: DataView, at: number, size: number): string {
+  return size === 4 ? printCachedIpv4(view.getUint32(at)) : printIp(readIp(view, at, size))
+}
+
+const printedIpv4 = new Map<number, string>()
+
+/** Most connections repeat a few addresses. A cached string also keeps its hash, which speeds up lookups by address. */
+function printCachedIpv4(word: number): string {
+  let text = printedIpv4.get(word | 0)
+  if (text === undefined) {
+    if (printedIpv4.size >= 4096) printedIpv4.clear()
+    text = printIp({ family: 'ipv4', words: [word] })
+    printedIpv4.set(word | 0, text)
+  }
+  return text
 }
 
 function read16(tuple: Tuple, keyOffset: number): number {

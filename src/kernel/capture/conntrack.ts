@@ -1,8 +1,7 @@
 /** Looks up connections in conntrack by netlink. Lookups, unlike events, cannot overflow and need no sysctl. */
 import { closeSync } from 'node:fs'
-import { printIp } from '#base/ip'
 import { keyLayout } from '#compile/capture/capture-maps'
-import { readIp, type Tuple, tupleByte, tuplePort } from '#compile/capture/tuple'
+import { readAddress, type Tuple, tupleByte, tuplePort, tupleProtocol } from '#compile/capture/tuple'
 import { kernelFailure } from '../bpf-sys'
 import type { Native } from '../native'
 import {
@@ -19,9 +18,9 @@ export type AddressAndPort = { readonly address: string; readonly port: number }
 export type ConntrackEntry = {
   readonly isOpenedByPod: boolean
   /** The client's address before SNAT, for a connection to the pod. */
-  readonly client?: string
+  readonly client: string | undefined
   /** The destination before and after DNAT. */
-  readonly dnat?: { readonly service: AddressAndPort; readonly backend: AddressAndPort }
+  readonly dnat: { readonly service: AddressAndPort; readonly backend: AddressAndPort } | undefined
 }
 
 export type ConntrackResult = ConntrackEntry | 'absent' | 'failed'
@@ -46,7 +45,13 @@ const batchSize = 32
 
 const ipv4 = describeFamily({ family: 2, size: 4, source: 1, destination: 2 })
 const ipv6 = describeFamily({ family: 10, size: 16, source: 3, destination: 4 })
-const untranslated = { egress: { isOpenedByPod: true }, ingress: { isOpenedByPod: false } } as const
+
+type Lookups = {
+  readonly tuples: readonly Tuple[]
+  readonly results: ConntrackResult[]
+  /** The index of one tuple for each pair of ports. */
+  readonly byPorts: ReadonlyMap<number, number>
+}
 
 export function openConntrack(native: Native): Conntrack {
   const socket = native.netlinkSocket(0, netlinkNetfilter)
@@ -54,23 +59,48 @@ export function openConntrack(native: Native): Conntrack {
   const requests = Buffer.alloc(batchSize * ipv6.template.length)
   const response = Buffer.alloc(8192)
   const view = new DataView(response.buffer, response.byteOffset)
+
+  const receive = ({ tuples, results, byPorts }: Lookups): void => {
+    // The kernel answers within the send call. ENOBUFS is reported once, ahead of the responses that fit.
+    for (let count = 0; count <= batchSize + 1; count++) {
+      const length = socket.receive(response)
+      if (length === 0) return
+      const index = response.readUInt32LE(8)
+      const tuple = tuples[index]
+      if (length < 0 || tuple === undefined) continue
+      const entry = parseResponse(response, view, familyOf(tuple))
+      if (typeof entry === 'string') {
+        results[index] = entry
+        continue
+      }
+      const isOpenedByPod = matches(response, entry.original, tuple)
+      results[index] = seenFromPod(entry, isOpenedByPod)
+      // If both pods are on this node, the entry also answers the other pod's lookup.
+      const opposite = isOpenedByPod ? entry.reply : entry.original
+      const otherIndex = byPorts.get(portPair(opposite.sourcePort, opposite.destinationPort)) ?? index
+      const other = tuples[otherIndex] ?? tuple
+      const isSameKind = tupleProtocol(other) === tupleProtocol(tuple) && familyOf(other) === familyOf(tuple)
+      if (otherIndex !== index && isSameKind && matches(response, opposite, other))
+        results[otherIndex] = seenFromPod(entry, !isOpenedByPod)
+    }
+  }
+
   return {
     lookUp(tuples) {
       const results = tuples.map((): ConntrackResult => 'failed')
-      for (let first = 0; first < tuples.length; first += batchSize) {
+      const byPorts = new Map(
+        tuples.map((tuple, index) => [portPair(tuplePort(tuple, 'local'), tuplePort(tuple, 'remote')), index]),
+      )
+      for (let next = 0; next < tuples.length; ) {
         let end = 0
-        for (const [index, tuple] of tuples.slice(first, first + batchSize).entries()) {
-          end = writeRequest(requests, end, tuple, first + index)
+        for (let count = 0; count < batchSize && next < tuples.length; next++) {
+          if (results[next] !== 'failed') continue
+          end = writeRequest(requests, end, tuples[next] as Tuple, next)
+          count++
         }
-        // The kernel answers within the send call. ENOBUFS is reported once, ahead of the responses that fit.
+        if (end === 0) break
         socket.send(requests.subarray(0, end))
-        for (let count = 0; count <= batchSize + 1; count++) {
-          const length = socket.receive(response)
-          if (length === 0) break
-          const index = response.readUInt32LE(8)
-          const tuple = tuples[index]
-          if (length > 0 && tuple !== undefined) results[index] = parseResponse(response, view, tuple)
-        }
+        receive({ tuples, results, byPorts })
       }
       return results
     },
@@ -124,35 +154,61 @@ function writeRequest(requests: Buffer, at: number, tuple: Tuple, sequence: numb
   return at + template.length
 }
 
-function parseResponse(bytes: Buffer, view: DataView, tuple: Tuple): ConntrackResult {
+function portPair(source: number, destination: number): number {
+  return (source << 16) | destination
+}
+
+/** One direction of an entry. The addresses are offsets into the response. */
+type Direction = Readonly<Record<'source' | 'destination' | 'sourcePort' | 'destinationPort', number>>
+
+type ParsedEntry = {
+  readonly original: Direction
+  readonly reply: Direction
+  readonly client: string | undefined
+  readonly dnat: ConntrackEntry['dnat']
+}
+
+function parseResponse(bytes: Buffer, view: DataView, family: Family): ParsedEntry | 'absent' | 'failed' {
   if (bytes.readUInt16LE(4) === netlinkError) return bytes.readInt32LE(16) === -enoent ? 'absent' : 'failed'
-  const family = familyOf(tuple)
   const attribute = (type: number): number => findAttribute(bytes, attributesStart, bytes.readUInt32LE(0), type)
-  const original = attribute(entryAttributes.original)
-  const addressAt = (parent: number, type: number): number =>
-    findNested(bytes, findNested(bytes, parent, tupleAttributes.addresses), type)
-  const address = (parent: number, type: number): string => printIp(readIp(view, addressAt(parent, type), family.size))
-  const port = (parent: number, type: number): number => {
-    const at = findNested(bytes, findNested(bytes, parent, tupleAttributes.transport), type)
+  const original = parseDirection(bytes, attribute(entryAttributes.original), family)
+  const reply = parseDirection(bytes, attribute(entryAttributes.reply), family)
+  const statusAt = attribute(entryAttributes.status)
+  if (original.source < 0 || reply.source < 0 || statusAt < 0) return 'failed'
+  const status = bytes.readUInt32BE(statusAt)
+  const address = (at: number): string => readAddress(view, at, family.size)
+  const client = status & statusBits.snat ? address(original.source) : undefined
+  if ((status & statusBits.dnat) === 0) return { original, reply, client, dnat: undefined }
+  const service = { address: address(original.destination), port: original.destinationPort }
+  const backend = { address: address(reply.source), port: reply.sourcePort }
+  return { original, reply, client, dnat: { service, backend } }
+}
+
+function parseDirection(bytes: Buffer, parent: number, family: Family): Direction {
+  const addresses = findNested(bytes, parent, tupleAttributes.addresses)
+  const transport = findNested(bytes, parent, tupleAttributes.transport)
+  const port = (type: number): number => {
+    const at = findNested(bytes, transport, type)
     // A protocol without a conntrack helper has no ports.
     return at < 0 ? 0 : bytes.readUInt16BE(at)
   }
-  const source = addressAt(original, family.source)
-  const statusAt = attribute(entryAttributes.status)
-  if (source < 0 || statusAt < 0) return 'failed'
-  let isOpenedByPod = port(original, transportAttributes.sourcePort) === tuplePort(tuple, 'local')
-  for (let byte = 0; byte < family.size; byte++)
-    isOpenedByPod &&= bytes[source + byte] === tupleByte(tuple, keyLayout.local + byte)
-  const status = bytes.readUInt32BE(statusAt)
-  let entry: ConntrackEntry = isOpenedByPod ? untranslated.egress : untranslated.ingress
-  if (!isOpenedByPod && status & statusBits.snat) entry = { isOpenedByPod, client: address(original, family.source) }
-  if ((status & statusBits.dnat) === 0) return entry
-  const reply = attribute(entryAttributes.reply)
-  const service = {
-    address: address(original, family.destination),
-    port: port(original, transportAttributes.destinationPort),
+  return {
+    source: findNested(bytes, addresses, family.source),
+    destination: findNested(bytes, addresses, family.destination),
+    sourcePort: port(transportAttributes.sourcePort),
+    destinationPort: port(transportAttributes.destinationPort),
   }
-  const backend = { address: address(reply, family.source), port: port(reply, transportAttributes.sourcePort) }
-  const dnat = { service, backend }
-  return entry.client === undefined ? { isOpenedByPod, dnat } : { isOpenedByPod, client: entry.client, dnat }
+}
+
+/** Whether the pod's packets travel in this direction. */
+function matches(bytes: Buffer, direction: Direction, tuple: Tuple): boolean {
+  for (let byte = 0; byte < familyOf(tuple).size; byte++) {
+    if (bytes[direction.source + byte] !== tupleByte(tuple, keyLayout.local + byte)) return false
+    if (bytes[direction.destination + byte] !== tupleByte(tuple, keyLayout.remote + byte)) return false
+  }
+  return direction.sourcePort === tuplePort(tuple, 'local') && direction.destinationPort === tuplePort(tuple, 'remote')
+}
+
+function seenFromPod({ client, dnat }: ParsedEntry, isOpenedByPod: boolean): ConntrackEntry {
+  return { isOpenedByPod, client: isOpenedByPod ? undefined : client, dnat }
 }

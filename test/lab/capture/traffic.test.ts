@@ -30,8 +30,9 @@ describeLab('flow capture', () => {
     await client.send('resume')
     const firewall = 'table inet other { chain forward { type filter hook forward priority 0; th dport 9999 drop; }; }'
     await node.run(['nft', firewall])
+    // More connections than one batch of conntrack lookups, so that both ends share entries.
     for (const address of spec.clusterIPs) {
-      expect([await client.send('tcp', address, 80, { count: 3 }), await client.send('udp', address, 80)]).toEqual([
+      expect([await client.send('tcp', address, 80, { count: 50 }), await client.send('udp', address, 80)]).toEqual([
         'ok',
         'ok',
       ])
@@ -70,11 +71,11 @@ describeLab('flow capture', () => {
     const recorded = (filter: string) => expect.poll(() => recorder.counts(`namespace=${name}&${filter}`), patiently)
 
     test('a flow to a Service names the Service and the backend', () =>
-      recorded('port=80').toEqual({ 'client > echo via server 80/TCP': 6, 'client > echo via server 80/UDP': 2 }))
+      recorded('port=80').toEqual({ 'client > echo via server 80/TCP': 100, 'client > echo via server 80/UDP': 2 }))
 
     test('the server sees its real clients: a pod, the node, and a NodePort client before masquerading', () =>
       recorded('port=8080&direction=INGRESS').toEqual({
-        'server < client via echo 8080/TCP': 6,
+        'server < client via echo 8080/TCP': 100,
         'server < client via echo 8080/UDP': 2,
         'server < 192.168.77.1 via echo 8080/TCP': 1,
         [`server < ${name} 8080/TCP`]: 1,
