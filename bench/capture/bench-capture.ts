@@ -9,6 +9,7 @@ import { echoService, type Recorder, startRecorder } from '../../test/lab/captur
 import { eventually } from '../../test/lab/eventually'
 import { checkout, type Lab, startLab } from '../../test/lab/lab'
 import type { LabPod } from '../../test/lab/pods'
+import { median } from '../bench-store'
 import { type Row, skippedRow } from '../print-rows'
 
 type Setup = {
@@ -47,30 +48,31 @@ export async function benchCapture(isQuick: boolean, say: (message: string) => v
   }
 }
 
-async function measureThroughput({ recorder, seconds }: Setup, client: LabPod, server: LabPod): Promise<Row> {
-  server.spawn(['iperf3', '--server'])
-  const gigabits = async (): Promise<number> =>
-    JSON.parse(await client.run(['iperf3', '--json', '--time=3', '--affinity=0,1', '--client', server.ip])).end
-      .sum_received.bits_per_second / 1e9
-  const on: number[] = []
-  const off: number[] = []
-  for (let round = 0; round < seconds / 9; round++) {
-    const agent = await recorder.startAgent('a')
-    await sleep(1500)
-    on.push(await gigabits())
-    await agent.stop()
-    await sleep(1500)
-    off.push(await gigabits())
+/**
+ * Throughput drifts by more than the cost of capture within seconds, so short runs alternate between node a and node b,
+ * which has no agent. The agent is paused during the runs on node b, so that they do not pay for its CPU time.
+ */
+async function measureThroughput({ lab, recorder, seconds }: Setup, client: LabPod, server: LabPod): Promise<Row> {
+  const plainServer = await lab.addPod({ name: 'plain-server', node: 'b' })
+  const plainClient = await lab.addPod({ name: 'plain-client', node: 'b' })
+  for (const pod of [server, plainServer]) pod.spawn(['iperf3', '--server'])
+  const agent = await recorder.startAgent('a')
+  await sleep(3000)
+  const gigabits = async (from: LabPod, to: LabPod): Promise<number> =>
+    JSON.parse(await from.run(['iperf3', '--json', '--time=1', '--affinity=0,1', '--client', to.ip])).end.sum_received
+      .bits_per_second / 1e9
+  const pairs: { readonly on: number; readonly off: number }[] = []
+  while (pairs.length < seconds) {
+    agent.child.kill('SIGSTOP')
+    const off = await gigabits(plainClient, plainServer).finally(() => agent.child.kill('SIGCONT'))
+    pairs.push({ off, on: await gigabits(client, server) })
   }
-  const [withCapture, without] = [percentile(on, 0.5), percentile(off, 0.5)]
-  return [
-    'iperf3 between pods, capture on against off',
-    `${withCapture.toFixed(1)} Gbit/s`,
-    `${without.toFixed(1)} Gbit/s`,
-    (withCapture / without).toFixed(2),
-    '≥ 0.95',
-    '',
-  ]
+  await agent.stop()
+  const ratios = pairs.map(({ on, off }) => on / off)
+  const ratio = (fraction: number): string => percentile(ratios, fraction).toFixed(2)
+  const rate = (side: 'on' | 'off'): string => `${median(pairs.map((pair) => pair[side])).toFixed(1)} Gbit/s`
+  const title = `iperf3 between pods, capture on against off (${pairs.length} pairs, quartiles ${ratio(0.25)} and ${ratio(0.75)})`
+  return [title, rate('on'), rate('off'), ratio(0.5), '≥ 0.95', '']
 }
 
 /** Both ends are on one node, so its agent records each connection twice. */
