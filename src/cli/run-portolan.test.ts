@@ -65,6 +65,17 @@ test('endpoints reports problems only for the requested Service', async () => {
   expect((await run('endpoints', 'shop/empty', '--from', 'samples/shop')).err).toContain('app=ghost')
 })
 
+test.each(['trace --node node-a --to', 'path shop/client', 'path --datapath cilium shop/client'])(
+  '%s reports problems only for the destination Service',
+  async (line) => {
+    const to = (service: string) => run(...line.split(' '), service, '--from', 'samples/shop')
+    const healthy = await to('shop/svc/web')
+    expect(healthy.code).toBe(0)
+    expect(healthy.err).not.toContain('shop/empty')
+    expect((await to('shop/svc/empty')).err).toContain('app=ghost')
+  },
+)
+
 test('trace fits an 80-column terminal and drops only the table header', async () => {
   const words = 'trace --ruleset samples/outage/node-a.save --to 10.96.0.20:80'.split(' ')
   const { out } = await runWords(words, { isTerminal: true, columns: 80 })

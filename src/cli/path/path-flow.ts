@@ -83,7 +83,7 @@ function textOf(checked: readonly Checked[], { walks, ...style }: Printing): str
       : `\n${printWalk(only.walk, { title: packetText(only.flow), notes: [], ...style })}`
   const unknown = checked.filter(({ check }) => check.computed === 'unknown').length
   const summary = `${countOf(checked.length, 'recorded packet')}: ${differing === 0 ? 'none differs from the expected result' : `${differing} ${differing === 1 ? 'differs' : 'differ'} from the expected result`}${unknown === 0 ? '' : `, ${unknown} unknown`}\n`
-  return fitText(style, plainLines(lines) + summary) + whole
+  return fitText(style, summary + plainLines(lines)) + whole
 }
 
 function plainLines(lines: readonly string[]): string {

@@ -11,6 +11,7 @@ import { coverWalk } from '../coverage/path-gaps'
 import type { Report } from '../report'
 import { statusOf } from '../report'
 import { readEnds } from '../targets/packet-ends'
+import { relatedFindings } from '../targets/related-findings'
 import { requireNode } from '../targets/require-node'
 import type { ProtocolName } from '../targets/target-syntax'
 import { parseProtocol } from '../targets/target-syntax'
@@ -60,10 +61,11 @@ export function queryPath(context: Context, request: PathRequest): PathReport {
   )
   const walked = walker.walk(question)
   const { walk, gaps } = coverWalk(context, question, walked)
+  const findings = [...walker.findings, ...walk.findings, ...tellUnmetBackend(walk, backend)]
   return {
     result: { ...walkJson(walk), coverage: coverageOf(context, gaps, noteDatapath(context, question, walked)) },
     status: statusOf([walk.request, walk.reply].flatMap((leg) => leg?.verdict ?? [])),
-    findings: [...walker.findings, ...walk.findings, ...tellUnmetBackend(walk, backend)],
+    findings: relatedFindings(context.cluster, findings, { ip: question.destination.ip, port: question.port }),
     walk,
     notes,
     names: walker.names,

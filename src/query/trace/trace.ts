@@ -21,6 +21,7 @@ import { destinationGaps } from '../coverage/object-gaps'
 import { decisiveRuleGaps } from '../coverage/rule-gaps'
 import type { Report } from '../report'
 import { statusOf } from '../report'
+import { relatedFindings } from '../targets/related-findings'
 import type { PacketRequest } from './trace-packet'
 import { tracePacket } from './trace-packet'
 import type { NodeRequest, TraceRules } from './trace-rules'
@@ -69,7 +70,10 @@ export function queryTrace(
   return {
     result,
     status: statusOf([result.verdict]),
-    findings: [...rules.findings, ...findings],
+    findings: [
+      ...relatedFindings(context.cluster, rules.findings, { ip: destination, port: destinationPort }),
+      ...findings,
+    ],
     packet,
     computed: rules.computed,
   }
