@@ -113,7 +113,7 @@ test('every file that README, ARCHITECTURE and CONTRIBUTING name is there', () =
 test('npm scripts that the pages name are in package.json', () => {
   const scripts = JSON.parse(read('package.json')).scripts as Record<string, string>
   const named = ['README.md', 'CONTRIBUTING.md'].flatMap((page) =>
-    [...read(page).matchAll(/npm run ([\w:]+)/g)].map(([, name]) => String(name)),
+    [...read(page).matchAll(/npm run ([\w:-]+)/g)].map(([, name]) => String(name)),
   )
   expect(named.filter((name) => scripts[name] === undefined)).toEqual([])
 })
