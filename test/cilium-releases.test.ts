@@ -164,6 +164,24 @@ describe('maps', () => {
     slice([{ addresses: [ip] }], { externalIPs: ['192.0.2.9'] }, { 'service.cilium.io/weight': weight }, `s${weight}`)
   const maglev = { ...worldConfig, 'bpf-lb-algorithm': 'maglev', 'bpf-lb-maglev-table-size': '251' }
 
+  const perService = { 'bpf-lb-algorithm-annotation': 'true', 'bpf-lb-maglev-table-size': '251' }
+  const terminating = (ready: boolean, serving: boolean) => ({
+    addresses: ['10.9.0.3'],
+    conditions: { ready, serving, terminating: true },
+  })
+
+  test.each([
+    [{}, 'toPorts is required', false],
+    [{ toPorts: [...toPorts, { port: '0', protocol: 'TCP' }] }, '65535', false],
+    [{ toPorts: [...toPorts, { port: '9', protocol: 'SCTP' }] }, 'must be TCP or UDP', false],
+    [{ toPorts, toHost: true }, 'toHost', true],
+  ])('reports the redirect backend %j', async (fields, message, applies) => {
+    const redirectBackend = { localEndpointSelector: { matchLabels: { app: 'server' } }, ...fields }
+    const { out, err } = await runOn('maps --node node-a', [redirect('192.0.2.5', '', { redirectBackend })])
+    expect((out + err).replace(/\s+/g, ' ')).toContain(message)
+    expect(out.includes('192.0.2.5:80')).toBe(applies)
+  })
+
   test.each<[string, Raw[], RegExp, string, Record<string, string>?]>([
     ['a wildcard frontend for a ClusterIP', [balancer()], /0\.50:0\/ANY.*non-routable/, '---yy'],
     ['a wildcard frontend for an external IP', [external], /2\.9:0\/ANY/, '-----'],
@@ -233,7 +251,7 @@ describe('maps', () => {
       /^8\.8\.0\.0\/16/,
       '-yyyy',
     ],
-    ['a backend hinted for another zone', [zoned, ...slice(hinted)], /0\.50:80.*10\.9\.0\.2/, 'yyyyy', topology],
+    ['a backend hinted for another zone', [zoned, ...slice(hinted)], /0\.50:80.*10\.9\.0\.2/, '--yyy', topology],
     [
       'the same with PreferClose',
       [zoned, ...slice(hinted, { trafficDistribution: 'PreferClose' })],
@@ -241,6 +259,52 @@ describe('maps', () => {
       '-----',
       topology,
     ],
+    [
+      'another zone under externalTrafficPolicy Local',
+      [
+        zoned,
+        ...slice(hinted, { trafficDistribution: 'PreferClose', type: 'NodePort', externalTrafficPolicy: 'Local' }),
+      ],
+      /0\.50:80.*9\.0\.2/,
+      'yy---',
+      topology,
+    ],
+    [
+      'another zone while a terminating backend has no hint',
+      [zoned, ...slice([...hinted, terminating(false, true)], { trafficDistribution: 'PreferClose' })],
+      /0\.50:80.*9\.0\.2/,
+      'yy---',
+      topology,
+    ],
+    ['a ready terminating backend', slice([terminating(true, false)]), /0\.50:80.*9\.0\.3/, 'yyyyy'],
+    ['a terminating backend that no longer serves', slice([terminating(false, false)]), /10\.9\.0\.3/, '--yyy'],
+    ['a ClusterIP that the type annotation excludes', [annotated('type', 'LoadBalancer')], /ClusterIP/, 'y----'],
+    [
+      'source ranges with the policy Deny',
+      [
+        balancer(
+          { loadBalancerSourceRanges: ['10.0.0.0/8'] },
+          { annotations: { 'service.cilium.io/src-ranges-policy': 'Deny' } },
+        ),
+      ],
+      /source-range, deny/,
+      '-yyyy',
+    ],
+    [
+      'source ranges for all types',
+      [external],
+      /ClusterIP.*source-range/,
+      '-yyyy',
+      { 'bpf-lb-source-range-all-types': 'true' },
+    ],
+    [
+      'a load balancer IP in Proxy mode',
+      [{ ...balancer(), status: { loadBalancer: { ingress: [{ ip: '192.0.2.80', ipMode: 'Proxy' }] } } }],
+      /2\.80:80/,
+      'y----',
+    ],
+    ['an enabled Maglev annotation', [annotated('lb-algorithm', 'maglev')], /^\[\d+\]\/v4/, '-yyyy', perService],
+    ['a capitalized Maglev annotation', [annotated('lb-algorithm', 'Maglev')], /^\[\d+\]\/v4/, '-y---', perService],
     ['a Maglev annotation that is not enabled', [annotated('lb-algorithm', 'maglev')], /^\[\d+\]\/v4/, '-----'],
     ['the egress IP in an excluded CIDR', [zoned, egressPolicy()], /113\.10 Excluded CIDR/, 'yyyyy'],
     [
@@ -260,14 +324,14 @@ describe('maps', () => {
       'another zone under PreferSameNode',
       [zoned, ...slice(hinted, { trafficDistribution: 'PreferSameNode' })],
       /0\.50:80.*9\.0\.2/,
-      'yyyy-',
+      '--yy-',
       topology,
     ],
     [
       'another zone under PreferSameZone',
       [zoned, ...slice(hinted, { trafficDistribution: 'PreferSameZone' })],
       /0\.50:80.*9\.0\.2/,
-      'yyyy-',
+      '--yy-',
       topology,
     ],
     [
@@ -347,7 +411,7 @@ describe('maps', () => {
         }),
       ],
       /^10\.244\.2\.40 0\.0/,
-      '-----',
+      'y----',
     ],
     [
       'a Cilium Gateway by its standard label',
@@ -381,7 +445,7 @@ describe('maps', () => {
         ),
       ],
       /check source-range, deny/,
-      'yyyyy',
+      '-yyyy',
     ],
     ['aggregate identities', [], /Ingress: 14 ANY/, '----y'],
   ])('%s', (_, objects, entry, present, settings) => {

@@ -68,7 +68,8 @@ export function datapathSettings(cluster: Cluster, options: CiliumOptions = {}):
     replacesKubeProxy: isProxy || flag('enable-node-port', false),
     lbMode: mode === 'dsr' || mode === 'hybrid' ? mode : 'snat',
     hasModeAnnotation: supports(policy.version, 'dsrFlag') && flag('bpf-lb-mode-annotation', false),
-    hasAlgorithmAnnotation: flag('bpf-lb-algorithm-annotation', false),
+    hasAlgorithmAnnotation:
+      supports(policy.version, 'algorithmAnnotation') && flag('bpf-lb-algorithm-annotation', false),
     hasWildcardFrontends: supports(policy.version, 'wildcardFrontends') && flag('bpf-lb-enable-wildcard-entries', true),
     isLbIpamDefault: (data['default-lb-service-ipam'] ?? 'lbipam') === 'lbipam',
     usesMaglev: data['bpf-lb-algorithm'] === 'maglev' || data['node-port-algorithm'] === 'maglev',
@@ -76,7 +77,8 @@ export function datapathSettings(cluster: Cluster, options: CiliumOptions = {}):
     hasAffinity: isAlwaysOn || flag('enable-session-affinity', isProxy),
     hasExternalClusterIp: flag('bpf-lb-external-clusterip', false),
     checksSourceRanges: isAlwaysOn || flag('enable-svc-source-range-check', true),
-    checksRangesOfAllTypes: flag('bpf-lb-source-range-all-types', false),
+    checksRangesOfAllTypes:
+      supports(policy.version, 'sourceRangesForAllTypes') && flag('bpf-lb-source-range-all-types', false),
     tellsProtocols: supports(policy.version, 'serviceProtocols') && flag('bpf-lb-proto-diff', true),
     hasServiceTopology: flag('enable-service-topology', false),
     hasEgressGateway: flag('enable-egress-gateway', flag('enable-ipv4-egress-gateway', config === undefined)),

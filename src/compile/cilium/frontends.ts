@@ -26,7 +26,7 @@ export function frontendsOf(
   nodeIps: readonly Ip[],
   settings: DatapathSettings,
 ): readonly FrontendAddress[] {
-  const { service, servicePort, clusterIP, port, nodePort, externalIPs, loadBalancerVIPs } = plan
+  const { service, servicePort, clusterIP, port, nodePort, externalIPs } = plan
   const index = service.ports.indexOf(servicePort)
   const isReserved = isInNodePortRange(settings, port) && supports(settings.policy.version, 'nodePortRangeReserved')
   const at = (type: FrontendType, text: string, path: string): readonly FrontendAddress[] => {
@@ -41,6 +41,7 @@ export function frontendsOf(
   if (!settings.replacesKubeProxy) {
     return wanted(
       plan,
+      settings,
       supports(settings.policy.version, 'externalIpsBesideKubeProxy') ? [...cluster, ...external] : cluster,
     )
   }
@@ -53,18 +54,32 @@ export function frontendsOf(
       path: `spec.ports[${index}].nodePort`,
     }),
   )
-  return wanted(plan, [
+  return wanted(plan, settings, [
     ...cluster,
     ...nodePorts,
     ...external,
-    ...loadBalancerVIPs.flatMap((text) => {
+    ...loadBalancerIps(plan, settings).flatMap((text) => {
       const place = service.loadBalancerIngress.findIndex(({ ip }) => ip === text)
       return at('LoadBalancer', text, `status.loadBalancer.ingress[${place}].ip`)
     }),
   ])
 }
 
-function wanted({ service }: ServicePortPlan, all: readonly FrontendAddress[]): readonly FrontendAddress[] {
+/** A release that does not read `ipMode` also creates frontends for `Proxy` addresses. */
+function loadBalancerIps(
+  { service, clusterIP, loadBalancerVIPs }: ServicePortPlan,
+  { policy }: DatapathSettings,
+): readonly string[] {
+  if (supports(policy.version, 'loadBalancerIpMode')) return loadBalancerVIPs
+  return service.loadBalancerIngress.flatMap(({ ip }) => ip ?? []).filter((ip) => familyOf(ip) === familyOf(clusterIP))
+}
+
+function wanted(
+  { service }: ServicePortPlan,
+  { policy }: DatapathSettings,
+  all: readonly FrontendAddress[],
+): readonly FrontendAddress[] {
+  if (!supports(policy.version, 'serviceTypeAnnotation')) return all
   const limit = service.meta.annotations[typeAnnotation]
   if (limit !== 'ClusterIP' && limit !== 'NodePort' && limit !== 'LoadBalancer') return all
   return all.filter(({ type }) => type === limit || type === 'ExternalIPs')

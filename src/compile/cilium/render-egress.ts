@@ -6,7 +6,7 @@ import { type EndpointSelector, endpointSelector, selectsLabels } from '#compile
 import type { LabelSet } from '#compile/identities/label'
 import { networkPolicyPeer } from '#compile/policy/cilium-selectors'
 import type { CiliumEgressGatewayPolicy, EgressSelector } from '#model/cilium-network'
-import { supports } from '#model/cilium-version'
+import { ciliumCapabilities, supports } from '#model/cilium-version'
 import { refOf } from '#model/meta'
 import { matchesSelector } from '#model/selector'
 import { type ChosenGateway, gatewaysOf } from './egress-gateways'
@@ -120,9 +120,10 @@ function isInvalid({ findings, settings }: NodeWorld, policy: CiliumEgressGatewa
 }
 
 /** The agent pools the nodeSelectors of all entries: a pod must match any pod selector and any node selector. */
-function selectedPods({ cluster, pods }: NodeWorld, { selectors }: CiliumEgressGatewayPolicy): readonly PodEndpoint[] {
-  const podSelectors = selectors.map(wantedLabels)
-  const nodeSelectors = selectors.flatMap(({ nodes }) => nodes ?? [])
+function selectedPods(world: NodeWorld, policy: CiliumEgressGatewayPolicy): readonly PodEndpoint[] {
+  const { cluster, pods } = world
+  const podSelectors = policy.selectors.map(wantedLabels)
+  const nodeSelectors = entriesWithNodeSelector(world, policy).flatMap(({ nodes }) => nodes ?? [])
   const known = new Map<LabelSet, boolean>()
   return pods.filter(({ pod, labels }) => {
     const matches = known.get(labels) ?? podSelectors.some((one) => selectsLabels(one, labels))
@@ -131,6 +132,27 @@ function selectedPods({ cluster, pods }: NodeWorld, { selectors }: CiliumEgressG
     const nodeLabels = cluster.nodes.get(pod.nodeName ?? '')?.meta.labels ?? {}
     return nodeSelectors.some((one) => matchesSelector(one, nodeLabels))
   })
+}
+
+/** The API server prunes the field if the release's CRD lacks it. */
+function entriesWithNodeSelector(
+  { settings, findings }: NodeWorld,
+  { selectors, meta }: CiliumEgressGatewayPolicy,
+): readonly EgressSelector[] {
+  const entries = selectors.filter(({ nodes }) => nodes !== undefined)
+  const { version } = settings.policy
+  if (supports(version, 'egressNodeSelector')) return entries
+  for (const { path } of entries) {
+    findings.push(
+      mapsFinding('maps.egress-invalid', {
+        message: `Cilium ${version} does not support nodeSelector in selectors, which requires ${ciliumCapabilities.egressNodeSelector}`,
+        object: refOf(meta),
+        origin: meta.origin,
+        path: `${path}.nodeSelector`,
+      }),
+    )
+  }
+  return []
 }
 
 function wantedLabels({ pods, namespaces }: EgressSelector): EndpointSelector {

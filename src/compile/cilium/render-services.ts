@@ -26,7 +26,7 @@ import {
   weightsOf,
 } from './service-backends'
 import { type FrontendType, flagsOfFrontend, serviceFlags } from './service-flags'
-import { allowsWildcard, isExposedOnNode, modeFlagsOf } from './service-options'
+import { algorithmOf, allowsWildcard, deniesSourceRanges, isExposedOnNode, modeFlagsOf } from './service-options'
 
 export type SourceRangeRow = { readonly revNat: number; readonly prefix: Prefix; readonly source: RowSource }
 
@@ -134,10 +134,10 @@ function addScope(world: NodeWorld, lb: Lb, { plan, frontend, backends, scope, m
         hasAffinity: settings.hasAffinity && plan.affinitySeconds !== undefined,
         isRoutable: !isSurrogate && (type !== 'ClusterIP' || settings.hasExternalClusterIp),
         hasSourceRanges: ranges.length > 0,
-        deniesSources: meta.annotations['service.cilium.io/src-ranges-policy'] === 'deny',
+        deniesSources: deniesSourceRanges(world, plan.service),
       }),
     ...(settings.hasAffinity && plan.affinitySeconds !== undefined && { affinitySeconds: plan.affinitySeconds }),
-    algorithm: settings.hasAlgorithmAnnotation ? algorithmOf(meta.annotations['service.cilium.io/lb-algorithm']) : 0,
+    algorithm: algorithmOf(world, plan.service),
     slots: usable.map((one) => lb.backendOf(one, protocol)),
     ...(weights.size > 0 && { weights: usable.map(({ endpoint }) => weights.get(endpoint.endpoint)) }),
     inactiveSlots: inactive.map((one) => lb.backendOf(one, protocol)),
@@ -163,10 +163,6 @@ function rangesOf(
     const path = `spec.loadBalancerSourceRanges[${index}]`
     return prefix === undefined ? [] : [{ prefix, path }]
   })
-}
-
-function algorithmOf(text: string | undefined): number {
-  return text === 'random' ? 1 : text === 'maglev' ? 2 : 0
 }
 
 function tellEmpty(

@@ -17,11 +17,11 @@ export function backendsOf(
   { policy }: DatapathSettings,
   weights: Weights,
 ): readonly PortBackend[] {
-  const readyWins = supports(policy.version, 'readyTerminatingIsActive')
+  const keepsNonServing = supports(policy.version, 'nonServingBackendsKept')
   return plan.endpoints.flatMap((endpoint): readonly PortBackend[] => {
     if (weights.get(endpoint.endpoint) === 0) return []
-    if (endpoint.isReady && (readyWins || !endpoint.isTerminating)) return [{ endpoint, state: 'active' }]
-    return endpoint.isTerminating ? [{ endpoint, state: 'terminating' }] : []
+    if (endpoint.isReady) return [{ endpoint, state: 'active' }]
+    return endpoint.isTerminating && (endpoint.isServing || keepsNonServing) ? [{ endpoint, state: 'terminating' }] : []
   })
 }
 
@@ -46,19 +46,27 @@ export function localBackends(backends: readonly PortBackend[]): readonly PortBa
 /** Topology-aware routing. Cilium reads zone hints, but finds same-node backends by nodeName. */
 export function nearestBackends(
   backends: readonly PortBackend[],
-  { service, isInternalLocal }: ServicePortPlan,
+  { service, isInternalLocal, isExternalLocal }: ServicePortPlan,
   { settings, cluster, node }: NodeWorld,
 ): readonly PortBackend[] {
-  const preference = settings.hasServiceTopology && !isInternalLocal ? preferenceOf(service, settings) : undefined
+  if (!settings.hasServiceTopology || isInternalLocal) return backends
+  const zone = cluster.nodes.get(node)?.meta.labels[zoneLabel] ?? ''
+  const isForZone = ({ endpoint }: PlannedEndpoint): boolean => endpoint.forZones?.includes(zone) === true
+  const isHinted = ({ endpoint }: PlannedEndpoint): boolean => (endpoint.forZones?.length ?? 0) > 0
+  if (!supports(settings.policy.version, 'topologyPerFrontend')) {
+    // Older agents filter once per Service, including terminating backends, whether or not the Service requests it.
+    const inZone = backends.filter(({ endpoint }) => isForZone(endpoint))
+    return !isExternalLocal && inZone.length > 0 && backends.every(({ endpoint }) => isHinted(endpoint))
+      ? inZone
+      : backends
+  }
+  const preference = preferenceOf(service, settings)
   if (preference === undefined) return backends
   const active = backends.filter(({ state }) => state === 'active').map(({ endpoint }) => endpoint)
   const only = (kept: (endpoint: PlannedEndpoint) => boolean): readonly PortBackend[] =>
     backends.filter(({ endpoint, state }) => state === 'terminating' || kept(endpoint))
   if (preference === 'node' && active.some(({ isLocal }) => isLocal)) return only(({ isLocal }) => isLocal)
-  const zone = cluster.nodes.get(node)?.meta.labels[zoneLabel] ?? ''
-  const isForZone = ({ endpoint }: PlannedEndpoint): boolean => endpoint.forZones?.includes(zone) === true
-  const areHinted = active.every(({ endpoint }) => (endpoint.forZones?.length ?? 0) > 0)
-  return areHinted && active.some(isForZone) ? only(isForZone) : backends
+  return active.every(isHinted) && active.some(isForZone) ? only(isForZone) : backends
 }
 
 function preferenceOf(

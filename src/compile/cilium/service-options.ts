@@ -55,6 +55,19 @@ function hasDsrFlag({ settings }: NodeWorld, protocol: string, service: Service)
   return lbMode === 'dsr' && supports(policy.version, 'dsrFlag')
 }
 
+export function deniesSourceRanges({ settings }: NodeWorld, { meta }: Service): boolean {
+  const value = meta.annotations['service.cilium.io/src-ranges-policy']
+  return value?.toLowerCase() === 'deny' && supports(settings.policy.version, 'sourceRangesPolicy')
+}
+
+/** The algorithm's number in the Service map. 0 selects the agent's default. */
+export function algorithmOf({ settings }: NodeWorld, { meta }: Service): number {
+  if (!settings.hasAlgorithmAnnotation) return 0
+  const value = meta.annotations['service.cilium.io/lb-algorithm']
+  const name = supports(settings.policy.version, 'caseSensitiveAlgorithm') ? value : value?.toLowerCase()
+  return name === 'random' ? 1 : name === 'maglev' ? 2 : 0
+}
+
 /** Only addresses that Cilium manages get a wildcard frontend. */
 export function allowsWildcard({ settings }: NodeWorld, { loadBalancerClass }: Service): boolean {
   if (loadBalancerClass === undefined) return settings.isLbIpamDefault

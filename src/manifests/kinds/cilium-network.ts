@@ -11,7 +11,6 @@ import type {
 } from '#model/cilium-network'
 import type { CiliumEndpointObject, CiliumText } from '#model/cilium-policy'
 import type { Meta } from '#model/meta'
-import type { Protocol } from '#model/service'
 import { addressAt } from './addresses'
 import {
   ciliumItemsAt,
@@ -92,11 +91,14 @@ export function parseLocalRedirectPolicy(root: Fields, meta: Meta): CiliumLocalR
   const before = root.reading.findings.length
   checkVersion(root, ['cilium.io/v2'])
   const spec = mapAt(root, 'spec')
+  tellUnknown(spec, ['redirectFrontend', 'redirectBackend', 'skipRedirectFromBackend', 'description'])
   const frontend = frontendOf(mapAt(spec, 'redirectFrontend'), meta.namespace)
   if (frontend === undefined) {
     refuse(spec, 'redirectFrontend', 'exactly one of addressMatcher and serviceMatcher is required')
   }
   const backend = mapAt(spec, 'redirectBackend')
+  tellUnknown(backend, ['localEndpointSelector', 'toPorts'])
+  const ports = requiredPortsAt(backend)
   const backends = ciliumLabelSelectorAt(backend, 'localEndpointSelector')
   if (backends === undefined) refuse(backend, 'localEndpointSelector', 'localEndpointSelector is required')
   if (isRefusedSince(root, before) || frontend === undefined || backends === undefined) return undefined
@@ -104,7 +106,7 @@ export function parseLocalRedirectPolicy(root: Fields, meta: Meta): CiliumLocalR
     meta,
     frontend,
     backends,
-    ports: redirectPortsAt(backend),
+    ports,
     ...(flagAt(spec, 'skipRedirectFromBackend') === true && { skipsBackends: true }),
   }
 }
@@ -113,10 +115,12 @@ function frontendOf(fields: Fields, namespace: string): RedirectFrontend | undef
   if (has(fields, 'addressMatcher') === has(fields, 'serviceMatcher')) return undefined
   if (has(fields, 'addressMatcher')) {
     const matcher = mapAt(fields, 'addressMatcher')
+    tellUnknown(matcher, ['ip', 'toPorts'])
     const ip = addressAt(matcher, 'ip')
-    return ip === undefined ? undefined : { kind: 'address', ip, ports: redirectPortsAt(matcher) }
+    return ip === undefined ? undefined : { kind: 'address', ip, ports: requiredPortsAt(matcher) }
   }
   const matcher = mapAt(fields, 'serviceMatcher')
+  tellUnknown(matcher, ['serviceName', 'namespace', 'toPorts'])
   const name = plainNameAt(matcher, 'serviceName')
   if (name === undefined) return undefined
   return {
@@ -127,13 +131,23 @@ function frontendOf(fields: Fields, namespace: string): RedirectFrontend | undef
   }
 }
 
+function requiredPortsAt(fields: Fields): readonly RedirectPort[] {
+  if (!has(fields, 'toPorts')) refuse(fields, 'toPorts', 'toPorts is required')
+  return redirectPortsAt(fields)
+}
+
 function redirectPortsAt(fields: Fields): readonly RedirectPort[] {
   return (ciliumItemsAt(fields, 'toPorts') === undefined ? [] : mapsAt(fields, 'toPorts')).flatMap((entry) => {
+    tellUnknown(entry, ['port', 'protocol', 'name'])
     const port = Number(ciliumTextAt(entry, 'port'))
     const name = nameAt(entry, 'name')
-    const protocol = (nameAt(entry, 'protocol') ?? 'TCP').toUpperCase() as Protocol
+    const protocol = nameAt(entry, 'protocol') ?? 'TCP'
     if (!(Number.isInteger(port) && port > 0 && port < 65536)) {
       refuse(entry, 'port', 'a port from 1 to 65535 is required')
+      return []
+    }
+    if (protocol !== 'TCP' && protocol !== 'UDP') {
+      refuse(entry, 'protocol', 'protocol must be TCP or UDP')
       return []
     }
     return [{ port, protocol, ...(name !== undefined && { name }) }]
