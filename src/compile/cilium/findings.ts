@@ -37,7 +37,7 @@ export const mapsFindings = {
   },
   'maps.egress-invalid': {
     severity: 'error',
-    meaning: 'The agent rejects an egress gateway policy, so it has no effect.',
+    meaning: 'The agent rejects an egress gateway policy, or the release lacks one of its fields.',
   },
   'maps.egress-no-gateway': {
     severity: 'error',
