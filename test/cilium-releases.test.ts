@@ -633,7 +633,7 @@ describe('Hubble recordings', () => {
       source: { identity: 1, labels: ['reserved:host'] },
     })
     expect(code).toBe(3)
-    expect(out).toMatch(/add the CiliumNode objects\n.*1 unknown\n$/)
+    expect(out).toMatch(/^.*1 unknown\n.*\n.*add the CiliumNode objects\n$/)
     expect(err).not.toContain('error')
   })
 
