@@ -206,7 +206,7 @@ export async function startBroker(place: readonly string[]) {
   const port = await new Promise<number>((done, fail) => {
     child.stdout.on('data', (chunk) => {
       output += String(chunk)
-      const found = /listening on http:\/\/127\.0\.0\.1:(\d+)/.exec(output)?.[1]
+      const found = /answers on http:\/\/127\.0\.0\.1:(\d+)/.exec(output)?.[1]
       if (found !== undefined) done(Number(found))
     })
     child.once('exit', (code) => fail(new Error(`the broker exited with status ${code}`)))

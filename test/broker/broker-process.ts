@@ -40,7 +40,7 @@ export async function startProcess(
   const url = await new Promise<string>((done, fail) => {
     const take = (chunk: Buffer): void => {
       output += chunk.toString()
-      const found = /listening on (http:\/\/\S+)/.exec(output)?.[1]
+      const found = /answers on (http:\/\/\S+)/.exec(output)?.[1]
       if (found !== undefined) done(found)
     }
     child.stdout.on('data', take)

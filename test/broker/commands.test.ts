@@ -50,7 +50,7 @@ describe('against a broker', () => {
 
   test('the start-up line names the address and the database', () => {
     expect(broker.output()).toMatch(
-      /^portolan broker \S+ listening on http:\/\/127\.0\.0\.1:\d+ \(API at .*\/docs\); database: embedded in /m,
+      /^portolan broker \S+ answers on http:\/\/127\.0\.0\.1:\d+ \(API at .*\/docs\); database: embedded in /m,
     )
     expect(broker.output()).not.toContain(token)
   })

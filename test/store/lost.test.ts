@@ -37,7 +37,7 @@ test('a broker whose database thread dies says so and ends; what it acknowledged
   })
   try {
     const first = startBroker(join(folder, 'data'))
-    const url = /listening on (\S+)/.exec(await first.said)?.[1]
+    const url = /answers on (\S+)/.exec(await first.said)?.[1]
     const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'a', namespace: 'shop', uid: 'u1' } }
     const taken = await fetch(`${url}/pod/spec`, {
       method: 'POST',
@@ -62,7 +62,7 @@ test('a broker whose database thread dies says so and ends; what it acknowledged
     )
 
     const second = startBroker(join(folder, 'data'))
-    const again = /listening on (\S+)/.exec(await second.said)?.[1]
+    const again = /answers on (\S+)/.exec(await second.said)?.[1]
     const pods = await (await fetch(`${again}/pod/info`)).text()
     expect(pods).toContain('"10.0.0.1"')
     await Promise.all([...threads].map((thread) => thread.terminate()))

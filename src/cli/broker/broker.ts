@@ -192,5 +192,6 @@ async function openPatiently({ options, name }: ChosenDatabase, log: Logger): Pr
 
 function startLine(url: string, { name }: ChosenDatabase, { engine }: Store): string {
   const kind = engine === 'postgres' ? 'PostgreSQL ' : ''
-  return `portolan broker ${version} listening on ${url} (API at ${url}/docs); database: ${kind}${name}\n`
+  // Programs parse this line to learn the port, so its wording must not change.
+  return `portolan broker ${version} answers on ${url} (API at ${url}/docs); database: ${kind}${name}\n`
 }
