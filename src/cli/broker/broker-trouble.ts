@@ -43,7 +43,9 @@ export function troubleOf(base: string, error: unknown, patienceMs: number): Tro
   if (cause instanceof Error) return troubleOf(base, cause, patienceMs)
   // What fetch says of the ports that web pages may not ask, such as 9 and 6000.
   if (error.message === 'bad port') return { why: 'HTTP clients block this port' }
-  return troubleOfCode(base, (error as NodeJS.ErrnoException).code ?? '') ?? { why: oneLine(error.message) }
+  // Node 24's fetch gives parser errors no code.
+  const code = error.name === 'HTTPParserError' ? 'HPE_' : (error as NodeJS.ErrnoException).code
+  return troubleOfCode(base, code ?? '') ?? { why: oneLine(error.message) }
 }
 
 function troubleOfCode(base: string, code: string): Trouble | undefined {
