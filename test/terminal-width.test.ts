@@ -1,6 +1,6 @@
 /** Every command of the golden tests fits a terminal, loses no name or address, and keeps the formats that programs read. */
 import { basename } from 'node:path'
-import { test } from 'vitest'
+import { expect, test } from 'vitest'
 import { parseStory, playStory, runLine, storyPaths } from './stories/story'
 import { expectToFit } from './support/terminal-width'
 
@@ -21,4 +21,10 @@ test.each([
   'path --flow samples/flows/hubble.jsonl --from samples/cilium',
 ])('portolan %s fits 80 and 120 columns', async (line) => {
   for (const columns of [80, 120]) await expectToFit(line.split(' '), columns)
+})
+
+test('a long trace keeps its verdict on the screen', async () => {
+  const { out } = await expectToFit('trace --from samples/shop --node node-a --to 10.96.0.20:80'.split(' '), 80)
+  expect(out).toContain('ALLOWED')
+  expect(out.split('\n').length).toBeLessThan(32)
 })

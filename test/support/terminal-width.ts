@@ -23,7 +23,9 @@ export async function expectToFit(words: readonly string[], columns: number) {
   if (isForPrograms && !words.includes('--explain')) expect.soft(shown.out, line).toBe(piped.out)
   expect.soft(tooWide((isForPrograms ? '' : shown.out) + shown.err, columns), line).toEqual([])
   const names = (piped.out + piped.err).split(/\s+/).filter((word) => /\w[./:-]\w/.test(word) && !word.endsWith('…'))
-  const text = shown.out + shown.err
+  const omitsHops = shown.out.includes('Use -o wide for every hop')
+  const text: string =
+    shown.out + shown.err + (omitsHops ? (await expectToFit([...words, '-o', 'wide'], columns)).out : '')
   expect
     .soft(
       [...new Set(names)].filter((name) => !text.includes(name)),

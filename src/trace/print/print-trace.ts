@@ -12,6 +12,9 @@ export type TracePrinting = {
   readonly terminal?: TerminalStyle | undefined
 }
 
+/** More lines would scroll the verdict out of a terminal. */
+const screenLines = 32
+
 export function printTrace(trace: Trace, printing: TracePrinting): string {
   const summary = [
     `${printing.title}\n`,
@@ -20,8 +23,11 @@ export function printTrace(trace: Trace, printing: TracePrinting): string {
     printMasquerade(trace.masquerade),
     trace.simulated === undefined ? '' : printSimulated(trace.simulated),
     (trace.branches ?? []).length === 0 ? '' : printBranches(trace.branches ?? []),
-  ]
-  return [...summary.map((part) => wrapLines(part, printing)), printHops(trace.hops, printing)]
+  ].map((part) => wrapLines(part, printing))
+  const hops = printHops(trace.hops, printing)
+  const isLong = [...summary, hops].join('').split('\n').length > screenLines
+  const omitsHops = isLong && printing.terminal !== undefined && !printing.isWide
+  return [...summary, omitsHops ? 'Use -o wide for every hop and rule.\n' : hops]
     .filter((part) => part !== '')
     .join('\n')
     .replaceAll(/[^\n]+/g, plainText)
