@@ -213,7 +213,12 @@ function hookRowsOrSkipped(datapath: DatapathCase, rounds: number): readonly Row
     return hookRows(datapath, rounds)
   } catch (error) {
     if (!(error instanceof Failure)) throw error
-    return [skippedRow('no match on the ingress hook, against 64 linear nftables rules', error.message)]
+    return [
+      skippedRow(
+        'no match on the ingress hook, against 64 linear nftables rules',
+        `the kernel refused XDP live frames: ${error.message}`,
+      ),
+    ]
   }
 }
 
