@@ -44,3 +44,14 @@ test('a streamed row that is wider than the samples still fits', () => {
   const name = 'shop/checkout-84b6cd5f79-r7xqd'
   expect(printRow([name, name])).toBe(`${name}\n  ${name}\n`)
 })
+
+test.each(['a => b\u00a0c d', 'a : TCP 80\u3000c d', '5 %\u00a0c d'])('wrapping keeps all of %j', (text) => {
+  expect(wrap(narrow, text)).toEqual([text])
+})
+
+test('the portolan namespace is not mistaken for a command', () => {
+  expect(wrap(narrow, 'no pod in namespace portolan has app.kubernetes.io/component=broker')).toEqual([
+    'no pod in namespace portolan has',
+    'app.kubernetes.io/component=broker',
+  ])
+})

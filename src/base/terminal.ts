@@ -19,12 +19,13 @@ export function paint({ hasColor }: TerminalStyle, tone: Tone, text: string): st
   return hasColor ? `\u001b[${colorCodes[tone]}m${text}\u001b[0m` : text
 }
 
-const commandStart = '(?:portolan|helm|cilium-dbg|mkdir) |conntrack -|kubectl (?:-n|get|describe|label|apply|config) '
+const commandStart =
+  '(?<![Nn]amespace )(?:portolan|helm|cilium-dbg|mkdir) |conntrack -|kubectl (?:-n|get|describe|label|apply|config) '
 const commandLine = new RegExp(`^ *(?:${commandStart})`)
-/** A command in a sentence, the parts of `A => B : TCP 80`, a percentage, or a word. */
+/** A command in a sentence, the parts of `A => B : TCP 80`, a percentage, or a word. Each must end at a space, or text is lost. */
 const unbreakable = new RegExp(
-  `(?<=^| )(?:\\(?(?:${commandStart}).*?(?:[,;:.)](?= )|(?= (?:for|on|to|with|and|or|can) | \\[)|$)|(?:=>|: \\S+|-> (?:TCP|UDP|SCTP|All)) \\S+|\\S+ %\\S*|[^ ]*)`,
-  'g',
+  `(?<=^| )(?:\\(?(?:${commandStart}).*?(?:[,;:.)](?= )|(?= (?:for|on|to|with|and|or|can) | \\[)|$)|(?:=>|: [^ ]+|-> (?:TCP|UDP|SCTP|All)) [^ ]+|[^ ]+ %[^ ]*|[^ ]*)`,
+  'gs',
 )
 
 /** Breaks at spaces only, so an address or a name is never split. `indent` is the width already used on each line. */
