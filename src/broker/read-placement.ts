@@ -1,6 +1,6 @@
 /** Reads from the API server where a pod runs, to settle conflicts between agents. */
 import { canonicalAddresses } from '#flows/address'
-import { isHostName } from '#flows/flow-detail'
+import { explainBadName } from '#manifests/kinds/names'
 import type { ClusterClient } from '#sources/cluster-client'
 import type { OwnerName, Placement } from '#store/agents/agent-store'
 
@@ -15,12 +15,12 @@ type PodOrNode = {
 }
 
 export async function readPlacement(
-  client: ClusterClient,
+  client: Pick<ClusterClient, 'get'>,
   { namespace, name }: OwnerName,
 ): Promise<Placement | undefined> {
   const isNode = namespace === ''
   // Agents choose these names, and they become part of a URL.
-  if (!isHostName(name) || !(isNode || isHostName(namespace))) return undefined
+  if (name === '' || explainBadName('Pod', name) || explainBadName('Namespace', namespace)) return undefined
   const path = isNode ? `/api/v1/nodes/${name}` : `/api/v1/namespaces/${namespace}/pods/${name}`
   const found = (await client.get(path)) as PodOrNode | undefined
   const { phase, podIPs = [], addresses = [] } = found?.status ?? {}

@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest'
+import { readPlacement } from './read-placement'
+
+const client = { get: async () => ({ metadata: { uid: 'u' }, spec: { nodeName: 'a' } }) }
+
+test.each(['shop', ''])('a name longer than a DNS label is looked up in namespace %j', async (namespace) => {
+  expect(await readPlacement(client, { namespace, name: 'a'.repeat(80) })).toMatchObject({ uid: 'u' })
+})
+
+test.each([
+  ['shop', ''],
+  ['shop', '..'],
+  ['shop', 'a/log'],
+  ['shop', 'a?watch'],
+  ['..', 'a'],
+])('the invalid name %j %j is not looked up', async (namespace, name) => {
+  expect(await readPlacement(client, { namespace, name })).toBeUndefined()
+})
