@@ -11,8 +11,8 @@ export function printAudit(report: AuditReport, style: TerminalStyle): string {
   return [
     printCounts(report),
     section('Would be denied', report.groups.map(printGroup)),
-    table('By policy', ['POLICY', 'FLOWS', 'SEEN'], policyRows(report)),
-    table('By peer', ['PEER', 'FLOWS', 'SEEN'], offenderRows(report)),
+    table('Denied flows by policy', ['POLICY', 'FLOWS', 'SEEN'], policyRows(report)),
+    table('Denied flows by peer', ['PEER', 'FLOWS', 'SEEN'], offenderRows(report)),
     section('Unknown', report.unknowns.map(printUnknown)),
   ].join('')
 }
