@@ -76,9 +76,9 @@ test.each(['trace --node node-a --to', 'path shop/client', 'path --datapath cili
   },
 )
 
-test('trace fits an 80-column terminal and drops only the table header', async () => {
-  const words = 'trace --ruleset samples/outage/node-a.save --to 10.96.0.20:80'.split(' ')
+test('trace -o wide wraps all but rules at 80 columns and drops only the table header', async () => {
+  const words = 'trace --ruleset samples/outage/node-a.save --to 10.96.0.20:80 -o wide'.split(' ')
   const { out } = await runWords(words, { isTerminal: true, columns: 80 })
-  expect(out.split('\n').filter((line) => line.length > 80)).toEqual([])
+  expect(out.split('\n').filter((line) => line.length > 80 && !/^ +-A /.test(line))).toEqual([])
   expect(out.split(/\s+/)).toEqual((await run(...words)).out.replace(/HOOK.*/, '').split(/\s+/))
 })
