@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -12,8 +12,11 @@ import { checkout } from './lab'
 function copyBase(root: string) {
   const tools = ['sh', 'ln', 'env', 'tc'].map((name) => mustRun(['which', name]).trim())
   const libraries = mustRun(['ldd', process.execPath, ...tools]).match(/\/\S+(?= \()/g) ?? []
-  for (const path of new Set([...tools, ...libraries, '/bin/sh'])) cpSync(path, join(root, path), { dereference: true })
-  cpSync(process.execPath, join(root, 'usr/local/bin/node'))
+  // Node.js keeps its path, because some builds find their libraries relative to it.
+  for (const path of new Set([process.execPath, ...tools, ...libraries, '/bin/sh']))
+    cpSync(realpathSync(path), join(root, path))
+  mkdirSync(join(root, 'usr/local/bin'), { recursive: true })
+  if (process.execPath !== '/usr/local/bin/node') symlinkSync(process.execPath, join(root, 'usr/local/bin/node'))
 }
 
 /** The output of the build stage, taken from the checkout to avoid a second npm install. */
