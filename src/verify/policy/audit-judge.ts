@@ -75,13 +75,14 @@ export function judgeFlow(judge: AuditJudge, recorded: ObservedFlow): AuditVerdi
   const port = connectedPort(flow)
   if (port === undefined) return unknown('no-port', 'the flow has no destination port')
   const isEgress = flow.direction === 'EGRESS'
-  if (lacksBackends(judge, flow) && judge.world.policies.length > 0) {
+  const peer = peerEndOf(judge.ends, flow)
+  if (lacksBackends(flow, peer) && judge.world.policies.length > 0) {
     const service = flow.peer ?? flow.inferredPeer
     return unknown('backends', `the backends of ${service?.namespace}/svc/${service?.name} are unknown`)
   }
   return judgeEnds(judge, {
     own: ownEndOf(judge.ends, flow),
-    peer: peerEndOf(judge.ends, flow),
+    peer,
     protocol,
     port,
     isEgress,
@@ -90,9 +91,8 @@ export function judgeFlow(judge: AuditJudge, recorded: ObservedFlow): AuditVerdi
 }
 
 /** Whether the flow goes to a Service with neither a known selector nor known endpoints. */
-function lacksBackends({ ends }: AuditJudge, flow: ObservedFlow): boolean {
+function lacksBackends(flow: ObservedFlow, { identity }: PeerEnd): boolean {
   if (flow.direction !== 'EGRESS' || (flow.peer ?? flow.inferredPeer)?.kind !== 'service') return false
-  const { identity } = peerEndOf(ends, flow)
   if (identity.kind !== 'service') return identity.kind === 'unattributed'
   return identity.selector === null && !identity.service?.endpoints.length
 }
@@ -100,7 +100,7 @@ function lacksBackends({ ends }: AuditJudge, flow: ObservedFlow): boolean {
 /** A recorded backend that is not a pod needs no labels, so it can replace such a Service. */
 function withRecordedBackend(judge: AuditJudge, flow: ObservedFlow): ObservedFlow {
   const backend = flow.detail?.backend
-  if (backend?.name !== null || !lacksBackends(judge, flow)) return flow
+  if (backend?.name !== null || !lacksBackends(flow, peerEndOf(judge.ends, flow))) return flow
   const { inferredPeer: _service, ...rest } = flow
   return { ...rest, peer: null, outcome: null, peerAddress: backend.address, peerPort: backend.port }
 }
