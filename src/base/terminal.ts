@@ -92,7 +92,7 @@ const gap = '  '
 /** For rows that arrive over time: `samples` decide the column widths. */
 export function tableLayout(header: Row, samples: readonly Row[], style: TableStyle): TableLayout {
   const { indent = 0, secondary = [], width = maxWidth } = style
-  const room = style.isTerminal === true ? width - indent : Number.POSITIVE_INFINITY
+  const available = style.isTerminal === true ? width - indent : Number.POSITIVE_INFINITY
   const columns = header.map((title, at) => ({
     title,
     at,
@@ -100,7 +100,7 @@ export function tableLayout(header: Row, samples: readonly Row[], style: TableSt
   }))
   let kept = columns
   for (const title of [...secondary, ...header.toReversed()]) {
-    if (kept.length === 1 || kept.reduce((sum, { size }) => sum + size + gap.length, -gap.length) <= room) break
+    if (kept.length === 1 || kept.reduce((sum, { size }) => sum + size + gap.length, -gap.length) <= available) break
     kept = kept.filter((column) => column.title !== title)
   }
   const moved = columns
@@ -110,10 +110,10 @@ export function tableLayout(header: Row, samples: readonly Row[], style: TableSt
     const cells = kept.map(({ at, size }) => plainText(row[at] ?? '').padEnd(size))
     const aligned = cells.join(gap).trimEnd()
     // A row can be wider than the samples.
-    const [first = '', ...rest] = aligned.length <= room ? [aligned] : cells.map((cell) => cell.trimEnd())
+    const [first = '', ...rest] = aligned.length <= available ? [aligned] : cells.map((cell) => cell.trimEnd())
     const parts = [...rest, ...details].filter((text) => text !== '')
-    const under = (parts.length === 0 ? [] : fill(parts, room - gap.length, gap)).flatMap((line) =>
-      line.length + gap.length <= room
+    const under = (parts.length === 0 ? [] : fill(parts, available - gap.length, gap)).flatMap((line) =>
+      line.length + gap.length <= available
         ? gap + line
         : wrap({ hasColor: false, width }, line, indent + 2 * gap.length).map(
             (text, at) => gap.repeat(at === 0 ? 1 : 2) + text,
