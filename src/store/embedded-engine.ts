@@ -66,12 +66,12 @@ async function startThread(directory: string | undefined): Promise<Thread> {
   const lost = new Promise<Failure>((resolve) => {
     tell = resolve
   })
-  const ask = <Row>({ text, values }: Statement): Promise<Answer<Row>> =>
+  const ask = <Row>(statement: Statement): Promise<Answer<Row>> =>
     new Promise((resolve, reject) => {
       if (ended !== undefined) return reject(ended)
       lastId++
       pending.set(lastId, { resolve: resolve as Pending['resolve'], reject })
-      worker.postMessage({ kind: 'query', id: lastId, text, values: values ?? [] } satisfies WorkerQuestion)
+      worker.postMessage({ kind: 'query', id: lastId, statement } satisfies WorkerQuestion)
     })
   const end = (reason: string): void => {
     ended ??= new Failure('database-unavailable', `the embedded database stopped: ${reason}`)

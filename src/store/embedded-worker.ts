@@ -1,21 +1,12 @@
 /** The thread that runs the embedded database, so that a long statement does not stop the broker from answering. */
 import { inspect } from 'node:util'
 import { parentPort, workerData } from 'node:worker_threads'
-import type { PGlite } from '@electric-sql/pglite'
 import { openPglite } from './open-pglite'
+import { statementRunner } from './pglite-statements'
 import type { WorkerAnswer, WorkerQuestion, WorkerStart } from './worker-messages'
 
 function answer(message: WorkerAnswer): void {
   parentPort?.postMessage(message)
-}
-
-async function run(database: PGlite, { id, text, values }: Extract<WorkerQuestion, { kind: 'query' }>): Promise<void> {
-  try {
-    const { rows, affectedRows } = await database.query(text, [...values])
-    answer({ kind: 'rows', id, rows, affected: affectedRows ?? rows.length })
-  } catch (error) {
-    answer({ kind: 'error', id, ...describeError(error) })
-  }
 }
 
 function describeError(error: unknown): { readonly message: string; readonly code: string } {
@@ -25,9 +16,18 @@ function describeError(error: unknown): { readonly message: string; readonly cod
 
 try {
   const database = await openPglite(workerData as WorkerStart)
+  const run = statementRunner(database)
+  const handle = async (question: WorkerQuestion): Promise<void> => {
+    if (question.kind === 'close') return database.close().finally(() => process.exit(0))
+    try {
+      answer({ kind: 'rows', id: question.id, ...(await run(question.statement)) })
+    } catch (error) {
+      answer({ kind: 'error', id: question.id, ...describeError(error) })
+    }
+  }
+  let previous = Promise.resolve()
   parentPort?.on('message', (question: WorkerQuestion) => {
-    if (question.kind === 'query') void run(database, question)
-    else void database.close().finally(() => process.exit(0))
+    previous = previous.then(() => handle(question))
   })
   answer({ kind: 'opened' })
 } catch (error) {

@@ -1,5 +1,5 @@
 /** What the broker's thread and the embedded database's thread tell each other. */
-import type { Value } from './engine'
+import type { Statement } from './engine'
 
 export type WorkerStart = {
   /** Absent: in memory. */
@@ -9,7 +9,7 @@ export type WorkerStart = {
 }
 
 export type WorkerQuestion =
-  | { readonly kind: 'query'; readonly id: number; readonly text: string; readonly values: readonly Value[] }
+  | { readonly kind: 'query'; readonly id: number; readonly statement: Statement }
   | { readonly kind: 'close' }
 
 export type WorkerAnswer =
