@@ -63,6 +63,14 @@ export function withoutDeadline(session: Session): Session {
   return { query: (statement) => session.query({ ...statement, isLong: true }) }
 }
 
+/**
+ * Hides a list's length from the planner, which then assumes 10 elements. Otherwise a plan for a short list looks
+ * cheaper than the cached generic plan, and PostgreSQL plans a named statement again for every call.
+ */
+export function unsizedSql(list: string, type: string): string {
+  return `(select ${list}::${type}[])::${type}[]`
+}
+
 /** A list as PostgreSQL reads it; quicker than what the drivers write, and the same for both. */
 export function arrayText(items: readonly (string | number | boolean | null)[]): string {
   const parts = items.map((item) => (item === null ? 'NULL' : typeof item === 'string' ? quoted(item) : item))

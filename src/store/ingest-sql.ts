@@ -1,5 +1,6 @@
 /** The one statement that stores a batch: look up, stamp, key, deduplicate, count, roll up, remember the answer. */
 import { edgeBatchSql } from './edge-batch-sql'
+import { unsizedSql } from './engine'
 import { flowKeySql, fullNameSql, livingHolders, stampedRows } from './holder-sql'
 
 /**
@@ -30,7 +31,7 @@ const sentColumns = {
 } as const
 
 /** Lists walked side by side in the select list: one `unnest` of them all in FROM keeps each list in a store first, eight times the work. */
-const sentRows = `select generate_series(1, cardinality($1::uuid[])) as place, ${Object.entries(sentColumns)
+const sentLists = `${Object.entries(sentColumns)
   .map(([column, type], index) => {
     const one = `unnest($${index + 1}::${type}[])`
     return column === 'time' ? `timestamptz 'epoch' + ${one} * interval '1 microsecond' as seen` : `${one} as ${column}`
@@ -59,7 +60,7 @@ export function addVolumeSql(row: string): string {
  * Rows are written in the order of their keys, so that two batches that share rows wait for each other and do not deadlock.
  * A row learns the end of the pod that observed it as soon as that is reported: the late pass moves its hits from there.
  */
-export const ingestText = `
+const ingestSql = (places: string): string => `
 with replay as (
   select answer from ingest_batches where batch_key = $15::text
 ), accepted as (
@@ -68,7 +69,7 @@ with replay as (
   order by receipt on conflict do nothing returning receipt
 ), arrived as (
   select i.*, (i.seen at time zone 'UTC')::date as day, case when i.direction = 'EGRESS' then i.peer_port end as target_port
-  from (${sentRows}) i
+  from (select ${places} as place, ${sentLists}) i
   where not exists (select from replay) and (i.receipt is null or i.receipt in (select receipt from accepted))
 ), reported as (
   select distinct on (l.place) l.*, coalesce(l.sent_uid, p.uid) as pod_uid,
@@ -119,3 +120,11 @@ with replay as (
 select c.stored, c.arrived - c.stored as merged, (select answer from replay) as replay,
   case when $18::boolean then (select array_agg(w.day::text || ' ' || w.flow_key) from written w) end as written
 from counted c`
+
+const places = 'generate_series(1, cardinality($1::uuid[]))'
+
+/** The cached plan of `large` assumes 1,000 rows. That of `small` assumes 10, and so looks up pods by index. */
+export const ingestStatements = {
+  large: { name: 'ingest', text: ingestSql(places) },
+  small: { name: 'ingest-small', text: ingestSql(`unnest(${unsizedSql(`array(select ${places})`, 'int4')})`) },
+} as const

@@ -8,7 +8,7 @@ import type { BadRow, IncomingFlow } from '#flows/flow'
 import { type Instant, printDay } from '#flows/instant'
 import { errorCode, isBadValue, isWorthRetrying } from './database-failure'
 import { arrayText, type Engine, type Session, type Statement } from './engine'
-import { ingestText, repeatedReceipt } from './ingest-sql'
+import { ingestStatements, repeatedReceipt } from './ingest-sql'
 import { hashUuid, jsonOrNull } from './name-sets'
 import { ensureDays } from './partitions'
 import type { FlowBatch, IngestAnswer, IngestLimits } from './store'
@@ -65,17 +65,22 @@ export function ingestPrepared(
   prepare: (session: Session) => Promise<readonly IncomingFlow[]>,
 ): Promise<Written> {
   let attempted: readonly Placed[] = []
-  const store = async (session: Session): Promise<Written> => {
-    const { good, bad } = sort({ rows: await prepare(session), now, limits })
-    attempted = good
-    if (good.length === 0) return { stored: 0, merged: 0, bad, isReplay: false, keys: [] }
-    const written = await storeHalves(session, good, { key: null, digest: null, now, wantsKeys })
-    return { ...written, bad: [...bad, ...written.bad] }
-  }
+  const store = (write: typeof storeHalves): Promise<Written> =>
+    engine.transaction(async (session) => {
+      const { good, bad } = sort({ rows: await prepare(session), now, limits })
+      attempted = good
+      if (good.length === 0) return { stored: 0, merged: 0, bad, isReplay: false, keys: [] }
+      const written = await write(session, good, { key: null, digest: null, now, wantsKeys })
+      return { ...written, bad: [...bad, ...written.bad] }
+    })
   return retried(
     engine,
     () => attempted,
-    () => engine.transaction(store),
+    () =>
+      store((session, rows, settings) => storeAll(session, rows, settings, [])).catch((error: unknown) => {
+        if (!isBadValue(error) || isOurs(error)) throw error
+        return store(storeHalves)
+      }),
   )
 }
 
@@ -194,8 +199,7 @@ function statementFor(placed: readonly Placed[], settings: Settings, bad: readon
   const captured: typeof list = isCaptured ? list : () => '{}'
   const peers = placed.map(({ flow }) => addressOrNull(flow.peerAddress))
   return {
-    name: 'ingest',
-    text: ingestText,
+    ...ingestStatements[placed.length < bulkRows ? 'small' : 'large'],
     values: [
       list((flow) => (flow.id !== undefined && isUuid(flow.id) ? flow.id : randomUUID())),
       list((flow) => flow.time),

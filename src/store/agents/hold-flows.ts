@@ -5,7 +5,7 @@
 import { addressRange } from '#flows/address'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { ReportedFlow } from '#wire/agent-report'
-import { arrayText, type Session } from '../engine'
+import { arrayText, type Session, unsizedSql } from '../engine'
 import { instantSql } from '../pod-rows'
 
 export type NodeFlow = ReportedFlow & { readonly node: string; readonly receivedAt: Instant }
@@ -80,6 +80,7 @@ function mustWait(flow: NodeFlow, source: AddressSource, now: Instant): boolean 
 
 async function release(session: Session, { node, through, now }: Arrival): Promise<readonly NodeFlow[]> {
   const { rows } = await session.query<{ flows: string }>({
+    name: 'release-flows',
     text: `delete from held_flows where held_id = any(array(
         select held_id from held_flows where (awaited_node = $1 and latest <= ${instantSql(2)}) or held_at <= ${instantSql(3)}
         limit ${maxReleasedGroups} for update skip locked
@@ -96,9 +97,10 @@ async function readSources(
 ): Promise<ReadonlyMap<string, readonly AddressSource[]>> {
   const addresses = [...new Set(flows.map(remoteAddress))].filter((one) => addressRange(one) !== 'not-an-address')
   const { rows } = await session.query<AddressSource>({
+    name: 'address-sources',
     text: `with asked as materialized (
         select given.address, last.node_name, last.is_host_network
-        from unnest($1::text[]) given(address) left join lateral (
+        from unnest(${unsizedSql('$1', 'text')}) given(address) left join lateral (
           select p.node_name, a.is_host_network from pod_addresses a join pods p using (pod_id)
           where a.address = given.address order by a.allowed_until desc limit 1
         ) last on true
@@ -111,7 +113,7 @@ async function readSources(
       union all
       select pending.address, g.node, g.reported_through, g.last_report, true
       from agents g, unnest(g.pending_addresses) pending(address)
-      where g.pending_addresses <> '{}' and pending.address = any($1::text[])`,
+      where g.pending_addresses <> '{}' and pending.address = any(${unsizedSql('$1', 'text')})`,
     values: [arrayText(addresses)],
   })
   const sources = new Map<string, AddressSource[]>()

@@ -3,7 +3,7 @@ import type { IncomingFlow } from '#flows/flow'
 import { type CalledService, type FlowBackend, type FlowDetail, isHostName } from '#flows/flow-detail'
 import type { PeerKind } from '#flows/holder'
 import type { Instant } from '#flows/instant'
-import { arrayText, type Session } from '../engine'
+import { arrayText, type Session, unsizedSql } from '../engine'
 import { chosenHolder, stampColumns } from '../holder-sql'
 import { instantSql, readWorkload } from '../pod-rows'
 import { type NodeFlow, remoteAddress } from './hold-flows'
@@ -36,9 +36,10 @@ async function readOwnerChanges(session: Session, flows: readonly NodeFlow[]): P
     Number.MAX_SAFE_INTEGER,
   )
   const { rows } = await session.query<{ address: string; at: Instant }>({
+    name: 'owner-changes',
     text: `select a.address, change.at from pod_addresses a,
         lateral (values (a.started_at), (a.allowed_until + interval '1 microsecond')) change(at)
-      where a.address = any($1::text[]) and a.allowed_until >= ${instantSql(2)}
+      where a.address = any(${unsizedSql('$1', 'text')}) and a.allowed_until >= ${instantSql(2)}
         and change.at > ${instantSql(2)} and change.at < 'infinity'`,
     values: [arrayText([...new Set(flows.map(remoteAddress))]), earliest],
   })
@@ -79,7 +80,8 @@ async function readOwners(
     text: `select ${stampColumns} from (
         select place, address collate "C" as peer_ip, timestamptz 'epoch' + at * interval '1 microsecond' as seen,
           protocol collate "C" as protocol, port as target_port, '' as peer_range
-        from unnest($1::text[], $2::int8[], $3::text[], $4::int4[]) with ordinality given(address, at, protocol, port, place)
+        from unnest(${unsizedSql('$1', 'text')}, $2::int8[], $3::text[], $4::int4[])
+          with ordinality given(address, at, protocol, port, place)
       ) l ${chosenHolder} order by l.place`,
     values: [
       arrayText(asked.map(({ flow }) => flow[field]?.address ?? null)),
