@@ -67,12 +67,12 @@ function planLoops(broker: Broker): readonly Loop[] {
     {
       firstAfterMs: 60_000,
       thenEveryMs: 60_000,
-      // On the embedded database this would hold up ingest.
-      passes: when(store.engine === 'postgres', {
-        name: 'sum-traffic',
-        rows: 'days',
-        run: (now) => passes.sumTraffic(now),
-      }),
+      // On the embedded database, the sums would hold up ingest.
+      passes: [
+        store.engine === 'postgres'
+          ? { name: 'sum-traffic', rows: 'days', run: (now) => passes.sumTraffic(now) }
+          : { name: 'vacuum-queues', run: () => passes.vacuumQueues() },
+      ],
     },
     {
       firstAfterMs: hourMs,

@@ -36,7 +36,7 @@ import { retain } from './retain'
 import { reviewOwners } from './review-owners'
 import type { Store, StorePasses } from './store'
 import { sumTraffic } from './traffic-rollup'
-import { vacuum } from './vacuum'
+import { vacuum, vacuumQueues } from './vacuum'
 import { watchWrites } from './write-health'
 
 export type StoreOptions =
@@ -181,6 +181,7 @@ function passesOf(engine: Engine): StorePasses {
         made: await ensureDays(session, daysFrom(now, daysAhead)),
       })),
     vacuum: () => vacuum(engine),
+    vacuumQueues: () => vacuumQueues(engine),
     audit: (now, settings) => auditPass(engine, now, settings),
   }
 }

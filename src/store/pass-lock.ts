@@ -16,6 +16,7 @@ const lockNumbers = {
   'ensure-partitions': 7,
   audit: 8,
   'sum-traffic': 9,
+  'vacuum-queues': 10,
 } as const
 
 export type LockName = keyof typeof lockNumbers

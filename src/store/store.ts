@@ -301,6 +301,7 @@ export type StorePasses = {
   readonly ensurePartitions: (now: Instant) => Promise<PassAnswer<{ readonly made: number }>>
   /** Only the embedded database needs it: it has no autovacuum. */
   readonly vacuum: () => Promise<PassAnswer<{ readonly vacuumed: boolean }>>
+  readonly vacuumQueues: () => Promise<PassAnswer<{ readonly vacuumed: boolean }>>
   /** Judges the flows that wait for policies in audit mode, each once. */
   readonly audit: (now: Instant, settings: AuditPassSettings) => Promise<PassAnswer<AuditPassDone>>
 }

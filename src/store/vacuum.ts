@@ -3,23 +3,23 @@ import type { Engine } from './engine'
 import { runOnce } from './pass-lock'
 import type { PassAnswer } from './store'
 
+/** Every report adds dead rows to these, and each later report scans them. */
+const queues = ['edge_batches', 'audit_queue', 'held_flows', 'agents']
+
 const tables = [
-  'edge_batches',
+  ...queues,
   'edges',
   'pods',
   'pod_addresses',
   'ingest_batches',
   'service_addresses',
   'services',
-  'audit_queue',
   'audit_verdicts',
   'flows',
   'flow_receipts',
   'owner_changes',
   'label_sets',
   'edge_ends',
-  'agents',
-  'held_flows',
   'traffic_days',
 ]
 
@@ -28,6 +28,13 @@ export function vacuum(engine: Engine): Promise<PassAnswer<{ readonly vacuumed: 
     if (engine.kind !== 'embedded') return { vacuumed: false }
     // One table at a time: between them the broker's other statements get their turn.
     for (const table of tables) await session.query({ text: `vacuum (analyze) ${table}` })
+    return { vacuumed: true }
+  })
+}
+
+export function vacuumQueues(engine: Engine): Promise<PassAnswer<{ readonly vacuumed: boolean }>> {
+  return runOnce(engine, 'vacuum-queues', async (session) => {
+    for (const table of queues) await session.query({ text: `vacuum ${table}` })
     return { vacuumed: true }
   })
 }
