@@ -20,7 +20,7 @@ import { benchWeb } from './bench-web'
 import { bigCluster, type Size } from './big-cluster'
 import { benchCapture } from './capture/bench-capture'
 import { printRows, skippedRow } from './print-rows'
-import { benchFleet } from './scale/bench-fleet'
+import { benchEmbeddedFleet, benchFleet } from './scale/bench-fleet'
 import { benchCitusIngest, benchEmbeddedIngest, benchIngest } from './scale/bench-ingest'
 import { benchReads } from './scale/bench-reads'
 
@@ -198,7 +198,10 @@ const benches = {
   broker: () => benchBroker(storeSize, Math.min(rounds, 3), say),
   reads: () => benchReads(isQuick, say),
   ingest: () => benchIngest(isQuick, folder, say),
-  embedded: () => benchEmbeddedIngest(isQuick, folder),
+  embedded: async () => [
+    ...(await benchEmbeddedIngest(isQuick, folder)),
+    await benchEmbeddedFleet(isQuick, join(folder, 'fleet')),
+  ],
   citus: () => benchCitusIngest(isQuick, folder, say),
   fleet: () => benchFleet(isQuick, say),
   web: () => benchWeb(Math.min(rounds, 3), folder, say),

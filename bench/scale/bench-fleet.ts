@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startBroker } from '../bench-broker'
 import { type BenchRows, onPostgres } from '../bench-postgres'
+import type { Row } from '../print-rows'
 import { namespaceOf, workloadOf } from './seed-cluster'
 
 const podsPerNode = 10
@@ -57,6 +58,28 @@ export function benchFleet(isQuick: boolean, say: (text: string) => void): Promi
       await Promise.all([kill, survivor.end()])
     }
   })
+}
+
+/** More agents than the embedded database can serve every second, so the rate is its limit. */
+export async function benchEmbeddedFleet(isQuick: boolean, data: string): Promise<Row> {
+  const [agents, seconds] = [200, isQuick ? 30 : 180]
+  const broker = await startBroker(['--data', data])
+  try {
+    const fleet = { agents, ports: [broker.port, broker.port], until: Date.now() + seconds * 1000 }
+    const start = performance.now()
+    const sent = await Promise.all(Array.from({ length: agents }, (_, node) => runAgent(node, fleet)))
+    const rate = (sent.reduce((sum, { reports }) => sum + reports, 0) * 1000) / (performance.now() - start)
+    return [
+      `embedded: ${agents} agents for ${seconds} s`,
+      `${Math.round(rate)} reports/s`,
+      '',
+      '',
+      '',
+      `${broker.peakMegabytes()} MB`,
+    ]
+  } finally {
+    await broker.end()
+  }
 }
 
 /** Each pod opens one connection per second. Those that open while a report is unacknowledged go into the next one. */
