@@ -4,6 +4,7 @@ import { type Assembler, createAssembler, type Label, reg } from '#compile/bpf/a
 import { framePointer as frame, type Register } from '#compile/bpf/instruction-codes'
 import {
   activityLayout as activity,
+  type CaptureMapName,
   ipProtocols,
   keyLayout,
   overflowLayout,
@@ -230,11 +231,23 @@ function countPacket(context: Context): void {
 
 /** Leaves the connection's entry of the active map in r0, and creates it if needed. */
 function findEntry(context: Context): void {
+  const { a } = context
+  const [second, found] = [a.newLabel('second'), a.newLabel('found')]
+  a.loadMapValue(1, 'activeMap', 0)
+  a.load('u32', 1, 1, 0)
+  a.jumpIf('ne', 1, 0, second)
+  // The verifier inlines a lookup only if the call always uses the same map.
+  findEntryIn(context, 'activity0', found)
+  a.place(second)
+  findEntryIn(context, 'activity1', found)
+  a.place(found)
+}
+
+function findEntryIn(context: Context, map: CaptureMapName, found: Label): void {
   const { a, isFromPod } = context
-  const [chosen, found] = [a.newLabel('chosen'), a.newLabel('found')]
   const onlyIfAbsent = 1
   const keyArguments = (): void => {
-    a.mov(1, reg(scratch))
+    a.loadMap(1, map)
     pointAt(a, 2, stack.key)
   }
   const lookUp = (): void => {
@@ -242,12 +255,6 @@ function findEntry(context: Context): void {
     a.call('map_lookup_elem')
     a.jumpIf('ne', 0, 0, found)
   }
-  a.loadMapValue(1, 'activeMap', 0)
-  a.load('u32', 1, 1, 0)
-  a.loadMap(scratch, 'activity0')
-  a.jumpIf('eq', 1, 0, chosen)
-  a.loadMap(scratch, 'activity1')
-  a.place(chosen)
   lookUp()
   a.call('ktime_get_ns')
   a.store('u64', frame, stack.activity + activity.nanoseconds, reg(0))
@@ -258,7 +265,6 @@ function findEntry(context: Context): void {
   a.call('map_update_elem')
   lookUp()
   countLoss(context, overflowLayout.map)
-  a.place(found)
 }
 
 function skipUnlessDnsResponse({ a, isFromPod, done }: Context): void {
