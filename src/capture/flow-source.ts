@@ -1,5 +1,5 @@
 /** The interface of a flow source, and the batch in which equal flows are added up until the next report. */
-import type { Instant } from '#flows/instant'
+import { type Instant, microsPerSecond } from '#flows/instant'
 import type { ReportedFlow } from '#wire/agent-report'
 
 export type FlowSource = {
@@ -33,20 +33,23 @@ export type FlowBatch = {
   readonly take: () => ReportedFlow[]
 }
 
+/** Nested, because building and hashing one string key per observation costs more than three lookups. */
+type FlowIndex = Map<string, Map<string, Map<number | undefined, ReportedFlow[]>>>
+
 export function createFlowBatch(): FlowBatch {
-  const flows = new Map<string, ReportedFlow>()
+  const index: FlowIndex = new Map()
+  const flows: ReportedFlow[] = []
   let size = 0
   return {
     size: () => size,
     add(one) {
       size += Math.max(1, one.connections)
-      const key = keyOf(one)
-      let flow = flows.get(key)
+      const similar = similarFlows(index, one)
+      let flow = similar.find((other) => canMerge(other, one))
       if (flow === undefined) {
-        const { connections: _connections, ...fields } = one
-        // JSON leaves out the fields that are undefined.
-        flow = { ...fields, starts: [] } as ReportedFlow
-        flows.set(key, flow)
+        flow = newFlow(one)
+        similar.push(flow)
+        flows.push(flow)
       } else {
         if (one.packets !== undefined) flow.packets = (flow.packets ?? 0) + one.packets
         if (one.bytes !== undefined) flow.bytes = (flow.bytes ?? 0) + one.bytes
@@ -55,22 +58,87 @@ export function createFlowBatch(): FlowBatch {
       for (let count = 0; count < one.connections; count++) flow.starts.push(one.time - flow.time)
     },
     take() {
-      const taken = [...flows.values()]
-      flows.clear()
+      index.clear()
       size = 0
-      return taken
+      return flows.splice(0)
     },
   }
 }
 
-function keyOf(one: Observation): string {
-  const { pod, service, backend } = one
+/** Names each field, because V8 copies a rest pattern several times slower. JSON leaves out undefined fields. */
+function newFlow(one: Observation): ReportedFlow {
+  const {
+    pod,
+    direction,
+    protocol,
+    peer,
+    port,
+    decision,
+    failure,
+    rule,
+    service,
+    backend,
+    dnsName,
+    time,
+    openedAt,
+    packets,
+    bytes,
+  } = one
+  const flow = {
+    pod,
+    direction,
+    protocol,
+    peer,
+    port,
+    decision,
+    failure,
+    rule,
+    service,
+    backend,
+    dnsName,
+    time,
+    openedAt,
+    packets,
+    bytes,
+    starts: [],
+  }
+  return flow satisfies Record<keyof ReportedFlow, unknown> as ReportedFlow
+}
+
+/** The flows with the same pod, remote address and port. */
+function similarFlows(index: FlowIndex, { pod, direction, peer, backend, port }: Observation): ReportedFlow[] {
+  const byAddress = getOrAdd(index, pod.uid ?? `${pod.namespace}/${pod.name}`, () => new Map())
+  const byPort = getOrAdd(byAddress, direction === 'EGRESS' ? (backend?.address ?? peer) : peer, () => new Map())
+  return getOrAdd(byPort, port, () => [])
+}
+
+function getOrAdd<Key, Value>(map: Map<Key, Value>, key: Key, create: () => NoInfer<Value>): Value {
+  const known = map.get(key)
+  if (known !== undefined) return known
+  const value = create()
+  map.set(key, value)
+  return value
+}
+
+function canMerge(flow: ReportedFlow, one: Observation): boolean {
   // The broker counts connections per hour, so a backlog must not merge across hours.
   // Further traffic goes to the owner of the peer's IP at one instant, so it merges only within a second.
-  const period = one.openedAt === undefined ? Math.floor(one.time / 3.6e9) : `open ${Math.floor(one.time / 1e6)}`
-  let key = `${pod.uid ?? `${pod.namespace}/${pod.name}`} ${one.direction} ${one.protocol} ${one.peer} ${one.port} ${period}`
-  if (one.decision !== 'ALLOW') key += ` ${one.decision} ${one.failure} ${one.rule}`
-  if (service !== undefined)
-    key += ` ${service.address ?? service.name} ${service.port} ${backend?.address} ${backend?.port}`
-  return one.dnsName === undefined ? key : `${key} ${one.dnsName}`
+  const period = one.openedAt === undefined ? 3600 * microsPerSecond : microsPerSecond
+  return (
+    (flow.openedAt === undefined) === (one.openedAt === undefined) &&
+    Math.floor(flow.time / period) === Math.floor(one.time / period) &&
+    flow.direction === one.direction &&
+    flow.protocol === one.protocol &&
+    flow.peer === one.peer &&
+    flow.decision === one.decision &&
+    flow.failure === one.failure &&
+    flow.rule === one.rule &&
+    flow.dnsName === one.dnsName &&
+    flow.service?.address === one.service?.address &&
+    flow.service?.namespace === one.service?.namespace &&
+    flow.service?.name === one.service?.name &&
+    flow.service?.port === one.service?.port &&
+    flow.backend?.address === one.backend?.address &&
+    flow.backend?.port === one.backend?.port
+  )
 }
