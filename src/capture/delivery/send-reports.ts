@@ -29,7 +29,7 @@ type Options = {
 }
 
 /** A report keeps its offset, because the node's clock can be corrected before the next agent sends it. */
-type Spooled = { readonly report: NodeReport; readonly clockOffset?: number }
+type Spooled = { readonly report: NodeReport; readonly clockOffset?: number | undefined }
 
 const maxBackoffMs = 4000
 const stopTimeoutMs = 3000
@@ -44,6 +44,8 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
   const { signal } = stopping
   let offset: number | undefined
   let sending: Promise<void> | undefined
+  /** The spool's oldest report, if it is still in memory. */
+  let head: Spooled | undefined
   let sentFlows = 0
   let isUnavailable = false
   let isReachable = true
@@ -82,16 +84,17 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
       isUnavailable = false
       health.setProblem('broker', undefined)
     }
-    const oldest = spool.peek()
-    if (oldest === undefined) return undefined
-    const result = await exchange(JSON.parse(oldest.json) as Spooled)
+    head ??= readOldest(spool)
+    if (head === undefined) return undefined
+    const flows = head.report.flows.length
+    const result = await exchange(head)
     if ('error' in result && (isConnected || !permanentStatuses.includes(result.status))) return result.error
-    const { rejected, reason } =
-      'error' in result ? { rejected: Math.max(1, oldest.flows), reason: result.error } : result
+    const { rejected, reason } = 'error' in result ? { rejected: Math.max(1, flows), reason: result.error } : result
     if (rejected > 0) health.log.warn({ rejected, reason }, 'the broker rejected flows')
     health.lost.rejected += rejected
-    sentFlows += Math.max(0, oldest.flows - rejected)
+    sentFlows += Math.max(0, flows - rejected)
     spool.shift()
+    head = undefined
     return undefined
   }
 
@@ -114,7 +117,9 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
   queueMicrotask(wake)
   return {
     enqueue(report) {
-      const isQueued = spool.push(JSON.stringify({ report, clockOffset: offset }), report.flows.length)
+      const spooled = { report, clockOffset: offset }
+      const isQueued = spool.push(JSON.stringify(spooled), report.flows.length)
+      if (isQueued && spool.length() === 1) head = spooled
       wake()
       return isQueued
     },
@@ -127,4 +132,9 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
       clearTimeout(timer)
     },
   }
+}
+
+function readOldest(spool: Spool): Spooled | undefined {
+  const json = spool.peek()
+  return json === undefined ? undefined : (JSON.parse(json) as Spooled)
 }

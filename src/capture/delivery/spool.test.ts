@@ -15,7 +15,7 @@ function setUp(limits = {}) {
 function drain(spool: Spool) {
   const texts = []
   for (let next = spool.peek(); next !== undefined; next = spool.peek()) {
-    texts.push(next.json)
+    texts.push(next)
     spool.shift()
   }
   return texts

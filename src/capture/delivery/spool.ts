@@ -8,7 +8,7 @@ import { type CaptureHealth, messageOf } from '../capture-health'
 export type Spool = {
   /** Returns false, and keeps nothing, if the queue is full. */
   readonly push: (json: string, flows: number) => boolean
-  readonly peek: () => { readonly json: string; readonly flows: number } | undefined
+  readonly peek: () => string | undefined
   readonly shift: () => void
   readonly length: () => number
 }
@@ -75,7 +75,7 @@ export function openSpool(
       for (let entry = entries[0]; entry !== undefined; entry = entries[0]) {
         const { content, flows } = entry
         try {
-          return { json: gunzipSync(typeof content === 'string' ? readFileSync(content) : content).toString(), flows }
+          return gunzipSync(typeof content === 'string' ? readFileSync(content) : content).toString()
         } catch (error) {
           health.log.warn({ file: content, flows }, `skipped an unreadable spool file: ${messageOf(error)}`)
           health.lost.spool_corrupt += Math.max(1, flows)
