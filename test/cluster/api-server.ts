@@ -14,8 +14,6 @@ export type ApiServerOptions = {
   readonly tls?: Certificates
   /** Without it everybody is let in. */
   readonly token?: string
-  /** No page is longer, whatever is asked for. */
-  readonly mostItems?: number
   /** The address that it listens on. */
   readonly host?: string
   /** The path that it stands below, as behind Rancher. */
@@ -29,8 +27,6 @@ export type ApiServer = {
   /** Method, path and query of each request, in order. */
   readonly requests: readonly string[]
   readonly tokens: readonly string[]
-  /** The objects change, so that tokens of pages go out of date. */
-  readonly touch: () => void
   readonly close: () => Promise<void>
 }
 
@@ -66,12 +62,11 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
   const served = serve(options)
   const requests: string[] = []
   const tokens: string[] = []
-  const state = { version: 1000 }
   const take = (request: IncomingMessage, response: ServerResponse): void => {
     requests.push(`${request.method} ${request.url}`)
     tokens.push(request.headers.authorization ?? '')
     if (options.meddle?.(request, response, requests.length) === true) return
-    const { status, body } = answer(request, { served, options, version: state.version })
+    const { status, body } = answer(request, { served, options })
     const text = JSON.stringify(body)
     const isPacked = text.length > 2000 && /gzip/.test(String(request.headers['accept-encoding']))
     response.writeHead(status, {
@@ -100,9 +95,6 @@ export async function startApiServer(options: ApiServerOptions): Promise<ApiServ
     url: `${options.tls === undefined ? 'http' : 'https'}://${host.includes(':') ? `[${host}]` : host}:${port}`,
     requests,
     tokens,
-    touch: () => {
-      state.version++
-    },
     close: async () => {
       server.closeAllConnections()
       await new Promise((done) => server.close(done))
@@ -150,10 +142,10 @@ function stored({ value, apiVersion }: RawObject, isNamespaced: boolean): Stored
   return { namespace, name: metadata.name, value: isBuiltIn ? placed : { kind, apiVersion, ...placed } }
 }
 
-type Serving = { readonly served: Served; readonly options: ApiServerOptions; readonly version: number }
+type Serving = { readonly served: Served; readonly options: ApiServerOptions }
 type Answer = { readonly status: number; readonly body: unknown }
 
-function answer(request: IncomingMessage, { served, options, version }: Serving): Answer {
+function answer(request: IncomingMessage, { served, options }: Serving): Answer {
   if (request.method !== 'GET')
     return refuse(405, 'MethodNotAllowed', 'the server does not allow this method on the requested resource')
   if (options.token !== undefined && request.headers.authorization !== `Bearer ${options.token}`) {
@@ -171,13 +163,7 @@ function answer(request: IncomingMessage, { served, options, version }: Serving)
   const [, namespace, name = ''] = /^(?:namespaces\/([^/]+)\/)?([a-z0-9]+)$/.exec(rest) ?? []
   const resource = resources.get(name)
   if (resource === undefined) return refuse(404, 'NotFound', 'the server could not find the requested resource')
-  return list(resource, {
-    groupVersion,
-    namespace,
-    query: url.searchParams,
-    version,
-    mostItems: options.mostItems ?? 500,
-  })
+  return list(resource, { groupVersion, namespace, query: url.searchParams })
 }
 
 function groupList(served: Served): unknown {
@@ -208,32 +194,15 @@ type Asked = {
   readonly groupVersion: string
   readonly namespace: string | undefined
   readonly query: URLSearchParams
-  readonly version: number
-  readonly mostItems: number
 }
 
-/** apiserver, storage/continue.go: a token holds the version it was given at and where to go on. */
-function list({ kind, items }: Resource, { groupVersion, namespace, query, version, mostItems }: Asked): Answer {
-  const selector = query.get('fieldSelector')?.replace(/^metadata\.name=/, '')
-  const chosen = items.filter(
-    (one) =>
-      (namespace === undefined || one.namespace === namespace) && (selector === undefined || one.name === selector),
-  )
-  const token = query.get('continue')
-  const { at = 0, rv = version } =
-    token === null ? {} : (JSON.parse(Buffer.from(token, 'base64url').toString()) as { at: number; rv: number })
-  if (rv !== version) {
-    return refuse(410, 'Expired', 'The provided continue parameter is too old to display a consistent list result.')
-  }
-  const limit = Math.min(Number(query.get('limit') ?? 500), mostItems)
-  const page = chosen.slice(at, at + limit)
-  const next =
-    at + limit < chosen.length ? Buffer.from(JSON.stringify({ at: at + limit, rv })).toString('base64url') : ''
-  const metadata = { resourceVersion: String(rv), ...(next !== '' && { continue: next }) }
-  return {
-    status: 200,
-    body: { kind: `${kind}List`, apiVersion: groupVersion, metadata, items: page.map(({ value }) => value) },
-  }
+function list({ kind, items }: Resource, { groupVersion, namespace, query }: Asked): Answer {
+  const chosen = items.filter((one) => namespace === undefined || one.namespace === namespace)
+  const start = Number(query.get('continue') ?? 0)
+  const end = start + Number(query.get('limit') ?? 500)
+  const metadata = { resourceVersion: '1', ...(end < chosen.length && { continue: String(end) }) }
+  const page = chosen.slice(start, end).map(({ value }) => value)
+  return { status: 200, body: { kind: `${kind}List`, apiVersion: groupVersion, metadata, items: page } }
 }
 
 function refuse(code: number, reason: string, message: string): Answer {

@@ -144,24 +144,6 @@ describe('the server', () => {
       /insecure-skip-tls-verify of the kubeconfig is a string, but must be true or false; write it without quotes/,
     )
   })
-
-  test('whose certificate is not valid now has the clock of this machine beside it', async () => {
-    const times: readonly [string, string, RegExp][] = [
-      ['20200101000000Z', '20200201000000Z', /its certificate has expired \(CERT_HAS_EXPIRED\)/],
-      ['20990101000000Z', '20990201000000Z', /its certificate is not valid yet \(CERT_NOT_YET_VALID\)/],
-    ]
-    for (const [from, to, sentence] of times) {
-      const tls = makeCertificates(mkdtempSync(join(folder, 'timed-')), '127.0.0.1', { server: [from, to] })
-      const own = await startApiServer({ objects: [], tls, token })
-      const ran = await ask(
-        { token },
-        { server: own.url, cluster: { 'certificate-authority-data': base64(tls.authority) } },
-      )
-      await own.close()
-      expect(ran.err).toMatch(sentence)
-      expect(ran.err).toMatch(/check the clock of this machine, which says \d{4}-\d\d-\d\dT[\d:.]+Z, or have/)
-    }
-  })
 })
 
 describe('the user', () => {

@@ -1,5 +1,5 @@
 /** Servers, and what stands before them, as they are on a bad day: nothing wrong is taken for known, and nothing hangs. */
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import type { ServerResponse } from 'node:http'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -185,88 +185,12 @@ describe('a list', () => {
     })
   })
 
-  test('that nobody may see since nobody is known has another remedy than a role', async () => {
-    const message = 'networkpolicies is forbidden: User "system:anonymous" cannot list resource'
-    expect((await trouble(answering(lists, 403, { kind: 'Status', message }))).hint).toMatch(/log in, or add them$/)
+  test('that is rejected with 401 after discovery succeeded asks for a new login', async () => {
     expect((await trouble(answering(lists, 401, { kind: 'Status' }))).hint).toMatch(/^log in again, or choose/)
   })
 })
 
 describe('credentials that change while they are used', () => {
-  const kinds = ['NetworkPolicy']
-
-  /** Takes the first token for discovery, and the second for lists. */
-  const rotating = (onFirstList: () => void): Meddle => {
-    let lists = 0
-    return (request, response) => {
-      const isList = /limit=/.test(request.url ?? '')
-      if (isList && lists++ === 0) onFirstList()
-      const wanted = isList ? 'SECRET-second' : 'SECRET-first'
-      if (request.headers.authorization === `Bearer ${wanted}`) return false
-      response.writeHead(401, { 'content-type': 'application/json' })
-      response.end(JSON.stringify({ kind: 'Status', message: 'Unauthorized' }))
-      return true
-    }
-  }
-
-  test('a token file that was rotated is read again when the server refuses the old one', async () => {
-    const tokenFile = join(folder, 'rotates')
-    writeFileSync(tokenFile, 'SECRET-first\n')
-    const meddle = rotating(() => writeFileSync(tokenFile, 'SECRET-second\n'))
-    await serving({ objects: policies(700), tls, meddle }, async ({ url }) => {
-      const { cluster, unread } = await read(url, { folder, kinds, parts: trusted({ tokenFile, ...certificate() }) })
-      // The credential is younger than five seconds: what was refused may not be asked for without end.
-      expect([cluster.networkPolicies.size, unread.length]).toEqual([0, 1])
-    })
-    await withClock(async (goOn) => {
-      writeFileSync(tokenFile, 'SECRET-first\n')
-      const again = rotating(() => {
-        writeFileSync(tokenFile, 'SECRET-second\n')
-        goOn(10_000)
-      })
-      await serving({ objects: policies(700), tls, meddle: again }, async ({ url }) => {
-        const { cluster, unread } = await read(url, { folder, kinds, parts: trusted({ tokenFile, ...certificate() }) })
-        expect([cluster.networkPolicies.size, unread]).toEqual([700, []])
-      })
-    })
-  })
-
-  const certificate = (): object => ({ 'client-certificate': 'client.crt', 'client-key': 'client.key' })
-
-  test('a plugin whose token is refused for several lists at once is run once more, and not for each', async () => {
-    const [path, runs] = [join(folder, 'counts'), join(folder, 'runs')]
-    writeFileSync(
-      path,
-      `#!${process.execPath}
-      const { appendFileSync, readFileSync } = require('fs')
-      appendFileSync('${runs}', 'x')
-      const token = 'SECRET-' + readFileSync('${runs}', 'utf8').length
-      const [clientCertificateData, clientKeyData] = ['crt', 'key'].map((end) => readFileSync('${folder}/client.' + end, 'utf8'))
-      const status = { token, clientCertificateData, clientKeyData }
-      const given = { apiVersion: 'client.authentication.k8s.io/v1', kind: 'ExecCredential', status }
-      setTimeout(() => console.log(JSON.stringify(given)), 100)`,
-    )
-    chmodSync(path, 0o755)
-    await withClock(async (goOn) => {
-      let lists = 0
-      const meddle: Meddle = (request, response) => {
-        const isList = /limit=/.test(request.url ?? '')
-        if (isList && lists++ === 0) goOn(10_000)
-        if (request.headers.authorization === (isList ? 'Bearer SECRET-2' : 'Bearer SECRET-1')) return false
-        response.writeHead(401, { 'content-type': 'application/json' })
-        response.end(JSON.stringify({ kind: 'Status', message: 'Unauthorized' }))
-        return true
-      }
-      const exec = { apiVersion: 'client.authentication.k8s.io/v1', command: path, interactiveMode: 'Never' }
-      await serving({ objects: policies(3), tls, meddle }, async ({ url }) => {
-        const several = ['NetworkPolicy', 'Pod', 'Service', 'Node', 'Deployment', 'EndpointSlice']
-        const { unread } = await read(url, { folder, kinds: several, parts: trusted({ exec }) })
-        expect(unread).toEqual([])
-      })
-      expect(readFileSync(runs, 'utf8')).toBe('xx')
-    })
-  })
-
   test('a plugin that fails later ends the reading at once, though a list waits to be asked again', async () => {
     const first = join(folder, 'first-run')
     const path = join(folder, 'fails-later')

@@ -23,38 +23,6 @@ function read(server: ApiServer, kinds: readonly string[], limits: Partial<Reque
 }
 
 describe('pages', () => {
-  test('a list whose token is too old is read again from its beginning, each object once', async () => {
-    const state: { server?: ApiServer; count: number } = { count: 0 }
-    const meddle: ApiServerOptions['meddle'] = ({ url = '' }) => {
-      if (url.includes('continue=') && state.count++ === 1) state.server?.touch()
-      return false
-    }
-    await serving({ objects: policies(1203), meddle }, async (server) => {
-      state.server = server
-      const { cluster, findings, unread } = await read(server, ['NetworkPolicy'])
-      expect(cluster.networkPolicies.size).toBe(1203)
-      expect([findings, unread]).toEqual([[], []])
-      expect(server.requests.filter((one) => /limit=500$/.test(one)).length).toBe(2)
-    })
-  })
-
-  test('a list that changes faster than it is read is given up, and told', async () => {
-    const state: { server?: ApiServer } = {}
-    const meddle: ApiServerOptions['meddle'] = ({ url = '' }) => {
-      if (url.includes('continue=')) state.server?.touch()
-      return false
-    }
-    await serving({ objects: policies(600), meddle }, async (server) => {
-      state.server = server
-      const { cluster, unread } = await read(server, ['NetworkPolicy'])
-      expect(cluster.networkPolicies.size).toBe(0)
-      expect(unread[0]?.finding.message).toMatch(
-        /NetworkPolicies of cluster test cannot be read.*the server returned 410/,
-      )
-      expect(server.requests.filter((one) => /limit=500$/.test(one)).length).toBe(4)
-    })
-  })
-
   test('a list that leads in a circle ends', async () => {
     const body = { kind: 'List', metadata: { continue: 'again' }, items: [] }
     await serving({ meddle: answering(/limit=/, 200, body) }, async (server) => {

@@ -45,7 +45,17 @@ const controllerManager = `kube-controller-manager --kubeconfig=admin.conf --lea
 const certificate = `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout server.key
   -out server.crt -days 30 -subj /CN=kubernetes -addext subjectAltName=IP:${hubIps[0]},IP:10.96.0.1,IP:127.0.0.1,DNS:kubernetes`
 
-export async function startControlPlane(hub: Host, directory: string, hasControllers: boolean): Promise<ControlPlane> {
+export type ControlPlaneOptions = {
+  /** Whether kube-controller-manager runs. Default: true. */
+  readonly controllers?: boolean
+  readonly apiServerFlags?: readonly string[]
+}
+
+export async function startControlPlane(
+  hub: Host,
+  directory: string,
+  { controllers = true, apiServerFlags = [] }: ControlPlaneOptions,
+): Promise<ControlPlane> {
   const start = (command: string): LabProcess => hub.spawn(command.split(/\s+/), { cwd: directory })
   start(etcd)
   await hub.run(certificate.split(/\s+/), { cwd: directory })
@@ -71,7 +81,7 @@ export async function startControlPlane(hub: Host, directory: string, hasControl
 
   let running: LabProcess | undefined
   async function startApiServer(): Promise<void> {
-    running = start(apiServer)
+    running = start([apiServer, ...apiServerFlags].join(' '))
     const isReady = () => api('GET', '/readyz').then(() => api('GET', '/api/v1/namespaces/default/services/kubernetes'))
     await eventually('kube-apiserver', isReady, 150_000).catch((cause) => {
       throw new Error(`kube-apiserver did not start:\n${running?.output().slice(-3000)}`, { cause })
@@ -81,7 +91,7 @@ export async function startControlPlane(hub: Host, directory: string, hasControl
 
   writeKubeconfig('admin.conf', `https://${hubIps[0]}:6443`, { token })
   await startApiServer()
-  if (hasControllers) start(controllerManager)
+  if (controllers) start(controllerManager)
   return {
     api,
     server,

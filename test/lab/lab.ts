@@ -5,18 +5,16 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type BpffsFolder, createBpffsFolder } from '../kernel/bpffs-folder'
 import { type Binaries, currentRelease, installBinaries, type Release } from './binaries'
-import { type ControlPlane, startControlPlane } from './control-plane'
+import { type ControlPlane, type ControlPlaneOptions, startControlPlane } from './control-plane'
 import { createHost, type Host } from './host'
 import { createNodes, joinNode, type LabNode, type NodeOptions, waitForRules } from './nodes'
 import { openPods, type Pods } from './pods'
 
 export const checkout = fileURLToPath(new URL('../..', import.meta.url))
 
-export type LabOptions = {
+export type LabOptions = ControlPlaneOptions & {
   readonly nodes?: readonly NodeOptions[]
   readonly release?: Release
-  /** Whether kube-controller-manager runs. Default: true. */
-  readonly controllers?: boolean
 }
 
 export type Lab = ControlPlane &
@@ -75,7 +73,7 @@ export async function startLab(options: LabOptions = {}): Promise<Lab> {
   const kubectl: Lab['kubectl'] = (args, input = '') => hub.run(['kubectl', ...args], { input })
 
   try {
-    const controlPlane = await startControlPlane(hub, directory, options.controllers ?? true)
+    const controlPlane = await startControlPlane(hub, directory, options)
     const { api } = controlPlane
     await Promise.all(nodes.map((one) => joinNode(one, api, env.KUBECONFIG)))
     return {
