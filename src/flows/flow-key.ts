@@ -22,7 +22,8 @@ export const keySeparator = '\u001f'
 
 /**
  * The client's port is another one on each connection and no part of the key: only the port that was connected to is. The peer's
- * identity is part of it, so that a recycled address with a new owner is a new flow. The store hashes this text in SQL.
+ * identity is part of it, so that a recycled address with a new owner is a new flow. The store hashes this text in SQL,
+ * together with both label sets and the capture details.
  */
 export function flowKeyText(flow: KeyedFlow): string {
   const { pod, peer } = flow

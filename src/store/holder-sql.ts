@@ -129,16 +129,20 @@ function flowKeyMiddleSql(row: string): string {
   return parts.map(orEmpty).join(between)
 }
 
-/** An absent part is an empty string, and no part contains the separator, so different flows have different keys. */
+/**
+ * An absent part is an empty string, and no part contains the separator, so different flows have different keys.
+ * The label sets are parts too, so traffic after a label change is not recorded under the old labels.
+ */
 export function flowKeySql(row: string, peerKind: string = `${row}.peer_kind`): string {
   const own = `case when ${row}.pod_uid is not null then E'\\x1f\\x1f' || ${row}.pod_uid
     else ${[`${row}.pod_namespace`, `${row}.pod_name`, `${row}.pod_ip`].map(orEmpty).join(between)} end`
   const peer = `case when ${peerKind} is null then E'\\x1f\\x1f\\x1f'
     when ${row}.peer_uid is not null then ${peerKind} || E'\\x1f' || ${row}.peer_uid || E'\\x1f\\x1f'
     else ${peerKind} || E'\\x1f\\x1f' || ${[`${row}.peer_namespace`, `${row}.peer_name`].map(orEmpty).join(between)} end`
+  const labels = [`${row}.pod_labels_id::text`, `${row}.peer_labels_id::text`].map(orEmpty)
   const detail = `coalesce(E'\\x1f' || ${row}.detail::text, '')`
   // SHA-256 rather than md5, which a PostgreSQL under FIPS rules does not have.
-  return `left(encode(sha256(convert_to(${[own, flowKeyMiddleSql(row), peer].join(between)} || ${detail}, 'UTF8')), 'hex'), 32)::uuid`
+  return `left(encode(sha256(convert_to(${[own, flowKeyMiddleSql(row), peer, ...labels].join(between)} || ${detail}, 'UTF8')), 'hex'), 32)::uuid`
 }
 
 const between = ` || E'\\x1f' || `

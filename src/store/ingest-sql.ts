@@ -11,7 +11,7 @@ const reportedColumns = `l.place, l.seen, l.day, l.hits, l.flow_id, l.own_port, 
   l.pod_name, l.pod_uid, l.pod_ip, l.pod_workload_kind, l.pod_workload_name, l.direction, l.protocol, l.peer_ip, l.decision, l.peer_range,
   l.packets, l.bytes, l.detail`
 
-const ownPodColumns = ['pod_end', 'pod_labels_id', 'pod_workload_kind', 'pod_workload_name']
+const ownPodColumns = ['pod_end', 'pod_workload_kind', 'pod_workload_name']
 
 const sentColumns = {
   flow_id: 'uuid',

@@ -14,6 +14,28 @@ describeStores('stamping at ingest', (opened) => {
     expect(await stamped(store, egress('10.0.0.9', '2026-08-04T09:12:41'))).toBe('pod media/autobrr')
   })
 
+  test('traffic after a label or selector change is a new flow with the new labels', async () => {
+    const { store } = opened()
+    const label = (path: string, address: string, role: string) =>
+      putPod(store, path, address, { uid: path, labels: { role } })
+    const send = async (address: string, time: number) => void (await ingest(store, [egress(address, noon + time)]))
+    await label('shop/web', '10.0.0.1', 'blue')
+    await label('shop/db', '10.0.0.9', 'replica')
+    await send('10.0.0.9', 1)
+    await label('shop/db', '10.0.0.9', 'primary')
+    await send('10.0.0.9', 2)
+    await label('shop/web', '10.0.0.1', 'green')
+    await send('10.0.0.9', 3)
+    await send('10.0.0.9', 4)
+    for (const [index, role] of ['old', 'new'].entries()) {
+      await putService(store, 'shop/api', '10.96.0.5', { uid: 'api', selector: { role } })
+      await send('10.96.0.5', 5 + index)
+    }
+    expect(
+      (await allFlows(store)).map(({ pod, peer, hits }) => `${pod.labels?.role} ${peer?.labels?.role} ${hits}`).sort(),
+    ).toEqual(['blue primary 1', 'blue replica 1', 'green new 1', 'green old 1', 'green primary 2'])
+  })
+
   test('case 3: a living pod whose start is unknown is never the peer', async () => {
     const { store } = opened()
     await putPod(store, 'shop/ghost', '10.0.0.9', { startedAt: null })
