@@ -6,7 +6,7 @@ import type { Instant } from '#flows/instant'
 import type { Activity } from '#kernel/capture/packet-tap'
 import type { CaptureHealth } from '../capture-health'
 import type { PodInterface } from '../pods/pod-table'
-import { type Connection, idleMicros, isEcho, newConnection } from './connection'
+import { type Connection, failureMemoryMicros, idleMicros, isEcho, newConnection, type Outcome } from './connection'
 
 export type ConnectionTable = {
   /** Connections with something to report. The reporter removes them. */
@@ -14,6 +14,7 @@ export type ConnectionTable = {
   readonly get: (tuple: Tuple) => Connection | undefined
   readonly addActivity: (activity: Activity, link: PodInterface | undefined, time: Instant) => void
   readonly addDenial: (denial: Denial, rule: string, time: Instant) => void
+  readonly addIcmpError: (connection: Connection, outcome: Outcome, time: Instant) => void
   readonly expire: (now: Instant) => void
 }
 
@@ -35,6 +36,14 @@ export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable 
     return connection
   }
 
+  const lostEvents = (): number => lost.ring_full + lost.denials_dropped
+
+  /** Datagrams get no reply that would show a recovery. The errors stop, unless the agent is losing them. */
+  function hasRecovered({ tuple, failure, reported }: Connection, time: Instant): boolean {
+    if (failure === undefined || reported?.decision !== 'DROP' || tupleProtocol(tuple) === ipProtocols.tcp) return false
+    return time - failure.at >= failureMemoryMicros && failure.lostEvents === lostEvents()
+  }
+
   return {
     active,
     get: (tuple) => connections.get(tuple),
@@ -48,7 +57,10 @@ export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable 
           (known.link !== link && known.link?.removedAt !== undefined))
       // A handshake can straddle two drains. If the port was reused since, its reply is the first packet of this one.
       if (isReused && known.link === link && activity.isFirstFromPod !== known.isFirstFromPod) known.flags |= flags
-      const connection = known === undefined || isReused ? open(tuple, time, activity.isFirstFromPod) : known
+      const connection =
+        known === undefined || isReused || hasRecovered(known, time)
+          ? open(tuple, time, activity.isFirstFromPod)
+          : known
       if (connection === undefined) return
       if (connection.link === undefined || flags & packetKinds.any) connection.link = link
       // A copy that a bridge flooded to another pod.
@@ -73,11 +85,17 @@ export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable 
       const isEnforced = denial.mode === 'enforce'
       if (isEnforced) connection.denial = { decision: 'DROP', failure: 'denied', rule }
       else if (connection.denial?.decision !== 'AUDIT') connection.denial = { decision: 'AUDIT', rule }
+      if (isEnforced) connection.failure = { at: time, lostEvents: lostEvents() }
       if (connection.flags === 0 && isEnforced) {
         connection.packets += 1
         connection.bytes += denial.length
       }
       connection.lastAt = time
+      active.add(connection)
+    },
+    addIcmpError(connection, outcome, time) {
+      connection.icmpError = outcome
+      connection.failure = { at: time, lostEvents: lostEvents() }
       active.add(connection)
     },
     expire(now) {

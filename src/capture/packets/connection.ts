@@ -13,6 +13,8 @@ export type Outcome = {
   readonly rule?: string
 }
 
+export type FailureEvidence = { readonly at: Instant; readonly lostEvents: number }
+
 export type Connection = {
   readonly tuple: Tuple
   readonly startedAt: Instant
@@ -29,6 +31,8 @@ export type Connection = {
   conntrack: ConntrackResult | undefined
   icmpError: Outcome | undefined
   denial: Outcome | undefined
+  /** The newest ICMP error or denial that applies, and how many such events the agent had lost by then. */
+  failure: FailureEvidence | undefined
   owner: Claim | undefined
   dnsName: string | undefined
   reported: Outcome | undefined
@@ -41,6 +45,8 @@ export const outcomes = {
   unanswered: { decision: 'DROP', failure: 'unanswered' },
 } as const satisfies Record<string, Outcome>
 
+/** ICMP errors and denial events are rate limited, so one also stands for the datagrams that follow it. */
+export const failureMemoryMicros = 10 * microsPerSecond
 /** Covers the SYN retransmissions after 1 and 3 seconds. */
 const answerTimeoutMicros = 5 * microsPerSecond
 /** How long a one-way datagram waits for an ICMP error. */
@@ -63,6 +69,7 @@ export function newConnection(tuple: Tuple, startedAt: Instant, isFirstFromPod: 
     conntrack: undefined,
     icmpError: undefined,
     denial: undefined,
+    failure: undefined,
     owner: undefined,
     dnsName: undefined,
     reported: undefined,

@@ -75,10 +75,9 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
     const error = isEcho(protocol) ? parseIcmpError(protocol, payload, isFromPod) : undefined
     const connection = table.get(error?.tuple ?? tuple)
     if (connection === undefined) return false
-    if (error !== undefined) {
-      connection.icmpError = outcomes[error.failure]
-      table.active.add(connection)
-    } else if (directionOf(connection) === 'EGRESS') names.learn(connection, payload, clock.fromMonotonic(micros))
+    const time = clock.fromMonotonic(micros)
+    if (error !== undefined) table.addIcmpError(connection, outcomes[error.failure], time)
+    else if (directionOf(connection) === 'EGRESS') names.learn(connection, payload, time)
     return true
   }
 

@@ -10,6 +10,8 @@ import type { Claim, PodTable } from '../pods/pod-table'
 import {
   type Connection,
   directionOf,
+  type FailureEvidence,
+  failureMemoryMicros,
   isClosed,
   isStray,
   type Outcome,
@@ -23,7 +25,6 @@ export type ReportPass = { readonly batch: FlowBatch; readonly now: Instant; rea
 
 const ownerTimeoutMicros = 120 * microsPerSecond
 const updateIntervalMicros = 10 * microsPerSecond
-const failureMemoryMicros = 10 * microsPerSecond
 const hourMicros = 3600 * microsPerSecond
 const protocolNames = new Map<number, string>(
   Object.entries(ipProtocols).map(([name, number]) => [number, name.toUpperCase()]),
@@ -37,12 +38,12 @@ export function createReporter(
   names: DnsNames,
   { lost }: CaptureHealth,
 ): (connection: Connection, pass: ReportPass) => boolean {
-  const failures = new LRUCache<string, { readonly outcome: Outcome; readonly at: Instant }>({ max: 4096 })
+  const failures = new LRUCache<string, FailureEvidence & { readonly outcome: Outcome }>({ max: 4096 })
   /** Answered connections with and without a conntrack entry. */
   const answered = { tracked: 0, untracked: 0 }
 
   function decide(connection: Connection, direction: Direction, now: Instant): Outcome | 'waiting' {
-    const { tuple, conntrack, reported, startedAt } = connection
+    const { tuple, conntrack, reported, startedAt, failure } = connection
     const outcome = outcomeOf(connection, direction, now)
     if (outcome === 'waiting') return outcome
     if (typeof outcome === 'object' && outcome.decision !== 'DROP') {
@@ -59,14 +60,17 @@ export function createReporter(
       tupleAddress(tuple, 'remote'),
       serverPort(tuple, direction),
     ].join()
+    const recent = failures.get(target)
     if (typeof outcome === 'object') {
-      failures.set(target, { outcome, at: now })
+      if (failure !== undefined && failure.at > (recent?.at ?? 0)) failures.set(target, { ...failure, outcome })
       return outcome
     }
     if (outcome === 'silent') return outcomes.unanswered
     // ICMP errors and denial events are rate limited, so most datagrams to a closed port get neither.
-    const recent = failures.get(target)
-    if (recent !== undefined && startedAt - recent.at < failureMemoryMicros) return recent.outcome
+    if (recent !== undefined && startedAt - recent.at < failureMemoryMicros) {
+      connection.failure = recent
+      return recent.outcome
+    }
     // conntrack confirms an entry only for a packet that passed the node's firewall.
     const isDropped = direction === 'EGRESS' && conntrack === 'absent' && answered.tracked > 20 * answered.untracked
     return isDropped ? outcomes.unanswered : (connection.denial ?? outcomes.allowed)
