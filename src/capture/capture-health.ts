@@ -25,6 +25,7 @@ export type CaptureHealth = {
   readonly lost: Record<LossReason, number>
   /** Sets or clears a component's problem. Only changes are logged. */
   readonly setProblem: (component: Component, message: string | undefined) => void
+  readonly problemOf: (component: Component) => string | undefined
   readonly problems: () => string[]
   readonly log: Pick<Logger, 'info' | 'warn'>
 }
@@ -44,6 +45,7 @@ export function createHealth(log: CaptureHealth['log']): CaptureHealth {
         log.warn({ component }, message)
       }
     },
+    problemOf: (component) => problems.get(component),
     problems: () => [...problems.values()].map((message) => plainText(message).slice(0, 1000)),
   }
 }

@@ -36,6 +36,8 @@ export type CaptureOptions = {
 export type RunningCapture = {
   readonly state: () => AgentState
   readonly metrics: () => string
+  /** Why nothing is recorded until an operator acts. An outage of the broker is not a reason. */
+  readonly trouble: () => string | undefined
   readonly stop: () => Promise<void>
 }
 
@@ -154,6 +156,7 @@ export function startCapture(options: CaptureOptions): RunningCapture {
   return {
     state,
     metrics: () => printCaptureMetrics(state(), sender.sentFlows()),
+    trouble: () => sender.rejection() ?? health.problemOf('source'),
     async stop() {
       isStopping = true
       await running

@@ -14,6 +14,8 @@ export type Sender = {
   readonly queuedReports: () => number
   /** The broker is reachable, but has not yet acknowledged every report. */
   readonly isBehind: () => boolean
+  /** The broker's last response, if it shows a wrong token or URL, which retries do not fix. */
+  readonly rejection: () => string | undefined
   /** Keeps sending for a moment. What is left stays in the spool. */
   readonly stop: () => Promise<void>
 }
@@ -37,6 +39,7 @@ const stopTimeoutMs = 3000
 const clockToleranceMicros = 2000
 /** The broker's verdicts on a report's content. Every other error can pass, so the report is kept. */
 const permanentStatuses: readonly number[] = [400, 413, 422]
+const misconfiguredStatuses: readonly number[] = [401, 403, 404]
 
 export function startSender({ node, stream, post, spool, clock, health, state }: Options): Sender {
   const path = `/api/v1/agents/${encodeURIComponent(node)}/reports`
@@ -49,6 +52,7 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
   let sentFlows = 0
   let isUnavailable = false
   let isReachable = true
+  let rejection: string | undefined
 
   async function exchange(
     spooled?: Spooled,
@@ -62,6 +66,7 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
     const sentAt = clock.now()
     const response = await post(path, body, signal)
     isReachable = !('error' in response) || response.status === 503
+    rejection = 'error' in response && misconfiguredStatuses.includes(response.status) ? response.error : undefined
     if ('error' in response) return response
     const receipt = response.body as ReportReceipt | undefined
     if (!Number.isSafeInteger(receipt?.time) || receipt === undefined)
@@ -124,12 +129,15 @@ export function startSender({ node, stream, post, spool, clock, health, state }:
       return isQueued
     },
     sentFlows: () => sentFlows,
+    rejection: () => rejection,
     isBehind: () => isReachable && spool.length() > 0,
     queuedReports: () => Math.max(0, spool.length() - (isUnavailable ? 0 : 1)),
     async stop() {
       const timer = setTimeout(() => stopping.abort(), stopTimeoutMs)
       await sending
       clearTimeout(timer)
+      const flows = spool.flowsInMemory()
+      if (flows > 0) health.log.warn({ flows }, 'discarding flows that are neither at the broker nor in --spool')
     },
   }
 }

@@ -38,6 +38,7 @@ test.runIf(process.platform === 'linux')('on a full disk reports wait in memory 
   expect(health.problems()).toEqual([expect.stringContaining('ENOSPC')])
   spool.push('b', 1)
   expect(health.problems()).toEqual([])
+  expect(spool.flowsInMemory()).toBe(1)
   expect(drain(spool)).toEqual(['a', 'b'])
 })
 

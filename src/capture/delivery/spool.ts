@@ -11,6 +11,8 @@ export type Spool = {
   readonly peek: () => string | undefined
   readonly shift: () => void
   readonly length: () => number
+  /** The flows that would not survive a restart. */
+  readonly flowsInMemory: () => number
 }
 
 export type SpoolOptions = {
@@ -86,6 +88,8 @@ export function openSpool(
     },
     shift,
     length: () => entries.length,
+    flowsInMemory: () =>
+      entries.reduce((sum, { content, flows }) => sum + (typeof content === 'string' ? 0 : flows), 0),
   }
 }
 

@@ -130,7 +130,7 @@ async function runAgent(io: Io, flags: AgentFlags): Promise<ExitCode> {
     const place = metrics === undefined ? '' : `; metrics on ${metrics.url}/metrics`
     io.out(`portolan agent ${version} on ${node}: ${capture ? 'reporting pods and flows; ' : ''}${work}${place}\n`)
     const signal = await interrupted
-    log.info({ signal }, 'shutting down; installed policies remain in effect')
+    log.info({ signal }, trafficPolicy ? 'shutting down; installed policies remain in effect' : 'shutting down')
     await metrics?.stop()
     return 0
   } finally {
@@ -249,7 +249,7 @@ async function serveMetrics(listen: Listen | undefined, { view, trouble }: Agent
   const { startMetrics } = await import('#agent/metrics-server')
   return startMetrics({
     view,
-    trouble,
+    trouble: () => trouble() ?? capture?.trouble(),
     version,
     ...(capture && { extra: capture.metrics }),
     ...(listen !== undefined && { listen }),

@@ -88,6 +88,7 @@ describeLab('flow capture under faults', () => {
     await recorder.broker.stop()
     try {
       await metric('queued_reports').toBeGreaterThan(0)
+      expect(await agent.readiness()).toBe('200 ok\n')
       await recycleIp('outage')
       await sleep(3000)
       await agent.stop('SIGKILL')
@@ -129,6 +130,16 @@ describeLab('flow capture under faults', () => {
     await recorded('namespace=overflow').toEqual(bothEnds('after', 1))
   })
 
+  test('a stream of datagrams is allowed again once its server has started', async () => {
+    const send = `const socket = dgram.createSocket('udp4'); setInterval(() => socket.send('x', 9125, '${server.ip}'), 200)`
+    const sender = client.spawn([process.execPath, '-e', send])
+    const refused = { 'client > server 9125/UDP refused': 1, 'server < client 9125/UDP refused': 1 }
+    await recorded('port=9125').toEqual(refused)
+    server.spawn([process.execPath, '-e', `dgram.createSocket('udp4').bind(9125)`])
+    await recorded('port=9125').toEqual({ ...refused, 'client > server 9125/UDP': 1, 'server < client 9125/UDP': 1 })
+    await sender.stop()
+  })
+
   test('a full map drops no packet, and every unrecorded one is counted', async () => {
     await restartAgent(['--capture-entries=8'])
     agent.child.kill('SIGSTOP')
@@ -164,6 +175,7 @@ describeLab('flow capture under faults', () => {
       problems: [expect.stringContaining('cannot capture flows')],
     }
     await expect.poll(async () => (await recorder.agents())[0], patiently).toMatchObject(degraded)
+    expect(await agent.readiness()).toMatch(/^503 cannot capture flows/)
   })
 
   test("Hubble's export is followed across a rotation and an agent restart", async () => {

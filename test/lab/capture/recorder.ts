@@ -61,7 +61,11 @@ export async function startRecorder(lab: Lab) {
       await eventually('the agent', async () => (await metric('portolan_capture_pods')) > 0).catch((cause) => {
         throw new Error(agent.output(), { cause })
       })
-      return { ...agent, metric }
+      async function readiness() {
+        const response = await fetch(`http://127.0.0.1:${port}/healthz`)
+        return `${response.status} ${await response.text()}`
+      }
+      return { ...agent, metric, readiness }
     },
   }
 }
