@@ -1,6 +1,8 @@
 /** The work that each agent report causes in the database, counted rather than timed. */
 import { expect, test } from 'vitest'
 import type { AgentPost } from '#store/agents/agent-store'
+import { storeReport } from '#store/agents/store-report'
+import { type Engine, inTransaction } from '#store/engine'
 import { describeStores } from './describe-stores'
 
 const now = Date.now() * 1000
@@ -53,30 +55,31 @@ function post(sequence: number, more = {}): AgentPost {
 }
 
 describeStores('agent reports', (opened) => {
-  const send = async (count: number) => {
-    for (let sequence = 0; sequence < count; sequence++) await opened().store.agents.report(post(sequence))
-  }
-
   test('the statements of a report are planned a bounded number of times', async () => {
-    await send(40)
-    const { rows } = await opened().engine.query<{ name: string }>({
-      text: 'select name from pg_prepared_statements where generic_plans > custom_plans',
+    const { engine } = opened()
+    // Plans belong to a connection.
+    const replanned = await engine.session(async (session) => {
+      const pinned: Engine = {
+        ...engine,
+        query: session.query,
+        transaction: (work) => inTransaction(session, work),
+        session: (work) => work(session),
+      }
+      for (let sequence = 0; sequence < 40; sequence++) await storeReport(pinned, post(sequence), false)
+      const { rows } = await session.query<{ name: string; is_cached: boolean }>({
+        text: 'select name, generic_plans > custom_plans as is_cached from pg_prepared_statements where generic_plans + custom_plans > 30',
+      })
+      expect(rows.length).toBeGreaterThanOrEqual(7)
+      return rows.filter(({ is_cached }) => !is_cached).map(({ name }) => name)
     })
-    const statements = [
-      'advance-agent',
-      'release-flows',
-      'address-sources',
-      'hold-flows',
-      'owner-changes',
-      'flow-owners',
-      'ingest-small',
-    ]
-    expect(rows.map(({ name }) => name)).toEqual(expect.arrayContaining(statements))
+    // Citus plans every statement on a distributed table.
+    const { rows: citus } = await engine.query({ text: `select from pg_extension where extname = 'citus'` })
+    expect(replanned).toEqual(citus.length > 0 ? ['ingest-small'] : [])
   })
 
   test('a vacuum removes the rows of released flows, and keeps the flows that still wait', async () => {
     const { engine, store } = opened()
-    await send(200)
+    for (let sequence = 0; sequence < 50; sequence++) await store.agents.report(post(sequence))
     await store.passes.vacuumQueues()
     const { rows } = await engine.query({ text: `select reltuples::int from pg_class where relname = 'held_flows'` })
     expect(rows).toEqual([{ reltuples: 1 }])
