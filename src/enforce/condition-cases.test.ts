@@ -25,10 +25,16 @@ function entry({ node = 'n1', ingress = 'Applied', egress = 'Applied', generatio
   return `{node: ${node}, ingress: ${side(ingress)}, egress: ${side(egress)}${mode === null ? '' : `, mode: "${mode}"`}${heartbeat === null ? '' : `, heartbeatTime: "${heartbeat}"`}}`
 }
 
-type World = { readonly node?: string | null; readonly generation?: number; readonly entries: readonly string[] }
+type World = {
+  readonly node?: string | null
+  readonly podUid?: string
+  readonly generation?: number
+  readonly entries: readonly string[]
+}
 
-function world({ node = 'n1', generation = 3, entries }: World): Cluster {
-  const status = node === null ? '' : `status: {node: ${node}, hostInterface: web0}\n`
+function world({ node = 'n1', podUid, generation = 3, entries }: World): Cluster {
+  const pod = podUid === undefined ? '' : `, podUid: ${podUid}`
+  const status = node === null ? '' : `status: {node: ${node}, hostInterface: web0${pod}}\n`
   const text = [
     `${head}kind: VPCAttachment\nmetadata: {namespace: tenant, name: web-0}\n${status}`,
     `${head}kind: TrafficPolicy\nmetadata: {namespace: tenant, name: web}\nspec: {rules: [{name: http, action: Allow}]}\n`,
@@ -117,6 +123,20 @@ const cases: readonly Case[] = [
     'True/Enforcing',
     /n1 drops/,
   ],
+  [
+    'a replica on a node in audit mode',
+    { podUid: 'p', entries: [entry({}), entry({ node: 'n2', mode: 'Audit' })] },
+    'True/Installed',
+    'False/Audit',
+    /^n2/,
+  ],
+  [
+    'a replica on a node whose agent stopped reporting',
+    { podUid: 'p', entries: [entry({}), entry({ node: 'n2', mode: 'Audit', heartbeat: '2026-10-15T11:40:00Z' })] },
+    'False/Stale',
+    'False/Stale',
+    /^n2/,
+  ],
 ]
 
 describe.each(cases)('case %s', (_, given, installed, enforcing, message) => {
@@ -153,6 +173,11 @@ test('61: a heartbeat of 24 min 59 s is fresh, one of 25 min 0 s is stale, and t
   expect(shortOf(stale.conditions, 'Installed', 'Enforcing')).toEqual(['False/Stale', 'False/Stale'])
   expect(stale.isChanged).toBe(true)
   expect(surveyConditions(cluster, nextAt).nextAt).toBeUndefined()
+})
+
+test('the next survey is due when the first heartbeat of any replica turns stale', () => {
+  const entries = [entry({}), entry({ node: 'n2', heartbeat: '2026-10-15T12:00:00Z' })]
+  expect(surveyConditions(world({ podUid: 'p', entries }), start).nextAt).toBe(Date.parse('2026-10-15T12:25:00Z'))
 })
 
 test('lastTransitionTime moves with the status of its own type, and not with the reason or a heartbeat', () => {

@@ -51,9 +51,12 @@ export function surveyConditions(cluster: TrafficObjects, now: number): Survey {
     dated('TrafficPolicy', policy, [judgePolicy(resolve, policy)]),
   )
   const bindings = [...cluster.trafficPolicyBindings.values()].map((binding) => {
-    const facts = factsOf(cluster, binding, now)
-    const staleAt = facts?.entry === undefined ? undefined : momentOfStaleness(facts.entry)
-    if (staleAt !== undefined && staleAt > now) moments.push(staleAt)
+    const nodes = factsOf(cluster, binding, now)
+    for (const { entry } of nodes) {
+      const staleAt = entry && momentOfStaleness(entry)
+      if (staleAt !== undefined && staleAt > now) moments.push(staleAt)
+    }
+    const facts = worstNode(nodes)
     const winner = losers.get(keyOf(binding.meta))
     return dated('TrafficPolicyBinding', binding, judgeBinding(binding, { resolve, facts, winner, cluster }))
   })
@@ -109,28 +112,29 @@ function conflicts(attachment: string, winner: string): readonly Judgement[] {
   ]
 }
 
+/** One for each node that decides the binding's conditions. Empty for an invalid binding. */
 function factsOf(
   { vpcAttachments }: TrafficObjects,
   { meta, generation, spec, status, unreadStatus }: TrafficPolicyBinding,
   now: number,
-): InstalledFacts | undefined {
-  if (spec === undefined) return undefined
+): readonly InstalledFacts[] {
+  if (spec === undefined) return []
   const attachment = `${meta.namespace}/${spec.vpcAttachmentRef.name}`
   const held = vpcAttachments.get(attachment)
   const node = held?.status?.node
   const unread = { ...told('attachment', held?.unreadStatus), ...told('binding', unreadStatus) }
   const facts = { generation, attachment, node, unread, entry: entryOf(status?.nodes ?? [], node), now }
-  return held?.status?.podUid === undefined ? facts : worstNode(facts, status?.nodes ?? [])
+  // Pods on several nodes can name one attachment. A stale entry counts too, because its pods may still run.
+  const replicas = held?.status?.podUid === undefined ? [] : (status?.nodes ?? [])
+  return [facts, ...replicas.map((entry) => ({ ...facts, node: entry.node, entry }))]
 }
 
-/** Pods on several nodes can name one attachment. The binding is enforcing only if every reporting node is. */
-function worstNode(facts: InstalledFacts, entries: readonly NodeEntry[]): InstalledFacts {
-  const fresh = entries.filter((entry) => (momentOfStaleness(entry) ?? 0) > facts.now)
-  const all = [facts, ...fresh.map((entry) => ({ ...facts, node: entry.node, entry }))]
+/** The binding is enforcing only if every node is. */
+function worstNode(nodes: readonly InstalledFacts[]): InstalledFacts | undefined {
   return (
-    all.find((one) => judgeInstalled(one).status !== 'True') ??
-    all.find((one) => one.entry?.mode !== 'Enforce') ??
-    facts
+    nodes.find((one) => judgeInstalled(one).status !== 'True') ??
+    nodes.find((one) => one.entry?.mode !== 'Enforce') ??
+    nodes[0]
   )
 }
 
