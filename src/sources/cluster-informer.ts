@@ -23,6 +23,8 @@ export type InformerOptions = {
   /** A collection, such as `/api/v1/pods`. */
   readonly path: string
   readonly fieldSelector?: string
+  /** Keeps only each object's name, namespace, UID and resourceVersion. */
+  readonly isIdentityOnly?: boolean
   readonly upsert?: (object: ApiObject) => void
   /** Receives the last known state. An object that was replaced under the same name is deleted first. */
   readonly delete?: (object: ApiObject) => void
@@ -103,7 +105,7 @@ export function startInformer(client: ClusterClient, options: InformerOptions): 
       if (value.code !== 410) report(`the watch of ${options.path} failed: ${plainText(String(value.message))}`)
       return
     }
-    const object = toApiObject(value)
+    const object = toApiObject(value, options)
     resourceVersion = object.metadata.resourceVersion
     if (type === 'DELETED') remove(object)
     else if (type !== 'BOOKMARK') upsert(object)
@@ -160,7 +162,7 @@ export function objectKey({ metadata: { namespace, name } }: ApiObject): string 
   return namespace === undefined ? name : `${namespace}/${name}`
 }
 
-type Collection = Pick<InformerOptions, 'path' | 'fieldSelector'>
+type Collection = Pick<InformerOptions, 'path' | 'fieldSelector' | 'isIdentityOnly'>
 type ObjectList = { readonly items: readonly ApiObject[]; readonly resourceVersion: string }
 
 /** Reads every page. Undefined if the server does not have the resource type. */
@@ -175,7 +177,7 @@ export async function listObjects(client: ClusterClient, collection: Collection)
       throw new Failure('cluster.refused', `the response to GET ${collection.path} is not a Kubernetes list`)
     }
     const kind = String(page.kind).replace(/List$/, '')
-    for (const value of values.filter(isRecord)) items.push(toApiObject({ kind, apiVersion, ...value }))
+    for (const value of values.filter(isRecord)) items.push(toApiObject({ kind, apiVersion, ...value }, collection))
     token = String(metadata.continue ?? '')
     if (token === '') return { items, resourceVersion: metadata.resourceVersion }
   }
@@ -197,7 +199,13 @@ function urlOf({ path, fieldSelector }: Collection, query: Readonly<Record<strin
   return `${path}?${new URLSearchParams({ ...query, ...(fieldSelector !== undefined && { fieldSelector }) })}`
 }
 
-function toApiObject(value: RawRecord): ApiObject {
+function toApiObject(value: RawRecord, { isIdentityOnly }: Collection): ApiObject {
   const { managedFields: _, ...metadata } = isRecord(value.metadata) ? value.metadata : {}
-  return { ...value, metadata } as ApiObject
+  if (isIdentityOnly !== true) return { ...value, metadata } as ApiObject
+  const { name, namespace, uid, resourceVersion } = metadata
+  return {
+    kind: value.kind,
+    apiVersion: value.apiVersion,
+    metadata: { name, namespace, uid, resourceVersion },
+  } as ApiObject
 }

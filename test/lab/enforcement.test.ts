@@ -137,6 +137,23 @@ describeLab('enforcement, installed from the chart with PostgreSQL', () => {
     })
   })
 
+  test('the stale entry of a node makes the binding Stale until the Node is deleted', async () => {
+    await lab.api('POST', '/api/v1/nodes', { metadata: { name: 'lost' }, spec: { unschedulable: true } })
+    const { nodes } = await statusOf('trafficpolicybindings/web')
+    const lost = { ...nodes[0], node: 'lost', mode: 'Audit', heartbeatTime: '2020-01-01T00:00:00Z' }
+    const status = { nodes: [...nodes, lost, { ...lost, node: 'deleted-earlier' }] }
+    const expectEntries = (...names: string[]) =>
+      eventually('the entries', async () =>
+        expect((await statusOf('trafficpolicybindings/web')).nodes).toMatchObject(names.map((node) => ({ node }))),
+      )
+    await lab.api('PATCH', `${trafficApi}/trafficpolicybindings/web/status`, { status })
+    await expectEntries('a', 'lost')
+    expect((await waitForEnforcing(lab, 'web', 'Stale')).message).toMatch(/^lost /)
+    await lab.api('DELETE', '/api/v1/nodes/lost')
+    await expectEntries('a')
+    await waitForEnforcing(lab, 'web')
+  })
+
   test('a binding is not Enforcing on a node whose CNI plugin may bypass the pod interface', async () => {
     web.node.configure(['link add cilium_host type veth peer name cilium_net'])
     await eventually('the reason', async () =>

@@ -44,6 +44,7 @@ metadata:
   {{- include "portolan.clusterMetadata" (list . "controller") | nindent 2 }}
 rules:
   - {apiGroups: [""], resources: [services], verbs: [list, watch]}
+  - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch]}
   - apiGroups: [portolan.dev]
     resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices]
     verbs: [get, list, watch]

@@ -35,7 +35,7 @@ export async function runInCluster(io: Io, client: ClusterClient, flags: LeaderF
     identity: `${hostname()}_${randomUUID()}`,
     log,
     lead() {
-      const controller = startController({ store: openClusterStore(client), clock: systemClock, log })
+      const controller = startController({ store: openClusterStore(client, log), clock: systemClock, log })
       const services = broker && reportServices({ client, broker, log })
       return () => {
         services?.stop()
