@@ -242,3 +242,29 @@ test('58: a status that cannot be read is no missing node: the condition says wh
     /^Pending: the binding status from n1 cannot be read: status\.nodes: .*; /,
   )
 })
+
+const web = (metadata: string, rule = 'a', name = 'web'): string =>
+  `${head}kind: TrafficPolicy\nmetadata: {namespace: tenant, name: ${name}, ${metadata}}\nspec: {rules: [{name: ${rule}, action: Allow}]}\n`
+
+test.each([
+  ['unchanged', web('uid: u1, generation: 2'), 'web', /^Enforcing/],
+  ['in a file without UID and generation', web(''), 'web', /^Enforcing/],
+  ['edited', web('uid: u1, generation: 3'), 'web', /^Pending: n1: ingress has generation 2 .*latest is 3/],
+  ['recreated', web('uid: u2, generation: 2'), 'web', /^Pending: n1: ingress has a deleted policy/],
+  ['deleted', '', 'web', /^Pending: .*there is no TrafficPolicy tenant\/web/],
+  ['made invalid', web('uid: u1, generation: 3', 'A'), 'web', /^Pending: .*does not compile/],
+  ['replaced in an unnumbered binding', web('', 'a', 'other'), 'other', /^Pending: .*instead of policy other/],
+  ['replaced by the built-in policy', '', 'default-deny-all', /^Pending: .*instead of the built-in policy/],
+])('a node reports generation 2 of a policy that is %s', (_, policy, reference, expected) => {
+  const applied = entry({ generation: 1 })
+    .replace('ingress: {', 'ingress: {policy: {name: web, uid: u1, generation: 2}, ')
+    .replace('egress: {', 'egress: {policy: {name: default-deny-all, uid: builtin, generation: 1}, ')
+  const objects = [
+    policy,
+    `${head}kind: VPCAttachment\nmetadata: {namespace: tenant, name: web-0}\nstatus: {node: n1}\n`,
+    `${head}kind: TrafficPolicyBinding\nmetadata: {namespace: tenant, name: web-0}\nspec: {vpcAttachmentRef: {name: web-0}, ingressPolicyRef: {name: ${reference}}}\nstatus: {nodes: [${applied}]}\n`,
+  ]
+  const { conditions } = bindingOf(parseCluster(objects.join('---\n')).value, start)
+  const enforcing = conditions.find(({ type }) => type === 'Enforcing')
+  expect(`${enforcing?.reason}: ${enforcing?.message}`).toMatch(expected)
+})

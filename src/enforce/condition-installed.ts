@@ -2,8 +2,12 @@
  * Installed and Enforcing of one binding, from what the attachment's node says of it.
  * Applied alone is never enough for either.
  */
+import { defaultDenyAll } from '#compile/traffic-policy/default-deny-all'
+import type { Direction } from '#compile/traffic-policy/entry'
 import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-schema'
 import type { Judgement } from './condition'
+import type { InstalledPolicy } from './plan-direction'
+import type { Resolution } from './resolve-reference'
 
 /** What one node says of a binding. */
 export type NodeEntry = NonNullable<TrafficPolicyBindingStatus['nodes']>[number]
@@ -22,6 +26,8 @@ export type InstalledFacts = {
   readonly unread?: { readonly attachment?: string; readonly binding?: string }
   /** Of that node; what other nodes say is of no matter. */
   readonly entry: NodeEntry | undefined
+  /** What the binding's references resolve to now. */
+  readonly policies: Readonly<Record<Direction, Resolution>>
   /** Milliseconds since the epoch. */
   readonly now: number
 }
@@ -91,17 +97,38 @@ function testFailed({ node, entry }: Parameters<Test>[0]): Answer | undefined {
   return { reason: 'Failed', message: `${node}: ${reasons.join('; ')}` }
 }
 
-function testPending({ node, entry, generation }: Parameters<Test>[0]): Answer | undefined {
+function testPending({ node, entry, generation, policies }: Parameters<Test>[0]): Answer | undefined {
   const reasons = directions.flatMap((direction) => {
     const said = entry[direction]
     if (said === undefined) return [`there is no status for ${direction}`]
     if (said.state !== 'Applied') return [`${direction} is pending${withMessage(said.message)}`]
-    if (said.observedGeneration === generation) return []
+    if (said.observedGeneration === generation) {
+      const outdated = whyOutdated(said.policy, policies[direction])
+      return outdated === undefined ? [] : [`${direction} ${outdated}`]
+    }
     return [
       `${direction} has generation ${said.observedGeneration} of the binding, but the latest is ${generation}; the agent has not read that generation yet`,
     ]
   })
   return reasons.length === 0 ? undefined : { reason: 'Pending', message: `${node}: ${reasons.join('; ')}` }
+}
+
+/** Editing, replacing or deleting a policy does not change the generation of its bindings. */
+function whyOutdated(installed: InstalledPolicy | undefined, latest: Resolution): string | undefined {
+  if (installed === undefined) return undefined
+  const { name, uid, generation } = installed
+  const has = `has generation ${generation} of policy ${name}`
+  const unread = 'the agent has not read that change yet'
+  if (latest.kind === 'default') {
+    return name === defaultDenyAll.name ? undefined : `${has} instead of the built-in policy; ${unread}`
+  }
+  if (latest.kind !== 'policy') return `still ${has}, but ${latest.message}`
+  const { meta, generation: wanted } = latest.policy
+  if (name !== meta.name) return `${has} instead of policy ${meta.name}; ${unread}`
+  // A file can omit the UID and the generation.
+  if (meta.uid !== undefined && uid !== meta.uid) return `has a deleted policy that was also named ${name}; ${unread}`
+  if (generation === wanted || meta.assumed.includes('metadata.generation')) return undefined
+  return `${has}, but the latest is ${wanted}; ${unread}`
 }
 
 function withMessage(message: string | undefined): string {

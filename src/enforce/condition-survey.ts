@@ -51,7 +51,7 @@ export function surveyConditions(cluster: TrafficObjects, now: number): Survey {
     dated('TrafficPolicy', policy, [judgePolicy(resolve, policy)]),
   )
   const bindings = [...cluster.trafficPolicyBindings.values()].map((binding) => {
-    const nodes = factsOf(cluster, binding, now)
+    const nodes = factsOf(cluster, binding, { resolve, now })
     for (const { entry } of nodes) {
       const staleAt = entry && momentOfStaleness(entry)
       if (staleAt !== undefined && staleAt > now) moments.push(staleAt)
@@ -116,14 +116,18 @@ function conflicts(attachment: string, winner: string): readonly Judgement[] {
 function factsOf(
   { vpcAttachments }: TrafficObjects,
   { meta, generation, spec, status, unreadStatus }: TrafficPolicyBinding,
-  now: number,
+  { resolve, now }: { readonly resolve: Resolver; readonly now: number },
 ): readonly InstalledFacts[] {
   if (spec === undefined) return []
   const attachment = `${meta.namespace}/${spec.vpcAttachmentRef.name}`
   const held = vpcAttachments.get(attachment)
   const node = held?.status?.node
   const unread = { ...told('attachment', held?.unreadStatus), ...told('binding', unreadStatus) }
-  const facts = { generation, attachment, node, unread, entry: entryOf(status?.nodes ?? [], node), now }
+  const policies = {
+    ingress: resolve(meta.namespace, spec.ingressPolicyRef),
+    egress: resolve(meta.namespace, spec.egressPolicyRef),
+  }
+  const facts = { generation, attachment, node, unread, policies, entry: entryOf(status?.nodes ?? [], node), now }
   // Pods on several nodes can name one attachment. A stale entry counts too, because its pods may still run.
   const replicas = held?.status?.podUid === undefined ? [] : (status?.nodes ?? [])
   return [facts, ...replicas.map((entry) => ({ ...facts, node: entry.node, entry }))]

@@ -251,6 +251,9 @@ describeLab('enforcement, installed from the chart with PostgreSQL', () => {
     await release.agent('a').stop('SIGKILL')
     await lab.apply([allowPort('web', 81)])
     await lab.api('PATCH', podPath('leaver'), { metadata: { annotations: null } })
+    await eventually('the reason', async () =>
+      expect((await waitForEnforcing(lab, 'web', 'Pending')).message).toMatch(/^a: .* policy web, but the latest is 2/),
+    )
     await expectOpenPorts(web.ip, [80])
     const wire = (sandbox: Sandbox, pod: Json) => cniAdd(lab, sandbox, pod)
     await lab.addPod({ name: 'unaffected', node: 'a', wire })
