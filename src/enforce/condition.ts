@@ -45,6 +45,19 @@ export function datedConditions(
   })
 }
 
+/** Makes Installed and Enforcing False after a node's cleanup. Undefined if neither is True. */
+export function withdrawConditions(
+  conditions: readonly Condition[],
+  { node, now }: { readonly node: string; readonly now: number },
+): readonly Condition[] | undefined {
+  const isClaim = ({ type, status }: Condition): boolean =>
+    status === 'True' && ['Installed', 'Enforcing'].includes(type)
+  if (!conditions.some(isClaim)) return undefined
+  const message = `portolan agent cleanup removed enforcement from ${node}`
+  const withdrawn = { status: 'False', reason: 'NoNodes', message, lastTransitionTime: printTime(now) } as const
+  return conditions.map((one) => (isClaim(one) ? { ...one, ...withdrawn } : one))
+}
+
 /** What the schema of conditions takes. */
 const mostMessage = 32_768
 

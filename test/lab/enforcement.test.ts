@@ -296,7 +296,9 @@ describeLab('enforcement, installed from the chart with PostgreSQL', () => {
     expect(await agent.stop()).toBe(0)
   })
 
-  test('cleanup and uninstall leave no program, pin, CNI plugin or Enforcing condition', async () => {
+  test('cleanup and uninstall leave no program, pin, CNI plugin or Enforcing condition, even without a controller', async () => {
+    await waitForEnforcing(lab, 'web')
+    await release.controller.stop()
     const token = await release.token('ingest')
     await release.upgradeAgents({ enforcement: { cleanup: true } })
     expect(await release.token('ingest')).toBe(token)

@@ -1,14 +1,44 @@
 /** Removes a node's status from the cluster, so no binding claims enforcement after the datapath is gone. */
-import type { ClusterClient } from '#sources/cluster-client'
-import { listObjects } from '#sources/cluster-informer'
+import { withdrawConditions } from '#enforce/condition'
+import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-schema'
+import { type ClusterClient, statusOf } from '#sources/cluster-client'
+import { type ApiObject, listObjects } from '#sources/cluster-informer'
 import { trafficPath } from '#sources/watch-cluster'
 import { releaseAttachment } from './attachment-status'
 import { openBindingStatus } from './binding-status'
 
+type Binding = ApiObject & { readonly status?: TrafficPolicyBindingStatus }
+
+const maxAttempts = 10
+
 export async function withdrawStatus(client: ClusterClient, node: string): Promise<void> {
-  const bindings = await listObjects(client, { path: trafficPath('TrafficPolicyBinding') })
-  const status = openBindingStatus(client, node, () => bindings?.items ?? [])
+  const list = await listObjects(client, { path: trafficPath('TrafficPolicyBinding') })
+  const bindings = (list?.items ?? []) as readonly Binding[]
+  const status = openBindingStatus(client, node, () => bindings)
   for (const { metadata } of await status.load()) await status.remove(metadata)
+  for (const binding of bindings) {
+    const { nodes = [], conditions = [] } = binding.status ?? {}
+    // A binding without entries can still be True if an earlier cleanup was interrupted.
+    const isAbandoned = nodes.length === 0 && withdrawConditions(conditions, { node, now: 0 }) !== undefined
+    if (isAbandoned || nodes.some((entry) => entry.node === node)) await lowerConditions(client, binding, node)
+  }
   const local = await listObjects(client, { path: trafficPath('VPCAttachment'), fieldSelector: `status.node=${node}` })
   for (const attachment of local?.items ?? []) await releaseAttachment({ client, node }, attachment)
+}
+
+/** The controller may be uninstalled before it leads. If one is running, it derives the conditions again. */
+async function lowerConditions(client: ClusterClient, { kind, metadata }: Binding, node: string): Promise<void> {
+  const path = trafficPath(kind, metadata)
+  for (let attempt = 1; ; attempt++) {
+    const binding = (await client.get(path)) as Binding | undefined
+    const conditions = withdrawConditions(binding?.status?.conditions ?? [], { node, now: Date.now() })
+    if (binding === undefined || conditions === undefined) return
+    const { resourceVersion } = binding.metadata
+    try {
+      await client.patch(`${path}/status`, { metadata: { resourceVersion }, status: { conditions } })
+      return
+    } catch (error) {
+      if (![404, 409].includes(statusOf(error) ?? 0) || attempt === maxAttempts) throw error
+    }
+  }
 }
