@@ -209,6 +209,9 @@ spec:
                       heartbeatTime:
                         type: string
                         format: date-time
+                      hasPods:
+                        description: True if annotated pods on the node name the attachment.
+                        type: boolean
                 conditions:
                   type: array
                   maxItems: 16

@@ -42,6 +42,7 @@ type Said = {
   readonly object: StatusObject
   readonly generation: number
   readonly directions: InterfaceState['directions']
+  readonly hasPods?: boolean
 }
 
 type Options = { readonly node: string; readonly status: StatusSink; readonly log: AgentLog }
@@ -82,10 +83,10 @@ export async function openReporter({ node, status, log }: Options): Promise<Repo
       const said = [...byBinding(states), ...refusedBindings(cluster, states, written)]
       let isWritten = true
       const beats: number[] = []
-      for (const { object, generation, directions } of said) {
+      for (const { object, ...state } of said) {
         const known = written.get(nameOf(object))
         const before = known?.object.uid === object.uid ? known?.entry : undefined
-        const facts = { node, mode, generation, directions, before, now }
+        const facts = { node, mode, ...state, before, now }
         const entry = nextEntry(facts) ?? (strayed.has(nameOf(object)) ? before : undefined)
         const ok = entry === undefined || (await writing.attempt(() => status.write(printStatusPatch(object, entry))))
         if (ok && entry !== undefined) written.set(nameOf(object), { object, entry })
@@ -163,7 +164,8 @@ function byBinding(states: readonly InterfaceState[]): Iterable<Said> {
     const { generation, ...object } = wanted.binding
     const { ingress, egress } = merged.get(nameOf(object))?.directions ?? own
     const directions = { ingress: worse(ingress, own.ingress), egress: worse(egress, own.egress) }
-    merged.set(nameOf(object), { object, generation, directions })
+    const hasPods = wanted.isPod === true || merged.get(nameOf(object))?.hasPods === true
+    merged.set(nameOf(object), { object, generation, directions, hasPods })
   }
   return merged.values()
 }

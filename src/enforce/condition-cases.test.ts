@@ -16,13 +16,14 @@ type Said = {
   readonly generation?: number
   readonly mode?: string | null
   readonly heartbeat?: string | null
+  readonly hasPods?: true
 }
 
 function entry({ node = 'n1', ingress = 'Applied', egress = 'Applied', generation = 3, ...rest }: Said): string {
   const { mode = 'Enforce', heartbeat = '2026-10-15T12:05:00Z' } = rest
   const side = (state: string): string =>
     `{state: ${state}, observedGeneration: ${generation}, lastTransitionTime: "2026-10-15T12:00:00Z"${state === 'Failed' ? ', message: no rows are left' : ''}}`
-  return `{node: ${node}, ingress: ${side(ingress)}, egress: ${side(egress)}${mode === null ? '' : `, mode: "${mode}"`}${heartbeat === null ? '' : `, heartbeatTime: "${heartbeat}"`}}`
+  return `{node: ${node}, ${rest.hasPods ? 'hasPods: true, ' : ''}ingress: ${side(ingress)}, egress: ${side(egress)}${mode === null ? '' : `, mode: "${mode}"`}${heartbeat === null ? '' : `, heartbeatTime: "${heartbeat}"`}}`
 }
 
 type World = {
@@ -122,6 +123,20 @@ const cases: readonly Case[] = [
     'True/Installed',
     'True/Enforcing',
     /n1 drops/,
+  ],
+  [
+    'pods whose attachment status names none of them',
+    { node: null, entries: [entry({ hasPods: true }), entry({ node: 'n2', mode: 'Off' })] },
+    'True/Installed',
+    'True/Enforcing',
+    /^n1/,
+  ],
+  [
+    'such pods, with one on a node in audit mode',
+    { node: null, entries: [entry({ hasPods: true }), entry({ node: 'n2', hasPods: true, mode: 'Audit' })] },
+    'True/Installed',
+    'False/Audit',
+    /^n2/,
   ],
   [
     'a replica on a node in audit mode',

@@ -129,8 +129,11 @@ function factsOf(
   }
   const facts = { generation, attachment, node, unread, policies, entry: entryOf(status?.nodes ?? [], node), now }
   // Pods on several nodes can name one attachment. A stale entry counts too, because its pods may still run.
-  const replicas = held?.status?.podUid === undefined ? [] : (status?.nodes ?? [])
-  return [facts, ...replicas.map((entry) => ({ ...facts, node: entry.node, entry }))]
+  const replicas = (status?.nodes ?? [])
+    .filter(({ hasPods }) => hasPods === true || held?.status?.podUid !== undefined)
+    .map((entry) => ({ ...facts, node: entry.node, entry }))
+  // Pods stay under policy while the attachment is missing, or its status names no pod.
+  return node === undefined && replicas.length > 0 ? replicas : [facts, ...replicas]
 }
 
 /** The binding is enforcing only if every node is. */

@@ -17,6 +17,7 @@ export type EntryFacts = {
   /** Of the binding that was acted on. */
   readonly generation: number
   readonly directions: Readonly<Record<Direction, DirectionState>>
+  readonly hasPods?: boolean
   /** What was written last. */
   readonly before: StatusEntry | undefined
   /** Milliseconds since the epoch. */
@@ -24,7 +25,8 @@ export type EntryFacts = {
 }
 
 /** Undefined where nothing is to be written. */
-export function nextEntry({ node, mode, generation, directions, before, now }: EntryFacts): StatusEntry | undefined {
+export function nextEntry(facts: EntryFacts): StatusEntry | undefined {
+  const { node, mode, generation, directions, hasPods, before, now } = facts
   const time = printTime(now)
   const directionOf = (direction: Direction): DirectionEntry => {
     const { state, policy, message } = directions[direction]
@@ -43,6 +45,7 @@ export function nextEntry({ node, mode, generation, directions, before, now }: E
     egress: directionOf('egress'),
     mode: modeWords[mode],
     heartbeatTime: time,
+    ...(hasPods === true && { hasPods }),
   }
   const due = heartbeatDue(before)
   // One of the future is of a clock that was set back.
@@ -74,6 +77,7 @@ function cut(message: string): string {
 /** But for the heartbeat; whoever wrote the fields in another order said the same. */
 function saysTheSame(entry: StatusEntry, before: StatusEntry | undefined): boolean {
   if (before === undefined || before.node !== entry.node || before.mode !== entry.mode) return false
+  if (before.hasPods !== entry.hasPods) return false
   return isSameDirection(entry.ingress, before.ingress) && isSameDirection(entry.egress, before.egress)
 }
 

@@ -63,6 +63,8 @@ export type WantedInterface = {
   readonly vpc: string
   /** The device's name, once the attachment tells it. */
   readonly interface?: string
+  /** The interface belongs to an annotated pod. */
+  readonly isPod?: true
   /** Why there is no interface, from the attachment's Attached condition. */
   readonly whyUnattached?: string
   /** Why inbound packets may bypass the interface, from the same condition. */
@@ -171,6 +173,7 @@ function workloadOf({ meta, spec, status }: VpcAttachment, { wanted, binding }: 
   return {
     ...(attached?.status === 'False' && { whyUnattached: attached.message }),
     ...(attached?.reason === 'MayBeBypassed' && { ingressDoubt: attached.message }),
+    ...(status?.podUid !== undefined && { isPod: true }),
     ...identityOf(meta, status?.hostInterface),
     kind: 'VPCAttachment',
     vpc: spec?.vpc?.name ?? status?.vpc ?? '',

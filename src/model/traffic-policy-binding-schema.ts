@@ -37,6 +37,7 @@ const nodeSchema = {
     egress: optional(directionSchema),
     mode: optional({ kind: 'text', words: modeWords }),
     heartbeatTime: optional(time),
+    hasPods: optional({ kind: 'flag', description: 'True if annotated pods on the node name the attachment.' }),
   },
 } as const
 

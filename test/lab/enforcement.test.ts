@@ -137,6 +137,18 @@ describeLab('enforcement, installed from the chart with PostgreSQL', () => {
     })
   })
 
+  test('a binding stays Enforcing for its pods without the attachment', async () => {
+    await lab.api('DELETE', `${trafficApi}/vpcattachments/web`)
+    await eventually('the conditions', async () => {
+      const { conditions } = await statusOf('trafficpolicybindings/web')
+      expect(conditions.map(({ reason }: Json) => reason)).toEqual(
+        expect.arrayContaining(['AttachmentNotFound', 'Enforcing']),
+      )
+    })
+    await expectOpenPorts(web.ip, [80])
+    await lab.apply(boundPolicy('web', 80))
+  })
+
   test('the stale entry of a node makes the binding Stale until the Node is deleted', async () => {
     await lab.api('POST', '/api/v1/nodes', { metadata: { name: 'lost' }, spec: { unschedulable: true } })
     const { nodes } = await statusOf('trafficpolicybindings/web')
@@ -182,6 +194,7 @@ describeLab('enforcement, installed from the chart with PostgreSQL', () => {
       expect((await waitForEnforcing(lab, 'wrong-ip', 'Pending')).message).toContain('pod wrong-ip is not under policy')
       expect((await waitForEnforcing(lab, 'uplink', 'Pending')).message).toContain('eth0 is not attached')
     })
+    expect(release.agent('a').process().output()).toContain('pod default/host is not under policy: it uses hostNetwork')
     expect(attachedInterfaces('a')).toEqual([web.hostInterface])
   })
 

@@ -42,6 +42,10 @@ export function parseLocalPod(object: ApiObject): LocalPod | undefined {
   }
 }
 
+export function isAnnotatedHostPod({ metadata, spec }: PodJson): boolean {
+  return spec?.hostNetwork === true && metadata.annotations?.[attachmentAnnotation] !== undefined
+}
+
 /** The kubelet reports status late, so a terminated pod can still list an IP that a newer pod now has. */
 export function ownedIps(pod: LocalPod, all: readonly LocalPod[]): readonly string[] {
   const newer = all.filter((other) => other !== pod && !other.isTerminating && other.startTime >= pod.startTime)

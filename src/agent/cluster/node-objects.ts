@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { clusterOrigin } from '#base/finding'
 import type { VpcAttachment } from '#model/traffic-policy'
 import type { ClusterClient } from '#sources/cluster-client'
-import { type Informer, startInformer } from '#sources/cluster-informer'
+import { type ApiObject, type Informer, objectKey, startInformer } from '#sources/cluster-informer'
 import { reasonOf } from '#sources/system-error'
 import { allTrafficKinds, watchTrafficObjects } from '#sources/watch-cluster'
 import type { WatchHandlers, WatchObjects } from '#sources/watch-source'
@@ -11,7 +11,7 @@ import type { AgentLog } from '../agent-log'
 import type { StatusSink } from '../status-sink'
 import { type AttachmentSync, attachmentKey, type RemoteAttachments, syncAttachments } from './attachment-status'
 import { openBindingStatus } from './binding-status'
-import { parseLocalPod } from './local-pod'
+import { isAnnotatedHostPod, parseLocalPod } from './local-pod'
 import type { Placement, PodAttacher } from './pod-attacher'
 
 type Options = {
@@ -43,6 +43,8 @@ export function watchNodeObjects({ client, node, attacher, log }: Options): Node
   let synced: AttachmentSync = { specs: new Map(), problems: [] }
   let attachError: string | undefined
   const remote: RemoteAttachments = new Map()
+  /** The UIDs of annotated hostNetwork pods that have been logged. */
+  const skipped = new Set<string>()
   let isSyncing = false
   let timer: NodeJS.Timeout | undefined
 
@@ -63,12 +65,26 @@ export function watchNodeObjects({ client, node, attacher, log }: Options): Node
   const pods = startInformer(client, {
     path: '/api/v1/pods',
     fieldSelector: `spec.nodeName=${node}`,
-    upsert: refresh,
-    delete: refresh,
+    upsert(pod) {
+      noteSkipped(pod)
+      refresh()
+    },
+    delete(pod) {
+      skipped.delete(pod.metadata.uid)
+      refresh()
+    },
     synced: refresh,
     error,
   })
   const hasSynced = (): boolean => traffic.hasSynced() && pods.hasSynced()
+
+  function noteSkipped(pod: ApiObject): void {
+    if (!isAnnotatedHostPod(pod) || skipped.has(pod.metadata.uid)) return
+    skipped.add(pod.metadata.uid)
+    log.warn(
+      `pod ${objectKey(pod)} is not under policy: it uses hostNetwork and has no interface of its own; remove hostNetwork or the annotation`,
+    )
+  }
 
   function refresh(): void {
     schedule(0)
@@ -138,6 +154,7 @@ export function watchNodeObjects({ client, node, attacher, log }: Options): Node
       spec: synced.specs.get(attachmentKey(placement)) ?? {},
       status: {
         node,
+        podUid: pod.uid,
         ...(hostInterface !== undefined && { hostInterface }),
         ...(problem !== undefined && {
           conditions: [{ type: 'Attached', ...condition, lastTransitionTime: pod.startTime }],

@@ -35,7 +35,8 @@ export const trafficPolicyFindings = {
   },
   'traffic-policy.dangling-reference': {
     severity: 'warning',
-    meaning: 'A binding or an EdgeService names a policy or an attachment that the input lacks; the direction denies.',
+    meaning:
+      'A binding or an EdgeService names a policy or an attachment that the input lacks. Without the policy, the direction denies. Without the attachment, the binding applies only to annotated pods.',
   },
   'traffic-policy.bound-twice': {
     severity: 'error',
