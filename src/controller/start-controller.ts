@@ -4,7 +4,7 @@
  */
 import type { Logger } from 'pino'
 import { Failure } from '#base/failure'
-import { type JudgedObject, surveyConditions } from '#enforce/condition-survey'
+import { type JudgedObject, type SurveyOptions, surveyConditions } from '#enforce/condition-survey'
 import { mergeStatuses } from '#enforce/merge-status'
 import type { ObjectsRead, Watch } from '#sources/watch-source'
 import { type ConditionPatch, printConditionPatch } from '#wire/condition-patch'
@@ -17,7 +17,7 @@ export type ControllerClock = {
   readonly after: (milliseconds: number, run: () => void) => () => void
 }
 
-export type ControllerOptions = {
+export type ControllerOptions = SurveyOptions & {
   readonly store: ObjectStore
   readonly clock: ControllerClock
   readonly log: Pick<Logger, 'info' | 'warn' | 'error'>
@@ -34,7 +34,7 @@ const resyncMs = 5 * 60_000
 const firstRetryMs = 1000
 const longestRetryMs = 60_000
 
-export function startController({ store, clock, log }: ControllerOptions): Controller {
+export function startController({ store, clock, log, ...options }: ControllerOptions): Controller {
   let objects: ObjectsRead | undefined
   let running: Promise<void> | undefined
   let isAgain = false
@@ -61,7 +61,7 @@ export function startController({ store, clock, log }: ControllerOptions): Contr
       return
     }
     const now = clock.now()
-    const survey = surveyConditions(objects.cluster, now)
+    const survey = surveyConditions(objects.cluster, now, options)
     const failed = await writeAll(survey.objects.filter(({ isChanged }) => isChanged))
     const moments = [...(survey.nextAt === undefined ? [] : [survey.nextAt]), ...(failed ? [now + retryMs] : [])]
     retryMs = failed ? Math.min(2 * retryMs, longestRetryMs) : firstRetryMs

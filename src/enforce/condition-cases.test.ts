@@ -195,6 +195,19 @@ test('the next survey is due when the first heartbeat of any replica turns stale
   expect(surveyConditions(world({ podUid: 'p', entries }), start).nextAt).toBe(Date.parse('2026-10-15T12:25:00Z'))
 })
 
+test.each([
+  ['Stale', { entries: [entry({})] }],
+  ['Stale', { node: null, entries: [entry({ hasPods: true })] }],
+  ['NoNodes', { node: null, entries: [] }],
+])('with enforcement disabled, a binding is %s and the message names the Helm value', (reason, given) => {
+  const { objects } = surveyConditions(world(given), start, { trafficPolicy: false })
+  expect(objects.flatMap(({ conditions }) => conditions).find(({ type }) => type === 'Enforcing')).toMatchObject({
+    status: 'False',
+    reason,
+    message: expect.stringContaining('enforcement.enabled=true'),
+  })
+})
+
 test('lastTransitionTime moves with the status of its own type, and not with the reason or a heartbeat', () => {
   const at = (cluster: Cluster, now: number) =>
     Object.fromEntries(bindingOf(cluster, now).conditions.map((one) => [one.type, one.lastTransitionTime]))

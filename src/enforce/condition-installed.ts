@@ -28,6 +28,8 @@ export type InstalledFacts = {
   readonly entry: NodeEntry | undefined
   /** What the binding's references resolve to now. */
   readonly policies: Readonly<Record<Direction, Resolution>>
+  /** The agents run without TrafficPolicy. */
+  readonly isDisabled: boolean
   /** Milliseconds since the epoch. */
   readonly now: number
 }
@@ -50,6 +52,7 @@ export function judgeInstalled(facts: InstalledFacts): Judgement {
 
 function whyNotInstalled(facts: InstalledFacts): Answer | undefined {
   const { attachment, node, entry, unread } = facts
+  if (facts.isDisabled) return whyDisabled(facts)
   if (unread?.attachment !== undefined) {
     const message = `the status of VPCAttachment ${attachment} cannot be read, so its node is unknown: ${unread.attachment}`
     return { reason: 'NoNodes', message }
@@ -72,6 +75,16 @@ function whyNotInstalled(facts: InstalledFacts): Answer | undefined {
     if (answer !== undefined) return answer
   }
   return undefined
+}
+
+/** An entry that an earlier agent left is out of date, however recent its heartbeat is. */
+function whyDisabled({ entry }: InstalledFacts): Answer {
+  const fix = 'set the Helm values enforcement.enabled=true and enforcement.cleanup=false'
+  if (entry === undefined) return { reason: 'NoNodes', message: `enforcement is disabled; ${fix}` }
+  return {
+    reason: 'Stale',
+    message: `enforcement is disabled: ${entry.node} may keep its last policies, but new pods are unrestricted and edits have no effect; ${fix}`,
+  }
 }
 
 function testStale({ node, entry, now }: Parameters<Test>[0]): Answer | undefined {

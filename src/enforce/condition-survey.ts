@@ -36,8 +36,14 @@ export type TrafficObjects = Pick<
   'trafficPolicies' | 'trafficPolicyBindings' | 'vpcAttachments' | 'edgeServices'
 >
 
+export type SurveyOptions = {
+  /** False if the agents run without TrafficPolicy. */
+  readonly trafficPolicy?: boolean
+}
+
 /** Each object's status is what is written of it: by its nodes, and by the controller before. */
-export function surveyConditions(cluster: TrafficObjects, now: number): Survey {
+export function surveyConditions(cluster: TrafficObjects, now: number, options: SurveyOptions = {}): Survey {
+  const isDisabled = options.trafficPolicy === false
   const resolve = resolverOf(cluster)
   const losers = findLosers(cluster)
   const moments: number[] = []
@@ -51,7 +57,7 @@ export function surveyConditions(cluster: TrafficObjects, now: number): Survey {
     dated('TrafficPolicy', policy, [judgePolicy(resolve, policy)]),
   )
   const bindings = [...cluster.trafficPolicyBindings.values()].map((binding) => {
-    const nodes = factsOf(cluster, binding, { resolve, now })
+    const nodes = factsOf(cluster, binding, { resolve, now, isDisabled })
     for (const { entry } of nodes) {
       const staleAt = entry && momentOfStaleness(entry)
       if (staleAt !== undefined && staleAt > now) moments.push(staleAt)
@@ -116,7 +122,7 @@ function conflicts(attachment: string, winner: string): readonly Judgement[] {
 function factsOf(
   { vpcAttachments }: TrafficObjects,
   { meta, generation, spec, status, unreadStatus }: TrafficPolicyBinding,
-  { resolve, now }: { readonly resolve: Resolver; readonly now: number },
+  { resolve, now, isDisabled }: Pick<InstalledFacts, 'now' | 'isDisabled'> & { readonly resolve: Resolver },
 ): readonly InstalledFacts[] {
   if (spec === undefined) return []
   const attachment = `${meta.namespace}/${spec.vpcAttachmentRef.name}`
@@ -127,7 +133,16 @@ function factsOf(
     ingress: resolve(meta.namespace, spec.ingressPolicyRef),
     egress: resolve(meta.namespace, spec.egressPolicyRef),
   }
-  const facts = { generation, attachment, node, unread, policies, entry: entryOf(status?.nodes ?? [], node), now }
+  const facts = {
+    generation,
+    attachment,
+    node,
+    unread,
+    policies,
+    isDisabled,
+    entry: entryOf(status?.nodes ?? [], node),
+    now,
+  }
   // Pods on several nodes can name one attachment. A stale entry counts too, because its pods may still run.
   const replicas = (status?.nodes ?? [])
     .filter(({ hasPods }) => hasPods === true || held?.status?.podUid !== undefined)

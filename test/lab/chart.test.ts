@@ -42,6 +42,7 @@ describeLab('the chart', () => {
     const { volumes, containers } = podSpec(defaults, 'agent')
     expect(volumes).toMatchObject([{ name: 'spool' }])
     expect(containers[0].args).toContain('--traffic-policy=false')
+    expect(podSpec(defaults, 'controller').containers[0].args).toContain('--traffic-policy=false')
     const status = { verb: 'patch', group: 'portolan.dev', resource: 'trafficpolicybindings', subresource: 'status' }
     expect([await isAllowed('agent', status), await isAllowed('controller', status)]).toEqual([false, true])
     for (const component of ['agent', 'controller', 'broker']) {

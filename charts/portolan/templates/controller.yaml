@@ -11,6 +11,7 @@ spec:
           args:
             - controller
             - --broker={{ include "portolan.brokerUrl" . }}
+            - --traffic-policy={{ and .Values.enforcement.enabled (not .Values.enforcement.cleanup) }}
             - --metrics-listen=[$(POD_IP)]:9180
             - --log-level={{ .Values.logLevel }}
             {{- range .Values.controller.extraArgs }}

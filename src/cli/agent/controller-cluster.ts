@@ -22,6 +22,7 @@ export type LeaderFlags = {
   readonly broker?: string
   readonly tokenFile?: string
   readonly metricsListen?: Listen
+  readonly trafficPolicy: boolean
   readonly logLevel: LogLevel
 }
 
@@ -35,7 +36,8 @@ export async function runInCluster(io: Io, client: ClusterClient, flags: LeaderF
     identity: `${hostname()}_${randomUUID()}`,
     log,
     lead() {
-      const controller = startController({ store: openClusterStore(client, log), clock: systemClock, log })
+      const store = openClusterStore(client, log)
+      const controller = startController({ store, clock: systemClock, log, trafficPolicy: flags.trafficPolicy })
       const services = broker && reportServices({ client, broker, log })
       return () => {
         services?.stop()

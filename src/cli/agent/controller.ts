@@ -7,7 +7,7 @@ import type { ObjectStore } from '#controller/object-store'
 import type { ClusterOptions } from '#sources/cluster-config'
 import type { CommandContext, ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
-import { addObjectOptions } from '../options'
+import { addObjectOptions, asBoolean } from '../options'
 import { printFindings } from '../print-findings'
 import { version } from '../version'
 import { asListen, interruption, requireCluster } from './cluster-options'
@@ -28,6 +28,12 @@ export function addController(program: Command, { io, end }: CommandContext): vo
     .option('--token-file <file>', 'File with the broker’s ingest token (or PORTOLAN_TOKEN)')
     .option('--metrics-listen <ip:port>', 'Serve metrics and health checks (default: none)', asListen)
     .option('--status <dir>', 'With --from: the agents’ status directory, which also receives the conditions')
+    .addOption(
+      new Option('--traffic-policy [true|false]', 'Whether the agents enforce TrafficPolicy')
+        .argParser(asBoolean)
+        .preset('true')
+        .default(true),
+    )
     .option('--once', 'Print the conditions and exit')
     .addOption(
       new Option('-o, --output <format>', 'Output format of --once (default: text)').choices([
@@ -48,7 +54,7 @@ export function addController(program: Command, { io, end }: CommandContext): vo
 }
 
 async function runController(io: Io, flags: ControllerFlags): Promise<ExitCode> {
-  const { from = [], status, once, output } = flags
+  const { from = [], status, once } = flags
   checkPlaces(flags)
   if (from.length === 0) return runOnCluster(io, flags)
   const { openFileStore } = await import('#controller/file-store')
@@ -58,7 +64,7 @@ async function runController(io: Io, flags: ControllerFlags): Promise<ExitCode> 
     say: (sentence) => io.err(`${sentence}\n`),
     ...(status !== undefined && { status }),
   })
-  if (once === true) return runOnce(io, store, output ?? 'text')
+  if (once === true) return runOnce(io, store, flags)
   // A path that is not there at the start is a slip; one that goes later is waited for.
   const { kindOfPath } = await import('#sources/read-text')
   for (const path of from) if (path !== '-') await kindOfPath(path)
@@ -70,7 +76,7 @@ async function runOnCluster(io: Io, flags: ControllerFlags): Promise<ExitCode> {
   try {
     if (flags.once !== true) return await (await import('./controller-cluster')).runInCluster(io, client, flags)
     const { openClusterStore } = await import('#controller/cluster-store')
-    return await runOnce(io, openClusterStore(client), flags.output ?? 'text')
+    return await runOnce(io, openClusterStore(client), flags)
   } finally {
     client.close()
   }
@@ -95,13 +101,17 @@ function checkPlaces({ from = [], status, once, output, broker, metricsListen }:
   }
 }
 
-async function runOnce(io: Io, store: ObjectStore, output: 'text' | 'wide' | 'json' | 'yaml'): Promise<ExitCode> {
+async function runOnce(
+  io: Io,
+  store: ObjectStore,
+  { output = 'text', trafficPolicy }: ControllerFlags,
+): Promise<ExitCode> {
   const { surveyConditions } = await import('#enforce/condition-survey')
   const { patchOf } = await import('#controller/start-controller')
   const { printConditionTables } = await import('./print-conditions')
   const { cluster, findings, isPartial } = await store.read()
   printFindings(io, findings)
-  const { objects } = surveyConditions(cluster, Date.now())
+  const { objects } = surveyConditions(cluster, Date.now(), { trafficPolicy })
   if (isPartial)
     io.err('some objects cannot be read, so these results may be wrong; nothing is written; correct the errors above\n')
   else for (const one of objects) if (one.isChanged) await store.apply(patchOf(one))
@@ -120,14 +130,14 @@ async function runOnce(io: Io, store: ObjectStore, output: 'text' | 'wide' | 'js
 async function runUntilInterrupted(
   io: Io,
   store: ObjectStore,
-  { logLevel, status }: ControllerFlags,
+  { logLevel, status, trafficPolicy }: ControllerFlags,
 ): Promise<ExitCode> {
   const { startController } = await import('#controller/start-controller')
   const { systemClock } = await import('#agent/agent-clock')
   const { openLog } = await import('#broker/log')
   const log = openLog(io.err, logLevel)
   const interrupted = interruption()
-  const controller = startController({ store, clock: systemClock, log })
+  const controller = startController({ store, clock: systemClock, log, trafficPolicy })
   io.out(`portolan controller ${version} writes conditions to ${status}\n`)
   log.info({ signal: await interrupted }, 'shutting down; conditions are unchanged')
   await controller.stop()
