@@ -5,6 +5,7 @@ import { type Cluster, type OpenObjects, openObjects } from '#model/cluster'
 import { managedByLabel, serviceNameLabel } from '#model/endpoint-slice'
 import { keyOf, type Labels, selects } from '#model/meta'
 import type { Pod } from '#model/pod'
+import { attachmentAnnotation } from '#model/pod-attachment'
 import { matchesSelector } from '#model/selector'
 import type { WorkloadTemplate } from '#model/workload'
 import { addObject, finish } from './build-cluster'
@@ -135,10 +136,14 @@ function updatePod(pod: Pod, { template }: Workload, old: WorkloadTemplate | und
     return [...template.spec[list], ...pod[list].filter(({ name }) => !declared.has(name))]
   }
   const { dnsConfig: _dnsConfig, serviceAccountName: _account, ...kept } = pod
+  const annotations = {
+    ...filterLabels(pod.meta.annotations, (key) => key !== attachmentAnnotation),
+    ...template.annotations,
+  }
   return {
     ...kept,
     ...template.spec,
-    meta: { ...pod.meta, labels: { ...added, ...template.labels } },
+    meta: { ...pod.meta, labels: { ...added, ...template.labels }, annotations },
     containers: withInjected('containers'),
     initContainers: withInjected('initContainers'),
   }

@@ -38,6 +38,15 @@ export const trafficPolicyFindings = {
     meaning:
       'A binding or an EdgeService names a policy or an attachment that the input lacks. Without the policy, the direction denies. Without the attachment, the binding applies only to annotated pods.',
   },
+  'traffic-policy.unbound-pod': {
+    severity: 'warning',
+    meaning:
+      'A pod’s portolan.dev/attachment annotation names an attachment that has no binding in the input. In enforce mode, all of the pod’s traffic is denied.',
+  },
+  'traffic-policy.ignored-annotation': {
+    severity: 'warning',
+    meaning: 'A hostNetwork pod has the portolan.dev/attachment annotation. No TrafficPolicy applies to it.',
+  },
   'traffic-policy.bound-twice': {
     severity: 'error',
     meaning:

@@ -9,6 +9,7 @@ import { compilePolicy } from './compile-policy'
 import { defaultDenyAll } from './default-deny-all'
 import type { Direction } from './entry'
 import { trafficFinding } from './findings'
+import { lintAnnotations } from './lint-annotations'
 import { lintReplies, type OtherDirection } from './lint-replies'
 import { lintRules } from './lint-rules'
 import { lintNat64 } from './nat64'
@@ -26,6 +27,7 @@ export function lintTrafficPolicies(cluster: Cluster): readonly Finding[] {
     ),
     ...lintReferences(cluster),
     ...lintDoubles(cluster),
+    ...lintAnnotations(cluster),
   ]
 }
 

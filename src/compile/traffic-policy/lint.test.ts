@@ -179,3 +179,43 @@ test('more than 256 compiled entries are an error that names the rule', () => {
     hint: 'shorten its lists: each combination of their items takes an entry',
   })
 })
+
+const annotatedPod = (name: string, spec = '', status = ''): string => `---
+apiVersion: v1
+kind: Pod
+metadata: {namespace: tenant, name: p, annotations: {portolan.dev/attachment: "${name}"}}
+spec: {containers: [{name: main}], ${spec}}
+${status}
+`
+
+test.each([
+  ['a bound attachment', annotatedPod('web-0') + attachment + binding(''), []],
+  ['a misspelled attachment', annotatedPod('wbe-0') + attachment + binding(''), ['unbound-pod']],
+  ['an empty name', annotatedPod('') + attachment + binding(''), ['unbound-pod']],
+  ['an attachment without a binding', annotatedPod('web-0') + attachment, ['unbound-pod']],
+  ['a binding without its attachment', annotatedPod('web-0') + binding(''), ['dangling-reference']],
+  ['hostNetwork', annotatedPod('web-0', 'hostNetwork: true') + attachment + binding(''), ['ignored-annotation']],
+  ['a finished pod', annotatedPod('wbe-0', '', 'status: {phase: Succeeded}'), []],
+])('a pod annotation with %s', (_, text, expected) => {
+  expect(codes(text)).toEqual(expected)
+})
+
+test('the replicas of a workload with a misspelled annotation are one finding', () => {
+  const deployment = `apiVersion: apps/v1
+kind: Deployment
+metadata: {namespace: tenant, name: web}
+spec:
+  replicas: 3
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web}, annotations: {portolan.dev/attachment: wbe}}
+    spec: {containers: [{name: main}]}
+`
+  expect(lint(deployment)).toMatchObject([{ message: expect.stringMatching(/tenant\/wbe, .* the pod and 2 others/) }])
+})
+
+test('an annotated pod is not reported as unbound if bindings cannot be listed', () => {
+  const gap = { reason: 'unreadable', kind: 'TrafficPolicyBinding', message: 'forbidden', hint: '' } as const
+  const cluster = { ...parseCluster(annotatedPod('web-0')).value, gaps: new Map([['forbidden', gap]]) }
+  expect(lintTrafficPolicies(cluster)).toEqual([])
+})

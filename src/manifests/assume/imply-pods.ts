@@ -87,7 +87,7 @@ function addPod(draft: Draft, workload: Workload, { index, nodeName }: Place): v
       name: naming.name,
       namespace,
       labels: { ...template.labels, ...naming.labels },
-      annotations: {},
+      annotations: template.annotations,
       ownerReferences: [naming.owner],
       origin,
       assumed: ['*'],

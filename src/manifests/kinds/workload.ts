@@ -1,7 +1,9 @@
 /** Workloads: Deployment, ReplicaSet, StatefulSet, DaemonSet, Job and CronJob, as far as the pods they imply go. */
 import type { Labels, Meta } from '#model/meta'
+import { attachmentAnnotation } from '#model/pod-attachment'
 import { type LabelSelector, matchesSelector } from '#model/selector'
 import type { WorkloadKind } from '#model/workload'
+import { isRecord } from '../text/raw-object'
 import {
   type Bounds,
   conditionAt,
@@ -21,7 +23,13 @@ import { type PodSpec, parsePodSpec } from './pod'
 import type { Writable } from './writable'
 
 /** `spec` is parsed; `placement` is the same map unread, for what the scheduler asks of it. */
-export type PodTemplate = { readonly labels: Labels; readonly spec: PodSpec; readonly placement: Fields }
+export type PodTemplate = {
+  readonly labels: Labels
+  /** Only the attachment annotation is kept. */
+  readonly annotations: Labels
+  readonly spec: PodSpec
+  readonly placement: Fields
+}
 
 export type Workload = {
   readonly kind: WorkloadKind
@@ -94,7 +102,11 @@ function countAt(fields: Fields, key: string, otherwise: number): number {
 
 function parseTemplate(template: Fields): PodTemplate {
   const placement = mapAt(template, 'spec')
-  return { labels: labelsAt(mapAt(template, 'metadata'), 'labels'), spec: parsePodSpec(placement), placement }
+  const metadata = mapAt(template, 'metadata')
+  const given = metadata.values.annotations
+  const attachment = isRecord(given) ? given[attachmentAnnotation] : undefined
+  const annotations = typeof attachment === 'string' ? { [attachmentAnnotation]: attachment } : {}
+  return { labels: labelsAt(metadata, 'labels'), annotations, spec: parsePodSpec(placement), placement }
 }
 
 /** Jobs make a selector of their own; other kinds must write one that finds their pods. */
