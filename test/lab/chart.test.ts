@@ -50,6 +50,17 @@ describeLab('the chart', () => {
     }
   })
 
+  test('grants DAC_OVERRIDE only to a container that manages the CNI plugin', async () => {
+    const holders = async (settings: string) => {
+      const { initContainers = [], containers } = podSpec(await render(settings), 'agent')
+      return [...initContainers, ...containers]
+        .filter(({ securityContext }) => securityContext.capabilities.add.includes('DAC_OVERRIDE'))
+        .map(({ name }) => name)
+    }
+    expect(await holders('enforcement.enabled=true')).toEqual([])
+    expect(await holders('enforcement.cleanup=true,enforcement.cni.enabled=true')).toEqual(['cleanup'])
+  })
+
   test('lets the broker watch every kind that the analysis reads', async () => {
     for (const { groups, resource, names = [{}] } of [...clusterKinds.values(), ...foreignClusterKinds.values()]) {
       for (const name of names) {

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs'
+import { chownSync, readdirSync, readFileSync } from 'node:fs'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { openBpf } from '#kernel/bpf-sys'
 import { queryHook } from '#kernel/links'
@@ -66,6 +66,7 @@ describeLab('enforcement, installed from the chart with PostgreSQL', () => {
   beforeAll(async () => {
     lab = await startLab({ nodes: [{ name: 'a' }, { name: 'b', proxy: 'nftables', wiring: 'bridge' }] })
     for (const { name } of lab.nodes) writeCniConfig(lab, name)
+    for (const path of ['/opt/cni/bin', '/etc/cni/net.d']) chownSync(lab.hostPath('b', path), 1000, 1000)
     // Node a's clock is a minute ahead of the controller's, and node b's is a minute behind.
     const skew = `const now=Date.now,skew=process.env.NODE_NAME=='a'?6e4:-6e4;Date.now=()=>now()+skew`
     const extraEnv = [{ name: 'NODE_OPTIONS', value: `--import=data:text/javascript,${encodeURIComponent(skew)}` }]
@@ -81,12 +82,12 @@ describeLab('enforcement, installed from the chart with PostgreSQL', () => {
   beforeEach(({ onTestFailed }) => onTestFailed(() => console.log(release.logs())))
   afterAll(() => lab?.stop().finally(postgres?.remove))
 
-  test('the agent has three capabilities, and the other components have none', () => {
+  test('the agent has four capabilities with the CNI plugin, and the other components have none', () => {
     const effective = [release.agent('a'), release.controller, release.broker].map(
       ({ process }) => /CapEff:\s*(\w+)/.exec(readFileSync(`/proc/${process().child.pid}/status`, 'utf8'))?.[1],
     )
-    const [netAdmin, perfmon, bpf] = [1n << 12n, 1n << 38n, 1n << 39n]
-    expect(effective.map((hex) => BigInt(`0x${hex}`))).toEqual([netAdmin | perfmon | bpf, 0n, 0n])
+    const [dacOverride, netAdmin, perfmon, bpf] = [1n << 1n, 1n << 12n, 1n << 38n, 1n << 39n]
+    expect(effective.map((hex) => BigInt(`0x${hex}`))).toEqual([dacOverride | netAdmin | perfmon | bpf, 0n, 0n])
   })
 
   test('an annotated pod denies everything until a policy is bound, and no other pod is attached', async () => {
@@ -309,11 +310,19 @@ describeLab('enforcement, installed from the chart with PostgreSQL', () => {
     expect(await agent.stop()).toBe(0)
   })
 
+  test('annotated pods still start after the CNI plugin is disabled', async () => {
+    await release.upgradeAgents({ enforcement: { cni: { enabled: false } } })
+    expect(chainedPlugins(lab, 'a').at(-1)).toBe('portolan')
+    const wire = (sandbox: Sandbox, pod: Json) => cniAdd(lab, sandbox, pod)
+    const pod = await addServer({ name: 'late', node: 'a', annotations: optIn('web'), wire })
+    await expectOpenPorts(pod.ip, [80])
+  })
+
   test('cleanup and uninstall leave no program, pin, CNI plugin or Enforcing condition, even without a controller', async () => {
     await waitForEnforcing(lab, 'web')
     await release.controller.stop()
     const token = await release.token('ingest')
-    await release.upgradeAgents({ enforcement: { cleanup: true } })
+    await release.upgradeAgents({ enforcement: { cleanup: true, cni: { enabled: true } } })
     expect(await release.token('ingest')).toBe(token)
     await waitForEnforcing(lab, 'web', 'NoNodes')
     await release.uninstall()

@@ -87,7 +87,10 @@ securityContext:
   capabilities: {drop: [ALL]}
 {{- end -}}
 
-{{/* Kubernetes grants added capabilities only to uid 0. */}}
+{{/*
+Kubernetes grants added capabilities only to uid 0. Takes whether the container writes to the CNI directories,
+which root does not own on every node.
+*/}}
 {{- define "portolan.agentContext" -}}
 securityContext:
   runAsUser: 0
@@ -97,7 +100,7 @@ securityContext:
   seccompProfile: {type: RuntimeDefault}
   # The default SELinux type for containers denies bpf(2) and host directories.
   seLinuxOptions: {type: spc_t}
-  capabilities: {drop: [ALL], add: [BPF, NET_ADMIN, PERFMON]}
+  capabilities: {drop: [ALL], add: [BPF, NET_ADMIN, PERFMON{{ if . }}, DAC_OVERRIDE{{ end }}]}
 {{- end -}}
 
 {{- define "portolan.probes" -}}
@@ -128,6 +131,6 @@ readinessProbe:
 {{- if .Values.enforcement.cni.enabled }}
 - {name: cni-conf, mountPath: /host/cni/conf}
 - {name: cni-bin, mountPath: /host/cni/bin}
-- {name: cni-run, mountPath: /run/portolan/cni}
 {{- end }}
+- {name: cni-run, mountPath: /run/portolan/cni}
 {{- end -}}

@@ -23,7 +23,7 @@ spec:
           env:
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
           resources: {{ toJson .Values.agent.resources }}
-          {{- include "portolan.agentContext" . | nindent 10 }}
+          {{- include "portolan.agentContext" $enforcement.cni.enabled | nindent 10 }}
           volumeMounts:
             {{- include "portolan.enforcementMounts" . | nindent 12 }}
       {{- end }}
@@ -69,7 +69,7 @@ spec:
             - {name: http, containerPort: {{ int .Values.agent.port }}}
           resources: {{ toJson .Values.agent.resources }}
           {{- include "portolan.probes" . | nindent 10 }}
-          {{- include "portolan.agentContext" . | nindent 10 }}
+          {{- include "portolan.agentContext" (and $enforces $enforcement.cni.enabled) | nindent 10 }}
           volumeMounts:
             {{- if .Values.broker.tls.existingSecret }}
             - {name: broker-ca, mountPath: /broker-ca, readOnly: true}
@@ -104,6 +104,7 @@ spec:
         {{- if $enforcement.cni.enabled }}
         - {name: cni-conf, hostPath: {path: {{ quote $enforcement.cni.confDir }}, type: Directory}}
         - {name: cni-bin, hostPath: {path: {{ quote $enforcement.cni.binDir }}, type: Directory}}
-        - {name: cni-run, hostPath: {path: /run/portolan/cni, type: DirectoryOrCreate}}
         {{- end }}
+        {{- /* Also without cni.enabled, so the agent answers a plugin that is still in the chain. */}}
+        - {name: cni-run, hostPath: {path: /run/portolan/cni, type: DirectoryOrCreate}}
         {{- end }}

@@ -1,4 +1,5 @@
 /** Runs the enforcement loop on objects from the Kubernetes API. */
+import { existsSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Failure } from '#base/failure'
 import type { ClusterClient } from '#sources/cluster-client'
@@ -18,6 +19,7 @@ export type ClusterAgentOptions = Omit<AgentOptions, 'objects' | 'status'> & {
   /** The datapath that `open` returned. */
   readonly datapath: () => KernelDatapath | undefined
   readonly cni?: CniDirectories
+  readonly cniRunDir: string
 }
 
 export async function startClusterAgent(options: ClusterAgentOptions): Promise<RunningAgent> {
@@ -54,7 +56,9 @@ export async function startClusterAgent(options: ClusterAgentOptions): Promise<R
     return 'done'
   }
 
-  const cni = options.cni && serveCni(options.cni, addSandbox, log)
+  // A plugin that is no longer managed stays in the chain, and holds annotated pods back until an agent answers.
+  const directories = options.cni ?? (existsSync(options.cniRunDir) ? { runDir: options.cniRunDir } : undefined)
+  const cni = directories && serveCni(directories, addSandbox, log)
   return {
     ...agent,
     trouble: () => source.error() ?? agent.trouble() ?? cni?.error(),

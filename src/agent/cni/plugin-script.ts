@@ -64,6 +64,6 @@ case $reply in
   \"*) fail 11 "$reply" ;;
 esac
 [ -z "$attachment" ] && succeed
-fail 11 '"the Portolan agent on this node has not put the pod under policy; check that the agent is ready"'
+fail 11 '"the Portolan agent on this node has not put the pod under policy; check that the agent is ready and enforcement is enabled, or remove this plugin with the Helm values enforcement.cleanup=true and enforcement.cni.enabled=true"'
 `
 }

@@ -19,7 +19,12 @@ type CniResult = {
 /** The primary CNI plugin rewrites its configuration when it restarts. */
 const checkIntervalMs = 2000
 
-export function serveCni(directories: CniDirectories, handle: Handler, log: AgentLog): CniServer {
+/** With only `runDir`, it installs nothing and answers a plugin that an earlier agent installed. */
+export function serveCni(
+  directories: CniDirectories | Pick<CniDirectories, 'runDir'>,
+  handle: Handler,
+  log: AgentLog,
+): CniServer {
   const { runDir } = directories
   const inFlight = new Map<string, Promise<void>>()
   let watcher: FSWatcher | undefined
@@ -46,7 +51,7 @@ export function serveCni(directories: CniDirectories, handle: Handler, log: Agen
     try {
       mkdirSync(runDir, { recursive: true, mode: 0o700 })
       for (const name of readdirSync(runDir)) accept(name)
-      const file = installPlugin(directories)
+      const file = 'confDir' in directories ? installPlugin(directories) : undefined
       if (file !== undefined) log.info({ file }, 'added the chained CNI plugin')
       watcher ??= watch(runDir, (_, name) => accept(name ?? '')).on('error', () => {
         watcher = undefined

@@ -196,7 +196,7 @@ async function startPolicy(
   if (client !== undefined && from.length === 0) {
     const { startClusterAgent } = await import('#agent/cluster/start-cluster-agent')
     const cni = cniDirectories(flags)
-    return startClusterAgent({ ...options, client, place, datapath, ...(cni && { cni }) })
+    return startClusterAgent({ ...options, client, place, datapath, cniRunDir: flags.cniRunDir, ...(cni && { cni }) })
   }
   const { watchFiles } = await import('#sources/watch-files')
   return startAgent({
