@@ -120,7 +120,7 @@ export function checkBpffs(folder: string): void {
   if (!isOnBpffs(path)) {
     throw new Failure(
       'kernel.refused',
-      `${folder} is not on a bpffs; mount one there (mkdir -p ${path} && mount -t bpf bpf ${path}), as the init step does`,
+      `${folder} is not on a bpffs; mount one there (mkdir -p ${path} && mount -t bpf bpf ${path}), or in a pod, mount one on the node`,
     )
   }
   let ancestor = path
