@@ -1,7 +1,7 @@
 image:
   # Build the image from the Containerfile and push it to a registry that your nodes can reach.
   repository: localhost/portolan
-  # Default: the chart's appVersion.
+  # Default: the chart's appVersion. Quote a tag such as 1.10 or 007, which YAML would read as another number.
   tag: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
@@ -95,6 +95,7 @@ broker:
     # How long a flow with an unknown peer is looked up again. 0 disables late resolution.
     lateResolveWindowSeconds: 600
     # A pod that no agent has reported for this long is considered terminated. 0 disables the check.
+    # Agents report every 60 seconds, so any other value must be at least 180.
     staleAliveSeconds: 900
   # 0 keeps flows forever.
   flowRetentionDays: 14

@@ -100,10 +100,21 @@ describeLab('the chart', () => {
     expect(await lab.apply(objects.filter(({ kind }) => kind !== 'PodMonitor'))).toContain('portolan-agent configured')
   })
 
+  test('accepts a numeric image tag and an unquoted mode: off', async () => {
+    const input = 'image: {tag: 20261225}\nenforcement: {enabled: true, mode: off}'
+    const fromFile = loadAll(await lab.hub.run(['helm', 'template', 'portolan', chartPath, '--values=-'], { input }))
+    expect(podSpec(fromFile.filter(Boolean), 'agent').containers[0].args).toContain('--mode=off')
+    for (const objects of [fromFile.filter(Boolean), await render('image.tag=20261225')]) {
+      expect(podSpec(objects, 'agent').containers[0].image).toBe('localhost/portolan:20261225')
+    }
+  })
+
   test.each([
     ['broker.replicas=2', 'requires PostgreSQL'],
     ['enforcement.enable=true', 'enable'],
     ['broker.peerResolution.staleAliveSeconds=-1', 'staleAliveSeconds'],
+    ['broker.peerResolution.staleAliveSeconds=30', 'at least 180'],
+    ['enforcement.mode=true', 'mode'],
   ])('rejects %s', async (setting, message) => {
     await expect(render(setting)).rejects.toThrow(new RegExp(`Error: .*${message}`, 's'))
   })

@@ -10,8 +10,16 @@
 http{{ if .Values.broker.tls.existingSecret }}s{{ end }}://{{ include "portolan.name" . }}-broker.{{ .Release.Namespace }}.svc:{{ int .Values.broker.service.port }}
 {{- end -}}
 
+{{/* YAML reads an unquoted off as false. */}}
+{{- define "portolan.mode" -}}
+{{- .Values.enforcement.mode | default "off" -}}
+{{- end -}}
+
 {{- define "portolan.image" -}}
-image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+{{- $tag := .Values.image.tag | default .Chart.AppVersion -}}
+{{- /* Helm reads a number in a values file as a float, which would print as 2.0261225e+07. */ -}}
+{{- if kindIs "float64" $tag }}{{ $tag = int64 $tag }}{{ end -}}
+image: {{ printf "%s:%v" .Values.image.repository $tag | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{- end -}}
 

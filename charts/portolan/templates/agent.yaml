@@ -47,7 +47,7 @@ spec:
             {{- end }}
             - --traffic-policy={{ $enforces }}
             {{- if $enforces }}
-            - --mode={{ $enforcement.mode }}
+            - --mode={{ include "portolan.mode" . }}
             {{- include "portolan.enforcementArgs" . | nindent 12 }}
             {{- end }}
             {{- range .Values.agent.extraArgs }}

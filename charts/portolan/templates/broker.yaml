@@ -6,6 +6,10 @@
 {{- if and $embedded $broker.database.distribute }}
 {{- fail "broker.database.distribute requires Citus: set broker.database.existingSecret" }}
 {{- end }}
+{{- $staleAlive := int $broker.peerResolution.staleAliveSeconds }}
+{{- if and (gt $staleAlive 0) (lt $staleAlive 180) }}
+{{- fail "broker.peerResolution.staleAliveSeconds must be 0 or at least 180, because agents report their pods every 60 seconds" }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
