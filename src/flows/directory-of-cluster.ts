@@ -86,7 +86,13 @@ function knownService(cluster: Cluster, service: Service): KnownService {
     uid: meta.uid ?? null,
     addresses: [...(isHeadless(service) || isAssumed(meta) ? [] : clusterIPs), ...externalIPs, ...balanced],
     selector: selector ?? null,
-    ports: ports.map(({ protocol, port, targetPort, nodePort }) => ({ protocol, port, targetPort, nodePort })),
+    ports: ports.map(({ name, protocol, port, targetPort, nodePort }) => ({
+      ...(name && { name }),
+      protocol,
+      port,
+      targetPort,
+      nodePort,
+    })),
     endpoints: selector === undefined ? endpointsOf(cluster, service) : [],
     createdAt: null,
     deletedAt: null,
@@ -109,8 +115,11 @@ function endpointsOf(cluster: Cluster, { meta }: Service): KnownService['endpoin
 }
 
 function plainPort(port: {
+  readonly name?: string | undefined
   readonly port?: number | undefined
   readonly protocol?: string | undefined
 }): readonly KnownPort[] {
-  return port.port === undefined ? [] : [{ protocol: port.protocol ?? 'TCP', port: port.port }]
+  return port.port === undefined
+    ? []
+    : [{ ...(port.name && { name: port.name }), protocol: port.protocol ?? 'TCP', port: port.port }]
 }

@@ -30,6 +30,7 @@ export type KnownPod = {
 }
 
 export type KnownServicePort = {
+  readonly name?: string
   readonly protocol: string
   readonly port: number
   readonly targetPort: number | string

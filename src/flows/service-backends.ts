@@ -1,19 +1,36 @@
 /** What stands behind a Service: the pods that its selector takes in, and the port that a packet has once it gets there. */
 import { selects } from '#model/meta'
-import type { DirectoryIndex, KnownPod, KnownPort, KnownService } from './directory'
+import type { DirectoryIndex, KnownPod, KnownPort, KnownService, KnownServicePort } from './directory'
 import type { Labels } from './holder'
 import { stableLabels } from './stable-labels'
 
 export type ConnectedPort = { readonly protocol: string; readonly port: number }
 
 /** Undefined where no port of the Service is the one that was connected to. */
-export function targetPortOf(
+export function targetPortOf(service: KnownService | undefined, at: ConnectedPort): number | string | undefined {
+  return servicePortOf(service, at)?.targetPort
+}
+
+function servicePortOf(
   service: KnownService | undefined,
   { protocol, port }: ConnectedPort,
-): number | string | undefined {
+): KnownServicePort | undefined {
   const own = service?.ports.filter((one) => one.protocol === protocol) ?? []
-  const found = own.find((one) => one.port === port) ?? own.find(({ nodePort }) => nodePort !== 0 && nodePort === port)
-  return found?.targetPort
+  return own.find((one) => one.port === port) ?? own.find(({ nodePort }) => nodePort !== 0 && nodePort === port)
+}
+
+/** The endpoints of a Service without a selector. kube-proxy matches their ports by name and ignores `targetPort`. */
+export function endpointsAt(
+  service: KnownService | undefined,
+  at: ConnectedPort,
+): readonly { readonly address: string; readonly port: number }[] {
+  const called = servicePortOf(service, at)
+  if (service === undefined || called === undefined) return []
+  return service.endpoints.flatMap(({ address, ports }) =>
+    ports
+      .filter(({ name, protocol }) => protocol === at.protocol && name === called.name)
+      .map(({ port }) => ({ address, port })),
+  )
 }
 
 /** One of each kind that policies may tell apart; the living, or those that were seen when none is known to live. */

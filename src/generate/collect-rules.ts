@@ -31,6 +31,8 @@ export type TargetRules = {
   readonly refused: Map<string, Refused>
   /** Services of which is not known what is behind them. */
   readonly untold: Set<string>
+  /** Services of which only the recorded backends are known. */
+  readonly partlyKnown: Set<string>
   /** The egress ports that carry DNS queries, as `port/protocol`. */
   readonly dnsPorts: Set<string>
   /** Of what became rules. */
@@ -59,6 +61,7 @@ export function collectRules(
       egress: new Map(),
       refused: new Map(),
       untold: new Set(),
+      partlyKnown: new Set(),
       dnsPorts: new Set(),
     }),
   )
@@ -106,13 +109,16 @@ function policiesForOwn(collecting: Collecting, own: OwnEnd): readonly TargetRul
 function addOwn(collecting: Collecting, fact: Fact, usesFqdns: boolean): void {
   const { own, peer, isEgress, lastSeen } = fact
   const untold = untoldService(collecting.surroundings, peer.identity, fact)
+  const services = [...(fact.services ?? [])]
+  const notes = services.map((service) => `recorded endpoint of ${service}`)
   for (const one of policiesForOwn(collecting, own)) {
     if (untold !== undefined) one.untold.add(untold)
+    for (const service of services) one.partlyKnown.add(service)
     const drafts = isEgress ? one.egress : one.ingress
     for (const rule of (usesFqdns && fqdnRules(fact)) || rulesOfPeer(collecting.surroundings, peer.identity, fact)) {
       if (isEgress && (fact.servicePort ?? fact.port) === dnsPort)
         for (const port of rule.ports) one.dnsPorts.add(portText(port))
-      addRule(drafts, { ...rule, time: lastSeen, isOwn: true })
+      addRule(drafts, { ...rule, comments: [...(rule.comments ?? []), ...notes], time: lastSeen, isOwn: true })
       widen(one, fact)
     }
   }

@@ -23,7 +23,7 @@ export const generateFindings = {
   'generate.service-untold': {
     severity: 'warning',
     meaning:
-      'A Service’s backends or target port are unknown, so the rule may not match after DNAT. Add the objects with --from.',
+      'A Service’s backends or target port are unknown, so the rule may miss some or all backends. Add the objects with --from.',
   },
   'generate.selects-others': {
     severity: 'warning',

@@ -2,8 +2,10 @@
 
 import { type Directory, type DirectoryIndex, indexDirectory, type KnownPod } from '#flows/directory'
 import type { Labels } from '#flows/holder'
+import { dnsPort } from '#flows/identify-peer'
 import { connectedPort, type Ends, newEnds, type OwnEnd, ownEndOf, type PeerEnd, peerEndOf } from '#flows/intern-ends'
 import type { ObservedFlow } from '#flows/observed-flow'
+import { calledEndpoints, flowToBackend, lacksSelector } from '#flows/recorded-backend'
 import { isPorted, type PortedProtocol } from '#verify/policy/audit-judge'
 import { type Contradictions, noteContradiction } from './contradicted-peers'
 import { datagramPathOf } from './dropped-datagrams'
@@ -24,6 +26,8 @@ export type Fact = {
   hits: number
   /** The names that the pods resolved to an external peer, if any. Null stands for connections without a name. */
   dnsNames?: Set<string | null>
+  /** The Services without known endpoints whose recorded backend is the peer. */
+  services?: Set<string>
 }
 
 /** Why no rule can be made of a row. */
@@ -69,7 +73,8 @@ export function gatherFlows(gathering: Gathering, flows: readonly ObservedFlow[]
   return gathering
 }
 
-function gatherFlow({ ends, kinds, facts, contradictions }: Gathering, flow: ObservedFlow): LeftOut | undefined {
+function gatherFlow(gathering: Gathering, flow: ObservedFlow): LeftOut | undefined {
+  const { ends, contradictions } = gathering
   // A pod of which nothing can be used was recorded all the same.
   const own = ownEndOf(ends, flow)
   const protocol = flow.protocol.toUpperCase()
@@ -80,6 +85,42 @@ function gatherFlow({ ends, kinds, facts, contradictions }: Gathering, flow: Obs
   if (peer.identity.kind === 'nobody') return peer.identity.why
   if (own.namespace === null) return 'no-namespace'
   noteContradiction(contradictions, ends.index, own, flow)
+  const datagramPath = protocol === 'UDP' ? datagramPathOf(flow, calledPort) : undefined
+  const connection: Connection = { own, peer, protocol, calledPort, datagramPath }
+  const direct = lacksSelector(flow, peer.identity) && wasLetThrough(flow) ? flowToBackend(flow) : undefined
+  if (direct !== undefined) return gatherBackend(gathering, { flow, direct }, connection)
+  addFact(gathering, flow, connection)
+  return undefined
+}
+
+type Connection = Pick<Fact, 'own' | 'peer' | 'protocol'> & {
+  readonly calledPort: number
+  readonly datagramPath: string | undefined
+}
+
+/** Without a selector, the rules allow the Service's known endpoints and the backend that the flow reached. */
+function gatherBackend(
+  gathering: Gathering,
+  { flow, direct }: Readonly<Record<'flow' | 'direct', ObservedFlow>>,
+  connection: Connection,
+): LeftOut | undefined {
+  const endpoints = calledEndpoints(flow, connection.peer.identity)
+  if (endpoints.length > 0) addFact(gathering, flow, connection)
+  const isListed = endpoints.some(({ address, port }) => address === direct.peerAddress && port === direct.peerPort)
+  if (isListed && direct.peer === null) return undefined
+  const peer = peerEndOf(gathering.ends, direct)
+  if (peer.identity.kind === 'nobody') return endpoints.length > 0 ? undefined : peer.identity.why
+  const fact = addFact(gathering, direct, { ...connection, peer, calledPort: direct.peerPort ?? connection.calledPort })
+  if (connection.calledPort === dnsPort) fact.servicePort = dnsPort
+  if (endpoints.length > 0) return undefined
+  const service = flow.peer ?? flow.inferredPeer
+  fact.services ??= new Set()
+  fact.services.add(service === undefined ? `${flow.peerAddress}` : `${service.namespace}/svc/${service.name}`)
+  return undefined
+}
+
+function addFact({ kinds, facts }: Gathering, flow: ObservedFlow, connection: Connection): Fact {
+  const { own, peer, protocol, calledPort, datagramPath } = connection
   const isEgress = flow.direction === 'EGRESS'
   const isAllowed = wasLetThrough(flow)
   const port = backendPortOf(flow, peer) ?? calledPort
@@ -96,17 +137,16 @@ function gatherFlow({ ends, kinds, facts, contradictions }: Gathering, flow: Obs
     const fact: Fact = { own, peer, isEgress, protocol, port, isAllowed, firstSeen, lastSeen, hits }
     if (dnsName !== null) fact.dnsNames = new Set([dnsName])
     if (port !== calledPort) fact.servicePort = calledPort
-    const datagramPath = protocol === 'UDP' ? datagramPathOf(flow, calledPort) : undefined
     if (datagramPath !== undefined) fact.datagramPath = datagramPath
     facts[ownKind]?.set(key, fact)
-    return undefined
+    return fact
   }
   if (dnsName !== null) known.dnsNames ??= new Set([null])
   known.dnsNames?.add(dnsName)
   known.firstSeen = Math.min(known.firstSeen, firstSeen)
   known.lastSeen = Math.max(known.lastSeen, lastSeen)
   known.hits += hits
-  return undefined
+  return known
 }
 
 /** A Service that is deleted or hidden from the user has no known targetPort, but agents record the port after DNAT. */

@@ -93,10 +93,17 @@ function tellUnheld(target: Target, { held }: Proof): readonly Finding[] {
   return [{ ...generateFinding('generate.selects-nobody', { message, object: { kind, namespace, name } }), hint }]
 }
 
-function tellRules({ target, ingress, egress, untold }: TargetRules, allowsDns: boolean): readonly Finding[] {
+function tellRules(
+  { target, ingress, egress, untold, partlyKnown }: TargetRules,
+  allowsDns: boolean,
+): readonly Finding[] {
   const { kind, namespace, name, isRecorded } = target
   const object = { kind, namespace, name }
-  const notes = [...tellStrangers(object, [...ingress.values(), ...egress.values()]), ...tellUntold(object, untold)]
+  const notes = [
+    ...tellStrangers(object, [...ingress.values(), ...egress.values()]),
+    ...tellUntold(object, untold),
+    ...tellPartlyKnown(object, partlyKnown),
+  ]
   if (ingress.size + egress.size === 0) {
     const rest = allowsDns ? 'everything except DNS' : 'everything'
     const message = `it has no successful flows, so its policy denies ${rest}`
@@ -111,6 +118,13 @@ function tellUntold(object: ObjectRef, untold: ReadonlySet<string>): readonly Fi
   if (untold.size === 0) return []
   const names = listOf([...untold].sort(compareText))
   const message = `the endpoints or target ports of ${names} are not known: the rule uses the recorded address and port, and may not match after DNAT`
+  const hint = 'add Services and EndpointSlices with --context NAME or --from PATH'
+  return [generateFinding('generate.service-untold', { message, object, hint })]
+}
+
+function tellPartlyKnown(object: ObjectRef, services: ReadonlySet<string>): readonly Finding[] {
+  if (services.size === 0) return []
+  const message = `its policy allows only the recorded endpoints of ${listOf([...services].sort(compareText))}, and there may be others`
   const hint = 'add Services and EndpointSlices with --context NAME or --from PATH'
   return [generateFinding('generate.service-untold', { message, object, hint })]
 }

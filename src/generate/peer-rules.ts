@@ -3,7 +3,7 @@ import type { DirectoryIndex, KnownPod } from '#flows/directory'
 import type { Labels, Workload } from '#flows/holder'
 import { type HostIdentity, isLinkLocal, type PeerIdentity, type ServiceIdentity } from '#flows/identify-peer'
 import type { OwnEnd } from '#flows/intern-ends'
-import { backendsOf, portNumbersAt, targetPortOf } from '#flows/service-backends'
+import { backendsOf, endpointsAt, portNumbersAt, targetPortOf } from '#flows/service-backends'
 import { stableLabels } from '#flows/stable-labels'
 import { apiServerPort } from '#verify/policy/audit-parties'
 import type { Fact } from './gather-flows'
@@ -66,7 +66,9 @@ export function untoldService(
   if (identity.kind !== 'service') return undefined
   const { service, selector, namespace, name } = identity
   const isTold =
-    selector === null ? (service?.endpoints.length ?? 0) > 0 : targetPortOf(service, { protocol, port }) !== undefined
+    selector === null
+      ? endpointsAt(service, { protocol, port }).length > 0
+      : targetPortOf(service, { protocol, port }) !== undefined
   return isTold ? undefined : `${namespace}/svc/${name}`
 }
 
@@ -178,6 +180,12 @@ function rulesOfHostBackend(identity: ServiceIdentity, { pod, at, target, index 
 /** A Service without selector: its endpoints, or its own address, which no packet has any more when policies see it. */
 function rulesOfEndpoints(identity: ServiceIdentity, at: Connection, target: MappedPort): readonly PeerRule[] {
   const { service, namespace, name, address } = identity
+  const endpoints = at.isEgress ? endpointsAt(service, at) : []
+  if (endpoints.length > 0)
+    return endpoints.map(({ address, port }) => ({
+      peer: { kind: 'address', address },
+      ports: [{ protocol: at.protocol, port }],
+    }))
   const ports = [{ protocol: at.protocol, port: typeof target.port === 'number' ? target.port : at.port }]
   const behind = service?.endpoints ?? []
   if (behind.length > 0) {

@@ -48,6 +48,7 @@ async function readRelatedPods(
   const ends = [
     { namespace },
     ...flows.flatMap(({ pod, peer, inferredPeer }) => [pod, peer, inferredPeer]),
+    ...flows.flatMap(({ detail }) => (detail?.backend?.namespace ? [detail.backend] : [])),
     ...[...owners, ...services].filter(({ addresses }) => addresses.some((ip) => unresolved.has(ip))),
   ]
   const namespaces = new Set(ends.flatMap((end) => (end ? (end.namespace ?? '') : [])))

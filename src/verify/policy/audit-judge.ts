@@ -5,6 +5,7 @@ import type { DirectoryIndex } from '#flows/directory'
 import type { NobodyReason } from '#flows/identify-peer'
 import { connectedPort, type Ends, newEnds, type OwnEnd, ownEndOf, type PeerEnd, peerEndOf } from '#flows/intern-ends'
 import type { ObservedFlow } from '#flows/observed-flow'
+import { calledEndpoints, flowToBackend, lacksSelector } from '#flows/recorded-backend'
 import { keyOf } from '#model/meta'
 import { decide } from '#trace/policy/decide'
 import { judgeDirection } from '#trace/policy/judge-direction'
@@ -78,7 +79,8 @@ export function judgeFlow(judge: AuditJudge, recorded: ObservedFlow): AuditVerdi
   const peer = peerEndOf(judge.ends, flow)
   if (lacksBackends(flow, peer) && judge.world.policies.length > 0) {
     const service = flow.peer ?? flow.inferredPeer
-    return unknown('backends', `the backends of ${service?.namespace}/svc/${service?.name} are unknown`)
+    const called = service === undefined ? flow.peerAddress : `${service.namespace}/svc/${service.name}`
+    return unknown('backends', `the backends of ${called} are unknown`)
   }
   return judgeEnds(judge, {
     own: ownEndOf(judge.ends, flow),
@@ -92,17 +94,14 @@ export function judgeFlow(judge: AuditJudge, recorded: ObservedFlow): AuditVerdi
 
 /** Whether the flow goes to a Service with neither a known selector nor known endpoints. */
 function lacksBackends(flow: ObservedFlow, { identity }: PeerEnd): boolean {
-  if (flow.direction !== 'EGRESS' || (flow.peer ?? flow.inferredPeer)?.kind !== 'service') return false
-  if (identity.kind !== 'service') return identity.kind === 'unattributed'
-  return identity.selector === null && !identity.service?.endpoints.length
+  return lacksSelector(flow, identity) && calledEndpoints(flow, identity).length === 0
 }
 
-/** A recorded backend that is not a pod needs no labels, so it can replace such a Service. */
-function withRecordedBackend(judge: AuditJudge, flow: ObservedFlow): ObservedFlow {
-  const backend = flow.detail?.backend
-  if (backend?.name !== null || !lacksBackends(flow, peerEndOf(judge.ends, flow))) return flow
-  const { inferredPeer: _service, ...rest } = flow
-  return { ...rest, peer: null, outcome: null, peerAddress: backend.address, peerPort: backend.port }
+/** The recorded backend replaces such a Service, unless it is a pod whose labels are unknown. */
+function withRecordedBackend({ ends }: AuditJudge, flow: ObservedFlow): ObservedFlow {
+  if (flow.detail?.backend === undefined || !lacksBackends(flow, peerEndOf(ends, flow))) return flow
+  const direct = flowToBackend(flow) ?? flow
+  return direct.peer !== null && peerEndOf(ends, direct).identity.kind === 'unattributed' ? flow : direct
 }
 
 export type EndsConnection = {

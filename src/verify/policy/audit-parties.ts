@@ -4,7 +4,7 @@ import type { DirectoryIndex, KnownPod, KnownPort } from '#flows/directory'
 import type { Labels, Workload } from '#flows/holder'
 import type { HostIdentity, PeerIdentity, PodIdentity, ServiceIdentity } from '#flows/identify-peer'
 import type { OwnEnd } from '#flows/intern-ends'
-import { backendsOf, type ConnectedPort, portNumbersAt, targetPortOf } from '#flows/service-backends'
+import { backendsOf, type ConnectedPort, endpointsAt, portNumbersAt, targetPortOf } from '#flows/service-backends'
 import { stableLabels } from '#flows/stable-labels'
 import type { Meta } from '#model/meta'
 import type { Pod } from '#model/pod'
@@ -210,6 +210,13 @@ function servicePlaces(world: PolicyWorld, index: DirectoryIndex, asked: Service
   const called = `${namespace}/svc/${name}`
   const place = { ...backendPort(target, at), name: called }
   if (selector === null) {
+    const endpoints = isTarget ? endpointsAt(service, at) : []
+    if (endpoints.length > 0)
+      return endpoints.map(({ address, port }) => ({
+        port,
+        name: address,
+        party: addressParty(world, address, 'address'),
+      }))
     const addresses = service?.endpoints.map((one) => one.address) ?? []
     const behind = addresses.length === 0 ? [identity.address] : addresses
     return behind.map((one) => ({ ...place, name: one, party: addressParty(world, one, 'address') }))

@@ -1,0 +1,29 @@
+/** The backend that an agent recorded after DNAT, which replaces a Service whose own backends are unknown. */
+import type { PeerIdentity } from './identify-peer'
+import type { ObservedFlow, ObservedPeer } from './observed-flow'
+import { endpointsAt } from './service-backends'
+
+/** Whether the flow goes to a Service, known or not, without a known selector. */
+export function lacksSelector(flow: ObservedFlow, identity: PeerIdentity): boolean {
+  if (flow.direction !== 'EGRESS') return false
+  if (identity.kind === 'service') return identity.selector === null
+  const peer = flow.peer ?? flow.inferredPeer
+  if (peer !== undefined) return peer.kind === 'service' && identity.kind === 'unattributed'
+  return flow.detail?.backend !== undefined && (identity.kind === 'address' || identity.kind === 'unattributed')
+}
+
+/** The known endpoints for the port that the flow called. */
+export function calledEndpoints(flow: ObservedFlow, identity: PeerIdentity): ReturnType<typeof endpointsAt> {
+  const called = { protocol: flow.protocol.toUpperCase(), port: flow.peerPort ?? 0 }
+  return identity.kind === 'service' ? endpointsAt(identity.service, called) : []
+}
+
+/** The same connection as policies see it. Undefined if no backend was recorded. */
+export function flowToBackend(flow: ObservedFlow): ObservedFlow | undefined {
+  const { inferredPeer: _service, detail, ...rest } = flow
+  if (detail?.backend === undefined) return undefined
+  const { address, port, namespace, name, workload } = detail.backend
+  const peer: ObservedPeer | null =
+    namespace === null || name === null ? null : { kind: 'pod', namespace, name, uid: null, workload, labels: null }
+  return { ...rest, peer, outcome: null, peerAddress: address, peerPort: port }
+}
