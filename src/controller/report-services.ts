@@ -39,7 +39,9 @@ export function reportServices({ client, broker, log }: Options): { readonly sto
     const ip = clusterIpOf(service)
     if (ip === undefined) return
     const { annotations: _, ...metadata } = service.metadata
-    enqueue(metadata.uid, { path: '/svc/spec', body: { svc_ip: ip, service_spec: { ...service, metadata } } })
+    // A post can wait in the queue until after another Service has the ClusterIP, so it carries its own time.
+    const body = { svc_ip: ip, service_spec: { ...service, metadata }, time_stamp: new Date().toISOString() }
+    enqueue(metadata.uid, { path: '/svc/spec', body })
   }
 
   function remove({ namespace, name, uid }: ServiceId): void {

@@ -1,8 +1,9 @@
 /** Finds flows whose stored peer is contradicted by the IP history that was reported afterwards. */
 import type { Finding } from '#base/finding'
 import { compareText } from '#base/text'
-import { chooseHolder } from '#flows/choose-holder'
+import { chooseHolder, rejection } from '#flows/choose-holder'
 import type { DirectoryIndex } from '#flows/directory'
+import type { Holder } from '#flows/holder'
 import type { OwnEnd } from '#flows/intern-ends'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { generateFinding } from './findings'
@@ -17,20 +18,24 @@ export function noteContradiction(
   { peer, peerAddress, lastSeen }: ObservedFlow,
 ): void {
   const holders = index.holdersByAddress.get(peerAddress ?? '')
-  if (peer?.kind !== 'pod' || holders === undefined || holders.length < 2) return
+  if (peer === null || peer.kind === 'node' || holders === undefined || holders.length < 2) return
   const answer = chooseHolder(holders, lastSeen)
-  if (answer.kind !== 'resolved' || answer.holder.kind !== 'pod') return
-  const { holder } = answer
+  if (answer.kind !== 'resolved' || answer.holder.kind !== peer.kind) return
+  const holder = { workload: null, ...answer.holder }
+  // Services can share an external IP, so only a deleted Service is contradicted.
+  const hasEnded = (one: Holder): boolean => one.uid === peer.uid && rejection(one, lastSeen) === 'ended-before'
+  if (peer.kind === 'service' && !holders.some(hasEnded)) return
   if (keyOf(holder) === keyOf(peer)) return
   const message = `a flow with ${peerAddress} is recorded for ${peer.namespace}/${peer.name}, but the IP history shows ${holder.namespace}/${holder.name} at that time`
-  for (const key of [own, peer, holder].map(keyOf)) found.set(key, (found.get(key) ?? new Set<string>()).add(message))
+  for (const key of (peer.kind === 'pod' ? [own, peer, holder] : [own]).map(keyOf))
+    found.set(key, (found.get(key) ?? new Set<string>()).add(message))
 }
 
 export function contradictionFindings(
   found: Contradictions,
   { kind, namespace, name }: Readonly<Record<'kind' | 'namespace' | 'name', string>>,
 ): readonly Finding[] {
-  const hint = 'review the rules for both pods; portolan who IP -o wide prints the history'
+  const hint = 'review the rules for both owners; portolan who IP -o wide prints the history'
   return [...(found.get(`${namespace}/${name}`) ?? [])]
     .sort(compareText)
     .map((message) =>

@@ -36,7 +36,7 @@ export const generateFindings = {
   'generate.peer-contradicted': {
     severity: 'warning',
     meaning:
-      'The IP history names a different pod than the peer stored with a flow, so a rule may allow the wrong workload.',
+      'The IP history names a different pod or Service than the peer stored with a flow, so a rule may allow the wrong workload.',
   },
   'generate.nothing-seen': {
     severity: 'warning',

@@ -40,7 +40,10 @@ endpoints: [{ addresses: [192.0.2.1] }, { addresses: [192.0.2.2] }]
 )
 
 function audit(text: string, flow: ObservedFlow, known: Directory): string {
-  return judgeFlow(newJudge(preparePolicies(parseCluster(text).value, { semantics: kubernetesSemantics }), indexDirectory(known)), flow).kind
+  return judgeFlow(
+    newJudge(preparePolicies(parseCluster(text).value, { semantics: kubernetesSemantics }), indexDirectory(known)),
+    flow,
+  ).kind
 }
 
 describe('a Service without a selector', () => {
@@ -83,4 +86,21 @@ describe('a Service without a selector', () => {
     const { spec } = policyOf([call(outside)], { known: stored, kind: 'ciliumnetworkpolicy', usesFqdns: true })
     expect(spec.egress).toMatchObject([{ toCIDR: ['192.0.2.1/32'] }])
   })
+})
+
+test('a flow that is stored with a Service that had lost its ClusterIP gets a warning', () => {
+  const flow = observed({
+    direction: 'EGRESS',
+    peerAddress: '10.96.1.20',
+    peer: { kind: 'service', name: 'v1', uid: 'v1' },
+  })
+  const codesWith = (deletedAt: number): readonly string[] => {
+    const services = [
+      knownService({ name: 'v1', uid: 'v1', deletedAt }),
+      knownService({ name: 'v2', uid: 'v2', createdAt: flow.lastSeen - 5 }),
+    ]
+    return generate([flow], { known: directory({ services }) }).findings.map(({ code }) => code)
+  }
+  expect(codesWith(flow.lastSeen - 9)).toEqual(['generate.peer-contradicted'])
+  expect(codesWith(flow.lastSeen + 9)).toEqual([])
 })

@@ -6,6 +6,7 @@ import { arrayText, type Engine, type Session } from './engine'
 import { endId, hashUuid, jsonOrNull, jsonText, labelsId } from './name-sets'
 import { instantSql } from './pod-rows'
 import { noteOwnerChange } from './review-owners'
+import { type Claim, handOver, latestCreation, readPredecessors } from './service-handover'
 import { readService, type ServiceRow, serviceColumns } from './service-rows'
 import type { NodePort, ServicePost, ServiceTarget, StoredService } from './store'
 
@@ -73,10 +74,14 @@ async function record(session: Session, report: Report): Promise<ServiceRow> {
     await session.query({ text: endText('s.service_id = $2::int8'), values: [report.seenAt, service_id] })
   }
   const id = await write(session, report, same)
-  await endAddresses(session, report, id)
+  const clusterIps = report.addresses.filter(({ kind }) => kind === 'cluster').map(({ address }) => address)
+  const claim: Claim = { ...report, id, isNew: same === undefined, clusterIps }
+  const predecessors = await readPredecessors(session, claim)
+  await endAddresses(session, report, claim)
   await keepAddresses(session, report, id)
   if (report.isComplete) await endNodePorts(session, report, id)
   await keepNodePorts(session, report, id)
+  await handOver(session, claim, predecessors)
   return readRow(session, id)
 }
 
@@ -91,7 +96,7 @@ async function readRow(session: Session, id: number): Promise<ServiceRow> {
 /** When the Service that has the name now was created, if the report is of one before it; both times are the API server's. */
 function successorOf(living: readonly ServiceRow[], { createdAt }: Report): Instant | undefined {
   const later = living.flatMap(({ created_at }) =>
-    created_at !== null && createdAt !== null && created_at > createdAt ? [created_at] : [],
+    created_at !== null && createdAt !== null && created_at > latestCreation(createdAt) ? [created_at] : [],
   )
   return later.length === 0 ? undefined : Math.min(...later)
 }
@@ -139,14 +144,17 @@ const insertText = `insert into services (namespace, name, uid, selector, labels
     ${instantSql(11)})
   returning service_id`
 
+/** A creation time that `handOver` has refined stays. */
 const updateText = `update services set uid = coalesce($3, uid), selector = coalesce($4::jsonb, selector),
     labels_id = coalesce($5::integer, labels_id), selector_id = coalesce($6::integer, selector_id), end_id = $7::integer,
-    record = coalesce($8::jsonb, record), content_hash = $9, created_at = coalesce(${instantSql(10)}, created_at),
+    record = coalesce($8::jsonb, record), content_hash = $9,
+    created_at = case when date_trunc('second', created_at) = ${instantSql(10)} then created_at
+      else coalesce(${instantSql(10)}, created_at) end,
     last_seen = greatest(last_seen, ${instantSql(11)})
   where service_id = $12::int8 and namespace = $1 and name = $2 returning service_id`
 
 /** A ClusterIP belongs to one Service at a time; external and load-balancer addresses may be shared by several. */
-async function endAddresses(session: Session, report: Report, id: number): Promise<void> {
+async function endAddresses(session: Session, report: Report, { id, clusterIps }: Claim): Promise<void> {
   const addresses = arrayText(report.addresses.map(({ address }) => address))
   if (report.isComplete) {
     await session.query({
@@ -158,11 +166,7 @@ async function endAddresses(session: Session, report: Report, id: number): Promi
   await session.query({
     text: `update service_addresses set is_dead = true, died_at = ${instantSql(2)}
       where address = any($3::text[]) and service_id <> $1::int8 and not is_dead and address_kind = 'cluster'`,
-    values: [
-      id,
-      report.seenAt,
-      arrayText(report.addresses.filter(({ kind }) => kind === 'cluster').map(({ address }) => address)),
-    ],
+    values: [id, report.seenAt, arrayText(clusterIps)],
   })
 }
 
@@ -174,7 +178,8 @@ async function keepAddresses(session: Session, report: Report, id: number): Prom
         coalesce(s.created_at, ${instantSql(2)}), ${instantSql(2)}
       from services s, unnest($3::text[], $4::text[]) given(address, kind) where s.service_id = $1::int8
       on conflict (service_id, address) do update set address_kind = excluded.address_kind, uid = excluded.uid,
-        created_at = excluded.created_at, last_seen = greatest(a.last_seen, excluded.last_seen), is_dead = false, died_at = null`,
+        created_at = greatest(a.created_at, excluded.created_at), last_seen = greatest(a.last_seen, excluded.last_seen),
+        is_dead = false, died_at = null`,
     values: [id, report.seenAt, addresses, arrayText(report.addresses.map(({ kind }) => kind))],
   })
 }
@@ -197,21 +202,25 @@ async function keepNodePorts(session: Session, report: Report, id: number): Prom
     text: `insert into node_ports as n (protocol, port, service_id, namespace, name, uid, created_at, last_seen)
       select distinct given.protocol, given.port, s.service_id, s.namespace, s.name, s.uid, s.created_at, ${instantSql(2)}
       from services s, unnest($3::text[], $4::int4[]) given(protocol, port) where s.service_id = $1::int8
-      on conflict (service_id, protocol, port) do update set uid = excluded.uid, created_at = excluded.created_at,
-        last_seen = greatest(n.last_seen, excluded.last_seen), is_dead = false, died_at = null`,
+      on conflict (service_id, protocol, port) do update set uid = excluded.uid,
+        created_at = greatest(n.created_at, excluded.created_at), last_seen = greatest(n.last_seen, excluded.last_seen),
+        is_dead = false, died_at = null`,
     values: [id, report.seenAt, ...nodePortLists(report)],
   })
 }
 
-/** Ends the living Services that fit, with all that they hold; `$1` is when. */
+/** Ends the living Services that fit, with all that they hold; `$1` is when, unless a Service had lost its ClusterIPs before. */
 function endText(condition: string): string {
   return `with gone as (
-      update services s set deleted_at = ${instantSql(1)} where s.deleted_at is null and ${condition} returning s.service_id
+      update services s set deleted_at = least(${instantSql(1)}, (
+        select max(a.died_at) from service_addresses a where a.service_id = s.service_id and a.address_kind = 'cluster'
+        having bool_and(a.is_dead)
+      )) where s.deleted_at is null and ${condition} returning s.service_id, s.deleted_at
     ), addresses as (
-      update service_addresses a set is_dead = true, died_at = ${instantSql(1)}
+      update service_addresses a set is_dead = true, died_at = gone.deleted_at
       from gone where a.service_id = gone.service_id and not a.is_dead
     ), ports as (
-      update node_ports n set is_dead = true, died_at = ${instantSql(1)}
+      update node_ports n set is_dead = true, died_at = gone.deleted_at
       from gone where n.service_id = gone.service_id and not n.is_dead
     ) select count(*) as ended from gone`
 }

@@ -1,5 +1,8 @@
 /** Late and partial reports: what is said of an earlier holder of a name, and of less than all, changes no more than it tells. */
 import { expect, test } from 'vitest'
+import { chooseHolder } from '#flows/choose-holder'
+import { indexDirectory } from '#flows/directory'
+import { readStoreDirectory } from '../../src/broker/store-directory'
 import { describeStores } from './describe-stores'
 import { allFlows, at, day, egress, ingest, noon, putPod, second, stamped } from './story'
 
@@ -94,4 +97,74 @@ describeStores('retention of what may live', (opened) => {
     expect(await store.passes.retain(noon, keep)).toMatchObject({ done: { carriedFlows: 0 } })
     expect(await allFlows(store)).toEqual([])
   })
+})
+
+describeStores('a reused ClusterIP and NodePort', (opened) => {
+  const time = (seconds: number) => noon + Math.round(seconds * second)
+  const [clusterIp, nodeIp, nodePort] = ['10.96.0.9', '192.168.0.5', { protocol: 'TCP', port: 30_080 }]
+  const report = (uid: string, created: number | null, seen: number, name = uid) =>
+    opened().store.putService(
+      {
+        namespace: 'shop',
+        name,
+        uid,
+        createdAt: created === null ? null : time(created),
+        addresses: [{ address: clusterIp, kind: 'cluster' }],
+        nodePorts: [nodePort],
+        isComplete: true,
+      },
+      time(seen),
+    )
+  const remove = (name: string, seen: number) => opened().store.deleteService({ namespace: 'shop', name }, time(seen))
+  /** The owner at each time, which must be the same by ClusterIP, by NodePort and, if asked, in the directory. */
+  async function owners(times: readonly number[], { inDirectory } = { inDirectory: true }) {
+    const { store } = opened()
+    await putPod(store, 'kube-system/proxy', nodeIp, { isHostNetwork: true })
+    const holders = indexDirectory(await readStoreDirectory(store)).holdersByAddress.get(clusterIp) ?? []
+    const found = []
+    for (const at of times.map(time)) {
+      const answers = [await store.holderAt(clusterIp, at), await store.holderAt(nodeIp, at, nodePort)]
+      if (inDirectory) answers.push(chooseHolder(holders, at))
+      const uids = answers.map((one) => (one.kind === 'resolved' && one.peerKind === 'service' ? one.holder.uid : '-'))
+      found.push([...new Set(uids)].join('|'))
+    }
+    return found.join(' ')
+  }
+
+  test.each(['new', 'old'])('passes to Service %s at a deletion within the second of its creation', async (name) => {
+    await report('old', -4, -4)
+    await remove('old', 0.071)
+    for (const seen of [0.092, 30]) {
+      await report('new', 0, seen, name)
+      expect(await owners([0.046, 0.08])).toBe('old new')
+    }
+    await remove(name, 40)
+    expect(await owners([0.046, 0.08, 41])).toBe('old new -')
+  })
+
+  test.each([true, false])(
+    'has no owner for one second after a missed deletion (reported first: %s)',
+    async (first) => {
+      await report('old', -11, -11)
+      if (first) await remove('old', 25)
+      await report('new', 0, 25)
+      await remove('old', 25.1)
+      expect(await owners([-1, 0.5, 2])).toBe('old - new')
+      const { rows } = await opened().store.ownershipHistory(clusterIp, { limit: 10 })
+      expect(rows.map(({ heldFrom, heldUntil }) => [heldFrom, heldUntil])).toEqual([
+        [time(1) - 1, null],
+        [time(-11), time(0)],
+      ])
+    },
+  )
+
+  test.each([-500, -50, null])(
+    'stays with its owner if the next Service existed already (created %s)',
+    async (created) => {
+      await report('old', -100, -100)
+      await remove('old', 0)
+      for (const seen of [90, 95]) await report('new', created, seen)
+      expect(await owners([-10, 91], { inDirectory: false })).toBe('old new')
+    },
+  )
 })
