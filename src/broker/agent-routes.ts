@@ -1,16 +1,15 @@
 /** Routes for agents: one receives their reports, one lists their status. */
-import { type Instant, microsPerSecond, printInstant } from '#flows/instant'
+import { type Instant, printInstant } from '#flows/instant'
 import type { StoredAgent } from '#store/agents/agent-store'
 import { AgentList, AgentParams, type AgentRecord, AgentReport, ReportReceipt } from '#wire/agent-report'
 import type { App } from './app'
 import type { Broker } from './broker'
+import { isOfDeletedNode, secondsSinceReport, silentAfterSeconds } from './deleted-nodes'
 import { ingestLimits } from './ingest-batch'
 import { readPlacement } from './read-placement'
 import { reportQueue } from './report-queue'
 
-const silentAfterSeconds = 30
-
-export function addAgentRoutes(app: App, { store, clock, settings, metrics, authCluster }: Broker): void {
+export function addAgentRoutes(app: App, { store, clock, settings, metrics, authCluster, hasNode }: Broker): void {
   // A quarter of the pool stays free for queries and background jobs.
   const enqueue = reportQueue(Math.floor(settings.poolSize * 0.75))
   app.post(
@@ -51,19 +50,25 @@ export function addAgentRoutes(app: App, { store, clock, settings, metrics, auth
       config: { access: 'read' },
       schema: { tags: ['v1'], summary: 'List agents with their last reported status', response: { 200: AgentList } },
     },
-    async () => ({ items: (await store.agents.list()).map((agent) => printAgent(agent, clock.now())) }),
+    async () => {
+      const now = clock.now()
+      // A deleted node does not count as a failure while it waits for the background job.
+      const agents = (await store.agents.list()).filter((agent) => !isOfDeletedNode({ hasNode }, agent, now))
+      return { items: agents.map((agent) => printAgent(agent, now)) }
+    },
   )
 }
 
-function printAgent({ node, lastReport, clockOffset, state }: StoredAgent, now: Instant): AgentRecord {
-  const secondsSinceReport = Math.max(0, Math.round((now - lastReport) / microsPerSecond))
+function printAgent(agent: StoredAgent, now: Instant): AgentRecord {
+  const { node, lastReport, clockOffset, state } = agent
+  const seconds = secondsSinceReport(agent, now)
   const reported = state.problems.length > 0 ? 'degraded' : 'ok'
   return {
     ...state,
     node,
-    health: secondsSinceReport > silentAfterSeconds ? 'silent' : reported,
+    health: seconds > silentAfterSeconds ? 'silent' : reported,
     lastReport: printInstant(lastReport),
-    secondsSinceReport,
+    secondsSinceReport: seconds,
     clockOffsetSeconds: Math.round(clockOffset / 1000) / 1000,
   }
 }

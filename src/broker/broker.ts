@@ -1,5 +1,6 @@
 /** What every route and loop of a broker works with. */
 import type { ClusterClient } from '#sources/cluster-client'
+import type { ObjectFeed } from '#sources/object-feed'
 import type { Store } from '#store/store'
 import type { AuditSlots } from './audit-slots'
 import type { Clock } from './clock'
@@ -18,6 +19,8 @@ export type Broker = {
   readonly audits: AuditSlots
   /** Set with --kubernetes-auth. */
   readonly authCluster?: ClusterClient | undefined
+  /** Set with --watch-cluster. */
+  readonly hasNode?: ObjectFeed['hasNode'] | undefined
   readonly version: string
   readonly isReadOnly: boolean
 }

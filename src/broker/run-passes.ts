@@ -3,6 +3,7 @@ import { type Instant, microsPerSecond } from '#flows/instant'
 import type { PassAnswer } from '#store/store'
 import type { Broker } from './broker'
 import { repeat } from './clock'
+import { retireAgents, silentAfterSeconds } from './deleted-nodes'
 import { judgeWaiting } from './judge-waiting'
 import { rememberedDirectory } from './store-directory'
 
@@ -74,6 +75,12 @@ function planLoops(broker: Broker): readonly Loop[] {
           : { name: 'vacuum-queues', run: () => passes.vacuumQueues() },
       ],
     },
+    ...when(broker.hasNode !== undefined, {
+      // Every agent looks silent after the broker was down.
+      firstAfterMs: silentAfterSeconds * 1000,
+      thenEveryMs: 5000,
+      passes: [{ name: 'retire-agents', rows: 'retired', run: (now: Instant) => retireAgents(broker, now) }],
+    }),
     {
       firstAfterMs: hourMs,
       thenEveryMs: hourMs,
@@ -104,8 +111,8 @@ function auditRun({ store, clock, settings, metrics }: Broker): Pass['run'] {
   }
 }
 
-function when(condition: boolean, pass: Pass): readonly Pass[] {
-  return condition ? [pass] : []
+function when<Item>(condition: boolean, item: Item): readonly Item[] {
+  return condition ? [item] : []
 }
 
 /** Dead pods outlive a broker that keeps no verdicts by a week, as they do in the compatible API. */

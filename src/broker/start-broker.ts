@@ -49,7 +49,7 @@ export type BrokerOptions = Pick<ServerParts, 'certificate' | 'trustedProxies'> 
   readonly version: string
   readonly clock: Clock
   readonly log: Logger
-  /** The cluster's current objects, for the web UI. Closed by the caller. */
+  /** The cluster's current objects, for the web UI and to recognize deleted nodes. Closed by the caller. */
   readonly objects?: ObjectFeed | undefined
   /** Marks the web UI as showing sample data. */
   readonly isSample?: boolean
@@ -84,6 +84,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     live,
     audits,
     authCluster: options.authCluster,
+    hasNode: options.objects?.hasNode,
     version: options.version,
     isReadOnly: options.isReadOnly === true,
   }

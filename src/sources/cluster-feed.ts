@@ -104,6 +104,11 @@ export function feedFromCluster(client: ClusterClient): ClusterFeed {
       const resources = listOf([...new Set(broken.map(({ kind }) => printResource(kind)))], 4)
       return `Cannot watch ${resources}, so results may be incomplete: ${broken[0]?.informer.error()}`
     },
+    hasNode(name) {
+      const nodes = [...watched.values()].find(({ kind }) => kind.kind === 'Node')?.informer
+      const isCurrent = failure === undefined && nodes?.hasSynced() === true && nodes.error() === undefined
+      return isCurrent ? nodes.objects.has(name) : undefined
+    },
     close() {
       clearInterval(timer)
       for (const { informer } of watched.values()) informer.close()

@@ -20,6 +20,8 @@ export type ObjectFeed = {
   readonly read: () => ObjectSnapshot
   /** Why the snapshot may be incomplete or outdated. */
   readonly warning: () => string | undefined
+  /** Only a live cluster has this. Returns undefined unless the Nodes are listed and their watch is healthy. */
+  readonly hasNode?: (name: string) => boolean | undefined
   readonly close: () => void
 }
 

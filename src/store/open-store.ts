@@ -2,6 +2,7 @@
 
 import type { Instant } from '#flows/instant'
 import { keepOwnPods } from './agents/keep-own-pods'
+import { retireAgent } from './agents/retire-agent'
 import { listAgents, storeReport } from './agents/store-report'
 import { hasAuditPolicies, putAuditObjects, readAuditObjects, removeAuditObjects } from './audit-objects'
 import { auditPass } from './audit-pass'
@@ -152,6 +153,10 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
         return result
       },
       keepOwnPods: (sent, read) => keepOwnPods(engine, sent, read),
+      retire: async (retirement) => {
+        const keys = await retireAgent(engine, retirement, events.isWanted())
+        if (keys.length > 0) events.publish(keys)
+      },
       list: () => listAgents(engine),
     },
     passes: passesOf(engine),

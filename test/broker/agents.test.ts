@@ -1,5 +1,7 @@
 /** Agent reports on both databases: exactly-once storage, and the right owner whatever order nodes report in. */
 import { expect, test } from 'vitest'
+import { emptyCluster } from '../../src/model/cluster'
+import type { ObjectFeed } from '../../src/sources/object-feed'
 import type { AgentRecord } from '../../src/wire/agent-report'
 import type { FlowRecord } from '../../src/wire/flow-record'
 import { describeBroker } from './engines'
@@ -41,7 +43,17 @@ const flow = (port: number, peer: string, time: number, more = {}) => ({
   ...more,
 })
 
-describeBroker({}, (broker) => {
+/** Undefined while the Nodes are not listed. */
+let nodes: readonly string[] | undefined
+const objects: ObjectFeed = {
+  name: 'cluster',
+  read: () => ({ cluster: emptyCluster, findings: [], manifests: [] }),
+  warning: () => undefined,
+  hasNode: (name) => nodes?.includes(name),
+  close: () => undefined,
+}
+
+describeBroker({ objects }, (broker) => {
   let sequence = 0
   const report = (node: string, through: number, more = {}, clockOffset = 0) =>
     broker().send(`/api/v1/agents/${node}/reports`, {
@@ -159,5 +171,55 @@ describeBroker({}, (broker) => {
     await report('b', now + 2, { pods: [pod('web-0', '10.2.0.77', now + 1)] })
     expect(await broker().store.podByUid('uid-web-0')).toMatchObject({ nodeName: 'b', isDead: false })
     expect(await broker().store.podByUid('future')).toMatchObject({ isDead: true })
+  })
+
+  test('a silent agent whose Node is deleted is retired with its pods, addresses and held flows', async ({
+    onTestFinished,
+  }) => {
+    onTestFinished(() => {
+      nodes = undefined
+    })
+    const { clock, store } = broker()
+    const now = () => (clock.now() - at(0)) / 1e6
+    const pass = async (seconds: number) => {
+      await expect.poll(clock.isIdle).toBe(true)
+      await clock.advance(seconds)
+      await expect.poll(clock.isIdle).toBe(true)
+    }
+    const listed = async () =>
+      (await broker().read<{ items: AgentRecord[] }>('/api/v1/agents')).items.map(({ node }) => node)
+    const node = (uid: string, addresses: string[]) => ({ uid, createdAt: at(now()), addresses, podCidrs: [] })
+    const nodePort = { protocol: 'TCP', port: 30_080 }
+    await store.putService(
+      { namespace: 'shop', name: 'np', addresses: [], nodePorts: [nodePort], isComplete: true },
+      at(0),
+    )
+    const start = now()
+    await report('e', start, {
+      node: node('e', ['192.168.0.5', '192.168.0.6']),
+      pods: [pod('lost', '10.5.0.1', start)],
+    })
+    await report('c', start, { pods: [pod('kept', '10.3.0.9', start)] })
+    await pass(35)
+    expect(await listed()).toContain('e')
+
+    await report('f', now(), { node: node('f', ['192.168.0.6']) })
+    await report('a', now(), { flows: [flow(9, '10.5.0.1', now() - 1)] })
+    expect(await flows(9)).toEqual([])
+    nodes = ['a', 'b', 'c', 'd']
+    // Node c is silent but exists, and f is not in the list but reports.
+    expect(await listed()).toEqual(['a', 'b', 'c', 'd', 'f'])
+    await pass(6)
+    expect((await store.agents.list()).map((one) => one.node)).toEqual(['a', 'b', 'c', 'd', 'f'])
+    expect(await flows(9)).toMatchObject([{ peer: { kind: null, outcome: { reason: 'ended-before' } } }])
+    expect(await store.podByUid('uid-lost')).toMatchObject({ isDead: true, diedAt: at(start) })
+    expect(await store.podByUid('uid-kept')).toMatchObject({ isDead: false })
+    expect(await store.holderAt('192.168.0.5', clock.now(), nodePort)).toMatchObject({ kind: 'rejected' })
+    expect(await store.holderAt('192.168.0.6', clock.now(), nodePort)).toMatchObject({ holder: { name: 'np' } })
+    const history = await store.ownershipHistory('192.168.0.6', { limit: 9 })
+    expect(history.rows.map(({ holder, isDead }) => `${holder.name} ${isDead}`)).toEqual(['f false', 'e true'])
+
+    await report('e', now(), { pods: [pod('lost', '10.5.0.1', start)] })
+    expect(await store.podByUid('uid-lost')).toMatchObject({ isDead: false })
   })
 })

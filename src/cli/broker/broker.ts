@@ -48,7 +48,7 @@ export function addBroker(program: Command, { io, end }: CommandContext): void {
     .option('--insecure', 'Listen beyond loopback without any token')
     .option('--allow-origin <origin>', 'Allow web pages of this origin, or * for all (repeatable)', gather)
   addFromOption(addAccessOptions(command))
-    .option('--watch-cluster', 'Watch policies, Services, pods and nodes for the web UI')
+    .option('--watch-cluster', 'Watch policies, Services, pods and nodes, for the web UI and to detect deleted nodes')
     .option('--kubeconfig <file>', 'Kubeconfig of the cluster to watch (implies --watch-cluster)')
     .option('--context <name>', 'Kubeconfig context to watch (implies --watch-cluster)')
   for (const scope of scopes) {

@@ -56,7 +56,10 @@ function printStatus(agents: readonly AgentRecord[], isWide: boolean, style: Ter
 }
 
 function notesOf({ health, problems, lost, clockOffsetSeconds }: AgentRecord): readonly string[] {
-  if (health === 'silent') return ["no recent report; check the agent's pod and log on this node"]
+  if (health === 'silent')
+    return [
+      "no recent report; check the agent's pod and log on this node. If the node was deleted, it stays listed for a day unless the broker runs with --watch-cluster",
+    ]
   const losses = Object.entries(lost).flatMap(([reason, count]) => (count > 0 ? `${count} ${reason}` : []))
   const skew = Math.round(Math.abs(clockOffsetSeconds))
   return [

@@ -7,6 +7,8 @@ export type AgentStore = {
   readonly report: (post: AgentPost) => Promise<ReportResult>
   /** Removes the report's claims to other nodes' pods, and ends the pods that it is confirmed to replace. */
   readonly keepOwnPods: (sent: SentReport, read: ReadPlacement) => Promise<NodeReport>
+  /** Removes a deleted node's agent, ends its pods and addresses, and stores the flows that waited for it. */
+  readonly retire: (retirement: Retirement) => Promise<void>
   /** Sorted by node name. */
   readonly list: () => Promise<readonly StoredAgent[]>
 }
@@ -19,6 +21,9 @@ export type AgentPost = {
   readonly now: Instant
   readonly limits: { readonly futureSeconds: number; readonly pastSeconds: number }
 }
+
+/** Has no effect if the agent has reported after `lastReport`. */
+export type Retirement = Pick<AgentPost, 'node' | 'now' | 'limits'> & { readonly lastReport: Instant }
 
 export type SentReport = Pick<AgentPost, 'node' | 'report' | 'clockOffset' | 'now'>
 

@@ -1,0 +1,27 @@
+/** Recognizes the agents whose Node is deleted, and retires them. */
+import { type Instant, microsPerSecond } from '#flows/instant'
+import type { StoredAgent } from '#store/agents/agent-store'
+import type { PassAnswer } from '#store/store'
+import type { Broker } from './broker'
+import { ingestLimits } from './ingest-batch'
+
+export const silentAfterSeconds = 30
+
+export function secondsSinceReport({ lastReport }: StoredAgent, now: Instant): number {
+  return Math.max(0, Math.round((now - lastReport) / microsPerSecond))
+}
+
+/** An agent that still reports stays, because its pods can outlive the Node object. */
+export function isOfDeletedNode({ hasNode }: Pick<Broker, 'hasNode'>, agent: StoredAgent, now: Instant): boolean {
+  return secondsSinceReport(agent, now) > silentAfterSeconds && hasNode?.(agent.node) === false
+}
+
+export async function retireAgents(broker: Broker, now: Instant): Promise<PassAnswer<{ readonly retired: number }>> {
+  const { store, settings, log } = broker
+  const gone = (await store.agents.list()).filter((agent) => isOfDeletedNode(broker, agent, now))
+  for (const { node, lastReport } of gone) {
+    await store.agents.retire({ node, lastReport, now, limits: ingestLimits(settings) })
+    log.info({ node }, 'the cluster has no such Node and its agent is silent; its pods are marked as terminated')
+  }
+  return { kind: 'done', done: { retired: gone.length } }
+}

@@ -1,0 +1,44 @@
+/** Removes the agent of a deleted node, and ends the pods and addresses that it reported. */
+import type { Instant } from '#flows/instant'
+import type { Engine } from '../engine'
+import { ingestPrepared } from '../ingest'
+import { markDead } from '../mark-dead'
+import { instantSql } from '../pod-rows'
+import type { Retirement } from './agent-store'
+import { takeReadyFlows } from './hold-flows'
+import { resolveFlows } from './resolve-flows'
+
+type Owner = { readonly namespace: string; readonly name: string; readonly uid: string; readonly ended_at: Instant }
+
+/** Returns the keys of the released flows. The agent goes last, so an interrupted run is repeated. */
+export async function retireAgent(
+  engine: Engine,
+  retirement: Retirement,
+  wantsKeys: boolean,
+): Promise<readonly string[]> {
+  const { node, lastReport, now, limits } = retirement
+  const isStillSilent = `g.node = $1 and g.last_report <= ${instantSql(2)}`
+  // These include the owner of the node's own addresses. Nothing is known about them after the last report.
+  const { rows } = await engine.query<Owner>({
+    text: `select p.namespace, p.name, p.uid, greatest(p.last_seen, g.reported_through) as ended_at
+      from agents g join pods p on p.node_name = g.node where ${isStillSilent} and not p.is_dead and p.uid is not null`,
+    values: [node, lastReport],
+  })
+  for (const { ended_at, ...owner } of rows) await markDead(engine, owner, ended_at)
+  const { keys } = await ingestPrepared(engine, { now, limits, wantsKeys }, async (session) => {
+    const { affected } = await session.query({
+      text: `delete from agents g where ${isStillSilent}`,
+      values: [node, lastReport],
+    })
+    if (affected === 0) return []
+    // The node's IPs no longer serve NodePorts, unless another node has them.
+    await session.query({
+      text: `delete from node_addresses n
+        where address = any(array(select unnest(addresses) from pods where namespace = '' and name = $1))
+          and not exists (select from pod_addresses a where a.address = n.address and a.is_host_network and not a.is_dead)`,
+      values: [node],
+    })
+    return resolveFlows(session, await takeReadyFlows(session, { node, through: now, now, flows: [] }))
+  })
+  return keys
+}
