@@ -16,6 +16,7 @@ import { type Fact, factsOf, type Gathering } from './gather-flows'
 import { peerOfOwnEnd, rulesOfPeer, untoldService } from './peer-rules'
 import { addRule, portText, type RuleDraft, type RuleDrafts } from './rule-draft'
 import type { Surroundings } from './select-pods'
+import { unselectableNote } from './unattributed-peers'
 
 /** What was not let through: no rule comes of it. */
 export type Refused = {
@@ -33,6 +34,8 @@ export type TargetRules = {
   readonly untold: Set<string>
   /** Services of which only the recorded backends are known. */
   readonly partlyKnown: Set<string>
+  /** The IPs that rules allow in place of a pod or Service, with notes about their owners. */
+  readonly unattributed: Map<string, Set<string>>
   /** The egress ports that carry DNS queries, as `port/protocol`. */
   readonly dnsPorts: Set<string>
   /** Of what became rules. */
@@ -62,6 +65,7 @@ export function collectRules(
       refused: new Map(),
       untold: new Set(),
       partlyKnown: new Set(),
+      unattributed: new Map(),
       dnsPorts: new Set(),
     }),
   )
@@ -119,9 +123,22 @@ function addOwn(collecting: Collecting, fact: Fact, usesFqdns: boolean): void {
       if (isEgress && (fact.servicePort ?? fact.port) === dnsPort)
         for (const port of rule.ports) one.dnsPorts.add(portText(port))
       addRule(drafts, { ...rule, comments: [...(rule.comments ?? []), ...notes], time: lastSeen, isOwn: true })
+      if (rule.peer.kind === 'unattributed') noteUnattributed(one, rule.peer, ownerNotes(fact))
       widen(one, fact)
     }
   }
+}
+
+function ownerNotes({ peer: { identity }, owners }: Fact): Iterable<string> {
+  return identity.kind === 'pod' || identity.kind === 'service' ? [unselectableNote(identity)] : (owners ?? [])
+}
+
+function noteUnattributed(
+  { unattributed }: TargetRules,
+  { address }: { readonly address: string },
+  notes: Iterable<string>,
+): void {
+  unattributed.set(address, new Set([...(unattributed.get(address) ?? []), ...notes]))
 }
 
 function widen(rules: TargetRules, { firstSeen, lastSeen }: Fact): void {
@@ -139,6 +156,10 @@ function addMirrored(collecting: Collecting, fact: Fact): void {
   const ports = rule?.ports ?? [{ protocol, port }]
   for (const one of there) {
     addRule(isEgress ? one.ingress : one.egress, { ...reporter, ports, time: lastSeen, isOwn: false })
+    if (reporter.peer.kind === 'unattributed')
+      noteUnattributed(one, reporter.peer, [
+        unselectableNote({ kind: 'pod', namespace: own.namespace ?? '', name: own.name }),
+      ])
     widen(one, fact)
   }
 }

@@ -38,6 +38,11 @@ export const generateFindings = {
     meaning:
       'The IP history names a different pod or Service than the peer stored with a flow, so a rule may allow the wrong workload.',
   },
+  'generate.unattributed-peer': {
+    severity: 'warning',
+    meaning:
+      'A rule allows a reusable IP, because its owner or the owner’s labels are unknown. Replace it with a selector or remove it.',
+  },
   'generate.nothing-seen': {
     severity: 'warning',
     meaning: 'The workload has no successful flows, so its policy denies everything.',

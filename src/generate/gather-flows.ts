@@ -9,6 +9,7 @@ import { calledEndpoints, flowToBackend, lacksSelector } from '#flows/recorded-b
 import { isPorted, type PortedProtocol } from '#verify/policy/audit-judge'
 import { type Contradictions, noteContradiction } from './contradicted-peers'
 import { datagramPathOf } from './dropped-datagrams'
+import { ownerNote } from './unattributed-peers'
 
 /** Every row of the pods of one workload, those of one peer, a direction, a port and a decision; the ends are those of one row. */
 export type Fact = {
@@ -28,6 +29,8 @@ export type Fact = {
   dnsNames?: Set<string | null>
   /** The Services without known endpoints whose recorded backend is the peer. */
   services?: Set<string>
+  /** What is known about the owners of an unattributed peer's IP. */
+  owners?: Set<string>
 }
 
 /** Why no rule can be made of a row. */
@@ -119,7 +122,15 @@ function gatherBackend(
   return undefined
 }
 
-function addFact({ kinds, facts }: Gathering, flow: ObservedFlow, connection: Connection): Fact {
+function addFact(gathering: Gathering, flow: ObservedFlow, connection: Connection): Fact {
+  const fact = mergeFact(gathering, flow, connection)
+  const { identity } = connection.peer
+  const note = identity.kind === 'unattributed' ? ownerNote(gathering.ends.index, flow, identity.address) : undefined
+  if (note !== undefined) fact.owners = (fact.owners ?? new Set<string>()).add(note)
+  return fact
+}
+
+function mergeFact({ kinds, facts }: Gathering, flow: ObservedFlow, connection: Connection): Fact {
   const { own, peer, protocol, calledPort, datagramPath } = connection
   const isEgress = flow.direction === 'EGRESS'
   const isAllowed = wasLetThrough(flow)

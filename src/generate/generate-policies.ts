@@ -17,6 +17,7 @@ import { renderCiliumPolicy } from './render-cilium-policy'
 import { renderNetworkPolicy } from './render-network-policy'
 import { type RuleDraft, strangersOf } from './rule-draft'
 import { surroundingsOf } from './select-pods'
+import { unattributedFindings } from './unattributed-peers'
 
 export type { PolicyKind } from './policy-name'
 export type { Proof } from './prove-policies'
@@ -94,7 +95,7 @@ function tellUnheld(target: Target, { held }: Proof): readonly Finding[] {
 }
 
 function tellRules(
-  { target, ingress, egress, untold, partlyKnown }: TargetRules,
+  { target, ingress, egress, untold, partlyKnown, unattributed }: TargetRules,
   allowsDns: boolean,
 ): readonly Finding[] {
   const { kind, namespace, name, isRecorded } = target
@@ -103,6 +104,7 @@ function tellRules(
     ...tellStrangers(object, [...ingress.values(), ...egress.values()]),
     ...tellUntold(object, untold),
     ...tellPartlyKnown(object, partlyKnown),
+    ...unattributedFindings(object, unattributed),
   ]
   if (ingress.size + egress.size === 0) {
     const rest = allowsDns ? 'everything except DNS' : 'everything'

@@ -211,6 +211,29 @@ describe('selectors', () => {
   })
 })
 
+describe('a rule for a reusable IP', () => {
+  const nearest = { kind: 'pod', namespace: 'shop', name: 'gone' } as const
+  const rejected = observed({ peer: null, outcome: { kind: 'rejected', reason: 'ended-before', nearest } })
+  const later = directory({ pods: [knownPod({ startedAt: rejected.lastSeen + 1 })] })
+  const warnings = (...given: Parameters<typeof generate>): readonly string[] =>
+    generate(...given).findings.flatMap(({ code, message }) => (code === 'generate.unattributed-peer' ? message : []))
+
+  test.each([
+    ['last owned by pod shop/gone', rejected, directory()],
+    ['later owned by pod shop/web-1', observed({ peer: null }), later],
+    ['pod shop/web-1, for which no selector is known', observed({ peer: { labels: {} } }), directory()],
+  ])('gets a warning: %s', (note, flow, known) => {
+    for (const kind of both)
+      expect(warnings([flow], { known, kind })).toEqual([expect.stringContaining(`10.244.1.11 (${note})`)])
+  })
+
+  test('an external IP or a failed connection gets none', () => {
+    expect(warnings([observed({ peer: null, peerAddress: '203.0.113.9' }), { ...rejected, decision: 'DROP' }])).toEqual(
+      [],
+    )
+  })
+})
+
 describe('the proof', () => {
   const prove = (texts: readonly string[]) => {
     const gathering = gatherFlows(startGathering(directory()), [observed()])
