@@ -256,6 +256,14 @@ describe('the proof', () => {
     })
   })
 
+  test.each(both)('counts only the connections to which a generated policy applies (%s)', (kind) => {
+    const idle = knownPod({ name: 'idle', uid: 'idle', workload: null, labels: { app: 'idle' }, addresses: [] })
+    const proofOf = (name: string) =>
+      generate([observed()], { kind, known: directory({ pods: [idle] }), choice: { namespace: 'shop', name } }).proof
+    expect(proofOf('idle')).toMatchObject({ connections: 0, allowed: 0, unknown: 0 })
+    expect(proofOf('web')).toMatchObject({ connections: 1, allowed: 1 })
+  })
+
   test('names what an API server would refuse', () => {
     const [first] = prove([closed.replace('[Ingress]', '[Sideways]')]).faults
     expect(first).toBeDefined()

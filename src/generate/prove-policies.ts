@@ -1,4 +1,5 @@
 /** The proof: the printed policies are read back and applied to the flows they came from, of which none may be denied. */
+import type { Direction } from '#compile/policy/policy-rule'
 import type { DirectoryIndex } from '#flows/directory'
 import { buildCluster } from '#manifests/build-cluster'
 import { parseManifestText } from '#manifests/parse-text'
@@ -9,8 +10,8 @@ import { kubernetesSemantics } from '#trace/policy/k8s-semantics'
 import { policiesFor } from '#trace/policy/lane'
 import type { PolicyWorld } from '#trace/policy/policy-world'
 import { preparePolicies } from '#trace/policy/world'
-import { judgeEnds, newJudge, textOfRef } from '#verify/policy/audit-judge'
-import { nameOfWorkload, ownParty } from '#verify/policy/audit-parties'
+import { type AuditJudge, judgeEnds, newJudge, pairsOfEnds, textOfRef } from '#verify/policy/audit-judge'
+import { type AuditParty, nameOfWorkload, ownParty } from '#verify/policy/audit-parties'
 import { recordedDnsCache } from './fqdn-rules'
 import { type Fact, factsOf, type Gathering } from './gather-flows'
 import { untoldService } from './peer-rules'
@@ -19,7 +20,7 @@ import { portText } from './rule-draft'
 import { type Surroundings, selectionOf } from './select-pods'
 
 export type Proof = {
-  /** What went through when it was seen: each pod, peer, direction and port once. */
+  /** The successful connections to which a generated policy applies: each pod, peer, direction and port once. */
   readonly connections: number
   /** Of which the policies allow so many, and of so many nobody can tell. */
   readonly allowed: number
@@ -48,8 +49,7 @@ export function provePolicies(texts: readonly string[], { gathering, surrounding
   const judge = newJudge(world, index, gathering.ends)
   let [connections, allowed, unknown] = [0, 0, 0]
   const denied: string[] = []
-  for (const fact of factsOf(gathering)) {
-    if (!fact.isAllowed) continue
+  for (const fact of factsToProve(judge, gathering)) {
     connections++
     const verdict = judgeEnds(judge, fact)
     const isUntold = untoldService(surroundings, fact.peer.identity, fact) !== undefined
@@ -65,6 +65,27 @@ export function provePolicies(texts: readonly string[], { gathering, surrounding
   }
   const held = heldPolicies(world, index, gathering)
   return { connections, allowed, unknown, held, faults: [...faults, ...refused, ...denied].slice(0, mostFaults) }
+}
+
+/** The successful connections with an end that a policy selects, or could select if its labels were known. */
+export function* factsToProve(judge: AuditJudge, gathering: Gathering): Generator<Fact> {
+  const { world } = judge
+  const namespaces = new Set(world.policies.map(({ source }) => source.object.namespace))
+  const isSelected = (direction: Direction, { of }: AuditParty): boolean =>
+    policiesFor(world, direction, of).policies.length > 0
+  for (const fact of factsOf(gathering)) {
+    if (!fact.isAllowed) continue
+    const {
+      own,
+      peer: { identity },
+    } = fact
+    const pairs = pairsOfEnds(judge, fact)
+    const applies =
+      pairs.length === 0
+        ? namespaces.has(own.namespace ?? '') || ('namespace' in identity && namespaces.has(identity.namespace))
+        : pairs.some(({ source, target }) => isSelected('egress', source) || isSelected('ingress', target))
+    if (applies) yield fact
+  }
 }
 
 /** Where no selector can mean one of the two it is an address in the rules, and as such nobody can tell whether it is let in. */

@@ -7,11 +7,11 @@ import { emptyDirectory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { TargetChoice } from '#generate/choose-targets'
 import type { Gathering } from '#generate/gather-flows'
-import { factsOf, gatherFlows, observedIndex, startGathering } from '#generate/gather-flows'
+import { gatherFlows, observedIndex, startGathering } from '#generate/gather-flows'
 import type { Generated, GeneratedPolicy } from '#generate/generate-policies'
 import { generatePolicies } from '#generate/generate-policies'
 import type { PolicyKind } from '#generate/policy-name'
-import type { Proof } from '#generate/prove-policies'
+import { factsToProve, type Proof } from '#generate/prove-policies'
 import { parseCluster } from '#manifests/parse-cluster'
 import { canHide } from '#model/gap'
 import type { Decision } from '#trace/policy/answer'
@@ -110,7 +110,7 @@ function proveUnderCilium(context: Context, gathering: Gathering, { policies }: 
   const world = preparePolicies(cluster, { semantics: ciliumSemantics(cluster, ciliumOptions(context)) })
   const judge = newJudge(world, observedIndex(gathering), gathering.ends)
   const counts = { allowed: 0, denied: 0, unknown: 0 }
-  for (const fact of factsOf(gathering)) if (fact.isAllowed) counts[judgeEnds(judge, fact).kind]++
+  for (const fact of factsToProve(judge, gathering)) counts[judgeEnds(judge, fact).kind]++
   return counts
 }
 

@@ -245,11 +245,17 @@ export function pairsOf(judge: AuditJudge, recorded: ObservedFlow): readonly Pai
   const flow = withRecordedBackend(judge, recorded)
   const protocol = flow.protocol.toUpperCase()
   const port = connectedPort(flow)
-  const own = ownPartyOf(judge, ownEndOf(judge.ends, flow))
-  if (!isPorted(protocol) || port === undefined || own === null) return []
-  const peer = peerEndOf(judge.ends, flow)
+  if (!isPorted(protocol) || port === undefined) return []
+  const [own, peer] = [ownEndOf(judge.ends, flow), peerEndOf(judge.ends, flow)]
   const isEgress = flow.direction === 'EGRESS'
-  return placesOf(judge, { peer, protocol, port, isEgress, backendPort: flow.detail?.backend?.port }).map((place) => {
+  return pairsOfEnds(judge, { own, peer, protocol, port, isEgress, backendPort: flow.detail?.backend?.port })
+}
+
+export function pairsOfEnds(judge: AuditJudge, connection: EndsConnection): readonly Pair[] {
+  const { peer, protocol, port, isEgress } = connection
+  const own = ownPartyOf(judge, connection.own)
+  if (own === null) return []
+  return placesOf(judge, connection).map((place) => {
     const [source, target] = isEgress ? [own, place.party] : [place.party, own]
     return {
       source,
