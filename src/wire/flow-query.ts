@@ -35,7 +35,7 @@ const endWords: Readonly<Record<string, FilterWord>> = {
 const flowWords: Readonly<Record<string, FilterWord>> = {
   port: { meaning: 'Destination port', read: readPort },
   protocol: { meaning: 'Protocol, such as TCP or UDP', read: (protocol) => ({ field: 'protocol', protocol }) },
-  verdict: { meaning: 'ALLOW or DROP', read: (decision) => ({ field: 'decision', decision }) },
+  verdict: { meaning: 'ALLOW, DROP or AUDIT', read: (decision) => ({ field: 'decision', decision }) },
   direction: { meaning: 'ingress or egress, relative to the reporting pod', read: readDirection },
   peer: { meaning: 'Peer kind: pod, node, service or none', read: readPeerKind },
 }

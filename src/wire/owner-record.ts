@@ -244,7 +244,12 @@ function printHolder(holder: Holder): Static<typeof HolderRecord> {
   }
 }
 
-const rejections: Readonly<Record<RejectionReason, string>> = {
+/** A node has no namespace. */
+export function ownerName({ namespace, name }: Readonly<Record<'namespace' | 'name', string>>): string {
+  return namespace === '' ? name : `${namespace}/${name}`
+}
+
+export const rejections: Readonly<Record<RejectionReason, string>> = {
   'started-after': 'started later',
   'start-unknown': 'has an unknown start time',
   'ended-before': 'had already terminated',
@@ -256,20 +261,21 @@ function explainHolder(address: string, at: Instant, answer: HolderAnswer): stri
   const when = printInstant(at)
   if (answer.kind === 'never-held') return `${address} had no known owner at ${when}`
   const holder = answer.kind === 'resolved' ? answer.holder : answer.nearest
-  const name = `${holder.namespace}/${holder.name}`
+  const name = ownerName(holder)
   if (answer.kind === 'rejected')
     return `${name} is the closest known owner of ${address}, but it ${rejections[answer.reason]}`
-  if (holder.kind === 'service') return `${address} is the ${addressWords[holder.addressKind]} of Service ${name}`
+  if (holder.kind === 'service') return `${address} is ${addressWords[holder.addressKind]} of Service ${name}`
   const since = holder.startedAt === null ? '' : ` since ${printInstant(holder.startedAt)}`
+  if (holder.namespace === '') return `node ${name} ${holder.isDead ? 'had' : 'has had'} this IP${since}`
   const end = holder.isDead ? `, and had not terminated at ${when}` : ' and is running'
   return `${answer.peerKind === 'node' ? 'host-network pod' : 'pod'} ${name} ${holder.isDead ? 'had' : 'has had'} this IP${since}${end}`
 }
 
 const addressWords: Readonly<Record<ServiceAddressKind, string>> = {
-  cluster: 'ClusterIP',
-  external: 'external IP',
-  'load-balancer': 'load balancer IP',
-  'node-port': 'NodePort',
+  cluster: 'the ClusterIP',
+  external: 'an external IP',
+  'load-balancer': 'a load balancer IP',
+  'node-port': 'a node IP, and the port is a NodePort',
 }
 
 function printOptional(instant: Instant | null): string | null {

@@ -58,9 +58,9 @@ describe('against a broker', () => {
   test('flows is a table of who connected to whom', async () => {
     const { code, out } = await ask('flows')
     expect(code).toBe(0)
-    expect(out).toMatch(/^LAST SEEN +FROM +TO +PORT +VERDICT +SEEN$/m)
-    expect(out).toMatch(/ shop\/web-1 +db\/db-0 +3306\/TCP +ALLOW +1$/m)
-    expect(out).toMatch(/ db\/db-0 +203\.0\.113\.9 +443\/TCP +DROP +1$/m)
+    expect(out).toMatch(/^LAST SEEN +FROM +TO +PORT +VERDICT +SEEN +OBSERVED AT$/m)
+    expect(out).toMatch(/ shop\/web-1 +db\/db-0 +3306\/TCP +ALLOW +1 +INGRESS$/m)
+    expect(out).toMatch(/ db\/db-0 +203\.0\.113\.9 +443\/TCP +DROP +1 +EGRESS$/m)
   })
 
   test('the workloads of an ingress flow are in the order of FROM and TO', async () => {
@@ -80,6 +80,17 @@ describe('against a broker', () => {
     expect([none.code, none.out, none.err]).toEqual([0, '', 'no matching flows\n'])
   })
 
+  test('a verdict or protocol that agents never record gets a warning with the values', async () => {
+    const { code, err } = await ask('flows', '--verdict', 'refused', '--not', 'protocol=banana', '--protocol', 'tcp')
+    expect([code, ...err.split('\n')]).toEqual([
+      0,
+      expect.stringMatching(/"refused" .* ALLOW, DROP and AUDIT; refused connections have the verdict DROP$/),
+      expect.stringMatching(/"banana" .* TCP, UDP, SCTP, ICMP and ICMPV6$/),
+      'no matching flows',
+      '',
+    ])
+  })
+
   test('who answers 0 with the holder and why, 1 when nobody had it', async () => {
     const held = await ask('who', '10.7.0.1')
     expect(held.code).toBe(0)
@@ -88,6 +99,7 @@ describe('against a broker', () => {
     )
     const before = await ask('who', '10.7.0.1', '--at', '2h')
     expect([before.code, before.out]).toEqual([1, expect.stringContaining('started later')])
+    expect(before.out).toMatch(/owner +unknown\n +closest +pod shop\/web-1\n/)
     const never = await ask('who', '10.7.0.77', '-o', 'json')
     expect([never.code, JSON.parse(never.out)]).toMatchObject([1, { answer: 'never-held', holder: null }])
     expect((await ask('who', '10.7.0.1', '-o', 'wide')).out).toMatch(/^FROM +UNTIL +KIND +NAME +WORKLOAD +ENDED$/m)
@@ -107,11 +119,59 @@ describe('against a broker', () => {
     await broker.send('/svc/spec', service, authorization)
     const named = await ask('who', '10.7.9.1:30053/UDP')
     expect([named.code, named.out]).toEqual([0, expect.stringMatching(/\n {2}service +shop\/names/)])
+    expect(named.out).toContain('10.7.9.1 is a node IP, and the port is a NodePort of Service shop/names')
     for (const other of ['10.7.9.1:30053', '10.7.9.1:53/UDP', '10.7.9.1']) {
       expect((await ask('who', other)).out).toMatch(/\n {2}node +node-a\n.*shop\/agent-x/)
     }
     const { status } = await broker.get('/api/v1/addresses/10.7.9.1?port=0', authorization)
     expect(status).toBe(400)
+  })
+
+  test('flows explains the two rows of a connection between pods', async () => {
+    expect((await ask('flows')).err).toBe('')
+    const sent = { pod: 'web-1', namespace: 'shop', ip: '10.7.0.1', time: minutesAgo(5), peer: '10.7.0.2' }
+    await broker.send('/pod/traffic/batch', [flowPost({ ...sent, type: 'EGRESS', peerPort: '3306' })], authorization)
+    const { out, err } = await ask('flows', '--port', '3306')
+    expect(out.match(/\w+GRESS$/gm)?.sort()).toEqual(['EGRESS', 'INGRESS'])
+    expect(err).toContain('both pods record a connection')
+  })
+
+  test('who prints a node without a namespace, and how an owner ended', async () => {
+    const node = { name: 'node-z', ip: '10.7.9.2' }
+    const time = Date.now() * 1000
+    const state = {
+      version: '1',
+      source: 'bpf',
+      mode: 'off',
+      pods: 0,
+      interfaces: 0,
+      queuedReports: 0,
+      lost: {},
+      problems: [],
+    }
+    const pod = {
+      namespace: 'shop',
+      name: 'gone',
+      uid: 'gone',
+      addresses: ['10.7.9.3'],
+      hostNetwork: false,
+      labels: {},
+    }
+    const report = {
+      stream: 's',
+      sequence: 1,
+      through: time,
+      pendingAddresses: [],
+      node: { uid: 'z', createdAt: time, addresses: [node.ip], podCidrs: [] },
+      pods: [{ ...pod, startedAt: time - 9, endedAt: time }],
+      hasAllPods: false,
+      flows: [],
+    }
+    await broker.send(`/api/v1/agents/${node.name}/reports`, { clockOffset: 0, state, report }, authorization)
+    const { out } = await ask('who', node.ip, '--at', '1h', '-o', 'wide')
+    expect(out).toMatch(/closest +node node-z\n/)
+    expect(out).not.toContain('/node-z')
+    expect((await ask('who', '10.7.9.3', '-o', 'wide')).out).toMatch(/shop\/gone +terminated$/m)
   })
 
   test('a token that is missing is told with the remedy', async () => {

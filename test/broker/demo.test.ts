@@ -60,7 +60,7 @@ test('demo --once shows the tour and the recorded day, and ends', async () => {
   // The third checkout was reported after its connection: 202 + 202 of the others and its 5.
   expect(edges).toMatch(/shop\/Deployment\/checkout +shop\/StatefulSet\/db +5432\/TCP +409 +ALLOW/)
 
-  expect(stopOf(out, 'Who owned an IP at a given time?')).toMatch(/rejected +nearest: pod shop\/client-/)
+  expect(stopOf(out, 'Who owned an IP at a given time?')).toMatch(/closest +pod shop\/client-/)
   const recycled = stopOf(out, 'One address, two workloads')
   expect(recycled).toMatch(/analytics\/report-7d9f5c8b64-j6n3x/)
   expect(recycled).toMatch(/shop\/db-backup-\d+-\w+/)

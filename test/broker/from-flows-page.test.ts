@@ -73,7 +73,7 @@ test('the page has seven commands that need a broker', () => {
 })
 
 test('who it was nobody knows, and the policy says so', async () => {
-  expect(await portolan('portolan who')).toMatch(/rejected +nearest: pod shop\/client-/)
+  expect(await portolan('portolan who')).toMatch(/closest +pod shop\/client-/)
   const policy = await portolan('portolan generate')
   expect(policy).toContain('# unattributed peer 10.244.2.31 at 2026-10-06T09:14:02')
   expect(policy).not.toContain('app: client')

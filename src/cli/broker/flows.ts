@@ -6,9 +6,10 @@ import { filterNames, parseFlowQuery, type Query } from '#wire/flow-query'
 import type { FlowRecord } from '#wire/flow-record'
 import type { CommandContext, ExitCode } from '../command'
 import { followFlows, readFlows } from '../input/read-flows'
-import { type Io, terminalStyle } from '../io'
+import { type Io, terminalStyle, wrapProse } from '../io'
 import { addBrokerOptions, type BrokerFlags, openClient } from './broker-client'
-import { flowTable } from './print-flows'
+import { filterHints } from './filter-hints'
+import { bothSidesDetector, flowTable } from './print-flows'
 
 export type FlowsFlags = BrokerFlags & {
   readonly not?: readonly string[]
@@ -59,9 +60,13 @@ function asLimit(text: string): number {
   throw new InvalidArgumentError(`"${text}" is not a positive integer.`)
 }
 
+const bothSidesNote =
+  'note: both pods record a connection, the client as EGRESS and the server as INGRESS; --direction shows one side\n'
+
 async function runFlows(io: Io, flags: FlowsFlags): Promise<ExitCode> {
   const query = queryOf(flags)
   refuseBadQuery(query)
+  for (const hint of filterHints(query)) io.err(wrapProse(io, `${hint}\n`))
   const client = openClient(flags)
   const print = printerOf(io, flags)
   if (flags.follow === true) {
@@ -69,11 +74,15 @@ async function runFlows(io: Io, flags: FlowsFlags): Promise<ExitCode> {
     return 0
   }
   let count = 0
+  let hasBothSides = false
+  const detectBothSides = bothSidesDetector()
   for await (const page of readFlows(client, query, flags.limit)) {
     print(page)
     count += page.length
+    hasBothSides = flags.output !== 'json' && detectBothSides(page)
   }
   if (count === 0) io.err('no matching flows\n')
+  if (hasBothSides) io.err(wrapProse(io, bothSidesNote))
   return 0
 }
 

@@ -2,6 +2,7 @@
 import { printEndpoint } from '#base/ip'
 import { type TableLayout, type TerminalStyle, tableLayout } from '#base/terminal'
 import type { FlowRecord } from '#wire/flow-record'
+import { ownerName, rejections } from '#wire/owner-record'
 
 export type FlowTableOptions = TerminalStyle & {
   readonly isWide: boolean
@@ -10,6 +11,8 @@ export type FlowTableOptions = TerminalStyle & {
 }
 
 const columns = ['LAST SEEN', 'FROM', 'TO', 'PORT', 'VERDICT', 'SEEN'] as const
+/** Both pods of a connection record it, and only the direction distinguishes their rows. */
+const defaultColumns = [...columns, 'OBSERVED AT'] as const
 const wideColumns = [
   ...columns,
   'FROM ADDRESS',
@@ -23,8 +26,8 @@ const wideColumns = [
 
 /** Prints the header with the first rows, and then rows alone. */
 export function flowTable({ isWide, isLive, ...style }: FlowTableOptions): (flows: readonly FlowRecord[]) => string {
-  const header: readonly string[] = isWide ? wideColumns : columns
-  const secondary = [...wideColumns.slice(columns.length).reverse(), 'LAST SEEN', 'SEEN']
+  const header: readonly string[] = isWide ? wideColumns : defaultColumns
+  const secondary = [...(isWide ? wideColumns.slice(columns.length).reverse() : []), 'LAST SEEN', 'SEEN']
   let layout: TableLayout | undefined
   return (flows) => {
     if (flows.length === 0) return ''
@@ -49,7 +52,7 @@ function rowOf(flow: FlowRecord, isWide: boolean): readonly string[] {
     flow.failure ? `${flow.decision} (${flow.failure})` : flow.decision,
     String(flow.hits),
   ]
-  if (!isWide) return row
+  if (!isWide) return [...row, flow.direction]
   const [ownAddress, peerAddress] = [flow.pod.address ?? '', flow.peer.address ?? '']
   return [
     ...row,
@@ -63,13 +66,28 @@ function rowOf(flow: FlowRecord, isWide: boolean): readonly string[] {
   ]
 }
 
+/** Returns a function that is true once it has been given the rows of both pods of a connection. */
+export function bothSidesDetector(): (flows: readonly FlowRecord[]) => boolean {
+  const directions = new Map<string, string>()
+  let hasBoth = false
+  return (flows) => {
+    for (const flow of flows) {
+      if (hasBoth || flow.peer.kind !== 'pod') continue
+      const key = rowOf(flow, false).slice(1, 4).join(' ')
+      hasBoth = (directions.get(key) ?? flow.direction) !== flow.direction
+      directions.set(key, flow.direction)
+    }
+    return hasBoth
+  }
+}
+
 function nameOfPod({ pod }: FlowRecord): string {
   return `${pod.namespace ?? '?'}/${pod.name}`
 }
 
 /** A Service and a node say so; a pod is what an end usually is. */
 function nameOfPeer({ peer }: FlowRecord): string {
-  if (peer.inferred) return `${peer.inferred.namespace}/${peer.inferred.name} (inferred)`
+  if (peer.inferred) return `${ownerName(peer.inferred)} (inferred)`
   if (peer.kind === null) return peer.dnsName ? `${peer.dnsName} (${peer.address})` : (peer.address ?? '?')
   const name = peer.namespace ? `${peer.namespace}/${peer.name}` : `${peer.name}`
   return peer.kind === 'pod' ? name : `${name} (${peer.kind})`
@@ -95,5 +113,6 @@ function whyUnnamed({ peer }: FlowRecord): string {
   if (peer.inferred) return 'the owner was reported late'
   if (outcome === null || outcome.kind === 'resolved') return ''
   if (outcome.kind === 'never-held') return 'no known owner'
-  return `${outcome.nearest?.namespace}/${outcome.nearest?.name} ${outcome.reason}`
+  const { nearest, reason } = outcome
+  return nearest && reason ? `closest owner ${ownerName(nearest)} ${rejections[reason]}` : 'no known owner'
 }

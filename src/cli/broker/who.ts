@@ -7,7 +7,7 @@ import { printTable, wrap } from '#base/terminal'
 import { plainText } from '#base/text'
 import { canonicalAddress } from '#flows/address'
 import { parseTimeOrAge } from '#wire/flow-query'
-import { AddressAnswer, OwnershipRecord, PodAnswer } from '#wire/owner-record'
+import { AddressAnswer, OwnershipRecord, ownerName, PodAnswer } from '#wire/owner-record'
 import { listPage } from '#wire/schema-parts'
 import type { CommandContext, ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
@@ -105,22 +105,32 @@ function printAnswer(
   const lines: (readonly [string, string])[] =
     answer === 'resolved' && holder !== null
       ? [
-          [holder.kind, `${holder.namespace}/${holder.name}${holder.uid === null ? '' : `  (uid ${holder.uid})`}`],
+          [holder.kind, `${ownerName(holder)}${holder.uid === null ? '' : `  (uid ${holder.uid})`}`],
           ['workload', holder.workload === null ? '' : `${holder.workload.kind} ${holder.workload.name}`],
           ['since', holder.since ?? 'unknown'],
           ['until', holder.until ?? (holder.dead ? 'unknown' : 'present')],
           ['last seen', holder.lastSeen ?? 'never'],
         ]
       : [
-          [
-            answer,
-            holder === null ? 'no pod, node or Service' : `nearest: ${holder.kind} ${holder.namespace}/${holder.name}`,
-          ],
+          ['owner', 'unknown'],
+          ['closest', holder === null ? '' : `${holder.kind} ${ownerName(holder)}`],
         ]
   return print([...lines, ['why', because] as const].filter(([, text]) => text !== ''))
 }
 
 const mostOwners = 100
+
+const endings: Readonly<Record<string, string>> = {
+  marked: 'terminated',
+  stale: 'no longer reported',
+  replaced: 'replaced',
+  'address-left': 'IP changed',
+}
+
+function endOf({ deathReason, kind, namespace }: OwnershipRecord): string {
+  if (deathReason === 'marked' && kind === 'node' && namespace === '') return 'deleted'
+  return endings[deathReason ?? ''] ?? deathReason ?? ''
+}
 
 async function printHistory(io: Io, client: BrokerClient, address: string): Promise<string> {
   const page = await client.getJson(
@@ -131,9 +141,9 @@ async function printHistory(io: Io, client: BrokerClient, address: string): Prom
     one.heldFrom ?? 'unknown',
     one.heldUntil ?? 'present',
     one.kind,
-    `${one.namespace}/${one.name}`,
+    ownerName(one),
     one.workload === null ? '' : `${one.workload.kind}/${one.workload.name}`,
-    one.deathReason ?? '',
+    endOf(one),
   ])
   const more = page.next === null ? '' : `the newest ${mostOwners}; the broker has more\n`
   return `\n${printTable(['FROM', 'UNTIL', 'KIND', 'NAME', 'WORKLOAD', 'ENDED'], rows, { ...terminalStyle(io), secondary: ['ENDED', 'WORKLOAD', 'UNTIL'] })}${more}`
