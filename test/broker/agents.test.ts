@@ -219,6 +219,12 @@ describeBroker({ objects }, (broker) => {
     const history = await store.ownershipHistory('192.168.0.6', { limit: 9 })
     expect(history.rows.map(({ holder, isDead }) => `${holder.name} ${isDead}`)).toEqual(['f false', 'e true'])
 
+    // The replacement node has the same pod CIDR, so flows wait for its agent.
+    await report('f', now() - 2, { node: { ...node('f', ['192.168.0.6']), podCidrs: ['10.5.0.0/24'] } })
+    await report('a', now(), { flows: [flow(10, '10.5.0.1', now() - 1)] })
+    await report('f', now(), { pods: [pod('next', '10.5.0.1', now() - 1.5)] })
+    expect(await peers(10)).toEqual(['next 1 9'])
+
     await report('e', now(), { pods: [pod('lost', '10.5.0.1', start)] })
     expect(await store.podByUid('uid-lost')).toMatchObject({ isDead: false })
   })

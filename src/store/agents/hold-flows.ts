@@ -109,7 +109,8 @@ async function readSources(
       from asked k join agents g on g.node = k.node_name where not k.is_host_network
       union all
       select k.address, g.node, g.reported_through, g.last_report, false
-      from asked k join agents g on k.address::inet <<= any(g.pod_cidrs) where k.node_name is null
+      from asked k join agents g on k.address::inet <<= any(g.pod_cidrs)
+      where not exists (select from agents where node = k.node_name)
       union all
       select pending.address, g.node, g.reported_through, g.last_report, true
       from agents g, unnest(g.pending_addresses) pending(address)
