@@ -1,5 +1,7 @@
 /** The whole product on two nodes, installed from the chart: capture, policy generation, audit and enforcement. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type ClusterClient, connectCluster } from '#sources/cluster-client'
+import { feedFromCluster } from '#sources/cluster-feed'
 import { launchChromium, visit } from '../../browser/chromium'
 import { button, edgesOf } from '../../browser/steps'
 import { type Installation, installChart } from '../chart'
@@ -146,5 +148,18 @@ describeLab('a cluster installed from the chart', () => {
     await expect.poll(() => broker.flows('port=8125'), patiently).toHaveLength(2)
     const policy = await release.cli(['generate', 'networkpolicy', 'default/db'])
     expect(policy.match(/port: \d+/g)).toEqual(['port: 8080'])
+  })
+
+  test('the cluster feed knows that a Node is deleted, but only after it has listed the Nodes', async ({
+    onTestFinished,
+  }) => {
+    await lab.api('POST', '/api/v1/nodes', { metadata: { name: 'spare' } })
+    const client = await connectCluster({ kubeconfig: lab.kubeconfig, environment: {}, say: () => {} })
+    const feed = feedFromCluster(client as ClusterClient)
+    onTestFinished(feed.close)
+    expect(feed.hasNode?.('spare')).toBeUndefined()
+    await expect.poll(() => feed.hasNode?.('spare'), patiently).toBe(true)
+    await lab.api('DELETE', '/api/v1/nodes/spare')
+    await expect.poll(() => feed.hasNode?.('spare'), patiently).toBe(false)
   })
 })
