@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { flowTable } from '../../src/cli/broker/print-flows'
 import { runPortolan } from '../../src/cli/run-portolan'
 import { quietIo, runWords as run } from '../run-words'
 import { type BrokerProcess, buildProgram, startProcess } from './broker-process'
@@ -58,9 +59,9 @@ describe('against a broker', () => {
   test('flows is a table of who connected to whom', async () => {
     const { code, out } = await ask('flows')
     expect(code).toBe(0)
-    expect(out).toMatch(/^LAST SEEN +FROM +TO +PORT +VERDICT +SEEN +OBSERVED AT$/m)
-    expect(out).toMatch(/ shop\/web-1 +db\/db-0 +3306\/TCP +ALLOW +1 +INGRESS$/m)
-    expect(out).toMatch(/ db\/db-0 +203\.0\.113\.9 +443\/TCP +DROP +1 +EGRESS$/m)
+    expect(out).toMatch(/^LAST SEEN +FROM +TO +PORT +VERDICT +SEEN$/m)
+    expect(out).toMatch(/ shop\/web-1 +db\/db-0 +3306\/TCP +ALLOW +1$/m)
+    expect(out).toMatch(/ db\/db-0 +203\.0\.113\.9 +443\/TCP +DROP +1$/m)
   })
 
   test('the workloads of an ingress flow are in the order of FROM and TO', async () => {
@@ -132,7 +133,14 @@ describe('against a broker', () => {
     const sent = { pod: 'web-1', namespace: 'shop', ip: '10.7.0.1', time: minutesAgo(5), peer: '10.7.0.2' }
     await broker.send('/pod/traffic/batch', [flowPost({ ...sent, type: 'EGRESS', peerPort: '3306' })], authorization)
     const { out, err } = await ask('flows', '--port', '3306')
-    expect(out.match(/\w+GRESS$/gm)?.sort()).toEqual(['EGRESS', 'INGRESS'])
+    expect(out).not.toContain('GRESS')
+    const { out: json } = await ask('flows', '--port', '3306', '-o', 'json')
+    const records = json
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line))
+    const table = flowTable({ isWide: false, isLive: false, hasColor: false, isTerminal: true, width: 120 })(records)
+    expect(table.match(/\w+GRESS$/gm)?.sort()).toEqual(['EGRESS', 'INGRESS'])
     expect(err).toContain('both pods record a connection')
   })
 

@@ -12,7 +12,7 @@ export type FlowTableOptions = TerminalStyle & {
 
 const columns = ['LAST SEEN', 'FROM', 'TO', 'PORT', 'VERDICT', 'SEEN'] as const
 /** Both pods of a connection record it, and only the direction distinguishes their rows. */
-const defaultColumns = [...columns, 'OBSERVED AT'] as const
+const terminalColumns = [...columns, 'OBSERVED AT'] as const
 const wideColumns = [
   ...columns,
   'FROM ADDRESS',
@@ -26,12 +26,14 @@ const wideColumns = [
 
 /** Prints the header with the first rows, and then rows alone. */
 export function flowTable({ isWide, isLive, ...style }: FlowTableOptions): (flows: readonly FlowRecord[]) => string {
-  const header: readonly string[] = isWide ? wideColumns : defaultColumns
+  // Scripts count the columns of piped output.
+  const narrowColumns = style.isTerminal === true ? terminalColumns : columns
+  const header: readonly string[] = isWide ? wideColumns : narrowColumns
   const secondary = [...(isWide ? wideColumns.slice(columns.length).reverse() : []), 'LAST SEEN', 'SEEN']
   let layout: TableLayout | undefined
   return (flows) => {
     if (flows.length === 0) return ''
-    const rows = flows.map((flow) => rowOf(flow, isWide))
+    const rows = flows.map((flow) => rowOf(flow, isWide).slice(0, header.length))
     const isFirst = layout === undefined
     layout ??= tableLayout(header, isLive ? [usualRow] : rows, { ...style, secondary })
     return (isFirst ? layout.header : '') + rows.map(layout.printRow).join('')
