@@ -1,6 +1,7 @@
 /** The bounded table of connections, updated from packet activity and TrafficPolicy denials. */
+import { LRUCache } from 'lru-cache'
 import { ipProtocols, packetKinds, toPodShift } from '#compile/capture/capture-maps'
-import { hasUnicastLocal, packTuple, type Tuple, tupleProtocol } from '#compile/capture/tuple'
+import { hasUnicastLocal, packTuple, type Tuple, tupleAddress, tupleProtocol } from '#compile/capture/tuple'
 import type { Denial } from '#compile/traffic-policy/parse-event'
 import type { Instant } from '#flows/instant'
 import type { Activity } from '#kernel/capture/packet-tap'
@@ -24,6 +25,8 @@ const bothWays = packetKinds.any | (packetKinds.any << toPodShift)
 export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable {
   const connections = new Map<Tuple, Connection>()
   const active = new Set<Connection>()
+  /** The newest ICMP error between two addresses. All ports share one rate limit, so a busy port hides the others' errors. */
+  const lastErrors = new LRUCache<string, Instant>({ max: 4096 })
 
   function open(tuple: Tuple, time: Instant, isFromPod: boolean): Connection | undefined {
     if (!hasUnicastLocal(tuple)) return undefined
@@ -41,7 +44,9 @@ export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable 
   /** Datagrams get no reply that would show a recovery. The errors stop, unless the agent is losing them. */
   function hasRecovered({ tuple, failure, reported }: Connection, time: Instant): boolean {
     if (failure === undefined || reported?.decision !== 'DROP' || tupleProtocol(tuple) === ipProtocols.tcp) return false
-    return time - failure.at >= failureMemoryMicros && failure.lostEvents === lostEvents()
+    if (time - failure.at < failureMemoryMicros || failure.lostEvents !== lostEvents()) return false
+    const lastError = reported.failure === 'denied' ? undefined : lastErrors.get(addressesOf(tuple))
+    return lastError === undefined || time - lastError >= failureMemoryMicros
   }
 
   return {
@@ -95,6 +100,7 @@ export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable 
     },
     addIcmpError(connection, outcome, time) {
       connection.icmpError = outcome
+      lastErrors.set(addressesOf(connection.tuple), time)
       connection.failure = { at: time, lostEvents: lostEvents() }
       active.add(connection)
     },
@@ -109,6 +115,10 @@ export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable 
       }
     },
   }
+}
+
+function addressesOf(tuple: Tuple): string {
+  return `${tupleAddress(tuple, 'local')} ${tupleAddress(tuple, 'remote')}`
 }
 
 /** Undefined for packets that belong to no connection, such as ARP and later fragments. */

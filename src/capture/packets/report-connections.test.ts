@@ -6,23 +6,26 @@ import type { Denial } from '#compile/traffic-policy/parse-event'
 import { createHealth } from '../capture-health'
 import { createFlowBatch } from '../flow-source'
 import { createPodTable } from '../pods/pod-table'
-import { type Connection, outcomes } from './connection'
+import { type Connection, newConnection, outcomes } from './connection'
 import { createConnectionTable } from './connection-table'
 import { createDnsNames } from './dns-names'
 import { createReporter } from './report-connections'
 
 const [source, destination] = ['10.244.1.2', '10.244.2.2'].map(parseIp) as [Ip, Ip]
-const tupleOf = (port: number) => packTuple(ipProtocols.udp, { ip: source, port }, { ip: destination, port: 8125 })
+const tupleOf = (port: number, serverPort = 8125) =>
+  packTuple(ipProtocols.udp, { ip: source, port }, { ip: destination, port: serverPort })
 
 type Stream = {
   failure: 'refused' | 'denied'
   fails: (second: number) => boolean
   every?: number
   losesEvents?: boolean
+  /** Whether the same host sends an ICMP error for another port. */
+  otherPortFails?: (second: number) => boolean
 }
 
 /** Two sockets send datagrams for a minute, and only the first gets errors. Returns the connections that were counted. */
-function outcomesOf({ failure, fails, every = 1, losesEvents = false }: Stream) {
+function outcomesOf({ failure, fails, every = 1, losesEvents = false, otherPortFails }: Stream) {
   const [health, pods, batch] = [createHealth(console), createPodTable(), createFlowBatch()]
   const pod = { namespace: 'shop', name: 'web', uid: 'web', labels: {}, hostNetwork: false, startTime: 0 }
   pods.upsert({ ...pod, addresses: ['10.244.1.2'], workload: () => null }, 2)
@@ -39,6 +42,8 @@ function outcomesOf({ failure, fails, every = 1, losesEvents = false }: Stream) 
     if (!fails(second)) health.lost.denials_dropped += Number(losesEvents)
     else if (failure === 'refused') table.addIcmpError(table.get(tupleOf(1000)) as Connection, outcomes.refused, time)
     else table.addDenial({ ...denial, sourcePort: 1000, destinationPort: 8125 } as Denial, 'rule', time)
+    if (otherPortFails?.(second))
+      table.addIcmpError(newConnection(tupleOf(1002, 6831), time, true), outcomes.refused, time)
     for (const connection of table.active)
       if (report(connection, { batch, now: time + 5e5, isFinal: false })) table.active.delete(connection)
     for (const flow of batch.take())
@@ -63,5 +68,13 @@ test('rare datagrams that each fail are never allowed', () => {
 test('a denied stream stays denied while the agent loses denial events', () => {
   expect(outcomesOf({ failure: 'denied', fails: (second) => second === 1, losesEvents: true })).toEqual([
     '1 s: 2 denied',
+  ])
+})
+
+test('a refused stream stays refused while another port uses up the host’s ICMP rate limit', () => {
+  const otherPortFails = (second: number) => second <= 40
+  expect(outcomesOf({ failure: 'refused', fails: (second) => second === 1, otherPortFails })).toEqual([
+    '1 s: 2 refused',
+    '50 s: 2 allowed',
   ])
 })
