@@ -195,10 +195,13 @@ describeBroker({ objects }, (broker) => {
       at(0),
     )
     const start = now()
-    await report('e', start, {
+    const last = {
+      sequence: sequence + 1,
       node: node('e', ['192.168.0.5', '192.168.0.6']),
       pods: [pod('lost', '10.5.0.1', start)],
-    })
+      flows: [flow(11, '203.0.113.1', start)],
+    }
+    await report('e', start, last)
     await report('c', start, { pods: [pod('kept', '10.3.0.9', start)] })
     await pass(35)
     expect(await listed()).toContain('e')
@@ -214,7 +217,10 @@ describeBroker({ objects }, (broker) => {
     expect(await flows(9)).toMatchObject([{ peer: { kind: null, outcome: { reason: 'ended-before' } } }])
     expect(await store.podByUid('uid-lost')).toMatchObject({ isDead: true, diedAt: at(start) })
     expect(await store.podByUid('uid-kept')).toMatchObject({ isDead: false })
-    expect(await store.holderAt('192.168.0.5', clock.now(), nodePort)).toMatchObject({ kind: 'rejected' })
+    expect(await store.holderAt('192.168.0.5', clock.now())).toMatchObject({ kind: 'rejected' })
+    expect(await store.holderAt('192.168.0.5', at(start), nodePort)).toMatchObject({ holder: { name: 'np' } })
+    await report('e', start, last)
+    expect(await flows(11)).toMatchObject([{ hits: 1 }])
     expect(await store.holderAt('192.168.0.6', clock.now(), nodePort)).toMatchObject({ holder: { name: 'np' } })
     const history = await store.ownershipHistory('192.168.0.6', { limit: 9 })
     expect(history.rows.map(({ holder, isDead }) => `${holder.name} ${isDead}`)).toEqual(['f false', 'e true'])

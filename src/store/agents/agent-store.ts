@@ -7,7 +7,7 @@ export type AgentStore = {
   readonly report: (post: AgentPost) => Promise<ReportResult>
   /** Removes the report's claims to other nodes' pods, and ends the pods that it is confirmed to replace. */
   readonly keepOwnPods: (sent: SentReport, read: ReadPlacement) => Promise<NodeReport>
-  /** Removes a deleted node's agent, ends its pods and addresses, and stores the flows that waited for it. */
+  /** Unlists a deleted node's agent, ends its pods and addresses, and stores the flows that waited for it. */
   readonly retire: (retirement: Retirement) => Promise<void>
   /** Sorted by node name. */
   readonly list: () => Promise<readonly StoredAgent[]>

@@ -7,6 +7,7 @@ import { type Instant, microsPerSecond } from '#flows/instant'
 import type { ReportedFlow } from '#wire/agent-report'
 import { arrayText, type Session, unsizedSql } from '../engine'
 import { instantSql } from '../pod-rows'
+import { activeAgents } from './schema'
 
 export type NodeFlow = ReportedFlow & { readonly node: string; readonly receivedAt: Instant }
 
@@ -106,14 +107,14 @@ async function readSources(
         ) last on true
       )
       select k.address, g.node, g.reported_through, g.last_report, false as is_pending
-      from asked k join agents g on g.node = k.node_name where not k.is_host_network
+      from asked k join ${activeAgents} g on g.node = k.node_name where not k.is_host_network
       union all
       select k.address, g.node, g.reported_through, g.last_report, false
-      from asked k join agents g on k.address::inet <<= any(g.pod_cidrs)
-      where not exists (select from agents where node = k.node_name)
+      from asked k join ${activeAgents} g on k.address::inet <<= any(g.pod_cidrs)
+      where not exists (select from ${activeAgents} known where known.node = k.node_name)
       union all
       select pending.address, g.node, g.reported_through, g.last_report, true
-      from agents g, unnest(g.pending_addresses) pending(address)
+      from ${activeAgents} g, unnest(g.pending_addresses) pending(address)
       where g.pending_addresses <> '{}' and pending.address = any(${unsizedSql('$1', 'text')})`,
     values: [arrayText(addresses)],
   })

@@ -1,4 +1,4 @@
-/** Removes the agent of a deleted node, and ends the pods and addresses that it reported. */
+/** Retires the agent of a deleted node, and ends the pods and addresses that it reported. */
 import type { Instant } from '#flows/instant'
 import type { Engine } from '../engine'
 import { ingestPrepared } from '../ingest'
@@ -27,17 +27,10 @@ export async function retireAgent(
   for (const { ended_at, ...owner } of rows) await markDead(engine, owner, ended_at)
   const { keys } = await ingestPrepared(engine, { now, limits, wantsKeys }, async (session) => {
     const { affected } = await session.query({
-      text: `delete from agents g where ${isStillSilent}`,
+      text: `update agents g set state = 'null' where ${isStillSilent}`,
       values: [node, lastReport],
     })
     if (affected === 0) return []
-    // The node's IPs no longer serve NodePorts, unless another node has them.
-    await session.query({
-      text: `delete from node_addresses n
-        where address = any(array(select unnest(addresses) from pods where namespace = '' and name = $1))
-          and not exists (select from pod_addresses a where a.address = n.address and a.is_host_network and not a.is_dead)`,
-      values: [node],
-    })
     return resolveFlows(session, await takeReadyFlows(session, { node, through: now, now, flows: [] }))
   })
   return keys

@@ -9,6 +9,7 @@ import { instantSql } from '../pod-rows'
 import type { AgentPost, ReportResult, StoredAgent } from './agent-store'
 import { type NodeFlow, takeReadyFlows } from './hold-flows'
 import { resolveFlows } from './resolve-flows'
+import { activeAgents } from './schema'
 import { storePods } from './store-pods'
 
 export async function storeReport(
@@ -33,7 +34,7 @@ export async function storeReport(
 
 export async function listAgents(session: Session): Promise<readonly StoredAgent[]> {
   const { rows } = await session.query<StoredAgent>({
-    text: 'select node, last_report as "lastReport", clock_offset as "clockOffset", state from agents order by node',
+    text: `select node, last_report as "lastReport", clock_offset as "clockOffset", state from ${activeAgents} g order by node`,
   })
   return rows
 }
