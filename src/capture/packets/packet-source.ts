@@ -81,9 +81,18 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
     return true
   }
 
+  function countLosses(): void {
+    const { map, ring } = tap.overflows()
+    health.lost.map_full = map
+    health.lost.ring_full = ring
+    health.lost.denials_dropped = Math.max(0, (denials?.lostDenials() ?? 0) - earlierLostDenials)
+  }
+
   return {
     async collect(batch, isFinal) {
       const now = clock.now()
+      // A failed stream must not recover in a pass whose error or denial was lost.
+      countLosses()
       await tap.drain((activity) =>
         table.addActivity(activity, interfaces.get(activity.interfaceIndex), clock.fromMonotonic(activity.micros)),
       )
@@ -103,10 +112,7 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
         table.expire(now)
         expiredAt = now
       }
-      const { map, ring } = tap.overflows()
-      health.lost.map_full = map
-      health.lost.ring_full = ring
-      health.lost.denials_dropped = Math.max(0, (denials?.lostDenials() ?? 0) - earlierLostDenials)
+      countLosses()
     },
     refresh: interfaces.refresh,
     interfaceCount: interfaces.count,
