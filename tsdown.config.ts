@@ -1,7 +1,7 @@
 import { defineConfig } from 'tsdown'
 
 export default defineConfig({
-  entry: { main: 'src/cli/main.ts', 'embedded-worker': 'src/store/embedded-worker.ts' },
+  entry: { main: 'src/cli/main.ts', 'embedded-worker': 'src/store/engines/embedded-worker.ts' },
   format: 'esm',
   platform: 'node',
   target: 'node20',

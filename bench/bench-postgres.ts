@@ -1,7 +1,7 @@
 /** A PostgreSQL of the bench’s own, with the broker’s schema, and room enough not to be what is measured. */
-import type { Engine } from '#store/engine'
-import { migrate } from '#store/migrate'
-import { openPostgres } from '#store/postgres-engine'
+import type { Engine } from '#store/engines/engine'
+import { openPostgres } from '#store/engines/postgres-engine'
+import { migrate } from '#store/schema/migrate'
 import { findPostgres, startPostgres } from '../test/store/postgres'
 
 export type BenchRows = readonly (readonly string[])[]

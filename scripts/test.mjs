@@ -48,7 +48,7 @@ function chosenRuns() {
       {
         project: 'pure',
         filters: [
-          'test/stories/',
+          'test/golden-cases/',
           'test/pages.test.ts',
           'test/docs.test.ts',
           'test/crds.test.ts',

@@ -1,7 +1,7 @@
 /** Whether an agent says that it is well, which /healthz tells: not while the datapath is away, nor while its work keeps failing. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Failure } from '#base/failure'
-import { type AgentWorld, agentWorld } from './agent/agent-world'
+import { type AgentWorld, agentWorld } from './agent/agent-fixture'
 import { modelNode } from './agent/model-kernel'
 import { attachment, binding, policy } from './agent/traffic-objects'
 

@@ -1,8 +1,8 @@
 /** Random lives of a node: objects, faults, deaths, lost pins. What is bound is always what may be, and in the end what should be. */
 import { expect, test } from 'vitest'
 import type { RawRecord } from '#manifests/text/raw-object'
+import { type AgentWorld, agentWorld, type NodeKernel } from './agent/agent-fixture'
 import { builtIn, seen } from './agent/agent-harness'
-import { type AgentWorld, agentWorld, type NodeKernel } from './agent/agent-world'
 import { modelNode } from './agent/model-kernel'
 import { attachment, binding, echo, edgeAttachment, edgeService, policy, rest } from './agent/traffic-objects'
 import { type Random, randomOf } from './random/random'

@@ -14,7 +14,7 @@ import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { systemClock } from '../src/agent/agent-clock'
 import { statusFiles } from '../src/agent/status-sink'
-import { type AgentWorld, agentWorld } from './agent/agent-world'
+import { type AgentWorld, agentWorld } from './agent/agent-fixture'
 import { modelNode } from './agent/model-kernel'
 import { attachment, binding, policy } from './agent/traffic-objects'
 

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Failure } from '#base/failure'
 import { type StatusPatch, statusFilePath } from '#wire/status-file'
 import { noStatus, statusFiles } from '../src/agent/status-sink'
-import { type AgentWorld, agentWorld } from './agent/agent-world'
+import { type AgentWorld, agentWorld } from './agent/agent-fixture'
 import { modelNode } from './agent/model-kernel'
 import { attachment, binding, policy } from './agent/traffic-objects'
 

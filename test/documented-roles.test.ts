@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { type ClusterCommand, commandKinds } from '../src/cli/input/read-inputs-kinds'
 import { trafficGroup, trafficGroupAlias } from '../src/model/traffic-policy'
-import { type ClusterKind, clusterKinds, kindsNamed } from '../src/sources/cluster-kinds'
+import { type ClusterKind, clusterKinds, kindsNamed } from '../src/sources/cluster/kinds'
 
 const path = 'docs/getting-started/connect-to-a-cluster.md'
 const page = readFileSync(path, 'utf8')

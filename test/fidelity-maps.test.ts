@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ciliumVersions } from '#model/cilium-version'
-import { askMaps, egressPolicy, service, worldConfig } from './cilium/ask-maps'
-import { cnp } from './policy/ask-cilium'
+import { askMaps, egressPolicy, service, worldConfig } from './cilium/build-maps'
+import { cnp } from './policy/evaluate-cilium'
 import { node } from './policy/policy-objects'
 
 const page = readFileSync(join(import.meta.dirname, '..', 'docs', 'reference', 'compatibility.md'), 'utf8')

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { analyze } from '#query/library'
+import { parseStory, storyPaths } from './golden-cases/golden-case'
 import { runWords } from './run-words'
-import { parseStory, storyPaths } from './stories/story'
 
 const strings =
   'source to port proto node pod type libc focus semantics cilium datapath slices backend conntrack'.split(' ')

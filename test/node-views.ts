@@ -1,5 +1,5 @@
 /** What agents may tell of themselves, for the tests and benches of metrics. */
-import { fallbackReasons } from '#compile/traffic-policy/reasons'
+import { fallbackReasons } from '#bpf/traffic-policy/reasons'
 import type { DirectionView, NodeView } from '#enforce/node-view'
 
 const directions = ['ingress', 'egress'] as const

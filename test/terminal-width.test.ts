@@ -1,7 +1,7 @@
 /** Every command of the golden tests fits a terminal, loses no name or address, and keeps the formats that programs read. */
 import { basename } from 'node:path'
 import { expect, test } from 'vitest'
-import { parseStory, playStory, runLine, storyPaths } from './stories/story'
+import { parseStory, playStory, runLine, storyPaths } from './golden-cases/golden-case'
 import { expectToFit } from './support/terminal-width'
 
 test.each(storyPaths().map((path) => [basename(path), path]))('%s fits 80 columns', async (_, path) => {

@@ -1,7 +1,7 @@
 /** Sustained ingest over HTTP, including the rollups, and the disk space of a flow on each database engine. */
 import { join } from 'node:path'
-import { distribute } from '#store/distribute'
-import type { Engine } from '#store/engine'
+import { distribute } from '#store/engines/distribute'
+import type { Engine } from '#store/engines/engine'
 import { openEngine } from '#store/open-store'
 import { bodyOf, ingest, startBroker } from '../bench-broker'
 import { type BenchDatabase, type BenchRows, onDatabase, onPostgres } from '../bench-postgres'

@@ -1,10 +1,10 @@
 /** 10,000 pods in 1,000 workloads and 50 namespaces, with realistic names and UIDs, and flows that recur every day. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { edgeBatchSql } from '#store/edge-batch-sql'
-import { foldEdges } from '#store/edges'
-import type { Engine } from '#store/engine'
-import { daysFrom, ensureDays, microsPerDay } from '#store/partitions'
-import { sumTraffic } from '#store/traffic-rollup'
+import type { Engine } from '#store/engines/engine'
+import { edgeBatchSql } from '#store/ingest/edge-batch-sql'
+import { foldEdges } from '#store/reads/edges'
+import { sumTraffic } from '#store/reads/traffic-rollup'
+import { daysFrom, ensureDays, microsPerDay } from '#store/schema/partitions'
 import { type BenchDatabase, onDatabase } from '../bench-postgres'
 
 export const podCount = 10_000

@@ -1,5 +1,5 @@
 /** What the agent needs of a datapath: the kernel's, or a working model of it. */
-import type { Datapath, HeldInterface } from '#kernel/datapath'
+import type { Datapath, HeldInterface } from '#kernel/datapath/datapath'
 
 export type AgentDatapath = Pick<
   Datapath,

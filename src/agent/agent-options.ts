@@ -1,5 +1,5 @@
 /** What an agent is given: its node, where objects come from and statuses go, the datapath, a clock and a log. */
-import type { EnforcedMode } from '#compile/traffic-policy/datapath-maps'
+import type { EnforcedMode } from '#bpf/traffic-policy/datapath-maps'
 import type { NodeMode } from '#enforce/node-view'
 import type { PathPrefix } from '#enforce/path-prefixes'
 import type { Watch, WatchObjects } from '#sources/watch-source'

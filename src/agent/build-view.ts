@@ -1,12 +1,12 @@
 /** What the agent tells of its node at one moment: read from the datapath when it is asked for. */
 import { Failure } from '#base/failure'
-import type { CompiledPolicy } from '#compile/traffic-policy/compile-policy'
-import { defaultDenyAll } from '#compile/traffic-policy/default-deny-all'
-import { ruleNameHash } from '#compile/traffic-policy/print-snapshot'
-import type { Snapshot } from '#compile/traffic-policy/snapshot'
+import type { CompiledPolicy } from '#bpf/traffic-policy/compile-policy'
+import { defaultDenyAll } from '#bpf/traffic-policy/default-deny-all'
+import { ruleNameHash } from '#bpf/traffic-policy/print-snapshot'
+import type { Snapshot } from '#bpf/traffic-policy/snapshot'
+import type { Wanted } from '#enforce/desired-state'
 import type { DirectionView, InstalledView, InterfaceView, RuleView } from '#enforce/node-view'
 import { bothDirections, type NodePlan, type Place, type PlannedInterface } from '#enforce/plan-node'
-import type { Wanted } from '#enforce/wanted-node'
 import type { AgentDatapath } from './agent-datapath'
 
 type Known = {

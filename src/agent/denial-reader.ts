@@ -1,6 +1,6 @@
 /** Reads denied packets from the datapath and names the policy and rule behind each. */
-import type { Denial } from '#compile/traffic-policy/parse-event'
-import type { Snapshot } from '#compile/traffic-policy/snapshot'
+import type { Denial } from '#bpf/traffic-policy/parse-event'
+import type { Snapshot } from '#bpf/traffic-policy/snapshot'
 import type { AgentDatapath } from './agent-datapath'
 import type { NameBook } from './build-view'
 

@@ -1,5 +1,6 @@
 /** One pass over a node: looks at what is there, plans, carries out, and says what each direction came to. */
-import type { Direction } from '#compile/traffic-policy/entry'
+import type { Direction } from '#bpf/traffic-policy/entry'
+import type { WantedInterface } from '#enforce/desired-state'
 import type { DirectionState } from '#enforce/plan-direction'
 import {
   bothDirections,
@@ -9,12 +10,11 @@ import {
   planNode,
   planWithoutDatapath,
 } from '#enforce/plan-node'
-import type { WantedInterface } from '#enforce/wanted-node'
-import type { Published } from '#kernel/datapath-publisher'
+import type { Published } from '#kernel/datapath/publisher'
 import type { AgentDatapath } from './agent-datapath'
 import type { AgentLog } from './agent-log'
+import { type CarriedOut, carryOut, placeName, settle } from './apply-plan'
 import { learnNames, type NameBook } from './build-view'
-import { type CarriedOut, carryOut, placeName, settle } from './carry-out'
 
 export type PassFacts = {
   readonly wanted: readonly WantedInterface[]

@@ -1,7 +1,7 @@
 /** What the node says of its bindings: written when it says something else, as a sign of life, and taken back. */
 import { isDeepStrictEqual } from 'node:util'
 import { Failure } from '#base/failure'
-import { describeProblems } from '#compile/traffic-policy/compile-policy'
+import { describeProblems } from '#bpf/traffic-policy/compile-policy'
 import type { NodeMode } from '#enforce/node-view'
 import type { DirectionState } from '#enforce/plan-direction'
 import { heartbeatDue, nextEntry, type StatusEntry } from '#enforce/status-entry'

@@ -1,19 +1,19 @@
 /** The node's loop: reconciles at once when something changes, again every five minutes, and sooner where something is not ready. */
 import { type Finding, printFinding } from '#base/finding'
+import { type WantedInterface, wantedOfNode } from '#enforce/desired-state'
 import type { NodeView } from '#enforce/node-view'
 import type { NodePlan } from '#enforce/plan-node'
-import { type WantedInterface, wantedOfNode } from '#enforce/wanted-node'
 import type { ObjectsRead } from '#sources/watch-source'
 import type { AgentClock } from './agent-clock'
 import type { AgentLog } from './agent-log'
 import type { AgentOptions } from './agent-options'
 import { viewInterface } from './build-view'
-import { openHolder } from './datapath-holder'
+import { openHolder } from './datapath-handle'
 import { type DenialReader, openDenialReader } from './denial-reader'
-import { keepPathPrefixes } from './path-prefix-keeper'
 import { newMemory, reconcile } from './reconcile'
 import { openReporter } from './report-status'
 import { guardStatuses } from './status-guard'
+import { keepPathPrefixes } from './sync-path-prefixes'
 import { sentenceOfTrouble } from './system-error'
 
 export type RunningAgent = {

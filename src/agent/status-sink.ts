@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Failure } from '#base/failure'
-import { watchFolders } from '#sources/watch-folders'
+import { watchFolders } from '#sources/watch-directories'
 import { makeStatusFolder, writeStatusFile } from '#sources/write-status-file'
 import { readStatusPatch, type StatusObject, type StatusPatch, statusFilePath, statusFolderOf } from '#wire/status-file'
 

@@ -1,6 +1,6 @@
 /** Refusals of the machine that reach the agent as they are: files, memory or rights that it has not, and no bug. */
 import { Failure } from '#base/failure'
-import { explainErrno } from '#kernel/errno-sentences'
+import { explainErrno } from '#kernel/errno-messages'
 
 /** As Node throws them. */
 function isSystemError(error: unknown): error is NodeJS.ErrnoException {

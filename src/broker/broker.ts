@@ -1,8 +1,8 @@
 /** What every route and loop of a broker works with. */
-import type { ClusterClient } from '#sources/cluster-client'
+import type { ClusterClient } from '#sources/cluster/client'
 import type { ObjectFeed } from '#sources/object-feed'
 import type { Store } from '#store/store'
-import type { AuditSlots } from './audit-slots'
+import type { AuditSlots } from './audit/audit-slots'
 import type { Clock } from './clock'
 import type { LiveFlows } from './live-flows'
 import type { Logger } from './log'

@@ -1,8 +1,8 @@
 /** Builds the directory for audits and policy generation from pod and Service records, in the broker and in the CLI. */
 import type { KnownPod, KnownService } from '#flows/directory'
-import type { DeathReason, Labels } from '#flows/holder'
 import type { Instant } from '#flows/instant'
 import { parseInstant } from '#flows/instant'
+import type { DeathReason, Labels } from '#flows/ip-owner'
 import type { PodAnswer, ServiceAnswer } from '#wire/owner-record'
 
 export function knownPod(pod: PodAnswer): KnownPod {

@@ -1,7 +1,7 @@
 /** A posted batch, stored: rows that are wrong are named, the rest is kept. */
 import type { IncomingFlow } from '#flows/flow'
 import type { IngestLimits } from '#store/store'
-import type { BatchAnswer } from '#wire/batch-answer'
+import type { BatchAnswer } from '#wire/batch-response'
 import { parseTrafficRow } from '#wire/traffic-row'
 import type { Broker } from './broker'
 import { numberSettings, type Settings } from './settings'

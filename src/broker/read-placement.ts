@@ -1,7 +1,7 @@
 /** Reads from the API server where a pod runs, to settle conflicts between agents. */
 import { canonicalAddresses } from '#flows/address'
 import { explainBadName } from '#manifests/kinds/names'
-import type { ClusterClient } from '#sources/cluster-client'
+import type { ClusterClient } from '#sources/cluster/client'
 import type { OwnerName, Placement } from '#store/agents/agent-store'
 
 type PodOrNode = {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { retentionOf } from './run-passes'
+import { retentionOf } from './background-jobs'
 import { numberSettings, readSettings } from './settings'
 
 test('39: an interval below the floor is the floor, blanks are trimmed, and what is no number is the default', () => {

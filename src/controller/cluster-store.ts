@@ -1,7 +1,7 @@
 /** The controller's object store on the Kubernetes API. */
-import type { ClusterClient } from '#sources/cluster-client'
-import type { ApiObject } from '#sources/cluster-informer'
-import { applyStatus, readTrafficObjects, watchTrafficObjects } from '#sources/watch-cluster'
+import type { ClusterClient } from '#sources/cluster/client'
+import type { ApiObject } from '#sources/cluster/informer'
+import { applyStatus, readTrafficObjects, watchTrafficObjects } from '#sources/cluster/watch-cluster'
 import { controllerFieldManager } from '#wire/condition-patch'
 import type { ObjectStore } from './object-store'
 import { type PrunerOptions, startEntryPruner } from './prune-entries'

@@ -1,7 +1,7 @@
 /** Leader election on a Lease. Expiry is measured on the local monotonic clock, so clock skew has no effect. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Logger } from 'pino'
-import { type ClusterClient, statusOf } from '#sources/cluster-client'
+import { type ClusterClient, statusOf } from '#sources/cluster/client'
 import { reasonOf } from '#sources/system-error'
 
 export type ElectionOptions = {

@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Failure } from '#base/failure'
 import type { NodeEntry } from '#enforce/condition-installed'
-import type { ClusterClient } from '#sources/cluster-client'
-import { listObjects } from '#sources/cluster-informer'
+import type { ClusterClient } from '#sources/cluster/client'
+import { listObjects } from '#sources/cluster/informer'
 import { startEntryPruner } from './prune-entries'
 
 type World = { readonly listed: readonly string[] | 'forbidden' | 'not served'; readonly unlisted?: string }

@@ -2,10 +2,10 @@
 import type { Logger } from 'pino'
 import { momentOfStaleness, type NodeEntry } from '#enforce/condition-installed'
 import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-schema'
-import { type ClusterClient, statusOf } from '#sources/cluster-client'
-import { type ApiObject, objectKey, startInformer } from '#sources/cluster-informer'
+import { type ClusterClient, statusOf } from '#sources/cluster/client'
+import { type ApiObject, objectKey, startInformer } from '#sources/cluster/informer'
+import { trafficPath } from '#sources/cluster/watch-cluster'
 import { reasonOf } from '#sources/system-error'
-import { trafficPath } from '#sources/watch-cluster'
 
 export type PrunerOptions = {
   readonly client: ClusterClient

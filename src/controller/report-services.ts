@@ -4,8 +4,8 @@ import type { Logger } from 'pino'
 import { Failure } from '#base/failure'
 import { plainText } from '#base/text'
 import { isRecord } from '#manifests/text/raw-object'
-import type { ClusterClient } from '#sources/cluster-client'
-import { type ApiObject, startInformer } from '#sources/cluster-informer'
+import type { ClusterClient } from '#sources/cluster/client'
+import { type ApiObject, startInformer } from '#sources/cluster/informer'
 import { reasonOf } from '#sources/system-error'
 
 export type BrokerTarget = { readonly url: string; readonly token: () => string | undefined }

@@ -4,7 +4,7 @@
  */
 import type { Logger } from 'pino'
 import { Failure } from '#base/failure'
-import { type JudgedObject, type SurveyOptions, surveyConditions } from '#enforce/condition-survey'
+import { type JudgedObject, type SurveyOptions, surveyConditions } from '#enforce/compute-conditions'
 import { mergeStatuses } from '#enforce/merge-status'
 import type { ObjectsRead, Watch } from '#sources/watch-source'
 import { type ConditionPatch, printConditionPatch } from '#wire/condition-patch'

@@ -2,9 +2,9 @@
 import { describe, expect, test } from 'vitest'
 import { parseCluster } from '#manifests/parse-cluster'
 import type { Cluster } from '#model/cluster'
+import { type JudgedObject, surveyConditions } from './compute-conditions'
 import type { Condition } from './condition'
 import { staleAfterMs } from './condition-installed'
-import { type JudgedObject, surveyConditions } from './condition-survey'
 
 const start = Date.parse('2026-10-15T12:05:00Z')
 const head = 'apiVersion: portolan.dev/v1alpha1\n'

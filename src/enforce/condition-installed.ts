@@ -2,8 +2,8 @@
  * Installed and Enforcing of one binding, from what the attachment's node says of it.
  * Applied alone is never enough for either.
  */
-import { defaultDenyAll } from '#compile/traffic-policy/default-deny-all'
-import type { Direction } from '#compile/traffic-policy/entry'
+import { defaultDenyAll } from '#bpf/traffic-policy/default-deny-all'
+import type { Direction } from '#bpf/traffic-policy/entry'
 import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-schema'
 import type { Judgement } from './condition'
 import type { InstalledPolicy } from './plan-direction'

@@ -1,7 +1,7 @@
 /** Whether references resolve: of bindings, of EdgeServices (cases 65 and 68), and of policies themselves. */
 import { expect, test } from 'vitest'
 import { parseCluster } from '#manifests/parse-cluster'
-import { surveyConditions } from './condition-survey'
+import { surveyConditions } from './compute-conditions'
 
 const head = 'apiVersion: portolan.dev/v1alpha1\n'
 const policy = (name: string, spec = '{rules: [{name: a, action: Deny}]}', namespace = 'tenant'): string =>

@@ -4,9 +4,9 @@ import { expect, test } from 'vitest'
 import { parseCluster } from '#manifests/parse-cluster'
 import type { Cluster } from '#model/cluster'
 import { bindingStates, modeWords } from '#model/traffic-policy-binding-schema'
+import { surveyConditions } from './compute-conditions'
 import { printTime } from './condition'
 import type { NodeEntry } from './condition-installed'
-import { surveyConditions } from './condition-survey'
 
 const now = Date.parse('2026-10-15T12:00:00Z')
 const base = parseCluster(`apiVersion: portolan.dev/v1alpha1

@@ -2,9 +2,9 @@
 import { compareText } from '#base/text'
 import type { JudgedKind } from '#model/condition-schema'
 import type { TrafficPolicyBinding } from '#model/traffic-policy'
+import type { TrafficObjects } from './compute-conditions'
 import { type Condition, controllerTypes } from './condition'
 import type { NodeEntry } from './condition-installed'
-import type { TrafficObjects } from './condition-survey'
 
 type Named = { readonly namespace: string; readonly name: string; readonly uid?: string }
 

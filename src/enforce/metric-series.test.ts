@@ -1,6 +1,6 @@
 /** Tests of series, as values of what an agent tells. */
 import { expect, test } from 'vitest'
-import { fallbackReasons } from '#compile/traffic-policy/reasons'
+import { fallbackReasons } from '#bpf/traffic-policy/reasons'
 import { type Labels, metricFamilies, nodeModes } from './metric-series'
 import type { DirectionView, InterfaceView, NodeView, RuleView } from './node-view'
 

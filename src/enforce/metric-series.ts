@@ -1,7 +1,7 @@
 /**
  * The series that a node's agent serves, as a value of what it can tell of itself.
  */
-import { defaultDenyAll } from '#compile/traffic-policy/default-deny-all'
+import { defaultDenyAll } from '#bpf/traffic-policy/default-deny-all'
 import type { DirectionView, InterfaceView, NodeMode, NodeView, RuleView } from './node-view'
 
 export type Labels = Readonly<Record<string, string>>

@@ -1,6 +1,6 @@
 /** What a node's agent can tell of itself at one moment: the metrics, and whoever asks, read this and nothing else. */
-import type { Action, Direction } from '#compile/traffic-policy/entry'
-import type { FallbackReason } from '#compile/traffic-policy/reasons'
+import type { Action, Direction } from '#bpf/traffic-policy/entry'
+import type { FallbackReason } from '#bpf/traffic-policy/reasons'
 
 /** One mode at any time; `unsupported` when the kernel refuses, `unknown` before the datapath has been read. */
 export type NodeMode = 'off' | 'audit' | 'enforce' | 'unsupported' | 'unknown'

@@ -2,7 +2,7 @@
 import { load, YAMLException } from 'js-yaml'
 import type { Ip } from '#base/ip'
 import { bitsOf, containsIp, type Prefix, parsePrefix, printPrefix } from '#base/prefix'
-import { type PathClass, pathClasses } from '#compile/traffic-policy/entry'
+import { type PathClass, pathClasses } from '#bpf/traffic-policy/entry'
 import { readValue } from '#manifests/kinds/read-value'
 import { type ListSchema, optional, type ValueOf } from '#model/api-schema'
 import type { Problem } from '#model/traffic-policy'

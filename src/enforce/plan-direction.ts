@@ -1,8 +1,8 @@
 /** One direction of one interface: from what it is to have and what is bound to it, the step and what it comes to. */
-import { buildSnapshot, snapshotContent } from '#compile/traffic-policy/build-snapshot'
-import type { CompiledPolicy } from '#compile/traffic-policy/compile-policy'
-import type { Snapshot } from '#compile/traffic-policy/snapshot'
-import type { Wanted } from './wanted-node'
+import { buildSnapshot, snapshotContent } from '#bpf/traffic-policy/build-snapshot'
+import type { CompiledPolicy } from '#bpf/traffic-policy/compile-policy'
+import type { Snapshot } from '#bpf/traffic-policy/snapshot'
+import type { Wanted } from './desired-state'
 
 export type Bound = {
   /** Absent where it cannot be read, as its pin was lost before this process began. */

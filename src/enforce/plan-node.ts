@@ -1,7 +1,7 @@
 /** One node: what all its interfaces are to have, held against what its datapath has, as steps and what they come to. */
-import type { Direction } from '#compile/traffic-policy/entry'
+import type { Direction } from '#bpf/traffic-policy/entry'
+import type { Wanted, WantedInterface } from './desired-state'
 import { type Bound, type DirectionPlan, type DirectionState, planDirection } from './plan-direction'
-import type { Wanted, WantedInterface } from './wanted-node'
 
 export const bothDirections = ['ingress', 'egress'] as const satisfies readonly Direction[]
 

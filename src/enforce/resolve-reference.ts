@@ -1,7 +1,7 @@
 /** What a reference to a traffic policy comes to: the built-in policy, a policy of the namespace, or nothing, and why. */
 
-import type { CompiledPolicy } from '#compile/traffic-policy/compile-policy'
-import { compilePolicy, describeProblems } from '#compile/traffic-policy/compile-policy'
+import type { CompiledPolicy } from '#bpf/traffic-policy/compile-policy'
+import { compilePolicy, describeProblems } from '#bpf/traffic-policy/compile-policy'
 import type { Cluster } from '#model/cluster'
 import type { Meta } from '#model/meta'
 import type { TrafficPolicy } from '#model/traffic-policy'

@@ -1,5 +1,5 @@
 /** A node's entry in a binding's status: written when it would say something else, and as a sign of life. */
-import type { Direction } from '#compile/traffic-policy/entry'
+import type { Direction } from '#bpf/traffic-policy/entry'
 import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-schema'
 import { printTime } from './condition'
 import type { NodeMode } from './node-view'

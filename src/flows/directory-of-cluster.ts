@@ -6,7 +6,7 @@ import { nodeIps } from '#model/node'
 import type { Container, Pod } from '#model/pod'
 import { isHeadless, type Service } from '#model/service'
 import type { Directory, KnownPod, KnownPort, KnownService } from './directory'
-import { ownerOf } from './owner'
+import { ownerOf } from './pod-workload'
 
 /** Pods that have ended hold no address; when pods started the objects do not tell. */
 export function directoryOfCluster(cluster: Cluster = emptyCluster): Directory {

@@ -1,9 +1,9 @@
 /** A directory: the pods, Services, nodes and workloads that are known beside the flows, and how they are looked up. */
 import type { LabelSelector } from '#model/selector'
 import { canonicalAddress } from './address'
-import { chooseHolder } from './choose-holder'
-import type { DeathReason, Holder, Labels, PodHolder, ServiceHolder, Workload } from './holder'
+import { chooseHolder } from './choose-ip-owner'
 import type { Instant } from './instant'
+import type { DeathReason, Holder, Labels, PodHolder, ServiceHolder, Workload } from './ip-owner'
 
 export type KnownPort = { readonly name?: string; readonly protocol: string; readonly port: number }
 

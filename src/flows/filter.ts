@@ -1,7 +1,7 @@
 /** Filters of flows: terms that all must hold, each a list of conditions of which one is enough. */
 import type { Direction } from './flow'
-import type { PeerKind } from './holder'
 import type { Instant } from './instant'
+import type { PeerKind } from './ip-owner'
 
 /** `from` is the connection's initiator, `to` its responder: an egress row goes from the pod to the peer. */
 export type Side = 'from' | 'to' | 'either'

@@ -1,5 +1,5 @@
 /** The facts that an agent records about a flow beyond its addresses. Flows that differ in them are separate rows. */
-import type { Workload } from './holder'
+import type { Workload } from './ip-owner'
 
 export const flowFailures = ['refused', 'unanswered', 'denied'] as const
 export type FlowFailure = (typeof flowFailures)[number]

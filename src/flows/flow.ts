@@ -1,7 +1,7 @@
 /** Flows: connections as a node saw them, with each end's identity as it was when they were seen. */
 import type { CapturedFields } from './flow-detail'
-import type { Labels, PeerKind, RejectionReason, Workload } from './holder'
 import type { Instant } from './instant'
+import type { Labels, PeerKind, RejectionReason, Workload } from './ip-owner'
 
 /** Seen from the pod that the flow was observed at. */
 export type Direction = 'INGRESS' | 'EGRESS'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { emptyDirectory, indexDirectory, type KnownPod } from './directory'
 import { identifyPeer } from './identify-peer'
-import { type Ends, newEnds, ownEndOf, peerEndOf } from './intern-ends'
+import { type Ends, newEnds, ownEndOf, peerEndOf } from './intern-endpoints'
 import type { ObservedFlow, ObservedPeer } from './observed-flow'
 
 const day = 86_400_000_000

@@ -2,10 +2,10 @@
 import { parseIp, printIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
 import { canonicalAddress } from './address'
-import { chooseHolder } from './choose-holder'
+import { chooseHolder } from './choose-ip-owner'
 import { apiServerName, type DirectoryIndex, findPod, type KnownPod, type KnownService } from './directory'
 import { isUntranslated } from './flow-detail'
-import type { Labels, Workload } from './holder'
+import type { Labels, Workload } from './ip-owner'
 import type { ObservedFlow, ObservedPeer } from './observed-flow'
 import { stableLabels } from './stable-labels'
 

@@ -1,5 +1,5 @@
 /** Reads a pod's namespace and labels from the labels of its Cilium identity. */
-import type { Labels } from './holder'
+import type { Labels } from './ip-owner'
 
 /** Omits the labels that Cilium adds: namespace, namespace labels, cluster and service account. */
 export function podLabels(identity: readonly string[]): Labels | null {

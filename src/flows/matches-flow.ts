@@ -4,7 +4,7 @@ import { containsIp, parsePrefix } from '#base/prefix'
 import { canonicalAddress } from './address'
 import type { FlowCondition, FlowFilter, LabelRequirement, Side } from './filter'
 import type { StoredFlow } from './flow'
-import type { Labels, Workload } from './holder'
+import type { Labels, Workload } from './ip-owner'
 
 /** One end of the connection, as far as filters ask. */
 type End = {

@@ -1,7 +1,7 @@
 /** A walk as the flows that Hubble would print of it: one for each verdict of policy, each point that traces it, and its drop. */
 
 import { parseEndpoint, printIp } from '#base/ip'
-import type { Leg, Walk, WalkPacket, WalkStep } from '#model/walk'
+import type { Leg, Walk, WalkPacket, WalkStep } from '#model/path'
 import { icmpSummary } from './icmp-summary'
 import { hubbleDropName } from './recorded-flow-hubble'
 

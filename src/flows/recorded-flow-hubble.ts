@@ -1,7 +1,7 @@
 /** One flow of Hubble's as the packet that it tells of (flow/flow.proto of Cilium 1.18): where it was seen, and what became of it there. */
 import { canonicalIp } from '#base/ip'
-import type { WalkProtocol } from '#model/walk'
-import { lacks, passOver, type Row, type RowReading, rowIn, textIn } from './read-flows-file-row'
+import type { WalkProtocol } from '#model/path'
+import { lacks, passOver, type Row, type RowReading, rowIn, textIn } from './file/row'
 
 export const hubbleVerdicts = ['FORWARDED', 'DROPPED', 'ERROR', 'AUDIT', 'REDIRECTED', 'TRACED', 'TRANSLATED'] as const
 export type HubbleVerdict = (typeof hubbleVerdicts)[number]

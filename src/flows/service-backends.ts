@@ -1,7 +1,7 @@
 /** What stands behind a Service: the pods that its selector takes in, and the port that a packet has once it gets there. */
 import { selects } from '#model/meta'
 import type { DirectoryIndex, KnownPod, KnownPort, KnownService, KnownServicePort } from './directory'
-import type { Labels } from './holder'
+import type { Labels } from './ip-owner'
 import { stableLabels } from './stable-labels'
 
 export type ConnectedPort = { readonly protocol: string; readonly port: number }

@@ -1,5 +1,5 @@
 /** Stable labels: those that every replica of a workload has and that outlive a roll-out. */
-import type { Labels } from './holder'
+import type { Labels } from './ip-owner'
 
 /**
  * Labels of one revision, one replica or one place. The first six are those that Inspektor Gadget's policy advisor leaves out;

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { addressRange, canonicalAddress, canonicalAddresses } from './address'
 import { parseInstant, printDay, printInstant, printNaive } from './instant'
-import { ownerOf } from './owner'
+import { ownerOf } from './pod-workload'
 import { stableLabels } from './stable-labels'
 
 describe('addresses', () => {

@@ -1,11 +1,11 @@
 /** Maps of Cilium's layouts in a bpffs of their own: created, filled, pinned under their names and read back. */
 import { join, resolve } from 'node:path'
 import { Failure } from '#base/failure'
-import type { MapShape } from '#compile/bpf/map-shape'
-import type { DumpedMap, DumpedRow } from '#compile/cilium/dumped-map'
-import { type Bpf, openBpf, succeed } from './bpf-sys'
-import { mountBpffs, openPin, repin } from './bpffs'
-import { type BpfMap, closeMap, createMap, lookUp, nextKey, numberKey, update } from './maps'
+import type { MapShape } from '#bpf/assembler/map-shape'
+import type { DumpedMap, DumpedRow } from '#cilium/maps/dump/dumped-map'
+import { type Bpf, openBpf, succeed } from './bpf/bpf-sys'
+import { mountBpffs, openPin, repin } from './bpf/bpffs'
+import { type BpfMap, closeMap, createMap, lookUp, nextKey, numberKey, update } from './bpf/maps'
 
 export type LoadedMap = { readonly name: string; readonly path: string; readonly rows: number }
 

@@ -1,7 +1,7 @@
 /** A switch for tests: makes chosen steps of the datapath fail as the kernel would fail them. */
 import { constants } from 'node:os'
 import { Failure } from '#base/failure'
-import { commands } from './bpf-sys'
+import { commands } from './bpf/bpf-sys'
 import { loadNative, type Native } from './native'
 
 const faults = {

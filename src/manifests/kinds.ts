@@ -7,25 +7,25 @@ import { trafficGroup, trafficGroupAlias } from '#model/traffic-policy'
 import type { WorkloadKind } from '#model/workload'
 import { assume, type Draft, keep, keepAs, keepWorkload } from './draft'
 import { cidrsAt } from './kinds/addresses'
-import { parseCidrGroup, parseCiliumEndpoint, parseCiliumIdentity, parseCiliumNode } from './kinds/cilium-identities'
+import { parseCidrGroup, parseCiliumEndpoint, parseCiliumIdentity, parseCiliumNode } from './kinds/cilium/identities'
 import {
   parseCiliumEndpointSlice,
   parseEgressGatewayPolicy,
   parseEnvoyConfig,
   parseLocalRedirectPolicy,
-} from './kinds/cilium-network'
-import { parseCiliumPolicy } from './kinds/cilium-policy'
+} from './kinds/cilium/network'
+import { parseCiliumPolicy } from './kinds/cilium/policy'
 import { parseConfigMap } from './kinds/config-map'
 import { parseEndpointSlice } from './kinds/endpoint-slice'
 import { parseEndpoints } from './kinds/endpoints'
 import { type Fields, has, hasStatus, mapAt } from './kinds/fields'
 import { parseNamespace } from './kinds/namespace'
-import { parseNetworkPolicy } from './kinds/network-policy'
 import { parseNode, parseNodeRules } from './kinds/node'
 import { parsePod } from './kinds/pod'
+import { parseNetworkPolicy } from './kinds/policy/network-policy'
+import { parseTierPolicy } from './kinds/policy/tier-policy'
 import { parseGatewayRoute, parseIngress, parseReferenceGrant } from './kinds/route'
 import { parseService } from './kinds/service'
-import { parseTierPolicy } from './kinds/tier-policy'
 import {
   parseEdgeAttachment,
   parseEdgeService,

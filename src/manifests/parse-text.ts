@@ -10,7 +10,7 @@ import { parseDocument } from './text/parse-document'
 import { type JsonRefusal, type JsonText, parseJson } from './text/parse-json'
 import type { YamlProblem } from './text/parse-yaml'
 import type { RawObject } from './text/raw-object'
-import { recogniseText } from './text/recognise-text'
+import { recogniseText } from './text/recognize-text'
 import { splitYaml, type YamlDocument } from './text/split-yaml'
 import { stripNoise } from './text/strip-noise'
 

@@ -1,6 +1,6 @@
 import { Packet } from 'dns2'
 import { describe, expect, test } from 'vitest'
-import { emptyReply, type Question, type Reply } from '#compile/dns/record'
+import { emptyReply, type Question, type Reply } from '#dns/record'
 import { type Answering, answerMessage } from './answer-message'
 
 const sender = { address: '10.244.1.9', transport: 'udp' } as const

@@ -1,6 +1,6 @@
 /** From one message to its reply, in CoreDNS's order: the message, its class, its EDNS version, then the plugins (core/dnsserver). */
-import type { Handler } from '#compile/dns/plugins/plugin'
-import type { Client, Reply } from '#compile/dns/record'
+import type { Handler } from '#dns/plugins/plugin'
+import type { Client, Reply } from '#dns/record'
 import { badVersion, classIn, rcodes, typeName } from './codes'
 import { type Query, readQuery } from './read-query'
 import { writeHeader, writeRefusal, writeReply } from './write-reply'

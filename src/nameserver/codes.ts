@@ -1,5 +1,5 @@
 /** The numbers of DNS: replies, types and classes. */
-import type { Rcode } from '#compile/dns/record'
+import type { Rcode } from '#dns/record'
 
 export const rcodes: Readonly<Record<Rcode, number>> = {
   NOERROR: 0,

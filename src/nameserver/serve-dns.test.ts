@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net'
 import { Packet } from 'dns2'
 import { afterEach, expect, test } from 'vitest'
 import { Failure } from '#base/failure'
-import { emptyReply, type Question, type Reply } from '#compile/dns/record'
+import { emptyReply, type Question, type Reply } from '#dns/record'
 import { type Nameserver, serveDns } from './serve-dns'
 
 const answer = ({ name }: Question): Reply => ({

@@ -1,7 +1,7 @@
 /** A reply on the wire: names shortened, cut at a record when it is too long, as CoreDNS cuts it (request/request.go, Scrub). */
 import type DNS from 'dns2'
 import { Packet } from 'dns2'
-import type { DnsRecord, Reply } from '#compile/dns/record'
+import type { DnsRecord, Reply } from '#dns/record'
 import { classIn, rcodes, typeNumbers } from './codes'
 import type { Query } from './read-query'
 

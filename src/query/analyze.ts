@@ -2,8 +2,8 @@
 
 import type { Finding, Parsed } from '#base/finding'
 import type { Directory } from '#flows/directory'
+import { readFlowsFile } from '#flows/file/read-flows-file'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { readFlowsFile } from '#flows/read-flows-file'
 import { buildCluster } from '#manifests/build-cluster'
 import { manifestFinding } from '#manifests/findings'
 import { type ParsedText, parseManifestText } from '#manifests/parse-text'

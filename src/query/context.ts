@@ -1,12 +1,12 @@
 /** The state that all queries share: objects, node rules, the detected environment and the coverage gaps. */
 
 import type { Finding } from '#base/finding'
-import type { SliceMode } from '#compile/endpointslices/select-slices'
-import type { DnsCache } from '#compile/policy/cilium-dns-cache'
-import type { EnforcementMode } from '#compile/policy/cilium-options'
+import type { DnsCache } from '#cilium/policy/dns-cache'
+import type { EnforcementMode } from '#cilium/policy/options'
 import type { Cluster } from '#model/cluster'
 import { emptyCluster } from '#model/cluster'
 import type { Gap } from '#model/gap'
+import type { SliceMode } from '#services/endpointslices/select-slices'
 import type { Environment, EnvironmentOverrides } from './environment/detect-environment'
 import { detectEnvironment } from './environment/detect-environment'
 import type { NodeDump } from './trace/node-dump'

@@ -7,10 +7,10 @@ import type { Finding } from '#base/finding'
 import { buildCluster } from '#manifests/build-cluster'
 import { parseManifestText } from '#manifests/parse-text'
 import type { RawObject } from '#manifests/text/raw-object'
-import { listFolder } from './list-folder'
+import { listFolder } from './list-directory'
 import { quietTimer } from './quiet-timer'
 import { kindOfPath, progressOf, type ReadOptions, readPath } from './read-text'
-import { watchFolders } from './watch-folders'
+import { watchFolders } from './watch-directories'
 import type { Watch, WatchHandlers, WatchObjects } from './watch-source'
 
 export type FileWatchOptions = ReadOptions & {

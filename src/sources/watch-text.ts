@@ -3,7 +3,7 @@ import { resolve } from 'node:path'
 import { Failure } from '#base/failure'
 import { quietTimer } from './quiet-timer'
 import { readText } from './read-text'
-import { watchFolders } from './watch-folders'
+import { watchFolders } from './watch-directories'
 import type { Watch } from './watch-source'
 
 export type TextHandlers = {

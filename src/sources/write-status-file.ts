@@ -2,7 +2,7 @@
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { Failure } from '#base/failure'
-import { makeFolders } from './make-folders'
+import { makeFolders } from './make-directories'
 
 export function writeStatusFile(path: string, patch: object): void {
   const beside = `${path}.part`

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { Failure } from '#base/failure'
-import type { Engine, Statement } from './engine'
+import type { Engine, Statement } from './engines/engine'
 import { watchHealth } from './health'
 
 type Open = { readonly answer: () => void; readonly fail: () => void }

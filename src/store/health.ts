@@ -1,7 +1,7 @@
 /** Whether the database answers: whatever it answers counts, so that a busy one is not taken for one that is away. */
 import { setImmediate as nextTurn, setTimeout as wait } from 'node:timers/promises'
 import { Failure } from '#base/failure'
-import type { Engine, Session } from './engine'
+import type { Engine, Session } from './engines/engine'
 import type { StoreHealth } from './store'
 
 /** An answer of so many milliseconds ago is one of now. */

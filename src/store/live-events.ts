@@ -1,8 +1,8 @@
 /** Live events: what one broker stores, all of them hear of. Only keys travel; each reads the rows itself. */
 import { randomUUID } from 'node:crypto'
-import type { Engine } from './engine'
-import { listenerName, openListener } from './postgres-engine'
-import { flowsByKeys } from './read-flows'
+import type { Engine } from './engines/engine'
+import { listenerName, openListener } from './engines/postgres-engine'
+import { flowsByKeys } from './reads/read-flows'
 import type { StoreEvent } from './store'
 
 /** The next event waits until this one has been taken. */

@@ -1,8 +1,8 @@
 /** Labels and edge ends, each kept once and referred to by number. */
 import { createHash } from 'node:crypto'
-import type { Labels } from '#flows/holder'
+import type { Labels } from '#flows/ip-owner'
 import { stableLabels } from '#flows/stable-labels'
-import { arrayText, type Session } from './engine'
+import { arrayText, type Session } from './engines/engine'
 import type { EdgeEnd } from './store'
 
 /** The number of a set of labels; null for none known. */

@@ -1,7 +1,7 @@
 /** Deletes label sets and edge ends that nothing refers to. */
 import { type Instant, printDay } from '#flows/instant'
-import { arrayText, type Session, withoutTimeout } from './engine'
-import type { PassSession } from './pass-lock'
+import { arrayText, type Session, withoutTimeout } from './engines/engine'
+import type { PassSession } from './job-lock'
 
 const sets = [
   {

@@ -2,13 +2,13 @@
 
 import { type Instant, microsPerSecond, printDay } from '#flows/instant'
 import { errorCode } from './database-failure'
-import { isDistributed } from './distribute'
-import { type Engine, type Session, withoutTimeout } from './engine'
-import { mergeFlowsSql, valueColumns } from './merge-flows-sql'
-import { dropDay, ensureDays, listDays, lockForPartitions, microsPerDay, partitionName } from './partitions'
-import { type PassSession, runOnce } from './pass-lock'
-import { instantSql } from './pod-rows'
+import { isDistributed } from './engines/distribute'
+import { type Engine, type Session, withoutTimeout } from './engines/engine'
+import { mergeFlowsSql, valueColumns } from './ingest/merge-flows-sql'
+import { type PassSession, runOnce } from './job-lock'
+import { instantSql } from './owners/pod-rows'
 import { pruneNames } from './prune-names'
+import { dropDay, ensureDays, listDays, lockForPartitions, microsPerDay, partitionName } from './schema/partitions'
 import type { PassAnswer, RetentionSettings } from './store'
 
 type Done = { readonly droppedDays: readonly string[]; readonly carriedFlows: number; readonly deletedPods: number }

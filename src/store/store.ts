@@ -3,6 +3,7 @@
 import type { Failure } from '#base/failure'
 import type { FlowFilter } from '#flows/filter'
 import type { BadRow, IncomingFlow, StoredFlow } from '#flows/flow'
+import type { Instant } from '#flows/instant'
 import type {
   DeathReason,
   HolderAnswer,
@@ -11,15 +12,14 @@ import type {
   PeerKind,
   ServiceAddressKind,
   Workload,
-} from '#flows/holder'
-import type { Instant } from '#flows/instant'
+} from '#flows/ip-owner'
 import type { AgentStore } from './agents/agent-store'
-import type { AuditPassDone, AuditPassSettings, AuditStore, StoredVerdict } from './audit-store'
-import type { PassAnswer } from './pass-lock'
-import type { TrafficReads } from './traffic-store'
+import type { AuditPassDone, AuditPassSettings, AuditStore, StoredVerdict } from './audit/audit-store'
+import type { PassAnswer } from './job-lock'
+import type { TrafficReads } from './reads/traffic-store'
 
-export type { StoredVerdict } from './audit-store'
-export type { PassAnswer } from './pass-lock'
+export type { StoredVerdict } from './audit/audit-store'
+export type { PassAnswer } from './job-lock'
 
 export type Store = {
   readonly engine: 'embedded' | 'postgres'

@@ -1,6 +1,6 @@
 /** Gives room back: the embedded database has no autovacuum, so what passes delete would stay for ever. */
-import type { Engine } from './engine'
-import { runOnce } from './pass-lock'
+import type { Engine } from './engines/engine'
+import { runOnce } from './job-lock'
 import type { PassAnswer } from './store'
 
 /** Every report adds dead rows to these, and each later report scans them. */

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Failure } from '#base/failure'
 import { errorCode } from './database-failure'
-import type { Engine } from './engine'
+import type { Engine } from './engines/engine'
 
 export type WriteHealth = {
   readonly observe: <Result extends { readonly stored: number; readonly merged: number }>(

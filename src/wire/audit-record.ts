@@ -1,7 +1,7 @@
 /** Policies in audit mode under /api/v1: what is known of each, their counters, and the report of an audit of recorded flows. */
 import Type, { type Static } from 'typebox'
+import type { AuditExample, AuditReport } from '#analysis/policy/audit/audit'
 import { type Instant, printInstant } from '#flows/instant'
-import type { AuditExample, AuditReport } from '#verify/policy/audit'
 import { nullableText } from './schema-parts'
 
 const identity = {

@@ -1,7 +1,7 @@
 /** An edge of the map, under /api/v1: one workload talks to another on one port. */
 import Type, { type Static } from 'typebox'
-import type { PeerKind, Workload } from '#flows/holder'
 import { type Instant, printInstant } from '#flows/instant'
+import type { PeerKind, Workload } from '#flows/ip-owner'
 import { WorkloadRecord } from './flow-record'
 import { nullableText, word } from './schema-parts'
 

@@ -1,8 +1,8 @@
 /** Pods, Services and who held an address, under /api/v1. */
 
 import Type, { type Static } from 'typebox'
-import type { Holder, HolderAnswer, Labels, Ownership, RejectionReason, ServiceAddressKind } from '#flows/holder'
 import { type Instant, printInstant } from '#flows/instant'
+import type { Holder, HolderAnswer, Labels, Ownership, RejectionReason, ServiceAddressKind } from '#flows/ip-owner'
 import { WorkloadRecord } from './flow-record'
 import type { PrintablePod } from './pod-record'
 import { labelsOf, objectIn } from './pod-record'

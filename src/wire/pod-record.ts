@@ -1,8 +1,8 @@
 /** A pod as the compatible paths write it, and what is kept of its manifest. */
 import Type, { type Static } from 'typebox'
-import type { Labels, Workload } from '#flows/holder'
 import { type Instant, parseInstant, printNaive } from '#flows/instant'
-import { ownerOf } from '#flows/owner'
+import type { Labels, Workload } from '#flows/ip-owner'
+import { ownerOf } from '#flows/pod-workload'
 import { isJsonObject, type JsonObject, nullableFlag, nullableObject, nullableText } from './schema-parts'
 import { blankAsNull } from './traffic-row'
 

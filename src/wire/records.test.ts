@@ -1,7 +1,7 @@
 import { Compile } from 'typebox/compile'
 import { expect, test } from 'vitest'
 import type { StoredFlow } from '#flows/flow'
-import { batchHeaders } from './batch-answer'
+import { batchHeaders } from './batch-response'
 import { FlowRecord, printFlowRecord } from './flow-record'
 import { printAddressAnswer } from './owner-record'
 import { readPostedPod } from './pod-record'

@@ -1,7 +1,7 @@
 /** A Service as the compatible paths write it, one record for each address, and what is kept of its manifest. */
 import Type, { type Static } from 'typebox'
-import type { Labels, ServiceAddressKind } from '#flows/holder'
 import { type Instant, parseInstant, printNaive } from '#flows/instant'
+import type { Labels, ServiceAddressKind } from '#flows/ip-owner'
 import { compactMetadata, labelsOf, objectIn, textIn } from './pod-record'
 import { isJsonObject, isPort, type JsonObject, nullableObject, nullableText } from './schema-parts'
 import { blankAsNull } from './traffic-row'

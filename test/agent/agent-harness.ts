@@ -1,7 +1,7 @@
 /** An agent and one interface for each test, and the short words that the suites ask by. */
 import { afterAll, afterEach, beforeAll, beforeEach } from 'vitest'
 import type { RawRecord } from '#manifests/text/raw-object'
-import { type AgentWorld, agentWorld, type NodeKernel } from './agent-world'
+import { type AgentWorld, agentWorld, type NodeKernel } from './agent-fixture'
 import { attachment, binding } from './traffic-objects'
 
 export const builtIn = 'builtin:default-deny-all:v1'

@@ -1,7 +1,7 @@
 /** The agent's life on the same kernels: restarts, lost pins, modes, interfaces that come again, and a second agent. */
 import { expect, test } from 'vitest'
+import { agentWorld, type NodeKernel } from './agent-fixture'
 import { oneInterface } from './agent-harness'
-import { agentWorld, type NodeKernel } from './agent-world'
 import { echo, type PolicyFields, policy } from './traffic-objects'
 
 const broken: PolicyFields = { rules: [{ ...echo, name: 'Bad Name' }] }

@@ -1,8 +1,8 @@
 /** The agent and the objects it is given: counters through edits, edge links, contradictions, and manifests that are refused. */
 import { expect, test } from 'vitest'
 import type { RawRecord } from '#manifests/text/raw-object'
+import type { NodeKernel } from './agent-fixture'
 import { builtIn, oneInterface, seen } from './agent-harness'
-import type { NodeKernel } from './agent-world'
 import { attachment, binding, echo, edgeAttachment, edgeService, policy, rest } from './traffic-objects'
 
 export function agentObjectSuite(makeKernel: () => NodeKernel): void {

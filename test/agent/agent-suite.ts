@@ -1,7 +1,7 @@
 /** What an agent makes of a node's objects, on a turned clock: the same cases for the kernel and for the model of one. */
 import { expect, test } from 'vitest'
+import type { NodeKernel } from './agent-fixture'
 import { builtIn, oneInterface, seen } from './agent-harness'
-import type { NodeKernel } from './agent-world'
 import { attachment, binding, echo, type PolicyFields, policy, rest } from './traffic-objects'
 
 /** More rules than there are counter rows. */

@@ -1,17 +1,17 @@
 /** A working model of a node's kernel and its datapath: what outlives a process, and what a process makes of it. */
 import { Failure } from '#base/failure'
 import { parseIp } from '#base/ip'
-import type { EnforcedMode } from '#compile/traffic-policy/datapath-maps'
-import type { Direction } from '#compile/traffic-policy/entry'
-import { evaluateEntries } from '#compile/traffic-policy/evaluate-entries'
-import { ruleNameHash } from '#compile/traffic-policy/print-snapshot'
-import { type FallbackReason, fallbackReasons } from '#compile/traffic-policy/reasons'
-import type { Snapshot } from '#compile/traffic-policy/snapshot'
-import type { HeldInterface } from '#kernel/datapath'
-import type { Published, PublishRequest } from '#kernel/datapath-publisher'
+import type { EnforcedMode } from '#bpf/traffic-policy/datapath-maps'
+import type { Direction } from '#bpf/traffic-policy/entry'
+import { evaluateEntries } from '#bpf/traffic-policy/evaluate-entries'
+import { ruleNameHash } from '#bpf/traffic-policy/print-snapshot'
+import { type FallbackReason, fallbackReasons } from '#bpf/traffic-policy/reasons'
+import type { Snapshot } from '#bpf/traffic-policy/snapshot'
+import type { HeldInterface } from '#kernel/datapath/datapath'
+import type { Published, PublishRequest } from '#kernel/datapath/publisher'
 import type { Fault } from '#kernel/faults'
 import type { AgentDatapath } from '../../src/agent/agent-datapath'
-import { fewRows, type NodeKernel } from './agent-world'
+import { fewRows, type NodeKernel } from './agent-fixture'
 
 type Place = { readonly slot: number; readonly direction: Direction }
 

@@ -5,7 +5,7 @@ import Type from 'typebox'
 import { afterEach, describe, expect, test } from 'vitest'
 import { openClient } from '../../src/cli/broker/broker-client'
 import { readBrokerDirectory } from '../../src/cli/broker/broker-directory'
-import { swapped, troubleOf } from '../../src/cli/broker/broker-trouble'
+import { swapped, troubleOf } from '../../src/cli/broker/broker-errors'
 
 const servers: Server[] = []
 afterEach(() => {

@@ -2,7 +2,7 @@
 import { type ClientRequest, createServer, get } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, test } from 'vitest'
-import { openEventStream } from '../../src/broker/event-stream'
+import { openEventStream } from '../../src/broker/http/event-stream'
 import { manualClock } from './manual-clock'
 
 test('a client that left while what it missed was read holds no place among the streams', async () => {

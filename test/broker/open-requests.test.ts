@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { request } from 'node:http'
 import { expect, test, vi } from 'vitest'
-import type { ClusterClient } from '#sources/cluster-client'
+import type { ClusterClient } from '#sources/cluster/client'
 import { flowPost } from './messages'
 import { openBroker } from './running-broker'
 

@@ -1,10 +1,10 @@
 /** Who may do what: tokens and scopes, paths written in other ways, names of the host, and what the log never shows. */
 import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { buildTokenBook, type GivenToken } from '../../src/broker/auth/tokens'
 import { openLog } from '../../src/broker/log'
 import { readSettings } from '../../src/broker/settings'
 import { startBroker } from '../../src/broker/start-broker'
-import { buildTokenBook, type GivenToken } from '../../src/broker/tokens'
 import type { Problem } from '../../src/wire/problem'
 import { flowPost } from './messages'
 import { openBroker, type TestBroker } from './running-broker'

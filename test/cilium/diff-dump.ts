@@ -1,8 +1,8 @@
 /** Compares dump files with the objects of a test. */
 import { expect } from 'vitest'
-import { parseDump } from '#compile/cilium/parse-dump'
-import { diffMaps } from '#verify/cilium/diff-maps'
-import type { AskedMaps } from './ask-maps'
+import { diffMaps } from '#cilium/diff/diff-maps'
+import { parseDump } from '#cilium/maps/parse/parse-dump'
+import type { AskedMaps } from './build-maps'
 
 /** Returns the finding codes without their `maps-diff.` prefix. */
 export function diffDump(

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { gzipSync } from 'node:zlib'
 import type { RawObject } from '../../src/manifests/text/raw-object'
 import { trafficGroup } from '../../src/model/traffic-policy'
-import { clusterKinds } from '../../src/sources/cluster-kinds'
+import { clusterKinds } from '../../src/sources/cluster/kinds'
 import { sourceAt } from '../../src/sources/read-from'
 import type { Certificates } from './certificates'
 

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { dump } from 'js-yaml'
 import { afterAll, expect, test } from 'vitest'
-import { chooseCluster } from '../../src/sources/cluster-config'
-import { proxyOf } from '../../src/sources/cluster-proxy'
+import { chooseCluster } from '../../src/sources/cluster/kubeconfig'
+import { proxyOf } from '../../src/sources/cluster/proxy'
 import { configOf } from './kubeconfig'
 
 const folder = mkdtempSync(join(tmpdir(), 'portolan-choose-'))

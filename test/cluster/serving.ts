@@ -1,8 +1,8 @@
 /** A server of this folder, read by the reader alone; and what it answers in place of itself. */
 import type { RawObject } from '../../src/manifests/text/raw-object'
-import { chooseCluster, type Environment } from '../../src/sources/cluster-config'
-import { type ClusterReading, readLiveCluster } from '../../src/sources/cluster-read'
-import { type RequestLimits, usualLimits } from '../../src/sources/cluster-request'
+import { chooseCluster, type Environment } from '../../src/sources/cluster/kubeconfig'
+import { type ClusterReading, readLiveCluster } from '../../src/sources/cluster/read-cluster'
+import { type RequestLimits, usualLimits } from '../../src/sources/cluster/request'
 import { type ApiServer, type ApiServerOptions, readSamples, startApiServer } from './api-server'
 import { type ConfigParts, writeConfig } from './kubeconfig'
 

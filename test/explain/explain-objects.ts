@@ -1,9 +1,10 @@
 /** A small cluster as raw objects, and what `explain` says of one of its Services. */
-import { parseSave } from '../../src/compile/iptables/parse-save'
-import type { ExplainInput, NodeRuleset } from '../../src/explain/explain-input'
-import { explainService } from '../../src/explain/explain-service'
-import type { Explanation, Layer, LayerName } from '../../src/explain/explanation'
+
+import type { ExplainInput, NodeRuleset } from '../../src/analysis/service/explain-input'
+import { explainService } from '../../src/analysis/service/explain-service'
+import type { Explanation, Layer, LayerName } from '../../src/analysis/service/explanation'
 import { parseCluster } from '../../src/manifests/parse-cluster'
+import { parseSave } from '../../src/netfilter/iptables/parse-save'
 
 export type Raw = Readonly<Record<string, unknown>>
 

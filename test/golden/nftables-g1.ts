@@ -1,10 +1,10 @@
 /** kube-proxy's nftables table of node-a in scenario G1. */
-import { selectSlices } from '#compile/endpointslices/select-slices'
-import type { Layout } from '#compile/nftables/render/layout'
-import { renderNftables } from '#compile/nftables/render/render-nftables'
-import type { Table } from '#compile/nftables/ruleset'
-import { planServices, proxyNodeOf } from '#compile/services/plan-services'
-import type { ServicePlan } from '#compile/services/service-plan'
+import { selectSlices } from '#services/endpointslices/select-slices'
+import type { Layout } from '#kube-proxy/nftables/layout'
+import { renderNftables } from '#kube-proxy/nftables/render-nftables'
+import type { Table } from '#netfilter/nftables/ruleset'
+import { planServices, proxyNodeOf } from '#services/plan/plan-services'
+import type { ServicePlan } from '#services/plan/service-plan'
 import { g1, g1ClusterCidr, g1NodeName } from './g1'
 
 export const g1ServiceCidrs = ['10.96.0.0/12']

@@ -1,8 +1,8 @@
 /** The table around the gallery's statements: a set, a map or an object of every kind. */
-import { constant, type Element } from '#compile/nftables/expression'
-import { concat, meta, payload } from '#compile/nftables/render/rule-parts'
-import type { DataType, NamedObject, NamedSet, Table } from '#compile/nftables/ruleset'
-import type { Statement } from '#compile/nftables/statement'
+import { constant, type Element } from '#netfilter/nftables/expression'
+import { concat, meta, payload } from '#kube-proxy/nftables/rule-parts'
+import type { DataType, NamedObject, NamedSet, Table } from '#netfilter/nftables/ruleset'
+import type { Statement } from '#netfilter/nftables/statement'
 import type { Wing } from './nftables-gallery'
 
 const named = (...names: readonly string[]): DataType => ({ kind: 'type', names })

@@ -1,8 +1,8 @@
 /** Statements of every kind beside the text that nft 1.0.6 lists for them: what the printers must write. */
-import { constant, type Element, type Expression, type Selector, type Verdict } from '#compile/nftables/expression'
-import { concat, meta, payload, reference } from '#compile/nftables/render/rule-parts'
-import type { Hook, TableFamily } from '#compile/nftables/ruleset'
-import type { Match, Nat, Statement } from '#compile/nftables/statement'
+import { constant, type Element, type Expression, type Selector, type Verdict } from '#netfilter/nftables/expression'
+import { concat, meta, payload, reference } from '#kube-proxy/nftables/rule-parts'
+import type { Hook, TableFamily } from '#netfilter/nftables/ruleset'
+import type { Match, Nat, Statement } from '#netfilter/nftables/statement'
 
 export type Exhibit = readonly [text: string, ...statements: Statement[]]
 

@@ -1,8 +1,8 @@
 /** The IPv6 scenario: a Service with affinity and node ports on every address, one without endpoints. */
-import type { Layout } from '#compile/nftables/render/layout'
-import { renderNftables } from '#compile/nftables/render/render-nftables'
-import type { Table } from '#compile/nftables/ruleset'
-import { planServices } from '#compile/services/plan-services'
+import type { Layout } from '#kube-proxy/nftables/layout'
+import { renderNftables } from '#kube-proxy/nftables/render-nftables'
+import type { Table } from '#netfilter/nftables/ruleset'
+import { planServices } from '#services/plan/plan-services'
 import { clusterOf, endpointOf, portOf, serviceOf, sliceOf, slicePortOf } from './objects'
 
 const services = [

@@ -4,12 +4,12 @@ import { spawnSync } from 'node:child_process'
 import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { datapathVersion } from '#bpf/traffic-policy/datapath-maps'
 import type { Captured } from '#cli/capture'
-import { datapathVersion } from '#compile/traffic-policy/datapath-maps'
-import { openDatapath } from '#kernel/datapath'
+import { openDatapath } from '#kernel/datapath/datapath'
 import { runWords } from '../run-words'
 import { agentFiles, spawnAgent, until } from './agent-process'
-import { type BpffsFolder, createBpffsFolder } from './bpffs-folder'
+import { type BpffsFolder, createBpffsFolder } from './bpffs-directory'
 import { allowAll, bringUp, createPair, denyAll, hostIp, pings, requestOf, workloadIp } from './datapath-lab'
 import { describeKernel } from './describe-kernel'
 import { inside, removeNamespaces } from './namespace'
@@ -202,7 +202,7 @@ describeKernel('the commands of a node', () => {
 /** A process that does what the command does, without the rest of the command line. */
 function attachAlone(folder: string, namespacePath?: string): readonly string[] {
   const request = JSON.stringify({ name: 'host0', side: 'host', folder, namespacePath })
-  const script = `import('#kernel/attach-once').then(({ attachOnce }) => {
+  const script = `import('#kernel/datapath/attach-once').then(({ attachOnce }) => {
     const { held, isNew } = attachOnce(${request})
     console.log('slot ' + held.slot + (isNew ? ' is new' : ' was there'))
   }).catch((error) => console.log(error.message))`

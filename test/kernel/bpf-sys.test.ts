@@ -2,19 +2,29 @@
 import { closeSync, existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { assemble } from '#compile/bpf/assemble'
-import { createAssembler } from '#compile/bpf/assembler'
-import type { MapShape, MapType } from '#compile/bpf/map-shape'
-import { openBpf } from '#kernel/bpf-sys'
-import { decodePinName, encodePinName, openPin, pin, repin } from '#kernel/bpffs'
-import { countCpus, possibleCpus } from '#kernel/cpus'
-import { createLink, detachLink, queryHook, readLink, updateLink } from '#kernel/links'
-import { readBatches, updateBatch } from '#kernel/map-batch'
-import { closeMap, createMap, lookUp, nextKey, numberKey, readMapShape, remove, rowSize, update } from '#kernel/maps'
-import { measureTicksPerSecond, settle } from '#kernel/measure-ticks'
-import { insideNamespace } from '#kernel/network-namespace'
-import { closeProgram, loadProgram, readProgramInfo } from '#kernel/programs'
-import { type BpffsFolder, createBpffsFolder } from './bpffs-folder'
+import { assemble } from '#bpf/assembler/assemble'
+import { createAssembler } from '#bpf/assembler/assembler'
+import type { MapShape, MapType } from '#bpf/assembler/map-shape'
+import { openBpf } from '#kernel/bpf/bpf-sys'
+import { decodePinName, encodePinName, openPin, pin, repin } from '#kernel/bpf/bpffs'
+import { countCpus, possibleCpus } from '#kernel/bpf/cpus'
+import { createLink, detachLink, queryHook, readLink, updateLink } from '#kernel/bpf/links'
+import { readBatches, updateBatch } from '#kernel/bpf/map-batch'
+import {
+  closeMap,
+  createMap,
+  lookUp,
+  nextKey,
+  numberKey,
+  readMapShape,
+  remove,
+  rowSize,
+  update,
+} from '#kernel/bpf/maps'
+import { closeProgram, loadProgram, readProgramInfo } from '#kernel/bpf/programs'
+import { measureTicksPerSecond, settle } from '#kernel/datapath/measure-ticks'
+import { insideNamespace } from '#kernel/netlink/network-namespace'
+import { type BpffsFolder, createBpffsFolder } from './bpffs-directory'
 import { describeKernel } from './describe-kernel'
 import { createNamespaces, removeNamespaces } from './namespace'
 import { mustRun } from './run-command'

@@ -1,10 +1,10 @@
 /** Puts a random ruleset on a node, sends packets, and tells the first walk that is none of Portolan's paths. */
-import { parseIpset } from '#compile/iptables/parse-ipset'
-import { parseSave } from '#compile/iptables/parse-save'
+import { parseIpset } from '#netfilter/iptables/parse-ipset'
+import { parseSave } from '#netfilter/iptables/parse-save'
 import { nodeAddresses } from '../random/node-layout'
 import { printRuleset, type RulesetSketch } from '../random/random-ruleset'
-import { answerDifference } from './compare-answers'
 import { type ComparedPacket, comparePaths, type TracedNode } from './compare-paths'
+import { answerDifference } from './compare-results'
 import type { KernelNode } from './kernel-node'
 import { answersTo, secondPackets } from './later-packets'
 import { loadRules, loadSets, saveRules, saveSets } from './rules'

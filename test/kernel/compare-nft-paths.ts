@@ -1,12 +1,12 @@
 /** The kernel's walk through nftables rules against the paths that Portolan finds: the same rules, verdicts and fate. */
-import type { Ruleset } from '#compile/nftables/ruleset'
-import { isIptablesRule } from '#trace/netfilter/hop-rule'
-import type { Outcome } from '#trace/netfilter/walk-hooks'
-import type { HopEvent } from '#trace/path'
-import { type RulesetTraceInput, walkEveryPath } from '#trace/trace-ruleset'
+import type { Ruleset } from '#netfilter/nftables/ruleset'
+import { isIptablesRule } from '#netfilter/trace/hooks/hop-rule'
+import type { Outcome } from '#netfilter/trace/hooks/trace-hooks'
+import type { HopEvent } from '#netfilter/trace/trace-branch'
+import { type RulesetTraceInput, walkEveryPath } from '#netfilter/trace/trace-ruleset'
+import { fateDifference, fateOfKernel, fateOfPath } from './kernel-trace-lines'
 import { agreesWithPacket } from './known-answers'
 import type { PacketOutcome } from './trace-packets'
-import { fateDifference, fateOfKernel, fateOfPath } from './walk-lines'
 
 /** Undefined when one of the paths is the kernel's walk; else both, side by side. */
 export function compareNftPaths(seen: PacketOutcome, input: RulesetTraceInput, ruleset: Ruleset): string | undefined {

@@ -1,13 +1,14 @@
 /** Compares what the kernel did to packets with the paths that Portolan finds for them. */
-import type { Ruleset } from '#compile/iptables/rule'
+
 import type { ConnectionState } from '#model/packet'
-import type { Outcome } from '#trace/netfilter/walk-hooks'
-import { type RulesetTraceInput, walkEveryPath } from '#trace/trace-ruleset'
+import type { Ruleset } from '#netfilter/iptables/rule'
+import type { Outcome } from '#netfilter/trace/hooks/trace-hooks'
+import { type RulesetTraceInput, walkEveryPath } from '#netfilter/trace/trace-ruleset'
 import { traceInputOf } from '../random/random-packets'
+import { fateDifference, fateOfKernel, fateOfPath, isTaken, linesOfKernel, linesOfPath } from './kernel-trace-lines'
 import { agreesWithPacket } from './known-answers'
 import type { SentPacket } from './sent-packet'
 import type { PacketOutcome } from './trace-packets'
-import { fateDifference, fateOfKernel, fateOfPath, isTaken, linesOfKernel, linesOfPath } from './walk-lines'
 
 export type TracedNode = Pick<RulesetTraceInput, 'nodeIps' | 'sets'> & { readonly ruleset: Ruleset }
 

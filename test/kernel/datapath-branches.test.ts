@@ -1,9 +1,9 @@
 /** Random packets take every branch of the datapath's programs: what none takes would be tested by nobody. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { configLayout, modeNumbers } from '#compile/traffic-policy/datapath-maps'
-import { writeConfig } from '#kernel/datapath-tables'
+import { configLayout, modeNumbers } from '#bpf/traffic-policy/datapath-maps'
+import { writeConfig } from '#kernel/datapath/tables'
 import { seedOfRun } from '../random/random'
-import { type BpffsFolder, createBpffsFolder } from './bpffs-folder'
+import { type BpffsFolder, createBpffsFolder } from './bpffs-directory'
 import { markBranches } from './branch-marks'
 import { checkRound } from './check-datapath'
 import { type DatapathCase, openDatapathCase } from './datapath-case'

@@ -1,15 +1,15 @@
 /** A datapath of test runs alone: tables and programs without interfaces, and policies published straight into slots. */
 import { randomBytes } from 'node:crypto'
-import { type DatapathSizes, interfaceLayout, usualSizes } from '#compile/traffic-policy/datapath-maps'
-import type { Direction, Entry } from '#compile/traffic-policy/entry'
-import { ruleNameHash } from '#compile/traffic-policy/print-snapshot'
-import type { Snapshot } from '#compile/traffic-policy/snapshot'
-import { type Bpf, openBpf } from '#kernel/bpf-sys'
-import { ensurePrograms } from '#kernel/datapath-programs'
-import { bindPrepared, dropPrepared, prepareSnapshot, unbind } from '#kernel/datapath-snapshots'
-import { type Folders, makeFolders, openTables, type Tables } from '#kernel/datapath-tables'
-import { numberKey, update } from '#kernel/maps'
-import type { BpffsFolder } from './bpffs-folder'
+import { type DatapathSizes, interfaceLayout, usualSizes } from '#bpf/traffic-policy/datapath-maps'
+import type { Direction, Entry } from '#bpf/traffic-policy/entry'
+import { ruleNameHash } from '#bpf/traffic-policy/print-snapshot'
+import type { Snapshot } from '#bpf/traffic-policy/snapshot'
+import { type Bpf, openBpf } from '#kernel/bpf/bpf-sys'
+import { numberKey, update } from '#kernel/bpf/maps'
+import { ensurePrograms } from '#kernel/datapath/programs'
+import { bindPrepared, dropPrepared, prepareSnapshot, unbind } from '#kernel/datapath/snapshots'
+import { type Folders, makeFolders, openTables, type Tables } from '#kernel/datapath/tables'
+import type { BpffsFolder } from './bpffs-directory'
 
 export type DatapathCase = { readonly bpf: Bpf; readonly tables: Tables; readonly folders: Folders }
 

@@ -2,14 +2,14 @@
 
 import { spawn, spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { usualSizes } from '#compile/traffic-policy/datapath-maps'
-import { openAttacher, openDatapath } from '#kernel/datapath'
+import { usualSizes } from '#bpf/traffic-policy/datapath-maps'
+import { openAttacher, openDatapath } from '#kernel/datapath/datapath'
+import { runPreflight } from '#kernel/datapath/preflight'
 import { type Fault, parseFaults, withFaults } from '#kernel/faults'
 import { loadNative } from '#kernel/native'
-import { insideNamespace } from '#kernel/network-namespace'
-import { runPreflight } from '#kernel/preflight'
-import { type LinkEvent, listInterfaces, watchLinks } from '#kernel/rtnetlink'
-import { createBpffsFolder } from './bpffs-folder'
+import { insideNamespace } from '#kernel/netlink/network-namespace'
+import { type LinkEvent, listInterfaces, watchLinks } from '#kernel/netlink/rtnetlink'
+import { createBpffsFolder } from './bpffs-directory'
 import {
   allowAll,
   bringUp,
@@ -314,4 +314,4 @@ describeKernel('interfaces of the datapath', () => {
 })
 
 const preflightScript =
-  "import('#kernel/preflight').then(({ runPreflight }) => console.log(JSON.stringify(runPreflight())))"
+  "import('#kernel/datapath/preflight').then(({ runPreflight }) => console.log(JSON.stringify(runPreflight())))"

@@ -1,9 +1,9 @@
 /** A workload behind a veth pair: the host's end is held by a datapath, the other end is the workload's. */
 
-import type { Direction, Entry } from '#compile/traffic-policy/entry'
-import type { FallbackCounts } from '#kernel/counter-rows'
-import { type Datapath, type DatapathOptions, type HeldInterface, openDatapath } from '#kernel/datapath'
-import { type BpffsFolder, createBpffsFolder } from './bpffs-folder'
+import type { Direction, Entry } from '#bpf/traffic-policy/entry'
+import type { FallbackCounts } from '#kernel/datapath/counter-rows'
+import { type Datapath, type DatapathOptions, type HeldInterface, openDatapath } from '#kernel/datapath/datapath'
+import { type BpffsFolder, createBpffsFolder } from './bpffs-directory'
 import { createNamespaces, inside, removeNamespaces } from './namespace'
 import { mustRun, runCommand } from './run-command'
 

@@ -1,5 +1,5 @@
 /** A process that owns a datapath as an agent does, until it is killed: FOLDER NAMESPACE, and it says when it is ready. */
-import { openDatapath } from '#kernel/datapath'
+import { openDatapath } from '#kernel/datapath/datapath'
 import { denyAll, requestOf } from './datapath-lab'
 
 const [folder = '', host = ''] = process.argv.slice(2)

@@ -1,5 +1,5 @@
 /** How resolvers behave, case by case: the name, the server's replies, and what glibc 2.36 and musl 1.2.3 say and send. */
-import type { Heard } from '#compile/dns/resolver/attempt'
+import type { Heard } from '#dns/resolver/attempt'
 
 /** The search list of namespace shop, with one domain of the node. */
 export const cluster = 'search shop.svc.cluster.local svc.cluster.local cluster.local corp.example\noptions ndots:5\n'

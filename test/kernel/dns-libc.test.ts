@@ -1,7 +1,7 @@
 /** glibc and musl themselves resolve names against a nameserver with chosen replies, and ask as computed. */
 import { expect, test } from 'vitest'
-import { resolveName } from '#compile/dns/resolver/resolve-name'
-import { type Libc, readResolverSettings } from '#compile/dns/resolver/resolver-settings'
+import { resolveName } from '#dns/resolver/resolve-name'
+import { type Libc, readResolverSettings } from '#dns/resolver/resolver-settings'
 import { type Case, cases, cluster, hear } from './dns-cases'
 import { describeLibc, type Laboratory, type LookedUp, openLaboratory, scriptedServer } from './dns-laboratory'
 

@@ -6,6 +6,7 @@ import { startCapture } from './capture'
 import { readConnections } from './connections'
 import { describeKernel } from './describe-kernel'
 import { createNode, type KernelNode } from './kernel-node'
+import type { Walk } from './kernel-trace'
 import {
   addRules,
   ipv4Rules,
@@ -20,7 +21,6 @@ import {
 import { fromLocal, type SentPacket } from './sent-packet'
 import { type PacketOutcome, tracePackets } from './trace-packets'
 import { startTrace, type TraceReader } from './trace-reader'
-import type { Walk } from './walk'
 
 const service = `*nat
 :SERVICE - [0:0]

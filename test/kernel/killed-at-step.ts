@@ -2,7 +2,7 @@
  * A process that attaches and publishes, and is killed right after one step of it: FOLDER NAMESPACE STEP COUNT. With
  * `slow` after them it waits at that step instead, and only attaches.
  */
-import { openAttacher, openDatapath } from '#kernel/datapath'
+import { openAttacher, openDatapath } from '#kernel/datapath/datapath'
 import { loadNative, type Native } from '#kernel/native'
 import { allowAll, denyAll, requestOf } from './datapath-lab'
 import { sleep } from './run-command'

@@ -1,8 +1,8 @@
 /** What is true of a packet of these tests where a trace must ask: a path that assumes otherwise is not the kernel's. */
 
-import type { Outcome } from '#trace/netfilter/walk-hooks'
-import { coversPattern } from '#trace/path'
-import type { Question } from '#trace/question'
+import type { Question } from '#netfilter/trace/condition'
+import type { Outcome } from '#netfilter/trace/hooks/trace-hooks'
+import { coversPattern } from '#netfilter/trace/trace-branch'
 import { linkOf, places } from '../random/node-layout'
 import { fromLocal, type SentPacket } from './sent-packet'
 import type { PacketOutcome } from './trace-packets'

@@ -1,9 +1,9 @@
 /** A table in a real kernel: loaded as a script, read back as text and as JSON. */
 
-import { printJson } from '#compile/nftables/json/print-json'
-import { printList } from '#compile/nftables/print/print-list'
-import { printScript } from '#compile/nftables/print/print-script'
-import type { Ruleset } from '#compile/nftables/ruleset'
+import { printJson } from '#netfilter/nftables/json/print-json'
+import { printList } from '#netfilter/nftables/print/print-list'
+import { printScript } from '#netfilter/nftables/print/print-script'
+import type { Ruleset } from '#netfilter/nftables/ruleset'
 import { inside } from './namespace'
 import { type CommandOutcome, mustRun, runCommand } from './run-command'
 

@@ -1,7 +1,7 @@
 /** The gallery of statements in a kernel: nft lists each of them in the words that the printers use. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { printScript } from '#compile/nftables/print/print-script'
-import { rulesetOf } from '#compile/nftables/ruleset'
+import { printScript } from '#netfilter/nftables/print/print-script'
+import { rulesetOf } from '#netfilter/nftables/ruleset'
 import { type Exhibit, gallery, type Wing } from '../golden/nftables-gallery'
 import { galleryTable } from '../golden/nftables-gallery-table'
 import { describeKernel } from './describe-kernel'

@@ -1,8 +1,8 @@
 /** kube-proxy's nftables tables in a kernel: what is computed loads, and the kernel lists it back word for word. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { printScript } from '#compile/nftables/print/print-script'
-import type { Layout } from '#compile/nftables/render/layout'
-import { rulesetOf, type Table } from '#compile/nftables/ruleset'
+import type { Layout } from '#kube-proxy/nftables/layout'
+import { printScript } from '#netfilter/nftables/print/print-script'
+import { rulesetOf, type Table } from '#netfilter/nftables/ruleset'
 import { g1Table } from '../golden/nftables-g1'
 import { ipv6Table } from '../golden/nftables-ipv6'
 import { tableOfSketch } from '../random/nftables-table'

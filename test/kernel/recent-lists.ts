@@ -1,5 +1,5 @@
 /** What `-m recent` remembers, foretold from the packets sent before: which of a packet's paths are possible now. */
-import type { Outcome } from '#trace/netfilter/walk-hooks'
+import type { Outcome } from '#netfilter/trace/hooks/trace-hooks'
 import type { PacketOutcome } from './trace-packets'
 
 export type RecentLists = {

@@ -1,7 +1,8 @@
 /** The node that a save in test/saves was taken on, as far as its rules tell, and packets that are of interest there. */
+
+import type { SurveyRow } from '#analysis/drift/survey-services'
 import { parseEndpoint, parseIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
-import type { SurveyRow } from '#verify/survey-services'
 import type { NodeSpec } from './kernel-node'
 import type { RulesPlace } from './rules'
 import { echoRequestType, fromLocal, type SentPacket } from './sent-packet'

@@ -1,12 +1,12 @@
 /** Sends packets through a node and returns what the kernel did with each. */
 import { flushConnections } from './connections'
 import type { KernelNode } from './kernel-node'
+import type { Walk } from './kernel-trace'
 import { sendFromLocal } from './local-process'
 import { sleep } from './run-command'
 import { fromLocal, type SentPacket } from './sent-packet'
 import type { SeenPacket } from './trace-event'
 import type { TraceReader } from './trace-reader'
-import type { Walk } from './walk'
 import { sendFromWire } from './wire'
 
 export type PacketOutcome = {

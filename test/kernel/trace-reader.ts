@@ -29,12 +29,12 @@ import { closeSync, ftruncateSync, mkdtempSync, openSync, readFileSync, rmSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { KernelNode } from './kernel-node'
+import { buildWalks, type Walk, watchTable } from './kernel-trace'
 import { endWithUs, inside } from './namespace'
 import { readRuleBook } from './rule-book'
 import { mustRun, toolEnvironment } from './run-command'
 import { parseTraceEvent, splitTraceEvents } from './trace-event'
 import { settle, waitUntilListening } from './trace-socket'
-import { buildWalks, type Walk, watchTable } from './walk'
 
 export type TraceReader = {
   /** The walks of all packets since the last `forget`, once the kernel and the monitor have nothing more to say. */

@@ -1,6 +1,6 @@
 /** Kubernetes tokens against a real API server, with the chart's RBAC rules. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type ClusterClient, connectCluster } from '#sources/cluster-client'
+import { type ClusterClient, connectCluster } from '#sources/cluster/client'
 import { flowPost, podPost, servicePost } from '../broker/messages'
 import { openBroker, type TestBroker } from '../broker/running-broker'
 import { chartPath } from './chart'

@@ -1,8 +1,8 @@
 /** What Cilium's cases are written with: policies on the server B, and questions in every version. */
 import { expect } from 'vitest'
-import type { CiliumOptions } from '#compile/policy/cilium-options'
+import type { CiliumOptions } from '#cilium/policy/options'
 import { type CiliumVersion, ciliumVersions } from '#model/cilium-version'
-import { askCilium, type CiliumAsked, cnp, exampleWorld } from './ask-cilium'
+import { askCilium, type CiliumAsked, cnp, exampleWorld } from './evaluate-cilium'
 import type { Raw } from './policy-objects'
 
 export const server = { endpointSelector: { matchLabels: { app: 'server' } } }

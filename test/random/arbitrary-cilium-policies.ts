@@ -1,6 +1,6 @@
 /** Random policies of the three kinds that Cilium reads, for the example world of its cases. */
 import fc from 'fast-check'
-import { ccnp, cnp } from '../policy/ask-cilium'
+import { ccnp, cnp } from '../policy/evaluate-cilium'
 import { networkPolicy, type Raw } from '../policy/policy-objects'
 
 const labels = fc.constantFrom<Raw>({}, { app: 'client' }, { app: 'server' }, { ver: 'v2' })

@@ -1,8 +1,8 @@
 /** Policies and packets of one small world, as arbitraries that shrink: few networks and ports, so that they meet often. */
 import fc from 'fast-check'
 import { type Ip, parseIp } from '#base/ip'
-import { type EntryProtocol, pathClasses } from '#compile/traffic-policy/entry'
-import type { PolicyPacket } from '#compile/traffic-policy/policy-packet'
+import { type EntryProtocol, pathClasses } from '#bpf/traffic-policy/entry'
+import type { PolicyPacket } from '#bpf/traffic-policy/policy-packet'
 import type { TrafficPolicy } from '#model/traffic-policy'
 import { pathWords, type TrafficMatch, type TrafficPolicySpec, type TrafficRule } from '#model/traffic-policy-schema'
 

@@ -1,9 +1,10 @@
 /** The API objects of a sketched cluster, and all that follows from them: the plan and the rules of one node. */
-import { selectSlices } from '#compile/endpointslices/select-slices'
-import { type NodeIptables, nodeIptables } from '#compile/node/node-iptables'
+
+import { type NodeIptables, nodeIptables } from '#kube-proxy/node/node-iptables'
 import { buildCluster } from '#manifests/build-cluster'
 import type { RawObject, RawRecord } from '#manifests/text/raw-object'
 import type { Cluster } from '#model/cluster'
+import { selectSlices } from '#services/endpointslices/select-slices'
 import { nodeName, otherNodeName, places } from './node-layout'
 import type { ClusterSketch, PodSketch, PortSketch, ServiceSketch } from './random-cluster'
 

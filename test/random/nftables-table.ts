@@ -1,9 +1,10 @@
 /** kube-proxy's nftables table for a sketched cluster. */
-import { selectSlices } from '#compile/endpointslices/select-slices'
-import type { Layout } from '#compile/nftables/render/layout'
-import { renderNftables } from '#compile/nftables/render/render-nftables'
-import type { Table } from '#compile/nftables/ruleset'
-import { planServices, proxyNodeOf } from '#compile/services/plan-services'
+
+import type { Layout } from '#kube-proxy/nftables/layout'
+import { renderNftables } from '#kube-proxy/nftables/render-nftables'
+import type { Table } from '#netfilter/nftables/ruleset'
+import { selectSlices } from '#services/endpointslices/select-slices'
+import { planServices, proxyNodeOf } from '#services/plan/plan-services'
 import { clusterOfSketch } from './cluster-objects'
 import { nodeName } from './node-layout'
 import type { ClusterSketch } from './random-cluster'

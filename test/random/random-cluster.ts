@@ -1,6 +1,6 @@
 /** Random clusters as sketches: little enough to be printed and shrunk, and enough to make every object from. */
 import type { Family } from '#base/ip'
-import type { DetectLocal, ProxySettings } from '#compile/services/proxy-settings'
+import type { DetectLocal, ProxySettings } from '#services/plan/proxy-settings'
 import { bridgeLink, nodeName, otherNodeName, outsideLink, places } from './node-layout'
 import { type Random, randomOf } from './random'
 

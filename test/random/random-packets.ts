@@ -1,8 +1,8 @@
 /** Random packets aimed at what a cluster's rules are about, and what a trace is told of such a packet. */
 import { type Family, parseIp } from '#base/ip'
-import type { ServicePlan, ServicePortPlan } from '#compile/services/service-plan'
 import type { ConnectionState, Packet } from '#model/packet'
-import type { RulesetTraceInput } from '#trace/trace-ruleset'
+import type { RulesetTraceInput } from '#netfilter/trace/trace-ruleset'
+import type { ServicePlan, ServicePortPlan } from '#services/plan/service-plan'
 import { echoRequestType, fromLocal, type SentPacket } from '../kernel/sent-packet'
 import { linkOf, places } from './node-layout'
 import type { Random } from './random'

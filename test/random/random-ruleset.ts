@@ -1,7 +1,7 @@
 /** Random rulesets in the style of those that people write: any match and target, chains that jump and go to others. */
 import type { Family } from '#base/ip'
-import { builtinChains } from '#compile/iptables/rule'
-import type { Hook } from '#trace/netfilter/view'
+import { builtinChains } from '#netfilter/iptables/rule'
+import type { Hook } from '#netfilter/trace/hooks/match-context'
 import { type Random, randomOf } from './random'
 import { randomMark } from './random-addresses'
 import { randomAskingMatch, randomMatch } from './random-matches'

@@ -1,5 +1,5 @@
 /** Seeded choices: the same seed makes the same case on every machine. */
-import { randomFrom } from '#trace/outcomes/draw-connections'
+import { randomFrom } from '#netfilter/trace/outcomes/sample-connections'
 
 export type Random = {
   /** 0 to `count` - 1. */

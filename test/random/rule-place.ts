@@ -1,6 +1,6 @@
 /** Where a random rule stands: what iptables takes there depends on the table and on the hooks that lead to it. */
 import type { Family } from '#base/ip'
-import type { Hook } from '#trace/netfilter/view'
+import type { Hook } from '#netfilter/trace/hooks/match-context'
 
 export type RuleProtocol = 'tcp' | 'udp' | 'sctp' | 'icmp' | undefined
 

@@ -1,6 +1,6 @@
 /** A ruleset without what differs from one listing of it to the next: lines, handles, moments; and without what JSON lacks. */
-import type { Expression, Verdict } from '#compile/nftables/expression'
-import { defaultReject } from '#compile/nftables/print/print-statement'
+import type { Expression, Verdict } from '#netfilter/nftables/expression'
+import { defaultReject } from '#netfilter/nftables/print/print-statement'
 import type {
   Chain,
   DataType,
@@ -10,9 +10,9 @@ import type {
   Ruleset,
   Table,
   TableFamily,
-} from '#compile/nftables/ruleset'
-import type { Match, Rule, Statement } from '#compile/nftables/statement'
-import { typesOfData } from '#compile/nftables/value-type'
+} from '#netfilter/nftables/ruleset'
+import type { Match, Rule, Statement } from '#netfilter/nftables/statement'
+import { typesOfData } from '#netfilter/nftables/value-type'
 
 /** `json`: without what nft 1.0.6 leaves out of its JSON, or tells there less exactly; `numeric`: the same of `nft -n`. */
 export type Against = 'text' | 'numeric' | 'json'

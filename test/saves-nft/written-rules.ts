@@ -1,5 +1,5 @@
 /** Rules as people write them, by the place where a kernel takes them: nft lists most of them in other words. */
-import type { Hook, TableFamily } from '#compile/nftables/ruleset'
+import type { Hook, TableFamily } from '#netfilter/nftables/ruleset'
 
 type Place = { readonly family: TableFamily; readonly type: 'filter' | 'nat'; readonly hook: Hook }
 

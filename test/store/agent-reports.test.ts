@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { AgentPost } from '#store/agents/agent-store'
 import { storeReport } from '#store/agents/store-report'
-import { type Engine, inTransaction } from '#store/engine'
+import { type Engine, inTransaction } from '#store/engines/engine'
 import { describeStores } from './describe-stores'
 
 const now = Date.now() * 1000

@@ -1,15 +1,15 @@
 /** The SQL decides as the pure functions do: holders of random histories, rows of random filters, keys of random flows. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { chooseHolder } from '#flows/choose-holder'
+import { chooseHolder } from '#flows/choose-ip-owner'
 import type { FlowCondition, FlowFilter } from '#flows/filter'
 import type { IncomingFlow, StoredFlow } from '#flows/flow'
 import { flowKeyText } from '#flows/flow-key'
-import type { Holder, HolderAnswer, PodHolder, ServiceHolder } from '#flows/holder'
+import type { Holder, HolderAnswer, PodHolder, ServiceHolder } from '#flows/ip-owner'
 import { matchesFlow } from '#flows/matches-flow'
-import { arrayText, type Engine } from '#store/engine'
+import { arrayText, type Engine } from '#store/engines/engine'
 import { describeStores } from './describe-stores'
-import { allFlows, egress, ingest, noon, putPod, putService, second } from './story'
+import { allFlows, egress, ingest, noon, putPod, putService, second } from './fixtures'
 
 const seed = Number(process.env.PORTOLAN_SEED ?? 4)
 const histories = 60

@@ -6,14 +6,14 @@ import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { backupTables, derivedTables, restorableSchemas } from '#store/backup/format'
 import { verifyBackup } from '#store/backup/read-backup'
 import { restoreBackup } from '#store/backup/restore-backup'
-import type { Engine } from '#store/engine'
-import { migrations } from '#store/migrations'
+import type { Engine } from '#store/engines/engine'
+import { migrations } from '#store/schema/migrations'
 import type { Store } from '#store/store'
 import { openBroker } from '../broker/running-broker'
 import { runWords } from '../run-words'
 import { describePostgres, describeStores } from './describe-stores'
+import { allFlows, day, egress, ingest, noon, putPod, putService } from './fixtures'
 import { createDatabase } from './shared-postgres'
-import { allFlows, day, egress, ingest, noon, putPod, putService } from './story'
 
 const folder = mkdtempSync(join(tmpdir(), 'portolan-backup-'))
 afterAll(() => rmSync(folder, { recursive: true }))

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { describeStores } from './describe-stores'
-import { allFlows, day, egress, ingest, noon, putPod } from './story'
+import { allFlows, day, egress, ingest, noon, putPod } from './fixtures'
 
 describeStores('carried flows', (opened) => {
   test('the map and the timeline do not count expired hits as recent', async () => {

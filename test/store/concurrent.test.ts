@@ -5,8 +5,8 @@ import { Failure } from '#base/failure'
 import { openStore } from '#store/open-store'
 import type { StoreEvent } from '#store/store'
 import { describePostgres, describeStores } from './describe-stores'
+import { allFlows, egress, ingest, noon, putPod, second } from './fixtures'
 import { startPostgres } from './postgres'
-import { allFlows, egress, ingest, noon, putPod, second } from './story'
 
 describeStores('batches in parallel', (opened) => {
   test('rows that all of them share are stored once, and their sum is exact', async () => {

@@ -1,13 +1,13 @@
 /** Flows added up for policies: fewer rows where there may be, and the same policies. */
 import { expect, test } from 'vitest'
+import { gatherFlows, startGathering } from '#analysis/generate/gather-flows'
+import { generatePolicies } from '#analysis/generate/generate-policies'
 import { emptyDirectory } from '#flows/directory'
 import { everyFlow, type FlowFilter } from '#flows/filter'
 import type { StoredFlow } from '#flows/flow'
-import { gatherFlows, startGathering } from '#generate/gather-flows'
-import { generatePolicies } from '#generate/generate-policies'
 import type { Store } from '#store/store'
 import { describePostgres, describeStores } from './describe-stores'
-import { egress, ingest, noon, putPod, second } from './story'
+import { egress, ingest, noon, putPod, second } from './fixtures'
 
 const web = { labels: { app: 'web' }, workload: { kind: 'Deployment', name: 'web' } }
 const db = { labels: { app: 'db' }, workload: { kind: 'StatefulSet', name: 'db' } }

@@ -1,12 +1,12 @@
 /** Runs one suite on both databases: the embedded one in memory, and a PostgreSQL of its own, or why there is none. */
 
 import { afterAll, beforeAll, beforeEach, describe } from 'vitest'
-import { distribute } from '#store/distribute'
-import { openEmbedded } from '#store/embedded-engine'
-import type { Engine } from '#store/engine'
-import { migrate } from '#store/migrate'
+import { distribute } from '#store/engines/distribute'
+import { openEmbedded } from '#store/engines/embedded-engine'
+import type { Engine } from '#store/engines/engine'
+import { openPostgres } from '#store/engines/postgres-engine'
 import { storeOf } from '#store/open-store'
-import { openPostgres } from '#store/postgres-engine'
+import { migrate } from '#store/schema/migrate'
 import type { Store } from '#store/store'
 import { findPostgres } from './postgres'
 import { citusUrl, createCitusDatabase, createDatabase, type TestDatabase } from './shared-postgres'

@@ -14,9 +14,9 @@ import {
 import { hostname, tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { lockDirectory } from '#store/directory-lock'
+import { lockDirectory } from '#store/engines/directory-lock'
 import { openStore } from '#store/open-store'
-import { allFlows, egress, ingest, noon } from './story'
+import { allFlows, egress, ingest, noon } from './fixtures'
 
 const folder = mkdtempSync(join(tmpdir(), 'portolan-store-'))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))

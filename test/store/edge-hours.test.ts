@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Store } from '#store/store'
 import { describeStores } from './describe-stores'
-import { egress, ingest, noon, second } from './story'
+import { egress, ingest, noon, second } from './fixtures'
 
 const seed = Number(process.env.PORTOLAN_SEED ?? 4)
 const hour = 3_600 * second

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { EdgeQuery } from '#store/store'
 import { describeStores } from './describe-stores'
-import { day, egress, ingest, noon, putPod, putService, second } from './story'
+import { day, egress, ingest, noon, putPod, putService, second } from './fixtures'
 
 const window = { windowSeconds: 600 }
 

@@ -1,13 +1,13 @@
 /** Late reports, retries, rollups and pruning. */
 import { expect, test } from 'vitest'
+import { gatherFlows, startGathering } from '#analysis/generate/gather-flows'
+import { generatePolicies } from '#analysis/generate/generate-policies'
 import { knownPod } from '#broker/directory-records'
 import { emptyDirectory } from '#flows/directory'
-import { gatherFlows, startGathering } from '#generate/gather-flows'
-import { generatePolicies } from '#generate/generate-policies'
 import { printPodAnswer } from '#wire/owner-record'
 import { readPostedPod } from '#wire/pod-record'
 import { describeStores } from './describe-stores'
-import { allFlows, day, egress, ingest, noon, peerOf, putPod, second } from './story'
+import { allFlows, day, egress, ingest, noon, peerOf, putPod, second } from './fixtures'
 
 const page = { limit: 100 }
 const lastDay = { since: noon - day, until: noon + second, terms: [] }

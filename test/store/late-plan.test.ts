@@ -1,9 +1,9 @@
 /** The late pass on PostgreSQL whose statistics are behind: no step compares each row with each. */
 import { expect, test } from 'vitest'
-import type { Engine, Session } from '#store/engine'
-import { lateResolve } from '#store/late-resolve'
+import type { Engine, Session } from '#store/engines/engine'
+import { lateResolve } from '#store/owners/late-resolve'
 import { describePostgres } from './describe-stores'
-import { egress, ingest, noon, putPod, second } from './story'
+import { egress, ingest, noon, putPod, second } from './fixtures'
 
 const rowsOfChunk = 2000
 

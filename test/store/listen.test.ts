@@ -1,8 +1,8 @@
 /** Listening on PostgreSQL that ends and begins again at once. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import type { Engine } from '#store/engine'
-import { listenerName } from '#store/postgres-engine'
+import type { Engine } from '#store/engines/engine'
+import { listenerName } from '#store/engines/postgres-engine'
 import { describePostgres } from './describe-stores'
 
 describePostgres('listening', (opened) => {

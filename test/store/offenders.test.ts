@@ -1,9 +1,9 @@
 /** Peers of denied flows, however long their names. */
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
-import type { JudgedFlows } from '#store/audit-store'
+import type { JudgedFlows } from '#store/audit/audit-store'
 import { describeStores } from './describe-stores'
-import { egress, ingest, noon, putPod } from './story'
+import { egress, ingest, noon, putPod } from './fixtures'
 
 const policy = { kind: 'NetworkPolicy', namespace: 'n'.repeat(253), name: 'p'.repeat(253) }
 /** Nothing that a database could compress: namespace, kind and name of 1024 bytes each. */

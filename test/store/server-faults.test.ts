@@ -4,8 +4,8 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { openStore } from '#store/open-store'
 import { describePostgres } from './describe-stores'
+import { allFlows, day, egress, ingest, noon, putPod } from './fixtures'
 import { createDatabase, runSql } from './shared-postgres'
-import { allFlows, day, egress, ingest, noon, putPod } from './story'
 
 const flow = egress('8.8.8.8', noon)
 const patiently = { timeout: 30_000 }

@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { printInstant } from '#flows/instant'
-import { openEmbedded } from '#store/embedded-engine'
-import { migrate } from '#store/migrate'
+import { openEmbedded } from '#store/engines/embedded-engine'
+import { openPostgres } from '#store/engines/postgres-engine'
 import { storeOf } from '#store/open-store'
-import { openPostgres } from '#store/postgres-engine'
+import { migrate } from '#store/schema/migrate'
 import type { EdgeEnd, Store } from '#store/store'
 import { describePostgres } from './describe-stores'
-import { allFlows, at, egress, ingest, noon, putPod } from './story'
+import { allFlows, at, egress, ingest, noon, putPod } from './fixtures'
 
 type Opened = Awaited<ReturnType<typeof openEmbedded>>
 

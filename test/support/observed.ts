@@ -1,11 +1,16 @@
 /** Flows and directories for tests, in few words. */
 import { load } from 'js-yaml'
+import type { TargetChoice } from '#analysis/generate/choose-targets'
+import { gatherFlows, startGathering } from '#analysis/generate/gather-flows'
+import {
+  type Generated,
+  type GenerateOptions,
+  generatePolicies,
+  type PolicyKind,
+} from '#analysis/generate/generate-policies'
 import { type Directory, emptyDirectory, type KnownPod, type KnownService } from '#flows/directory'
 import { type Instant, parseInstant } from '#flows/instant'
 import type { ObservedFlow, ObservedPeer } from '#flows/observed-flow'
-import type { TargetChoice } from '#generate/choose-targets'
-import { gatherFlows, startGathering } from '#generate/gather-flows'
-import { type Generated, type GenerateOptions, generatePolicies, type PolicyKind } from '#generate/generate-policies'
 
 export const at = (text: string): Instant => parseInstant(text) ?? Number.NaN
 

@@ -1,10 +1,10 @@
 /** Writes the node, interface and pod into the status of VPCAttachments that local pods name. */
 import { Failure } from '#base/failure'
 import type { VpcAttachmentSpec, VpcAttachmentStatus } from '#model/attachment-schema'
-import { type ClusterClient, statusOf } from '#sources/cluster-client'
-import type { ApiObject } from '#sources/cluster-informer'
+import { type ClusterClient, statusOf } from '#sources/cluster/client'
+import type { ApiObject } from '#sources/cluster/informer'
+import { applyStatus, trafficPath } from '#sources/cluster/watch-cluster'
 import { reasonOf } from '#sources/system-error'
-import { applyStatus, trafficPath } from '#sources/watch-cluster'
 import { agentFieldManager } from './field-owner'
 import { parseLocalPod } from './local-pod'
 import type { Placement } from './pod-attacher'

@@ -1,8 +1,8 @@
 /** Writes this node's entry in the status of TrafficPolicyBindings, with server-side apply. */
 import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-schema'
-import type { ClusterClient } from '#sources/cluster-client'
-import type { ApiObject } from '#sources/cluster-informer'
-import { applyStatus } from '#sources/watch-cluster'
+import type { ClusterClient } from '#sources/cluster/client'
+import type { ApiObject } from '#sources/cluster/informer'
+import { applyStatus } from '#sources/cluster/watch-cluster'
 import { printStatusPatch, type StatusPatch } from '#wire/status-file'
 import type { StatusSink } from '../status-sink'
 import { agentFieldManager } from './field-owner'

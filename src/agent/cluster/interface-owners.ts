@@ -1,7 +1,7 @@
 /** Records which interface was attached for which pod, as empty directories next to the pins, so a restart keeps it. */
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { foldersOf } from '#kernel/datapath-tables'
+import { foldersOf } from '#kernel/datapath/tables'
 
 export type InterfaceOwners = {
   /** Interface index by pod UID. */

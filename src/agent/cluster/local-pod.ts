@@ -1,7 +1,7 @@
 /** The facts about a pod that enforcement needs. */
 
 import { attachmentAnnotation } from '#model/pod-attachment'
-import type { ApiObject } from '#sources/cluster-informer'
+import type { ApiObject } from '#sources/cluster/informer'
 
 export type LocalPod = {
   readonly namespace: string

@@ -1,8 +1,8 @@
 /** Attaches the datapath to the interfaces of annotated pods, and detaches it when a pod opts out. */
 import { Failure } from '#base/failure'
-import type { HeldInterface } from '#kernel/datapath'
-import { type PodNetwork, readPodNetwork } from '#kernel/pod-interface'
-import { listInterfaces, type NetworkInterface } from '#kernel/rtnetlink'
+import type { HeldInterface } from '#kernel/datapath/datapath'
+import { type PodNetwork, readPodNetwork } from '#kernel/netlink/pod-interface'
+import { listInterfaces, type NetworkInterface } from '#kernel/netlink/rtnetlink'
 import { reasonOf } from '#sources/system-error'
 import type { AgentLog } from '../agent-log'
 import type { KernelDatapath, KernelPlace } from '../kernel-datapath'

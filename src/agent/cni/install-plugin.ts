@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, wr
 import { join, resolve } from 'node:path'
 import { Failure } from '#base/failure'
 import { isRecord, type RawRecord } from '#manifests/text/raw-object'
-import { parseJson } from '#sources/cluster-request'
+import { parseJson } from '#sources/cluster/request'
 import { annotationsCapability, printPluginScript } from './plugin-script'
 
 /** `runDir` must have the same path on the host and in the agent's container. */

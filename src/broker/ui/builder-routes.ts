@@ -7,7 +7,7 @@ import { Problem } from '#wire/problem'
 import { word } from '#wire/schema-parts'
 import type { App } from '../app'
 import type { Broker } from '../broker'
-import { closedQuery, v1Read } from '../v1-parts'
+import { closedQuery, v1Read } from '../routes/v1-parameters'
 import type { UiBackend } from './ui-backend'
 import { workloadFlowReader } from './workload-flows'
 

@@ -7,7 +7,7 @@ import { type Context, perContext } from '#query/context'
 import { ChecksRecord } from '#wire/analysis-record'
 import { Problem } from '#wire/problem'
 import type { App } from '../app'
-import { v1Read } from '../v1-parts'
+import { v1Read } from '../routes/v1-parameters'
 import { requireObjects, type UiBackend } from './ui-backend'
 
 export function addChecksRoute(app: App, backend: UiBackend): void {

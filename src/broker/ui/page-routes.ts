@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { sendProblem } from '../answer-problem'
 import type { App } from '../app'
+import { sendProblem } from '../http/send-problem'
 
 const views = ['/', '/flows', '/policy', '/path', '/checks']
 

@@ -5,9 +5,9 @@ import { describePath } from '#query/map/describe-path'
 import { PathRecord } from '#wire/analysis-record'
 import { Problem } from '#wire/problem'
 import { word } from '#wire/schema-parts'
-import { sendProblem } from '../answer-problem'
 import type { App } from '../app'
-import { closedQuery, v1Read } from '../v1-parts'
+import { sendProblem } from '../http/send-problem'
+import { closedQuery, v1Read } from '../routes/v1-parameters'
 import { requireObjects, type UiBackend } from './ui-backend'
 
 export function addPathRoute(app: App, backend: UiBackend): void {

@@ -1,13 +1,13 @@
 /** A server with only the web UI and its analysis routes, for `portolan ui`. */
 import { printEndpoint } from '#base/ip'
 import type { ObjectFeed } from '#sources/object-feed'
-import { isLoopbackName } from '../access'
+import { isLoopbackName } from '../auth/access'
+import { buildTokenBook } from '../auth/tokens'
 import { buildServer } from '../build-server'
 import { systemClock } from '../clock'
+import { closeServer, type Listen, openPort } from '../http/open-port'
 import type { Logger } from '../log'
-import { closeServer, type Listen, openPort } from '../open-port'
 import { readSettings } from '../settings'
-import { buildTokenBook } from '../tokens'
 import { addUiRoutes } from './ui-routes'
 
 type UiOptions = {

@@ -3,7 +3,7 @@ import { printInstant } from '#flows/instant'
 import { TimelineRecord } from '#wire/map-record'
 import type { App } from '../app'
 import type { Broker } from '../broker'
-import { closedQuery, flowParameters, v1Read } from '../v1-parts'
+import { closedQuery, flowParameters, v1Read } from '../routes/v1-parameters'
 import { microsPerHour, readTrafficFilter } from './traffic-filter'
 
 const targetBuckets = 30

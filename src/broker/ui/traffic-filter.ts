@@ -1,8 +1,8 @@
 /** The flow filter of a UI request. The time range defaults to the last 24 hours. */
 import type { FastifyReply } from 'fastify'
-import type { TrafficFilter } from '#store/traffic-store'
+import type { TrafficFilter } from '#store/reads/traffic-store'
 import type { Broker } from '../broker'
-import { readFlowFilter } from '../v1-parts'
+import { readFlowFilter } from '../routes/v1-parameters'
 
 export const microsPerHour = 3_600_000_000
 

@@ -2,7 +2,7 @@
 import { listTargets } from '#query/map/list-targets'
 import { ServerRecord, TargetList } from '#wire/map-record'
 import type { App } from '../app'
-import { v1Read } from '../v1-parts'
+import { v1Read } from '../routes/v1-parameters'
 import { addBuilderRoutes } from './builder-routes'
 import { addChecksRoute } from './checks-route'
 import { addExplanationRoute } from './explanation-route'

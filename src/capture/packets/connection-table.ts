@@ -1,8 +1,8 @@
 /** The bounded table of connections, updated from packet activity and TrafficPolicy denials. */
 import { LRUCache } from 'lru-cache'
-import { ipProtocols, packetKinds, toPodShift } from '#compile/capture/capture-maps'
-import { hasUnicastLocal, packTuple, type Tuple, tupleAddress, tupleProtocol } from '#compile/capture/tuple'
-import type { Denial } from '#compile/traffic-policy/parse-event'
+import { ipProtocols, packetKinds, toPodShift } from '#bpf/capture/capture-maps'
+import { hasUnicastLocal, packTuple, type Tuple, tupleAddress, tupleProtocol } from '#bpf/capture/tuple'
+import type { Denial } from '#bpf/traffic-policy/parse-event'
 import type { Instant } from '#flows/instant'
 import type { Activity } from '#kernel/capture/packet-tap'
 import type { CaptureHealth } from '../capture-health'

@@ -1,6 +1,6 @@
 /** The state of one connection at one pod, and the direction and outcome that follow from it. */
-import { ipProtocols, packetKinds, toPodShift } from '#compile/capture/capture-maps'
-import { type Tuple, tuplePort, tupleProtocol } from '#compile/capture/tuple'
+import { ipProtocols, packetKinds, toPodShift } from '#bpf/capture/capture-maps'
+import { type Tuple, tuplePort, tupleProtocol } from '#bpf/capture/tuple'
 import type { Direction } from '#flows/flow'
 import type { FlowFailure } from '#flows/flow-detail'
 import { type Instant, microsPerSecond } from '#flows/instant'

@@ -1,7 +1,7 @@
 /** The BPF flow source: joins packet activity, conntrack, DNS responses, ICMP errors and TrafficPolicy denials. */
-import { parseIcmpError } from '#compile/capture/parse-icmp-error'
-import { tupleProtocol } from '#compile/capture/tuple'
-import type { Denial } from '#compile/traffic-policy/parse-event'
+import { parseIcmpError } from '#bpf/capture/parse-icmp-error'
+import { tupleProtocol } from '#bpf/capture/tuple'
+import type { Denial } from '#bpf/traffic-policy/parse-event'
 import { microsPerSecond } from '#flows/instant'
 import { type Conntrack, openConntrack } from '#kernel/capture/conntrack'
 import { openPacketTap, type Sample } from '#kernel/capture/packet-tap'

@@ -1,7 +1,7 @@
 /** Turns connections into flows once their pod, direction and outcome are known. */
 import { LRUCache } from 'lru-cache'
-import { ipProtocols, packetKinds } from '#compile/capture/capture-maps'
-import { tupleAddress, tupleProtocol } from '#compile/capture/tuple'
+import { ipProtocols, packetKinds } from '#bpf/capture/capture-maps'
+import { tupleAddress, tupleProtocol } from '#bpf/capture/tuple'
 import type { Direction } from '#flows/flow'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { CaptureHealth } from '../capture-health'

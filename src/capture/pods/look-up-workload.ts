@@ -1,8 +1,8 @@
 /** Finds a pod's top-level workload by reading its ReplicaSet or Job. */
 import { LRUCache } from 'lru-cache'
-import type { Labels, Workload } from '#flows/holder'
-import { ownerOf } from '#flows/owner'
-import type { ClusterClient } from '#sources/cluster-client'
+import type { Labels, Workload } from '#flows/ip-owner'
+import { ownerOf } from '#flows/pod-workload'
+import type { ClusterClient } from '#sources/cluster/client'
 import type { NodePod } from './pod-table'
 
 export type OwnerReference = {

@@ -2,8 +2,9 @@
  * Which pod owned an address on this node, and when. The API reports a pod's IP seconds after its first packet and its
  * end seconds after the IP is released, so the lifetime of the pod's interface decides where it is known.
  */
-import type { Labels, Workload } from '#flows/holder'
+
 import { type Instant, microsPerSecond } from '#flows/instant'
+import type { Labels, Workload } from '#flows/ip-owner'
 import type { ReportedPod } from '#wire/agent-report'
 
 export type NodePod = {

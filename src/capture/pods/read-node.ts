@@ -3,7 +3,7 @@ import { networkInterfaces } from 'node:os'
 import { canonicalIp, parseIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
 import { parseInstant } from '#flows/instant'
-import type { ClusterClient } from '#sources/cluster-client'
+import type { ClusterClient } from '#sources/cluster/client'
 import type { NodeReport } from '#wire/agent-report'
 
 export type NodeFacts = NonNullable<NodeReport['node']>

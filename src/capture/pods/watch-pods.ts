@@ -1,9 +1,9 @@
 /** Feeds the pod table from a watch of this node's pods. */
 import { canonicalAddresses } from '#flows/address'
-import type { Labels } from '#flows/holder'
 import { type Instant, microsPerSecond, parseInstant } from '#flows/instant'
-import type { ClusterClient } from '#sources/cluster-client'
-import { type ApiObject, type Informer, startInformer } from '#sources/cluster-informer'
+import type { Labels } from '#flows/ip-owner'
+import type { ClusterClient } from '#sources/cluster/client'
+import { type ApiObject, type Informer, startInformer } from '#sources/cluster/informer'
 import type { CaptureClock } from '../capture-clock'
 import { createWorkloadLookup, type OwnerReference } from './look-up-workload'
 import type { PodTable } from './pod-table'

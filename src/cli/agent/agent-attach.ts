@@ -1,7 +1,7 @@
 /** `portolan agent attach`: an interface is put under policy, before its link is up: from a CNI chain, or for an edge. */
 import { type Command, Option } from 'commander'
-import { modeNumbers } from '#compile/traffic-policy/datapath-maps'
-import type { Attached } from '#kernel/attach-once'
+import { modeNumbers } from '#bpf/traffic-policy/datapath-maps'
+import type { Attached } from '#kernel/datapath/attach-once'
 import type { CommandContext, ExitCode } from '../command'
 import type { Io } from '../io'
 import { asInterface, asNumber } from '../options'
@@ -43,7 +43,7 @@ export function addAgentAttach(agent: Command, { io, end }: CommandContext): voi
 
 async function runAttach(io: Io, name: string, options: AttachOptions): Promise<ExitCode> {
   const native = await openNative(io)
-  const { attachOnce } = await import('#kernel/attach-once')
+  const { attachOnce } = await import('#kernel/datapath/attach-once')
   const { netns, side = netns === undefined ? 'host' : 'workload', vpc, mode } = options
   const attached = attachOnce({
     name,

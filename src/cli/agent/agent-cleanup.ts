@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { Failure } from '#base/failure'
 import { countOf } from '#base/text'
-import type { ClusterOptions } from '#sources/cluster-config'
+import type { ClusterOptions } from '#sources/cluster/kubeconfig'
 import { reasonOf } from '#sources/system-error'
 import type { CommandContext, ExitCode } from '../command'
 import type { Io } from '../io'
@@ -23,7 +23,7 @@ export function addAgentCleanup(agent: Command, { io, end }: CommandContext): vo
 }
 
 async function runCleanup(io: Io, flags: CleanupFlags): Promise<ExitCode> {
-  const { removeDatapath } = await import('#kernel/remove-datapath')
+  const { removeDatapath } = await import('#kernel/datapath/remove-datapath')
   const { removePlugin } = await import('#agent/cni/install-plugin')
   const { withdrawStatus } = await import('#agent/cluster/withdraw-status')
   const native = await openNative(io)

@@ -1,7 +1,7 @@
 /** `portolan agent mode`: what this node's datapath does with policy, read from its pinned table or changed in it. */
 import { Argument, type Command, Option } from 'commander'
-import { modeNumbers } from '#compile/traffic-policy/datapath-maps'
-import type { NodeMode } from '#kernel/node-mode'
+import { modeNumbers } from '#bpf/traffic-policy/datapath-maps'
+import type { NodeMode } from '#kernel/datapath/node-mode'
 import type { CommandContext, ExitCode } from '../command'
 import type { Io } from '../io'
 import { addBpffsOption, type BpffsOption, openNative } from './bpffs-option'
@@ -30,7 +30,7 @@ const codes: Readonly<Record<NodeMode['mode'], ExitCode>> = { off: 0, audit: 0, 
 
 async function runMode(io: Io, mode: Mode | undefined, { bpffs: folder, output }: ModeOptions): Promise<ExitCode> {
   const native = await openNative(io)
-  const { readNodeMode, setNodeMode } = await import('#kernel/node-mode')
+  const { readNodeMode, setNodeMode } = await import('#kernel/datapath/node-mode')
   if (mode !== undefined) setNodeMode({ folder, native }, mode)
   const found = readNodeMode({ folder, native })
   io.out(output === 'json' ? `${JSON.stringify(found, undefined, 2)}\n` : `${found.mode}\n`)

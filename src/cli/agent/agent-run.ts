@@ -5,10 +5,10 @@ import type { PathMark } from '#agent/agent-options'
 import type { KernelDatapath } from '#agent/kernel-datapath'
 import type { RunningAgent } from '#agent/start-agent'
 import { Failure } from '#base/failure'
+import { type EnforcedMode, modeNumbers } from '#bpf/traffic-policy/datapath-maps'
 import type { RunningCapture } from '#capture/start-capture'
-import { type EnforcedMode, modeNumbers } from '#compile/traffic-policy/datapath-maps'
-import type { ClusterClient } from '#sources/cluster-client'
-import type { ClusterOptions } from '#sources/cluster-config'
+import type { ClusterClient } from '#sources/cluster/client'
+import type { ClusterOptions } from '#sources/cluster/kubeconfig'
 import type { CommandContext, ExitCode } from '../command'
 import type { Io } from '../io'
 import { addObjectOptions, asBoolean } from '../options'
@@ -171,7 +171,7 @@ async function startPolicy(
   const { systemClock } = await import('#agent/agent-clock')
   const { noStatus, statusFiles } = await import('#agent/status-sink')
   const { modeOfKernel, openKernelDatapath, watchInterfaces } = await import('#agent/kernel-datapath')
-  const { pathPrefixFile } = await import('#agent/path-prefix-keeper')
+  const { pathPrefixFile } = await import('#agent/sync-path-prefixes')
   const { nativeOf } = await import('#kernel/faults')
   const faults = process.env.PORTOLAN_FAULTS ?? ''
   if (faults !== '') log.warn({ faults }, 'faults are injected by PORTOLAN_FAULTS')
@@ -235,7 +235,7 @@ async function checkPaths(from: readonly string[], status: string | undefined): 
 async function checkPrefixes(path: string): Promise<void> {
   const { readText } = await import('#sources/read-text')
   const { readPathPrefixes } = await import('#enforce/path-prefixes')
-  const { describeProblems } = await import('#compile/traffic-policy/compile-policy')
+  const { describeProblems } = await import('#bpf/traffic-policy/compile-policy')
   const reading = readPathPrefixes(await readText(path))
   if (reading.kind === 'prefixes') return
   throw new Failure(

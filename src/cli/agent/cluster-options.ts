@@ -3,8 +3,8 @@ import { type Command, InvalidArgumentError } from 'commander'
 import type { CniDirectories } from '#agent/cni/install-plugin'
 import { Failure } from '#base/failure'
 import { parseEndpoint, printIp } from '#base/ip'
-import type { ClusterClient } from '#sources/cluster-client'
-import type { ClusterOptions } from '#sources/cluster-config'
+import type { ClusterClient } from '#sources/cluster/client'
+import type { ClusterOptions } from '#sources/cluster/kubeconfig'
 import type { Io } from '../io'
 
 export type Listen = { readonly address: string; readonly port: number } | 'none'
@@ -12,7 +12,7 @@ export type CniFlags = { readonly cniConfDir?: string; readonly cniBinDir: strin
 
 /** `remedy` says how to run the command without a cluster. */
 export async function requireCluster(io: Io, flags: ClusterOptions, remedy: string): Promise<ClusterClient> {
-  const { connectCluster } = await import('#sources/cluster-client')
+  const { connectCluster } = await import('#sources/cluster/client')
   const client = await connectCluster({ ...flags, environment: process.env, say: (line) => io.err(`${line}\n`) })
   if (client !== undefined) return client
   throw new Failure('usage.bad-argument', `no kubeconfig or service account found; add --kubeconfig FILE, or ${remedy}`)

@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander'
 import { dump } from 'js-yaml'
 import { Failure } from '#base/failure'
 import type { ObjectStore } from '#controller/object-store'
-import type { ClusterOptions } from '#sources/cluster-config'
+import type { ClusterOptions } from '#sources/cluster/kubeconfig'
 import type { CommandContext, ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, asBoolean } from '../options'
@@ -106,7 +106,7 @@ async function runOnce(
   store: ObjectStore,
   { output = 'text', trafficPolicy }: ControllerFlags,
 ): Promise<ExitCode> {
-  const { surveyConditions } = await import('#enforce/condition-survey')
+  const { surveyConditions } = await import('#enforce/compute-conditions')
   const { patchOf } = await import('#controller/start-controller')
   const { printConditionTables } = await import('./print-conditions')
   const { cluster, findings, isPartial } = await store.read()

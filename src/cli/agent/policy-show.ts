@@ -3,16 +3,16 @@ import { hostname } from 'node:os'
 import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { listOf } from '#base/text'
-import { compiledDefaultDenyAll, defaultDenyAll } from '#compile/traffic-policy/default-deny-all'
-import { type Direction, pathClasses } from '#compile/traffic-policy/entry'
-import { ruleNameHash } from '#compile/traffic-policy/print-snapshot'
-import type { Snapshot } from '#compile/traffic-policy/snapshot'
+import { compiledDefaultDenyAll, defaultDenyAll } from '#bpf/traffic-policy/default-deny-all'
+import { type Direction, pathClasses } from '#bpf/traffic-policy/entry'
+import { ruleNameHash } from '#bpf/traffic-policy/print-snapshot'
+import type { Snapshot } from '#bpf/traffic-policy/snapshot'
+import { type Wanted, type WantedInterface, wantedOfNode } from '#enforce/desired-state'
 import { mergeStatuses } from '#enforce/merge-status'
 import { printPathPrefixes } from '#enforce/path-prefixes'
 import { findRow } from '#enforce/plan-node'
-import { type Wanted, type WantedInterface, wantedOfNode } from '#enforce/wanted-node'
-import type { NodeMode } from '#kernel/node-mode'
-import type { DatapathReading, DirectionReading } from '#kernel/read-datapath'
+import type { NodeMode } from '#kernel/datapath/node-mode'
+import type { DatapathReading, DirectionReading } from '#kernel/datapath/read-datapath'
 import type { Cluster } from '#model/cluster'
 import { keyOf } from '#model/meta'
 import { uidOf } from '#model/traffic-policy'
@@ -96,7 +96,7 @@ async function runPolicyShow(io: Io, asked: Asked, open: OpenNode): Promise<Exit
 async function readShown(io: Io, { status, ...flags }: Asked): Promise<Cluster> {
   const { cluster } = await readObjects(io, flags, { command: 'policy show' })
   if (status === undefined) return cluster
-  const { readStatusFolder } = await import('#sources/status-folder')
+  const { readStatusFolder } = await import('#sources/status-directory')
   const said = readStatusFolder(status)
   for (const trouble of said.troubles) io.err(`${trouble}\n`)
   return mergeStatuses(cluster, said)
@@ -105,8 +105,8 @@ async function readShown(io: Io, { status, ...flags }: Asked): Promise<Cluster> 
 async function openKernelNode(io: Io, folder: string): Promise<OpenedNode> {
   try {
     const native = await openNative(io)
-    const { readNodeMode } = await import('#kernel/node-mode')
-    const { readDatapath } = await import('#kernel/read-datapath')
+    const { readNodeMode } = await import('#kernel/datapath/node-mode')
+    const { readDatapath } = await import('#kernel/datapath/read-datapath')
     const mode = readNodeMode({ folder, native })
     const datapath = attempt(() => readDatapath({ folder, native }))
     const isAbsent = 'why' in datapath && mode.mode === 'unknown'

@@ -1,8 +1,8 @@
 /** What a controller judged, as `kubectl get` shows it: a table for each kind. */
 
 import { printTable, type TerminalStyle } from '#base/terminal'
+import type { JudgedObject } from '#enforce/compute-conditions'
 import type { Condition } from '#enforce/condition'
-import type { JudgedObject } from '#enforce/condition-survey'
 import type { Cluster } from '#model/cluster'
 import { keyOf } from '#model/meta'
 

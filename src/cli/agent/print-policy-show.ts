@@ -1,8 +1,8 @@
 /** One attachment as its node has it: both directions with what they are to have, what is said of them and what they hold. */
 import { dump } from 'js-yaml'
 import { fitText, printTable, type TerminalStyle } from '#base/terminal'
-import type { Direction } from '#compile/traffic-policy/entry'
-import type { FallbackReason } from '#compile/traffic-policy/reasons'
+import type { Direction } from '#bpf/traffic-policy/entry'
+import type { FallbackReason } from '#bpf/traffic-policy/reasons'
 
 export type ShownRule = {
   /** Null where cluster and snapshot do not agree on it. */

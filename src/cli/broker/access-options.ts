@@ -3,8 +3,8 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { Failure } from '#base/failure'
 import { parseIp } from '#base/ip'
 import { parsePrefix } from '#base/prefix'
-import { type Certificate, readCertificate } from '#broker/certificate'
-import type { ClusterClient } from '#sources/cluster-client'
+import { type Certificate, readCertificate } from '#broker/auth/certificate'
+import type { ClusterClient } from '#sources/cluster/client'
 import type { ObjectFlags } from '../input/read-inputs-objects'
 import type { Io } from '../io'
 
@@ -36,7 +36,7 @@ export function certificateOf({ tlsCertFile, tlsKeyFile }: AccessFlags): Certifi
 
 export async function connectAuthCluster(io: Io, flags: AccessFlags): Promise<ClusterClient | undefined> {
   if (flags.kubernetesAuth === undefined) return undefined
-  const { connectCluster } = await import('#sources/cluster-client')
+  const { connectCluster } = await import('#sources/cluster/client')
   const client = await connectCluster({ ...flags, environment: process.env, say: (message) => io.err(`${message}\n`) })
   if (client !== undefined) return client
   throw new Failure(

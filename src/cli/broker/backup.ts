@@ -6,7 +6,7 @@ import type { Command } from 'commander'
 import { Failure } from '#base/failure'
 import { countOf } from '#base/text'
 import { type VerifiedBackup, verifyBackup } from '#store/backup/read-backup'
-import { syncDirectory } from '#store/sync-files'
+import { syncDirectory } from '#store/engines/sync-files'
 import type { CommandContext } from '../command'
 import { addBrokerOptions, type BrokerFlags, openClient } from './broker-client'
 

@@ -4,8 +4,8 @@ import type { Static, TSchema } from 'typebox'
 import { Failure } from '#base/failure'
 import { isJsonObject } from '#wire/schema-parts'
 import { brokerToken, parseBrokerUrl } from './broker-address'
-import { answerReader } from './broker-answer'
-import { brokenOff, swapped, troubleOf, unreachable } from './broker-trouble'
+import { brokenOff, swapped, troubleOf, unreachable } from './broker-errors'
+import { answerReader } from './broker-response'
 
 export type BrokerFlags = { readonly broker: string; readonly tokenFile?: string }
 

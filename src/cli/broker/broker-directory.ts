@@ -8,8 +8,8 @@ import { canonicalAddress } from '#flows/address'
 import type { Directory, KnownPod, KnownService } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { PodAnswer, ServiceAnswer } from '#wire/owner-record'
-import { answerReader } from './broker-answer'
 import type { BrokerClient } from './broker-client'
+import { answerReader } from './broker-response'
 
 /** The flows of one namespace. */
 export type DirectoryScope = { readonly namespace: string; readonly flows: readonly ObservedFlow[] }

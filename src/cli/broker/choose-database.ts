@@ -4,7 +4,7 @@ import { Failure } from '#base/failure'
 import { hidePasswords } from '#broker/log'
 import { readSettings, type Settings } from '#broker/settings'
 import type { StoreOptions } from '#store/open-store'
-import { requireFolder } from '../input/require-folder'
+import { requireFolder } from '../input/require-directory'
 
 export type DatabaseFlags = {
   readonly data?: string

@@ -12,7 +12,7 @@ import { type ContextFlags, contextOf, readQueryObjects } from '../input/read-co
 import { readNodeDumps } from '../input/read-inputs'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, asCidrs, asNamespace, asText, collect } from '../options'
-import { addPolicyWorldOptions } from '../policy/policy-world'
+import { addPolicyWorldOptions } from '../policy/engine-options'
 import { printReport } from '../print-report'
 import { printCheck, printCheckMarkdown } from './print-check'
 import { printSarif } from './print-sarif'

@@ -1,12 +1,13 @@
 /** Prints the result of `check` for a terminal or as Markdown. */
+
+import { describeConnections } from '#analysis/policy/connection-text'
+import type { MatrixChange } from '#analysis/policy/matrix/diff-matrices'
+import { printDiffMarkdown, printDiffText } from '#analysis/policy/matrix/print-matrix'
 import { printOrigin } from '#base/finding'
 import { markdownText } from '#base/markdown'
 import { field, fitText, wrap } from '#base/terminal'
 import { countOf, listOf } from '#base/text'
 import type { CheckResult } from '#query/check/check'
-import { describeConnections } from '#verify/policy/connection-text'
-import type { MatrixChange } from '#verify/policy/diff-matrices'
-import { printDiffMarkdown, printDiffText } from '#verify/policy/print-matrix'
 import { headline, type ProblemStyle, problemLines, truncate } from './print-problem'
 
 const verdicts = { ok: ['OK', 'good'], failed: ['FAIL', 'bad'], unknown: ['UNKNOWN', 'unsure'] } as const

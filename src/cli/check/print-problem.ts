@@ -1,8 +1,9 @@
 /** Prints one problem with its cause, location and fix. `check` and `explain` share this layout. */
+
+import type { Problem } from '#analysis/service/group-by-cause'
 import { type Finding, printOrigin, printRef } from '#base/finding'
 import { field, paint, type TerminalStyle } from '#base/terminal'
 import { plainText } from '#base/text'
-import type { Problem } from '#explain/group-by-cause'
 
 export type ProblemStyle = TerminalStyle & { readonly isWide: boolean }
 

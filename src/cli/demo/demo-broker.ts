@@ -1,11 +1,11 @@
 /** The demo's broker: on the embedded database, with a clock that stands where the recorded day is, and then goes on. */
 import { Failure } from '#base/failure'
+import { buildTokenBook } from '#broker/auth/tokens'
 import { type Clock, systemClock } from '#broker/clock'
+import { orFreePort } from '#broker/http/open-port'
 import { openLog } from '#broker/log'
-import { orFreePort } from '#broker/open-port'
 import { readSettings, type Settings } from '#broker/settings'
 import { type BrokerOptions, type RunningBroker, startBroker } from '#broker/start-broker'
-import { buildTokenBook } from '#broker/tokens'
 import { type Instant, parseInstant } from '#flows/instant'
 import { openStore } from '#store/open-store'
 import type { Store } from '#store/store'

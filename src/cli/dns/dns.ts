@@ -2,8 +2,8 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Failure } from '#base/failure'
-import { printResolution } from '#compile/dns/print-resolution'
-import type { Libc } from '#compile/dns/resolver/resolver-settings'
+import { printResolution } from '#dns/print-resolution'
+import type { Libc } from '#dns/resolver/resolver-settings'
 import type { DnsReport } from '#query/service/dns'
 import { prepareDns, queryDns } from '#query/service/dns'
 import type { CommandContext, ExitCode } from '../command'

@@ -1,8 +1,8 @@
 /** `portolan generate`: least-privilege policies from recorded flows, proven on the flows before a word of them is printed. */
 
 import { type Command, Option } from 'commander'
+import type { Generated, PolicyKind } from '#analysis/generate/generate-policies'
 import { countOf } from '#base/text'
-import type { Generated, PolicyKind } from '#generate/generate-policies'
 import type { GenerateResult } from '#query/policy/generate'
 import { choiceOf, queryGenerate, refuseNone } from '#query/policy/generate'
 import type { CommandContext, ExitCode } from '../command'

@@ -1,10 +1,10 @@
 /** Writing policies into a folder: all of them or none, and nobody's file is overwritten unasked. */
 import { existsSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { GeneratedPolicy } from '#analysis/generate/generate-policies'
 import { Failure } from '#base/failure'
 import { listOf } from '#base/text'
-import type { GeneratedPolicy } from '#generate/generate-policies'
-import { makeFolders } from '#sources/make-folders'
+import { makeFolders } from '#sources/make-directories'
 import { reasonOf } from '#sources/system-error'
 
 export function writePolicies(folder: string, policies: readonly GeneratedPolicy[], isForced: boolean): void {

@@ -1,8 +1,8 @@
 /** Turns the flags of a command into the context of a query. */
 
 import { Failure } from '#base/failure'
-import { parseDnsCache } from '#compile/policy/cilium-dns-cache'
-import type { CiliumOptions } from '#compile/policy/cilium-options'
+import { parseDnsCache } from '#cilium/policy/dns-cache'
+import type { CiliumOptions } from '#cilium/policy/options'
 import type { Context, QueryOptions, TextInput } from '#query/context'
 import { createContext } from '#query/context'
 import type { NodeDump } from '#query/trace/node-dump'

@@ -7,8 +7,8 @@ import { type Instant, parseInstant, printInstant } from '#flows/instant'
 import type { Query } from '#wire/flow-query'
 import { FlowRecord } from '#wire/flow-record'
 import { listPage } from '#wire/schema-parts'
-import { answerReader } from '../broker/broker-answer'
 import type { BrokerClient } from '../broker/broker-client'
+import { answerReader } from '../broker/broker-response'
 
 const pageRows = 500
 

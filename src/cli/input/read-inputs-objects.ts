@@ -4,8 +4,8 @@ import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { countOf, listOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
-import { kindOf } from '#query/targets/kind-words'
-import type { ChosenCluster, ClusterOptions } from '#sources/cluster-config'
+import { kindOf } from '#query/targets/kind-aliases'
+import type { ChosenCluster, ClusterOptions } from '#sources/cluster/kubeconfig'
 import { readFrom, sourceAt } from '#sources/read-from'
 import type { Io } from '../io'
 import { explainBadNamespace, isNamespace } from '../namespace-name'
@@ -62,7 +62,7 @@ export function refuseBoth({ from, kubeconfig, context }: ObjectFlags): void {
 
 /** Undefined when there is none to be found. */
 export async function findCluster(flags: ClusterOptions): Promise<ChosenCluster | undefined> {
-  const { chooseCluster } = await import('#sources/cluster-config')
+  const { chooseCluster } = await import('#sources/cluster/kubeconfig')
   return chooseCluster(flags, process.env)
 }
 
@@ -82,7 +82,7 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectsWanted)
   if (namespace !== undefined && !isNamespace(namespace)) {
     throw new Failure('usage.bad-argument', `${explainBadNamespace(namespace)}; choose another with -n`)
   }
-  const { readLiveCluster } = await import('#sources/cluster-read')
+  const { readLiveCluster } = await import('#sources/cluster/read-cluster')
   const { cluster, findings, unread, serverVersion } = await readLiveCluster(
     chosen,
     {

@@ -14,7 +14,7 @@ import { findCluster, meansCluster, refuseBoth } from '../input/read-inputs-obje
 import { type Io, terminalStyle, wrapProse } from '../io'
 import { addObjectOptions, asNamespace, asText, collect } from '../options'
 import { printCoverage, printReport, withCoverage } from '../print-report'
-import { addPolicyWorldOptions } from './policy-world'
+import { addPolicyWorldOptions } from './engine-options'
 import { printAudit } from './print-audit'
 
 type AuditFlags = FlowSourceFlags &

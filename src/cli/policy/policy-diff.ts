@@ -2,11 +2,11 @@
 
 import { type Command, Option } from 'commander'
 import { dump } from 'js-yaml'
+import type { MatrixChange } from '#analysis/policy/matrix/diff-matrices'
+import { printDiffCsv, printDiffMarkdown, printDiffText } from '#analysis/policy/matrix/print-matrix'
 import { Failure } from '#base/failure'
 import type { DiffSide } from '#query/policy/diff'
 import { queryDiff } from '#query/policy/diff'
-import type { MatrixChange } from '#verify/policy/diff-matrices'
-import { printDiffCsv, printDiffMarkdown, printDiffText } from '#verify/policy/print-matrix'
 import type { CommandContext, ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
 import { readContext } from '../input/read-context'
@@ -14,7 +14,7 @@ import { meansCluster } from '../input/read-inputs-objects'
 import { type Io, wrapProse } from '../io'
 import { printFindings } from '../print-findings'
 import { exitCodes } from '../print-report'
-import { addPolicyWorldOptions } from './policy-world'
+import { addPolicyWorldOptions } from './engine-options'
 
 type DiffOptions = ContextFlags & {
   readonly services?: boolean

@@ -10,8 +10,8 @@ import { readContext } from '../input/read-context'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, asNamespace, asProtocol } from '../options'
 import { printCoverage, printReport, withCoverage } from '../print-report'
-import { addPolicyWorldOptions } from './policy-world'
-import { printAnswers } from './print-policy-answer'
+import { addPolicyWorldOptions } from './engine-options'
+import { printAnswers } from './print-policy-result'
 
 type EvalOptions = ContextFlags & {
   readonly source?: string

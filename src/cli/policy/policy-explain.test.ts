@@ -1,7 +1,7 @@
 /** `portolan policy explain`: that it needs no cluster, and what it says when its deciders disagree. */
 import { Command } from 'commander'
 import { expect, test } from 'vitest'
-import { compilePolicy } from '#compile/traffic-policy/compile-policy'
+import { compilePolicy } from '#bpf/traffic-policy/compile-policy'
 import type { ExitCode } from '../command'
 import { runPortolan } from '../run-portolan'
 import { addPolicyExplainWith, type ExplainParts } from './policy-explain'

@@ -10,7 +10,7 @@ import { readContext } from '../input/read-context'
 import { wrapProse } from '../io'
 import { addObjectOptions } from '../options'
 import { printReport } from '../print-report'
-import { addPolicyWorldOptions } from './policy-world'
+import { addPolicyWorldOptions } from './engine-options'
 
 type LintOptions = ContextFlags & {
   readonly output: 'text' | 'json' | 'yaml'

@@ -1,9 +1,10 @@
 /** An audit as text: the counts, what would be denied with its newest examples, and by policy, by peer and unknown. */
+
+import type { AuditExample, AuditGroup, AuditReport, Counts } from '#analysis/policy/audit/audit'
 import { printRef } from '#base/finding'
 import { printTable, type TerminalStyle } from '#base/terminal'
 import { countOf, listOf, plainText } from '#base/text'
 import { printInstant } from '#flows/instant'
-import type { AuditExample, AuditGroup, AuditReport, Counts } from '#verify/policy/audit'
 
 export function printAudit(report: AuditReport, style: TerminalStyle): string {
   const table = (title: string, header: readonly string[], rows: readonly (readonly string[])[]): string =>

@@ -1,8 +1,8 @@
 /** What a traffic policy does with a packet, as six lines or as JSON. */
 
 import { fitText, type TerminalStyle } from '#base/terminal'
-import type { PacketExplanation, PacketField } from '#compile/traffic-policy/explain-packet'
-import type { Decision } from '#compile/traffic-policy/policy-packet'
+import type { PacketExplanation, PacketField } from '#bpf/traffic-policy/explain-packet'
+import type { Decision } from '#bpf/traffic-policy/policy-packet'
 
 export type PolicyExplanation = {
   readonly policy: string

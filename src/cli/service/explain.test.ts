@@ -4,7 +4,7 @@ import { copyFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import type { Explanation } from '#explain/explanation'
+import type { Explanation } from '#analysis/service/explanation'
 import { runWords } from '../../../test/run-words'
 import type { Captured } from '../capture'
 

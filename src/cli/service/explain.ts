@@ -10,7 +10,7 @@ import { contextOf, readInputText, readQueryObjects } from '../input/read-contex
 import { readNodeDumps } from '../input/read-inputs'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, addProxyOptions, asText, collect, type ProxyOptions } from '../options'
-import { addPolicyWorldOptions } from '../policy/policy-world'
+import { addPolicyWorldOptions } from '../policy/engine-options'
 import { printReport } from '../print-report'
 import { printExplanation } from './print-explanation'
 

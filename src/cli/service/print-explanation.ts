@@ -1,10 +1,10 @@
 /** Prints an explanation: the verdict, cause and fix first, or every layer with `-o wide`. */
 
+import type { ExplainFinding, Layer, LayerName, LayerStatus, LayerTable } from '#analysis/service/explanation'
+import { groupByCause } from '#analysis/service/group-by-cause'
 import { printOrigin, printRef, type Severity } from '#base/finding'
 import { field, fitText, paint, type Tone, tableLayout, wrap } from '#base/terminal'
 import { countOf, plainText } from '#base/text'
-import type { ExplainFinding, Layer, LayerName, LayerStatus, LayerTable } from '#explain/explanation'
-import { groupByCause } from '#explain/group-by-cause'
 import type { Report } from '#query/report'
 import type { ExplainResult } from '#query/service/explain'
 import { type ProblemStyle, problemLines, truncate } from '../check/print-problem'

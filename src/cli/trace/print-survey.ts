@@ -1,11 +1,11 @@
 /** The table of `trace --all`: one row a target, with shares, source translation and what is odd. */
 
+import { summarizeHidden } from '#analysis/drift/survey-entry'
+import { type SurveyRow, summarizeSurvey } from '#analysis/drift/survey-services'
 import { fitText, printTable, type TerminalStyle } from '#base/terminal'
 import { countOf } from '#base/text'
+import { printShare } from '#netfilter/trace/print/print-trace'
 import type { TraceAllReport } from '#query/trace/trace'
-import { printShare } from '#trace/print/print-trace'
-import { summarizeHidden } from '#verify/survey-entry'
-import { type SurveyRow, summarizeSurvey } from '#verify/survey-services'
 
 export function printSurvey({ rows, hidden, notes }: TraceAllReport, isWide: boolean, style: TerminalStyle): string {
   const lines = rows.flatMap((row) => tableRows(row, isWide, style))

@@ -1,9 +1,9 @@
 /** `portolan ui`: serves the web UI on loopback for files or a cluster, with no database. */
 import type { Command } from 'commander'
 import { Failure } from '#base/failure'
-import { isLoopbackAddress } from '#broker/access'
+import { isLoopbackAddress } from '#broker/auth/access'
+import { orFreePort } from '#broker/http/open-port'
 import { openLog } from '#broker/log'
-import { orFreePort } from '#broker/open-port'
 import { startUi } from '#broker/ui/start-ui'
 import { interruption, parseListen } from '../broker/serving'
 import type { CommandContext } from '../command'

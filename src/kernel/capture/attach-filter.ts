@@ -1,11 +1,11 @@
 /** Attaches a capture program as a clsact filter, for kernels without TCX. Netlink takes a descriptor, so no pin is needed. */
 import { closeSync } from 'node:fs'
-import { succeed } from '../bpf-sys'
-import type { Hook } from '../links'
-import { numberKey } from '../maps'
+import { succeed } from '../bpf/bpf-sys'
+import type { Hook } from '../bpf/links'
+import { numberKey } from '../bpf/maps'
+import type { LoadedProgram } from '../bpf/programs'
 import type { Native } from '../native'
-import { netlinkAttribute, netlinkFlags, netlinkMessage } from '../netlink-message'
-import type { LoadedProgram } from '../programs'
+import { netlinkAttribute, netlinkFlags, netlinkMessage } from '../netlink/netlink-message'
 
 /** From linux/rtnetlink.h and linux/pkt_cls.h. */
 const messageTypes = { newQdisc: 36, newFilter: 44, deleteFilter: 45 } as const

@@ -1,8 +1,8 @@
 /** Looks up connections in conntrack by netlink. Lookups, unlike events, cannot overflow and need no sysctl. */
 import { closeSync } from 'node:fs'
-import { keyLayout } from '#compile/capture/capture-maps'
-import { readAddress, type Tuple, tupleByte, tuplePort, tupleProtocol } from '#compile/capture/tuple'
-import { kernelFailure } from '../bpf-sys'
+import { keyLayout } from '#bpf/capture/capture-maps'
+import { readAddress, type Tuple, tupleByte, tuplePort, tupleProtocol } from '#bpf/capture/tuple'
+import { kernelFailure } from '../bpf/bpf-sys'
 import type { Native } from '../native'
 import {
   findAttribute,
@@ -11,7 +11,7 @@ import {
   netlinkError,
   netlinkHeaderBytes,
   netlinkMessage,
-} from '../netlink-message'
+} from '../netlink/netlink-message'
 
 export type AddressAndPort = { readonly address: string; readonly port: number }
 

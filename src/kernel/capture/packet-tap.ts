@@ -8,16 +8,16 @@ import {
   keyLayout,
   overflowLayout,
   sampleLayout,
-} from '#compile/capture/capture-maps'
-import { renderCapture } from '#compile/capture/render-capture'
-import { type Tuple, tupleStart } from '#compile/capture/tuple'
-import { openBpf } from '../bpf-sys'
-import { createLink, type Hook, hasTcx } from '../links'
-import { type Rows, readBatches } from '../map-batch'
-import { type BpfMap, closeMap, createMap, lookUp, numberKey, update } from '../maps'
+} from '#bpf/capture/capture-maps'
+import { renderCapture } from '#bpf/capture/render-capture'
+import { type Tuple, tupleStart } from '#bpf/capture/tuple'
+import { openBpf } from '../bpf/bpf-sys'
+import { createLink, type Hook, hasTcx } from '../bpf/links'
+import { type Rows, readBatches } from '../bpf/map-batch'
+import { type BpfMap, closeMap, createMap, lookUp, numberKey, update } from '../bpf/maps'
+import { closeProgram, type LoadedProgram, loadProgram } from '../bpf/programs'
+import { openRing } from '../bpf/ring-buffer'
 import type { Native } from '../native'
-import { closeProgram, type LoadedProgram, loadProgram } from '../programs'
-import { openRing } from '../ring-buffer'
 import { attachFilter } from './attach-filter'
 
 /** One connection's packets on one interface since the last drain. */

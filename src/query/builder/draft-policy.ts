@@ -1,18 +1,19 @@
 /** The policy builder's starting point: the generated policy of a workload, and the policies that select it now. */
+
+import { workloadKeyOf } from '#analysis/generate/choose-targets'
+import type { PolicyKind } from '#analysis/generate/generate-policies'
+import { newJudge, pairsOf } from '#analysis/policy/audit/evaluate-flow'
 import type { Finding } from '#base/finding'
 import type { DirectoryIndex } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { workloadKeyOf } from '#generate/choose-targets'
-import type { PolicyKind } from '#generate/generate-policies'
 import type { RawObject } from '#manifests/text/raw-object'
+import { classOf } from '#policy/evaluate/prepare-policies'
+import { policiesFor } from '#policy/evaluate/select-rules'
 import type { Context } from '#query/context'
 import { findManifest, printManifest } from '#query/map/manifest-excerpt'
 import { queryGenerate } from '#query/policy/generate'
 import { policiesOf } from '#query/policy/policies'
 import { QueryError } from '#query/query-error'
-import { policiesFor } from '#trace/policy/lane'
-import { classOf } from '#trace/policy/world'
-import { newJudge, pairsOf } from '#verify/policy/audit-judge'
 
 type Inputs = {
   readonly context: Context

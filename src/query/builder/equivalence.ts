@@ -1,12 +1,13 @@
 /** Finds the flows that a policy cannot tell apart, so that they share one evaluation. */
+
+import type { Pair } from '#analysis/policy/audit/denials'
+import type { AuditParty } from '#analysis/policy/audit/flow-endpoints'
 import type { Ip } from '#base/ip'
 import type { Cluster } from '#model/cluster'
-import { findAtom } from '#trace/policy/address-atoms'
-import type { Party } from '#trace/policy/party'
-import { addressOf } from '#trace/policy/party-facts'
-import type { PolicyWorld } from '#trace/policy/world'
-import type { AuditParty } from '#verify/policy/audit-parties'
-import type { Pair } from '#verify/policy/audit-refusals'
+import { findAtom } from '#policy/evaluate/address-atoms'
+import type { Party } from '#policy/evaluate/endpoint'
+import { addressOf } from '#policy/evaluate/endpoint-facts'
+import type { PolicyWorld } from '#policy/evaluate/prepare-policies'
 
 type PodEnd = {
   readonly party: Party

@@ -1,11 +1,12 @@
 /** Flows prepared once for many policy edits. */
+
+import type { Pair } from '#analysis/policy/audit/denials'
+import { newJudge, pairsOf } from '#analysis/policy/audit/evaluate-flow'
 import type { DirectoryIndex } from '#flows/directory'
-import type { Ends } from '#flows/intern-ends'
+import type { Ends } from '#flows/intern-endpoints'
 import type { ObservedFlow } from '#flows/observed-flow'
 import type { Context } from '#query/context'
 import { policiesOf } from '#query/policy/policies'
-import { newJudge, pairsOf } from '#verify/policy/audit-judge'
-import type { Pair } from '#verify/policy/audit-refusals'
 import { type PodPair, podPairs } from './equivalence'
 
 export type FlowSummary = {

@@ -1,16 +1,17 @@
 /** Reviews an edited policy on its own: lint, the recorded flows that it would deny, and the flows behind each rule. */
+
+import type { AuditVerdict, Pair } from '#analysis/policy/audit/denials'
+import { judgeFlow, nearnessBetween, newJudge, pairsOf } from '#analysis/policy/audit/evaluate-flow'
 import type { Finding, ObjectRef } from '#base/finding'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { buildCluster } from '#manifests/build-cluster'
 import { parseManifestText } from '#manifests/parse-text'
+import { rulesAt } from '#policy/evaluate/port-match'
+import type { PolicyWorld } from '#policy/evaluate/prepare-policies'
+import { layLane, policiesFor } from '#policy/evaluate/select-rules'
 import { type Context, createContext } from '#query/context'
 import { queryLint } from '#query/policy/lint'
 import { policiesOf } from '#query/policy/policies'
-import { layLane, policiesFor } from '#trace/policy/lane'
-import { rulesAt } from '#trace/policy/port-match'
-import type { PolicyWorld } from '#trace/policy/world'
-import { judgeFlow, nearnessBetween, newJudge, pairsOf } from '#verify/policy/audit-judge'
-import type { AuditVerdict, Pair } from '#verify/policy/audit-refusals'
 import { equivalenceKey } from './equivalence'
 import type { FlowSummary, Member, RecordedFlows } from './recorded-flows'
 

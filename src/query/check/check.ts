@@ -1,10 +1,11 @@
 /** The `check` query: every network problem of a cluster, grouped by cause, most severe first. */
+
+import type { MatrixChange } from '#analysis/policy/matrix/diff-matrices'
+import { type Problem, severityRank } from '#analysis/service/group-by-cause'
 import { type Finding, printRef, type Severity } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { compareText } from '#base/text'
-import { type Problem, severityRank } from '#explain/group-by-cause'
 import type { Meta } from '#model/meta'
-import type { MatrixChange } from '#verify/policy/diff-matrices'
 import type { Context } from '../context'
 import { coverageOf } from '../coverage/coverage'
 import { QueryError } from '../query-error'

@@ -1,10 +1,10 @@
 /** Which gaps could change who owns an address, which pods a workload has, or where a Service routes. */
 
+import { givenSlices, selectedPods } from '#analysis/service/cluster-index'
 import { printRef } from '#base/finding'
 import type { Ip } from '#base/ip'
 import { printIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
-import { givenSlices, selectedPods } from '#explain/cluster-index'
 import type { Gap } from '#model/gap'
 import { canHide, coversNamespace } from '#model/gap'
 import { keyOf, selects } from '#model/meta'
@@ -16,7 +16,7 @@ import { serviceAddresses } from '#model/service'
 import type { Context } from '../context'
 import { isNodeLocalDns } from '../environment/engine-settings'
 import { QueryError } from '../query-error'
-import { kindOf } from '../targets/kind-words'
+import { kindOf } from '../targets/kind-aliases'
 import { splitPort } from '../targets/target-syntax'
 
 export const podKinds = ['Pod', 'Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet', 'Job', 'CronJob']

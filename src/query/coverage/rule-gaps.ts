@@ -1,15 +1,15 @@
 /** The gaps in the rules of a node: unparsable lines, truncated dumps and partial listings. */
 
+import { isPartOfRuleset } from '#analysis/drift/withhold-verdict'
+import type { NodeRuleset } from '#analysis/service/explain-input'
 import type { Finding } from '#base/finding'
 import { printOrigin } from '#base/finding'
 import { listOf } from '#base/text'
-import { builtinChains, type Ruleset } from '#compile/iptables/rule'
-import type { Chain, Ruleset as NftRuleset, Table } from '#compile/nftables/ruleset'
-import { unreadNftRule, unreadTarget } from '#compile/nftables/statement'
-import type { NodeRuleset } from '#explain/explain-input'
 import type { Gap } from '#model/gap'
 import type { Trace } from '#model/trace'
-import { isPartOfRuleset } from '#verify/withhold-verdict'
+import { builtinChains, type Ruleset } from '#netfilter/iptables/rule'
+import type { Chain, Ruleset as NftRuleset, Table } from '#netfilter/nftables/ruleset'
+import { unreadNftRule, unreadTarget } from '#netfilter/nftables/statement'
 
 /**
  * `reached`: a placeholder rule marks the gap, and the tracer reports unknown for a packet that reaches it.

@@ -3,15 +3,15 @@
 import { printRef } from '#base/finding'
 import { canonicalIp } from '#base/ip'
 import { parsePrefix } from '#base/prefix'
-import type { Layout } from '#compile/nftables/render/layout'
-import { proxySettingsOf } from '#compile/node/node-iptables'
-import type { ProxyMode, ProxySettings } from '#compile/services/proxy-settings'
+import type { Layout } from '#kube-proxy/nftables/layout'
+import { proxySettingsOf } from '#kube-proxy/node/node-iptables'
 import type { CiliumVersion } from '#model/cilium-version'
 import { ciliumVersions, defaultCiliumVersion } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 import type { Meta } from '#model/meta'
 import { refOf } from '#model/meta'
 import type { Container, NetworkComponent } from '#model/pod'
+import type { ProxyMode, ProxySettings } from '#services/plan/proxy-settings'
 import type { NodeDump } from '../trace/node-dump'
 
 export const datapaths = ['cilium', 'iptables', 'nftables'] as const

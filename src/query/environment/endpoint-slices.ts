@@ -1,10 +1,10 @@
 /** Chooses between the real EndpointSlices of a cluster and those computed from its pods. */
 
 import type { Finding, Parsed } from '#base/finding'
-import { selectSlices } from '#compile/endpointslices/select-slices'
 import type { EndpointSlice } from '#model/endpoint-slice'
 import { managedByLabel, serviceNameLabel } from '#model/endpoint-slice'
 import { refOf } from '#model/meta'
+import { selectSlices } from '#services/endpointslices/select-slices'
 import { perContext } from '../context'
 import { queryFinding } from '../findings'
 

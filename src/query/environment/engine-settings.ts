@@ -1,8 +1,8 @@
 /** The settings that the detected environment gives to the kube-proxy and Cilium models. */
 import type { Finding } from '#base/finding'
-import { proxySettingsOf } from '#compile/node/node-iptables'
-import type { CiliumOptions } from '#compile/policy/cilium-options'
-import type { ProxySettings } from '#compile/services/proxy-settings'
+import type { CiliumOptions } from '#cilium/policy/options'
+import { proxySettingsOf } from '#kube-proxy/node/node-iptables'
+import type { ProxySettings } from '#services/plan/proxy-settings'
 import type { Context } from '../context'
 import { queryFinding } from '../findings'
 

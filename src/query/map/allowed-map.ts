@@ -1,13 +1,14 @@
 /** The map of what policies allow, and of the part that no recorded flow has used. */
+
+import { allConnections } from '#analysis/policy/connection-text'
+import type { MatrixEnd, OutsideEnd } from '#analysis/policy/matrix/matrix'
 import { ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
 import { listOf } from '#base/text'
-import { ownerOf } from '#flows/owner'
+import { ownerOf } from '#flows/pod-workload'
 import type { Pod } from '#model/pod'
 import { type Context, perContext } from '#query/context'
 import { queryMatrix } from '#query/policy/matrix'
 import { policiesOf } from '#query/policy/policies'
-import { allConnections } from '#verify/policy/connection-text'
-import type { MatrixEnd, OutsideEnd } from '#verify/policy/matrix'
 import {
   anyWorkloadId,
   type MapEdge,

@@ -1,16 +1,17 @@
 /** Evaluates one recorded flow against the current policies, with the identities that it was recorded with. */
+
+import { workloadKeyOf } from '#analysis/generate/choose-targets'
+import type { Pair } from '#analysis/policy/audit/denials'
+import { judgeFlow, nearnessBetween, newJudge, pairsOf } from '#analysis/policy/audit/evaluate-flow'
 import { printRef } from '#base/finding'
-import type { Direction } from '#compile/policy/policy-rule'
 import type { DirectoryIndex } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { workloadKeyOf } from '#generate/choose-targets'
 import type { RawObject } from '#manifests/text/raw-object'
+import { judgeDirection } from '#policy/evaluate/evaluate-direction'
+import type { PolicyWorld } from '#policy/evaluate/prepare-policies'
+import type { Direction } from '#policy/rules/policy-rule'
 import type { Context } from '#query/context'
 import { policiesOf } from '#query/policy/policies'
-import { judgeDirection } from '#trace/policy/judge-direction'
-import type { PolicyWorld } from '#trace/policy/world'
-import { judgeFlow, nearnessBetween, newJudge, pairsOf } from '#verify/policy/audit-judge'
-import type { Pair } from '#verify/policy/audit-refusals'
 import { type Evidence, excerptOf } from './manifest-excerpt'
 
 type Reason = { readonly verdict: string; readonly text: string; readonly evidence: Evidence[] }

@@ -1,5 +1,5 @@
 /** The network map: workloads and other peers, with one edge per pair and port. */
-import type { Workload } from '#flows/holder'
+import type { Workload } from '#flows/ip-owner'
 
 export type MapNode = {
   /** `namespace/Kind/name` for objects in a namespace. */

@@ -1,7 +1,7 @@
 /** Builds the map of observed traffic from flows that the store has summed by workload. */
 import type { DirectoryIndex } from '#flows/directory'
 import type { FlowDetail } from '#flows/flow-detail'
-import type { Workload } from '#flows/holder'
+import type { Workload } from '#flows/ip-owner'
 import { backendsOf, portNumbersAt, targetPortOf } from '#flows/service-backends'
 import { type MapEdge, type MapNode, maxAddresses, type NetworkMap, objectNode, outsideNode } from './network-map'
 

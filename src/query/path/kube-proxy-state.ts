@@ -2,10 +2,10 @@
 
 import type { Finding } from '#base/finding'
 import { countOf } from '#base/text'
+import { journeyFinding } from '#kube-proxy/path/findings'
 import type { Cluster } from '#model/cluster'
-import type { StateRow } from '#model/walk'
-import { journeyFinding } from '#trace/journey/findings'
-import { type ConntrackEntry, parseConntrackLines } from '#trace/netfilter/conntrack-entry'
+import type { StateRow } from '#model/path'
+import { type ConntrackEntry, parseConntrackLines } from '#netfilter/trace/hooks/conntrack-entry'
 import { QueryError } from '../query-error'
 
 /** One text of `--state`, and the node whose rows they are where it is named. */

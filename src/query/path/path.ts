@@ -1,8 +1,8 @@
 /** The `path` query: one packet across the cluster, node by node, and optionally its reply. */
 
-import type { Walk, WalkInner, WalkQuestion } from '#model/walk'
-import { tellUnmetBackend } from '#trace/journey/unmet-backend'
-import { walkJson } from '#trace/print/print-walk'
+import { tellUnmetBackend } from '#kube-proxy/path/unreached-backend'
+import type { Walk, WalkInner, WalkQuestion } from '#model/path'
+import { walkJson } from '#netfilter/trace/print/print-path'
 import type { Context } from '../context'
 import type { Coverage } from '../coverage/coverage'
 import { coverageOf } from '../coverage/coverage'
@@ -10,13 +10,13 @@ import { lookUp } from '../coverage/object-gaps'
 import { coverWalk } from '../coverage/path-gaps'
 import type { Report } from '../report'
 import { statusOf } from '../report'
-import { readEnds } from '../targets/packet-ends'
+import { readEnds } from '../targets/packet-endpoints'
 import { relatedFindings } from '../targets/related-findings'
 import { requireNode } from '../targets/require-node'
 import type { ProtocolName } from '../targets/target-syntax'
 import { parseProtocol } from '../targets/target-syntax'
-import type { Walker, WalkerRequest } from './walker'
-import { createWalker, kubeProxyWalker } from './walker'
+import type { Walker, WalkerRequest } from './path-finder'
+import { createWalker, kubeProxyWalker } from './path-finder'
 
 export type PathRequest = WalkerRequest & {
   readonly source: string

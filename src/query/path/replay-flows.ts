@@ -2,20 +2,20 @@
 
 import type { Finding } from '#base/finding'
 import { printIp } from '#base/ip'
+import type { FlowCheck } from '#cilium/replay/check-flow'
+import { checkFlow } from '#cilium/replay/check-flow'
+import { askOfFlow } from '#cilium/replay/flow-request'
+import { readHubbleFile } from '#flows/file/read-flows-file'
 import type { HubbleRow } from '#flows/print-hubble'
 import { hubbleRows } from '#flows/print-hubble'
-import { readHubbleFile } from '#flows/read-flows-file'
 import type { RecordedFlow } from '#flows/recorded-flow-hubble'
-import type { Walk, WalkQuestion } from '#model/walk'
-import { askOfFlow } from '#verify/flows/ask-of-flow'
-import type { FlowCheck } from '#verify/flows/check-flow'
-import { checkFlow } from '#verify/flows/check-flow'
+import type { Walk, WalkQuestion } from '#model/path'
 import type { Context, TextInput } from '../context'
 import { coverWalk } from '../coverage/path-gaps'
 import { QueryError } from '../query-error'
 import type { Report, Status } from '../report'
-import type { WalkerRequest } from './walker'
-import { createWalker } from './walker'
+import type { WalkerRequest } from './path-finder'
+import { createWalker } from './path-finder'
 
 export type ReplayRequest = WalkerRequest & { readonly flows: TextInput; readonly time: string }
 

@@ -1,13 +1,13 @@
 /** The `audit` query: which recorded flows the policies would deny. */
 
+import type { AuditReport } from '#analysis/policy/audit/audit'
+import { auditFlows, reportAudit, startAudit } from '#analysis/policy/audit/audit'
+import type { AuditExample } from '#analysis/policy/audit/examples'
 import type { Directory } from '#flows/directory'
 import { emptyDirectory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { printInstant } from '#flows/instant'
 import type { Gap } from '#model/gap'
-import type { AuditReport } from '#verify/policy/audit'
-import { auditFlows, reportAudit, startAudit } from '#verify/policy/audit'
-import type { AuditExample } from '#verify/policy/audit-examples'
 import type { Context } from '../context'
 import type { Coverage } from '../coverage/coverage'
 import { coverageOf } from '../coverage/coverage'

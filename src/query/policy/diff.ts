@@ -1,10 +1,10 @@
 /** The connections that two inputs allow differently. */
 
+import type { MatrixChange } from '#analysis/policy/matrix/diff-matrices'
+import { diffMatrices } from '#analysis/policy/matrix/diff-matrices'
+import { noteEmptySide } from '#analysis/policy/note-empty-side'
 import type { Finding } from '#base/finding'
 import { printFinding } from '#base/finding'
-import type { MatrixChange } from '#verify/policy/diff-matrices'
-import { diffMatrices } from '#verify/policy/diff-matrices'
-import { noteEmptySide } from '#verify/policy/note-empty-side'
 import type { Context } from '../context'
 import type { Report } from '../report'
 import type { MatrixRequest } from './matrix'

@@ -1,10 +1,10 @@
 /** The `lint` query: mistakes in policies, most severe first. */
 
+import { lintPolicies } from '#analysis/policy/lint/lint-policies'
 import type { Finding, Severity } from '#base/finding'
-import { lintTrafficPolicies } from '#compile/traffic-policy/lint-traffic-policies'
+import { lintTrafficPolicies } from '#bpf/traffic-policy/lint-traffic-policies'
 import type { Cluster } from '#model/cluster'
 import { trafficPolicyGapKind } from '#model/pod-attachment'
-import { lintPolicies } from '#verify/policy/lint-policies'
 import type { Context } from '../context'
 import { gapFinding } from '../coverage/coverage'
 import { hidesPods } from '../coverage/object-gaps'

@@ -1,6 +1,6 @@
 /** Whether network policy lets a pod reach its nameservers. */
 import { listOf } from '#base/text'
-import type { ClusterResolution } from '#compile/dns/resolve-in-cluster'
+import type { ClusterResolution } from '#dns/resolve-in-cluster'
 import type { Gap } from '#model/gap'
 import type { Context } from '../context'
 import { hidesPolicy } from '../coverage/policy-gaps'

@@ -1,13 +1,13 @@
 /** The `explain` query: what is wrong with one Service, layer by layer. */
 
+import { explainService } from '#analysis/service/explain-service'
+import type { Explanation, Layer, LayerName } from '#analysis/service/explanation'
+import type { ConntrackTable } from '#analysis/service/parse-conntrack'
+import { parseConntrack } from '#analysis/service/parse-conntrack'
+import { writeSentence } from '#analysis/service/summarize'
 import type { Family } from '#base/ip'
 import { canonicalIp } from '#base/ip'
 import { listOf } from '#base/text'
-import { explainService } from '#explain/explain-service'
-import type { Explanation, Layer, LayerName } from '#explain/explanation'
-import type { ConntrackTable } from '#explain/parse-conntrack'
-import { parseConntrack } from '#explain/parse-conntrack'
-import { writeSentence } from '#explain/write-sentence'
 import type { Gap } from '#model/gap'
 import { keyOf } from '#model/meta'
 import type { Service } from '#model/service'

@@ -1,15 +1,15 @@
 /** The connections that a source, a target and a port stand for: every pod with every pod, and a Service's port with its backends. */
 
+import { type Backend, routesOf, type ServiceRoute } from '#analysis/policy/matrix/service-rows'
 import { type Family, printIp } from '#base/ip'
 import { countOf, listOf } from '#base/text'
-import type { PolicyProtocol } from '#compile/policy/policy-rule'
 import type { Cluster } from '#model/cluster'
 import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
 import { keyOf } from '#model/meta'
 import { isHeadless, type Service } from '#model/service'
-import type { Party, PartyConnection } from '#trace/policy/party'
-import { commonFamilies, familiesOf, namedPorts } from '#trace/policy/party-facts'
-import { type Backend, routesOf, type ServiceRoute } from '#verify/policy/service-rows'
+import type { Party, PartyConnection } from '#policy/evaluate/endpoint'
+import { commonFamilies, familiesOf, namedPorts } from '#policy/evaluate/endpoint-facts'
+import type { PolicyProtocol } from '#policy/rules/policy-rule'
 import { badRequest, QueryError } from '../query-error'
 import type { NamedParty, PolicyEnd } from './resolve-target'
 

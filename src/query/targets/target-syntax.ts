@@ -1,6 +1,6 @@
 /** The parts of the target syntax that need no cluster: ports, protocols and `internet`. */
 import { parseIp } from '#base/ip'
-import type { WalkProtocol } from '#model/walk'
+import type { WalkProtocol } from '#model/path'
 import { badRequest } from '../query-error'
 
 export type ProtocolName = WalkProtocol | Lowercase<WalkProtocol>

@@ -5,8 +5,8 @@
 import { addressRange } from '#flows/address'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { ReportedFlow } from '#wire/agent-report'
-import { arrayText, type Session, unsizedSql } from '../engine'
-import { instantSql } from '../pod-rows'
+import { arrayText, type Session, unsizedSql } from '../engines/engine'
+import { instantSql } from '../owners/pod-rows'
 import { activeAgents } from './schema'
 
 export type NodeFlow = ReportedFlow & { readonly node: string; readonly receivedAt: Instant }

@@ -6,8 +6,8 @@ import { groupBy } from '#base/group-by'
 import { canonicalAddresses } from '#flows/address'
 import type { Instant } from '#flows/instant'
 import type { NodeReport, ReportedFlow, ReportedPod } from '#wire/agent-report'
-import { arrayText, type Engine } from '../engine'
-import { markDead } from '../mark-dead'
+import { arrayText, type Engine } from '../engines/engine'
+import { markDead } from '../owners/mark-terminated'
 import type { OwnerName, Placement, ReadPlacement, SentReport } from './agent-store'
 
 type Claim = Pick<ReportedPod, 'namespace' | 'name' | 'uid' | 'addresses' | 'startedAt'>

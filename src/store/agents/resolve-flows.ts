@@ -1,11 +1,11 @@
 /** Turns reported flows into rows to ingest: splits them where an IP changed owner, and names Services and backends. */
 import type { IncomingFlow } from '#flows/flow'
 import { type CalledService, type FlowBackend, type FlowDetail, isHostName } from '#flows/flow-detail'
-import type { PeerKind } from '#flows/holder'
 import type { Instant } from '#flows/instant'
-import { arrayText, type Session, unsizedSql } from '../engine'
-import { chosenHolder, stampColumns } from '../holder-sql'
-import { instantSql, readWorkload } from '../pod-rows'
+import type { PeerKind } from '#flows/ip-owner'
+import { arrayText, type Session, unsizedSql } from '../engines/engine'
+import { chosenHolder, stampColumns } from '../owners/ip-owner-sql'
+import { instantSql, readWorkload } from '../owners/pod-rows'
 import { type NodeFlow, remoteAddress } from './hold-flows'
 
 /** The connections of one flow that started while its remote address had a single owner. */

@@ -1,9 +1,9 @@
 /** Retires the agent of a deleted node, and ends the pods and addresses that it reported. */
 import type { Instant } from '#flows/instant'
-import type { Engine } from '../engine'
-import { ingestPrepared } from '../ingest'
-import { markDead } from '../mark-dead'
-import { instantSql } from '../pod-rows'
+import type { Engine } from '../engines/engine'
+import { ingestPrepared } from '../ingest/ingest'
+import { markDead } from '../owners/mark-terminated'
+import { instantSql } from '../owners/pod-rows'
 import type { Retirement } from './agent-store'
 import { takeReadyFlows } from './hold-flows'
 import { resolveFlows } from './resolve-flows'

@@ -1,9 +1,9 @@
 /** Applies the pod changes of an agent's report to the IP ownership history. */
 import { canonicalAddresses } from '#flows/address'
 import type { Instant } from '#flows/instant'
-import type { Engine } from '../engine'
-import { markDead } from '../mark-dead'
-import { putPod } from '../put-pod'
+import type { Engine } from '../engines/engine'
+import { markDead } from '../owners/mark-terminated'
+import { putPod } from '../owners/put-pod'
 import type { AgentPost } from './agent-store'
 
 type RunningPod = {

@@ -3,7 +3,7 @@
  * PostgreSQL's text form, which is the same on every engine.
  */
 import Type, { type Static } from 'typebox'
-import type { Session } from '../engine'
+import type { Session } from '../engines/engine'
 
 export const formatName = 'portolan-backup'
 export const formatVersion = 1

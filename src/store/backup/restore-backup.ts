@@ -1,8 +1,8 @@
 /** Loads a backup in one transaction. */
 import { Failure } from '#base/failure'
 import { isBadValue } from '../database-failure'
-import { arrayText, type Engine, type Session, withoutTimeout } from '../engine'
-import { dropDay, ensureDays } from '../partitions'
+import { arrayText, type Engine, type Session, withoutTimeout } from '../engines/engine'
+import { dropDay, ensureDays } from '../schema/partitions'
 import { backupTables, type Chunk, derivedTables, readColumns } from './format'
 import { readChunks, type VerifiedBackup } from './read-backup'
 

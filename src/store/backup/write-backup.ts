@@ -1,6 +1,6 @@
 /** Streams one consistent snapshot of the database as the lines of a backup. */
-import { isDistributed } from '../distribute'
-import { type Engine, inTransaction, type Session, withoutDeadline } from '../engine'
+import { isDistributed } from '../engines/distribute'
+import { type Engine, inTransaction, type Session, withoutDeadline } from '../engines/engine'
 import { backupTables, formatName, formatVersion, readColumns, restorableSchemas } from './format'
 
 /** Resolves when the receiver can take more. */

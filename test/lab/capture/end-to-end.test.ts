@@ -1,7 +1,7 @@
 /** The whole product on two nodes, installed from the chart: capture, policy generation, audit and enforcement. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type ClusterClient, connectCluster } from '#sources/cluster-client'
-import { feedFromCluster } from '#sources/cluster-feed'
+import { type ClusterClient, connectCluster } from '#sources/cluster/client'
+import { feedFromCluster } from '#sources/cluster/feed'
 import { launchChromium, visit } from '../../browser/chromium'
 import { button, edgesOf } from '../../browser/steps'
 import { type Installation, installChart } from '../chart'

@@ -1,7 +1,7 @@
 /** Paging, discovery and RBAC of the real API server. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { clusterKinds } from '../../../src/sources/cluster-kinds'
+import { clusterKinds } from '../../../src/sources/cluster/kinds'
 import { run } from '../../cluster/kubeconfig'
 import { policies, read } from '../../cluster/serving'
 import type { Json } from '../control-plane'

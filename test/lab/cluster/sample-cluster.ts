@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { trafficGroup } from '../../../src/model/traffic-policy'
-import { clusterKinds } from '../../../src/sources/cluster-kinds'
+import { clusterKinds } from '../../../src/sources/cluster/kinds'
 import { readSamples } from '../../cluster/api-server'
 import type { Json } from '../control-plane'
 import { eventually } from '../eventually'

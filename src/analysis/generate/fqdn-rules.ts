@@ -1,0 +1,30 @@
+/** Egress rules by the DNS names that were recorded for external peers. */
+import type { DnsCache } from '#cilium/policy/dns-cache'
+import { type Fact, factsOf, type Gathering } from './gather-flows'
+import type { PeerRule } from './peer-rules'
+import type { RuleDrafts } from './rule-draft'
+
+/** Undefined if no name was recorded. Connections without a name keep their CIDR rule. */
+export function fqdnRules({ peer: { identity }, dnsNames, protocol, port }: Fact): readonly PeerRule[] | undefined {
+  if (dnsNames === undefined || identity.kind !== 'address') return undefined
+  const { address } = identity
+  return [...dnsNames].map((name) => ({
+    peer: name === null ? { kind: 'address', address } : { kind: 'fqdn', name, address },
+    ports: [{ protocol, port }],
+  }))
+}
+
+export function hasFqdns(drafts: RuleDrafts): boolean {
+  return [...drafts.values()].some(({ peer }) => peer.kind === 'fqdn')
+}
+
+/** What Cilium's DNS proxy would have learned from the recorded lookups. */
+export function recordedDnsCache(gathering: Gathering): DnsCache {
+  const cache = new Map<string, Set<string>>()
+  for (const { dnsNames = [], peer } of factsOf(gathering)) {
+    if (peer.identity.kind !== 'address') continue
+    for (const name of dnsNames)
+      if (name !== null) cache.set(name, (cache.get(name) ?? new Set<string>()).add(peer.identity.address))
+  }
+  return new Map([...cache].map(([name, addresses]) => [name, [...addresses]]))
+}

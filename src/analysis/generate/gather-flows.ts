@@ -1,0 +1,270 @@
+/** Gathering flows: what a million rows say of who connected to whom, each thing once, with when it was seen. */
+
+import { isPorted, type PortedProtocol } from '#analysis/policy/audit/evaluate-flow'
+import { type Directory, type DirectoryIndex, indexDirectory, type KnownPod } from '#flows/directory'
+import { dnsPort } from '#flows/identify-peer'
+import {
+  connectedPort,
+  type Ends,
+  newEnds,
+  type OwnEnd,
+  ownEndOf,
+  type PeerEnd,
+  peerEndOf,
+} from '#flows/intern-endpoints'
+import type { Labels } from '#flows/ip-owner'
+import type { ObservedFlow } from '#flows/observed-flow'
+import { calledEndpoints, flowToBackend, lacksSelector } from '#flows/recorded-backend'
+import { type Contradictions, noteContradiction } from './contradicted-peers'
+import { datagramPathOf } from './dropped-datagrams'
+import { ownerNote } from './unattributed-peers'
+
+/** Every row of the pods of one workload, those of one peer, a direction, a port and a decision; the ends are those of one row. */
+export type Fact = {
+  readonly own: OwnEnd
+  readonly peer: PeerEnd
+  readonly isEgress: boolean
+  readonly protocol: PortedProtocol
+  readonly port: number
+  /** Set if the Service is unknown and `port` is the recorded port of its backend. */
+  servicePort?: number
+  isAllowed: boolean
+  datagramPath?: string
+  firstSeen: number
+  lastSeen: number
+  hits: number
+  /** The names that the pods resolved to an external peer, if any. Null stands for connections without a name. */
+  dnsNames?: Set<string | null>
+  /** The Services without known endpoints whose recorded backend is the peer. */
+  services?: Set<string>
+  /** What is known about the owners of an unattributed peer's IP. */
+  owners?: Set<string>
+}
+
+/** Why no rule can be made of a row. */
+export type LeftOut =
+  | 'no-port'
+  | 'protocol'
+  | 'no-namespace'
+  | 'no-address'
+  | 'not-an-address'
+  | 'loopback'
+  | 'itself'
+  | 'link-local'
+
+export type Gathering = {
+  readonly directory: Directory
+  readonly ends: Ends
+  readonly kinds: EndKinds
+  /** By the kind of the own end, then by all else. */
+  readonly facts: Map<number, Fact>[]
+  readonly leftOut: Map<LeftOut, number>
+  readonly contradictions: Contradictions
+}
+
+export function startGathering(directory: Directory): Gathering {
+  return {
+    directory,
+    ends: newEnds(indexDirectory(directory)),
+    kinds: newKinds(),
+    facts: [],
+    leftOut: new Map(),
+    contradictions: new Map(),
+  }
+}
+
+const protocolNumbers = { TCP: 0, UDP: 1, SCTP: 2 } as const
+
+/** The gathering is taken over and given back. */
+export function gatherFlows(gathering: Gathering, flows: readonly ObservedFlow[]): Gathering {
+  for (const flow of flows) {
+    const why = gatherFlow(gathering, flow)
+    if (why !== undefined) gathering.leftOut.set(why, (gathering.leftOut.get(why) ?? 0) + 1)
+  }
+  return gathering
+}
+
+function gatherFlow(gathering: Gathering, flow: ObservedFlow): LeftOut | undefined {
+  const { ends, contradictions } = gathering
+  // A pod of which nothing can be used was recorded all the same.
+  const own = ownEndOf(ends, flow)
+  const protocol = flow.protocol.toUpperCase()
+  if (!isPorted(protocol)) return 'protocol'
+  const calledPort = connectedPort(flow)
+  if (calledPort === undefined) return 'no-port'
+  const peer = peerEndOf(ends, flow)
+  if (peer.identity.kind === 'nobody') return peer.identity.why
+  if (own.namespace === null) return 'no-namespace'
+  noteContradiction(contradictions, ends.index, own, flow)
+  const datagramPath = protocol === 'UDP' ? datagramPathOf(flow, calledPort) : undefined
+  const connection: Connection = { own, peer, protocol, calledPort, datagramPath }
+  const direct = lacksSelector(flow, peer.identity) && wasLetThrough(flow) ? flowToBackend(flow) : undefined
+  if (direct !== undefined) return gatherBackend(gathering, { flow, direct }, connection)
+  addFact(gathering, flow, connection)
+  return undefined
+}
+
+type Connection = Pick<Fact, 'own' | 'peer' | 'protocol'> & {
+  readonly calledPort: number
+  readonly datagramPath: string | undefined
+}
+
+/** Without a selector, the rules allow the Service's known endpoints and the backend that the flow reached. */
+function gatherBackend(
+  gathering: Gathering,
+  { flow, direct }: Readonly<Record<'flow' | 'direct', ObservedFlow>>,
+  connection: Connection,
+): LeftOut | undefined {
+  const endpoints = calledEndpoints(flow, connection.peer.identity)
+  if (endpoints.length > 0) addFact(gathering, flow, connection)
+  const isListed = endpoints.some(({ address, port }) => address === direct.peerAddress && port === direct.peerPort)
+  if (isListed && direct.peer === null) return undefined
+  const peer = peerEndOf(gathering.ends, direct)
+  if (peer.identity.kind === 'nobody') return endpoints.length > 0 ? undefined : peer.identity.why
+  const fact = addFact(gathering, direct, { ...connection, peer, calledPort: direct.peerPort ?? connection.calledPort })
+  if (connection.calledPort === dnsPort) fact.servicePort = dnsPort
+  if (endpoints.length > 0) return undefined
+  const service = flow.peer ?? flow.inferredPeer
+  fact.services ??= new Set()
+  fact.services.add(service === undefined ? `${flow.peerAddress}` : `${service.namespace}/svc/${service.name}`)
+  return undefined
+}
+
+function addFact(gathering: Gathering, flow: ObservedFlow, connection: Connection): Fact {
+  const fact = mergeFact(gathering, flow, connection)
+  const { identity } = connection.peer
+  const note = identity.kind === 'unattributed' ? ownerNote(gathering.ends.index, flow, identity.address) : undefined
+  if (note !== undefined) fact.owners = (fact.owners ?? new Set<string>()).add(note)
+  return fact
+}
+
+function mergeFact({ kinds, facts }: Gathering, flow: ObservedFlow, connection: Connection): Fact {
+  const { own, peer, protocol, calledPort, datagramPath } = connection
+  const isEgress = flow.direction === 'EGRESS'
+  const isAllowed = wasLetThrough(flow)
+  const port = backendPortOf(flow, peer) ?? calledPort
+  const ownKind = kindOfOwn(kinds, own)
+  const key =
+    ((kindOfPeer(kinds, peer) * 65536 + port) * 4 + protocolNumbers[protocol]) * 4 +
+    Number(isEgress) * 2 +
+    Number(isAllowed)
+  facts[ownKind] ??= new Map()
+  const known = facts[ownKind]?.get(key)
+  const { firstSeen, lastSeen, hits } = flow
+  const dnsName = isEgress && peer.identity.kind === 'address' ? (flow.detail?.dnsName ?? null) : null
+  if (known === undefined) {
+    const fact: Fact = { own, peer, isEgress, protocol, port, isAllowed, firstSeen, lastSeen, hits }
+    if (dnsName !== null) fact.dnsNames = new Set([dnsName])
+    if (port !== calledPort) fact.servicePort = calledPort
+    if (datagramPath !== undefined) fact.datagramPath = datagramPath
+    facts[ownKind]?.set(key, fact)
+    return fact
+  }
+  if (dnsName !== null) known.dnsNames ??= new Set([null])
+  known.dnsNames?.add(dnsName)
+  known.firstSeen = Math.min(known.firstSeen, firstSeen)
+  known.lastSeen = Math.max(known.lastSeen, lastSeen)
+  known.hits += hits
+  return known
+}
+
+/** A Service that is deleted or hidden from the user has no known targetPort, but agents record the port after DNAT. */
+function backendPortOf({ direction, detail }: ObservedFlow, { identity }: PeerEnd): number | undefined {
+  const isUnknown = identity.kind === 'service' && identity.service === undefined
+  return isUnknown && direction === 'EGRESS' ? detail?.backend?.port : undefined
+}
+
+/** Cilium's audit mode lets through what a policy would deny, and its verdict is AUDIT. */
+function wasLetThrough({ decision }: ObservedFlow): boolean {
+  if (decision === 'ALLOW') return true
+  const word = decision.toUpperCase()
+  return word === 'ALLOW' || word === 'AUDIT'
+}
+
+/** Numbers of ends that rules do not tell apart: the pods of one workload with the same labels. */
+export type EndKinds = {
+  readonly numbers: Map<string, number>
+  readonly own: number[]
+  readonly peers: number[]
+}
+
+function newKinds(): EndKinds {
+  return { numbers: new Map(), own: [], peers: [] }
+}
+
+function kindOfOwn({ numbers, own: known }: EndKinds, own: OwnEnd): number {
+  const found = known[own.id]
+  if (found !== undefined) return found
+  const { id, labels, isHostNetwork } = own
+  const isSelected = labels !== null && Object.keys(labels).length > 0 && !isHostNetwork
+  const number = numberOf(numbers, isSelected ? podText({ ...own, labels }) : `own ${id}`)
+  known[id] = number
+  return number
+}
+
+function kindOfPeer({ numbers, peers: known }: EndKinds, { id, identity }: PeerEnd): number {
+  const found = known[id]
+  if (found !== undefined) return found
+  const number = numberOf(numbers, identity.kind === 'pod' ? podText(identity) : `peer ${id}`)
+  known[id] = number
+  return number
+}
+
+type KindFacts = Pick<OwnEnd, 'namespace' | 'workload' | 'name'> & { readonly labels: Labels }
+
+function podText({ namespace, workload, name, labels }: KindFacts): string {
+  return JSON.stringify([namespace, workload?.kind ?? '', workload?.name ?? name, Object.entries(labels)])
+}
+
+function numberOf(numbers: Map<string, number>, text: string): number {
+  const known = numbers.get(text) ?? numbers.size
+  numbers.set(text, known)
+  return known
+}
+
+export function* factsOf({ facts }: Gathering): Generator<Fact> {
+  for (const own of facts) if (own !== undefined) yield* own.values()
+}
+
+/** What the directory knows, and the pods that it lacks as the flows show them. */
+export function observedIndex(gathering: Gathering): DirectoryIndex {
+  const { directory, ends } = gathering
+  const seen = new Map<string, KnownPod>()
+  for (const remembered of ends.own.values()) {
+    for (const { end } of remembered) {
+      const { namespace, name, labels, workload, address, isHostNetwork, pod } = end
+      if (pod !== undefined || namespace === null || labels === null) continue
+      addSeen(seen, { namespace, name, labels, workload, address, isHostNetwork })
+    }
+  }
+  for (const remembered of ends.peers.values()) {
+    for (const { end } of remembered) {
+      if (end.identity.kind !== 'pod' || end.identity.pod !== undefined) continue
+      addSeen(seen, { ...end.identity, isHostNetwork: false })
+    }
+  }
+  return indexDirectory({ ...directory, pods: [...directory.pods, ...seen.values()] })
+}
+
+type SeenPod = Pick<KnownPod, 'namespace' | 'name' | 'labels' | 'workload' | 'isHostNetwork'> & {
+  readonly address: string | null
+}
+
+/** Dead, so that the living ones of the directory go first. */
+function addSeen(seen: Map<string, KnownPod>, { address, ...pod }: SeenPod): void {
+  const key = JSON.stringify([pod.namespace, pod.name, pod.labels, pod.isHostNetwork && address])
+  if (seen.has(key)) return
+  seen.set(key, {
+    ...pod,
+    uid: null,
+    hasAllLabels: false,
+    addresses: address === null ? [] : [address],
+    nodeName: null,
+    startedAt: null,
+    lastSeen: null,
+    isDead: true,
+    diedAt: null,
+    deathReason: null,
+    ports: null,
+  })
+}

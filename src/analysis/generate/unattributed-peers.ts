@@ -1,0 +1,50 @@
+/** Warns about rules that allow an IP in place of a pod or Service, because another one can get that IP. */
+import type { Finding, ObjectRef } from '#base/finding'
+import { compareText, listOf } from '#base/text'
+import { chooseHolder } from '#flows/choose-ip-owner'
+import type { DirectoryIndex } from '#flows/directory'
+import type { PeerKind, RejectionReason } from '#flows/ip-owner'
+import type { ObservedFlow } from '#flows/observed-flow'
+import { generateFinding } from './findings'
+
+type Owner = { readonly kind: PeerKind; readonly namespace: string; readonly name: string }
+
+const relations: Readonly<Record<RejectionReason, string>> = {
+  'ended-before': 'last owned by',
+  'end-unknown': 'last owned by',
+  'started-after': 'later owned by',
+  'start-unknown': 'owned at an unknown time by',
+}
+
+/** What is known about the owner of an unattributed peer's IP, such as `last owned by pod shop/web-1`. */
+export function ownerNote(index: DirectoryIndex, flow: ObservedFlow, address: string): string | undefined {
+  const { outcome, lastSeen } = flow
+  const peer = flow.peer ?? flow.inferredPeer
+  if (peer !== undefined) return unselectableNote(peer)
+  const answer = chooseHolder(index.holdersByAddress.get(address) ?? [], lastSeen)
+  if (answer.kind === 'resolved') return unselectableNote(answer.holder)
+  const rejected = outcome?.kind === 'rejected' ? outcome : answer
+  return rejected.kind === 'rejected' ? `${relations[rejected.reason]} ${nameOf(rejected.nearest)}` : undefined
+}
+
+export function unselectableNote(owner: Owner): string {
+  return `${nameOf(owner)}, for which no selector is known`
+}
+
+function nameOf({ kind, namespace, name }: Owner): string {
+  return `${kind === 'service' ? 'Service' : kind} ${namespace === '' ? name : `${namespace}/${name}`}`
+}
+
+/** `addresses` has the notes about the owners of each IP. */
+export function unattributedFindings(
+  object: ObjectRef,
+  addresses: ReadonlyMap<string, ReadonlySet<string>>,
+): readonly Finding[] {
+  if (addresses.size === 0) return []
+  const peers = [...addresses].map(([address, notes]) =>
+    notes.size === 0 ? address : `${address} (${listOf([...notes].sort(compareText), 3)})`,
+  )
+  const message = `its policy allows ${listOf(peers.sort(compareText))} by IP, and the cluster can reassign such an IP to another workload`
+  const hint = 'replace the rule with a selector or remove it; portolan who IP -o wide prints the history'
+  return [generateFinding('generate.unattributed-peer', { message, object, hint })]
+}

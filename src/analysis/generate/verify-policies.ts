@@ -1,0 +1,155 @@
+/** The proof: the printed policies are read back and applied to the flows they came from, of which none may be denied. */
+
+import { type AuditJudge, judgeEnds, newJudge, pairsOfEnds, textOfRef } from '#analysis/policy/audit/evaluate-flow'
+import { type AuditParty, nameOfWorkload, ownParty } from '#analysis/policy/audit/flow-endpoints'
+import { ciliumSemantics } from '#cilium/policy/semantics'
+import type { DirectoryIndex } from '#flows/directory'
+import { buildCluster } from '#manifests/build-cluster'
+import { parseManifestText } from '#manifests/parse-text'
+import { type Cluster, emptyCluster } from '#model/cluster'
+import type { EndpointsSubset } from '#model/endpoint-slice'
+import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
+import type { PolicyWorld } from '#policy/evaluate/policy-index'
+import { preparePolicies } from '#policy/evaluate/prepare-policies'
+import { policiesFor } from '#policy/evaluate/select-rules'
+import type { Direction } from '#policy/rules/policy-rule'
+import { recordedDnsCache } from './fqdn-rules'
+import { type Fact, factsOf, type Gathering } from './gather-flows'
+import { untoldService } from './peer-rules'
+import { type PolicyKind, policyName } from './policy-name'
+import { portText } from './rule-draft'
+import { type Surroundings, selectionOf } from './select-pods'
+
+export type Proof = {
+  /** The successful connections to which a generated policy applies: each pod, peer, direction and port once. */
+  readonly connections: number
+  /** Of which the policies allow so many, and of so many nobody can tell. */
+  readonly allowed: number
+  readonly unknown: number
+  /** `namespace/policy` of policies that hold for a pod of their workload at which flows were recorded. */
+  readonly held: ReadonlySet<string>
+  /** Sentences: what the parser refuses of the policies, and what they would deny. Empty, or the generator has a bug. */
+  readonly faults: readonly string[]
+}
+
+const mostFaults = 20
+
+export type ProofInput = {
+  readonly gathering: Gathering
+  readonly surroundings: Surroundings
+  readonly kind: PolicyKind
+}
+
+export function provePolicies(texts: readonly string[], { gathering, surroundings, kind }: ProofInput): Proof {
+  const { index } = surroundings
+  const { cluster, faults } = readBack(texts, index)
+  const cilium =
+    kind === 'ciliumnetworkpolicy' ? ciliumSemantics(cluster, { dnsCache: recordedDnsCache(gathering) }) : undefined
+  const refused = (cilium?.findings ?? []).map(({ message }) => message)
+  const world = preparePolicies(cluster, { semantics: cilium ?? kubernetesSemantics })
+  const judge = newJudge(world, index, gathering.ends)
+  let [connections, allowed, unknown] = [0, 0, 0]
+  const denied: string[] = []
+  for (const fact of factsToProve(judge, gathering)) {
+    connections++
+    const verdict = judgeEnds(judge, fact)
+    const isUntold = untoldService(surroundings, fact.peer.identity, fact) !== undefined
+    if (verdict.kind === 'allowed' && isUntold) unknown++
+    else if (verdict.kind === 'allowed') allowed++
+    else if (verdict.kind === 'unknown' || !canBeMeant(surroundings, fact)) unknown++
+    else if (denied.length < mostFaults) {
+      const by = verdict.denials.flatMap(({ policies }) => policies.map(textOfRef)).join(' and ')
+      denied.push(
+        `${by || 'a policy'} would deny ${describeFact(fact, verdict.peer)}, which succeeded when it was recorded`,
+      )
+    }
+  }
+  const held = heldPolicies(world, index, gathering)
+  return { connections, allowed, unknown, held, faults: [...faults, ...refused, ...denied].slice(0, mostFaults) }
+}
+
+/** The successful connections with an end that a policy selects, or could select if its labels were known. */
+export function* factsToProve(judge: AuditJudge, gathering: Gathering): Generator<Fact> {
+  const { world } = judge
+  const namespaces = new Set(world.policies.map(({ source }) => source.object.namespace))
+  const isSelected = (direction: Direction, { of }: AuditParty): boolean =>
+    policiesFor(world, direction, of).policies.length > 0
+  for (const fact of factsOf(gathering)) {
+    if (!fact.isAllowed) continue
+    const {
+      own,
+      peer: { identity },
+    } = fact
+    const pairs = pairsOfEnds(judge, fact)
+    const applies =
+      pairs.length === 0
+        ? namespaces.has(own.namespace ?? '') || ('namespace' in identity && namespaces.has(identity.namespace))
+        : pairs.some(({ source, target }) => isSelected('egress', source) || isSelected('ingress', target))
+    if (applies) yield fact
+  }
+}
+
+/** Where no selector can mean one of the two it is an address in the rules, and as such nobody can tell whether it is let in. */
+function canBeMeant(surroundings: Surroundings, { own, peer: { identity } }: Fact): boolean {
+  const { namespace, labels } = own
+  if (identity.kind === 'pod' && selectionOf(surroundings, identity) === undefined) return false
+  return namespace === null || labels === null || selectionOf(surroundings, { ...own, namespace, labels }) !== undefined
+}
+
+function heldPolicies(world: PolicyWorld, index: DirectoryIndex, { ends }: Gathering): ReadonlySet<string> {
+  const held = new Set<string>()
+  for (const { end } of [...ends.own.values()].flat()) {
+    const party = ownParty(world, index, end)
+    if (party === undefined) continue
+    const name = policyName(end.workload ?? { kind: 'Pod', name: end.name })
+    const { policies } = policiesFor(world, 'ingress', party.of)
+    const isHeld = policies.some(({ source: { object } }) => object.name === name && object.namespace === end.namespace)
+    if (isHeld) held.add(`${end.namespace}/${name}`)
+  }
+  return held
+}
+
+function describeFact({ own, isEgress, port, protocol }: Fact, peer: string): string {
+  const name = nameOfWorkload(own.namespace ?? '?', own.workload, own.name)
+  return `${isEgress ? `${name} to ${peer}` : `${peer} to ${name}`} ${portText({ port, protocol })}`
+}
+
+/** Anything that a parser finds wrong of what was generated is a fault: an API server might refuse it. */
+function readBack(
+  texts: readonly string[],
+  index: DirectoryIndex,
+): { readonly cluster: Cluster; readonly faults: readonly string[] } {
+  if (texts.length === 0) return { cluster: emptyCluster, faults: [] }
+  const parsed = parseManifestText(texts.map((text) => `---\n${text}`).join(''), 'generated')
+  const built = buildCluster(parsed.value)
+  const found = [...parsed.findings, ...built.findings].filter(({ severity }) => severity !== 'info')
+  const { networkPolicies, ciliumPolicies } = built.value
+  const count = networkPolicies.size + ciliumPolicies.size
+  const lost = count === texts.length ? [] : [`of ${texts.length} policies ${count} are read back`]
+  return {
+    cluster: { ...emptyCluster, networkPolicies, ciliumPolicies, endpoints: apiServerEndpoints(index) },
+    faults: [
+      ...(parsed.refusal === undefined ? [] : [parsed.refusal.message]),
+      ...lost,
+      ...found.map(({ message }) => message),
+    ],
+  }
+}
+
+/** Cilium knows the API server by them. */
+function apiServerEndpoints({ apiServers }: DirectoryIndex): Cluster['endpoints'] {
+  if (apiServers.size === 0) return new Map()
+  const addresses = [...apiServers.keys()].map((ip) => ({ ip }))
+  const subset: EndpointsSubset = { addresses, notReadyAddresses: [], ports: [] }
+  const meta = {
+    kind: 'Endpoints',
+    name: 'kubernetes',
+    namespace: 'default',
+    labels: {},
+    annotations: {},
+    ownerReferences: [],
+    origin: { file: 'flows' },
+    assumed: [],
+  }
+  return new Map([['default/kubernetes', { meta, subsets: [subset] }]])
+}

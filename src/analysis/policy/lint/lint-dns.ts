@@ -1,0 +1,115 @@
+/** Pods that may send somewhere but not ask the cluster's DNS. */
+
+import type { Finding } from '#base/finding'
+import { parseIp, printIp } from '#base/ip'
+import { listOf } from '#base/text'
+import { clusterNameservers } from '#dns/cluster-nameservers'
+import type { Cluster } from '#model/cluster'
+import { keyOf, selects } from '#model/meta'
+import type { Pod } from '#model/pod'
+import type { Service } from '#model/service'
+import { decide } from '#policy/evaluate/decide'
+import { classOf } from '#policy/evaluate/prepare-policies'
+import type { CompiledPolicy } from '#policy/rules/policy-rule'
+import { lintFinding } from '../findings'
+import type { LintContext, PodClass } from './lint-context'
+
+const protocols = ['UDP', 'TCP'] as const
+const dnsLabel = 'k8s-app'
+const dnsNames: readonly string[] = ['kube-dns', 'coredns']
+
+/** Told of each policy that closes pods for egress, with all pods and protocols. */
+export function lintDns(context: LintContext, nodeLocalDns: readonly string[]): readonly Finding[] {
+  const { world } = context
+  const service = dnsService(world.cluster)
+  const servers = context.pods.filter(({ pods }) => pods.some((pod) => isDnsPod(pod, service)))
+  // If the cache also listens on the ClusterIP, pods use that address.
+  const cached = nodeLocalDns.filter((address) => service?.clusterIPs.includes(address))
+  const caches = (cached.length > 0 ? cached : nodeLocalDns).flatMap((address) => parseIp(address) ?? [])
+  const targets = [
+    ...caches.map((ip) => ({ id: classOf(world, { kind: 'address', ip }).id, UDP: 53, TCP: 53 })),
+    ...(cached.length > 0 ? [] : servers).map((server) => ({
+      id: server.party.id,
+      UDP: dnsPort(server, 'UDP', service),
+      TCP: dnsPort(server, 'TCP', service),
+    })),
+  ]
+  const labels = Object.entries(service?.selector ?? { [dnsLabel]: 'kube-dns' }).map((pair) => pair.join('='))
+  const peer =
+    caches.length > 0
+      ? `NodeLocal DNSCache with an ipBlock for ${listOf(caches.map(printIp))}`
+      : `the pods in namespace ${service?.meta.namespace ?? 'kube-system'} with ${labels.join()}`
+  const port = targets[0]?.UDP ?? 53
+  const blocked = new Map<CompiledPolicy, { readonly names: string[]; readonly protocols: Set<string> }>()
+  for (const subject of context.pods) {
+    if (servers.includes(subject)) continue
+    const policies = context.policiesOf(subject, 'egress')
+    const isolating = policies.find(({ isolates }) => isolates)
+    const isOpen = policies.some(({ rules }) => rules.some(({ action }) => action === 'allow'))
+    if (isolating === undefined || !isOpen) continue
+    const closed = protocols.filter((protocol) => !reachesDns(context, { subject, policies, targets, protocol }))
+    if (closed.length === 0) continue
+    const told = blocked.get(isolating) ?? { names: [], protocols: new Set() }
+    for (const { meta } of subject.pods) told.names.push(keyOf(meta))
+    for (const protocol of closed) told.protocols.add(protocol)
+    blocked.set(isolating, told)
+  }
+  return [...blocked].map(([policy, { names, protocols: closed }]) => {
+    const over = [...closed].join(' and ')
+    return lintFinding('policy.dns-blocked', policy.source, {
+      message: `${listOf(names.sort(), 3)} cannot reach cluster DNS over ${over}: no policy allows port ${port}`,
+      path: policy.subject.path,
+      hint: `allow egress to ${peer} on port ${port}, UDP and TCP`,
+    })
+  })
+}
+
+function dnsService(cluster: Cluster): Service | undefined {
+  const { service } = clusterNameservers(cluster)
+  return cluster.services.get(service === undefined ? 'openshift-dns/dns-default' : keyOf(service))
+}
+
+function isDnsPod({ meta }: Pod, service: Service | undefined): boolean {
+  if (service?.selector !== undefined)
+    return meta.namespace === service.meta.namespace && selects(service.selector, meta.labels)
+  return dnsNames.includes(meta.labels[dnsLabel] ?? '')
+}
+
+type Asked = {
+  readonly subject: PodClass
+  readonly policies: readonly CompiledPolicy[]
+  readonly targets: readonly Readonly<Record<'id' | 'UDP' | 'TCP', number>>[]
+  readonly protocol: (typeof protocols)[number]
+}
+
+/** Without DNS pods in the input, any rule for port 53 or for a port named after DNS is enough. */
+function reachesDns({ world }: LintContext, { subject, policies, targets, protocol }: Asked): boolean {
+  if (targets.length > 0) {
+    return targets.some(
+      (target) =>
+        decide(world, { source: subject.party.id, target: target.id, protocol, port: target[protocol] }) !== 'denied',
+    )
+  }
+  return policies.some(({ rules }) =>
+    rules.some(
+      ({ action, ports }) =>
+        action === 'allow' &&
+        (ports === 'any' ||
+          ports.some(
+            (port) =>
+              (port.protocol ?? protocol) === protocol &&
+              (port.kind === 'named' ? /dns|domain|53/.test(port.name) : port.range.from <= 53 && port.range.to >= 53),
+          )),
+    ),
+  )
+}
+
+/** A server may listen elsewhere, behind the Service's port 53. */
+function dnsPort({ pods: [pod] }: PodClass, protocol: string, service: Service | undefined): number {
+  const target = service?.ports.find((one) => one.port === 53 && one.protocol === protocol)?.targetPort
+  if (typeof target === 'number') return target
+  const ports = pod?.containers.flatMap((container) => container.ports) ?? []
+  const own = ports.filter((port) => port.protocol === protocol)
+  const named = own.find(({ name }) => (target === undefined ? name === 'dns' || name === 'dns-tcp' : name === target))
+  return (named ?? own.find(({ containerPort }) => containerPort === 53))?.containerPort ?? 53
+}

@@ -1,0 +1,131 @@
+/** Matrix rows between workloads. With plain NetworkPolicy, pairs that no rule can match are never evaluated. */
+import { groupBy } from '#base/group-by'
+import type { PartyClass } from '#policy/evaluate/endpoint'
+import { familiesOf, isOnHost } from '#policy/evaluate/endpoint-facts'
+import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
+import { classOf, type PolicyWorld } from '#policy/evaluate/prepare-policies'
+import { policiesFor } from '#policy/evaluate/select-rules'
+import type { Direction, PeerMatch } from '#policy/rules/policy-rule'
+import { allConnections } from '../connection-text'
+import type { Lanes } from './class-connections'
+import type { MatrixRow, WorkloadEnd } from './matrix'
+
+type End = {
+  readonly workload: WorkloadEnd
+  readonly index: number
+  readonly party: PartyClass
+  readonly families: string
+  readonly isOnHost: boolean
+  /** No policy applies in this direction. */
+  readonly isOpen: Readonly<Record<Direction, boolean>>
+}
+
+/** The evaluator caches a result for each pair of classes. */
+const maxCachedPairs = 2_000_000
+
+/** Returns the rows of one source, in the order of `workloads`. A pair needs at least one `involved` workload. */
+export function pairRows(
+  lanes: Lanes,
+  workloads: readonly WorkloadEnd[],
+  involved: ReadonlySet<WorkloadEnd>,
+): (source: WorkloadEnd) => readonly MatrixRow[] {
+  const { world } = lanes
+  const ends = workloads.map((workload, index): End => {
+    const [first] = workload.members
+    const party = classOf(world, first)
+    const isOpen = (direction: Direction): boolean =>
+      world.semantics === kubernetesSemantics && policiesFor(world, direction, party).policies.length === 0
+    const families = familiesOf(world.cluster, first).join()
+    return {
+      workload,
+      index,
+      party,
+      families,
+      isOnHost: workload.members.some(isOnHost),
+      isOpen: { ingress: isOpen('ingress'), egress: isOpen('egress') },
+    }
+  })
+  const byWorkload = new Map(ends.map((end) => [end.workload, end]))
+  const involvedEnds = ends.filter(({ workload }) => involved.has(workload))
+  const targetsOf = candidateTargets(world, ends)
+  let pairs = 0
+  return (src) => {
+    const source = byWorkload.get(src)
+    if (source === undefined) return []
+    const rows: MatrixRow[] = []
+    for (const target of involved.has(src) ? targetsOf(source) : involvedEnds) {
+      const conn = source === target ? '' : connection(lanes, source, target)
+      if (conn !== '') rows.push({ src, dst: target.workload, conn })
+      if (++pairs % maxCachedPairs === 0) for (const cache of Object.values(world.memory.tables)) cache.length = 0
+    }
+    return rows
+  }
+}
+
+function connection(lanes: Lanes, source: End, target: End): string {
+  if (source.isOnHost || target.isOnHost) return lanes.textOnHost(source.workload.members, target.workload.members)
+  const isSameFamily = source.families === target.families
+  if (isSameFamily && source.isOpen.egress && target.isOpen.ingress) return allConnections
+  if (isSameFamily && !source.families.includes(',')) return lanes.text(source.party.id, target.party.id)
+  return lanes.textOf(source.workload.members[0], target.workload.members[0])
+}
+
+/** A superset of the targets that a source can reach. */
+function candidateTargets(world: PolicyWorld, ends: readonly End[]): (source: End) => readonly End[] {
+  if (world.semantics !== kubernetesSemantics) return () => ends
+  const peersOf = peerFinder(world, ends)
+  const onHost = ends.filter((end) => end.isOnHost)
+  const unrestricted: End[] = []
+  const admitting = ends.map((): End[] => [])
+  for (const target of ends) {
+    const sources = peersOf(target, 'ingress')
+    if (sources === undefined) unrestricted.push(target)
+    else for (const { index } of sources) admitting[index]?.push(target)
+  }
+  return (source) => {
+    if (source.isOnHost) return ends
+    const egress = peersOf(source, 'egress')
+    const admitted = admitting[source.index] ?? []
+    if (egress === undefined && admitted.length === 0) return unrestricted
+    return [...new Set(egress === undefined ? [...unrestricted, ...admitted] : [...egress, ...onHost])].sort(
+      (a, b) => a.index - b.index,
+    )
+  }
+}
+
+/** Above this number, listing the peers of a workload saves little. */
+const maxListedPeers = 500
+
+/** The workloads that the rules of a subject select, or undefined if others may be allowed too. */
+function peerFinder(
+  world: PolicyWorld,
+  ends: readonly End[],
+): (subject: End, direction: Direction) => readonly End[] | undefined {
+  const byNamespace = groupBy(ends, ({ workload }) => workload.namespace)
+  const cache = new Map<number | PeerMatch, readonly End[]>()
+  const matching = (peer: PeerMatch): readonly End[] => {
+    const key = world.peerIds.get(peer) ?? peer
+    const scope: readonly End[] =
+      peer.kind === 'pods' && 'name' in peer.namespaces ? (byNamespace.get(peer.namespaces.name) ?? []) : ends
+    // The class of a dual-stack pod has only its first address.
+    const found =
+      cache.get(key) ??
+      scope.filter(
+        ({ party, families }) =>
+          (peer.kind !== 'pods' && families.includes(',')) || world.semantics.matchPeer(peer, party) !== 'no',
+      )
+    cache.set(key, found)
+    return found
+  }
+  return (subject, direction) => {
+    const { policies, rules } = policiesFor(world, direction, subject.party)
+    if (
+      subject.isOnHost ||
+      policies.length === 0 ||
+      policies.some(({ tier, isolates }) => tier !== 'normal' || !isolates)
+    )
+      return undefined
+    const lists = rules.flatMap(({ peers }) => (peers === 'any' ? [ends] : peers.map(matching)))
+    return lists.reduce((sum, list) => sum + list.length, 0) > maxListedPeers ? undefined : lists.flat()
+  }
+}

@@ -1,0 +1,93 @@
+/** Checks the Services and ports that Ingress and Gateway API routes reference. */
+import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { listOf } from '#base/text'
+import type { Cluster } from '#model/cluster'
+import { canHide } from '#model/gap'
+import { keyOf, refOf } from '#model/meta'
+import { findPodCreator } from '#model/pod-creator'
+import type { Route, RouteBackend } from '#model/route'
+import type { Service } from '#model/service'
+import { backendPort, isPermitted } from '#services/plan/route-backends'
+import { memoize } from './cluster-index'
+import type { ExplainFinding } from './explanation'
+import { explainFinding, type FindingCode } from './findings'
+
+const routesByService = memoize(({ routes }: Cluster) =>
+  groupBy(
+    [...routes.values()].flatMap((route) => route.backends.map((backend) => ({ route, backend }))),
+    ({ backend }) => keyOf(backend),
+  ),
+)
+
+export function checkRoutesTo(cluster: Cluster, { meta }: Service): readonly ExplainFinding[] {
+  const references = routesByService(cluster).get(keyOf(meta)) ?? []
+  return [...new Set(references.map(({ route }) => route))].flatMap((route) => {
+    const others = route.backends.filter((backend) => keyOf(backend) !== keyOf(meta))
+    return checkRoute(cluster, route).filter(({ path }) => !others.some((backend) => backend.path === path))
+  })
+}
+
+export function checkRoute(cluster: Cluster, route: Route): readonly ExplainFinding[] {
+  const findings = route.backends.flatMap((backend) => checkBackend(cluster, route, backend))
+  const unexplained = route.failures.filter(({ type }) => type === 'Accepted' || findings.length === 0)
+  return [
+    ...findings,
+    ...unexplained.map(({ type, parent, reason }) =>
+      explainFinding('route.rejected', {
+        about: route.meta,
+        path: 'status.parents',
+        message: `Gateway ${parent} reports ${type}=False for the route (${reason})`,
+        evidence: [],
+        hint:
+          type === 'Accepted'
+            ? 'compare parentRefs and hostnames with the listeners of the Gateway'
+            : 'correct the backendRefs',
+      }),
+    ),
+  ]
+}
+
+function checkBackend(cluster: Cluster, route: Route, backend: RouteBackend): readonly ExplainFinding[] {
+  const { meta } = route
+  const { path, namespace, port } = backend
+  const key = keyOf(backend)
+  const finding = (code: FindingCode, message: string, hint: string): ExplainFinding =>
+    explainFinding(code, { about: meta, path, message, evidence: [], hint })
+  const isUnread = (kind: string): boolean => [...cluster.gaps.values()].some((gap) => canHide(gap, [kind], namespace))
+  const service = cluster.services.get(key)
+  if (service === undefined) {
+    if (isUnread('Service')) return []
+    const missing = finding(
+      'route.backend-missing',
+      `backend Service ${key} does not exist`,
+      'create the Service, or correct the backend name',
+    )
+    // A resource with a pod template creates only pods.
+    const creator = findPodCreator(cluster.podCreators, namespace, () => false)
+    if (creator === undefined) return [missing]
+    return [
+      {
+        ...missing,
+        severity: 'info',
+        message: `backend Service ${key} is not in the input, but ${printRef(creator)} may create it`,
+      },
+    ]
+  }
+  if (!isPermitted(cluster, route, backend) && !isUnread('ReferenceGrant')) {
+    const message = `no ReferenceGrant in namespace ${namespace} allows ${printRef(refOf(meta))} to use Service ${key}`
+    const hint = `create a ReferenceGrant in ${namespace} from kind ${meta.kind} in namespace ${meta.namespace} to kind Service`
+    return [finding('route.reference-not-permitted', message, hint)]
+  }
+  if (service.type === 'ExternalName' || backendPort(route, backend, service) !== undefined) return []
+  const ports = listOf(
+    service.ports.map((one) => `${one.port}/${one.protocol}${one.name === '' ? '' : ` (${one.name})`}`),
+  )
+  const message = `${printRef(refOf(meta))} uses ${port === undefined ? 'no port' : `port ${port}`}, but Service ${key} has ${ports || 'no ports'}`
+  const meant = service.ports.find((one) => one.targetPort === port && one.port !== port)
+  const hint =
+    meant === undefined
+      ? 'set the backend port to a port of the Service'
+      : `use the Service port ${meant.port} instead of its targetPort`
+  return [finding('route.port-missing', message, hint)]
+}

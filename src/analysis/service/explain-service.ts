@@ -1,0 +1,39 @@
+/** One Service, layer by layer in the order a packet meets them, and the sentence that says what is wrong. */
+import { answerNodes } from './evaluate-nodes'
+import type { ExplainInput } from './explain-input'
+import type { Explanation } from './explanation'
+import { explainConntrack } from './layers/explain-conntrack'
+import { explainName } from './layers/explain-name'
+import { explainPods } from './layers/explain-pods'
+import { explainPolicy } from './layers/explain-policy'
+import { explainRules } from './layers/explain-rules'
+import { explainServiceObject } from './layers/explain-service-object'
+import { explainSlices } from './layers/explain-slices'
+import { explainTraffic } from './layers/explain-traffic'
+import { viewService } from './service-view'
+import { writeSentence } from './summarize'
+
+export function explainService(input: ExplainInput): Explanation {
+  const view = viewService(input)
+  const nodes = answerNodes(view)
+  const layers = [
+    explainName(view),
+    explainServiceObject(view),
+    explainSlices(view),
+    explainPods(view),
+    explainRules(view, nodes),
+    explainConntrack(view),
+    explainPolicy(view),
+    explainTraffic(view, nodes),
+  ]
+  const findings = layers.flatMap((layer) => layer.findings)
+  return {
+    service: view.key,
+    sentence: writeSentence(view, layers),
+    layers,
+    findings,
+    isUndecided:
+      findings.some(({ code }) => code === 'explain.undecided' || code === 'explain.policy-undecided') ||
+      nodes.some(({ given }) => given?.hasFamily === true && given.isElsewhere),
+  }
+}

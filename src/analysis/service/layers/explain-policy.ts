@@ -1,0 +1,163 @@
+/** Network policy: what isolates the backends, and who may reach them. */
+
+import { routesOf, type ServiceRoute } from '#analysis/policy/matrix/service-rows'
+import { printRef } from '#base/finding'
+import { countOf, listOf } from '#base/text'
+import type { Cluster } from '#model/cluster'
+import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
+import { classOf, type PolicyWorld, preparePolicies } from '#policy/evaluate/prepare-policies'
+import { policiesFor } from '#policy/evaluate/select-rules'
+import { memoize } from '../cluster-index'
+import { type ExplainFinding, type Layer, type LayerTable, layerOf } from '../explanation'
+import { explainFinding } from '../findings'
+import { askClient, type Client, type ClientAnswer, findClients, type Reach, sampleClients } from '../policy-clients'
+import type { ServiceView } from '../service-view'
+
+const policyCounts = memoize(countPolicies)
+
+export function explainPolicy(view: ServiceView): Layer {
+  const { cluster, policies } = view.input
+  const counts = policyCounts(cluster)
+  if (counts === '' && policies?.hasGaps !== true) {
+    return { layer: 'policy', status: 'skipped', facts: ['the input has no network policies'], findings: [] }
+  }
+  const world = policies?.world ?? preparePolicies(cluster, { semantics: kubernetesSemantics })
+  const silent = (policies?.findings ?? []).map(
+    ({ object, message }) => `${object === undefined ? '' : `${printRef(object)}: `}${message}`,
+  )
+  const routes = routesOf(cluster, view.service, view.slices.used).filter(({ backends }) => backends.length > 0)
+  const reader = world.semantics.name === 'cilium' ? 'Cilium enforces them' : 'Kubernetes defines them'
+  const read = counts === '' ? 'the input has no policy that Portolan can evaluate' : `${counts}, as ${reader}`
+  if (routes.length === 0) {
+    return {
+      layer: 'policy',
+      status: 'skipped',
+      facts: [read, ...silent, 'the Service has no backends to evaluate'],
+      findings: [],
+    }
+  }
+  const clientsOf = (route: ServiceRoute): readonly Client[] =>
+    view.input.problemsOnly === true ? sampleClients(world, route, view.families) : findClients(world, view.families)
+  const answers = routes.map(
+    (route): PortAnswers => ({ route, answers: clientsOf(route).flatMap((one) => askClient(world, one, route) ?? []) }),
+  )
+  return layerOf('policy', {
+    facts: [read, ...silent, ...(view.input.problemsOnly === true ? [] : isolationFacts(world, routes))],
+    table: tableOf(answers),
+    findings: answers.flatMap((one) => findingsOf(view, one)),
+  })
+}
+
+function countPolicies({ networkPolicies, tierPolicies, ciliumPolicies }: Cluster): string {
+  const all = [...networkPolicies.values(), ...tierPolicies.values(), ...ciliumPolicies.values()]
+  const counts = new Map<string, number>()
+  for (const { meta } of all) counts.set(meta.kind, (counts.get(meta.kind) ?? 0) + 1)
+  return listOf([...counts].map(([kind, count]) => countOf(count, kind, kind.replace(/y$/, 'ies'))))
+}
+
+/** Backends with the same policies in one sentence. */
+function isolationFacts(world: PolicyWorld, routes: readonly ServiceRoute[]): readonly string[] {
+  const groups = new Map<string, Set<string>>()
+  for (const { party } of routes.flatMap(({ backends }) => backends)) {
+    if (party.kind !== 'pod') continue
+    const { policies } = policiesFor(world, 'ingress', classOf(world, party))
+    const names = policies.map(
+      ({ source }) =>
+        `${source.object.kind} ${source.object.namespace === undefined ? '' : `${source.object.namespace}/`}${source.object.name}`,
+    )
+    const text = listOf([...new Set(names)], 5)
+    const pods = groups.get(text) ?? new Set()
+    groups.set(text, pods.add(party.pod.meta.name))
+  }
+  return [...groups].map(([policies, pods]) => {
+    const who = `${pods.size === 1 ? 'pod' : 'pods'} ${listOf([...pods], 5)}`
+    return policies === '' ? `no ingress policy applies to ${who}` : `ingress to ${who} is subject to ${policies}`
+  })
+}
+
+type PortAnswers = { readonly route: ServiceRoute; readonly answers: readonly ClientAnswer[] }
+
+const words: Readonly<Record<Reach, string>> = { all: 'yes', some: 'some pods', none: 'no', unknown: 'unknown' }
+const order: readonly Reach[] = ['none', 'some', 'unknown', 'all']
+
+/** Clients that fare alike for the same reason share a row. */
+function tableOf(ports: readonly PortAnswers[]): LayerTable {
+  const rows = ports.flatMap(({ route, answers }) => {
+    const groups = new Map<string, ClientAnswer[]>()
+    for (const answer of answers) {
+      const key = `${answer.reach} ${whyOf(answer)}`
+      const group = groups.get(key) ?? []
+      groups.set(key, group)
+      group.push(answer)
+    }
+    return [...groups.values()]
+      .sort(([a], [b]) => order.indexOf(a?.reach ?? 'all') - order.indexOf(b?.reach ?? 'all'))
+      .flatMap((group): readonly string[][] => {
+        const [first] = group
+        if (first === undefined) return []
+        return [
+          [listOf(namesOf(group.map(({ client }) => client)), 4), portsOf(route), words[first.reach], whyOf(first)],
+        ]
+      })
+  })
+  return { columns: ['CLIENTS', 'PORT', 'ALLOWED', 'BY'], rows }
+}
+
+function namesOf(clients: readonly Client[]): readonly string[] {
+  return [...new Set(clients.map(({ name }) => name))]
+}
+
+/** `80/TCP → 8080`. */
+function portsOf({ port, protocol, backends }: ServiceRoute): string {
+  const numbers = [...new Set(backends.map((backend) => backend.port))]
+  return `${port}/${protocol} → ${listOf(numbers.map(String))}`
+}
+
+/** The policy and its rule, or what holds without one. */
+function whyOf({ direction, reason, reach }: ClientAnswer): string {
+  const { object, path, code } = reason
+  if (object === undefined) return code === 'policy.not-isolated' ? 'no policy' : reason.sentence
+  const name = object.namespace === undefined ? object.name : `${object.namespace}/${object.name}`
+  const rule = path === undefined || path === 'spec' ? '' : ` ${path}`
+  return `${object.kind} ${name}${rule}${reach !== 'all' && direction === 'egress' ? ' (egress of the client)' : ''}`
+}
+
+function findingsOf({ service }: ServiceView, { route, answers }: PortAnswers): readonly ExplainFinding[] {
+  const name = `port ${route.name === '' ? '' : `${route.name} `}${route.port}/${route.protocol}`
+  const of = (reach: Reach): readonly ClientAnswer[] => answers.filter((answer) => answer.reach === reach)
+  const about = service.meta
+  const evidence = (found: readonly ClientAnswer[]): readonly string[] =>
+    [...new Set(found.map(({ reason }) => reason.sentence))].slice(0, 5)
+  const remedy = ([first]: readonly ClientAnswer[]): string =>
+    first?.changes[0] ?? 'run portolan policy eval for one connection'
+  const [none, some, unknown] = [of('none'), of('some'), of('unknown')]
+  if (none.length === answers.length && answers.length > 0) {
+    const message = `network policy denies every pod and external address on ${name}`
+    return [
+      explainFinding('explain.policy-denies-all', { about, message, evidence: evidence(none), hint: remedy(none) }),
+    ]
+  }
+  const clients = (found: readonly ClientAnswer[]): string => listOf(namesOf(found.map(({ client }) => client)), 3)
+  return [
+    ...(some.length === 0
+      ? []
+      : [
+          explainFinding('explain.policy-backends-differ', {
+            about,
+            message: `${clients(some)} may reach some of the backends of ${name} but not others, so some connections are dropped`,
+            evidence: evidence(some),
+            hint: remedy(some),
+          }),
+        ]),
+    ...(unknown.length === 0
+      ? []
+      : [
+          explainFinding('explain.policy-undecided', {
+            about,
+            message: `whether ${clients(unknown)} may reach ${name} is unknown`,
+            evidence: evidence(unknown),
+            hint: remedy(unknown),
+          }),
+        ]),
+  ]
+}

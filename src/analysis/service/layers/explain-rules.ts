@@ -1,0 +1,143 @@
+/** The rules of nodes: where they send packets to the Service, and how that differs from what its slices ask for. */
+
+import { compareText, countOf, listOf } from '#base/text'
+import type { Service } from '#model/service'
+import { printShare } from '#netfilter/trace/print/print-trace'
+import { adoptFinding } from '../adopt-finding'
+import { compareAffinity } from '../compare/compare-affinity'
+import { compareDestinations, compareSourceRanges } from '../compare/compare-exposure'
+import { compareNodes } from '../compare/compare-nodes'
+import { compareRules, type Drift } from '../compare/compare-rules'
+import { compareShares } from '../compare/compare-shares'
+import { compareVariants, tellVariants } from '../compare/compare-variants'
+import { tellDrift } from '../compare/report-drift'
+import { tellNoRules } from '../compare/report-missing-rules'
+import { answersShown, type NodeAnswers } from '../evaluate-nodes'
+import { type ExplainFinding, type Layer, type LayerTable, layerOf } from '../explanation'
+import { placeFinding } from '../finding-layer'
+import { explainFinding } from '../findings'
+import { isRepresentative, printDestination } from '../list-destinations'
+import type { ServiceView } from '../service-view'
+import type { Answer } from '../trace-node'
+
+export function explainRules(view: ServiceView, nodes: readonly NodeAnswers[]): Layer {
+  const { service } = view
+  if (service.type === 'ExternalName' || nodes.every(({ destinations }) => destinations.length === 0)) {
+    const why = service.type === 'ExternalName' ? 'an ExternalName' : 'a headless'
+    const fact = `${why} Service has no rules: clients connect to the addresses in its DNS records`
+    const findings = nodes.flatMap((one) => compareDestinations(view, one))
+    if (findings.length > 0) return layerOf('rules', { facts: [fact], findings })
+    return { layer: 'rules', status: 'skipped', facts: [fact], findings: [] }
+  }
+  const settings = view.findings.filter((finding) => placeFinding(finding) === 'rules')
+  return layerOf('rules', {
+    // A node has a walk for each family, and says the same of both.
+    facts: [...new Set(nodes.flatMap((one) => factsOf(one, view.service))), ...unseenFact(view, nodes)],
+    table: tableOf(nodes),
+    findings: [
+      ...tellNoRules(view, nodes),
+      ...nodes.flatMap((one) => driftOf(view, one)),
+      ...compareNodes(view, nodes),
+      ...settings.map((finding) => adoptFinding(finding)),
+    ],
+  })
+}
+
+function driftOf(view: ServiceView, one: NodeAnswers): readonly ExplainFinding[] {
+  const ranges = compareSourceRanges(view, one)
+  const explained =
+    ranges.length === 0 ? [] : one.destinations.filter(({ kind }) => kind === 'load balancer IP').map(printDestination)
+  const drifts = joinDrifts(compareRules(view, one), compareVariants(view, one)).filter(
+    ({ destination }) => !explained.includes(destination),
+  )
+  const told = (one.given?.findings ?? []).map((finding) => adoptFinding(finding, { label: one.label, name: one.node }))
+  return [
+    ...told,
+    ...tellIncomplete(view, one),
+    ...tellVariants(view, one),
+    ...tellDrift(view, one, drifts),
+    ...ranges,
+    ...compareDestinations(view, one),
+    ...compareShares(view, one, drifts.length === 0),
+    ...compareAffinity(view, one),
+  ]
+}
+
+/** That no rule takes a packet shows nothing where rules are missing. */
+function tellIncomplete({ service }: ServiceView, { given, label }: NodeAnswers): readonly ExplainFinding[] {
+  if (given?.ruleset.isIncomplete !== true) return []
+  const files = listOf(given.ruleset.files)
+  return [
+    explainFinding('explain.rules-incomplete', {
+      about: service.meta,
+      message: `${files} lacks part of the rules of ${label}, so they are not compared`,
+      evidence: [`${files}: truncated, partial, or listed without set and map elements`],
+      hint: 'save the complete ruleset again',
+    }),
+  ]
+}
+
+/** What a variant by itself shows says more than the same seen in both together. */
+function joinDrifts(together: readonly Drift[], apart: readonly Drift[]): readonly Drift[] {
+  const keyOf = ({ code, subject }: Drift): string => `${code} ${subject}`
+  const known = new Set(apart.map(keyOf))
+  return [...apart, ...together.filter((drift) => !known.has(keyOf(drift)))]
+}
+
+/** Of many nodes with endpoints of their own some are traced; what they do is alike. */
+function unseenFact({ input }: ServiceView, nodes: readonly NodeAnswers[]): readonly string[] {
+  const seen = new Set(nodes.flatMap(({ label, alike }) => [label, ...alike]))
+  const left = input.cluster.nodes.size - seen.size
+  if (input.node !== undefined || left <= 0 || nodes.some(({ given }) => given !== undefined)) return []
+  return [`${countOf(left, 'node')} with local endpoints not traced: select one with --node`]
+}
+
+function factsOf(one: NodeAnswers, service: Service): readonly string[] {
+  const { given, family, label, alike, node, plan } = one
+  if (given === undefined) {
+    const others = alike.length === 0 ? '' : `; the same on ${listOf(alike, 6)}`
+    return [`expected rules for ${label}${others}`]
+  }
+  const files = listOf(given.ruleset.files)
+  if (!given.hasFamily) {
+    return [`${files} contains no ${family === 'ipv4' ? 'IPv4' : 'IPv6'} rules: those of ${label} are not checked`]
+  }
+  if (given.ruleset.isIncomplete === true) return [`${label}: the rules in ${files}, which are incomplete`]
+  if (given.isElsewhere) return [`the rules in ${files} do not contain the Services of ${label}`]
+  const isLocal = plan.ports.some(({ usesLocalEndpoints }) => usesLocalEndpoints)
+  const unnamed =
+    node === undefined && isLocal
+      ? `; specify the node (--ruleset NODE=FILE) to check the Local traffic policy of ${service.meta.name}`
+      : ''
+  return [`${label}: the rules in ${files}${unnamed}`]
+}
+
+function tableOf(nodes: readonly NodeAnswers[]): LayerTable {
+  const rows = nodes.flatMap((one) =>
+    answersShown(one)
+      .filter(isRepresentative)
+      .map((answer) => [
+        one.node ?? one.label,
+        printDestination(answer.destination),
+        answer.destination.kind,
+        answer.trace.verdict.kind,
+        targetsText(answer),
+      ]),
+  )
+  return { columns: ['NODE', 'DESTINATION', 'TYPE', 'VERDICT', 'BACKEND'], rows }
+}
+
+/** Equal shares are told once. */
+export function targetsText({ trace }: Answer): string {
+  const { targets } = trace
+  const [first] = targets
+  if (first === undefined) return trace.verdict.kind === 'allowed' ? 'no matching rule' : ''
+  const isEven = targets.every(({ share }) => Math.abs(share - first.share) < 0.0005)
+  if (!isEven)
+    return listOf(
+      targets.map(({ address, share }) => `${address} ${printShare(share)}`),
+      4,
+    )
+  const texts = listOf(targets.map(({ address }) => address).sort(compareText), 4)
+  return targets.length === 1 ? texts : `${texts}, ${printShare(first.share)} each`
+}

@@ -1,0 +1,71 @@
+/** What kube-proxy's rules contain for each Service. Tracing the current addresses cannot reveal an address that was removed. */
+
+import { listEntries } from '#analysis/drift/list-entries'
+import { listNftEntries } from '#analysis/drift/list-nft-entries'
+import { type Entry, uniqueEntries } from '#analysis/drift/survey-entry'
+import { groupBy } from '#base/group-by'
+import { type Family, printEndpoint } from '#base/ip'
+import { commentOf } from '#netfilter/iptables/rule'
+import type { Expression } from '#netfilter/nftables/expression'
+import { memoize } from './cluster-index'
+import type { TracedRules } from './trace-node'
+
+type Rules = Pick<TracedRules, 'rulesets' | 'nft'>
+
+/** By `namespace/name`. */
+export const proxyEntries = memoize(({ rulesets, nft }: Rules): ReadonlyMap<string, readonly Entry[]> => {
+  const tables = [...(nft?.tables.values() ?? [])].filter(({ name }) => name === 'kube-proxy')
+  const entries = [...rulesets.map(listEntries), ...tables.map(listNftEntries)].flatMap((one) => one.entries)
+  return groupBy(uniqueEntries(entries.filter(({ name }) => !name.startsWith('('))), ({ name }) =>
+    name.replace(/:.*/, ''),
+  )
+})
+
+export function printEntry({ at, port, protocol }: Entry): string {
+  return `${at.kind === 'address' ? printEndpoint(at.text, port) : `node port ${port}`}/${protocol}`
+}
+
+/** The sources that the load balancer firewall admits, as CIDRs, addresses or `FIRST-LAST`. Empty if there is no firewall. */
+export function firewallSources(rules: Rules, family: Family, service: string): readonly string[] {
+  return [
+    ...new Set(
+      firewalls(rules)
+        .get(`${family} ${service}`)
+        ?.flatMap(({ sources }) => sources),
+    ),
+  ]
+}
+
+const firewalls = memoize(({ rulesets, nft }: Rules) => {
+  const iptables = rulesets.flatMap(({ family, tables }) =>
+    [...(tables.get('nat')?.chains.values() ?? [])]
+      .filter(({ name }) => name.startsWith('KUBE-FW-'))
+      .flatMap(({ rules }) => rules.filter(({ action }) => /^KUBE-(?:EXT|SVC|XLB)-/.test(action?.target ?? '')))
+      .map((rule) => ({
+        key: `${family} ${commentOf(rule)?.replace(/[: ].*/, '')}`,
+        sources: [
+          rule.clauses.flatMap((clause) => (clause.kind === 'source' ? clause.value : []))[0] ?? everyAddress[family],
+        ],
+      })),
+  )
+  const nftables = (['ipv4', 'ipv6'] as const).flatMap((family) =>
+    [...(nft?.tables.get(`${family === 'ipv4' ? 'ip' : 'ip6'} kube-proxy`)?.chains.values() ?? [])].flatMap(
+      ({ name, rules }) => {
+        const service = /^firewall-\w+-([^/]+\/[^/]+)\//.exec(name)?.[1]
+        if (service === undefined) return []
+        const matches = rules.flatMap(({ statements }) => statements).filter((statement) => statement.kind === 'match')
+        return { key: `${family} ${service}`, sources: matches.flatMap(({ right }) => addressesIn(right)) }
+      },
+    ),
+  )
+  return groupBy([...iptables, ...nftables], ({ key }) => key)
+})
+
+export const everyAddress = { ipv4: '0.0.0.0/0', ipv6: '::/0' } as const
+
+function addressesIn(expression: Expression): readonly string[] {
+  if (expression.kind === 'set') return expression.elements.flatMap(({ key }) => addressesIn(key))
+  if (expression.kind === 'prefix') return [`${addressesIn(expression.address)}/${expression.length}`]
+  if (expression.kind === 'range') return [`${addressesIn(expression.from)}-${addressesIn(expression.to)}`]
+  return expression.kind === 'value' ? [String(expression.value)] : []
+}

@@ -1,0 +1,57 @@
+/** The slices of one Service: those of the input, those its pods imply, and those that kube-proxy is taken to read. */
+
+import type { Finding } from '#base/finding'
+import type { Cluster } from '#model/cluster'
+import type { EndpointSlice } from '#model/endpoint-slice'
+import { keyOf } from '#model/meta'
+import type { Service } from '#model/service'
+import { buildEndpointSlices } from '#services/endpointslices/build-endpoint-slices'
+import type { SliceMode } from '#services/endpointslices/select-slices'
+import { givenSlices, selectedPods } from './cluster-index'
+
+export type ServiceSlices = {
+  /** Those of the input that name the Service, whoever wrote them. */
+  readonly given: readonly EndpointSlice[]
+  /** What the pods alone imply; absent where the input cannot tell (no pods at all, or no selector). */
+  readonly wanted?: readonly EndpointSlice[]
+  readonly used: readonly EndpointSlice[]
+  readonly usesGiven: boolean
+  readonly findings: readonly Finding[]
+}
+
+/** The cluster with this Service and its slices alone: what is computed for one costs what one costs. */
+export function focusOn(cluster: Cluster, service: Service): Cluster {
+  const key = keyOf(service.meta)
+  const pods = selectedPods(cluster, service)
+  const endpoints = cluster.endpoints.get(key)
+  return {
+    ...cluster,
+    services: new Map([[key, service]]),
+    // No pods at all would mean that the input omits them.
+    pods: pods.length === 0 ? cluster.pods : new Map(pods.map((pod) => [keyOf(pod.meta), pod])),
+    slices: new Map(givenSlices(cluster, service).map((slice) => [keyOf(slice.meta), slice])),
+    endpoints: new Map(endpoints === undefined ? [] : [[key, endpoints]]),
+  }
+}
+
+/** `focus` is a cluster that holds one Service. */
+export function serviceSlices(focus: Cluster, service: Service, mode: SliceMode | undefined): ServiceSlices {
+  const given = [...focus.slices.values()]
+  const computed = buildEndpointSlices(focus)
+  const usesGiven = mode === undefined ? given.length > 0 : mode === 'input'
+  const hasPods =
+    service.meta.deletionTimestamp === undefined &&
+    focus.pods.size > 0 &&
+    service.selector !== undefined &&
+    service.type !== 'ExternalName'
+  const wanted = hasPods
+    ? (given.length === 0 ? computed : buildEndpointSlices(focus, { start: 'nothing' })).value
+    : undefined
+  return {
+    given,
+    ...(wanted !== undefined && { wanted }),
+    used: usesGiven ? given : computed.value,
+    usesGiven,
+    findings: computed.findings,
+  }
+}

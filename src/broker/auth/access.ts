@@ -1,0 +1,122 @@
+/** Who may call what: each route declares one scope, and a route that declares none is closed to everybody. */
+
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import { sendProblem } from '../http/send-problem'
+import type { Caller, IdentifyCaller } from './caller'
+import { namespaceRefusal } from './namespace-access'
+import type { Scope, TokenBook } from './tokens'
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** `open` needs no token. */
+    access?: 'open' | Scope
+    /** The agent of the node in the path needs no scope. */
+    allowsOwnNode?: boolean
+    /** The body may be YAML. */
+    takesYaml?: boolean
+  }
+}
+
+export type Guard = {
+  readonly tokens: TokenBook
+  /** Consulted for tokens that are not static. */
+  readonly identify?: IdentifyCaller | undefined
+  readonly isReadOnly?: boolean | undefined
+  /** Without a token only the name of this machine is answered to: a web page could give the address another name. */
+  readonly hostsAllowed: ((host: string) => boolean) | undefined
+}
+
+/**
+ * Runs after routing, on the route that was found: whatever way a path was written, it is the route’s own scope that counts.
+ * Returns true when the request may go on. Which of no, a wrong and a narrow token it was is told as RFC 6750 (section 3.1) has it.
+ */
+export async function mayPass(guard: Guard, request: FastifyRequest, reply: FastifyReply): Promise<boolean> {
+  // Not request.hostname, which follows X-Forwarded-Host behind a trusted proxy.
+  const host = (request.headers.host ?? '').replace(/:\d*$/, '')
+  if (guard.hostsAllowed?.(host) === false)
+    return forbid(reply, `the host name ${host} is not allowed without tokens; use localhost`)
+  const { access } = request.routeOptions.config
+  // The list of routes is public, so a 404 reveals nothing.
+  if (request.is404 || access === 'open') return true
+  if (guard.isReadOnly && access !== 'read' && request.method !== 'GET')
+    return forbid(reply, 'this broker runs with --read-only; send writes to a broker on the primary database')
+  if (guard.tokens.isOpen && guard.identify === undefined && access !== undefined) return true
+  const caller = await callerOf(guard, request)
+  if (caller === undefined) return challenge(request, reply)
+  request.caller = caller
+  const reason = refusalOf(caller, request)
+  if (reason === undefined) return true
+  reply.header(
+    'WWW-Authenticate',
+    `Bearer error="insufficient_scope"${access === undefined ? '' : `, scope="${access}"`}`,
+  )
+  return forbid(reply, reason)
+}
+
+/** Ends a long response, such as a live stream, when its token expires or its permissions change. */
+export function recheckWhileOpen(guard: Guard, request: FastifyRequest, reply: FastifyReply): void {
+  if (guard.identify === undefined || request.routeOptions.config.access !== 'read' || reply.raw.destroyed) return
+  const timer = setInterval(async () => {
+    const current = await callerOf(guard, request).catch(() => undefined)
+    if (JSON.stringify(current) !== JSON.stringify(request.caller)) reply.raw.destroy()
+  }, recheckMs).unref()
+  reply.raw.once('close', () => clearInterval(timer))
+}
+
+const recheckMs = 5000
+
+async function callerOf({ tokens, identify }: Guard, request: FastifyRequest): Promise<Caller | undefined> {
+  const token = tokenOf(request)
+  if (token === undefined) return undefined
+  const scopes = tokens.scopesOf(token)
+  return scopes === undefined ? identify?.(token) : { scopes }
+}
+
+function refusalOf({ scopes, node, namespaces }: Caller, request: FastifyRequest): string | undefined {
+  const { access, allowsOwnNode } = request.routeOptions.config
+  if (node === null)
+    return 'this agent token has no node name; use the projected service account token of a scheduled pod on Kubernetes 1.30 or later, or a static ingest token'
+  if (node !== undefined) {
+    return allowsOwnNode && (request.params as { node?: string }).node === node
+      ? undefined
+      : `this token may only report for node ${node}`
+  }
+  if (access === 'read' && namespaces?.length === 0)
+    return 'this token may not list pods in any namespace that the broker has data for'
+  if (!scopes.some((scope) => scope === access)) return `the token does not have the scope ${access ?? 'of this path'}`
+  return namespaces && namespaceRefusal(request, namespaces)
+}
+
+function forbid(reply: FastifyReply, reason: string): false {
+  sendProblem(reply, 'not-allowed', reason)
+  return false
+}
+
+function challenge(request: FastifyRequest, reply: FastifyReply): false {
+  const isInvalid = tokenOf(request) !== undefined
+  const missing =
+    request.headers.authorization === undefined
+      ? 'this path needs a token'
+      : 'the Authorization header has no bearer token'
+  reply.header('WWW-Authenticate', isInvalid ? 'Bearer error="invalid_token"' : 'Bearer')
+  sendProblem(
+    reply,
+    'not-authenticated',
+    isInvalid ? 'the token is invalid or expired' : `${missing}; send it as Authorization: Bearer TOKEN`,
+  )
+  return false
+}
+
+function tokenOf({ headers }: FastifyRequest): string | undefined {
+  return /^Bearer +([\x21-\x7e]+) *$/i.exec(headers.authorization ?? '')?.[1]
+}
+
+/** Names that lead to this machine and nowhere else. */
+export function isLoopbackName(host: string): boolean {
+  const name = host.toLowerCase().replace(/\.$/, '')
+  return name === 'localhost' || name.endsWith('.localhost') || isLoopbackAddress(name)
+}
+
+export function isLoopbackAddress(address: string): boolean {
+  return /^127\.\d+\.\d+\.\d+$/.test(address) || address === '::1' || address === '[::1]'
+}

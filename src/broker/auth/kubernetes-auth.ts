@@ -1,0 +1,86 @@
+/** Identifies Kubernetes tokens with TokenReview, and finds their permissions with SubjectAccessReview. */
+import { createHash } from 'node:crypto'
+import { LRUCache } from 'lru-cache'
+import { Failure } from '#base/failure'
+import type { ClusterClient } from '#sources/cluster/client'
+import type { Clock } from '../clock'
+import type { Caller, IdentifyCaller } from './caller'
+import { tokenFlags } from './tokens'
+
+type User = {
+  readonly username?: string
+  readonly uid?: string
+  readonly groups?: readonly string[]
+  readonly extra?: Readonly<Record<string, readonly string[]>>
+}
+type ListNamespaces = () => Promise<readonly string[]>
+
+const audience = 'portolan'
+const cacheMs = 60_000
+/** Bounds the load that unauthenticated requests can put on the API server. */
+const maxPendingReviews = 100
+const namespacesAtOnce = 16
+
+export function kubernetesAuth(client: ClusterClient, listNamespaces: ListNamespaces, clock: Clock): IdentifyCaller {
+  const known = new LRUCache<string, Caller>({ max: 20_000, ttl: cacheMs, perf: { now: () => clock.now() / 1000 } })
+  const pending = new Map<string, Promise<Caller | undefined>>()
+  const review = async (key: string, token: string): Promise<Caller | undefined> => {
+    try {
+      const user = (await authenticate(client, token, [audience])) ?? (await authenticate(client, token, []))
+      const caller = user && (await authorize(client, user, listNamespaces))
+      known.set(key, caller)
+      return caller
+    } finally {
+      pending.delete(key)
+    }
+  }
+  return async (token) => {
+    const key = createHash('sha256').update(token).digest('base64')
+    const found = known.get(key) ?? pending.get(key)
+    if (found !== undefined) return found
+    if (pending.size >= maxPendingReviews)
+      throw new Failure('cluster.unreachable', 'too many token reviews are in progress')
+    pending.set(key, review(key, token))
+    return pending.get(key)
+  }
+}
+
+/** An empty list means the API server's own audience, which the tokens of people usually have. */
+async function authenticate(
+  client: ClusterClient,
+  token: string,
+  audiences: readonly string[],
+): Promise<User | undefined> {
+  const { status } = await client.create('/apis/authentication.k8s.io/v1/tokenreviews', { spec: { token, audiences } })
+  const { authenticated, user } = (status ?? {}) as { readonly authenticated?: boolean; readonly user?: User }
+  return authenticated === true ? user : undefined
+}
+
+async function authorize(
+  client: ClusterClient,
+  { username, ...user }: User,
+  listNamespaces: ListNamespaces,
+): Promise<Caller> {
+  const may = async (resourceAttributes: object): Promise<boolean> => {
+    const { status } = await client.create('/apis/authorization.k8s.io/v1/subjectaccessreviews', {
+      spec: { ...user, user: username, resourceAttributes },
+    })
+    return (status as { readonly allowed?: boolean } | undefined)?.allowed === true
+  }
+  const mayUseBroker = (verb: string): Promise<boolean> => may({ group: 'portolan.dev', resource: 'brokers', verb })
+  const mayListPods = (namespace: string): Promise<boolean> => may({ resource: 'pods', verb: 'list', namespace })
+  for (const scope of ['admin', 'ingest'] as const) if (await mayUseBroker(scope)) return { scopes: tokenFlags[scope] }
+  // An agent may list all pods, but must not read the flows of other nodes.
+  if (await mayUseBroker('report')) {
+    const node = user.extra?.['authentication.kubernetes.io/node-name']?.[0]
+    return { scopes: [], node: node ?? null }
+  }
+  if (await mayListPods('')) return { scopes: ['read'] }
+  const namespaces: string[] = []
+  for (const waiting = [...(await listNamespaces())]; waiting.length > 0; ) {
+    const batch = waiting.splice(0, namespacesAtOnce)
+    const allowed = await Promise.all(batch.map(mayListPods))
+    namespaces.push(...batch.filter((_, index) => allowed[index]))
+  }
+  return { scopes: namespaces.length > 0 ? ['read'] : [], namespaces }
+}

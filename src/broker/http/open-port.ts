@@ -1,0 +1,54 @@
+/** Opens and closes the listening socket of a server. */
+import type { AddressInfo } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Failure } from '#base/failure'
+import { printEndpoint } from '#base/ip'
+import type { App } from '../app'
+
+export type Listen = { readonly address: string; readonly port: number }
+
+/** How long running requests may take during shutdown. */
+const farewellMs = 10_000
+
+export async function openPort(app: App, { address, port }: Listen): Promise<number> {
+  try {
+    await app.listen({ host: address, port })
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException
+    throw new Failure(
+      'usage.bad-argument',
+      `cannot listen on ${printEndpoint(address, port)}: ${adviceFor(code) ?? message}`,
+      error,
+    )
+  }
+  return (app.server.address() as AddressInfo).port
+}
+
+function adviceFor(code: string | undefined): string | undefined {
+  if (code === 'EADDRINUSE') return 'the port is in use; stop the other process, or choose another port with --listen'
+  if (code === 'EACCES') return 'ports below 1024 need privileges; choose another with --listen'
+  if (code === 'EADDRNOTAVAIL') return 'this machine does not have the address; choose another with --listen'
+  return undefined
+}
+
+export async function closeServer(app: App): Promise<void> {
+  const patience = new AbortController()
+  const force = sleep(farewellMs, undefined, { signal: patience.signal, ref: false }).then(
+    () => app.server.closeAllConnections(),
+    () => {},
+  )
+  await app.close()
+  patience.abort()
+  await force
+}
+
+/** Starts on any free port if the preferred one is in use. */
+export async function orFreePort<Server>(port: number, start: (port: number) => Promise<Server>): Promise<Server> {
+  try {
+    return await start(port)
+  } catch (error) {
+    if (error instanceof Failure && (error.cause as NodeJS.ErrnoException | undefined)?.code === 'EADDRINUSE')
+      return start(0)
+    throw error
+  }
+}

@@ -1,0 +1,74 @@
+/** Routes for agents: one receives their reports, one lists their status. */
+import { type Instant, printInstant } from '#flows/instant'
+import type { StoredAgent } from '#store/agents/agent-store'
+import { AgentList, AgentParams, type AgentRecord, AgentReport, ReportReceipt } from '#wire/agent-report'
+import type { App } from '../app'
+import type { Broker } from '../broker'
+import { isOfDeletedNode, secondsSinceReport, silentAfterSeconds } from '../deleted-nodes'
+import { ingestLimits } from '../ingest-batch'
+import { readPlacement } from '../read-placement'
+import { reportQueue } from '../report-queue'
+
+export function addAgentRoutes(app: App, { store, clock, settings, metrics, authCluster, hasNode }: Broker): void {
+  // A quarter of the pool stays free for queries and background jobs.
+  const enqueue = reportQueue(Math.floor(settings.poolSize * 0.75))
+  app.post(
+    '/api/v1/agents/:node/reports',
+    {
+      // Each agent sends one request at a time, and all agents of a cluster can share one token.
+      config: { access: 'ingest', rateLimit: false, allowsOwnNode: true },
+      schema: {
+        tags: ['v1'],
+        summary: "Store a node's pods, flows and agent status; without a report, only return the time",
+        params: AgentParams,
+        body: AgentReport,
+        response: { 200: ReportReceipt },
+      },
+    },
+    async ({ params: { node }, body: { report: sent, state, clockOffset }, caller }) => {
+      const now = clock.now()
+      if (sent === undefined) return { time: now, rejected: 0 }
+      const { report, stored, merged, bad } = await enqueue(async () => {
+        const post = { node, report: sent, state, clockOffset, now, limits: ingestLimits(settings) }
+        const report =
+          authCluster && caller?.node !== undefined
+            ? await store.agents.keepOwnPods(post, (owner) => readPlacement(authCluster, owner))
+            : sent
+        return { report, ...(await store.agents.report({ ...post, report })) }
+      })
+      metrics.flowRows.inc({ outcome: 'stored' }, stored)
+      metrics.flowRows.inc({ outcome: 'merged' }, merged)
+      const rejected = bad.length + sent.flows.length - report.flows.length
+      metrics.flowRows.inc({ outcome: 'refused' }, rejected)
+      const reason = bad[0] ? `${bad[0].field}: ${bad[0].message}` : 'the pod runs on another node'
+      return { time: now, rejected, ...(rejected > 0 && { reason }) }
+    },
+  )
+  app.get(
+    '/api/v1/agents',
+    {
+      config: { access: 'read' },
+      schema: { tags: ['v1'], summary: 'List agents with their last reported status', response: { 200: AgentList } },
+    },
+    async () => {
+      const now = clock.now()
+      // A deleted node does not count as a failure while it waits for the background job.
+      const agents = (await store.agents.list()).filter((agent) => !isOfDeletedNode({ hasNode }, agent, now))
+      return { items: agents.map((agent) => printAgent(agent, now)) }
+    },
+  )
+}
+
+function printAgent(agent: StoredAgent, now: Instant): AgentRecord {
+  const { node, lastReport, clockOffset, state } = agent
+  const seconds = secondsSinceReport(agent, now)
+  const reported = state.problems.length > 0 ? 'degraded' : 'ok'
+  return {
+    ...state,
+    node,
+    health: seconds > silentAfterSeconds ? 'silent' : reported,
+    lastReport: printInstant(lastReport),
+    secondsSinceReport: seconds,
+    clockOffsetSeconds: Math.round(clockOffset / 1000) / 1000,
+  }
+}

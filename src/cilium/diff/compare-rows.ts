@@ -1,0 +1,135 @@
+/** Two sets of rows by key: findings for what one has and the other has not, and for fields that differ. */
+import type { Finding } from '#base/finding'
+import { compareText } from '#base/text'
+import type { RowSource } from '#cilium/maps/map-source'
+import type { FoundMap, FoundRow } from '#cilium/maps/parse/parsed-map'
+import type { ExpectedRow, ExpectedRows } from './expected-maps'
+import { diffFinding, type MapsDiffCode } from './findings'
+
+export type Comparison = {
+  readonly title: string
+  readonly codes?: Partial<Readonly<Record<'missing' | 'stale' | 'differs', MapsDiffCode>>>
+}
+
+export function compareRows(expected: ExpectedRows, map: FoundMap, comparison: Comparison): readonly Finding[] {
+  const pairs = pairRows(expected, map)
+  const missing = [...expected].filter(
+    ([key, { family, isOptional }]) =>
+      isOptional !== true &&
+      !pairs.taken.has(key) &&
+      (map.family === undefined || family === undefined || family === map.family),
+  )
+  return [
+    ...pairs.both.flatMap(([key, row, found]) => compareFields(key, [row, found], comparison)),
+    ...(map.isCut ? [] : missing.map(([key, row]) => missingRow(key, row, { map, comparison }))),
+    ...pairs.stale.map((row) => staleRow(row, comparison)),
+  ]
+}
+
+type Pairs = {
+  readonly both: readonly (readonly [string, ExpectedRow, FoundRow])[]
+  readonly taken: ReadonlySet<string>
+  readonly stale: readonly FoundRow[]
+}
+
+/** Keys of a dump may tell less than ours: no protocol before 1.17, and no port of a backend from 1.18 on. */
+export function pairRows(expected: ExpectedRows, map: FoundMap): Pairs {
+  const byShort = new Map<string, string[]>()
+  for (const key of expected.keys())
+    for (const short of shortKeys(map.kind, key)) byShort.set(short, [...(byShort.get(short) ?? []), key])
+  const both: (readonly [string, ExpectedRow, FoundRow])[] = []
+  const taken = new Set<string>()
+  const stale: FoundRow[] = []
+  for (const found of map.rows) {
+    const keys = expected.has(found.key) ? [found.key] : (byShort.get(found.key) ?? [])
+    if (keys.length === 0 && !isPassedOver(map.kind, found)) stale.push(found)
+    for (const key of keys) {
+      taken.add(key)
+      const row = expected.get(key)
+      if (row !== undefined) both.push([key, row, found])
+    }
+  }
+  return { both, taken, stale }
+}
+
+function shortKeys(kind: FoundMap['kind'], key: string): readonly string[] {
+  if (kind === 'services') return [key.replace(/\/[A-Z]+(?=\/i$|$)/, '/ANY')]
+  if (kind === 'backends') return [key.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1')]
+  return []
+}
+
+/** No object lists all of the node's own addresses and endpoints. */
+function isPassedOver(kind: FoundMap['kind'], { key, fields }: FoundRow): boolean {
+  if (kind === 'lxc') return fields.host === 'yes' || ['4', '8'].includes(fields.identity ?? '')
+  if (kind === 'endpoints') return Number(fields.identity) < 256
+  const isAddress = kind === 'ipcache' && key.endsWith(key.includes(':') ? '/128' : '/32')
+  return isAddress && (['1', '4', '8'].includes(fields.identity ?? '') || isRouter(fields))
+}
+
+/** Routers and health endpoints of other nodes have rows that only CiliumNode objects imply. */
+function isRouter({ identity, node }: FoundRow['fields']): boolean {
+  return identity === '6' && node !== undefined && node !== 'none'
+}
+
+function compareFields(
+  key: string,
+  [row, found]: readonly [ExpectedRow, FoundRow],
+  { title, codes }: Comparison,
+): readonly Finding[] {
+  return Object.entries({ ...found.fields, ...found.details }).flatMap(([name, there]): readonly Finding[] => {
+    const wanted = row.fields[name] ?? row.details?.[name]
+    if (wanted === undefined || wanted === there || row.others?.[name]?.includes(there) === true) return []
+    const code =
+      name === 'node'
+        ? 'maps-diff.wrong-node'
+        : name === 'identity'
+          ? 'maps-diff.wrong-identity'
+          : (codes?.differs ?? 'maps-diff.row-differs')
+    const message = `${key} in ${title} has ${name} ${there}, expected ${wanted}${byNote(row.source)}`
+    return [diffFinding(code, { message, ...placeOf(row.source), origin: found.origin })]
+  })
+}
+
+function missingRow(
+  key: string,
+  row: ExpectedRow,
+  { map, comparison }: { readonly map: FoundMap; readonly comparison: Comparison },
+): Finding {
+  const told = fieldText(row.fields)
+  return diffFinding(comparison.codes?.missing ?? 'maps-diff.row-missing', {
+    message: `${key} is missing from ${comparison.title}${told === '' ? '' : ` (${told})`}${byNote(row.source)}`,
+    ...placeOf(row.source),
+    origin: map.origin,
+    ...hintOf(map),
+  })
+}
+
+function staleRow({ key, fields, origin }: FoundRow, { title, codes }: Comparison): Finding {
+  const told = fieldText(fields)
+  return diffFinding(codes?.stale ?? 'maps-diff.row-stale', {
+    message: `${key} in ${title}${told === '' ? '' : ` (${told})`} is stale: it matches no object`,
+    origin,
+  })
+}
+
+function fieldText(fields: ExpectedRow['fields']): string {
+  return Object.entries(fields)
+    .filter(([, value]) => value !== '')
+    .sort(([a], [b]) => compareText(a, b))
+    .map(([name, value]) => `${name} ${value}`)
+    .join(', ')
+}
+
+export function hintOf({ unread = 0 }: FoundMap): Pick<Finding, 'hint'> {
+  if (unread === 0) return {}
+  return { hint: `it may be ${unread === 1 ? 'the entry' : `one of the ${unread} entries`} that could not be parsed` }
+}
+
+/** An object stands before the message; what no object implies is told behind it. */
+function byNote({ object, note }: RowSource): string {
+  return object === undefined ? ` (${note ?? 'added by the agent'})` : ''
+}
+
+export function placeOf({ object, path }: RowSource): Pick<Finding, 'object' | 'path'> {
+  return { ...(object !== undefined && { object }), ...(path !== undefined && path !== '' && { path }) }
+}

@@ -1,0 +1,123 @@
+/** A node's dumped maps against those that the objects imply: what is missing, what is stale, what says something else. */
+
+import type { Finding } from '#base/finding'
+import { countOf, listOf } from '#base/text'
+import { scopeOf } from '#cilium/identities/numbers'
+import { nodeWorld, type WorldOptions } from '#cilium/maps/node-context'
+import { type NodeMaps, nodeMaps } from '#cilium/maps/node-maps'
+import type { DumpFile } from '#cilium/maps/parse/parse-dump'
+import { type FoundMap, foundKinds } from '#cilium/maps/parse/parsed-map'
+import { mayBeOpen } from '#cilium/policy/map/unresolved-rules'
+import type { Cluster } from '#model/cluster'
+import { nodeIps } from '#model/node'
+import { policyComparer } from './compare-policy'
+import { compareRows } from './compare-rows'
+import { compareBackendMap, compareReverseNat, compareServices, compareSourceRanges } from './compare-services'
+import { compareAffinity, compareMaglev, type NodeNumbers, readNumbers } from './diff-by-id'
+import { diffState } from './diff-state'
+import { expectedRows } from './expected-maps'
+import { diffFinding } from './findings'
+import { tellPressure } from './map-pressure'
+import { learnNumbers } from './read-allocated-ids'
+
+export type MapsDiff = {
+  readonly maps: NodeMaps
+  /** Of the comparison alone. */
+  readonly findings: readonly Finding[]
+  readonly compared: number
+}
+
+/** `states` are dumps of connections and translations, which traffic makes. */
+export function diffMaps(
+  cluster: Cluster,
+  found: readonly FoundMap[],
+  { states = [], ...options }: WorldOptions & { readonly states?: readonly DumpFile[] },
+): MapsDiff {
+  const learned = learnNumbers(nodeWorld(cluster, options), found)
+  const maps = nodeMaps(cluster, { ...options, learned })
+  const numbers = readNumbers(found)
+  const dump = { numbers, comparePolicy: policyComparer(maps, found) }
+  const findings = [
+    ...found.flatMap((map) => tellOtherNode(cluster, map, options.node)),
+    ...found.flatMap((map) => [...compareMap(maps, map, dump), ...tellPressure(maps, map), ...checkVersion(maps, map)]),
+    ...states.flatMap((file) => diffState(maps, file, numbers)),
+  ]
+  return { maps, findings: dedupe(findings), compared: found.length + states.length }
+}
+
+/** Two commands may show one map. */
+function dedupe(findings: readonly Finding[]): readonly Finding[] {
+  return [...new Map(findings.map((finding) => [`${finding.code} ${finding.message}`, finding])).values()]
+}
+
+type Dump = { readonly numbers: NodeNumbers; readonly comparePolicy: (map: FoundMap) => readonly Finding[] }
+
+function compareMap(maps: NodeMaps, map: FoundMap, { numbers, comparePolicy }: Dump): readonly Finding[] {
+  const { kind } = map
+  if (kind === 'maglev') return compareMaglev(maps, map, numbers)
+  if (kind === 'affinityMatch') return compareAffinity(maps, map, numbers)
+  if (kind === 'identities') return unusedIdentities(maps, map)
+  if (kind === 'policy') return comparePolicy(map)
+  if (kind === 'services') return compareServices(maps, map, numbers)
+  if (kind === 'backends') return compareBackendMap(maps, map)
+  if (kind === 'reverseNat') return compareReverseNat(maps, map, numbers)
+  if (kind === 'sourceRanges') return compareSourceRanges(maps, map, numbers)
+  if (kind === 'ipcache') return compareIpcache(maps, map)
+  const codes = kind === 'egress' ? ({ differs: 'maps-diff.egress-differs' } as const) : {}
+  return compareRows(expectedRows(maps, kind), map, { title: foundKinds[kind], codes })
+}
+
+/** toFQDNs rules and groups add local identities at run time, and each agent numbers node identities itself. */
+function compareIpcache(maps: NodeMaps, map: FoundMap): readonly Finding[] {
+  const expected = expectedRows(maps, 'ipcache')
+  const hasDynamicRules = [...maps.world.maker.policies.values()]
+    .flat()
+    .some(({ policy }) => policy.rules.some(mayBeOpen))
+  // A dump without any hastunnel flag comes from a release that does not have it.
+  const hasFlag = map.rows.some(({ details }) => details?.hastunnel === 'on')
+  const rows = map.rows.flatMap((dumped) => {
+    const row = hasFlag ? dumped : { ...dumped, details: { ...dumped.details, hastunnel: 'on' } }
+    const scope = scopeOf(Number(row.fields.identity))
+    const identity = expected.get(row.key)?.fields.identity
+    if (identity === undefined) return scope === 'local' && hasDynamicRules ? [] : [row]
+    const isNode = scope === 'remote-node' && scopeOf(Number(identity)) === scope
+    return [isNode ? { ...row, fields: { ...row.fields, identity } } : row]
+  })
+  return compareRows(expected, { ...map, rows }, { title: foundKinds.ipcache })
+}
+
+/** The agents of a cluster keep an identity for a while after its last pod is gone. */
+function unusedIdentities({ world }: NodeMaps, map: FoundMap): readonly Finding[] {
+  const used = new Set(world.pods.map(({ identity }) => identity))
+  const unused = map.rows.filter(({ key }) => {
+    const number = Number(key)
+    return number >= 256 && number < 0x01000000 && !used.has(number)
+  })
+  if (unused.length === 0) return []
+  const message = `${countOf(unused.length, 'identity', 'identities')} not used by any pod in the input: ${listOf(unused.map(({ key }) => key))}`
+  return [diffFinding('maps-diff.identity-unused', { message, origin: unused[0]?.origin ?? map.origin })]
+}
+
+/** Rows of the host are the node's own: a wrong `--node` is told before all that differs for it. */
+function tellOtherNode({ nodes, ciliumNodes }: Cluster, map: FoundMap, node: string): readonly Finding[] {
+  if (map.kind !== 'ipcache') return []
+  const owners = new Map([
+    ...[...nodes.values()].flatMap((one) => nodeIps(one).map((ip) => [ip, one.meta.name] as const)),
+    ...[...ciliumNodes.values()].flatMap(({ addresses, meta }) =>
+      addresses.map(({ address }) => [address, meta.name] as const),
+    ),
+  ])
+  const hosts = map.rows.filter(({ fields }) => fields.identity === '1')
+  const names = new Set(hosts.flatMap(({ key }) => owners.get(key.replace(/\/\d+$/, '')) ?? []))
+  const [other, second] = names
+  if (other === undefined || second !== undefined || names.has(node)) return []
+  const message = `this dump has the host addresses of ${other}, not ${node}`
+  return [diffFinding('maps-diff.other-node', { message, origin: map.origin, hint: `add --node ${other}` })]
+}
+
+function checkVersion({ settings }: NodeMaps, { versions = [], origin }: FoundMap): readonly Finding[] {
+  const { version } = settings.policy
+  if (versions.length === 0 || versions.includes(version)) return []
+  const message = `this dump has the layout of Cilium ${versions.join(' or ')}, not ${version}`
+  return [diffFinding('maps-diff.other-version', { message, origin, hint: `add --cilium ${versions.at(-1)}` })]
+}

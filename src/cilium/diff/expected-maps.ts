@@ -1,0 +1,126 @@
+/** What the objects imply, in the form that dumps are read into. */
+
+import { printIp } from '#base/ip'
+import { printPrefix } from '#base/prefix'
+import { gatewayText } from '#cilium/maps/dump/dump-egress'
+import type { RowSource } from '#cilium/maps/map-source'
+import type { NodeMaps } from '#cilium/maps/node-maps'
+import { nodeText } from '#cilium/maps/parse/parse-cells'
+import type { FoundKind } from '#cilium/maps/parse/parsed-map'
+import { excludedRange } from '#cilium/maps/render-egress'
+
+export type ExpectedRow = {
+  readonly fields: Readonly<Record<string, string>>
+  readonly details?: Readonly<Record<string, string>>
+  readonly family?: 'ipv4' | 'ipv6'
+  readonly source: RowSource
+  /** A healthy node may lack the entry. */
+  readonly isOptional?: boolean
+  /** Other values that are as right, by field. */
+  readonly others?: Readonly<Record<string, readonly string[]>>
+}
+
+export type ExpectedRows = ReadonlyMap<string, ExpectedRow>
+
+/** The maps that are compared entry by entry. */
+type PlainKind = Extract<FoundKind, 'lxc' | 'ipcache' | 'egress' | 'tunnels' | 'ipMasq' | 'nodeIds' | 'endpoints'>
+
+export function expectedRows(maps: NodeMaps, kind: PlainKind): ExpectedRows {
+  const readers: Readonly<Record<PlainKind, () => ExpectedRows>> = {
+    lxc: () => lxcRows(maps),
+    ipcache: () => ipcacheRows(maps),
+    egress: () => egressRows(maps),
+    tunnels: () =>
+      new Map(
+        maps.tunnels.map(({ range, nodeIp, source }) => [
+          printIp(range.ip),
+          { fields: { node: printIp(nodeIp) }, source },
+        ]),
+      ),
+    ipMasq: () =>
+      new Map(
+        maps.ipMasq.map(({ prefix, source }) => [
+          printPrefix(prefix),
+          { fields: {}, family: prefix.ip.family, source },
+        ]),
+      ),
+    nodeIds: () => nodeRows(maps),
+    endpoints: () => endpointRows(maps),
+  }
+  return readers[kind]()
+}
+
+/** Numbers of endpoints that are made up are no news of the node. */
+function lxcRows({ lxc, world }: NodeMaps): ExpectedRows {
+  const madeUp = new Set(world.endpoints.filter(({ isNumbered }) => isNumbered).map(({ id }) => id))
+  return new Map(
+    lxc.map(({ ip, endpointId, identity, flags, source }) => {
+      const own = { host: 'no', identity: String(identity), ...(!madeUp.has(endpointId) && { id: String(endpointId) }) }
+      const fields: ExpectedRow['fields'] = (flags & 1) === 1 ? { host: 'yes' } : own
+      return [printIp(ip), { fields, source }]
+    }),
+  )
+}
+
+function ipcacheRows({ ipcache, settings }: NodeMaps): ExpectedRows {
+  return new Map(
+    ipcache.map(({ prefix, identity, tunnel, key, flags, source }) => {
+      const node = tunnel === undefined ? 'none' : nodeText(printIp(tunnel))
+      // Key numbers change during a rotation, and a node's own addresses are not always encrypted.
+      const details = {
+        ...(key !== 0 && source.by === 'ipcache' && { encryption: 'on' }),
+        ...(settings.isTunnel &&
+          tunnel !== undefined && { skiptunnel: 'off', ...(flags !== 0 && { hastunnel: 'on' }) }),
+      }
+      return [printPrefix(prefix), { fields: { identity: String(identity), node }, details, source }]
+    }),
+  )
+}
+
+function nodeRows({ nodeIds, settings }: NodeMaps): ExpectedRows {
+  const { families } = settings
+  return new Map(
+    nodeIds
+      .filter(({ ip }) => families.includes(ip.family))
+      .map(({ ip, spi, source }) => [printIp(ip), { fields: { spi: String(spi) }, source }]),
+  )
+}
+
+function egressRows({ egress }: NodeMaps): ExpectedRows {
+  return new Map(
+    egress.map(({ sourceIp, destination, egressIp, gatewayIp, otherGateways, isEgressUnknown, source }) => {
+      const fields = {
+        gateway: gatewayText(gatewayIp),
+        // The egress IP of an excluded CIDR is never used.
+        ...(!isEgressUnknown && gatewayIp !== excludedRange && { egress: nodeText(printIp(egressIp)) }),
+      }
+      const others = { gateway: otherGateways.map(printIp) }
+      return [
+        `${printIp(sourceIp)} to ${printPrefix(destination)}`,
+        { fields, family: sourceIp.family, source, others },
+      ]
+    }),
+  )
+}
+
+function endpointRows({ world }: NodeMaps): ExpectedRows {
+  return new Map(
+    world.endpoints.flatMap(({ ips, identity, id, isNumbered, meta, kind }) =>
+      ips.map(({ ip, path }) => {
+        const source: RowSource = {
+          by: 'endpoints',
+          path,
+          ...(meta !== undefined && {
+            object: { kind: meta.kind, namespace: meta.namespace, name: meta.name },
+            origin: meta.origin,
+          }),
+          ...(kind !== 'pod' && { note: `the ${kind} endpoint` }),
+        }
+        return [
+          printIp(ip),
+          { fields: { identity: String(identity), ...(!isNumbered && { id: String(id) }) }, source },
+        ] as const
+      }),
+    ),
+  )
+}

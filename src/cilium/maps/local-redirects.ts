@@ -1,0 +1,113 @@
+/** CiliumLocalRedirectPolicy: frontends that go to pods of the same node. Mirrors pkg/loadbalancer/redirectpolicy, Cilium 1.16 to 1.19. */
+
+import { type Ip, parseIp } from '#base/ip'
+import { compareText } from '#base/text'
+import type { CiliumLocalRedirectPolicy, RedirectPort } from '#model/cilium-network'
+import { keyOf, refOf } from '#model/meta'
+import { namedPorts, type Pod } from '#model/pod'
+import { matchesSelector } from '#model/selector'
+import type { Protocol, Service } from '#model/service'
+import { mapsFinding } from './findings'
+import { addressesOf, type NodeWorld } from './node-context'
+
+export type Redirect = {
+  readonly policy: CiliumLocalRedirectPolicy
+  readonly ip: Ip
+  readonly port: number
+  readonly protocol: Protocol
+  /** Pods of the node by address and port. */
+  readonly backends: readonly { readonly ip: Ip; readonly port: number; readonly pod: Pod; readonly path: string }[]
+}
+
+/** A policy has no effect on a node where it selects no ready pod. */
+export function localRedirects(world: NodeWorld): readonly Redirect[] {
+  const policies = [...world.cluster.localRedirectPolicies.values()].sort((a, b) =>
+    compareText(keyOf(a.meta), keyOf(b.meta)),
+  )
+  if (!world.settings.hasLocalRedirects) {
+    for (const { meta } of policies) {
+      world.findings.push(
+        mapsFinding('maps.feature-off', {
+          message: 'enable-local-redirect-policy is not set, so the policy has no effect',
+          object: refOf(meta),
+          origin: meta.origin,
+        }),
+      )
+    }
+    return []
+  }
+  return policies.flatMap((policy) => redirectsOf(world, policy))
+}
+
+function redirectsOf(world: NodeWorld, policy: CiliumLocalRedirectPolicy): readonly Redirect[] {
+  // Backends can be hostNetwork pods, which are not Cilium endpoints.
+  const pods = [...world.cluster.pods.values()]
+    .filter(
+      (pod) =>
+        pod.nodeName === world.node &&
+        pod.isReady &&
+        pod.meta.namespace === policy.meta.namespace &&
+        matchesSelector(policy.backends, pod.meta.labels),
+    )
+    .sort((a, b) => compareText(a.meta.name, b.meta.name))
+  return frontendsOf(world, policy).flatMap(({ ip, port, protocol, name }) => {
+    const backends = pods.flatMap((pod) => {
+      const own = targetPort(policy, pod, { name, protocol })
+      if (own === undefined) return []
+      return addressesOf(pod)
+        .filter((one) => one.ip.family === ip.family)
+        .map((one) => ({ ...one, port: own, pod }))
+    })
+    if (backends.length === 0) return []
+    return [{ policy, ip, port, protocol, backends }]
+  })
+}
+
+type Frontend = { readonly ip: Ip; readonly port: number; readonly protocol: Protocol; readonly name: string }
+
+function frontendsOf(world: NodeWorld, { frontend, meta }: CiliumLocalRedirectPolicy): readonly Frontend[] {
+  if (frontend.kind === 'address') {
+    const ip = parseIp(frontend.ip)
+    if (ip === undefined) return []
+    return frontend.ports.map(({ port, protocol, name = '' }) => ({ ip, port, protocol, name }))
+  }
+  const service = world.cluster.services.get(`${frontend.namespace}/${frontend.name}`)
+  if (service === undefined) {
+    world.findings.push(
+      mapsFinding('maps.redirect-without-service', {
+        message: `the input has no Service ${frontend.namespace}/${frontend.name}, so nothing is redirected`,
+        object: refOf(meta),
+        origin: meta.origin,
+        path: 'spec.redirectFrontend.serviceMatcher',
+      }),
+    )
+    return []
+  }
+  return servicePorts(service, frontend.ports)
+}
+
+function servicePorts(service: Service, wanted: readonly RedirectPort[]): readonly Frontend[] {
+  return service.clusterIPs.flatMap((text) => {
+    const ip = parseIp(text)
+    if (ip === undefined) return []
+    return service.ports.flatMap(({ port, protocol, name }) => {
+      const isWanted = wanted.length === 0 || wanted.some((one) => one.port === port && one.protocol === protocol)
+      return isWanted ? [{ ip, port, protocol, name }] : []
+    })
+  })
+}
+
+type Wanted = { readonly name: string; readonly protocol: Protocol }
+
+/** Ports are matched by name, unless either side has only one. A redirect never changes the protocol. */
+function targetPort(
+  { frontend, ports }: CiliumLocalRedirectPolicy,
+  pod: Pod,
+  { name, protocol }: Wanted,
+): number | undefined {
+  const first = ports[0]?.protocol === protocol ? ports[0].port : undefined
+  if (frontend.ports.length === 1) return first
+  const isListed = ports.some((one) => one.name === name && one.protocol === protocol)
+  const named = isListed ? namedPorts(pod).find((one) => one.name === name && one.protocol === protocol) : undefined
+  return named?.port ?? (ports.length === 1 ? first : undefined)
+}

@@ -1,0 +1,216 @@
+/** cilium_egress_gw_policy: which traffic of which pod leaves through which gateway. Mirrors pkg/egressgateway and pkg/maps/egressmap, Cilium 1.16 to 1.19. */
+import { type Family, type Ip, printIp } from '#base/ip'
+import { type Prefix, parsePrefix, printPrefix } from '#base/prefix'
+import { compareText, listOf } from '#base/text'
+import { type EndpointSelector, endpointSelector, selectsLabels } from '#cilium/identities/endpoint-selector'
+import type { LabelSet } from '#cilium/identities/label'
+import { networkPolicyPeer } from '#cilium/policy/compile/selectors'
+import type { CiliumEgressGatewayPolicy, EgressSelector } from '#model/cilium-network'
+import { ciliumCapabilities, supports } from '#model/cilium-version'
+import { refOf } from '#model/meta'
+import { matchesSelector } from '#model/selector'
+import { type ChosenGateway, gatewaysOf } from './egress-gateways'
+import { mapsFinding } from './findings'
+import { unspecified } from './frontends'
+import { type RowSource, sourceOf } from './map-source'
+import type { NodeWorld, PodEndpoint } from './node-context'
+
+export type EgressRow = {
+  readonly sourceIp: Ip
+  readonly destination: Prefix
+  /** Unspecified on every node but the gateway, and there where no device has the address. */
+  readonly egressIp: Ip
+  readonly gatewayIp: Ip
+  /** Of several gateways any may be this pod's. */
+  readonly otherGateways: readonly Ip[]
+  /** Nothing of the input tells the address that the gateway lends. */
+  readonly isEgressUnknown: boolean
+  readonly source: RowSource
+}
+
+/** In place of a gateway: none was found, and the range is excluded. */
+export const gatewayNotFound: Ip = { family: 'ipv4', words: [0] }
+export const excludedRange: Ip = { family: 'ipv4', words: [1] }
+
+/** Of two policies for one pod and range the later one by name stays, which upstream leaves to chance. */
+export function renderEgress(world: NodeWorld): readonly EgressRow[] {
+  const { cluster, settings, findings } = world
+  const policies = [...cluster.egressGatewayPolicies.values()].sort((a, b) => compareText(a.meta.name, b.meta.name))
+  if (policies.length > 0 && !settings.hasEgressGateway) {
+    for (const { meta } of policies) {
+      const message = 'enable-egress-gateway is not set, so the policy has no effect'
+      findings.push(mapsFinding('maps.feature-off', { message, object: refOf(meta), origin: meta.origin }))
+    }
+    return []
+  }
+  const rows = new Map<string, EgressRow>()
+  for (const policy of policies) {
+    for (const row of rowsOf(world, policy)) {
+      const key = `${printIp(row.sourceIp)} ${printPrefix(row.destination)}`
+      const earlier = rows.get(key)
+      if (earlier !== undefined && earlier.source.object?.name !== policy.meta.name) tellTwice(world, policy, earlier)
+      rows.set(key, row)
+    }
+  }
+  return [...rows.values()]
+}
+
+function tellTwice(
+  { findings }: NodeWorld,
+  { meta }: CiliumEgressGatewayPolicy,
+  { source, sourceIp, destination }: EgressRow,
+): void {
+  findings.push(
+    mapsFinding('maps.egress-twice', {
+      message: `${source.object?.name} selects ${printIp(sourceIp)} to ${printPrefix(destination)} too; which policy applies is undefined`,
+      object: refOf(meta),
+      origin: meta.origin,
+    }),
+  )
+}
+
+function rowsOf(world: NodeWorld, policy: CiliumEgressGatewayPolicy): readonly EgressRow[] {
+  if (isInvalid(world, policy)) return []
+  const pods = selectedPods(world, policy)
+  return families(world).flatMap((family) => {
+    const ranges = rangesOf(policy, family)
+    if (!ranges.some(({ isExcluded }) => !isExcluded)) return []
+    const gateways = gatewaysOf(world, policy, family)
+    return pods.flatMap((pod) =>
+      pod.ips
+        .filter(({ ip }) => ip.family === family)
+        .flatMap(({ ip }) => ranges.map((range) => rowOf(policy, { pod, ip, range, gateways }))),
+    )
+  })
+}
+
+/** Rows of IPv6 came with 1.18. */
+function families({ settings }: NodeWorld): readonly Family[] {
+  const hasIpv6 = supports(settings.policy.version, 'ipv6EgressGateway')
+  return settings.families.filter((family) => family === 'ipv4' || hasIpv6)
+}
+
+/** What the agent refuses of a policy that the API server took. */
+function isInvalid({ findings, settings }: NodeWorld, policy: CiliumEgressGatewayPolicy): boolean {
+  const { gateway, selectors, meta } = policy
+  const gateways = supports(settings.policy.version, 'multipleEgressGateways') ? policy.gateways : []
+  const both = (gateways.length > 0 || gateway === undefined ? gateways : [gateway]).find(
+    (one) => one.interface !== undefined && one.egressIp !== undefined,
+  )
+  const open = selectors.find(({ pods, namespaces }) => pods === undefined && namespaces === undefined)
+  const why =
+    both !== undefined
+      ? ([`${both.path} sets both interface and egressIP`, both.path] as const)
+      : open !== undefined
+        ? (['a selector has neither podSelector nor namespaceSelector', open.path] as const)
+        : gateway === undefined && gateways.length === 0
+          ? (['no gateway is specified', 'spec.egressGateway'] as const)
+          : undefined
+  if (why === undefined) return false
+  const [message, path] = why
+  findings.push(
+    mapsFinding('maps.egress-invalid', {
+      message: `${message}: the agent rejects the policy`,
+      object: refOf(meta),
+      origin: meta.origin,
+      path,
+    }),
+  )
+  return true
+}
+
+/** The agent pools the nodeSelectors of all entries: a pod must match any pod selector and any node selector. */
+function selectedPods(world: NodeWorld, policy: CiliumEgressGatewayPolicy): readonly PodEndpoint[] {
+  const { cluster, pods } = world
+  const podSelectors = policy.selectors.map(wantedLabels)
+  const nodeSelectors = entriesWithNodeSelector(world, policy).flatMap(({ nodes }) => nodes ?? [])
+  const known = new Map<LabelSet, boolean>()
+  return pods.filter(({ pod, labels }) => {
+    const matches = known.get(labels) ?? podSelectors.some((one) => selectsLabels(one, labels))
+    known.set(labels, matches)
+    if (!matches || nodeSelectors.length === 0) return matches
+    const nodeLabels = cluster.nodes.get(pod.nodeName ?? '')?.meta.labels ?? {}
+    return nodeSelectors.some((one) => matchesSelector(one, nodeLabels))
+  })
+}
+
+/** The API server prunes the field if the release's CRD lacks it. */
+function entriesWithNodeSelector(
+  { settings, findings }: NodeWorld,
+  { selectors, meta }: CiliumEgressGatewayPolicy,
+): readonly EgressSelector[] {
+  const entries = selectors.filter(({ nodes }) => nodes !== undefined)
+  const { version } = settings.policy
+  if (supports(version, 'egressNodeSelector')) return entries
+  for (const { path } of entries) {
+    findings.push(
+      mapsFinding('maps.egress-invalid', {
+        message: `Cilium ${version} does not support nodeSelector in selectors, which requires ${ciliumCapabilities.egressNodeSelector}`,
+        object: refOf(meta),
+        origin: meta.origin,
+        path: `${path}.nodeSelector`,
+      }),
+    )
+  }
+  return []
+}
+
+function wantedLabels({ pods, namespaces }: EgressSelector): EndpointSelector {
+  if (namespaces !== undefined) return networkPolicyPeer(pods, namespaces, '')
+  return endpointSelector(pods ?? { matchLabels: {}, matchExpressions: [] }, 'k8s')
+}
+
+type Range = { readonly prefix: Prefix; readonly isExcluded: boolean; readonly path: string }
+
+/** An excluded range that is a destination too stays excluded. */
+function rangesOf({ destinations, excluded }: CiliumEgressGatewayPolicy, family: Family): readonly Range[] {
+  const ranges = new Map<string, Range>()
+  const lists = [
+    { texts: destinations, isExcluded: false },
+    { texts: excluded, isExcluded: true },
+  ]
+  for (const { texts, isExcluded } of lists) {
+    for (const { text, path } of texts) {
+      const prefix = parsePrefix(text)?.prefix
+      if (prefix?.ip.family === family) ranges.set(printPrefix(prefix), { prefix, isExcluded, path })
+    }
+  }
+  return [...ranges.values()]
+}
+
+type RowFacts = {
+  readonly pod: PodEndpoint
+  readonly ip: Ip
+  readonly range: Range
+  readonly gateways: readonly ChosenGateway[]
+}
+
+function rowOf(policy: CiliumEgressGatewayPolicy, { pod, ip, range, gateways }: RowFacts): EgressRow {
+  const { prefix: destination, isExcluded, path } = range
+  const [first, ...others] = gateways
+  const plain = { sourceIp: ip, destination }
+  const nobody = unspecified(ip.family)
+  const note = `for ${pod.pod.meta.namespace}/${pod.pod.meta.name}`
+  if (isExcluded || first?.gatewayIp === undefined) {
+    return {
+      ...plain,
+      egressIp: first?.egressIp ?? nobody,
+      gatewayIp: isExcluded ? excludedRange : gatewayNotFound,
+      otherGateways: [],
+      isEgressUnknown: false,
+      source: sourceOf('egress', policy.meta, { path, note }),
+    }
+  }
+  const names = gateways.flatMap(({ node }) => node ?? [])
+  return {
+    ...plain,
+    egressIp: first.egressIp ?? nobody,
+    gatewayIp: first.gatewayIp,
+    otherGateways: others.flatMap(({ gatewayIp }) => gatewayIp ?? []),
+    isEgressUnknown: first.isUnknown || (others.length > 0 && gateways.some(({ egressIp }) => egressIp !== undefined)),
+    source: sourceOf('egress', policy.meta, {
+      path,
+      note: others.length === 0 ? note : `${note}; a hash of its endpoint UID selects one of ${listOf(names)}`,
+    }),
+  }
+}

@@ -1,0 +1,138 @@
+/** The policy map of each endpoint of a node. Mirrors pkg/maps/policymap, Cilium 1.16 to 1.19. */
+
+import { compareText } from '#base/text'
+import { type LabelSet, labelSet, printLabelSet, reservedLabel } from '#cilium/identities/label'
+import { aggregateNumbers, identityNumbers, reservedLabels } from '#cilium/identities/numbers'
+import { endpointPolicyMap, openRulesOf, type PolicyEndpoint } from '#cilium/policy/map/endpoint-map'
+import type { PolicyEntry } from '#cilium/policy/map/policy-entry'
+import type { PolicyMap } from '#cilium/policy/map/policy-map'
+import { unmodeledPolicyFeature } from '#cilium/policy/options'
+import { supports } from '#model/cilium-version'
+import { refOf } from '#model/meta'
+import { namedPorts } from '#model/pod'
+import { mapsFinding } from './findings'
+import type { LocalEndpoint, NodeWorld } from './node-context'
+
+export type PolicyMapRow = {
+  readonly entry: PolicyEntry
+  /** 0 without redirection. The proxy draws the number; ours are in the order of parsers and directions. */
+  readonly proxyPort: number
+  /** Where the list of origins stands; numbered from 1 in the order of rows. */
+  readonly cookie: number
+}
+
+export type EndpointPolicy = {
+  readonly endpoint: LocalEndpoint
+  /** Denies first, then by direction and identity, as `cilium-dbg bpf policy get` sorts them. */
+  readonly rows: readonly PolicyMapRow[]
+  /** Entries that found no room. */
+  readonly lost: number
+}
+
+const firstProxyPort = 10000
+
+export function renderPolicyMaps(world: NodeWorld): readonly EndpointPolicy[] {
+  const unmodeled = unmodeledPolicyFeature(world.cluster, world.settings.policy.version)
+  if (unmodeled !== undefined) world.findings.push(mapsFinding('maps.policy-open', { message: unmodeled }))
+  const built = new Map<string, readonly PolicyEntry[]>()
+  const maps = world.endpoints.map((endpoint) => {
+    const asked = policyEndpoint(world, endpoint)
+    const text = `${asked.kind} ${printLabelSet(asked.labels)} ${JSON.stringify(asked.ports)}`
+    if (!built.has(text)) tellOpen(world, asked)
+    const entries = built.get(text) ?? sortEntries(withAggregates(endpointPolicyMap(world.maker, asked)))
+    built.set(text, entries)
+    return { endpoint, entries }
+  })
+  const ports = proxyPorts(maps.flatMap(({ entries }) => entries))
+  return maps.map(({ endpoint, entries }) => withNumbers(world, endpoint, { entries, ports }))
+}
+
+/** An endpoint as its policies see it. */
+export function policyEndpoint({ cluster, node }: NodeWorld, { kind, pod }: LocalEndpoint): PolicyEndpoint {
+  if (kind === 'host') {
+    const own = Object.entries(cluster.nodes.get(node)?.meta.labels ?? {})
+    const labels = own.map(([key, value]) => ({ source: 'k8s', key, value }))
+    return { kind: 'host', labels: labelSet([...labels, reservedLabel('host')]), ports: [] }
+  }
+  const labels: LabelSet = kind === 'pod' ? (pod?.labels ?? labelSet([])) : reservedLabels(kind)
+  return { kind: 'endpoints', labels, ports: pod === undefined ? [] : namedPorts(pod.pod) }
+}
+
+/** With aggregates, identity 0 covers only the reserved identities, so its entries are repeated for each aggregate. */
+function withAggregates({ entries, byIdentity, version }: PolicyMap): readonly PolicyEntry[] {
+  if (!supports(version, 'aggregateIdentities')) return entries
+  const copies = Object.values(aggregateNumbers).flatMap((identity) =>
+    (byIdentity.get(0) ?? []).map((entry) => ({ ...entry, key: { ...entry.key, identity } })),
+  )
+  return [...entries, ...copies]
+}
+
+function sortEntries(entries: readonly PolicyEntry[]): readonly PolicyEntry[] {
+  return [...entries].sort(compareEntries)
+}
+
+function compareEntries(a: PolicyEntry, b: PolicyEntry): number {
+  if (a.isDeny !== b.isDeny) return a.isDeny ? -1 : 1
+  if (a.key.direction !== b.key.direction) return a.key.direction === 'ingress' ? -1 : 1
+  return (
+    a.key.identity - b.key.identity ||
+    a.key.protocol - b.key.protocol ||
+    a.key.port - b.key.port ||
+    a.key.length - b.key.length
+  )
+}
+
+function proxyPorts(entries: readonly PolicyEntry[]): ReadonlyMap<string, number> {
+  const names = new Set(entries.flatMap((entry) => redirectName(entry) ?? []))
+  return new Map([...names].sort(compareText).map((name, index) => [name, firstProxyPort + index]))
+}
+
+/** One proxy port for each parser or listener and direction. */
+function redirectName({ redirect, key }: PolicyEntry): string | undefined {
+  return redirect === undefined ? undefined : `${redirect.parser} ${redirect.listener ?? ''} ${key.direction}`
+}
+
+type Numbering = { readonly entries: readonly PolicyEntry[]; readonly ports: ReadonlyMap<string, number> }
+
+function withNumbers(world: NodeWorld, endpoint: LocalEndpoint, { entries, ports }: Numbering): EndpointPolicy {
+  const { policyMapMax } = world.settings
+  const lost = Math.max(0, entries.length - policyMapMax)
+  if (lost > 0) tellFull(world, endpoint, entries.length)
+  const cookies = new Map<string, number>()
+  const rows = (lost > 0 ? entries.slice(0, policyMapMax) : entries).map((entry) => {
+    const text = entry.origins
+      .map(({ source, rule }) => `${source.object.kind} ${source.object.namespace} ${source.object.name} ${rule.path}`)
+      .join()
+    const cookie = text === '' ? 0 : (cookies.get(text) ?? cookies.size + 1)
+    if (text !== '') cookies.set(text, cookie)
+    return { entry, proxyPort: ports.get(redirectName(entry) ?? '') ?? 0, cookie }
+  })
+  return { endpoint, rows, lost }
+}
+
+/** What is outside is what such rules are about. */
+function tellOpen({ maker, settings, findings }: NodeWorld, endpoint: PolicyEndpoint): void {
+  const identity = settings.policy.isDualStack ? identityNumbers['world-ipv4'] : identityNumbers.world
+  for (const direction of ['ingress', 'egress'] as const) {
+    for (const { wanted, why } of openRulesOf(maker, endpoint, { direction, identity })) {
+      const { object, origin } = wanted.policy.source
+      const path = wanted.rule.path
+      const isTold = findings.some(
+        (one) => one.code === 'maps.policy-open' && one.origin === origin && one.path === path,
+      )
+      if (isTold) continue
+      const message = `${why}: the policy map omits the entries for this rule`
+      findings.push(mapsFinding('maps.policy-open', { message, object, origin, path }))
+    }
+  }
+}
+
+function tellFull({ settings, findings }: NodeWorld, { meta, title }: LocalEndpoint, count: number): void {
+  findings.push(
+    mapsFinding('maps.policy-map-full', {
+      message: `the policies of ${title} need ${count} entries, but its map holds ${settings.policyMapMax}: the agent reports an error and cannot enforce the excess entries`,
+      ...(meta !== undefined && { object: refOf(meta), origin: meta.origin }),
+      hint: 'select fewer identities or wider port ranges, or raise bpf-policy-map-max',
+    }),
+  )
+}

@@ -1,0 +1,248 @@
+/** The load balancer's maps of a node: services with their slots, backends, reverse NAT, Maglev tables, affinity and source ranges. Mirrors pkg/loadbalancer and pkg/maps/lbmap, Cilium 1.16 to 1.19. */
+
+import { type Family, type Ip, printIp } from '#base/ip'
+import { type Prefix, parsePrefix } from '#base/prefix'
+import { supports } from '#model/cilium-version'
+import type { EndpointSlice } from '#model/endpoint-slice'
+import { refOf } from '#model/meta'
+import { planServices, proxyNodeOf } from '#services/plan/plan-services'
+import type { ServicePlan, ServicePortPlan } from '#services/plan/service-plan'
+import { mapsFinding } from './findings'
+import { type FrontendAddress, frontendsOf, nodePortIps } from './frontends'
+import { hostPortFrontends } from './host-ports'
+import { type BackendRow, type Lb, type ServiceRow, startLb } from './lb-rows'
+import { localRedirects } from './local-redirects'
+import { type RowSource, sourceOf } from './map-source'
+import type { NodeWorld } from './node-context'
+import { nodeAddresses } from './render-lxc'
+import {
+  backendsOf,
+  localBackends,
+  nearestBackends,
+  type PortBackend,
+  splitAddresses,
+  usableBackends,
+  type Weights,
+  weightsOf,
+} from './service-backends'
+import { type FrontendType, flagsOfFrontend, serviceFlags } from './service-flags'
+import { algorithmOf, allowsWildcard, deniesSourceRanges, isExposedOnNode, modeFlagsOf } from './service-options'
+
+export type SourceRangeRow = { readonly revNat: number; readonly prefix: Prefix; readonly source: RowSource }
+
+export type LbMaps = {
+  readonly services: readonly ServiceRow[]
+  readonly backends: readonly BackendRow[]
+  readonly sourceRanges: readonly SourceRangeRow[]
+}
+
+export function renderServices(world: NodeWorld): LbMaps {
+  const lb = startLb(world)
+  const redirected = addRedirects(world, lb)
+  const nodeIps = { ipv4: nodePortIps(world, 'ipv4'), ipv6: nodePortIps(world, 'ipv6') }
+  const slices = world.slices.map(splitAddresses)
+  const weights = weightsOf(slices, world.settings)
+  const plans = portPlans(world, slices).filter(({ service }) => isExposedOnNode(world, service))
+  for (const plan of plans) addPort(world, lb, { plan, redirected, nodeIps, weights })
+  for (const one of hostPortFrontends(world, lb)) lb.addFrontend(one)
+  if (world.settings.hasWildcardFrontends) addWildcards(world, lb, plans)
+  return { services: lb.services, backends: [...lb.backends.values()], sourceRanges: lb.sourceRanges }
+}
+
+/** Both families of one Service stand together, as its numbers do. */
+function portPlans(world: NodeWorld, slices: readonly EndpointSlice[]): readonly ServicePortPlan[] {
+  const node = proxyNodeOf(world.cluster, world.node)
+  const plans = world.settings.families.map((family): ServicePlan => {
+    const { value, findings } = planServices(world.cluster, slices, { family, node })
+    world.findings.push(...findings.filter(({ code }) => /^services\.(?:slice-port|endpoint-of)/.test(code)))
+    return value
+  })
+  const [first, second] = plans
+  if (first === undefined || second === undefined) return first?.ports ?? []
+  const later = new Map<string, ServicePortPlan>(second.ports.map((port) => [port.name, port]))
+  const paired = first.ports.flatMap((port) => {
+    const other = later.get(port.name)
+    later.delete(port.name)
+    return other === undefined ? [port] : [port, other]
+  })
+  return [...paired, ...later.values()]
+}
+
+type PortFacts = {
+  readonly weights: Weights
+  readonly plan: ServicePortPlan
+  readonly redirected: ReadonlySet<string>
+  readonly nodeIps: Readonly<Record<Family, readonly Ip[]>>
+}
+
+function addPort(world: NodeWorld, lb: Lb, { plan, redirected, nodeIps, weights }: PortFacts): void {
+  const { settings } = world
+  const backends = backendsOf(plan, settings, weights)
+  const modeFlags = modeFlagsOf(world, plan)
+  const family = plan.clusterIP.includes(':') ? 'ipv6' : 'ipv4'
+  if ((modeFlags & serviceFlags.l7) === 0) tellEmpty(world, plan, usableBackends(backends))
+  for (const backend of backends) lb.backendOf(backend, plan.servicePort.protocol)
+  for (const frontend of frontendsOf(plan, nodeIps[family], settings)) {
+    const protocol = lb.protocolOf(plan.servicePort.protocol)
+    if (redirected.has(`${printIp(frontend.ip)} ${frontend.port} ${protocol}`)) continue
+    for (const scope of scopesOf(plan, frontend))
+      addScope(world, lb, { plan, frontend, backends, scope, modeFlags, weights })
+  }
+}
+
+type Scope = 'external' | 'internal'
+
+/** Two rows where inside and outside traffic have different backends; a ClusterIP is met from inside alone. */
+function scopesOf(plan: ServicePortPlan, { type }: FrontendAddress): readonly Scope[] {
+  const { isExternalLocal, isInternalLocal } = plan
+  return isExternalLocal !== isInternalLocal && type !== 'ClusterIP' ? ['external', 'internal'] : ['external']
+}
+
+type ScopeFacts = {
+  readonly plan: ServicePortPlan
+  readonly frontend: FrontendAddress
+  readonly backends: readonly PortBackend[]
+  readonly scope: Scope
+  readonly modeFlags: number
+  readonly weights: Weights
+}
+
+function addScope(world: NodeWorld, lb: Lb, { plan, frontend, backends, scope, modeFlags, weights }: ScopeFacts): void {
+  const { settings } = world
+  const { type, ip, port, isSurrogate, path } = frontend
+  const { isExternalLocal, isInternalLocal } = plan
+  const isLocalOnly = type === 'ClusterIP' || scope === 'internal' ? isInternalLocal : isExternalLocal
+  const ranges = rangesOf(world, plan, type)
+  const { meta } = plan.service
+  const { protocol } = plan.servicePort
+  const eligible = isLocalOnly ? localBackends(backends) : nearestBackends(backends, plan, world)
+  const usable = usableBackends(eligible)
+  const inactive = eligible.filter((one) => one.state === 'terminating' && !usable.includes(one))
+  const row = lb.addFrontend({
+    type,
+    ip,
+    port,
+    protocol,
+    scope,
+    isSurrogate,
+    flags:
+      modeFlags |
+      flagsOfFrontend({
+        type,
+        isExternalLocal,
+        isInternalLocal,
+        hasAffinity: settings.hasAffinity && plan.affinitySeconds !== undefined,
+        isRoutable: !isSurrogate && (type !== 'ClusterIP' || settings.hasExternalClusterIp),
+        hasSourceRanges: ranges.length > 0,
+        deniesSources: deniesSourceRanges(world, plan.service),
+      }),
+    ...(settings.hasAffinity && plan.affinitySeconds !== undefined && { affinitySeconds: plan.affinitySeconds }),
+    algorithm: algorithmOf(world, plan.service),
+    slots: usable.map((one) => lb.backendOf(one, protocol)),
+    ...(weights.size > 0 && { weights: usable.map(({ endpoint }) => weights.get(endpoint.endpoint)) }),
+    inactiveSlots: inactive.map((one) => lb.backendOf(one, protocol)),
+    source: sourceOf('services', meta, { path }),
+  })
+  for (const { prefix, path: at } of ranges) {
+    // CIDRs of the other IP family still turn the check on.
+    if (prefix.ip.family !== ip.family) continue
+    lb.sourceRanges.push({ revNat: row.revNat, prefix, source: sourceOf('services', meta, { path: at }) })
+  }
+}
+
+function rangesOf(
+  { settings }: NodeWorld,
+  { service }: ServicePortPlan,
+  type: FrontendType,
+): readonly { readonly prefix: Prefix; readonly path: string }[] {
+  const isGuarded =
+    type === 'LoadBalancer' || (type === 'ExternalIPs' && supports(settings.policy.version, 'externalIpSourceRanges'))
+  if (!settings.checksSourceRanges || !(isGuarded || settings.checksRangesOfAllTypes)) return []
+  return service.loadBalancerSourceRanges.flatMap((text, index) => {
+    const prefix = parsePrefix(text)?.prefix
+    const path = `spec.loadBalancerSourceRanges[${index}]`
+    return prefix === undefined ? [] : [{ prefix, path }]
+  })
+}
+
+function tellEmpty(
+  { findings }: NodeWorld,
+  { service, servicePort }: ServicePortPlan,
+  backends: readonly PortBackend[],
+): void {
+  if (backends.length > 0) return
+  findings.push(
+    mapsFinding('maps.no-backends', {
+      message: `port ${servicePort.port}/${servicePort.protocol} has no backends: packets are rejected or dropped with reason 158`,
+      object: refOf(service.meta),
+      origin: service.meta.origin,
+      path: `spec.ports[${service.ports.indexOf(servicePort)}]`,
+    }),
+  )
+}
+
+/** Frontends that a policy redirects are taken from their Service. */
+function addRedirects(world: NodeWorld, lb: Lb): ReadonlySet<string> {
+  const taken = new Set<string>()
+  for (const { policy, ip, port, protocol, backends } of localRedirects(world)) {
+    if (!world.settings.families.includes(ip.family)) continue
+    const slots = backends.map((one) =>
+      lb.addBackend({
+        ip: one.ip,
+        port: one.port,
+        protocol,
+        state: 'active',
+        source: sourceOf('redirects', one.pod.meta, { path: one.path }),
+      }),
+    )
+    const path =
+      policy.frontend.kind === 'service'
+        ? 'spec.redirectFrontend.serviceMatcher'
+        : 'spec.redirectFrontend.addressMatcher'
+    lb.addFrontend({
+      type: 'LocalRedirect',
+      ip,
+      port,
+      protocol,
+      scope: 'external',
+      isSurrogate: false,
+      flags: serviceFlags.localRedirect | serviceFlags.routable,
+      algorithm: 0,
+      slots,
+      skipsBackends: policy.skipsBackends === true,
+      source: sourceOf('redirects', policy.meta, { path }),
+    })
+    // A policy that matches by address cannot override a Service's frontend.
+    if (policy.frontend.kind === 'service') taken.add(`${printIp(ip)} ${port} ${lb.protocolOf(protocol)}`)
+  }
+  return taken
+}
+
+/** A wildcard frontend drops traffic to the unused ports of a Service IP. The node's own addresses never get one. */
+function addWildcards(world: NodeWorld, lb: Lb, plans: readonly ServicePortPlan[]): void {
+  const managed = plans.filter(({ service }) => allowsWildcard(world, service))
+  const pending = new Set(managed.flatMap(({ clusterIP, loadBalancerVIPs }) => [clusterIP, ...loadBalancerVIPs]))
+  for (const { ip } of nodeAddresses(world, world.node)) pending.delete(printIp(ip))
+  for (const address of [...world.devices.values()].flat()) pending.delete(address)
+  for (const { type, ip, source } of [...lb.services]) {
+    // A redirected ClusterIP keeps its wildcard frontend.
+    const own = type === 'LocalRedirect' ? 'ClusterIP' : type
+    if ((own === 'LoadBalancer' || own === 'ClusterIP') && pending.delete(printIp(ip)))
+      lb.services.push(wildcard(own, ip, source))
+  }
+}
+
+function wildcard(type: FrontendType, ip: Ip, source: RowSource): ServiceRow {
+  const flags = type === 'LoadBalancer' ? serviceFlags.loadBalancer : 0
+  const note = 'unused ports of this Service IP'
+  const plain = {
+    scope: 'external',
+    port: 0,
+    protocol: 0,
+    revNat: 0,
+    algorithm: 0,
+    slots: [],
+    isSurrogate: false,
+  } as const
+  return { type, ip, flags, ...plain, isWildcard: true, source: { ...source, note } }
+}

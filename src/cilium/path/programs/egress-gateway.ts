@@ -1,0 +1,108 @@
+/** Which packets leave through a gateway, and what comes back there. Mirrors bpf/lib/egress_gateway.h, Cilium 1.16 to 1.19. */
+import { type Ip, isSameIp, printIp } from '#base/ip'
+import { listOf } from '#base/text'
+import { identityNumbers, isInCluster } from '#cilium/identities/numbers'
+import { excludedRange, gatewayNotFound } from '#cilium/maps/render-egress'
+import { supports } from '#model/cilium-version'
+import type { WalkPlace } from '#model/path'
+import { type NodeTables, worldOf } from '../node-tables'
+import { type Draft, drop, tell, unknown } from '../path-builder'
+import { end, type Next } from './next-program'
+import { tunnelTo } from './routes'
+
+/** `identity` of the destination, `own` of the sender. */
+export type GatewayQuestion = { readonly identity: number; readonly own: number }
+
+/** Undefined where the packet goes on by itself; to a gateway the tunnel is taken, with native routing as well. */
+export function requestGateway(
+  draft: Draft,
+  node: NodeTables,
+  at: WalkPlace,
+  { identity, own }: GatewayQuestion,
+): Next | undefined {
+  const { packet, net } = draft
+  if (!hasGateways(draft, packet.source) || own === identityNumbers.host) return undefined
+  if (isInCluster(identity)) {
+    if (node.egress(packet.source, packet.destination).row !== undefined) {
+      tell(draft, at, ['skipped the egress gateway', 'the destination is inside the cluster'])
+    }
+    return undefined
+  }
+  const { row, lookup } = node.egress(packet.source, packet.destination)
+  if (row === undefined) return undefined
+  const lookups = [lookup]
+  if (isSameIp(row.gatewayIp, excludedRange)) {
+    tell(draft, at, ['skipped the egress gateway', 'the policy excludes this CIDR'], {
+      lookups,
+    })
+    return undefined
+  }
+  if (isSameIp(row.gatewayIp, gatewayNotFound)) {
+    const { object, origin } = row.source
+    tell(draft, at, ['egress gateway lookup', 'no gateway was found'], { lookups })
+    return end(
+      drop(draft, at, 194, {
+        sentence: 'an egress policy selects the pod, but no node matches its gateway selector',
+        object,
+        origin,
+      }),
+    )
+  }
+  if (row.otherGateways.length > 0) {
+    const all = [row.gatewayIp, ...row.otherGateways].map(printIp)
+    const named = [...new Set(all)]
+    const which =
+      named.length === 1 ? `the policy’s ${all.length} entries for ${named[0]}` : `the gateways ${listOf(named)}`
+    const sentence = `which of ${which} the pod uses depends on a hash of its CiliumEndpoint’s uid; the first is followed`
+    draft.doubts.push({ code: 'cilium.several-gateways', sentence })
+  }
+  if (net.nodeOfAddress(row.gatewayIp) === node.name) {
+    tell(draft, at, ['egress gateway lookup', 'this node is the gateway'], { lookups })
+    return undefined
+  }
+  const { device = '', hook, program = '' } = at
+  const why = `the egress policy names ${printIp(row.gatewayIp)} as the gateway`
+  return { kind: 'encapsulate', node, at: { device, hook, program }, to: row.gatewayIp, identity: own, why, lookups }
+}
+
+export function hasGateways({ net }: Draft, source: Ip): boolean {
+  if (!net.settings.hasEgressGateway) return false
+  return source.family === 'ipv4' || supports(net.settings.policy.version, 'ipv6EgressGateway')
+}
+
+/** At the gateway, out of the tunnel: the packet is not for this node, and a row lends it an address. */
+export function isForGateway(draft: Draft, node: NodeTables): boolean {
+  const { packet, net } = draft
+  if (!hasGateways(draft, packet.source)) return false
+  const { row } = node.egress(packet.source, packet.destination)
+  if (row === undefined || net.nodeOfAddress(row.gatewayIp) !== node.name) return false
+  const there = node.ipcache(packet.destination).row
+  return there === undefined || !isInCluster(there.identity)
+}
+
+/** An answer at the gateway goes back through the tunnel to the pod's node. */
+export function answerThroughGateway(draft: Draft, node: NodeTables, at: WalkPlace): Next | undefined {
+  const { packet, net } = draft
+  if (!hasGateways(draft, packet.destination)) return undefined
+  const { row, lookup } = node.egress(packet.destination, packet.source)
+  if (row === undefined || net.nodeOfAddress(row.gatewayIp) !== node.name) return undefined
+  const tunnel = tunnelTo(node, packet.destination)
+  if (tunnel.to === undefined) {
+    if (node.lxc(packet.destination).row !== undefined) return undefined
+    return end(
+      unknown(draft, at, 'cilium.no-tunnel', `no ipcache entry gives the node of ${printIp(packet.destination)}`),
+    )
+  }
+  const { device = '', hook, program = '' } = at
+  const identity = worldOf(node, packet.source)
+  const why = 'a reply on an egress gateway connection returns to the pod’s node'
+  return {
+    kind: 'encapsulate',
+    node,
+    at: { device, hook, program },
+    to: tunnel.to,
+    identity,
+    why,
+    lookups: [lookup, ...tunnel.lookups],
+  }
+}

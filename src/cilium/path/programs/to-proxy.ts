@@ -1,0 +1,59 @@
+/** What policy sends through a proxy: marks, TPROXY, and the connection that the proxy opens in its place. */
+import type { WalkPlace } from '#model/path'
+import type { NodeTables } from '../node-tables'
+import { type Draft, tell } from '../path-builder'
+import { ctFlags } from '../state-rows'
+
+export type Redirected = {
+  readonly proxyPort: number
+  readonly parser: string
+  readonly direction: 'ingress' | 'egress'
+}
+
+export function redirectToProxy(
+  draft: Draft,
+  node: NodeTables,
+  at: WalkPlace,
+  { proxyPort, parser, direction }: Redirected,
+): void {
+  const swapped = ((proxyPort & 0xff) << 8) | (proxyPort >>> 8)
+  draft.packet = { ...draft.packet, mark: ((swapped << 16) | 0x200) >>> 0 }
+  tell(
+    draft,
+    at,
+    ['redirected to the proxy', `the policy entry redirects to the ${parser} proxy at port ${proxyPort}`],
+    {
+      point: 'to-proxy',
+      proxyPort,
+    },
+  )
+  const stack = { node: node.name, device: 'cilium_net', hook: 'tc ingress', program: 'cil_to_host' }
+  tell(draft, stack, ['handed it to the proxy', `the mark triggers TPROXY to port ${proxyPort}`])
+  const mark = direction === 'ingress' ? 0xa00 : 0xb00
+  draft.packet = { ...draft.packet, mark }
+  const proxy = {
+    node: node.name,
+    device: 'proxy',
+    hook: 'user space',
+    program: parser === 'dns' ? 'DNS proxy' : 'Envoy',
+  }
+  tell(draft, proxy, ['checked the request', `the ${parser} rules apply to each request; allowed requests continue`], {
+    point: 'from-proxy',
+  })
+  draft.doubts.push({
+    code: 'cilium.redirected',
+    sentence: `the ${parser} proxy of ${node.name} may still deny individual requests`,
+  })
+}
+
+/** An answer to what the proxy sent on is the proxy's, which writes it to its own client. */
+export function answerThroughProxy(draft: Draft, node: NodeTables, at: WalkPlace, flags: number): void {
+  if ((flags & ctFlags.proxyRedirect) === 0) return
+  tell(draft, at, ['redirected to the proxy', 'the conntrack entry has the proxy redirect flag'], {
+    point: 'to-proxy',
+  })
+  const proxy = { node: node.name, device: 'proxy', hook: 'user space' }
+  tell(draft, proxy, ['forwarded the reply', 'the proxy replies to the client from the original destination address'], {
+    point: 'from-proxy',
+  })
+}

@@ -1,0 +1,96 @@
+/**
+ * Endpoint selectors as the agent completes them with the policy's namespace. Mirrors pkg/k8s/apis/cilium.io/utils and
+ * pkg/policy/k8s, Cilium 1.16 to 1.19.
+ */
+
+import {
+  addRequirement,
+  type EndpointSelector,
+  endpointSelector,
+  hasKey,
+  type Requirement,
+} from '#cilium/identities/endpoint-selector'
+import { clusterKey, namespaceKey, namespaceLabelPrefix } from '#cilium/identities/label'
+import { supports } from '#model/cilium-version'
+import type { LabelSelector } from '#model/selector'
+import type { CiliumSettings } from '../options'
+
+export type SelectorScope = {
+  /** Empty for a clusterwide policy. */
+  readonly namespace: string
+  readonly settings: CiliumSettings
+  /** The subject names `reserved:init`, whose pods have no namespace yet. */
+  readonly matchesInit: boolean
+}
+
+const sources = ['k8s', 'any']
+
+/** A member of fromEndpoints or toEndpoints. */
+export function peerSelector(selector: LabelSelector, scope: SelectorScope): EndpointSelector {
+  const plain = endpointSelector(selector)
+  if (hasKey(plain, ['reserved'], () => true)) return plain
+  return inLocalCluster(scopedSelector(plain, scope), scope.settings)
+}
+
+/** A member of fromRequires or toRequires, which `reserved:` keys do not free of a namespace. */
+export function requiredSelector(selector: LabelSelector, scope: SelectorScope): EndpointSelector {
+  return scopedSelector(endpointSelector(selector), scope)
+}
+
+function scopedSelector(plain: EndpointSelector, { namespace, matchesInit }: SelectorScope): EndpointSelector {
+  if (hasKey(plain, sources, (key) => key === namespaceKey)) return plain
+  if (namespace === '') return matchesInit ? plain : addRequirement(plain, anyNamespace)
+  // A peer selected by namespace labels is not limited to the policy's namespace.
+  const namesLabels = hasKey(plain, sources, (key) => key.startsWith(namespaceLabelPrefix))
+  return namesLabels ? plain : addRequirement(plain, inNamespace(namespace))
+}
+
+/** Another `k8s:` namespace among matchLabels is overwritten; one that is written otherwise stays, so that nothing matches. */
+export function subjectSelector(selector: LabelSelector, namespace: string): EndpointSelector {
+  if (namespace === '') return endpointSelector(selector)
+  const kept = Object.entries(selector.matchLabels).filter(([key]) => key !== `k8s:${namespaceKey}`)
+  return addRequirement(
+    endpointSelector({ ...selector, matchLabels: Object.fromEntries(kept) }),
+    inNamespace(namespace),
+  )
+}
+
+export function matchesInit(selector: LabelSelector | undefined): boolean {
+  return selector !== undefined && hasKey(endpointSelector(selector), ['reserved'], (key) => key === 'init')
+}
+
+/** A peer of a NetworkPolicy: its podSelector, in namespaces by their labels or in the policy's own. */
+export function networkPolicyPeer(
+  podSelector: LabelSelector | undefined,
+  namespaceSelector: LabelSelector | undefined,
+  namespace: string,
+): EndpointSelector {
+  const selector = podSelector ?? { matchLabels: {}, matchExpressions: [] }
+  if (namespaceSelector === undefined) return networkPolicyPods(selector, namespace)
+  const pods = endpointSelector(selector, 'k8s')
+  const namespaces = endpointSelector(namespaceSelector, 'k8s').requirements.map((one) => ({
+    ...one,
+    key: `${namespaceLabelPrefix}${one.key}`,
+  }))
+  return addRequirement(pods, ...(namespaces.length === 0 ? [anyNamespace] : namespaces))
+}
+
+/** The agent overwrites a namespace key in the matchLabels of a NetworkPolicy. */
+export function networkPolicyPods(selector: LabelSelector, namespace: string): EndpointSelector {
+  const { [namespaceKey]: _, ...matchLabels } = selector.matchLabels
+  return addRequirement(endpointSelector({ ...selector, matchLabels }, 'k8s'), inNamespace(namespace))
+}
+
+/** Applies `policy-default-local-cluster` to a peer selector that names no cluster. */
+export function inLocalCluster(selector: EndpointSelector, settings: CiliumSettings): EndpointSelector {
+  const { version, clusterName, defaultsToLocalCluster = supports(version, 'localClusterByDefault') } = settings
+  if (!defaultsToLocalCluster || !supports(version, 'localClusterOption')) return selector
+  if (hasKey(selector, sources, (key) => key === clusterKey)) return selector
+  return addRequirement(selector, { source: 'k8s', key: clusterKey, operator: 'In', values: [clusterName] })
+}
+
+export function inNamespace(namespace: string): Requirement {
+  return { source: 'k8s', key: namespaceKey, operator: 'In', values: [namespace] }
+}
+
+const anyNamespace: Requirement = { source: 'k8s', key: namespaceKey, operator: 'Exists', values: [] }

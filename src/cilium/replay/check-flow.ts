@@ -1,0 +1,226 @@
+/** A recorded flow against the walk of its packet: the same verdict, for the same reason, between the same parties? */
+
+import type { Finding } from '#base/finding'
+import { printEndpoint } from '#base/ip'
+import { listOf } from '#base/text'
+import { identityNumbers } from '#cilium/identities/numbers'
+import { isRemoteNode } from '#cilium/path/programs/find-service'
+import type { HubbleRow } from '#flows/print-hubble'
+import type { RecordedEnd, RecordedFlow } from '#flows/recorded-flow-hubble'
+import type { Cluster } from '#model/cluster'
+import { nodeIps } from '#model/node'
+import type { Walk } from '#model/path'
+import { type FlowCheckCode, flowCheckFinding } from './findings'
+import { isError } from './flow-request'
+
+export type FlowCheck = {
+  readonly agrees: boolean
+  /** `DROPPED POLICY_DENIED`, `FORWARDED`, or `FORWARDED, later DROPPED POLICY_DENIED`. */
+  readonly computed: string
+  /** Why the verdict is unknown, if the path itself does not say. */
+  readonly doubt?: string
+  readonly findings: readonly Finding[]
+  /** The findings that concern the source or destination, and so recur for each of its packets. */
+  readonly peers: ReadonlyMap<Finding, RecordedEnd>
+}
+
+type Replay = {
+  readonly cluster: Cluster
+  readonly walk: Walk
+  readonly rows: readonly HubbleRow[]
+  readonly file: string
+}
+
+/** `rows` are those that Hubble would print of the walk. */
+export function checkFlow(flow: RecordedFlow, { cluster, walk, rows, file }: Replay): FlowCheck {
+  const leg = flow.isReply === true && walk.reply !== undefined ? walk.reply : walk.request
+  const own = rows
+    .map(({ flow: row }) => row)
+    .filter((row) => row.is_reply === undefined || row.is_reply === (flow.isReply === true))
+  const drop = own.find((row) => row.verdict === 'DROPPED')
+  const computed =
+    leg.verdict.kind === 'unknown'
+      ? 'unknown'
+      : drop === undefined
+        ? 'FORWARDED'
+        : `DROPPED ${textOf(drop.drop_reason_desc)}`.trim()
+  const tell: Tell = (code, message, hint) => [
+    flowCheckFinding(code, { message, origin: { file, line: flow.line }, ...(hint !== undefined && { hint }) }),
+  ]
+  const found = verdictFindings(flow, { own, drop, leg, computed }, tell)
+  const peers = endFindings(flow, own, { cluster, tell })
+  const doubt = found.length > 0 ? doubtOf(cluster, flow, computed) : undefined
+  if (doubt !== undefined) {
+    const findings = [...tell('flow-check.open', `${packetText(flow)}: ${doubt}`), ...peers.keys()]
+    return { agrees: false, computed: 'unknown', doubt, findings, peers }
+  }
+  const agrees = found.length === 0
+  const isOnItsWay = agrees && drop !== undefined && flow.verdict !== 'DROPPED' && flow.verdict !== 'ERROR'
+  return {
+    agrees,
+    computed: isOnItsWay ? `FORWARDED, later ${computed}` : computed,
+    findings: [...found, ...peers.keys()],
+    peers,
+  }
+}
+
+function doubtOf(cluster: Cluster, flow: RecordedFlow, computed: string): string | undefined {
+  const unlisted = [flow.source, flow.destination].find((end) => isUnlistedNodeAddress(cluster, end))
+  if (unlisted !== undefined)
+    return `${unlisted.address} belongs to a node, but the input does not list it; add the CiliumNode objects`
+  if (computed === 'unknown' || !isError(flow)) return undefined
+  return `the verdict for an ICMP error depends on the packet it quotes, which Hubble does not record; an unrelated error is ${computed}`
+}
+
+/** Only a CiliumNode lists a node's router, health and ingress addresses. */
+function isUnlistedNodeAddress({ ciliumNodes, nodes }: Cluster, { identity, address }: RecordedEnd): boolean {
+  const isOfNode = isNode(identity) || identity === identityNumbers.health || identity === identityNumbers.ingress
+  return isOfNode && ciliumNodes.size === 0 && ![...nodes.values()].some((node) => nodeIps(node).includes(address))
+}
+
+type Tell = (code: FlowCheckCode, message: string, hint?: string) => readonly Finding[]
+type Row = HubbleRow['flow']
+
+type Computed = {
+  readonly own: readonly Row[]
+  readonly drop: Row | undefined
+  readonly leg: Walk['request']
+  readonly computed: string
+}
+
+function verdictFindings(flow: RecordedFlow, { own, drop, leg, computed }: Computed, tell: Tell): readonly Finding[] {
+  const [{ sentence }] = leg.verdict.because
+  if (leg.verdict.kind === 'unknown') return tell('flow-check.open', `${packetText(flow)}: ${sentence}`)
+  const isDropped = flow.verdict === 'DROPPED' || flow.verdict === 'ERROR'
+  if (isDropped && drop === undefined) {
+    const hint = 'the node’s state differed from these objects: check it with portolan maps diff'
+    return tell(
+      'flow-check.let-through',
+      `${packetText(flow)} was dropped (${flow.dropReason ?? 'no reason recorded'}), but the objects allow it: ${sentence}`,
+      hint,
+    )
+  }
+  if (isDropped) {
+    if (flow.dropReason === undefined || flow.dropReason === drop?.drop_reason_desc) return []
+    return tell(
+      'flow-check.other-reason',
+      `${packetText(flow)} was dropped for ${flow.dropReason}, but the expected reason is ${computed.replace('DROPPED ', '')}: ${sentence}`,
+    )
+  }
+  if (drop === undefined || isBeforeDrop(flow, own)) return []
+  return tell(
+    'flow-check.dropped',
+    `${packetText(flow)} was ${flow.verdict}${flow.point === undefined ? '' : ` at ${flow.point}`}, but is expected to be dropped: ${sentence}`,
+  )
+}
+
+/** What is dropped at its end was let through on its way there. */
+function isBeforeDrop({ point, direction, verdict }: RecordedFlow, own: readonly Row[]): boolean {
+  const passed = own.filter((row) => row.verdict !== 'DROPPED')
+  if (point !== undefined) return passed.some((row) => row.trace_observation_point === point)
+  if (verdict === 'TRACED' || verdict === 'TRANSLATED') return true
+  return passed.some((row) => eventOf(row) === 5 && row.traffic_direction === direction)
+}
+
+function eventOf(row: Row): number | undefined {
+  const { event_type: event } = row
+  return typeof event === 'object' && event !== null && 'type' in event ? Number(event.type) : undefined
+}
+
+function packetText({ protocol, source, destination, sourcePort, port, isReply }: RecordedFlow): string {
+  const isIcmp = protocol === 'ICMP' || protocol === 'ICMPv6'
+  const [from, to] = isIcmp
+    ? [source.address, destination.address]
+    : [printEndpoint(source.address, sourcePort), printEndpoint(destination.address, port)]
+  return `${protocol} ${from} → ${to}${isReply === true ? ' (reply)' : ''}`
+}
+
+/** Each end is compared with the row of the walk that has its address. */
+function endFindings(
+  flow: RecordedFlow,
+  own: readonly Row[],
+  facts: Pick<Side, 'cluster' | 'tell'>,
+): FlowCheck['peers'] {
+  const peers = new Map<Finding, RecordedEnd>()
+  for (const side of ['source', 'destination'] as const) {
+    const recorded = flow[side]
+    const end = own.find((one) => addressOf(one, side) === recorded.address)?.[side]
+    if (typeof end !== 'object' || end === null || isUnlistedNodeAddress(facts.cluster, recorded)) continue
+    for (const finding of endFinding(recorded, end as Row, { ...facts, flow, side })) peers.set(finding, recorded)
+  }
+  return peers
+}
+
+function addressOf({ IP: ip }: Row, side: 'source' | 'destination'): string | undefined {
+  return typeof ip === 'object' && ip !== null ? textOf((ip as Row)[side]) : undefined
+}
+
+type Side = { readonly cluster: Cluster; readonly flow: RecordedFlow; readonly side: string; readonly tell: Tell }
+
+function endFinding(recorded: RecordedEnd, end: Row, { cluster, flow, side, tell }: Side): readonly Finding[] {
+  const [was, is] = [recorded.pod, textOf(end.pod_name)].map((name) => (name === '' ? undefined : name))
+  if (was !== undefined && was !== is) {
+    const holder = is === undefined ? 'no pod in the input' : `${textOf(end.namespace)}/${is}`
+    return tell(
+      'flow-check.other-holder',
+      `${packetText(flow)}: the ${side} was ${recorded.namespace}/${was}, but its address now belongs to ${holder}`,
+    )
+  }
+  if (isNode(recorded.identity) && isNode(end.identity)) return []
+  const labels = labelsOf(end)
+  const differing =
+    recorded.labels.length === 0 || labels.length === 0
+      ? []
+      : difference(recorded.labels, labels, (label) => isDetermined(cluster, recorded, label))
+  if (differing.length > 0) {
+    return tell(
+      'flow-check.other-identity',
+      `${packetText(flow)}: the ${side} had unexpected labels: ${listOf(differing, 4)}`,
+    )
+  }
+  const { identity } = end
+  const isNumbered = recorded.identity !== undefined && recorded.identity < firstOfPods && recorded.labels.length === 0
+  if (typeof identity !== 'number' || !isNumbered || identity === recorded.identity) return []
+  return tell(
+    'flow-check.other-identity',
+    `${packetText(flow)}: the ${side} had identity ${recorded.identity}, expected ${identity}`,
+  )
+}
+
+/** Namespace labels and the cluster name come from objects that the input may lack. */
+function isDetermined({ namespaces, configMaps }: Cluster, { namespace = '' }: RecordedEnd, label: string): boolean {
+  if (label.startsWith('k8s:io.cilium.k8s.namespace.labels.'))
+    return namespaces.get(namespace)?.meta.assumed.includes('*') === false
+  if (!label.startsWith('k8s:io.cilium.k8s.policy.cluster=')) return true
+  return [...configMaps.values()].some(({ meta }) => meta.name === 'cilium-config')
+}
+
+/** A node is `host` to itself, and `remote-node` or `kube-apiserver` in the tunnel and on other nodes. */
+function isNode(identity: unknown): boolean {
+  return typeof identity === 'number' && (identity === identityNumbers.host || isRemoteNode(identity))
+}
+
+/** Numbers from here on are drawn by each cluster, and from 2²⁴ on by each node. */
+const firstOfPods = 256
+
+function labelsOf({ labels }: Row): readonly string[] {
+  return Array.isArray(labels) ? labels.filter((label): label is string => typeof label === 'string') : []
+}
+
+/** Names that DNS gave, and where the node drew the world’s line, are not the objects’. */
+function difference(
+  recorded: readonly string[],
+  own: readonly string[],
+  isCompared: (label: string) => boolean,
+): readonly string[] {
+  const isTold = (label: string): boolean => !/^(?:fqdn:|cidr:|reserved:world)/.test(label)
+  const [a, b] = [new Set(recorded.filter(isTold)), new Set(own.filter(isTold))]
+  return [
+    ...[...a].filter((label) => !b.has(label) && isCompared(label)).map((label) => `${label} (recorded only)`),
+    ...[...b].filter((label) => !a.has(label) && isCompared(label)).map((label) => `${label} (expected only)`),
+  ]
+}
+
+function textOf(value: unknown): string {
+  return typeof value === 'string' ? value : ''
+}

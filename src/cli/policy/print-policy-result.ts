@@ -1,0 +1,100 @@
+/** Answers of `policy eval` as text: the verdict, then each direction with its reasons, rules, tiers and what would change it. */
+import { printOrigin, printRef } from '#base/finding'
+import { field, type TerminalStyle } from '#base/terminal'
+import { countOf, listOf } from '#base/text'
+import type { DirectionAnswer, PolicyReason, RuleReport } from '#policy/evaluate/result'
+import { type AnswerGroup, groupAnswers, type RouteAnswer, summaryOf } from '#query/policy/group-results'
+
+export type AnswerPrinting = TerminalStyle & {
+  /** What was found out on the way to the question. */
+  readonly notes: readonly string[]
+  /** Every policy that does not apply, and every pair of pods. */
+  readonly isWide: boolean
+}
+
+const verdicts = { true: 'allowed', false: 'denied', null: 'unknown' } as const
+const tones = { allowed: 'good', denied: 'bad', unknown: 'unsure' } as const
+
+type Verdict = keyof typeof tones
+
+export function printAnswers(answers: readonly RouteAnswer[], printing: AnswerPrinting): string {
+  const groups = groupAnswers(answers)
+  const parts = groups.map((group) => printGroup(group, printing))
+  const whole = groups.length === 1 ? [] : [`${printSummary(answers, groups)}\n`]
+  const general = printing.isWide ? answers.flatMap(({ answer }) => answer.notes) : []
+  const footer = [
+    ...field(printing, label('Note'), [...printing.notes, ...new Set(general)]),
+    ...(printing.isWide ? [] : ['Use -o wide for every pod pair, tier and policy that does not match.']),
+  ]
+  return [...whole, ...parts, ...(footer.length === 0 ? [] : [`${footer.join('\n')}\n`])].join('\n')
+}
+
+function printSummary(answers: readonly RouteAnswer[], groups: readonly AnswerGroup[]): string {
+  const counts = new Map<Verdict, number>()
+  for (const answer of answers) counts.set(verdictOf(answer), (counts.get(verdictOf(answer)) ?? 0) + 1)
+  const [[only] = []] = counts
+  const pairs = countOf(answers.length, 'pair')
+  if (counts.size === 1) return `${pairs} of pods, all ${only}, for ${countOf(groups.length, 'set')} of reasons`
+  const shown = listOf([...counts].map(([verdict, count]) => `${count} ${verdict}`))
+  return `${pairs} of pods differ: ${shown}; together ${verdicts[`${summaryOf(answers).allowed}`]}`
+}
+
+function verdictOf({ answer }: RouteAnswer): Verdict {
+  return verdicts[`${answer.allowed}`]
+}
+
+function printGroup({ first, all }: AnswerGroup, printing: AnswerPrinting): string {
+  const { route, answer } = first
+  const verdict = verdictOf(first)
+  const { protocol, port } = route.connection
+  const [pair, ...others] = all.map(({ route: { source, target } }) => `${source.name} -> ${target.name}`)
+  const alike =
+    printing.isWide || others.length === 0
+      ? others
+      : [`${countOf(others.length, 'more pod pair')} with the same result`]
+  const title = [`${pair} ${protocol}${port === undefined ? '' : ` ${port}`}`, ...alike.map((text) => `and ${text}`)]
+  const lines = [
+    ...field(printing, label(verdict.toUpperCase()), title, tones[verdict]),
+    ...printDirection('Egress', answer.egress, printing),
+    ...printDirection('Ingress', answer.ingress, printing),
+  ]
+  return `${lines.join('\n')}\n`
+}
+
+function label(text: string): string {
+  return text.padEnd(9)
+}
+
+function printDirection(title: string, answer: DirectionAnswer, printing: AnswerPrinting): readonly string[] {
+  const { decision, because, rules, tiers, others, changes } = answer
+  const reasons = because.map((reason, index) => `${index === 0 ? `${decision}: ` : ''}${printReason(reason)}`)
+  const summary = [
+    ...field(printing, label(title), reasons, tones[decision]),
+    ...field(printing, label('Fix'), decision === 'allowed' ? [] : changes),
+  ]
+  if (!printing.isWide) return summary
+  const cited = new Set(because.map(({ object, path }) => `${JSON.stringify(object)} ${path}`))
+  const uncited = rules.filter(({ object, path }) => !cited.has(`${JSON.stringify(object)} ${path}`))
+  const detail = (name: string, texts: readonly string[]): readonly string[] =>
+    texts.flatMap((text) => field(printing, `${label('')}${label(name)}`, [text]))
+  return [
+    ...summary,
+    ...detail('Rule', uncited.map(printRule)),
+    ...detail('Tiers', tiers === '' ? [] : [tiers]),
+    ...detail('To deny', decision === 'allowed' ? changes : []),
+    ...detail(
+      'No match',
+      others.map(({ object, why }) => `${printRef(object)}: ${why}`),
+    ),
+  ]
+}
+
+function printReason({ sentence, origin }: PolicyReason): string {
+  return origin === undefined ? sentence : `${sentence} (${printOrigin(origin)})`
+}
+
+function printRule({ sentence, origin, path, decides, isCertain }: RuleReport): string {
+  const open = ', if it matches, which the input does not show'
+  const effect = decides ? '' : isCertain ? ', but an earlier rule decides' : open
+  return `${sentence}${effect} (${path}, ${printOrigin(origin)})`
+}

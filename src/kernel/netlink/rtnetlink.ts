@@ -1,0 +1,154 @@
+/** rtnetlink: the interfaces of the calling thread's network namespace, and word of those that come and go. */
+import { closeSync } from 'node:fs'
+import { kernelFailure } from '../bpf/bpf-sys'
+import type { Native } from '../native'
+import { netlinkMessage } from './netlink-message'
+
+export type NetworkInterface = {
+  readonly index: number
+  readonly name: string
+  /** The driver, such as `veth` or `bridge`. Empty for a physical device. */
+  readonly kind: string
+  /** The index of its bridge or bond, or 0. */
+  readonly master: number
+  /** Whether its other end is in another network namespace. */
+  readonly hasPeerNamespace: boolean
+  /** Ethernet frames, bare IP packets, or what policy cannot read. */
+  readonly linkLayer: 'ethernet' | 'ip' | 'other'
+  /** Of the kernel's `ARPHRD_` constants. */
+  readonly hardwareType: number
+  readonly isUp: boolean
+}
+
+export type LinkEvent =
+  | { readonly kind: 'there' | 'gone'; readonly link: NetworkInterface }
+  /** A filter or a queueing discipline was taken off it. */
+  | { readonly kind: 'unhooked'; readonly index: number }
+  | { readonly kind: 'lost' }
+
+const newLink = 16
+const deleteLink = 17
+const getLink = 18
+const error = 2
+const done = 3
+const requestAndDump = 0x301
+const deleteQdisc = 37
+const deleteFilter = 45
+/** RTMGRP_LINK and RTMGRP_TC. */
+const watchedGroups = 1 | 8
+const linkAttributes = { name: 3, master: 10, info: 18, peerNamespace: 37 } as const
+const kindAttribute = 1
+/** ARPHRD_ETHER and ARPHRD_LOOPBACK: a loopback device carries Ethernet headers too. */
+const withEthernetHeader = [1, 772]
+/** ARPHRD_PPP, RAWIP, TUNNEL, TUNNEL6, SIT, IPGRE, IP6GRE and NONE, which tun, WireGuard and netkit have. */
+const withoutHeader = [512, 519, 768, 769, 776, 778, 823, 65534]
+const enobufs = 105
+
+export function listInterfaces(native: Native): readonly NetworkInterface[] {
+  return dumpTable(native, getLink, 0).map(parseLink)
+}
+
+/** Sends an RTM_GET* dump request for one address family (0 for all), and returns the message bodies. */
+export function dumpTable(native: Native, type: number, family: number): readonly Buffer[] {
+  const socket = openSocket(native, 0)
+  try {
+    socket.send(netlinkMessage(type, requestAndDump, [Buffer.alloc(16).fill(family, 0, 1)]))
+    const found: Buffer[] = []
+    const buffer = Buffer.alloc(1 << 16)
+    const end = performance.now() + 5000
+    while (performance.now() < end) {
+      const length = socket.receive(buffer)
+      if (length < 0) throw kernelFailure(-length, 'listing the network interfaces')
+      for (const message of messagesOf(Buffer.from(buffer.subarray(0, length)))) {
+        if (message.type === done) return found
+        if (message.type === error) throw kernelFailure(-message.body.readInt32LE(), 'reading a network table')
+        found.push(message.body)
+      }
+    }
+    return found
+  } finally {
+    closeSync(socket.fd)
+  }
+}
+
+/** Does not wait for an acknowledgment. */
+export function sendMessage(native: Native, type: number, flags: number, body: Buffer): void {
+  const socket = openSocket(native, 0)
+  socket.send(netlinkMessage(type, flags, [body]))
+  closeSync(socket.fd)
+}
+
+/** Calls `take` for each change from now on. After `lost` the caller lists the interfaces anew. */
+export function watchLinks(native: Native, take: (event: LinkEvent) => void): { readonly close: () => void } {
+  const socket = openSocket(native, watchedGroups)
+  const buffer = Buffer.alloc(1 << 16)
+  const poll = native.poll(socket.fd, () => {
+    for (;;) {
+      const length = socket.receive(buffer)
+      if (length === 0) return
+      if (length === -enobufs) take({ kind: 'lost' })
+      else if (length < 0) return
+      for (const { type, body } of messagesOf(buffer.subarray(0, Math.max(0, length)))) {
+        if (type === newLink) take({ kind: 'there', link: parseLink(body) })
+        if (type === deleteLink) take({ kind: 'gone', link: parseLink(body) })
+        // The index stands behind the family in the header of both.
+        if (type === deleteQdisc || type === deleteFilter) take({ kind: 'unhooked', index: body.readInt32LE(4) })
+      }
+    }
+  })
+  return {
+    close() {
+      poll.close()
+      closeSync(socket.fd)
+    },
+  }
+}
+
+function openSocket(native: Native, groups: number) {
+  const socket = native.netlinkSocket(groups)
+  if (typeof socket === 'number') throw kernelFailure(-socket, 'opening a socket for network interfaces')
+  return socket
+}
+
+function* messagesOf(bytes: Buffer): Generator<{ readonly type: number; readonly body: Buffer }> {
+  for (let at = 0; at + 16 <= bytes.length; ) {
+    const length = bytes.readUInt32LE(at)
+    if (length < 16) return
+    yield { type: bytes.readUInt16LE(at + 4), body: bytes.subarray(at + 16, at + length) }
+    at += (length + 3) & ~3
+  }
+}
+
+/** Attribute payloads by type, without the nested and byte order flags. */
+export function parseAttributes(bytes: Buffer): ReadonlyMap<number, Buffer> {
+  const attributes = new Map<number, Buffer>()
+  for (let at = 0; at + 4 <= bytes.length; ) {
+    const length = bytes.readUInt16LE(at)
+    if (length < 4) break
+    attributes.set(bytes.readUInt16LE(at + 2) & 0x3fff, bytes.subarray(at + 4, at + length))
+    at += (length + 3) & ~3
+  }
+  return attributes
+}
+
+function parseLink(body: Buffer): NetworkInterface {
+  const attributes = parseAttributes(body.subarray(16))
+  const text = (bytes: Buffer | undefined): string => bytes?.toString().replace(/\0.*$/s, '') ?? ''
+  const info = attributes.get(linkAttributes.info)
+  const hardwareType = body.readUInt16LE(2)
+  return {
+    index: body.readInt32LE(4),
+    name: text(attributes.get(linkAttributes.name)),
+    kind: text(info && parseAttributes(info).get(kindAttribute)),
+    master: attributes.get(linkAttributes.master)?.readInt32LE() ?? 0,
+    hasPeerNamespace: attributes.has(linkAttributes.peerNamespace),
+    linkLayer: linkLayerOf(hardwareType),
+    hardwareType,
+    isUp: (body.readUInt32LE(8) & 1) !== 0,
+  }
+}
+
+export function linkLayerOf(hardwareType: number): NetworkInterface['linkLayer'] {
+  if (withEthernetHeader.includes(hardwareType)) return 'ethernet'
+  return withoutHeader.includes(hardwareType) ? 'ip' : 'other'
+}

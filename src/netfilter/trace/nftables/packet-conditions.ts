@@ -1,0 +1,26 @@
+/** A question about a part of the packet, or a fact of the node, that the trace was not told. */
+
+import type { Test } from '../condition'
+import type { View } from '../hooks/match-context'
+import { askOnPath } from '../source-conditions'
+
+export type PacketQuestion = {
+  /** What is asked, as a statement that may hold: `ip ttl 64`. */
+  readonly what: string
+  /** The opposite statement, if `what` is a sentence and not an expression. */
+  readonly not?: string
+  /** Identifies the question for code that answers it. Defaults to `what`. */
+  readonly key?: string
+  readonly subject: 'packet' | 'fact'
+  readonly usual?: boolean
+}
+
+export function askPacket(view: View, { what, not, key = what, subject, usual = false }: PacketQuestion): Test {
+  return askOnPath(view.path, {
+    key: `nft:${key}`,
+    subject: { kind: subject },
+    yes: not === undefined ? `${what} holds` : what,
+    no: not ?? `${what} is false`,
+    usual,
+  })
+}

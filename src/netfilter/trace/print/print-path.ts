@@ -1,0 +1,204 @@
+/** A walk as text for a terminal: the verdict first, then each node's programs with their steps, and the state that is left. */
+import { type ObjectRef, type Origin, printOrigin, printRef } from '#base/finding'
+import { field, fitText, paint, type TerminalStyle, type Tone, wrap } from '#base/terminal'
+import { plainText } from '#base/text'
+import type { HeaderChange, Leg, StateRow, Walk, WalkPacket, WalkPlace, WalkStep } from '#model/path'
+import type { Reason, VerdictKind } from '#model/trace'
+import { printShare } from './print-trace'
+
+export type WalkPrinting = TerminalStyle & {
+  /** `business/a → business/svc/server:80`. */
+  readonly title: string
+  readonly notes: readonly string[]
+  /** Every step with its map lookups and rules, and the conntrack state. */
+  readonly isWide: boolean
+}
+
+export function printWalk(walk: Walk, style: WalkPrinting): string {
+  const { request, reply } = walk
+  const parts = [
+    printLeg(request, style.title, style),
+    ...(reply === undefined ? [] : [printLeg(reply, 'reply', style)]),
+    asText(field(style, label('Note'), style.notes)),
+    style.isWide ? printState(walk, style) : 'Use -o wide for every step, rule, map lookup and conntrack entry.\n',
+  ]
+  return parts.filter((part) => part !== '').join('\n')
+}
+
+function printLeg(leg: Leg, title: string, style: WalkPrinting): string {
+  const { verdict, drop, steps } = leg
+  const [first, ...rest] = verdict.because
+  const node = steps.at(-1)?.at.node
+  const where = verdict.kind === 'allowed' || node === undefined ? '' : `at ${node}, step ${steps.length}: `
+  const code = drop === undefined ? '' : `${drop.number} ${drop.name}: `
+  const head = asText([
+    ...field(style, label(verdict.kind.toUpperCase()), [title], tones[verdict.kind]),
+    ...field(style, label(verdict.kind === 'allowed' ? 'Result' : 'Cause'), [
+      `${where}${code}${reasonText(first)}`,
+      ...rest.map(reasonText),
+    ]),
+    ...verdict.because.flatMap(({ rule, code }) =>
+      rule === undefined ? [] : `${label(code === 'trace.nearest-allow' ? 'Closest' : 'Rule')}${plainText(rule)}`,
+    ),
+    ...field(
+      style,
+      label('Packet'),
+      steps.slice(0, 1).map(({ packet }) => packetText(packet)),
+    ),
+  ])
+  return `${head}${printTargets(leg)}${printSteps(steps, style)}`
+}
+
+function label(text: string): string {
+  return text.padEnd(9)
+}
+
+function asText(lines: readonly string[]): string {
+  return lines.map((line) => `${line}\n`).join('')
+}
+
+const tones: Readonly<Record<VerdictKind, Tone>> = {
+  allowed: 'good',
+  denied: 'bad',
+  dropped: 'bad',
+  rejected: 'bad',
+  unknown: 'unsure',
+}
+
+function reasonText({ sentence, object, origin }: Reason): string {
+  const place = placeText({ object, origin })
+  return place === '' ? sentence : `${sentence} [${place}]`
+}
+
+type Place = {
+  readonly object?: ObjectRef | undefined
+  readonly path?: string | undefined
+  readonly origin?: Origin | undefined
+}
+
+/** `Service business/server spec.clusterIPs[0], world.yaml:97`. */
+function placeText({ object, path, origin }: Place): string {
+  const what = [object === undefined ? '' : printRef(object), path ?? ''].filter((part) => part !== '').join(' ')
+  return [what, origin === undefined ? '' : printOrigin(origin)].filter((part) => part !== '').join(', ')
+}
+
+/** Where the datapath chooses: all of them, and which one the steps follow. */
+function printTargets({ targets, steps }: Leg): string {
+  if (targets.length < 2) return ''
+  const passed = new Set(steps.map(({ packet }) => packet.destination))
+  const followed = targets.find(({ address }) => passed.has(address))
+  const width = Math.max(...targets.map(({ address }) => address.length))
+  return targets
+    .map((target, index) => {
+      const mark = target === followed ? '  followed here' : ''
+      return `${label(index === 0 ? 'Backends' : '')}${target.address.padEnd(width)}  ${printShare(target.share).padStart(6)}${mark}\n`
+    })
+    .join('')
+}
+
+/** Steps by node. The short form keeps those that decide, change the packet, or leave the node. */
+function printSteps(steps: readonly WalkStep[], style: WalkPrinting): string {
+  const lines: string[] = []
+  for (const [index, step] of steps.entries()) {
+    const [last, next] = [steps[index - 1], steps[index + 1]]
+    const isNewNode = last === undefined || last.at.node !== step.at.node
+    if (isNewNode) lines.push('', paint(style, 'head', plainText(step.at.node ?? 'outside the cluster')))
+    const isChanged = !isSamePacket(last?.packet, step.packet)
+    const isLastOnNode = next === undefined || next.at.node !== step.at.node
+    const isRouting = step.at.hook === 'routing' || (isLastOnNode && step.at.hook !== 'POSTROUTING')
+    if (!style.isWide && !isChanged && !isRouting && step.policy === undefined && next !== undefined) continue
+    if (style.isWide && (isNewNode || placeLine(last.at) !== placeLine(step.at))) {
+      lines.push(paint(style, 'faint', fitText(style, `  ${plainText(placeLine(step.at))}`)))
+    }
+    const share =
+      step.share === undefined || step.share === last?.share ? '' : ` (${printShare(step.share)} of connections)`
+    const number = `${String(index + 1).padStart(style.isWide ? 7 : 4)}  `
+    const details = [
+      ...(style.isWide ? detailLines(step, style, number.length) : []),
+      ...(isChanged ? wrap(style, `now ${packetText(step.packet)}`, number.length) : []),
+    ]
+    lines.push(
+      ...field(style, number, [`${step.did}: ${step.because}${share}`]),
+      ...details.map((line) => `${' '.repeat(number.length)}${line}`),
+    )
+  }
+  return asText(lines)
+}
+
+function placeLine({ device, hook, program }: WalkPlace): string {
+  const where = device === undefined ? hook : `${device}, ${hook}`
+  return program === undefined ? where : `${where}: ${program}`
+}
+
+/** Rules and map entries stay on one line. */
+function detailLines(step: WalkStep, style: TerminalStyle, margin: number): readonly string[] {
+  const wrapped = (text: string): readonly string[] =>
+    fitText(style, ' '.repeat(margin) + plainText(text))
+      .split('\n')
+      .map((line) => line.slice(margin))
+  const origin = (place: Place, indent: string): readonly string[] =>
+    placeText(place) === ''
+      ? []
+      : wrapped(`${indent}from ${placeText(place)}`).map((line) => paint(style, 'faint', line))
+  return [
+    ...origin(step, ''),
+    ...(step.lookups ?? []).flatMap((lookup) => [
+      plainText(`${lookup.map}  ${lookup.key} → ${lookup.value?.trim() ?? 'no entry'}`),
+      ...origin(lookup, '  '),
+    ]),
+    ...(step.hops ?? []).flatMap(({ rule }) => (rule ? plainText(rule) : [])),
+    ...changeLines(step.changes ?? []).flatMap(wrapped),
+  ]
+}
+
+function changeLines(changes: readonly HeaderChange[]): readonly string[] {
+  const fields = Math.max(0, ...changes.map(({ field }) => field.length))
+  const values = changes.map(({ before, after }) => `${before} → ${after}`)
+  const width = Math.max(0, ...values.map((one) => one.length))
+  return changes.map(({ field, by }, index) =>
+    `rewrote ${field.padEnd(fields)}  ${(values[index] ?? '').padEnd(width)}  ${by ?? ''}`.trimEnd(),
+  )
+}
+
+/** `TCP 10.244.1.10:43210 → 10.96.0.50:80, identity 1001, in VXLAN 192.168.1.10 → 192.168.1.11`. */
+export function packetText({ protocol, source, destination, about, mark, identity, wrappedIn }: WalkPacket): string {
+  return [
+    `${protocol} ${source} → ${destination}`,
+    about === undefined ? '' : `about ${about}`,
+    identity === undefined ? '' : `identity ${identity}`,
+    mark === undefined ? '' : `mark ${mark}`,
+    wrappedIn === undefined ? '' : `in ${wrappedIn}`,
+  ]
+    .filter((part) => part !== '')
+    .join(', ')
+}
+
+function isSamePacket(a: WalkPacket | undefined, b: WalkPacket): boolean {
+  return a === undefined || packetText(a) === packetText(b)
+}
+
+function printState({ before, after }: Walk, style: TerminalStyle): string {
+  if (before.length + after.length === 0) return ''
+  const isThere = (row: StateRow, rows: readonly StateRow[]): boolean =>
+    rows.some((one) => one.node === row.node && one.table === row.table && one.row === row.row)
+  const gone = before.filter((row) => !isThere(row, after))
+  const marked = [
+    ...gone.map((row) => ({ mark: '-', row })),
+    ...after.map((row) => ({ mark: isThere(row, before) ? ' ' : '+', row })),
+  ]
+  const nodes = [...new Set(marked.map(({ row }) => row.node))]
+  const lines = nodes.flatMap((node) => {
+    const own = marked.filter(({ row }) => row.node === node)
+    const width = Math.max(...own.map(({ row }) => row.table.length))
+    return [
+      `  ${plainText(node)}`,
+      ...own.map(({ mark, row }) => `  ${mark} ${plainText(`${row.table.padEnd(width)}  ${row.row}`)}`.trimEnd()),
+    ]
+  })
+  return asText([paint(style, 'head', 'Conntrack and NAT entries afterwards (+ added, - removed)'), ...lines])
+}
+
+/** The walk as JSON prints it: what is absent is left out. */
+export function walkJson({ datapath, request, reply, before, after }: Walk): Omit<Walk, 'findings'> {
+  return { datapath, request, ...(reply !== undefined && { reply }), before, after }
+}

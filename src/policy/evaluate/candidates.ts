@@ -1,0 +1,55 @@
+/** Label indexes that skip policies and rules which cannot match a pod. They apply under Kubernetes semantics only. */
+import { groupBy } from '#base/group-by'
+import type { CompiledPolicy } from '#policy/rules/policy-rule'
+import type { PartyClass } from './endpoint'
+import type { NumberedRule, PolicyWorld } from './policy-index'
+
+type NumberedPolicy = readonly [number, CompiledPolicy]
+
+const numberedPolicies = new WeakMap<PolicyWorld, readonly NumberedPolicy[]>()
+const policyIndexes = new WeakMap<PolicyWorld, ReadonlyMap<string, readonly NumberedPolicy[]>>()
+
+/** A superset of the policies that select the subject, in order. Each is indexed by its namespace and one required label. */
+export function candidatePolicies(
+  world: PolicyWorld,
+  { kind, namespace, labels }: PartyClass,
+): readonly NumberedPolicy[] {
+  const all = numberedPolicies.get(world) ?? [...world.policies.entries()]
+  numberedPolicies.set(world, all)
+  if (world.semantics.name !== 'k8s' || kind !== 'pod') return all
+  const index =
+    policyIndexes.get(world) ??
+    groupBy(all, ([, { subject }]) =>
+      subject.kind === 'pods' && 'name' in subject.namespaces
+        ? `${subject.namespaces.name} ${Object.entries(subject.pods.matchLabels)[0] ?? ''}`
+        : '',
+    )
+  policyIndexes.set(world, index)
+  const keys = ['', `${namespace} `, ...Object.entries(labels).map((label) => `${namespace} ${label}`)]
+  return keys.flatMap((key) => index.get(key) ?? []).sort(([a], [b]) => a - b)
+}
+
+/** A shorter list is faster to scan than to index. */
+const minIndexedRules = 32
+const ruleIndexes = new WeakMap<readonly NumberedRule[], ReadonlyMap<string, readonly [number, NumberedRule][]>>()
+
+/** A superset of the rules that match the peer, in order. A rule with one peer is indexed by one required pod label. */
+export function candidateRules(
+  world: PolicyWorld,
+  rules: readonly NumberedRule[],
+  { kind, labels }: PartyClass,
+): readonly NumberedRule[] {
+  if (rules.length < minIndexedRules || world.semantics.name !== 'k8s' || kind !== 'pod') return rules
+  const index =
+    ruleIndexes.get(rules) ??
+    groupBy(rules.entries(), ([, { peers }]) => {
+      const only = peers !== 'any' && peers.length === 1 ? peers[0] : undefined
+      return only?.kind === 'pods' ? String(Object.entries(only.pods.matchLabels)[0] ?? '') : ''
+    })
+  ruleIndexes.set(rules, index)
+  if ((index.get('')?.length ?? 0) > rules.length / 4) return rules
+  return ['', ...Object.entries(labels).map(String)]
+    .flatMap((key) => index.get(key) ?? [])
+    .sort(([a], [b]) => a - b)
+    .map(([, rule]) => rule)
+}

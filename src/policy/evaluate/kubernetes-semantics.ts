@@ -1,0 +1,33 @@
+/** Kubernetes' own semantics: NetworkPolicy (networking.k8s.io/v1) and the tiers of network-policy-api around it. */
+import type { Prefix } from '#base/prefix'
+import { compileKubernetesPolicies } from '#policy/rules/compile-kubernetes-policies'
+import type { CompiledPolicy } from '#policy/rules/policy-rule'
+import { noteConnection } from './connection-notes'
+import { walkTiers } from './evaluate-tiers'
+import { judgeKubernetes } from './kubernetes-reasons'
+import { explainPeer, explainSubject, matchPeer, matchSubject } from './match-kubernetes'
+import type { Semantics } from './semantics'
+
+export const kubernetesSemantics: Semantics = {
+  name: 'k8s',
+  compile: compileKubernetesPolicies,
+  distinguish: (party) => (party.kind === 'entity' ? party.name : ''),
+  seesAddressOf: (kind) => kind !== 'entity',
+  matchSubject,
+  matchPeer,
+  rangesOf,
+  decide: (lane, rules, at) => walkTiers(lane, rules, at).decision,
+  judge: judgeKubernetes,
+  explainSubject,
+  explainPeer,
+  notes: noteConnection,
+}
+
+/** Exceptions cut as well as the ranges they are made in. */
+export function rangesOf(policies: readonly CompiledPolicy[]): readonly Prefix[] {
+  return policies.flatMap(({ rules }) =>
+    rules.flatMap(({ peers }) =>
+      peers === 'any' ? [] : peers.flatMap((peer) => (peer.kind === 'addresses' ? [peer.cidr, ...peer.except] : [])),
+    ),
+  )
+}

@@ -1,0 +1,127 @@
+/** Prepares the detected datapath to follow packets. */
+
+import type { Finding } from '#base/finding'
+import type { CiliumNet } from '#cilium/path/cilium-network'
+import { prepareCilium } from '#cilium/path/cilium-network'
+import { walkCilium } from '#cilium/path/find-path'
+import { readState } from '#cilium/path/read-state'
+import { newState } from '#cilium/path/state-tables'
+import type { NameEnd } from '#cilium/replay/endpoint-names'
+import { ciliumNames, plainNames } from '#cilium/replay/endpoint-names'
+import { walkJourney } from '#kube-proxy/path/find-path'
+import { journeyWorld } from '#kube-proxy/path/path-context'
+import type { Walk, WalkQuestion } from '#model/path'
+import type { Context } from '../context'
+import { perContext } from '../context'
+import { slicesOf } from '../environment/endpoint-slices'
+import { ciliumOptions, proxySettings, unusedCiliumOptions, unusedOptions } from '../environment/engine-settings'
+import { policiesOf } from '../policy/policies'
+import { badRequest } from '../query-error'
+import { requireNode } from '../targets/require-node'
+import type { GivenState } from './kube-proxy-state'
+import { parseKubeProxyState } from './kube-proxy-state'
+
+export type WalkerRequest = {
+  /** Connection tracking and NAT tables of nodes. */
+  readonly state?: readonly GivenState[] | undefined
+  /** Cilium: extra device addresses, by node and device name. */
+  readonly devices?: ReadonlyMap<string, ReadonlyMap<string, readonly string[]>> | undefined
+}
+
+export type Walker = {
+  /** Every packet starts from the given state. */
+  readonly walk: (question: WalkQuestion) => Walk
+  /** Names addresses as Hubble does. */
+  readonly names: () => NameEnd
+  readonly findings: readonly Finding[]
+}
+
+export function createWalker(context: Context, request: WalkerRequest): Walker {
+  const { cluster, rules, environment } = context
+  for (const node of request.devices?.keys() ?? []) requireNode(cluster, node, '--device')
+  for (const { node } of request.state ?? []) requireNode(cluster, node, '--state')
+  for (const { node, files } of rules) {
+    if (node === undefined) throw badRequest(`--ruleset ${files[0]} does not specify a node; use NODE=FILE`)
+    requireNode(cluster, node, '--ruleset')
+  }
+  const { value: datapath } = environment.datapath
+  const walker = datapath === 'cilium' ? ciliumWalker(context, request) : kubeProxyWalker(context, request, datapath)
+  return { ...walker, findings: [...context.findings, ...slicesOf(context).findings, ...walker.findings] }
+}
+
+function prepareNet(context: Context, devices?: WalkerRequest['devices']): CiliumNet {
+  return prepareCilium(context.cluster, {
+    slices: slicesOf(context).value,
+    cilium: ciliumOptions(context),
+    ...(devices && { devices }),
+  })
+}
+
+const sharedNet = perContext(prepareNet)
+
+function ciliumWalker(context: Context, { state: given = [], devices }: WalkerRequest): Walker {
+  const { environment, options, rules } = context
+  if (rules.length > 0) {
+    throw badRequest(
+      `--ruleset has no effect on the Cilium datapath (${environment.datapath.evidence ?? 'selected by an option'}); add --datapath iptables or nftables, or remove it`,
+    )
+  }
+  if (options.semantics === 'k8s')
+    throw badRequest('the Cilium datapath always uses Cilium policy semantics; remove --semantics')
+  const net = devices === undefined ? sharedNet(context) : prepareNet(context, devices)
+  return {
+    walk: (question) => {
+      const state = newState(environment.ciliumVersion.value)
+      const node = question.source.node ?? question.entryNode ?? question.destination.node ?? net.nodeNames[0] ?? ''
+      const findings = readState(state, given, node)
+      const walk = walkCilium(net, question, state)
+      return { ...walk, findings: [...findings, ...walk.findings] }
+    },
+    names: () => ciliumNames(net),
+    findings: unusedOptions(
+      {
+        '--cluster-cidr': options.kubeProxy?.detectLocal,
+        '--masquerade-all': options.kubeProxy?.masqueradeAll,
+        '--service-cidr': options.serviceCidrs,
+        '--layout': options.layout,
+      },
+      'on the Cilium datapath',
+    ),
+  }
+}
+
+export function kubeProxyWalker(
+  context: Context,
+  { state = [], devices }: WalkerRequest,
+  datapath: 'iptables' | 'nftables',
+): Walker {
+  const { cluster, environment, options, rules } = context
+  const { findings, ...tables } = parseKubeProxyState(cluster, state)
+  const world = journeyWorld({
+    cluster,
+    slices: slicesOf(context).value,
+    datapath,
+    settings: proxySettings(context),
+    layout: environment.nftablesLayout.value,
+    serviceCidrs: environment.serviceCidrs.value,
+    rulesets: new Map(rules.map((dump) => [dump.node ?? '', dump])),
+    policies: policiesOf(context).base,
+    ...tables,
+    seed: 1,
+  })
+  const unused = {
+    '--device': devices,
+
+    ...(datapath === 'iptables' && { '--service-cidr': options.serviceCidrs, '--layout': options.layout }),
+  }
+  return {
+    walk: (question) => walkJourney(world, question),
+    names: () => plainNames(cluster),
+    findings: [
+      ...rules.flatMap((dump) => dump.findings),
+      ...findings,
+      ...unusedCiliumOptions(context),
+      ...unusedOptions(unused, `on the ${datapath} datapath`),
+    ],
+  }
+}

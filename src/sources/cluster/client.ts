@@ -1,0 +1,124 @@
+/** The Kubernetes client of long-running processes: get, create, update, patch, server-side apply and watch. */
+import type { Readable } from 'node:stream'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Failure } from '#base/failure'
+import { isRecord, type RawRecord } from '#manifests/text/raw-object'
+import type { Trouble } from './api-errors'
+import { type ClusterOptions, chooseCluster, type Environment } from './kubeconfig'
+import { openLogin } from './login'
+import { type ApiRequest, ApiTrouble, parseJson, type RequestLimits, sendRequest, usualLimits } from './request'
+
+/** Every method rejects with a `Failure`; `statusOf` gives its HTTP status. */
+export type ClusterClient = {
+  readonly context: string
+  readonly server: URL
+  /** The namespace of the kubeconfig context, or of the pod. */
+  readonly namespace: string
+  /** Undefined if the object or its resource type does not exist. */
+  readonly get: (path: string) => Promise<RawRecord | undefined>
+  readonly create: (path: string, object: object) => Promise<RawRecord>
+  readonly update: (path: string, object: object) => Promise<RawRecord>
+  /** Sends a JSON merge patch. */
+  readonly patch: (path: string, patch: object) => Promise<RawRecord>
+  /** Server-side apply that takes over conflicting fields. */
+  readonly apply: (path: string, object: object, fieldManager: string) => Promise<RawRecord>
+  /** One watch request. Resolves when the server ends it. Most callers want `startInformer`. */
+  readonly watch: (path: string, stream: WatchStream) => Promise<void>
+  /** Aborted by `close`. */
+  readonly signal: AbortSignal
+  readonly close: () => void
+}
+
+export type WatchStream = {
+  readonly signal: AbortSignal
+  readonly opened: () => void
+  readonly event: (type: string, object: RawRecord) => void
+}
+
+export type ClientOptions = ClusterOptions & {
+  readonly environment: Environment
+  /** Receives a credential plugin's messages. */
+  readonly say: (message: string) => void
+}
+
+/** The longest `timeoutSeconds` that a watch may request. */
+export const maxWatchSeconds = 240
+/** A quiet resource gets no bookmarks, so silence is an error only after the server's own timeout has passed. */
+const watchLimits: RequestLimits = { ...usualLimits, idleMilliseconds: (maxWatchSeconds + 30) * 1000 }
+/** A stuck write must not hold up a reconcile loop. */
+const writeLimits: RequestLimits = { ...usualLimits, connectMilliseconds: 5000, idleMilliseconds: 10_000 }
+
+/** Undefined if there is neither a kubeconfig nor a service account. Sends no request yet. */
+export async function connectCluster(options: ClientOptions): Promise<ClusterClient | undefined> {
+  const chosen = await chooseCluster(options, options.environment)
+  if (chosen === undefined) return undefined
+  const login = openLogin(chosen, { ...options, now: Date.now })
+
+  async function send(request: ApiRequest, limits: RequestLimits): Promise<RawRecord> {
+    try {
+      return await sendRequest(login, request, { limits, sleep: (ms, signal) => sleep(ms, undefined, { signal }) })
+    } catch (error) {
+      const failed = `${request.method} ${login.server.origin}${request.path.split('?')[0]} failed`
+      if (login.signal.aborted) throw new Failure('cluster.unreachable', `${failed}: the client is closed`)
+      if (!(error instanceof ApiTrouble)) throw error
+      const { status, fact } = error.trouble
+      throw new Failure(status === undefined ? 'cluster.unreachable' : 'cluster.refused', `${failed}: ${fact}`, error)
+    }
+  }
+  const write =
+    (method: ApiRequest['method'], type: string) =>
+    (path: string, object: object): Promise<RawRecord> =>
+      send({ method, path, body: { type, text: JSON.stringify(object) } }, writeLimits)
+  const apply = write('PATCH', 'application/apply-patch+yaml')
+
+  return {
+    context: chosen.context,
+    server: login.server,
+    namespace: chosen.namespace,
+    get: (path) =>
+      send({ method: 'GET', path }, usualLimits).catch((error: unknown) => {
+        if (statusOf(error) === 404) return undefined
+        throw error
+      }),
+    create: write('POST', 'application/json'),
+    update: write('PUT', 'application/json'),
+    patch: write('PATCH', 'application/merge-patch+json'),
+    apply: (path, object, fieldManager) =>
+      apply(`${path}?${new URLSearchParams({ fieldManager, force: 'true' })}`, object),
+    async watch(path, stream) {
+      const { signal } = stream
+      await send({ method: 'GET', path, signal, stream: (body) => readEvents(body, stream) }, watchLimits)
+    },
+    signal: login.signal,
+    close: login.close,
+  }
+}
+
+/** The HTTP status behind a failed request. Undefined for a network error. */
+export function statusOf(error: unknown): number | undefined {
+  return troubleOf(error)?.status
+}
+
+export function troubleOf(error: unknown): Trouble | undefined {
+  return error instanceof Failure && error.cause instanceof ApiTrouble ? error.cause.trouble : undefined
+}
+
+/** etcd limits an object to 1.5 MB by default. */
+const maxEventLength = 32_000_000
+
+async function readEvents(body: Readable, stream: WatchStream): Promise<void> {
+  const malformed = (fact: string): ApiTrouble => new ApiTrouble({ kind: 'foreign', fact, isPassing: false })
+  stream.opened()
+  let rest = ''
+  for await (const chunk of body.setEncoding('utf8') as AsyncIterable<string>) {
+    const lines = chunk.split('\n')
+    lines[0] = rest + lines[0]
+    rest = lines.pop() ?? ''
+    if (rest.length > maxEventLength) throw malformed('a watch event is larger than 32 MB')
+    for (const line of lines.filter((one) => one !== '')) {
+      const event = parseJson(line)
+      if (!isRecord(event) || !isRecord(event.object)) throw malformed('the response is not a stream of watch events')
+      stream.event(String(event.type), event.object)
+    }
+  }
+}

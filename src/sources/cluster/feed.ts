@@ -1,0 +1,150 @@
+/** Watches every kind that the analysis reads. A kind that cannot be listed becomes a coverage gap. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Failure } from '#base/failure'
+import { clusterOrigin } from '#base/finding'
+import { listOf } from '#base/text'
+import { buildCluster } from '#manifests/build-cluster'
+import type { RawObject } from '#manifests/text/raw-object'
+import type { Gap } from '#model/gap'
+import { isShownAsYaml, type ObjectFeed, type ObjectSnapshot } from '../object-feed'
+import type { ClusterClient } from './client'
+import { type Discovery, discoverKinds, type ServedKind } from './discovery'
+import { type Informer, startInformer } from './informer'
+import { type ClusterKind, clusterKinds, foreignClusterKinds, printResource } from './kinds'
+import { unreadGap } from './read-cluster'
+import { ApiTrouble } from './request'
+
+export type ClusterFeed = ObjectFeed & {
+  /** Resolves after the first attempt to list every kind, with the failure if the cluster was unreachable. */
+  readonly started: Promise<Failure | undefined>
+}
+
+type Watched = { readonly kind: ClusterKind; readonly informer: Informer }
+
+/** Discovery repeats, because a CRD can be installed later. */
+const discoveryIntervalMs = 30_000
+/** A snapshot is kept for this multiple of its build time, so a busy cluster cannot keep the server rebuilding. */
+const rebuildBackoff = 20
+
+export function feedFromCluster(client: ClusterClient): ClusterFeed {
+  const watched = new Map<string, Watched>()
+  let discovery: Discovery | undefined
+  let failure: Failure | undefined
+  let cached: { readonly snapshot: ObjectSnapshot; readonly keepUntil: number } | undefined
+  let isChanged = false
+  const changed = (): void => {
+    isChanged = true
+  }
+
+  async function discover(): Promise<void> {
+    try {
+      const found = await discoverServed(client)
+      if (client.signal.aborted) return
+      if (found.unread.length !== discovery?.unread.length) changed()
+      discovery = found
+      failure = undefined
+      for (const served of found.served) {
+        for (const scope of scopesOf(served)) {
+          const key = JSON.stringify(scope)
+          if (watched.has(key)) continue
+          const informer = startInformer(client, {
+            ...scope,
+            upsert: changed,
+            delete: changed,
+            synced: changed,
+            error: changed,
+          })
+          watched.set(key, { kind: served.wanted, informer })
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof Failure)) throw error
+      failure = error
+    }
+  }
+
+  function gaps(): readonly Gap[] {
+    if (discovery === undefined)
+      return [
+        {
+          reason: 'unreadable',
+          message: `cluster ${client.context} has not been read yet`,
+          hint: 'check the connection to the API server',
+        },
+      ]
+    const unlisted = [...watched.values()].filter(({ informer }) => !informer.hasSynced()).map(({ kind }) => kind)
+    return [...new Set([...unlisted, ...discovery.unread.map(({ wanted }) => wanted)])].map((kind) =>
+      unreadGap(kind, []),
+    )
+  }
+
+  const isListing = (): boolean =>
+    [...watched.values()].some(({ informer }) => !informer.hasSynced() && informer.error() === undefined)
+  const timer = setInterval(() => void discover(), discoveryIntervalMs)
+  return {
+    name: `cluster ${client.context}`,
+    started: discover().then(async () => {
+      while (isListing() && !client.signal.aborted) await sleep(50)
+      return failure
+    }),
+    read() {
+      const start = performance.now()
+      if (cached !== undefined && (!isChanged || start < cached.keepUntil)) return cached.snapshot
+      isChanged = false
+      const objects = [...watched.values()].flatMap(({ informer }) => rawObjects(client, informer))
+      const { value: cluster, findings } = buildCluster(objects, { isLive: true, gaps: gaps() })
+      const snapshot = { cluster, findings, manifests: objects.filter(isShownAsYaml) }
+      cached = { snapshot, keepUntil: start + rebuildBackoff * (performance.now() - start) }
+      return snapshot
+    },
+    warning() {
+      if (failure !== undefined) return `Cluster objects may be missing or outdated: ${failure.message}`
+      const broken = [...watched.values()].filter(({ informer }) => informer.error() !== undefined)
+      if (broken.length === 0) return undefined
+      const resources = listOf([...new Set(broken.map(({ kind }) => printResource(kind)))], 4)
+      return `Cannot watch ${resources}, so results may be incomplete: ${broken[0]?.informer.error()}`
+    },
+    hasNode(name) {
+      const nodes = [...watched.values()].find(({ kind }) => kind.kind === 'Node')?.informer
+      const isCurrent = failure === undefined && nodes?.hasSynced() === true && nodes.error() === undefined
+      return isCurrent ? nodes.objects.has(name) : undefined
+    },
+    close() {
+      clearInterval(timer)
+      for (const { informer } of watched.values()) informer.close()
+      client.close()
+    },
+  }
+}
+
+function discoverServed(client: ClusterClient): Promise<Discovery> {
+  const get = async (path: string): Promise<RawObject['value']> => {
+    try {
+      return (await client.get(path)) ?? {}
+    } catch (error) {
+      // Discovery continues past a single API group that fails with `ApiTrouble`.
+      throw error instanceof Failure && error.cause instanceof ApiTrouble ? error.cause : error
+    }
+  }
+  const api = { context: client.context, server: client.server, get, waiting: () => ({ questions: 0, pause: '' }) }
+  return discoverKinds(api, [...clusterKinds.values(), ...foreignClusterKinds.values()])
+}
+
+function scopesOf({
+  path,
+  resource,
+  wanted,
+}: ServedKind): readonly { readonly path: string; readonly fieldSelector?: string }[] {
+  if (wanted.names === undefined) return [{ path: `${path}/${resource}` }]
+  return wanted.names.map(({ name, namespace }) => ({
+    path: namespace === undefined ? `${path}/${resource}` : `${path}/namespaces/${namespace}/${resource}`,
+    fieldSelector: `metadata.name=${name}`,
+  }))
+}
+
+function rawObjects({ context }: ClusterClient, { objects }: Informer): readonly RawObject[] {
+  return [...objects.values()].map((value) => {
+    const { kind, apiVersion, metadata } = value
+    return { kind, apiVersion, value, origin: clusterOrigin(context, { ...metadata, kind }) }
+  })
+}

@@ -1,0 +1,255 @@
+/** A cluster as its API server has it: the kinds asked for, given to the parser that reads files, and what cannot be read. */
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Finding } from '#base/finding'
+import { countOf, listOf } from '#base/text'
+import { type ClusterBuilder, openBuilder } from '#manifests/build-cluster'
+import { istioScope } from '#manifests/gaps/foreign-policy'
+import type { ParsedText } from '#manifests/parse-text'
+import type { Cluster } from '#model/cluster'
+import type { Gap } from '#model/gap'
+import { routingKinds } from '#model/route'
+import { sourceFinding } from '../findings'
+import type { Progress } from '../progress'
+import type { ObjectSource } from '../read-from'
+import { progressOf } from '../read-text'
+import type { Trouble } from './api-errors'
+import { type Discovery, discoverKinds } from './discovery'
+import { type ClusterKind, kindsNamed, pluralOf, printResource } from './kinds'
+import type { ChosenCluster, Environment } from './kubeconfig'
+import { type ListScope, openPages, type Taking } from './list-pages'
+import { openLogin } from './login'
+import { type Memory, watchMemory } from './memory-guard'
+import { type ApiClient, ApiTrouble, openApiClient, type RequestLimits, usualLimits } from './request'
+
+export type ClusterReading = {
+  readonly cluster: Cluster
+  readonly serverVersion?: string
+  readonly findings: readonly Finding[]
+  /** What is not known of the cluster, each with the finding that says why. */
+  readonly unread: readonly { readonly kind: string; readonly finding: Finding }[]
+}
+
+export type ClusterWanted = ListScope & {
+  /** By name; of ConfigMaps `ConfigMap/NAME`. */
+  readonly kinds: readonly string[]
+  /** Namespaces to list one by one if a cluster-wide list is forbidden. */
+  readonly fallbackNamespaces?: readonly string[]
+  readonly wantsVersion?: boolean
+}
+
+export type ClusterReadOptions = {
+  readonly environment: Environment
+  readonly say: (sentence: string) => void
+  readonly limits?: RequestLimits
+  readonly sleep?: (milliseconds: number, signal: AbortSignal) => Promise<void>
+  /** Objects that count beside those of the cluster; of two with one name, these. */
+  readonly beside?: readonly ObjectSource[]
+}
+
+/** Throws `Failure` when nothing at all can be read. Only ever asks; never writes. */
+export async function readLiveCluster(
+  chosen: ChosenCluster,
+  wanted: ClusterWanted,
+  { environment, say, ...options }: ClusterReadOptions,
+): Promise<ClusterReading> {
+  const login = openLogin(chosen, { environment, say, now: Date.now })
+  try {
+    const client = openApiClient(login, {
+      limits: options.limits ?? usualLimits,
+      sleep: options.sleep ?? ((milliseconds, signal) => sleep(milliseconds, undefined, { signal })),
+    })
+    return await readKinds(client, wanted, { progress: progressOf({ say }), beside: options.beside ?? [] })
+  } finally {
+    login.close()
+  }
+}
+
+/** These kinds change no verdict about a Service or a policy, so a role without them is not an error. */
+const optionalKinds = ['ServiceCIDR', ...routingKinds]
+
+const tellMilliseconds = 500
+
+/** Tells how far the reading is also while nothing comes; not while a plugin may speak to its user. */
+async function telling<T>(client: ApiClient, progress: Progress, work: (count: Count) => Promise<T>): Promise<T> {
+  const memory = watchMemory()
+  const count: Count = { objects: 0, memory }
+  const timer = setInterval(() => {
+    const { questions, pause } = client.waiting()
+    if (questions > 0 || pause !== '') progress.tell(() => tellCount(client, count.objects))
+  }, tellMilliseconds)
+  try {
+    return await work(count)
+  } finally {
+    clearInterval(timer)
+    memory.close()
+  }
+}
+
+type Count = { objects: number; readonly memory: Memory }
+
+type Beside = { readonly progress: Progress; readonly beside: readonly ObjectSource[] }
+
+async function readKinds(
+  client: ApiClient,
+  wanted: ClusterWanted,
+  { progress, beside }: Beside,
+): Promise<ClusterReading> {
+  // Files that are not there are found before a minute of reading.
+  const files: ParsedText[] = []
+  for (const source of beside) files.push(await source(progress))
+  const builder = openBuilder({ isLive: true })
+  const { absent, unread, partial } = await telling(client, progress, (count) =>
+    readLists(client, wanted, { builder, progress, count }),
+  )
+  for (const object of files.flatMap(({ value }) => value)) builder.add(object)
+  const { value: cluster, findings } = builder.build([
+    ...files.flatMap(({ gaps = [] }) => gaps),
+    ...unread.map((one) => unreadGap(one.wanted, [])),
+    ...partial.map((one) => unreadGap(one.wanted, one.namespaces)),
+  ])
+  const version = wanted.wantsVersion === true ? await attempt(() => client.get('/version')) : {}
+  const serverVersion = 'gitVersion' in version ? String(version.gitVersion) : undefined
+  const told = unread.map(({ wanted: kind, trouble }) => ({
+    kind: qualifiedKind(kind),
+    finding: unreadKind(client, kind, trouble),
+  }))
+  const ofFiles = files.flatMap((file) => file.findings)
+  return {
+    cluster,
+    findings: [
+      ...notServed(
+        client,
+        absent.filter(({ kind, isForeign }) => isForeign !== true && !optionalKinds.includes(kind)),
+      ),
+      ...notePartial(partial, unread),
+      ...ofFiles,
+      ...findings,
+    ],
+    unread: told,
+    ...(serverVersion !== undefined && { serverVersion }),
+  }
+}
+
+type Lists = { readonly builder: ClusterBuilder; readonly progress: Progress; readonly count: Count }
+
+/** What there is of each kind goes into the builder; what there is not comes back. */
+async function readLists(
+  client: ApiClient,
+  wanted: ClusterWanted,
+  { builder, progress, count }: Lists,
+): Promise<Pick<Discovery, 'absent' | 'unread'> & { readonly partial: readonly PartialList[] }> {
+  const { served, absent, unread } = await discoverKinds(client, kindsNamed(wanted.kinds))
+  const partial: PartialList[] = []
+  const found = { absent: [...absent], partial, unread: [...unread] }
+  const lists = served.map((one) => ({ one, pages: openPages(client, one, wanted) }))
+  for (const { pages } of lists) pages.start()
+  for (const { one, pages } of lists) {
+    const forget = builder.mark()
+    const before = count.objects
+    const taking: Taking = {
+      take: (objects) => {
+        for (const object of objects) builder.add(object)
+        count.objects += objects.length
+        count.memory.check(client.context, count.objects)
+        progress.tell(() => tellCount(client, count.objects))
+      },
+      restart: () => {
+        forget()
+        count.objects = before
+      },
+    }
+    const end = await attempt(() => pages.read(taking))
+    const isElsewhere = served.some((other) => other !== one && other.wanted === one.wanted)
+    if (end === 'absent' && !isElsewhere) found.absent.push(one.wanted)
+    else if (end === 'absent') continue
+    else if (end !== 'read') {
+      const canFallBack = end.status === 403 && one.isNamespaced && one.wanted.names === undefined
+      const namespaces: string[] = []
+      for (const namespace of canFallBack ? (wanted.fallbackNamespaces ?? []) : []) {
+        const list = openPages(client, one, { namespace })
+        if ((await attempt(() => list.read({ take: taking.take, restart: builder.mark() }))) === 'read')
+          namespaces.push(namespace)
+      }
+      if (namespaces.length > 0) partial.push({ wanted: one.wanted, namespaces })
+      else found.unread.push({ wanted: one.wanted, trouble: end })
+    }
+  }
+  return found
+}
+
+function tellCount(client: ApiClient, count: number): string {
+  const { context } = client
+  const { pause } = client.waiting()
+  const fact =
+    count === 0 ? `reading cluster ${context}` : `${countOf(count, 'object')} read from cluster ${context} so far`
+  return pause === '' ? fact : `${fact}: ${pause}`
+}
+
+async function attempt<T>(work: () => Promise<T>): Promise<T | Trouble> {
+  try {
+    return await work()
+  } catch (error) {
+    if (error instanceof ApiTrouble) return error.trouble
+    throw error
+  }
+}
+
+function unreadKind({ context }: ApiClient, kind: ClusterKind, { status, fact, remedy }: Trouble): Finding {
+  const usual =
+    status === 403
+      ? `grant this user list on ${printResource(kind)}; see docs/getting-started/connect-to-a-cluster.md`
+      : 'try again, or give the objects with --from'
+  const message = `${pluralOf(kind)} of cluster ${context} cannot be read: ${fact}`
+  return sourceFinding(optionalKinds.includes(kind.kind) ? 'cluster.optional-kind' : 'cluster.unread-kind', {
+    message,
+    hint: remedy ?? usual,
+  })
+}
+
+/** A cluster without Cilium has none of its policies: that is known. */
+function notServed({ context }: ApiClient, absent: readonly ClusterKind[]): readonly Finding[] {
+  if (absent.length === 0) return []
+  const groups = [...new Set(absent.map(({ groups: [group = ''] }) => group))].sort()
+  const names =
+    absent.length <= 3 ? listOf(absent.map(pluralOf)) : `the ${absent.length} requested kinds of ${listOf(groups)}`
+  const message = `cluster ${context} does not serve ${names}: it has no such objects`
+  return [sourceFinding('cluster.kind-not-served', { message })]
+}
+
+type PartialList = { readonly wanted: ClusterKind; readonly namespaces: readonly string[] }
+
+function qualifiedKind({ kind, groups, isForeign }: ClusterKind): string {
+  return isForeign === true ? `${kind}.${groups[0]}` : kind
+}
+
+export function unreadGap(kind: ClusterKind, exceptNamespaces: readonly string[]): Gap {
+  const where = exceptNamespaces.length === 0 ? '' : ` outside namespace ${listOf(exceptNamespaces)}`
+  return {
+    reason: 'unreadable',
+    kind: qualifiedKind(kind),
+    exceptNamespaces,
+    ...(kind.isForeign === true && {
+      policy: kind.groups.includes('security.istio.io') ? istioScope({}, 'istio-system') : {},
+    }),
+    message: `${printResource(kind)} cannot be listed${where}`,
+    hint: `check that this user can list ${printResource(kind)} across the cluster`,
+  }
+}
+
+function notePartial(lists: readonly PartialList[], unread: Discovery['unread']): readonly Finding[] {
+  if (lists.length === 0) return []
+  const namespaces = listOf([...new Set(lists.flatMap((list) => list.namespaces))])
+  const message = `${listOf(
+    lists.map(({ wanted }) => pluralOf(wanted)),
+    4,
+  )} were read only in namespace ${namespaces}, because listing all namespaces is forbidden`
+  const rest =
+    unread.length === 0
+      ? ''
+      : `; ${listOf(
+          unread.map(({ wanted }) => pluralOf(wanted)),
+          4,
+        )} cannot be listed`
+  return [sourceFinding('cluster.namespace-only', { message: message + rest })]
+}

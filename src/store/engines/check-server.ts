@@ -1,0 +1,53 @@
+/** Start-up checks of a PostgreSQL URL and of the server behind it. */
+import { Client } from 'pg'
+import { Failure } from '#base/failure'
+import { migrations } from '../schema/migrations'
+import type { Engine, Session } from './engine'
+
+export function checkUrl(url: string): void {
+  let reason = 'it lists several hosts'
+  try {
+    if (!new Client({ connectionString: url }).host.includes(',')) return
+  } catch (error) {
+    reason = error instanceof Error ? error.message : String(error)
+  }
+  throw new Failure(
+    'usage.bad-argument',
+    `cannot use the database URL: ${reason}; write postgres://user@host:5432/name, with one host that leads to the primary`,
+  )
+}
+
+export async function checkServer(engine: Engine): Promise<{ readonly isReadOnly: boolean }> {
+  const { rows } = await engine.query<{ version: number; is_read_only: boolean }>({
+    text: `select current_setting('server_version_num')::int / 10000 as version,
+      current_setting('transaction_read_only')::boolean as is_read_only`,
+  })
+  const version = rows[0]?.version ?? 0
+  if (version < 15)
+    throw new Failure('database-refused', `PostgreSQL ${version} is too old: Portolan needs 15 or later`)
+  if (await engine.session((first) => sharesBackends(first, engine.bulk))) {
+    throw new Failure(
+      'database-refused',
+      'the database is behind a pooler in transaction mode, which breaks locks and prepared statements; set pool_mode=session or connect directly',
+    )
+  }
+  return { isReadOnly: rows[0]?.is_read_only === true }
+}
+
+/** Such a pooler either gives two clients the same server process, or gives one client a different one each time. */
+async function sharesBackends(first: Session, second: Session): Promise<boolean> {
+  const pidOf = async (session: Session): Promise<unknown> =>
+    (await session.query({ text: 'select pg_backend_pid() as pid' })).rows[0]?.pid
+  const pid = await pidOf(first)
+  return (await pidOf(first)) !== pid || (await pidOf(second)) === pid || (await pidOf(first)) !== pid
+}
+
+export async function requireCurrentSchema(session: Session): Promise<void> {
+  const { rows: tables } = await session.query({ text: `select 1 where to_regclass('kysely_migration') is not null` })
+  const applied = tables.length === 0 ? [] : (await session.query({ text: 'select name from kysely_migration' })).rows
+  if (applied.length === Object.keys(migrations).length) return
+  throw new Failure(
+    'database-refused',
+    'the schema does not match this version, and cannot be migrated read-only; start a broker of this version on the primary first',
+  )
+}

@@ -1,0 +1,222 @@
+/** PostgreSQL by a pool of connections. */
+
+import { Client, type ClientBase, Pool, type PoolClient, types } from 'pg'
+import { Failure } from '#base/failure'
+import { asFailure } from '../database-failure'
+import { columnParsers } from './column-parsers'
+import { type Answer, type Engine, inTransaction, type Session, type Statement } from './engine'
+
+export type PostgresOptions = {
+  readonly database: string
+  readonly poolSize: number
+  /** How many batches are stored at once, each on a connection besides `poolSize`. */
+  readonly batchConnections: number
+  readonly statementTimeoutMillis: number
+}
+
+/** What the pools of one engine share. */
+type Connections = {
+  readonly open: Set<PoolClient>
+  /** Were open when another connection timed out. A failover or a lost NAT entry silences all of them at once. */
+  readonly suspect: WeakSet<PoolClient>
+}
+
+type WatchedPool = Connections & { readonly pool: Pool; readonly deadlineMillis: number }
+
+/** Lets the server's own statement timeout fire first. */
+const graceMillis = 3000
+const pingMillis = 2000
+const closeMillis = 3000
+const socketOptions = { connectionTimeoutMillis: 5000, keepAlive: true, keepAliveInitialDelayMillis: 10_000 }
+
+/** pg's own parsers for every other type. */
+const typeParsers = {
+  getTypeParser: (oid: number, format?: 'text' | 'binary') =>
+    format === 'binary' ? types.getTypeParser(oid, 'binary') : (columnParsers[oid] ?? types.getTypeParser(oid)),
+}
+
+export function openPostgres(options: PostgresOptions): Engine {
+  const connections: Connections = { open: new Set(), suspect: new WeakSet() }
+  const main = openPool(options, options.poolSize, connections)
+  // Pods stay cached. At the default cost, each batch would scan all of them instead of using their indexes.
+  const bulk = openPool(options, options.batchConnections, connections, ['random_page_cost = 1.1'])
+  // A health check must not wait in the queue of a busy pool.
+  const pinging = { ...openPool(options, 1, connections), deadlineMillis: pingMillis }
+  return {
+    kind: 'postgres',
+    ...statementsOn(main),
+    session: (work) => withClient(main, work),
+    bulk: statementsOn(bulk),
+    ping: async () => void (await statementsOn(pinging).query({ text: 'select 1' })),
+    // An unavailable server can come back.
+    lost: new Promise(() => undefined),
+    gauges: () => ({
+      idle: main.pool.idleCount + bulk.pool.idleCount,
+      waiting: main.pool.waitingCount + bulk.pool.waitingCount,
+      max: options.poolSize + options.batchConnections,
+    }),
+    close: async () => {
+      setTimeout(() => connections.open.forEach(destroy), closeMillis).unref()
+      await Promise.all([main, bulk, pinging].map(({ pool }) => (pool.ending ? undefined : pool.end())))
+    },
+  }
+}
+
+function openPool(
+  { database, statementTimeoutMillis }: PostgresOptions,
+  max: number,
+  connections: Connections,
+  extraSettings: readonly string[] = [],
+): WatchedPool {
+  const pool = new Pool({
+    ...socketOptions,
+    connectionString: database,
+    max,
+    idleTimeoutMillis: 60_000,
+    application_name: 'portolan',
+    types: typeParsers as never,
+    // The pool waits for what this returns, which its types do not say.
+    onConnect: (client) => {
+      const timer = setTimeout(() => destroy(client), socketOptions.connectionTimeoutMillis)
+      return client.query(sessionSettings(statementTimeoutMillis, extraSettings)).finally(() => clearTimeout(timer))
+    },
+  })
+  // The pool discards an idle connection that breaks. Without a listener the process would exit.
+  pool.on('error', () => undefined)
+  pool.on('connect', (client) => {
+    connections.open.add(client)
+    client.on('error', () => undefined)
+    client.on('end', () => connections.open.delete(client))
+  })
+  return { ...connections, pool, deadlineMillis: statementTimeoutMillis && statementTimeoutMillis + graceMillis }
+}
+
+/** An orderly close would wait for a server that may never respond. */
+function destroy(client: ClientBase): void {
+  if (client instanceof Client) client.connection.stream.destroy()
+}
+
+function statementsOn(pool: WatchedPool): Engine['bulk'] {
+  return {
+    query: (statement) => withClient(pool, (session) => session.query(statement)),
+    transaction: (work) => withClient(pool, (session) => inTransaction(session, work)),
+  }
+}
+
+/** A connection of its own that waits for notifications; `onLost` is called once when it breaks. */
+export async function openListener(
+  database: string,
+  channel: string,
+  on: { readonly payload: (text: string) => void; readonly lost: () => void },
+): Promise<{ readonly close: () => Promise<void> }> {
+  const client = new Client({ connectionString: database, ...socketOptions, query_timeout: 5000 })
+  let isClosing = false
+  const lose = (): void => {
+    if (isClosing) return
+    isClosing = true
+    on.lost()
+  }
+  client.on('error', lose)
+  client.on('end', lose)
+  client.on('notification', (message) => on.payload(message.payload ?? ''))
+  try {
+    await client.connect()
+    // Set here, because an application_name in the URL overrides the client option.
+    await client.query(`set application_name = '${listenerName}'; listen ${channel}`)
+  } catch (error) {
+    isClosing = true
+    await client.end().catch(() => undefined)
+    throw asFailure(error)
+  }
+  return {
+    close: async () => {
+      isClosing = true
+      setTimeout(() => destroy(client), closeMillis).unref()
+      await client.end().catch(() => undefined)
+    },
+  }
+}
+
+/** Brokers look for connections of this name to know whether anybody listens. */
+export const listenerName = 'portolan-listen'
+
+function sessionSettings(statementTimeoutMillis: number, extraSettings: readonly string[]): string {
+  const timeout = Math.max(0, Math.trunc(statementTimeoutMillis))
+  return [
+    ...[`timezone = 'UTC'`, `datestyle = 'ISO, YMD'`, 'standard_conforming_strings = on'],
+    ...[
+      `default_transaction_isolation = 'read committed'`,
+      `work_mem = '64MB'`,
+      'jit = off',
+      `statement_timeout = ${timeout}`,
+    ],
+    // The server must release the locks of a connection that the broker has given up.
+    ...[
+      'tcp_keepalives_idle = 10',
+      'tcp_keepalives_interval = 5',
+      'tcp_keepalives_count = 3',
+      'tcp_user_timeout = 30000',
+    ],
+    `idle_in_transaction_session_timeout = '60s'`,
+    ...extraSettings,
+  ]
+    .map((setting) => `set ${setting}`)
+    .join('; ')
+}
+
+async function withClient<Result>(pool: WatchedPool, work: (session: Session) => Promise<Result>): Promise<Result> {
+  const client = await checkOut(pool)
+  let isBroken = false
+  const session: Session = {
+    query: async (statement) => {
+      try {
+        return await run(pool, client, statement)
+      } catch (error) {
+        isBroken ||= error instanceof Error && !('severity' in error && error.severity === 'ERROR')
+        throw error
+      }
+    },
+  }
+  try {
+    return await work(session)
+  } finally {
+    client.release(isBroken)
+  }
+}
+
+async function checkOut({ pool, suspect }: WatchedPool): Promise<PoolClient> {
+  for (;;) {
+    const client = await pool.connect().catch((error: unknown) => {
+      const failure = asFailure(error)
+      throw failure instanceof Failure
+        ? failure
+        : new Failure('database-refused', `cannot connect to the database: ${String(error)}`, error)
+    })
+    if (!suspect.has(client)) return client
+    client.release(true)
+    destroy(client)
+  }
+}
+
+async function run<Row>(
+  { open, suspect, deadlineMillis }: WatchedPool,
+  client: PoolClient,
+  { text, values = [], name, isLong }: Statement,
+): Promise<Answer<Row>> {
+  let isLate = false
+  const giveUp = (): void => {
+    isLate = true
+    for (const other of open) suspect.add(other)
+    destroy(client)
+  }
+  const timer = isLong || deadlineMillis === 0 ? undefined : setTimeout(giveUp, deadlineMillis)
+  try {
+    const answer = await client.query({ text, values: [...values], ...(name !== undefined && { name }) })
+    return { rows: answer.rows as Row[], affected: answer.rowCount ?? 0 }
+  } catch (error) {
+    if (!isLate) throw asFailure(error)
+    throw new Failure('database-unavailable', `the database did not respond within ${deadlineMillis / 1000} s`, error)
+  } finally {
+    clearTimeout(timer)
+  }
+}

@@ -1,0 +1,106 @@
+/** Keeps apart the periods in which two Services owned one ClusterIP or NodePort. */
+import { type Instant, microsPerSecond } from '#flows/instant'
+import { arrayText, type Session } from '../engines/engine'
+import type { NodePort } from '../store'
+import { instantSql } from './pod-rows'
+
+export type Claim = {
+  readonly id: number
+  /** Whether this is the first report of the Service. */
+  readonly isNew: boolean
+  readonly createdAt: Instant | null
+  readonly seenAt: Instant
+  readonly clusterIps: readonly string[]
+  readonly nodePorts: readonly NodePort[]
+}
+
+/** An earlier owner. `key` is its ClusterIP, or its NodePort as `TCP/30080`. */
+export type Predecessor = {
+  readonly is_port: boolean
+  readonly key: string
+  readonly service_id: number
+  readonly created_at: Instant | null
+  readonly last_seen: Instant
+  readonly died_at: Instant | null
+}
+
+type Handover = { readonly until: Instant; readonly from: Instant; readonly isAtCreation: boolean }
+
+/** A deletion that is reported within this time was observed as it happened. */
+const reportDelay = microsPerSecond
+/** A reporter that saw a deletion reports the Services that exist at that time within this period. */
+const resyncPeriod = 60 * microsPerSecond
+const portKey = `protocol || '/' || port`
+
+/** The API server truncates `creationTimestamp` to the second. */
+export function latestCreation(createdAt: Instant): Instant {
+  return createdAt % microsPerSecond === 0 ? createdAt + microsPerSecond - 1 : createdAt
+}
+
+/** The earlier owners of the ClusterIPs and NodePorts that are not stored for this Service yet. */
+export async function readPredecessors(session: Session, claim: Claim): Promise<readonly Predecessor[]> {
+  const { id, createdAt, clusterIps, nodePorts } = claim
+  const overlaps = `coalesce(died_at > ${instantSql(2)}, true)`
+  const { rows } = await session.query<Predecessor>({
+    text: `select false as is_port, address as key, service_id, created_at, last_seen, died_at from service_addresses
+      where address = any($3::text[]) and address_kind = 'cluster' and ${overlaps}
+        and address not in (select address from service_addresses where service_id = $1::int8)
+      union all
+      select true, ${portKey}, service_id, created_at, last_seen, died_at from node_ports
+      where (protocol, port) in (select * from unnest($4::text[], $5::int4[])) and ${overlaps}
+        and (protocol, port) not in (select protocol, port from node_ports where service_id = $1::int8)
+      order by service_id, key`,
+    values: [
+      id,
+      createdAt,
+      arrayText(clusterIps),
+      arrayText(nodePorts.map(({ protocol }) => protocol)),
+      arrayText(nodePorts.map(({ port }) => port)),
+    ],
+  })
+  return rows
+}
+
+/** Ends each predecessor's period, and starts the claim's stored period after it. */
+export async function handOver(session: Session, claim: Claim, predecessors: readonly Predecessor[]): Promise<void> {
+  for (const predecessor of predecessors) {
+    const { is_port, key, service_id } = predecessor
+    const { until, from, isAtCreation } = handoverOf(predecessor, claim)
+    const [table, column] = is_port ? ['node_ports', portKey] : ['service_addresses', 'address']
+    const row = `service_id = $1::int8 and ${column} = $3`
+    const start = (name: string): string => `${name} = greatest(${name}, ${instantSql(2)})`
+    await session.query({
+      text: `update ${table} set is_dead = true, died_at = ${instantSql(2)} where ${row}`,
+      values: [service_id, until, key],
+    })
+    await session.query({
+      text: `update ${table} set ${start('created_at')}${is_port ? '' : `, ${start('held_from')}`} where ${row}`,
+      values: [claim.id, from, key],
+    })
+    if (is_port || !isAtCreation) continue
+    // Policy generation and audit look up owners by the times of the Services themselves.
+    await session.query({
+      text: `update services set deleted_at = ${instantSql(2)} where service_id = $1::int8 and deleted_at > ${instantSql(2)}`,
+      values: [service_id, until],
+    })
+    await session.query({
+      text: `update services set ${start('created_at')} where service_id = $1::int8`,
+      values: [claim.id, from],
+    })
+  }
+}
+
+function handoverOf({ created_at, last_seen, died_at }: Predecessor, { isNew, createdAt, seenAt }: Claim): Handover {
+  const end = died_at ?? Math.max(seenAt, last_seen)
+  const whenReported: Handover = { until: end, from: end, isAtCreation: false }
+  if (!isNew || createdAt === null) return whenReported
+  const latest = latestCreation(createdAt)
+  const lastOwned = Math.max(created_at ?? 0, last_seen - reportDelay)
+  // The two Services existed together, so this one got the IP or port later, by a change of its type.
+  if (lastOwned > latest || seenAt - end > resyncPeriod) return whenReported
+  if (end <= latest + reportDelay)
+    return { until: Math.min(end, latest), from: Math.min(end, latest), isAtCreation: true }
+  // The deletion was not observed, so the owner during the second of the creation is unknown.
+  const until = Math.min(Math.max(createdAt, created_at ?? 0, last_seen), latest)
+  return { until, from: latest, isAtCreation: true }
+}

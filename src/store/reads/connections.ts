@@ -1,0 +1,70 @@
+/** Flows added up by who the ends are for policies: the pods of one workload with the same labels are one, whichever they were. */
+
+import { Failure } from '#base/failure'
+import type { FlowFilter } from '#flows/filter'
+import type { StoredFlow } from '#flows/flow'
+import type { Instant } from '#flows/instant'
+import { errorCode } from '../database-failure'
+import type { Engine } from '../engines/engine'
+import { Conditions } from './conditions'
+import { connectionSource } from './connection-rollup'
+import { streamPages } from './paging'
+import { type FlowRow, flowColumns, readFlow, readFlows } from './read-flows'
+
+/** A million flows of a cluster come to some ten thousand; where there are more, adding them up is not worth the memory. */
+const mostConnections = 20_000
+
+/**
+ * One of the rows for each, with the hits and times of all of them. Where the answer would be long, or take long, and in the
+ * embedded database, which does one thing at a time: every row by itself, which says the same.
+ */
+export async function* streamConnections(
+  engine: Engine,
+  filter: FlowFilter,
+): AsyncGenerator<readonly StoredFlow[], void, undefined> {
+  const added = engine.kind === 'postgres' ? await addUp(engine, filter) : undefined
+  if (added === undefined) yield* streamPages((page) => readFlows(engine, filter, page))
+  else yield added
+}
+
+type AddedRow = FlowRow & {
+  readonly all_hits: number
+  readonly all_packets: number | null
+  readonly all_bytes: number | null
+  readonly first: Instant
+  readonly last: Instant
+}
+
+/** Undefined where there are too many, or where the statement's time ran out. */
+async function addUp(engine: Engine, filter: FlowFilter): Promise<readonly StoredFlow[] | undefined> {
+  const conditions = new Conditions()
+  const tables = await connectionSource(engine, conditions, filter)
+  try {
+    const { rows } = await engine.query<AddedRow>({
+      text: `with ${tables}, added as materialized (
+          select max(latest) as one, sum(hits)::int8 as hits, min(first_seen) as first, max(last_seen) as last,
+            sum(packets)::int8 as packets, sum(bytes)::int8 as bytes
+          from sums group by group_key limit ${mostConnections + 1}
+        ), found as materialized (
+          select f.*, a.hits as all_hits, a.first, a.last, a.packets as all_packets, a.bytes as all_bytes
+          from added a join flows f on f.day = left(right(a.one, 46), 10)::date and f.flow_key = right(a.one, 36)::uuid
+        )
+        select ${flowColumns}, f.all_hits, f.first, f.last, f.all_packets, f.all_bytes from found f`,
+      values: conditions.values,
+    })
+    if (rows.length > mostConnections) return undefined
+    return rows.map((row) =>
+      readFlow({
+        ...row,
+        hits: row.all_hits,
+        packets: row.all_packets,
+        bytes: row.all_bytes,
+        first_seen: row.first,
+        last_seen: row.last,
+      }),
+    )
+  } catch (error) {
+    if (error instanceof Failure && errorCode(error.cause) === '57014') return undefined
+    throw error
+  }
+}

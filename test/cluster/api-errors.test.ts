@@ -1,0 +1,337 @@
+/** What a cluster refuses, hides or spoils: one sentence each, no secret in it, and never a wrong answer. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer, type IncomingHttpHeaders } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { dump } from 'js-yaml'
+import { afterAll, describe, expect, test } from 'vitest'
+import type { RequestLimits } from '../../src/sources/cluster/request'
+import { type ApiServer, type ApiServerOptions, startApiServer } from './api-server'
+import { makeCertificates } from './certificates'
+import { configOf, run, writeConfig } from './kubeconfig'
+import { answering, policies, type Read, read as readServer, serving } from './serving'
+
+const folder = mkdtempSync(join(tmpdir(), 'portolan-refusals-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+const packet = ['--src', '10.0.0.1', '--dst', '10.0.0.2', '--proto', 'tcp', '--dport', '80']
+const explain = ['policy', 'explain', '--policy', 'tenant/web', ...packet]
+
+function read(server: ApiServer, kinds: readonly string[], limits: Partial<RequestLimits> = {}): Promise<Read> {
+  return readServer(server.url, { folder, kinds, limits })
+}
+
+describe('pages', () => {
+  test('a list that leads in a circle ends', async () => {
+    const body = { kind: 'List', metadata: { continue: 'again' }, items: [] }
+    await serving({ meddle: answering(/limit=/, 200, body) }, async (server) => {
+      const { unread } = await read(server, ['NetworkPolicy'])
+      expect(unread[0]?.finding.message).toMatch(/the server repeats a continue token/)
+    })
+  })
+})
+
+describe('a server with too much to do', () => {
+  test('is asked again after the time it names', async () => {
+    const meddle = answering(/limit=/, 429, { kind: 'Status' }, { headers: { 'retry-after': '2' }, times: 2 })
+    await serving({ meddle }, async (server) => {
+      const { unread, pauses } = await read(server, ['NetworkPolicy'])
+      expect(unread).toEqual([])
+      expect(pauses).toEqual([2000, 2000])
+    })
+  })
+
+  test('is asked four times, ever later, and then told of', async () => {
+    await serving({ meddle: answering(/limit=/, 503, 'busy') }, async (server) => {
+      const { unread, pauses } = await read(server, ['NetworkPolicy'])
+      expect(unread[0]?.finding.message).toMatch(/the server returned 503 with text\/html$/)
+      expect(pauses).toEqual([500, 1000, 2000])
+      expect(server.requests.filter((one) => one.includes('limit=')).length).toBe(4)
+    })
+  })
+
+  test('that asks for an hour is not waited for', async () => {
+    const meddle = answering(/limit=/, 429, {}, { headers: { 'retry-after': '3600' } })
+    await serving({ meddle }, async (server) => {
+      const { unread, pauses } = await read(server, ['NetworkPolicy'])
+      expect([unread.length, pauses]).toEqual([1, []])
+    })
+  })
+
+  test('that says nothing, or never ends, or says too much, is given up', async () => {
+    const limits = { connectMilliseconds: 150, idleMilliseconds: 150, totalMilliseconds: 400, mostBytes: 100_000 }
+    const silent: ApiServerOptions['meddle'] = ({ url = '' }) => url.includes('limit=')
+    const endless: ApiServerOptions['meddle'] = ({ url = '' }, response) => {
+      if (!url.includes('limit=')) return false
+      response.writeHead(200, { 'content-type': 'application/json' })
+      const timer = setInterval(() => response.write(' '), 40)
+      response.on('close', () => clearInterval(timer))
+      return true
+    }
+    const large = answering(/limit=/, 200, { items: 'x'.repeat(200_000) })
+    const facts = [
+      /no data arrived for 0.15 s$/,
+      /the response did not finish in 0.4 s$/,
+      /the response is larger than 0 MB$/,
+    ]
+    for (const [index, meddle] of [silent, endless, large].entries()) {
+      await serving({ meddle }, async (server) => {
+        const { unread } = await read(server, ['NetworkPolicy'], limits)
+        expect(unread[0]?.finding.message).toMatch(facts[index] ?? /never/)
+      })
+    }
+  })
+
+  test('that breaks its answer off is asked again', async () => {
+    let count = 0
+    const meddle: ApiServerOptions['meddle'] = ({ url = '' }, response) => {
+      if (!url.includes('limit=') || count++ > 0) return false
+      response.writeHead(200, { 'content-type': 'application/json', 'content-length': '5000' })
+      response.write('{"items":[')
+      setTimeout(() => response.destroy(), 30)
+      return true
+    }
+    await serving({ objects: policies(3), meddle }, async (server) => {
+      const { cluster, unread, pauses } = await read(server, ['NetworkPolicy'])
+      expect([cluster.networkPolicies.size, unread.length, pauses]).toEqual([3, 0, [500]])
+    })
+  })
+})
+
+describe('an authenticating proxy in front of the API server', () => {
+  test('receives basic authentication and impersonation headers', async () => {
+    const made = makeCertificates(mkdtempSync(join(folder, 'proxy-')))
+    const base64 = (text: string) => Buffer.from(text).toString('base64')
+    const seen: IncomingHttpHeaders[] = []
+    const server = await startApiServer({
+      objects: [],
+      tls: made,
+      token: 'nobody’s',
+      meddle: ({ headers }) => {
+        seen.push(headers)
+        return false
+      },
+    })
+    const user = { username: 'jane', password: 'pass', as: 'system:viewer', 'as-groups': ['a', 'b'], 'as-uid': '7' }
+    const kubeconfig = writeConfig(folder, {
+      server: server.url,
+      cluster: { 'certificate-authority-data': base64(made.authority) },
+      user: { ...user, 'as-user-extra': { 'why/so': ['x'], 'a(b)%é': ['grün'] } },
+    })
+    await run([...explain, '--kubeconfig', kubeconfig])
+    await server.close()
+    expect(seen[0]).toMatchObject({
+      authorization: `Basic ${base64('jane:pass')}`,
+      'impersonate-user': 'system:viewer',
+      'impersonate-group': 'a, b',
+      'impersonate-uid': '7',
+      'impersonate-extra-why%2fso': 'x',
+      'impersonate-extra-a%28b%29%25%c3%a9': Buffer.from('grün').toString('latin1'),
+    })
+  })
+
+  test('a server below a path is asked below it', async () => {
+    const asked: string[] = []
+    const server = createServer(({ url = '' }, response) => {
+      asked.push(url)
+      response.writeHead(200, { 'content-type': 'application/json' })
+      response.end(JSON.stringify({ groups: [] }))
+    })
+    await new Promise<void>((ready) => server.listen(0, '127.0.0.1', ready))
+    const { port } = server.address() as AddressInfo
+    const parts = { server: `http://127.0.0.1:${port}/k8s/clusters/c-1/` }
+    await run([...explain, '--kubeconfig', writeConfig(folder, parts)])
+    server.close()
+    expect(asked).toEqual(['/k8s/clusters/c-1/apis'])
+  })
+
+  test('that requires a client certificate is reported', async () => {
+    await serving({ tls: makeCertificates(mkdtempSync(join(folder, 'proxy-'))) }, async ({ url }) => {
+      const kubeconfig = writeConfig(folder, { server: url, cluster: { 'insecure-skip-tls-verify': true } })
+      expect((await run([...explain, '--kubeconfig', kubeconfig])).err).toMatch(
+        /requires a valid client certificate|closed the connection/,
+      )
+    })
+  })
+})
+
+describe('one sentence each', () => {
+  const token = 'SECRET-0123456789'
+
+  async function refusal(config: object): Promise<string> {
+    const path = join(folder, 'refused')
+    writeFileSync(path, dump(config))
+    const ran = await run([...explain, '--kubeconfig', path])
+    expect(ran).toMatchObject({ code: 2, out: '' })
+    expect(ran.err).toMatch(/^(?:reading cluster [^\n]+\n)*portolan: [^\n]+; [^\n]+\n$/)
+    expect(ran.err).not.toMatch(/SECRET|bug in Portolan/)
+    return ran.err
+  }
+
+  const to = (server: string, parts: object = {}): Promise<string> =>
+    refusal(configOf({ server, user: { token }, ...parts }))
+
+  async function listening(
+    answer: (url: string) => {
+      readonly status: number
+      readonly headers?: Record<string, string>
+      readonly body: string
+    },
+  ): Promise<{ readonly url: string; readonly close: () => void }> {
+    const server = createServer(({ url = '' }, response) => {
+      const { status, headers, body } = answer(url)
+      response.writeHead(status, headers)
+      response.end(body)
+    })
+    await new Promise<void>((ready) => server.listen(0, '127.0.0.1', ready))
+    return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close: () => server.close() }
+  }
+
+  test('a token that the server repeats in its error is redacted', async () => {
+    const tls = makeCertificates(mkdtempSync(join(folder, 'known-')))
+    const cluster = { 'certificate-authority-data': Buffer.from(tls.authority).toString('base64') }
+    const meddle = answering(/./, 401, { kind: 'Status', message: `token ${token} is old` })
+    await serving({ tls, token: 'another', meddle }, async ({ url }) => {
+      expect(await to(url, { cluster })).toMatch(/token … is old/)
+    })
+  })
+
+  test('a server that is not there, or has no name', async () => {
+    expect(await to('https://127.0.0.1:1')).toMatch(
+      /is unavailable: connection refused \(ECONNREFUSED\); check that it is running, and the server URL in the kubeconfig/,
+    )
+    expect(await to(`https://${'label-too-long-to-be-sent-'.repeat(3)}x.invalid`)).toMatch(
+      /is unavailable: (?:host not found|temporary DNS failure) \((?:ENOTFOUND|EAI_AGAIN)\)/,
+    )
+  })
+
+  test('a server that is no API server', async () => {
+    const page = await listening(() => ({
+      status: 200,
+      headers: { 'content-type': 'text/html' },
+      body: '<html>hello</html>',
+    }))
+    expect(await to(page.url)).toMatch(
+      /is not a Kubernetes API server: the response is text\/html, not JSON; check server/,
+    )
+    page.close()
+    const away = await listening(() => ({ status: 302, headers: { location: 'https://login.example' }, body: '' }))
+    expect(await to(away.url)).toMatch(/is not a Kubernetes API server: the server returned 302, a redirect/)
+    away.close()
+    const other = await listening(() => ({
+      status: 200,
+      headers: { 'content-type': 'application/json' },
+      body: '{"hello":1}',
+    }))
+    expect(await to(other.url)).toMatch(/the response to \/apis is not a list of API groups/)
+    other.close()
+    const none = await listening(() => ({ status: 404, body: 'not here' }))
+    expect(await to(none.url)).toMatch(/is not a Kubernetes API server: the server returned 404/)
+    none.close()
+  })
+
+  test('a load balancer that has its own CA and drops plain HTTP, and one without TLS', async () => {
+    const place = mkdtempSync(join(folder, 'tls-'))
+    const tls = makeCertificates(place)
+    await serving({ tls, token }, async ({ url }) => {
+      expect(await to(url)).toMatch(/is not trusted: its certificate is not signed by the CA in the kubeconfig/)
+      expect(await to(url.replace('https:', 'http:'))).toMatch(
+        /is unavailable: it closed the connection \(ECONNRESET\); write https:\/\/ before server in the kubeconfig/,
+      )
+    })
+    await serving({ token }, async ({ url }) => {
+      expect(await to(url.replace('http:', 'https:'))).toMatch(
+        /is not trusted: it does not use TLS \((?:EPROTO|ERR_SSL_\w+)\)/,
+      )
+    })
+  })
+
+  const good = configOf({ server: 'https://127.0.0.1:1', user: { token } }) as Record<string, unknown>
+  test.each<[string, object, RegExp]>([
+    [
+      'no current context',
+      { ...good, 'current-context': '' },
+      /has no current context: there are test; select one with --context/,
+    ],
+    [
+      'a current context that it lacks',
+      { ...good, 'current-context': 'x' },
+      /the current context of \S+ is "x", which it does not have: there are test/,
+    ],
+    [
+      'a cluster that it lacks',
+      { ...good, clusters: [] },
+      /context "test" names cluster "c", which \S+ does not have; fix it/,
+    ],
+    ['a user that it lacks', { ...good, users: [] }, /context "test" names user "u", which \S+ does not have; fix it/],
+    ['an entry without a name', { ...good, users: [{ user: {} }] }, /is not a kubeconfig: users\[0\] has no name/],
+    ['clusters as a map', { ...good, clusters: { c: {} } }, /clusters is a map instead of a list/],
+    ['a Service', { apiVersion: 'v1', kind: 'Service' }, /it is a Service, not a kubeconfig/],
+    ['no server', configOf({ server: '' }), /cluster "c" of context test has no server/],
+    [
+      'a server of ftp',
+      configOf({ server: 'ftp://127.0.0.1' }),
+      /has the server scheme ftp, which is neither http nor https/,
+    ],
+    [
+      'a password in the address',
+      configOf({ server: `https://u:${token}@127.0.0.1` }),
+      /has a server with a password in it/,
+    ],
+    [
+      'a token that is a number',
+      configOf({ server: 'https://127.0.0.1', user: { token: 12345 } }),
+      /token of the kubeconfig is a number, but must be a string/,
+    ],
+    [
+      'a certificate without its key',
+      configOf({ server: 'https://127.0.0.1', user: { 'client-certificate-data': 'aaaa' } }),
+      /has a client certificate and no client key/,
+    ],
+    [
+      'certificates that are none',
+      configOf({ server: 'https://127.0.0.1', cluster: { 'certificate-authority-data': 'aaaa' } }),
+      /cannot be used: they are not in PEM format/,
+    ],
+    [
+      'a key file that does not exist',
+      configOf({ server: 'https://127.0.0.1', user: { 'client-certificate': 'x.crt', 'client-key': 'x.key' } }),
+      /x\.crt, the client-certificate of "u" in the kubeconfig, does not exist/,
+    ],
+    [
+      'a proxy that is none',
+      configOf({ server: 'https://127.0.0.1', cluster: { 'proxy-url': `ftp://u:${token}@p` } }),
+      /is not an http, https or socks5 proxy; use/,
+    ],
+    [
+      'a plugin without a command',
+      configOf({ server: 'https://127.0.0.1', user: { exec: {} } }),
+      /user "u" of the kubeconfig cannot be used: exec has no command/,
+    ],
+  ])('a kubeconfig with %s', async (_, config, sentence) => {
+    expect(await refusal(config)).toMatch(sentence)
+  })
+
+  test('a kubeconfig that is cut in the middle of a token', async () => {
+    const path = join(folder, 'cut')
+    writeFileSync(path, `users:\n- name: u\n  user:\n    token: "${token}\nclusters: [`)
+    const { err, code } = await run([...explain, '--kubeconfig', path])
+    expect(err).toMatch(
+      /^portolan: \S+ is not a kubeconfig: it is not valid YAML: line \d+ cannot be read; compare kubectl config view --raw\n$/,
+    )
+    expect([code, err.includes('SECRET')]).toEqual([2, false])
+  })
+
+  test('a context that does not exist, and files beside a cluster', async () => {
+    const kubeconfig = writeConfig(folder, { server: 'https://127.0.0.1:1' })
+    expect((await run([...explain, '--kubeconfig', kubeconfig, '--context', 'prod'])).err).toMatch(
+      /^portolan: no context is named "prod" in \S+: there are test; select one with --context\n$/,
+    )
+    expect(await run([...explain, '--kubeconfig', kubeconfig, '--from', 'samples/traffic-policy'])).toEqual({
+      code: 2,
+      out: '',
+      err: 'portolan: --from cannot be combined with --kubeconfig; use files or a cluster\n',
+    })
+  })
+})

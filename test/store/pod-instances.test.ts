@@ -1,0 +1,170 @@
+/** Late and partial reports: what is said of an earlier holder of a name, and of less than all, changes no more than it tells. */
+import { expect, test } from 'vitest'
+import { chooseHolder } from '#flows/choose-ip-owner'
+import { indexDirectory } from '#flows/directory'
+import { readStoreDirectory } from '../../src/broker/store-directory'
+import { describeStores } from './describe-stores'
+import { allFlows, at, day, egress, ingest, noon, putPod, second, stamped } from './fixtures'
+
+describeStores('reports of earlier holders of a name', (opened) => {
+  test('a pod whose name another one has since is not revived by a report that comes late', async () => {
+    const { store } = opened()
+    const first = { uid: 'one', startedAt: noon - day }
+    await putPod(store, 'shop/db-0', '10.0.1.1', { ...first, now: noon })
+    await putPod(store, 'shop/db-0', '10.0.1.2', { uid: 'two', startedAt: noon + second, now: noon + 2 * second })
+    await putPod(store, 'shop/db-0', '10.0.1.1', { ...first, now: noon + 30 * second })
+    const { rows } = await store.pods({ name: 'db-0' }, { limit: 10 })
+    expect(rows.map(({ uid, isDead, deathReason, diedAt }) => [uid, isDead, deathReason, diedAt])).toEqual([
+      ['two', false, null, null],
+      ['one', true, 'replaced', noon + second],
+    ])
+    expect(await store.holderAt('10.0.1.1', noon + 20 * second)).toMatchObject({
+      kind: 'rejected',
+      reason: 'ended-before',
+      nearest: { uid: 'one' },
+    })
+    expect((await store.podAt('10.0.1.1', noon + second))?.uid).toBe('one')
+  })
+
+  test('an earlier pod that is first heard of when its name has another is kept as one that is gone', async () => {
+    const { store } = opened()
+    await putPod(store, 'shop/db-0', '10.0.1.2', { uid: 'two', startedAt: noon })
+    await putPod(store, 'shop/db-0', '10.0.1.1', { uid: 'one', startedAt: noon - day, now: noon + second })
+    expect((await store.podByName('db-0', 'shop'))?.uid).toBe('two')
+    expect(await stamped(store, egress('10.0.1.1', noon - second))).toBe('pod shop/db-0')
+    expect(await stamped(store, egress('10.0.1.1', noon + 2 * second))).toBeNull()
+  })
+
+  test('a Service of before the one that has its name now does not take the name back', async () => {
+    const { store } = opened()
+    const report = (uid: string, address: string, createdAt: number, now: number) =>
+      store.putService(
+        {
+          namespace: 'shop',
+          name: 'web',
+          uid,
+          createdAt,
+          addresses: [{ address, kind: 'cluster' }],
+          isComplete: true,
+        },
+        now,
+      )
+    await report('one', '10.96.0.1', noon - day, noon - day)
+    await report('two', '10.96.0.2', noon, noon + second)
+    await report('one', '10.96.0.1', noon - day, noon + 2 * second)
+    expect((await store.serviceByName('shop', 'web'))?.uid).toBe('two')
+    expect((await store.services({ name: 'web' }, { limit: 10 })).rows.map(({ uid }) => uid)).toEqual(['two'])
+    expect(await stamped(store, egress('10.96.0.2', noon + 3 * second))).toBe('service shop/web')
+    expect(await stamped(store, egress('10.96.0.1', noon + 3 * second))).toBeNull()
+    expect(await stamped(store, egress('10.96.0.1', noon - second))).toBe('service shop/web')
+  })
+
+  test('a post of one address alone, without its manifest, ends none of the node ports', async () => {
+    const { store } = opened()
+    await putPod(store, 'kube-system/proxy', '192.168.0.5', { isHostNetwork: true })
+    const post = { namespace: 'shop', name: 'web', addresses: [{ address: '10.96.0.9', kind: 'cluster' as const }] }
+    await store.putService({ ...post, isComplete: true, nodePorts: [{ protocol: 'TCP', port: 30_080 }] }, noon)
+    await store.putService({ ...post, isComplete: false }, noon + second)
+    expect(await stamped(store, egress('192.168.0.5', noon + 2 * second, { peerPort: 30_080 }))).toBe(
+      'service shop/web',
+    )
+  })
+})
+
+describeStores('retention of what may live', (opened) => {
+  const keep = { flowDays: 14, podDays: 30 }
+  const old = noon - 15 * day
+
+  test('flows of a pod that was only not heard of stay with its record: a broker that was away sweeps the living too', async () => {
+    const { store } = opened()
+    await putPod(store, 'shop/web', '10.0.0.1', { startedAt: old - day, now: noon - day })
+    await ingest(store, [egress('8.8.8.8', old)])
+    expect(await store.passes.sweepStale(noon, { staleSeconds: 900 })).toMatchObject({ done: { died: 1 } })
+    expect(await store.passes.retain(noon, keep)).toMatchObject({
+      done: { droppedDays: ['2026-07-08'], carriedFlows: 1 },
+    })
+    expect(await allFlows(store)).toHaveLength(1)
+    // When the record has gone as well, nothing speaks for the flow any more.
+    expect(await store.passes.retain(at('2026-08-22T12:00:01'), keep)).toMatchObject({ done: { deletedPods: 1 } })
+    expect(await store.passes.retain(at('2026-08-22T12:00:01'), keep)).toMatchObject({ done: { carriedFlows: 0 } })
+  })
+
+  test('flows of a pod that was told dead go', async () => {
+    const { store } = opened()
+    await putPod(store, 'shop/web', '10.0.0.1', { startedAt: old - day, now: noon - day })
+    await ingest(store, [egress('8.8.8.8', old)])
+    await store.markDead({ name: 'web' }, noon - day)
+    expect(await store.passes.retain(noon, keep)).toMatchObject({ done: { carriedFlows: 0 } })
+    expect(await allFlows(store)).toEqual([])
+  })
+})
+
+describeStores('a reused ClusterIP and NodePort', (opened) => {
+  const time = (seconds: number) => noon + Math.round(seconds * second)
+  const [clusterIp, nodeIp, nodePort] = ['10.96.0.9', '192.168.0.5', { protocol: 'TCP', port: 30_080 }]
+  const report = (uid: string, created: number | null, seen: number, name = uid) =>
+    opened().store.putService(
+      {
+        namespace: 'shop',
+        name,
+        uid,
+        createdAt: created === null ? null : time(created),
+        addresses: [{ address: clusterIp, kind: 'cluster' }],
+        nodePorts: [nodePort],
+        isComplete: true,
+      },
+      time(seen),
+    )
+  const remove = (name: string, seen: number) => opened().store.deleteService({ namespace: 'shop', name }, time(seen))
+  /** The owner at each time, which must be the same by ClusterIP, by NodePort and, if asked, in the directory. */
+  async function owners(times: readonly number[], { inDirectory } = { inDirectory: true }) {
+    const { store } = opened()
+    await putPod(store, 'kube-system/proxy', nodeIp, { isHostNetwork: true })
+    const holders = indexDirectory(await readStoreDirectory(store)).holdersByAddress.get(clusterIp) ?? []
+    const found = []
+    for (const at of times.map(time)) {
+      const answers = [await store.holderAt(clusterIp, at), await store.holderAt(nodeIp, at, nodePort)]
+      if (inDirectory) answers.push(chooseHolder(holders, at))
+      const uids = answers.map((one) => (one.kind === 'resolved' && one.peerKind === 'service' ? one.holder.uid : '-'))
+      found.push([...new Set(uids)].join('|'))
+    }
+    return found.join(' ')
+  }
+
+  test.each(['new', 'old'])('passes to Service %s at a deletion within the second of its creation', async (name) => {
+    await report('old', -4, -4)
+    await remove('old', 0.071)
+    for (const seen of [0.092, 30]) {
+      await report('new', 0, seen, name)
+      expect(await owners([0.046, 0.08])).toBe('old new')
+    }
+    await remove(name, 40)
+    expect(await owners([0.046, 0.08, 41])).toBe('old new -')
+  })
+
+  test.each([true, false])(
+    'has no owner for one second after a missed deletion (reported first: %s)',
+    async (first) => {
+      await report('old', -11, -11)
+      if (first) await remove('old', 25)
+      await report('new', 0, 25)
+      await remove('old', 25.1)
+      expect(await owners([-1, 0.5, 2])).toBe('old - new')
+      const { rows } = await opened().store.ownershipHistory(clusterIp, { limit: 10 })
+      expect(rows.map(({ heldFrom, heldUntil }) => [heldFrom, heldUntil])).toEqual([
+        [time(1) - 1, null],
+        [time(-11), time(0)],
+      ])
+    },
+  )
+
+  test.each([-500, -50, null])(
+    'stays with its owner if the next Service existed already (created %s)',
+    async (created) => {
+      await report('old', -100, -100)
+      await remove('old', 0)
+      for (const seen of [90, 95]) await report('new', created, seen)
+      expect(await owners([-10, 91], { inDirectory: false })).toBe('old new')
+    },
+  )
+})
