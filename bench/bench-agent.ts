@@ -17,10 +17,10 @@ export type AgentBench = { readonly rounds: number; readonly idleSeconds: number
 
 type Agent = { readonly child: ChildProcess; readonly log: () => string }
 
-export async function benchAgent({ rounds, idleSeconds, folder }: AgentBench): Promise<readonly Row[]> {
+export async function benchAgent({ rounds, idleSeconds, folder: directory }: AgentBench): Promise<readonly Row[]> {
   const bpffs = createBpffsFolder()
   const [host = ''] = createNamespaces(['bench'])
-  const [from, status] = [join(folder, 'agent-from'), join(folder, 'agent-status')]
+  const [from, status] = [join(directory, 'agent-from'), join(directory, 'agent-status')]
   mkdirSync(from)
   try {
     attachAll(bpffs.path, host)
@@ -50,9 +50,9 @@ export async function benchAgent({ rounds, idleSeconds, folder }: AgentBench): P
   }
 }
 
-function attachAll(folder: string, host: string): void {
+function attachAll(directory: string, host: string): void {
   mustRun(['ip', '-n', host, '-batch', '-'], ['lo', ...names].map((name) => linkLines(name)).join('\n'))
-  const attacher = openAttacher({ folder })
+  const attacher = openAttacher({ folder: directory })
   for (const name of names) attacher.attach({ name, namespacePath: `/run/netns/${host}`, side: 'host' })
   attacher.close()
 }

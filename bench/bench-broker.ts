@@ -22,7 +22,7 @@ export async function benchBroker(
   rounds: number,
   say: (sentence: string) => void,
 ): Promise<BenchRows> {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-bench-broker-'))
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-bench-broker-'))
   try {
     return await onPostgres({ subject: 'the broker is', connections: 2, say }, async (database) => {
       say(`writing ${size.pods} pods and ${size.pastHolders} past IP owners …`)
@@ -36,7 +36,7 @@ export async function benchBroker(
         const one = await measureRound(database, {
           port: broker.port,
           size,
-          file: join(folder, 'rows'),
+          file: join(directory, 'rows'),
           seed: 100 + round,
         })
         say(`  ${rate(one.own)} over HTTP, ${rate(one.copy)} by \\copy`)
@@ -44,10 +44,10 @@ export async function benchBroker(
       }
       const memory = broker.peakMegabytes()
       await broker.end()
-      return [...rowsOf(measured, memory), await measureEmbedded(size, join(folder, 'data'), say)]
+      return [...rowsOf(measured, memory), await measureEmbedded(size, join(directory, 'data'), say)]
     })
   } finally {
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
   }
 }
 

@@ -8,9 +8,9 @@ import type { Row } from './print-rows'
 
 type Usage = { readonly seconds: number; readonly cpuSeconds: number; readonly megabytes: number }
 
-export async function benchCheck(rounds: number, folder: string): Promise<readonly Row[]> {
+export async function benchCheck(rounds: number, directory: string): Promise<readonly Row[]> {
   const measure = async (command: string, items: readonly object[]): Promise<Usage> => {
-    const file = join(folder, 'check.json')
+    const file = join(directory, 'check.json')
     writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'List', items }, undefined, 4))
     const runs: Usage[] = []
     for (let round = 0; round < rounds; round++) runs.push(await run([...command.split(' '), '--from', file]))

@@ -84,12 +84,12 @@ export type Row = readonly string[]
 
 /** Undefined where programs cannot be loaded. */
 export function benchDatapath(rounds: number): readonly Row[] {
-  const folder = createBpffsFolder()
+  const directory = createBpffsFolder()
   try {
-    const datapath = openDatapathCase(folder)
+    const datapath = openDatapathCase(directory)
     return [...testRunRows(datapath, rounds), ...hookRowsOrSkipped(datapath, rounds), publishRow(datapath, rounds)]
   } finally {
-    folder.remove()
+    directory.remove()
   }
 }
 

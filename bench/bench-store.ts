@@ -24,7 +24,7 @@ const noon = (Math.floor(Date.now() / 86_400_000) * 86_400 + 43_200) * microsPer
 
 /** Rows of the performance table, or none with a sentence why. */
 export async function benchStore(size: StoreSize, rounds: number, say: (sentence: string) => void): Promise<BenchRows> {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-bench-store-'))
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-bench-store-'))
   try {
     return await onPostgres({ subject: 'the store is', connections: atOnce, say }, async ({ engine, url }) => {
       const store = storeOf(engine, [], url)
@@ -33,7 +33,7 @@ export async function benchStore(size: StoreSize, rounds: number, say: (sentence
       const ratios: { readonly own: number; readonly copy: number }[] = []
       for (let round = 1; round <= rounds; round++) {
         say(`ingest and \\copy of ${size.flows} flows, round ${round} of ${rounds} …`)
-        ratios.push(await measureRound(engine, store, url, { size, file: join(folder, 'rows'), seed: round }))
+        ratios.push(await measureRound(engine, store, url, { size, file: join(directory, 'rows'), seed: round }))
       }
       const [own, copy] = [median(ratios.map((one) => one.own)), median(ratios.map((one) => one.copy))]
       say(`reading the ${size.edges} edges of a day …`)
@@ -58,7 +58,7 @@ export async function benchStore(size: StoreSize, rounds: number, say: (sentence
       ]
     })
   } finally {
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
   }
 }
 

@@ -30,8 +30,8 @@ const size: Size = isQuick ? { services: 1000, podsPerService: 10 } : { services
 const storeSize = isQuick
   ? { pods: 10_000, pastHolders: 100_000, flows: 20_000, edges: 13_000 }
   : { pods: 100_000, pastHolders: 1_000_000, flows: 200_000, edges: 13_000 }
-const folder = mkdtempSync(join(tmpdir(), 'portolan-bench-'))
-process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
+const directory = mkdtempSync(join(tmpdir(), 'portolan-bench-'))
+process.on('exit', () => rmSync(directory, { recursive: true, force: true }))
 
 const say = (sentence: string): void => {
   process.stderr.write(`${sentence}\n`)
@@ -82,7 +82,7 @@ const median = (values: readonly number[]): number =>
 const seconds = (milliseconds: number): string => `${(milliseconds / 1000).toFixed(2)} s`
 
 async function benchRules(): Promise<readonly (readonly string[])[]> {
-  const file = join(folder, 'cluster.json')
+  const file = join(directory, 'cluster.json')
   say(`writing a cluster of ${size.services} Services and ${size.services * size.podsPerService} endpoints …`)
   writeFileSync(file, bigCluster(size))
   const json: Measured[] = []
@@ -125,7 +125,7 @@ async function benchRules(): Promise<readonly (readonly string[])[]> {
 async function benchTrace(): Promise<readonly (readonly string[])[]> {
   const probe = spawnSync('unshare', ['-n', 'iptables-restore', '--version'], { encoding: 'utf8' })
   if (probe.status !== 0) return [skippedRow('trace', 'it needs root and iptables')]
-  const save = join(folder, 'node.save')
+  const save = join(directory, 'node.save')
   say('writing a ruleset of 200,000 rules …')
   const target = writeBigSave(save)
   const ours: Measured[] = []
@@ -151,7 +151,7 @@ async function benchTrace(): Promise<readonly (readonly string[])[]> {
 
 /** About 200,000 rules as kube-proxy saves them: 8,700 Services of ten endpoints. */
 function writeBigSave(file: string): string {
-  const cluster = join(folder, 'trace-cluster.json')
+  const cluster = join(directory, 'trace-cluster.json')
   writeFileSync(cluster, bigCluster({ services: isQuick ? 870 : 6150, podsPerService: 10 }))
   const { status, stderr } = spawnSync(
     'sh',
@@ -178,17 +178,17 @@ function benchDatapathHere(): readonly (readonly string[])[] {
 
 async function benchAgentHere(): Promise<readonly (readonly string[])[]> {
   const preflight = runPreflight()
-  if (preflight.ok) return benchAgent({ rounds, idleSeconds: isQuick ? 5 : 20, folder })
+  if (preflight.ok) return benchAgent({ rounds, idleSeconds: isQuick ? 5 : 20, folder: directory })
   return [skippedRow('agent', preflight.reasons.join('; '))]
 }
 
 const benches = {
   rules: benchRules,
-  check: () => benchCheck(Math.min(rounds, 3), folder),
+  check: () => benchCheck(Math.min(rounds, 3), directory),
   trace: benchTrace,
-  flows: () => benchFlows({ rounds, file: (name) => join(folder, name), run: runTask, say }),
-  policies: () => benchPolicies({ rounds, file: (name) => join(folder, name), run: runTask, say }),
-  maps: () => benchMaps({ rounds, file: (name) => join(folder, name), run: runTask, say }),
+  flows: () => benchFlows({ rounds, file: (name) => join(directory, name), run: runTask, say }),
+  policies: () => benchPolicies({ rounds, file: (name) => join(directory, name), run: runTask, say }),
+  maps: () => benchMaps({ rounds, file: (name) => join(directory, name), run: runTask, say }),
   metrics: () => benchMetrics(rounds),
   datapath: () => benchDatapathHere(),
   agent: () => benchAgentHere(),
@@ -197,14 +197,14 @@ const benches = {
   store: () => benchStore(storeSize, Math.min(rounds, 3), say),
   broker: () => benchBroker(storeSize, Math.min(rounds, 3), say),
   reads: () => benchReads(isQuick, say),
-  ingest: () => benchIngest(isQuick, folder, say),
+  ingest: () => benchIngest(isQuick, directory, say),
   embedded: async () => [
-    ...(await benchEmbeddedIngest(isQuick, folder)),
-    await benchEmbeddedFleet(isQuick, join(folder, 'fleet')),
+    ...(await benchEmbeddedIngest(isQuick, directory)),
+    await benchEmbeddedFleet(isQuick, join(directory, 'fleet')),
   ],
-  citus: () => benchCitusIngest(isQuick, folder, say),
+  citus: () => benchCitusIngest(isQuick, directory, say),
   fleet: () => benchFleet(isQuick, say),
-  web: () => benchWeb(Math.min(rounds, 3), folder, say),
+  web: () => benchWeb(Math.min(rounds, 3), directory, say),
   generate: () => benchGenerate(isQuick ? 100_000 : 1_000_000, Math.min(rounds, 3), say),
 }
 /** All of them, unless some are named: `npm run bench -- --only policies`. */

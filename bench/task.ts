@@ -1,6 +1,6 @@
 /** One measured step in a process of its own: prints milliseconds and peak memory as JSON. */
 import { readFileSync } from 'node:fs'
-import { gatherFlows, startGathering } from '#analysis/generate/gather-flows'
+import { createFlowCollector, gatherFlows } from '#analysis/generate/gather-flows'
 import { generatePolicies } from '#analysis/generate/generate-policies'
 import { auditFlows, reportAudit, startAudit } from '#analysis/policy/audit/audit'
 import { buildMatrix } from '#analysis/policy/matrix/build-matrix'
@@ -10,15 +10,15 @@ import { dumpMaps } from '#cilium/maps/dump/dump-maps'
 import { defaultMaglevSeed, maglevTable, parseMaglevSeed } from '#cilium/maps/maglev'
 import { nodeMaps } from '#cilium/maps/node-maps'
 import { prepareCilium } from '#cilium/path/cilium-network'
-import { walkCilium } from '#cilium/path/find-path'
+import { findCiliumPath } from '#cilium/path/find-path'
 import { emptyDirectory } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { savedRuleset } from '#kube-proxy/iptables/render-iptables'
 import { nodeIptables } from '#kube-proxy/node/node-iptables'
 import { nodeNftables } from '#kube-proxy/node/node-nftables'
-import { walkJourney } from '#kube-proxy/path/find-path'
-import { journeyWorld } from '#kube-proxy/path/path-context'
+import { findKubeProxyPath } from '#kube-proxy/path/find-path'
+import { createPathContext } from '#kube-proxy/path/path-context'
 import { buildCluster } from '#manifests/build-cluster'
 import { parseManifestText } from '#manifests/parse-text'
 import type { Cluster } from '#model/cluster'
@@ -29,7 +29,7 @@ import { printList } from '#netfilter/nftables/print/print-list'
 import { rulesetOf } from '#netfilter/nftables/ruleset'
 import { decide } from '#policy/evaluate/decide'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
-import { classOf, type PolicyWorld, preparePolicies } from '#policy/evaluate/prepare-policies'
+import { classOf, type PolicyIndex, preparePolicies } from '#policy/evaluate/prepare-policies'
 import { selectSlices } from '#services/endpointslices/select-slices'
 import { bigFlows } from './big-flows'
 
@@ -103,7 +103,7 @@ if (step === 'flows') {
 }
 
 if (step === 'generate') {
-  const gathering = startGathering(emptyDirectory)
+  const gathering = createFlowCollector(emptyDirectory)
   overFlows('gather', (flows) => gatherFlows(gathering, flows))
   timed('generate', () => generatePolicies(gathering, { kind: 'networkpolicy', choice: {} }))
 }
@@ -141,7 +141,7 @@ function pathsBetween(cluster: Cluster, slices: readonly EndpointSlice[]): () =>
     let count = 0
     for (const pod of sources) {
       for (const target of targets) {
-        walkCilium(net, {
+        findCiliumPath(net, {
           source: { ip: ipOf(pod), pod, node: 'node-1' },
           destination: { ip: ipOf(target), pod: target, node: 'node-2' },
           protocol: 'TCP',
@@ -163,13 +163,13 @@ function journeysTo(
   datapath: 'iptables' | 'nftables',
 ): readonly number[] {
   const settings = { detectLocal: { kind: 'ClusterCIDR', cidrs: ['10.16.0.0/12'] } } as const
-  const world = journeyWorld({ cluster, slices, datapath, settings, seed: 1 })
+  const world = createPathContext({ cluster, slices, datapath, settings, seed: 1 })
   const pods = [...cluster.pods.values()].filter(({ nodeName }) => nodeName === 'node-1')
   const any: Ip = { family: 'ipv4', words: [0] }
   return [...cluster.services.values()].map(({ clusterIPs }, index) => {
     const pod = pods[index % pods.length]
     const start = performance.now()
-    walkJourney(world, {
+    findKubeProxyPath(world, {
       source: { ip: parseIp(pod?.podIPs[0] ?? '') ?? any, ...(pod !== undefined && { pod }), node: 'node-1' },
       destination: { ip: parseIp(clusterIPs[0] ?? '') ?? any },
       protocol: 'TCP',
@@ -182,7 +182,7 @@ function journeysTo(
 }
 
 /** A million single verdicts, over pods and ports in turn. */
-function verdictsOf(world: PolicyWorld, cluster: Cluster): () => number {
+function verdictsOf(world: PolicyIndex, cluster: Cluster): () => number {
   const ids = [...cluster.pods.values()].map((pod) => classOf(world, { kind: 'pod', pod }).id)
   return () => {
     let allowed = 0

@@ -13,7 +13,7 @@ beforeEach(() => {
 afterEach(() => world.stop())
 
 const objects = [attachment('web', { device: 'eth1' }), binding('web', { egress: 'ping' }), policy('ping')]
-const trouble = (): string | undefined => world.agent().trouble()
+const problem = (): string | undefined => world.agent().trouble()
 
 test.each([
   [new Failure('kernel.exhausted', 'there is not enough memory'), 'there is not enough memory'],
@@ -35,22 +35,22 @@ test.each([
       return world.kernel.open()
     },
   })
-  expect(trouble()?.replace('the datapath cannot be opened: ', '')).toEqual(why)
+  expect(problem()?.replace('the datapath cannot be opened: ', '')).toEqual(why)
   isAway = false
   await world.advance(60)
-  expect(trouble()).toBeUndefined()
+  expect(problem()).toBeUndefined()
 })
 
 test('a step that fails once is only tried again; one that keeps failing is trouble', async () => {
   await world.set(objects)
   world.kernel.faults.add('failed-create')
   await world.start({ mode: 'enforce' })
-  expect(trouble()).toBeUndefined()
+  expect(problem()).toBeUndefined()
   await world.advance(5)
-  expect(trouble()).toBe('a step keeps failing at eth1 ingress: a step failed: (failed-create)')
+  expect(problem()).toBe('a step keeps failing at eth1 ingress: a step failed: (failed-create)')
   world.kernel.faults.clear()
   await world.advance(5)
-  expect(trouble()).toBeUndefined()
+  expect(problem()).toBeUndefined()
 })
 
 test('so it is with a whole pass', async () => {
@@ -65,11 +65,11 @@ test('so it is with a whole pass', async () => {
       close: () => {},
     }),
   })
-  expect(trouble()).toBeUndefined()
+  expect(problem()).toBeUndefined()
   await world.advance(60)
-  expect(trouble()).toBe('reconciling keeps failing: the interfaces cannot be listed')
+  expect(problem()).toBe('reconciling keeps failing: the interfaces cannot be listed')
   expect(world.logged.filter((line) => /the interfaces cannot be listed/.test(line))).toHaveLength(1)
   isBroken = false
   await world.advance(5)
-  expect(trouble()).toBeUndefined()
+  expect(problem()).toBeUndefined()
 })

@@ -19,20 +19,20 @@ import { modelNode } from './agent/model-kernel'
 import { attachment, binding, policy } from './agent/traffic-objects'
 
 let world: AgentWorld
-let folder: string
+let directory: string
 let path: string
 
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'portolan-status-'))
-  path = join(folder, 'status/portolan-agent-n1/trafficpolicybindings/tenant/web.json')
+  directory = mkdtempSync(join(tmpdir(), 'portolan-status-'))
+  path = join(directory, 'status/portolan-agent-n1/trafficpolicybindings/tenant/web.json')
   world = agentWorld(modelNode())
   world.kernel.attach('eth1')
   await world.set([attachment('web', { device: 'eth1' }), binding('web', { egress: 'ping' }), policy('ping')])
-  await world.start({ mode: 'enforce', status: statusFiles(join(folder, 'status'), 'n1'), clock: systemClock })
+  await world.start({ mode: 'enforce', status: statusFiles(join(directory, 'status'), 'n1'), clock: systemClock })
 })
 afterEach(async () => {
   await world.stop()
-  rmSync(folder, { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 })
 
 async function until(what: string, isSo: () => boolean): Promise<void> {
@@ -55,10 +55,10 @@ test.each<[string, () => void]>([
   ['a file that is removed', () => rmSync(path)],
   ['a folder of a namespace that is removed', () => rmSync(dirname(path), { recursive: true })],
   ['the agent’s folder that is removed', () => rmSync(dirname(dirname(dirname(path))), { recursive: true })],
-  ['the whole status folder that is removed', () => rmSync(join(folder, 'status'), { recursive: true })],
+  ['the whole status folder that is removed', () => rmSync(join(directory, 'status'), { recursive: true })],
   [
     'the whole status folder that is put elsewhere',
-    () => renameSync(join(folder, 'status'), join(folder, `away-${performance.now()}`)),
+    () => renameSync(join(directory, 'status'), join(directory, `away-${performance.now()}`)),
   ],
   ['a file that is overwritten with rubbish', () => writeFileSync(path, '{"half')],
   ['a file that is emptied', () => writeFileSync(path, '')],
@@ -80,10 +80,10 @@ test('a file in the place of a folder, or a folder in that of the file, is told,
   await until('it is told', () => /web\.json cannot be written: EISDIR.*; /.test(world.logged.join()))
   rmSync(path, { recursive: true })
   await until('it is there again', () => textNow() === before)
-  rmSync(join(folder, 'status'), { recursive: true })
-  writeFileSync(join(folder, 'status'), 'a file')
+  rmSync(join(directory, 'status'), { recursive: true })
+  writeFileSync(join(directory, 'status'), 'a file')
   await until('it is told', () => /the status .* cannot be written: E(EXIST|NOTDIR).*; /.test(world.logged.join()))
-  rmSync(join(folder, 'status'))
+  rmSync(join(directory, 'status'))
   await until('it is there again', () => textNow() === before)
 })
 

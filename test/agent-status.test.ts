@@ -11,15 +11,15 @@ import { modelNode } from './agent/model-kernel'
 import { attachment, binding, policy } from './agent/traffic-objects'
 
 let world: AgentWorld
-let folder: string
+let directory: string
 
 beforeEach(() => {
   world = agentWorld(modelNode())
-  folder = mkdtempSync(join(tmpdir(), 'portolan-status-'))
+  directory = mkdtempSync(join(tmpdir(), 'portolan-status-'))
 })
 afterEach(async () => {
   await world.stop()
-  rmSync(folder, { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 })
 
 const objects = [attachment('web', { device: 'eth1' }), binding('web', { egress: 'ping' }), policy('ping')]
@@ -234,12 +234,12 @@ test('an error that nobody thought of ends one pass, not the agent', async () =>
   expect(world.entry('tenant/web')?.egress?.state).toBe('Applied')
 })
 
-const read = (path: string): StatusPatch => JSON.parse(readFileSync(join(folder, path), 'utf8'))
+const read = (path: string): StatusPatch => JSON.parse(readFileSync(join(directory, path), 'utf8'))
 
 test('files: one an agent and binding, written whole, read back at the start, removed with the entry', async () => {
   world.kernel.attach('eth1')
   await world.set(objects)
-  const status = statusFiles(folder, 'n1')
+  const status = statusFiles(directory, 'n1')
   await world.start({ mode: 'enforce', status })
   const path = statusFilePath('n1', { namespace: 'tenant', name: 'web' })
   expect(read(path)).toMatchObject({
@@ -248,26 +248,26 @@ test('files: one an agent and binding, written whole, read back at the start, re
     metadata: { namespace: 'tenant', name: 'web', uid: 'uid-binding-web' },
     status: { nodes: [{ node: 'n1', mode: 'Enforce', egress: { state: 'Applied' } }] },
   })
-  expect(readdirSync(folder, { recursive: true }).filter((name) => String(name).includes('part'))).toEqual([])
+  expect(readdirSync(directory, { recursive: true }).filter((name) => String(name).includes('part'))).toEqual([])
   await world.stop()
-  const before = readFileSync(join(folder, path), 'utf8')
+  const before = readFileSync(join(directory, path), 'utf8')
   await world.advance(60)
   await world.start({ mode: 'enforce', status })
-  expect(readFileSync(join(folder, path), 'utf8')).toBe(before)
+  expect(readFileSync(join(directory, path), 'utf8')).toBe(before)
   await world.set([])
-  expect(readdirSync(join(folder, 'portolan-agent-n1', 'trafficpolicybindings'))).toEqual([])
+  expect(readdirSync(join(directory, 'portolan-agent-n1', 'trafficpolicybindings'))).toEqual([])
 })
 
 test('files: another node’s are left alone, one that is cut short is written anew', async () => {
   world.kernel.attach('eth1')
-  const other = join(folder, statusFilePath('n2', { namespace: 'tenant', name: 'web' }))
-  const own = join(folder, statusFilePath('n1', { namespace: 'tenant', name: 'web' }))
+  const other = join(directory, statusFilePath('n2', { namespace: 'tenant', name: 'web' }))
+  const own = join(directory, statusFilePath('n1', { namespace: 'tenant', name: 'web' }))
   for (const path of [other, own]) {
     mkdirSync(join(path, '..'), { recursive: true })
     writeFileSync(path, '{"kind": "Traff')
   }
   await world.set(objects)
-  await world.start({ mode: 'enforce', status: statusFiles(folder, 'n1') })
+  await world.start({ mode: 'enforce', status: statusFiles(directory, 'n1') })
   expect(readFileSync(other, 'utf8')).toBe('{"kind": "Traff')
   expect(JSON.parse(readFileSync(own, 'utf8')).status.nodes).toHaveLength(1)
 })
@@ -323,8 +323,8 @@ test('one that is full fails every status: one line until it is over, however of
 })
 
 test('a status folder that cannot be made is refused at the start, with the path', async () => {
-  writeFileSync(join(folder, 'file'), '')
-  chmodSync(join(folder, 'file'), 0o600)
-  const status = statusFiles(join(folder, 'file'), 'n1')
+  writeFileSync(join(directory, 'file'), '')
+  chmodSync(join(directory, 'file'), 0o600)
+  const status = statusFiles(join(directory, 'file'), 'n1')
   await expect(world.start({ status })).rejects.toThrow(/the status .*file.* cannot be written: .*; check --status/)
 })

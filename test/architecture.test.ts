@@ -26,10 +26,10 @@ function roomOf(path: string): Room | undefined {
   return rooms.find((room) => path.startsWith(`src/${room.name}/`))
 }
 
-function filesUnder(folder: string): readonly string[] {
-  return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+function filesUnder(directory: string): readonly string[] {
+  return readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.tsx?$/.test(name))
-    .map((name) => `${folder}/${name.replaceAll('\\', '/')}`)
+    .map((name) => `${directory}/${name.replaceAll('\\', '/')}`)
 }
 
 const allFiles: readonly File[] = filesUnder('src').map((path) => ({ path, text: read(path), room: roomOf(path) }))
@@ -99,7 +99,7 @@ test('pure rooms have no clock, no randomness and no async', () => {
 test('every pure room is in the type check without Node', () => {
   const included = JSON.parse(read('tsconfig.pure.json')).include as readonly string[]
   const missing = files.filter(
-    (file) => file.room?.isPure === true && !included.some((folder) => file.path.startsWith(`${folder}/`)),
+    (file) => file.room?.isPure === true && !included.some((directory) => file.path.startsWith(`${directory}/`)),
   )
   expect(missing.map((file) => file.path)).toEqual([])
 })

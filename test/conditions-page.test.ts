@@ -4,19 +4,19 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 import { controllerTypes } from '#enforce/condition'
-import { judgedKinds } from '#model/condition-schema'
+import { kindsWithConditions } from '#model/condition-schema'
 import { trafficKinds } from '#model/traffic-policy'
-import { modeWords } from '#model/traffic-policy-binding-schema'
+import { modeNames } from '#model/traffic-policy-binding-schema'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const page = readFileSync(join(root, 'docs/reference/traffic-policy.md'), 'utf8')
 const table = /\| Object \| Condition \|[\s\S]*?\n\n/.exec(page)?.[0] ?? ''
 const told = new Set([...table.matchAll(/`(\w+)`/g)].map(([, word]) => String(word)))
 
-const folder = join(root, 'src/enforce')
-const sources = readdirSync(folder)
-  .filter((name) => /^condition.*\.ts$/.test(name) && !name.endsWith('.test.ts'))
-  .map((name) => readFileSync(join(folder, name), 'utf8'))
+const directory = join(root, 'src/enforce')
+const sources = readdirSync(directory)
+  .filter((name) => /condition.*\.ts$/.test(name) && !name.endsWith('.test.ts'))
+  .map((name) => readFileSync(join(directory, name), 'utf8'))
   .join('\n')
 
 /** Reasons as they stand in the sources: in an answer, in a table, in a choice. */
@@ -37,7 +37,7 @@ test('the page has every type of condition', () => {
 
 test('columns of kubectl get that show a condition show one that the controller writes; Enforcing is always there', () => {
   const columns = trafficKinds
-    .filter(({ kind }) => judgedKinds.some((one) => one === kind))
+    .filter(({ kind }) => kindsWithConditions.some((one) => one === kind))
     .flatMap((one) => one.columns)
   const types = columns.flatMap(({ path }) => [...path.matchAll(/@\.type=="(\w+)"/g)].map(([, type]) => String(type)))
   expect(types.length).toBeGreaterThan(4)
@@ -48,12 +48,12 @@ test('columns of kubectl get that show a condition show one that the controller 
 test('the page has every reason', () => {
   expect(new Set(reasons).size).toBeGreaterThan(12)
   expect([...new Set(reasons)].filter((reason) => !told.has(reason) && !page.includes(`\`${reason}\``))).toEqual([])
-  expect(modeWords.filter((mode) => mode !== 'Enforce' && !told.has(mode))).toEqual([])
+  expect(modeNames.filter((mode) => mode !== 'Enforce' && !told.has(mode))).toEqual([])
 })
 
 test('every reason in the table is one', () => {
   const columns = [...table.matchAll(/^\|(.*?)\|(.*?)\|(.*)$/gm)].map(([, , , rest]) => String(rest)).join(' ')
   const listed = [...columns.matchAll(/`(\w+)`/g)].map(([, word]) => String(word))
-  const known = new Set<string>([...reasons, ...modeWords, ...controllerTypes])
+  const known = new Set<string>([...reasons, ...modeNames, ...controllerTypes])
   expect(listed.filter((word) => !known.has(word))).toEqual([])
 })

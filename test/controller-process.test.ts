@@ -7,14 +7,14 @@ import { fileURLToPath } from 'node:url'
 import { afterAll, expect, test } from 'vitest'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
-const folder = mkdtempSync(join(tmpdir(), 'portolan-controller-'))
+const directory = mkdtempSync(join(tmpdir(), 'portolan-controller-'))
 let child: ChildProcess | undefined
 afterAll(() => {
   child?.kill('SIGKILL')
-  rmSync(folder, { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 })
 
-const own = join(folder, 'new/status/portolan-controller/trafficpolicybindings/tenant/web-0.json')
+const own = join(directory, 'new/status/portolan-controller/trafficpolicybindings/tenant/web-0.json')
 
 async function until(sees: () => boolean, seconds: number): Promise<void> {
   for (let tries = 0; tries < seconds * 20 && !sees(); tries++) await new Promise((done) => setTimeout(done, 50))
@@ -27,7 +27,7 @@ function isSaying(text: string): boolean {
 
 test('a folder that is not there is made and watched; SIGTERM ends it with 0', { timeout: 90_000 }, async () => {
   let [out, err] = ['', '']
-  const words = ['controller', '--from', 'samples/traffic-policy', '--status', join(folder, 'new/status')]
+  const words = ['controller', '--from', 'samples/traffic-policy', '--status', join(directory, 'new/status')]
   child = spawn(process.execPath, ['bin/portolan.js', ...words], { cwd: root })
   child.stdout?.on('data', (text) => {
     out += String(text)
@@ -45,7 +45,7 @@ test('a folder that is not there is made and watched; SIGTERM ends it with 0', {
     mode: 'Enforce',
     heartbeatTime: new Date().toISOString(),
   }
-  const path = join(folder, 'new/status/portolan-agent-node-a/trafficpolicybindings/tenant/web-0.json')
+  const path = join(directory, 'new/status/portolan-agent-node-a/trafficpolicybindings/tenant/web-0.json')
   mkdirSync(dirname(path), { recursive: true })
   const metadata = { namespace: 'tenant', name: 'web-0' }
   const apiVersion = 'portolan.dev/v1alpha1'

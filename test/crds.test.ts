@@ -7,13 +7,13 @@ import { expect, test } from 'vitest'
 import { crdFileName, printCrd } from '../src/manifests/print-crd'
 import { trafficKinds } from '../src/model/traffic-policy'
 
-const folder = join(dirname(fileURLToPath(import.meta.url)), '..', 'crds')
+const directory = join(dirname(fileURLToPath(import.meta.url)), '..', 'crds')
 
 test.each(trafficKinds.map((kind) => [crdFileName(kind), kind] as const))(
   'crds/%s is made of the schema',
   (name, kind) => {
     const text = printCrd(kind)
-    for (const path of [join(folder, name), join(folder, '../charts/portolan/crds', name)]) {
+    for (const path of [join(directory, name), join(directory, '../charts/portolan/crds', name)]) {
       if (process.env.PORTOLAN_UPDATE_CASES === '1') writeFileSync(path, text)
       expect(readFileSync(path, 'utf8')).toBe(text)
     }
@@ -21,7 +21,7 @@ test.each(trafficKinds.map((kind) => [crdFileName(kind), kind] as const))(
 )
 
 test('crds/ holds nothing else', () => {
-  expect(readdirSync(folder).sort()).toEqual(trafficKinds.map(crdFileName).sort())
+  expect(readdirSync(directory).sort()).toEqual(trafficKinds.map(crdFileName).sort())
 })
 
 type Node = { readonly [key: string]: unknown }
@@ -32,7 +32,7 @@ function nodesOf(node: Node): readonly Node[] {
 }
 
 function schemaOf(name: string): Node {
-  const crd = load(readFileSync(join(folder, name), 'utf8')) as {
+  const crd = load(readFileSync(join(directory, name), 'utf8')) as {
     spec: { versions: [{ schema: { openAPIV3Schema: Node } }] }
   }
   return crd.spec.versions[0].schema.openAPIV3Schema
@@ -64,6 +64,6 @@ test('the nodes of a binding’s status merge by node, so that each applies its 
 })
 
 test('kubectl get shows Enforcing of bindings', () => {
-  const text = readFileSync(join(folder, 'portolan.dev_trafficpolicybindings.yaml'), 'utf8')
+  const text = readFileSync(join(directory, 'portolan.dev_trafficpolicybindings.yaml'), 'utf8')
   expect(text).toContain('jsonPath: .status.conditions[?(@.type=="Enforcing")].status')
 })

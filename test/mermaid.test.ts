@@ -7,12 +7,12 @@ import mermaid from 'mermaid'
 import { describe, expect, test } from 'vitest'
 import { drawMaps } from '#cilium/maps/dump/explain-maps'
 import { prepareCilium } from '#cilium/path/cilium-network'
-import { walkCilium } from '#cilium/path/find-path'
-import type { Walk } from '#model/path'
-import { drawWalk } from '#netfilter/trace/print/draw-path'
+import { findCiliumPath } from '#cilium/path/find-path'
+import type { PacketPath } from '#model/path'
+import { drawPath } from '#netfilter/trace/print/draw-path'
 import { askMaps, service } from './cilium/build-maps'
 import { networkPolicy, node } from './policy/policy-objects'
-import { walk, web, world } from './support/kube-proxy-path'
+import { context, walk, web } from './support/kube-proxy-path'
 
 // Mermaid has texts cleaned for a page, which takes a page; its grammars take none.
 Object.assign(DOMPurify, { addHook: () => {}, sanitize: (text: string) => text })
@@ -43,10 +43,10 @@ function diagramsIn(text: string): readonly string[] {
   return found
 }
 
-function filesUnder(folder: string): readonly string[] {
-  return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+function filesUnder(directory: string): readonly string[] {
+  return readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.(?:txt|md)$/.test(name))
-    .map((name) => join(folder, name))
+    .map((name) => join(directory, name))
 }
 
 const drawn = ['test/cases', 'docs'].flatMap(filesUnder).flatMap((file) => {
@@ -66,12 +66,12 @@ test('stories draw diagrams, and each of them is Mermaid', async () => {
 })
 
 describe('walks', () => {
-  const drawings = (one: Walk): string => drawWalk(one)
+  const drawings = (one: PacketPath): string => drawPath(one)
 
   test.each(['iptables', 'nftables'] as const)('between kube-proxy nodes, %s mode', async (datapath) => {
     const deny = networkPolicy('shop/deny', { podSelector: {}, ingress: [] })
-    const open = world({ datapath, objects: [web({ sessionAffinity: 'ClientIP' })] })
-    const closed = world({ datapath, objects: [web(), deny] })
+    const open = context({ datapath, objects: [web({ sessionAffinity: 'ClientIP' })] })
+    const closed = context({ datapath, objects: [web(), deny] })
     const walks = [
       walk(open, 'shop/a', '10.96.0.50:80'),
       walk(open, '198.51.100.7', '192.168.1.3:30080'),
@@ -104,7 +104,7 @@ describe('walks', () => {
         port,
         isReplyWanted: true,
       } as const
-      expect(await fault(drawings(walkCilium(net, question)))).toBeUndefined()
+      expect(await fault(drawings(findCiliumPath(net, question)))).toBeUndefined()
     }
   })
 
@@ -130,14 +130,14 @@ describe('walks', () => {
       packet: { protocol: 'TCP', source: text, destination: text },
     }))
     const verdict = { kind: 'denied', because: [{ code: 'x', sentence: texts.join(' ') }] } as const
-    const one: Walk = {
+    const one: PacketPath = {
       datapath: 'cilium',
       request: { steps, verdict, targets: [] },
       before: [],
       after: [],
       findings: [],
     }
-    expect(await fault(drawWalk(one))).toBeUndefined()
+    expect(await fault(drawPath(one))).toBeUndefined()
   })
 })
 

@@ -100,14 +100,14 @@ describe('the server', () => {
   })
 
   test('/healthz says why an agent is not well; other paths and methods are refused', async () => {
-    let trouble: string | undefined
-    const url = await start({ trouble: () => trouble })
+    let problem: string | undefined
+    const url = await start({ trouble: () => problem })
     const ask = async (path: string, method = 'GET') => {
       const answer = await fetch(`${url}${path}`, { method })
       return [answer.status, await answer.text()]
     }
     expect(await ask('/healthz')).toEqual([200, 'ok\n'])
-    trouble = 'the datapath cannot be opened'
+    problem = 'the datapath cannot be opened'
     expect(await ask('/healthz')).toEqual([503, 'the datapath cannot be opened\n'])
     expect(await ask('/')).toEqual([404, 'not found; use /metrics or /healthz\n'])
     expect(await ask('/metrics', 'POST')).toEqual([405, 'POST is not allowed; use GET\n'])

@@ -21,11 +21,11 @@ const pages = [
   'docs/reference/traffic-policy.md',
   'docs/guides/inspect-cilium-maps.md',
   'docs/guides/trace-a-packet.md',
-  ...['docs/guides/troubleshooting', 'outputs'].flatMap((folder) =>
-    readdirSync(join(root, folder))
+  ...['docs/guides/troubleshooting', 'outputs'].flatMap((directory) =>
+    readdirSync(join(root, directory))
       .filter((name) => name.endsWith('.md'))
       .sort()
-      .map((name) => `${folder}/${name}`),
+      .map((name) => `${directory}/${name}`),
   ),
 ]
 

@@ -15,14 +15,14 @@ const batchRows = 1000
 /** The other rows repeat an earlier flow. */
 const distinctShare = 0.75
 
-export function benchIngest(isQuick: boolean, folder: string, say: Say): Promise<BenchRows> {
+export function benchIngest(isQuick: boolean, directory: string, say: Say): Promise<BenchRows> {
   return onPostgres({ subject: 'ingest is', connections: 2, say }, (database) =>
-    measureServer('PostgreSQL', database, isQuick ? 60 : 800, folder),
+    measureServer('PostgreSQL', database, isQuick ? 60 : 800, directory),
   )
 }
 
 /** Needs an empty database on a coordinator, and leaves its tables there. */
-export async function benchCitusIngest(isQuick: boolean, folder: string, say: Say): Promise<BenchRows> {
+export async function benchCitusIngest(isQuick: boolean, directory: string, say: Say): Promise<BenchRows> {
   const url = process.env.PORTOLAN_BENCH_CITUS_URL
   if (!url) {
     say('Citus is not measured: set PORTOLAN_BENCH_CITUS_URL to an empty database on a coordinator')
@@ -34,12 +34,12 @@ export async function benchCitusIngest(isQuick: boolean, folder: string, say: Sa
       if (rows.length > 0) throw new Error(`PORTOLAN_BENCH_CITUS_URL must name an empty database, but it has ${table}`)
     }
     await distribute(database.engine)
-    return measureServer('Citus', database, isQuick ? 20 : 300, folder)
+    return measureServer('Citus', database, isQuick ? 20 : 300, directory)
   })
 }
 
-export async function benchEmbeddedIngest(isQuick: boolean, folder: string): Promise<BenchRows> {
-  const data = join(folder, 'embedded')
+export async function benchEmbeddedIngest(isQuick: boolean, directory: string): Promise<BenchRows> {
+  const data = join(directory, 'embedded')
   const onEmbedded = async <Result>(work: (engine: Engine) => Promise<Result>): Promise<Result> => {
     const { engine } = await openEngine({ data })
     return work(engine).finally(engine.close)
@@ -63,12 +63,12 @@ async function measureServer(
   name: 'PostgreSQL' | 'Citus',
   { engine, url }: BenchDatabase,
   batches: number,
-  folder: string,
+  directory: string,
 ): Promise<BenchRows> {
   const bodies = await prepareBatches(engine, batches)
   const { rowsPerSecond, memory } = await sendAll(['--database', url], bodies, () => rollUp(engine))
   const size = await measureSize(name, engine)
-  const copy = (batches * batchRows * distinctShare * 1000) / copyBack(url, join(folder, 'sustained'))
+  const copy = (batches * batchRows * distinctShare * 1000) / copyBack(url, join(directory, 'sustained'))
   const title = `${name}: sustained ingest of ${batches * batchRows} rows with rollups, against \\copy into the same table`
   return [
     [title, rate(rowsPerSecond), rate(copy), (rowsPerSecond / copy).toFixed(2), name === 'Citus' ? '' : '0.5', memory],

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Engine } from '#store/engines/engine'
 import { edgeBatchSql } from '#store/ingest/edge-batch-sql'
-import { foldEdges } from '#store/reads/edges'
+import { aggregateEdges } from '#store/reads/edges'
 import { sumTraffic } from '#store/reads/traffic-rollup'
 import { daysFrom, ensureDays, microsPerDay } from '#store/schema/partitions'
 import { type BenchDatabase, onDatabase } from '../bench-postgres'
@@ -45,7 +45,7 @@ async function withoutIndexes(engine: Engine, load: () => Promise<void>): Promis
 }
 
 export async function rollUp(engine: Engine): Promise<void> {
-  while ((await foldEdges(engine)).kind !== 'done') await sleep(50)
+  while ((await aggregateEdges(engine)).kind !== 'done') await sleep(50)
   await engine.query({ text: `update traffic_days set due_at = '-infinity'` })
   while ((await sumTraffic(engine, Date.now() * 1000)).kind !== 'done') await sleep(50)
 }

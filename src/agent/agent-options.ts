@@ -35,7 +35,7 @@ export type PathMark = { readonly mask: number; readonly shift: number }
 export type WatchPathPrefixes = (handlers: {
   readonly take: (prefixes: readonly PathPrefix[]) => void
   /** Why what stands there now is not used, and what to do; what was taken before counts on. */
-  readonly tell: (trouble: string) => void
+  readonly tell: (problem: string) => void
 }) => Watch
 
 export type InterfaceWatch = {

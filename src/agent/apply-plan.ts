@@ -2,40 +2,40 @@
 import { Failure } from '#base/failure'
 import type { Direction } from '#bpf/traffic-policy/entry'
 import type { DirectionState, Step } from '#enforce/plan-direction'
-import type { NodePlan, Place, PlannedDirection, PlannedInterface } from '#enforce/plan-node'
+import type { AttachPoint, NodePlan, PlannedDirection, PlannedInterface } from '#enforce/plan-node'
 import type { AgentDatapath } from './agent-datapath'
 
-type Publication = Place & { readonly token: bigint; readonly step: Extract<Step, { do: 'publish' }> }
+type Publication = AttachPoint & { readonly token: bigint; readonly step: Extract<Step, { do: 'publish' }> }
 
 /** What became of the plan. */
-export type CarriedOut = {
+export type AppliedPlan = {
   readonly published: number
-  readonly unbound: readonly Place[]
+  readonly unbound: readonly AttachPoint[]
   /** By place, why a step did not succeed. */
   readonly failures: ReadonlyMap<string, string>
 }
 
-export function carryOut(datapath: AgentDatapath, plan: NodePlan): CarriedOut {
+export function applyPlan(datapath: AgentDatapath, plan: NodePlan): AppliedPlan {
   const failures = new Map<string, string>()
-  const unbound: Place[] = []
-  const unbind = (place: Place): void => {
+  const unbound: AttachPoint[] = []
+  const unbind = (place: AttachPoint): void => {
     const failure = attempt(() => datapath.unbind(place))
     if (failure === undefined) unbound.push(place)
-    else failures.set(placeName(place), failure)
+    else failures.set(attachPointName(place), failure)
   }
   for (const place of [...plan.unclaimed, ...placesToUnbind(plan)]) unbind(place)
   const publications = listPublications(plan)
   publishAll(datapath, publications, (one, failure) => {
-    failures.set(placeName(one), failure)
+    failures.set(attachPointName(one), failure)
   })
   for (const one of publications) {
-    const isLost = failures.has(placeName(one)) && one.step.onFailure === 'unbind'
+    const isLost = failures.has(attachPointName(one)) && one.step.onFailure === 'unbind'
     if (isLost && datapath.published(one) !== undefined) unbind(one)
   }
-  return { published: publications.filter((one) => !failures.has(placeName(one))).length, unbound, failures }
+  return { published: publications.filter((one) => !failures.has(attachPointName(one))).length, unbound, failures }
 }
 
-export function placeName({ slot, direction }: Place): string {
+export function attachPointName({ slot, direction }: AttachPoint): string {
   return `${slot} ${direction}`
 }
 
@@ -45,14 +45,14 @@ export function settle(
   failures: ReadonlyMap<string, string>,
 ): Record<Direction, DirectionState> {
   const stateOf = ({ direction, outcome }: PlannedDirection): DirectionState =>
-    outcome(one.row === undefined ? undefined : failures.get(placeName({ slot: one.row.slot, direction })))
+    outcome(one.row === undefined ? undefined : failures.get(attachPointName({ slot: one.row.slot, direction })))
   return Object.fromEntries(one.directions.map((planned) => [planned.direction, stateOf(planned)])) as Record<
     Direction,
     DirectionState
   >
 }
 
-function placesToUnbind({ interfaces }: NodePlan): readonly Place[] {
+function placesToUnbind({ interfaces }: NodePlan): readonly AttachPoint[] {
   return interfaces.flatMap(({ row, directions }) =>
     directions.flatMap(({ direction, step }) =>
       row !== undefined && step.do === 'unbind' ? [{ slot: row.slot, direction }] : [],

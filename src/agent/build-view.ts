@@ -4,9 +4,9 @@ import type { CompiledPolicy } from '#bpf/traffic-policy/compile-policy'
 import { defaultDenyAll } from '#bpf/traffic-policy/default-deny-all'
 import { ruleNameHash } from '#bpf/traffic-policy/print-snapshot'
 import type { Snapshot } from '#bpf/traffic-policy/snapshot'
-import type { Wanted } from '#enforce/desired-state'
+import type { DesiredPolicy } from '#enforce/desired-state'
 import type { DirectionView, InstalledView, InterfaceView, RuleView } from '#enforce/node-view'
-import { bothDirections, type NodePlan, type Place, type PlannedInterface } from '#enforce/plan-node'
+import { type AttachPoint, bothDirections, type NodePlan, type PlannedInterface } from '#enforce/plan-node'
 import type { AgentDatapath } from './agent-datapath'
 
 type Known = {
@@ -18,10 +18,10 @@ type Known = {
 }
 
 /** Names of policies and rules by UID: a snapshot holds a policy's UID and hashes of its rules' names alone. */
-export type NameBook = Map<string, Known>
+export type RuleNameCache = Map<string, Known>
 
 /** What is installed may be older than what is wanted: names are kept while their policy is wanted or bound anywhere. */
-export function learnNames(book: NameBook, plan: NodePlan, boundUids: ReadonlySet<string>): void {
+export function learnNames(book: RuleNameCache, plan: NodePlan, boundUids: ReadonlySet<string>): void {
   const wanted = plan.interfaces.flatMap(({ wanted: { directions } }) => bothDirections.map((one) => directions[one]))
   const uids = new Set(wanted.flatMap((one) => (one.kind === 'nothing' ? [] : [uidOf(one)])))
   for (const uid of book.keys()) if (!uids.has(uid) && !boundUids.has(uid)) book.delete(uid)
@@ -40,11 +40,11 @@ export function learnNames(book: NameBook, plan: NodePlan, boundUids: ReadonlySe
   }
 }
 
-function uidOf(wanted: Exclude<Wanted, { readonly kind: 'nothing' }>): string {
+function uidOf(wanted: Exclude<DesiredPolicy, { readonly kind: 'nothing' }>): string {
   return wanted.kind === 'policy' ? wanted.compiled.uid : wanted.uid
 }
 
-type Tools = { readonly datapath: AgentDatapath; readonly book: NameBook; readonly missed: () => void }
+type Tools = { readonly datapath: AgentDatapath; readonly book: RuleNameCache; readonly missed: () => void }
 
 /** `missed` is called for each row that could not be read. */
 export function viewInterface({ wanted, row }: PlannedInterface, tools: Tools): InterfaceView | undefined {
@@ -57,7 +57,7 @@ export function viewInterface({ wanted, row }: PlannedInterface, tools: Tools): 
   return { kind, namespace, attachment, vpc, interface: wanted.interface, directions }
 }
 
-function viewDirection(place: Place, token: bigint, tools: Tools): DirectionView {
+function viewDirection(place: AttachPoint, token: bigint, tools: Tools): DirectionView {
   const { datapath } = tools
   const { direction } = place
   const bound = datapath.published(place)

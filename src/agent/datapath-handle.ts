@@ -3,9 +3,9 @@ import { Failure } from '#base/failure'
 import type { NodeMode } from '#enforce/node-view'
 import type { AgentDatapath } from './agent-datapath'
 import type { AgentOptions } from './agent-options'
-import { sentenceOfTrouble } from './system-error'
+import { describeSystemError } from './system-error'
 
-export type DatapathHolder = {
+export type DatapathHandle = {
   readonly datapath: () => AgentDatapath | undefined
   /** Why there is none. */
   readonly why: () => string
@@ -22,7 +22,7 @@ const longestPauseMs = 5 * 60_000
 type Options = Pick<AgentOptions, 'open' | 'mode' | 'pathMark' | 'modeWithout' | 'clock' | 'log'>
 
 /** One that another agent holds is refused; one that cannot be opened now leaves the rest of the agent at work. */
-export function openHolder({ open, mode, pathMark, modeWithout, clock, log }: Options): DatapathHolder {
+export function openDatapathHandle({ open, mode, pathMark, modeWithout, clock, log }: Options): DatapathHandle {
   let datapath: AgentDatapath | undefined
   let why = ''
   let pause = firstPauseMs
@@ -42,7 +42,7 @@ export function openHolder({ open, mode, pathMark, modeWithout, clock, log }: Op
       datapath = opened
       log.info({ mode: opened.mode(), interfaces: opened.interfaces().length }, 'the datapath is open')
     } catch (error) {
-      const known = sentenceOfTrouble(error)
+      const known = describeSystemError(error)
       if (known === undefined || (error instanceof Failure && error.code === 'kernel.in-use')) throw error
       const message = `the datapath cannot be opened: ${known}`
       if (message !== why) log.error(message)

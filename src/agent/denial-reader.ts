@@ -2,7 +2,7 @@
 import type { Denial } from '#bpf/traffic-policy/parse-event'
 import type { Snapshot } from '#bpf/traffic-policy/snapshot'
 import type { AgentDatapath } from './agent-datapath'
-import type { NameBook } from './build-view'
+import type { RuleNameCache } from './build-view'
 
 export type DenialReader = {
   /** An event has only a rule index, so pending events must be named before a policy is replaced. */
@@ -13,7 +13,7 @@ export type DenialReader = {
 
 const maxPending = 10_000
 
-export function openDenialReader(datapath: () => AgentDatapath | undefined, book: NameBook): DenialReader {
+export function openDenialReader(datapath: () => AgentDatapath | undefined, book: RuleNameCache): DenialReader {
   const pending: (readonly [Denial, string])[] = []
   let hasConsumer = false
   let dropped = 0
@@ -44,7 +44,7 @@ export function openDenialReader(datapath: () => AgentDatapath | undefined, book
   }
 }
 
-function describeRule({ token, reason, rule }: Denial, snapshot: Snapshot | undefined, book: NameBook): string {
+function describeRule({ token, reason, rule }: Denial, snapshot: Snapshot | undefined, book: RuleNameCache): string {
   const policy = snapshot?.token === token && reason !== 'policy_unavailable' ? book.get(snapshot.policyUid) : undefined
   if (policy === undefined) return `TrafficPolicy (${reason})`
   const name = policy.namespace === undefined ? policy.name : `${policy.namespace}/${policy.name}`

@@ -4,10 +4,10 @@ import { Failure } from '#base/failure'
 import type { NodeMode } from '#enforce/node-view'
 import { openBpf } from '#kernel/bpf/bpf-sys'
 import { type Datapath, openDatapath } from '#kernel/datapath/datapath'
-import { findStrangers } from '#kernel/datapath/foreign-programs'
+import { findForeignPrograms } from '#kernel/datapath/foreign-programs'
 import { readNodeMode } from '#kernel/datapath/node-mode'
 import { checkPreflight } from '#kernel/datapath/preflight'
-import { foldersOf } from '#kernel/datapath/tables'
+import { directoriesOf } from '#kernel/datapath/tables'
 import type { Native } from '#kernel/native'
 import { namespaceInode, ownNamespace } from '#kernel/netlink/network-namespace'
 import { listInterfaces, watchLinks } from '#kernel/netlink/rtnetlink'
@@ -15,7 +15,7 @@ import type { AgentDatapath } from './agent-datapath'
 import type { AgentLog } from './agent-log'
 import type { AgentOptions } from './agent-options'
 
-export type KernelPlace = {
+export type KernelLocation = {
   /** On a bpffs. */
   readonly folder: string
   /** Throws where this is no Linux that Portolan knows. */
@@ -25,10 +25,10 @@ export type KernelPlace = {
 export type KernelDatapath = Datapath & AgentDatapath & { readonly isOpen: () => boolean }
 
 /** All that can be known to be missing is told at once, and before anything is made. */
-export function openKernelDatapath({ folder, native }: KernelPlace): KernelDatapath {
-  const { hooks } = checkPreflight({ folder, native: native() })
-  const strangers = { bpf: openBpf(native()), folders: foldersOf(folder) }
-  const datapath = openDatapath({ folder, native: native() })
+export function openKernelDatapath({ folder: directory, native }: KernelLocation): KernelDatapath {
+  const { hooks } = checkPreflight({ folder: directory, native: native() })
+  const strangers = { bpf: openBpf(native()), folders: directoriesOf(directory) }
+  const datapath = openDatapath({ folder: directory, native: native() })
   const own = namespaceInode(ownNamespace)
   let isOpen = true
   return {
@@ -39,14 +39,14 @@ export function openKernelDatapath({ folder, native }: KernelPlace): KernelDatap
       datapath.close()
     },
     isHere: ({ namespace }) => namespace === own,
-    whyStrange: (name) => findStrangers(strangers, name, hooks),
+    whyStrange: (name) => findForeignPrograms(strangers, name, hooks),
   }
 }
 
 /** What the kernel holds goes on deciding, also where this process cannot open it. */
-export function modeOfKernel({ folder, native }: KernelPlace): NodeMode {
+export function modeOfKernel({ folder: directory, native }: KernelLocation): NodeMode {
   try {
-    return readNodeMode({ folder, native: native() }).mode
+    return readNodeMode({ folder: directory, native: native() }).mode
   } catch (error) {
     if (error instanceof Failure) return 'unknown'
     throw error
@@ -57,8 +57,11 @@ export function modeOfKernel({ folder, native }: KernelPlace): NodeMode {
  * By rtnetlink in the agent's own network namespace, and by the folder of pinned links for those that are attached in any
  * other. Either may be missing: then the agent's own second looks find what came and went.
  */
-export function watchInterfaces({ folder, native }: KernelPlace, log: AgentLog): AgentOptions['interfaces'] {
-  const folders = foldersOf(folder)
+export function watchInterfaces(
+  { folder: directory, native }: KernelLocation,
+  log: AgentLog,
+): AgentOptions['interfaces'] {
+  const directories = directoriesOf(directory)
   return (wake) => {
     const links = attempt(log, () => {
       const names = new Map(listInterfaces(native()).map(({ index, name }) => [index, name]))
@@ -85,11 +88,11 @@ export function watchInterfaces({ folder, native }: KernelPlace, log: AgentLog):
     }
     /** The folder is there once a datapath has been opened, goes with its bpffs, and is another one when that comes again. */
     const watchPins = (): void => {
-      const of = identityOf(folders.links)
+      const of = identityOf(directories.links)
       if (of === pins?.of) return
       forget()
       // What is attached anew may have the name of one that went where nobody hears of it.
-      const watcher = of === undefined ? undefined : watchFolder(folders.links, () => wake({ mayBeGone: true }))
+      const watcher = of === undefined ? undefined : watchDirectory(directories.links, () => wake({ mayBeGone: true }))
       if (of === undefined || watcher === undefined) return
       watcher.on('error', forget)
       pins = { watcher, of }
@@ -116,9 +119,9 @@ function identityOf(path: string): string | undefined {
 }
 
 /** Where the system gives no more watches, a second look finds what was attached. */
-function watchFolder(folder: string, changed: () => void): FSWatcher | undefined {
+function watchDirectory(directory: string, changed: () => void): FSWatcher | undefined {
   try {
-    return watch(folder, { persistent: false }, changed)
+    return watch(directory, { persistent: false }, changed)
   } catch {
     return undefined
   }

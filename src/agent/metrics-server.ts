@@ -27,8 +27,13 @@ export type RunningMetrics = {
 }
 
 export async function startMetrics(options: MetricsOptions): Promise<RunningMetrics> {
-  const { view, version, listen = { address: '127.0.0.1', port: metricsPort }, trouble = () => undefined } = options
-  return serveRegistry({ registry: buildMetricsRegistry(view, version, options.extra), trouble }, listen)
+  const {
+    view,
+    version,
+    listen = { address: '127.0.0.1', port: metricsPort },
+    trouble: problem = () => undefined,
+  } = options
+  return serveRegistry({ registry: buildMetricsRegistry(view, version, options.extra), trouble: problem }, listen)
 }
 
 export async function serveRegistry(
@@ -53,13 +58,16 @@ export async function serveRegistry(
 type Served = { readonly registry: Omit<MetricsRegistry, 'names'>; readonly trouble: () => string | undefined }
 type Answer = { readonly status: number; readonly type: string; readonly body: string }
 
-async function answer({ method = '', url = '' }: IncomingMessage, { registry, trouble }: Served): Promise<Answer> {
+async function answer(
+  { method = '', url = '' }: IncomingMessage,
+  { registry, trouble: problem }: Served,
+): Promise<Answer> {
   if (method !== 'GET' && method !== 'HEAD') return say(405, `${method} is not allowed; use GET`)
   const [path] = url.split('?')
   // Liveness ignores the conditions behind /healthz, because a restart fixes none of them.
   if (path === '/livez') return say(200, 'ok')
   if (path === '/healthz') {
-    const why = trouble()
+    const why = problem()
     return why === undefined ? say(200, 'ok') : say(503, why)
   }
   if (path !== '/metrics') return say(404, 'not found; use /metrics or /healthz')

@@ -1,23 +1,23 @@
 /** One pass over a node: looks at what is there, plans, carries out, and says what each direction came to. */
 import type { Direction } from '#bpf/traffic-policy/entry'
-import type { WantedInterface } from '#enforce/desired-state'
+import type { DesiredInterface } from '#enforce/desired-state'
 import type { DirectionState } from '#enforce/plan-direction'
 import {
+  type AttachPoint,
   bothDirections,
   type NodePlan,
   type NodeRow,
-  type Place,
   planNode,
   planWithoutDatapath,
 } from '#enforce/plan-node'
 import type { Published } from '#kernel/datapath/publisher'
 import type { AgentDatapath } from './agent-datapath'
 import type { AgentLog } from './agent-log'
-import { type CarriedOut, carryOut, placeName, settle } from './apply-plan'
-import { learnNames, type NameBook } from './build-view'
+import { type AppliedPlan, applyPlan, attachPointName, settle } from './apply-plan'
+import { learnNames, type RuleNameCache } from './build-view'
 
-export type PassFacts = {
-  readonly wanted: readonly WantedInterface[]
+export type ReconcileInput = {
+  readonly wanted: readonly DesiredInterface[]
   readonly datapath: AgentDatapath | undefined
   /** Why there is no datapath. */
   readonly why: string
@@ -25,13 +25,13 @@ export type PassFacts = {
   readonly isResync: boolean
   readonly looksForGone: boolean
   readonly now: number
-  readonly memory: Memory
+  readonly memory: ReconcileState
   readonly log: AgentLog
 }
 
 /** From one pass to the next: names, and what was told already. */
-export type Memory = {
-  readonly book: NameBook
+export type ReconcileState = {
+  readonly book: RuleNameCache
   readonly unreadable: Set<number>
   /** Lifetimes whose links are held. */
   tokens: ReadonlySet<bigint>
@@ -43,7 +43,7 @@ export type Memory = {
   lostPins: string | undefined
 }
 
-export function newMemory(): Memory {
+export function createReconcileState(): ReconcileState {
   return {
     book: new Map(),
     unreadable: new Set(),
@@ -55,18 +55,18 @@ export function newMemory(): Memory {
 }
 
 export type InterfaceState = {
-  readonly wanted: WantedInterface
+  readonly wanted: DesiredInterface
   readonly directions: Readonly<Record<Direction, DirectionState>>
 }
 
-export type Pass = {
+export type ReconcileResult = {
   readonly plan: NodePlan
   readonly states: readonly InterfaceState[]
   /** False where something is worth another try soon: an interface without its row, a step that failed. */
   readonly isReady: boolean
 }
 
-export function reconcile(facts: PassFacts): Pass {
+export function reconcile(facts: ReconcileInput): ReconcileResult {
   const { wanted, datapath, why, memory } = facts
   if (datapath === undefined) return finish(planWithoutDatapath(wanted, why), nothingDone)
   restorePins(facts, datapath)
@@ -77,7 +77,7 @@ export function reconcile(facts: PassFacts): Pass {
   noteUnreadable(facts, boundAt, rows)
   const { isPartial, isResync } = facts
   const plan = planNode(wanted, { rows, boundAt, isPartial, isResync, whyStrange: datapath.whyStrange })
-  const done = carryOut(datapath, plan)
+  const done = applyPlan(datapath, plan)
   learnNames(memory.book, plan, boundUids(boundAt, rows))
   sweepPins(facts, datapath)
   noteWork(facts, done, rows)
@@ -86,19 +86,19 @@ export function reconcile(facts: PassFacts): Pass {
 }
 
 /** What lost its pin would be lost with this process: it is pinned again, or told until it is. */
-function restorePins({ memory, isResync, looksForGone, log }: PassFacts, datapath: AgentDatapath): void {
+function restorePins({ memory, isResync, looksForGone, log }: ReconcileInput, datapath: AgentDatapath): void {
   const before = memory.lostPins
-  const { pins, takenOver, trouble } = datapath.restorePins(isResync || looksForGone || before !== undefined)
-  memory.lostPins = trouble?.why
-  if (trouble !== undefined && trouble.why !== before) log.error(trouble.why)
-  if (trouble === undefined && before !== undefined) log.info('everything is pinned again')
+  const { pins, takenOver, trouble: problem } = datapath.restorePins(isResync || looksForGone || before !== undefined)
+  memory.lostPins = problem?.why
+  if (problem !== undefined && problem.why !== before) log.error(problem.why)
+  if (problem === undefined && before !== undefined) log.info('everything is pinned again')
   if (pins > 0) log.warn({ pins }, 'restored missing pins')
   if (takenOver > 0) log.warn('adopted the interfaces, but not the mode, of another datapath in the same directory')
 }
 
-const nothingDone: CarriedOut = { published: 0, unbound: [], failures: new Map() }
+const nothingDone: AppliedPlan = { published: 0, unbound: [], failures: new Map() }
 
-function finish(plan: NodePlan, { failures }: CarriedOut, lostPins?: string): Pass {
+function finish(plan: NodePlan, { failures }: AppliedPlan, lostPins?: string): ReconcileResult {
   const states = plan.interfaces.map((one) => {
     const directions = withDoubt(settle(one, failures), one.wanted.ingressDoubt)
     return { wanted: one.wanted, directions: lostPins === undefined ? directions : warn(directions, lostPins) }
@@ -122,7 +122,7 @@ function warn(directions: InterfaceState['directions'], message: string): Interf
   return { ingress: told(directions.ingress), egress: told(directions.egress) }
 }
 
-function dropGone({ looksForGone, log }: PassFacts, datapath: AgentDatapath): void {
+function dropGone({ looksForGone, log }: ReconcileInput, datapath: AgentDatapath): void {
   if (!looksForGone) return
   const { gone, hookedAgain } = datapath.dropGone()
   for (const { name, slot } of gone) log.info({ interface: name, slot }, 'an interface or its programs were removed')
@@ -135,7 +135,7 @@ function dropGone({ looksForGone, log }: PassFacts, datapath: AgentDatapath): vo
 }
 
 /** What others attached meanwhile keeps its programs from now on, even if the bpffs goes. */
-function holdNew({ memory }: PassFacts, datapath: AgentDatapath, rows: readonly NodeRow[]): void {
+function holdNew({ memory }: ReconcileInput, datapath: AgentDatapath, rows: readonly NodeRow[]): void {
   const { tokens } = memory
   memory.tokens = new Set(rows.map(({ token }) => token))
   if (memory.lostPins === undefined && rows.some(({ token }) => !tokens.has(token))) datapath.hold()
@@ -148,13 +148,13 @@ function readRows(datapath: AgentDatapath): readonly NodeRow[] {
   })
 }
 
-type BoundAt = (place: Place) => Published | undefined
+type BoundAt = (place: AttachPoint) => Published | undefined
 
 /** Each question is a call to the kernel, and nothing changes before the plan is made. */
 function askOnce(datapath: AgentDatapath): BoundAt {
   const known = new Map<string, Published | undefined>()
   return (place) => {
-    const name = placeName(place)
+    const name = attachPointName(place)
     if (!known.has(name)) known.set(name, datapath.published(place))
     return known.get(name)
   }
@@ -167,7 +167,7 @@ function boundUids(boundAt: BoundAt, rows: readonly NodeRow[]): ReadonlySet<stri
 }
 
 /** Verdicts stay as they are until it is published anew, or unbound. */
-function noteUnreadable({ memory, log }: PassFacts, boundAt: BoundAt, rows: readonly NodeRow[]): void {
+function noteUnreadable({ memory, log }: ReconcileInput, boundAt: BoundAt, rows: readonly NodeRow[]): void {
   for (const { slot, name } of rows) {
     for (const direction of bothDirections) {
       const bound = boundAt({ slot, direction })
@@ -181,14 +181,14 @@ function noteUnreadable({ memory, log }: PassFacts, boundAt: BoundAt, rows: read
   }
 }
 
-function sweepPins({ now, log }: PassFacts, datapath: AgentDatapath): void {
+function sweepPins({ now, log }: ReconcileInput, datapath: AgentDatapath): void {
   const swept = datapath.sweepWhenDue(now)
   if (swept > 0) log.info({ pins: swept }, 'removed unused pins')
 }
 
 function noteWork(
-  { memory, log }: PassFacts,
-  { published, unbound, failures }: CarriedOut,
+  { memory, log }: ReconcileInput,
+  { published, unbound, failures }: AppliedPlan,
   rows: readonly NodeRow[],
 ): void {
   if (published > 0 || unbound.length > 0) log.info({ published, unbound: unbound.length }, 'reconciled')
@@ -203,7 +203,7 @@ function noteWork(
 }
 
 /** Edge links have no status: the log is where it is told why one has no policy. */
-function noteClosedGates({ memory, log }: PassFacts, { interfaces }: NodePlan): void {
+function noteClosedGates({ memory, log }: ReconcileInput, { interfaces }: NodePlan): void {
   const closed = new Map<string, string>()
   for (const { wanted } of interfaces) {
     const { kind, namespace, attachment, directions } = wanted

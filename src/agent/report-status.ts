@@ -56,8 +56,8 @@ export async function openReporter({ node, status, log }: Options): Promise<Repo
   const modes = [...written.values()].map(({ entry }) => entry.mode)
   /** Bindings whose entry was changed or taken away by another hand. */
   const strayed = new Set<string>()
-  const writing = tellTroubles(log)
-  const reading = tellTroubles(log)
+  const writing = reportErrors(log)
+  const reading = reportErrors(log)
   const isAsWritten = async (): Promise<boolean> => {
     const found = new Map<string, Written>()
     const isRead = await reading.attempt(async () => {
@@ -118,7 +118,7 @@ type Troubles = {
   readonly trouble: () => string | undefined
 }
 
-function tellTroubles(log: AgentLog): Troubles {
+function reportErrors(log: AgentLog): Troubles {
   /** Since a round had none. */
   const told = new Set<string>()
   let failures: string[] = []

@@ -1,6 +1,6 @@
 /** The node's loop: reconciles at once when something changes, again every five minutes, and sooner where something is not ready. */
 import { type Finding, printFinding } from '#base/finding'
-import { type WantedInterface, wantedOfNode } from '#enforce/desired-state'
+import { type DesiredInterface, desiredStateOfNode } from '#enforce/desired-state'
 import type { NodeView } from '#enforce/node-view'
 import type { NodePlan } from '#enforce/plan-node'
 import type { ObjectsRead } from '#sources/watch-source'
@@ -8,13 +8,13 @@ import type { AgentClock } from './agent-clock'
 import type { AgentLog } from './agent-log'
 import type { AgentOptions } from './agent-options'
 import { viewInterface } from './build-view'
-import { openHolder } from './datapath-handle'
+import { openDatapathHandle } from './datapath-handle'
 import { type DenialReader, openDenialReader } from './denial-reader'
-import { newMemory, reconcile } from './reconcile'
+import { createReconcileState, reconcile } from './reconcile'
 import { openReporter } from './report-status'
 import { guardStatuses } from './status-guard'
-import { keepPathPrefixes } from './sync-path-prefixes'
-import { sentenceOfTrouble } from './system-error'
+import { syncPathPrefixes } from './sync-path-prefixes'
+import { describeSystemError } from './system-error'
 
 export type RunningAgent = {
   readonly view: () => NodeView
@@ -46,13 +46,13 @@ const troublingFailures = 2
 export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
   const { node, clock, log } = options
   const reporter = await openReporter(options)
-  const holder = openHolder(options)
-  const memory = newMemory()
+  const holder = openDatapathHandle(options)
+  const memory = createReconcileState()
   const { book } = memory
   const denials = openDenialReader(holder.datapath, book)
   const loop = openLoop(clock, log, pass)
   let read: ObjectsRead | undefined
-  let wanted: readonly WantedInterface[] = []
+  let wanted: readonly DesiredInterface[] = []
   let plan: NodePlan | undefined
   let resyncAt = clock.now()
   let passedAt = 0
@@ -62,17 +62,17 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
   let isModeTold = false
   let told: ReadonlySet<string> = new Set()
 
-  const pathPrefixes = keepPathPrefixes(options, loop.wake)
+  const pathPrefixes = syncPathPrefixes(options, loop.wake)
   const statuses = guardStatuses(options, reporter, loop.wake)
 
   const objects = options.objects({
     take(next) {
       noteFindings(next.findings)
       read = next
-      wanted = wantedOfNode(next.cluster, node)
+      wanted = desiredStateOfNode(next.cluster, node)
       loop.wake()
     },
-    tell: (trouble) => log.warn(trouble),
+    tell: (problem) => log.warn(problem),
   })
   const interfaces = options.interfaces((change) => {
     const isOurs = change.name === undefined || wanted.some((one) => one.interface === change.name)
@@ -136,13 +136,13 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
   }
 
   function noteMode(): void {
-    const lost = modeTrouble()
+    const lost = modeError()
     if (lost !== undefined && !isModeTold) log.error(lost)
     isModeTold = lost !== undefined
   }
 
   /** A datapath is off until somebody says otherwise: also the one that is made where another was lost. */
-  function modeTrouble(): string | undefined {
+  function modeError(): string | undefined {
     const { modeBefore } = reporter
     const datapath = holder.datapath()
     if (modeBefore === undefined || datapath === undefined || datapath.isModeChosen()) return undefined
@@ -153,20 +153,20 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
   /** What is not pinned goes with this process: the last moment to make it good. */
   function lastPins(): string | undefined {
     try {
-      const trouble = holder.datapath()?.restorePins(true).trouble
-      if (trouble === undefined) return undefined
-      const { why, isHeldAlone } = trouble
+      const problem = holder.datapath()?.restorePins(true).trouble
+      if (problem === undefined) return undefined
+      const { why, isHeldAlone } = problem
       return isHeldAlone
         ? `${why}; the agent is exiting, which detaches its TCX programs: their interfaces are unprotected until they are attached again`
         : `${why}; the agent is exiting; its programs are pinned, so policies remain in effect`
     } catch (error) {
-      const why = sentenceOfTrouble(error) ?? String(error)
+      const why = describeSystemError(error) ?? String(error)
       return `cannot check the pins: ${why}; unpinned programs detach when the agent exits; reattach any interface that the next agent reports as not attached`
     }
   }
 
   /** Failures of one pass that the next makes good are the log's alone. */
-  function stepTrouble(): string | undefined {
+  function stepError(): string | undefined {
     const [first] = memory.failures
     if (first === undefined || passesWithFailures < troublingFailures) return undefined
     const [place, failure] = first
@@ -190,9 +190,9 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
         ? holder.why()
         : (loop.trouble() ??
           memory.lostPins ??
-          modeTrouble() ??
+          modeError() ??
           pathPrefixes.trouble() ??
-          stepTrouble() ??
+          stepError() ??
           reporter.trouble()),
     view: () => {
       const datapath = holder.datapath()
@@ -270,7 +270,7 @@ function openLoop(clock: AgentClock, log: AgentLog, pass: () => Promise<number>)
       return next
     } catch (error) {
       failuresInARow += 1
-      const known = sentenceOfTrouble(error)
+      const known = describeSystemError(error)
       // One thing that nobody thought of must not end the service of all the rest.
       if (known === undefined) log.error({ err: error }, 'reconciling failed: this is a bug in Portolan')
       else if (known !== failure) log.error(`reconciling failed: ${known}`)

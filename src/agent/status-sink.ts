@@ -2,9 +2,15 @@
 import { readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Failure } from '#base/failure'
-import { watchFolders } from '#sources/watch-directories'
-import { makeStatusFolder, writeStatusFile } from '#sources/write-status-file'
-import { readStatusPatch, type StatusObject, type StatusPatch, statusFilePath, statusFolderOf } from '#wire/status-file'
+import { watchDirectories } from '#sources/watch-directories'
+import { makeStatusDirectory, writeStatusFile } from '#sources/write-status-file'
+import {
+  readStatusPatch,
+  type StatusObject,
+  type StatusPatch,
+  statusDirectoryOf,
+  statusFilePath,
+} from '#wire/status-file'
 
 export type StatusSink = {
   /** What stands there of this node's: written by its agent, or by another hand. */
@@ -33,24 +39,24 @@ export const noStatus: StatusSink = {
 }
 
 /** `folder` holds one folder an agent; each file is written whole, beside its place, and then renamed into it. */
-export function statusFiles(folder: string, node: string): StatusSink {
-  const own = join(folder, statusFolderOf(node))
+export function statusFiles(directory: string, node: string): StatusSink {
+  const own = join(directory, statusDirectoryOf(node))
   return {
     load: async () => {
-      makeStatusFolder(own)
+      makeStatusDirectory(own)
       return orFailure(own, () => readdirSync(own, { recursive: true, encoding: 'utf8' }))
         .filter((name) => name.endsWith('.json'))
         .flatMap((name) => readPatch(join(own, name)))
     },
     watch(changed) {
-      const folders = watchFolders(changed)
-      return { refresh: () => folders.watch([dirname(own)]), close: folders.close }
+      const directories = watchDirectories(changed)
+      return { refresh: () => directories.watch([dirname(own)]), close: directories.close }
     },
     write: async (patch) => {
-      writeStatusFile(join(folder, statusFilePath(node, patch.metadata)), patch)
+      writeStatusFile(join(directory, statusFilePath(node, patch.metadata)), patch)
     },
     remove: async (object) => {
-      const path = join(folder, statusFilePath(node, object))
+      const path = join(directory, statusFilePath(node, object))
       orFailure(path, () => rmSync(path, { force: true }))
       try {
         rmdirSync(dirname(path))

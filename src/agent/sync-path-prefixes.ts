@@ -20,11 +20,11 @@ export function pathPrefixFile(path: string): WatchPathPrefixes {
           `${path} is not used: ${place}${first?.message ?? 'it is not a list'}${others}; ${first?.hint ?? 'write a list'}`,
         )
       },
-      tell: (trouble) => tell(trouble),
+      tell: (problem) => tell(problem),
     })
 }
 
-export type PathPrefixKeeper = {
+export type PathPrefixSync = {
   /** Brings the table to what was taken last, where it may differ; false where that is worth another try soon. */
   readonly settle: (datapath: AgentDatapath | undefined, mayDiffer: boolean) => boolean
   readonly trouble: () => string | undefined
@@ -34,7 +34,7 @@ export type PathPrefixKeeper = {
 
 type Options = Pick<AgentOptions, 'pathPrefixes' | 'log'>
 
-export function keepPathPrefixes({ pathPrefixes, log }: Options, wake: () => void): PathPrefixKeeper {
+export function syncPathPrefixes({ pathPrefixes, log }: Options, wake: () => void): PathPrefixSync {
   let wanted: readonly PathPrefix[] | undefined
   let settledFor: AgentDatapath | undefined
   let ofText: string | undefined
@@ -46,8 +46,8 @@ export function keepPathPrefixes({ pathPrefixes, log }: Options, wake: () => voi
       ofText = undefined
       wake()
     },
-    tell(trouble) {
-      const kept = `${trouble}; the previous path class CIDRs remain in effect`
+    tell(problem) {
+      const kept = `${problem}; the previous path class CIDRs remain in effect`
       if (kept !== ofText) log.error(kept)
       ofText = kept
     },

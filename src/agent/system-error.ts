@@ -8,7 +8,7 @@ function isSystemError(error: unknown): error is NodeJS.ErrnoException {
 }
 
 /** What is known to happen, as a sentence; undefined for what nobody thought of. */
-export function sentenceOfTrouble(error: unknown): string | undefined {
+export function describeSystemError(error: unknown): string | undefined {
   if (error instanceof Failure) return error.message
   return isSystemError(error) ? `${error.message}; ${explainErrno(error.code ?? '')}` : undefined
 }

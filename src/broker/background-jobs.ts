@@ -1,7 +1,7 @@
 /** The background passes on the clock: each in its turn, none twice at once, and none that stops because one failed. */
 import { type Instant, microsPerSecond } from '#flows/instant'
-import type { PassAnswer } from '#store/store'
-import { judgeWaiting } from './audit/audit-pending-flows'
+import type { JobResult } from '#store/store'
+import { auditPendingFlows } from './audit/audit-pending-flows'
 import type { Broker } from './broker'
 import { repeat } from './clock'
 import { retireAgents, silentAfterSeconds } from './deleted-nodes'
@@ -9,16 +9,16 @@ import { rememberedDirectory } from './store-directory'
 
 type Pass = {
   readonly name: string
-  readonly run: (now: Instant) => Promise<PassAnswer<object>>
+  readonly run: (now: Instant) => Promise<JobResult<object>>
   /** What the metrics count, out of what the pass did. */
   readonly rows?: string
 }
 
 type Loop = { readonly firstAfterMs: number; readonly thenEveryMs: number; readonly passes: readonly Pass[] }
 
-export type PassLoops = { readonly stop: () => Promise<void> }
+export type BackgroundJobs = { readonly stop: () => Promise<void> }
 
-export function startPasses(broker: Broker): PassLoops {
+export function startBackgroundJobs(broker: Broker): BackgroundJobs {
   const loops = planLoops(broker).map(({ passes, ...timing }) =>
     repeat(broker.clock, timing, async () => {
       for (const pass of passes) await runPass(broker, pass)
@@ -104,7 +104,7 @@ function auditRun({ store, clock, settings, metrics }: Broker): Pass['run'] {
   return async (now) => {
     const answer = await store.passes.audit(now, {
       windowSeconds: settings.lateResolveWindowSeconds,
-      prepare: async (objects) => judgeWaiting(objects, await directory()),
+      prepare: async (objects) => auditPendingFlows(objects, await directory()),
     })
     if (answer.kind === 'done') metrics.auditDropped.inc(answer.done.lost)
     return answer

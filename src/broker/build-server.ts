@@ -13,10 +13,10 @@ import type { TSchema } from 'typebox'
 import { Compile } from 'typebox/compile'
 import { buildProblem, problemMediaType } from '#wire/problem'
 import type { App } from './app'
-import { type Guard, mayPass, recheckWhileOpen } from './auth/access'
+import { type Guard, isAuthorized, recheckWhileOpen } from './auth/access'
 import { addAllowedOrigins } from './auth/allow-origins'
 import { type Certificate, watchCertificate } from './auth/certificate'
-import { answerError, sendProblem } from './http/send-problem'
+import { sendError, sendProblem } from './http/send-problem'
 import type { Logger } from './log'
 import type { Metrics } from './metrics'
 import { documentRoute } from './routes/document-route'
@@ -59,7 +59,7 @@ export async function buildServer(parts: ServerParts, addRoutes: (app: App) => v
     trustProxy: trustedProxies?.join() ?? false,
     routerOptions: { maxParamLength: 1024 },
     frameworkErrors: (error, request, reply) => {
-      answerError(error, request, reply)
+      sendError(error, request, reply)
     },
     clientErrorHandler: (error, socket) => refuseOnSocket(error, socket),
   }).withTypeProvider<TypeBoxTypeProvider>()
@@ -68,7 +68,7 @@ export async function buildServer(parts: ServerParts, addRoutes: (app: App) => v
   app.setValidatorCompiler(compileValidator as FastifySchemaCompiler<TSchema>)
   // Answers are built from our own types: their schemas document them, and tests hold them to it.
   app.setSerializerCompiler(() => (value) => JSON.stringify(value))
-  app.setErrorHandler((error, request, reply) => answerError(error, request, reply))
+  app.setErrorHandler((error, request, reply) => sendError(error, request, reply))
   takeJsonAlone(app)
   if (parts.metrics !== undefined) countRequests(app, parts.metrics)
   // The UI's pages set their own policy. HSTS would also apply to other ports of the host, such as port-forwards.
@@ -81,7 +81,7 @@ export async function buildServer(parts: ServerParts, addRoutes: (app: App) => v
   await addAllowedOrigins(app, parts.allowedOrigins)
   await limitRate(app, settings)
   app.addHook('preParsing', async (request, reply, payload) => {
-    if (!(await mayPass(parts.guard, request, reply))) return reply as never
+    if (!(await isAuthorized(parts.guard, request, reply))) return reply as never
     recheckWhileOpen(parts.guard, request, reply)
     return payload
   })

@@ -1,7 +1,7 @@
 /** Recognizes the agents whose Node is deleted, and retires them. */
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { StoredAgent } from '#store/agents/agent-store'
-import type { PassAnswer } from '#store/store'
+import type { JobResult } from '#store/store'
 import type { Broker } from './broker'
 import { ingestLimits } from './ingest-batch'
 
@@ -16,7 +16,7 @@ export function isOfDeletedNode({ hasNode }: Pick<Broker, 'hasNode'>, agent: Sto
   return secondsSinceReport(agent, now) > silentAfterSeconds && hasNode?.(agent.node) === false
 }
 
-export async function retireAgents(broker: Broker, now: Instant): Promise<PassAnswer<{ readonly retired: number }>> {
+export async function retireAgents(broker: Broker, now: Instant): Promise<JobResult<{ readonly retired: number }>> {
   const { store, settings, log } = broker
   const gone = (await store.agents.list()).filter((agent) => isOfDeletedNode(broker, agent, now))
   for (const { node, lastReport } of gone) {

@@ -2,10 +2,10 @@
 import type { KnownPod, KnownService } from '#flows/directory'
 import type { Instant } from '#flows/instant'
 import { parseInstant } from '#flows/instant'
-import type { DeathReason, Labels } from '#flows/ip-owner'
-import type { PodAnswer, ServiceAnswer } from '#wire/owner-record'
+import type { Labels, TerminationReason } from '#flows/ip-owner'
+import type { PodOwnerRecord, ServiceOwnerRecord } from '#wire/owner-record'
 
-export function knownPod(pod: PodAnswer): KnownPod {
+export function knownPod(pod: PodOwnerRecord): KnownPod {
   return {
     namespace: pod.namespace,
     name: pod.name,
@@ -20,12 +20,12 @@ export function knownPod(pod: PodAnswer): KnownPod {
     lastSeen: instantOf(pod.lastSeen),
     isDead: pod.dead,
     diedAt: instantOf(pod.diedAt),
-    deathReason: pod.deathReason as DeathReason | null,
+    deathReason: pod.deathReason as TerminationReason | null,
     ports: null,
   }
 }
 
-export function knownService(service: ServiceAnswer): KnownService {
+export function knownService(service: ServiceOwnerRecord): KnownService {
   return {
     namespace: service.namespace,
     name: service.name,

@@ -1,7 +1,7 @@
 /** A posted batch, stored: rows that are wrong are named, the rest is kept. */
 import type { IncomingFlow } from '#flows/flow'
 import type { IngestLimits } from '#store/store'
-import type { BatchAnswer } from '#wire/batch-response'
+import type { BatchResponse } from '#wire/batch-response'
 import { parseTrafficRow } from '#wire/traffic-row'
 import type { Broker } from './broker'
 import { numberSettings, type Settings } from './settings'
@@ -12,10 +12,10 @@ export async function ingestBatch(
   { store, clock, settings, metrics, log }: Broker,
   rows: readonly unknown[],
   idempotencyKey: string | undefined,
-): Promise<BatchAnswer> {
+): Promise<BatchResponse> {
   const flows: IncomingFlow[] = []
   const places: number[] = []
-  const bad: BatchAnswer['bad'] = []
+  const bad: BatchResponse['bad'] = []
   rows.forEach((row, index) => {
     const parsed = parseTrafficRow(row)
     if (parsed.kind === 'bad') bad.push({ index, ...parsed.error })

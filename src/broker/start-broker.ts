@@ -10,8 +10,8 @@ import type { App } from './app'
 import { auditSlots } from './audit/audit-slots'
 import { type Guard, isLoopbackAddress, isLoopbackName } from './auth/access'
 import { kubernetesAuth } from './auth/kubernetes-auth'
-import type { TokenBook } from './auth/tokens'
-import { startPasses } from './background-jobs'
+import type { TokenRegistry } from './auth/tokens'
+import { startBackgroundJobs } from './background-jobs'
 import type { Broker } from './broker'
 import { buildServer, type ServerParts } from './build-server'
 import type { Clock } from './clock'
@@ -38,7 +38,7 @@ export type BrokerOptions = Pick<ServerParts, 'certificate' | 'trustedProxies'> 
   /** Opened by the caller; closed by the broker when it ends. */
   readonly store: Store
   readonly settings: Settings
-  readonly tokens: TokenBook
+  readonly tokens: TokenRegistry
   /** The cluster whose tokens are accepted. Closed by the caller. */
   readonly authCluster?: ClusterClient | undefined
   /** Rejects writes and runs no background jobs. */
@@ -67,7 +67,7 @@ const mostAudits = 2
 const jobGraceMs = 10_000
 
 export async function startBroker(options: BrokerOptions): Promise<RunningBroker> {
-  refuseOpenDoor(options)
+  requireAuthOffLoopback(options)
   const { store, settings, clock, log } = options
   const live = buildLiveFlows(store.listen)
   const audits = auditSlots(mostAudits)
@@ -112,7 +112,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   )
   app = server
   const port = await openPort(server, options.listen)
-  const passes = options.isReadOnly ? undefined : startPasses(broker)
+  const passes = options.isReadOnly ? undefined : startBackgroundJobs(broker)
   return {
     url: `${options.certificate ? 'https' : 'http'}://${printEndpoint(options.listen.address, port)}`,
     port,
@@ -146,7 +146,7 @@ function addRoutes(app: App, broker: Broker): void {
 }
 
 /** Before anything is opened: a door that everybody can walk through is not opened by accident. */
-export function refuseOpenDoor({
+export function requireAuthOffLoopback({
   listen,
   tokens,
   isInsecure,

@@ -2,7 +2,7 @@
 
 import type { Directory, KnownPod, KnownService } from '#flows/directory'
 import type { Store } from '#store/store'
-import { printPodAnswer, printServiceAnswer } from '#wire/owner-record'
+import { printPodOwner, printServiceOwner } from '#wire/owner-record'
 import type { Clock } from './clock'
 import { knownPod, knownService } from './directory-records'
 
@@ -10,10 +10,10 @@ import { knownPod, knownService } from './directory-records'
 export async function readStoreDirectory(store: Store): Promise<Directory> {
   const pods: KnownPod[] = []
   for await (const page of store.streamPods({ isDead: false }))
-    for (const pod of page) pods.push(knownPod(printPodAnswer(pod)))
+    for (const pod of page) pods.push(knownPod(printPodOwner(pod)))
   const services: KnownService[] = []
   for await (const page of store.streamServices({ withDeleted: true })) {
-    for (const service of page) services.push(knownService(printServiceAnswer(service)))
+    for (const service of page) services.push(knownService(printServiceOwner(service)))
   }
   return { pods, services, nodes: [], workloads: [] }
 }

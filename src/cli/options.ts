@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { explainBadIp, type Family, familyOf, type Ip, parseIp } from '#base/ip'
 import { parsePrefix, printPrefix } from '#base/prefix'
-import type { WalkProtocol } from '#model/path'
+import type { PathProtocol } from '#model/path'
 import { parseProtocol } from '#query/targets/target-syntax'
 import type { ProxySettings } from '#services/plan/proxy-settings'
 import type { ObjectFlags } from './input/read-inputs-objects'
@@ -96,7 +96,7 @@ export function addCoverageOption(command: Command): Command {
   return command.option('--ignore-unsupported', 'Ignore unreadable and unsupported input instead of reporting unknown')
 }
 
-export function asProtocol(text: string): WalkProtocol {
+export function asProtocol(text: string): PathProtocol {
   try {
     return parseProtocol(text)
   } catch {

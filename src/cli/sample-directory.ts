@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { Failure } from '#base/failure'
 
 /** As a path a person can repeat from the current folder. */
-export function sampleFolder(name: 'demo' | 'shop' | 'recorded-day'): string {
+export function sampleDirectory(name: 'demo' | 'shop' | 'recorded-day'): string {
   const places = [`../samples/${name}`, `../../samples/${name}`].map((place) =>
     fileURLToPath(new URL(place, import.meta.url)),
   )

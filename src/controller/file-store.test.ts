@@ -6,11 +6,11 @@ import { afterEach, expect, test } from 'vitest'
 import { openFileStore } from './file-store'
 import { type Controller, type ControllerClock, startController } from './start-controller'
 
-const folders: string[] = []
+const directories: string[] = []
 const controllers: Controller[] = []
 afterEach(async () => {
   for (const one of controllers.splice(0)) await one.stop()
-  for (const folder of folders.splice(0)) rmSync(folder, { recursive: true, force: true })
+  for (const directory of directories.splice(0)) rmSync(directory, { recursive: true, force: true })
 })
 
 const start = Date.parse('2026-10-15T12:05:00Z')
@@ -30,7 +30,7 @@ spec: {vpcAttachmentRef: {name: web-0}}
 
 function setUp() {
   const root = mkdtempSync(join(tmpdir(), 'portolan-controller-'))
-  folders.push(root)
+  directories.push(root)
   const place = { from: join(root, 'objects.yaml'), status: join(root, 'status') }
   writeFileSync(place.from, binding)
   return place

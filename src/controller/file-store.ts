@@ -2,15 +2,15 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { Failure } from '#base/failure'
-import { mergeStatuses, type Said } from '#enforce/merge-status'
+import { mergeStatuses, type StatusContribution } from '#enforce/merge-status'
 import type { Cluster } from '#model/cluster'
 import { readFrom } from '#sources/read-from'
 import type { ReadOptions } from '#sources/read-text'
-import { readStatusFolder } from '#sources/status-directory'
-import { watchFolders } from '#sources/watch-directories'
+import { readStatusDirectory } from '#sources/status-directory'
+import { watchDirectories } from '#sources/watch-directories'
 import { watchFiles } from '#sources/watch-files'
 import type { ObjectsRead, Watch, WatchHandlers } from '#sources/watch-source'
-import { makeStatusFolder, writeStatusFile } from '#sources/write-status-file'
+import { makeStatusDirectory, writeStatusFile } from '#sources/write-status-file'
 import { conditionFilePath } from '#wire/condition-patch'
 import type { ObjectStore } from './object-store'
 
@@ -30,8 +30,8 @@ export function openFileStore(options: FileStoreOptions): ObjectStore {
   return {
     async read() {
       const { value, findings } = await readFrom(from, options)
-      const said = status === undefined ? nothingSaid : readStatusFolder(status)
-      for (const trouble of said.troubles) options.say?.(trouble)
+      const said = status === undefined ? nothingSaid : readStatusDirectory(status)
+      for (const problem of said.troubles) options.say?.(problem)
       const isPartial = findings.some(({ code }) => unreadCodes.includes(code))
       if (status !== undefined && !isPartial) dropLost(status, value, said)
       return { cluster: mergeStatuses(value, said), findings, isPartial }
@@ -54,11 +54,11 @@ function startWatch(options: FileStoreOptions, handlers: WatchHandlers): Watch {
   let timer: NodeJS.Timeout | undefined
   let restMs = quietMs
   // A timer that is set already brings what is written until then, too.
-  const folders = watchFolders(() => {
+  const directories = watchDirectories(() => {
     timer ??= setTimeout(emit, restMs)
   })
   // What is not there cannot be watched.
-  if (status !== undefined) makeStatusFolder(status)
+  if (status !== undefined) makeStatusDirectory(status)
 
   function emit(): void {
     clearTimeout(timer)
@@ -70,16 +70,16 @@ function startWatch(options: FileStoreOptions, handlers: WatchHandlers): Watch {
     restMs = Math.max(quietMs, restPerRead * (performance.now() - began))
   }
 
-  function takeWithStatus(folder: string, read: ObjectsRead): void {
+  function takeWithStatus(directory: string, read: ObjectsRead): void {
     // Folders of agents that came meanwhile are watched from now on.
-    folders.watch([folder])
+    directories.watch([directory])
     try {
-      const said = readStatusFolder(folder)
-      for (const trouble of said.troubles) if (!told.has(trouble)) handlers.tell(trouble)
+      const said = readStatusDirectory(directory)
+      for (const problem of said.troubles) if (!told.has(problem)) handlers.tell(problem)
       told.clear()
-      for (const trouble of said.troubles) told.add(trouble)
+      for (const problem of said.troubles) told.add(problem)
       handlers.take({ ...read, cluster: mergeStatuses(read.cluster, said) })
-      if (!read.isPartial) dropLost(folder, read.cluster, said)
+      if (!read.isPartial) dropLost(directory, read.cluster, said)
     } catch (error) {
       if (!(error instanceof Failure)) throw error
       handlers.tell(error.message)
@@ -103,14 +103,14 @@ function startWatch(options: FileStoreOptions, handlers: WatchHandlers): Watch {
     },
     close() {
       clearTimeout(timer)
-      folders.close()
+      directories.close()
       objects.close()
     },
   }
 }
 
 /** With an API server conditions go with their object. */
-function dropLost(folder: string, cluster: Cluster, { conditions }: Pick<Said, 'conditions'>): void {
+function dropLost(directory: string, cluster: Cluster, { conditions }: Pick<StatusContribution, 'conditions'>): void {
   const kinds = {
     TrafficPolicy: cluster.trafficPolicies,
     TrafficPolicyBinding: cluster.trafficPolicyBindings,
@@ -118,7 +118,7 @@ function dropLost(folder: string, cluster: Cluster, { conditions }: Pick<Said, '
   }
   for (const { kind, metadata } of conditions) {
     if (kinds[kind].has(`${metadata.namespace}/${metadata.name}`)) continue
-    const path = join(folder, conditionFilePath({ kind, metadata }))
+    const path = join(directory, conditionFilePath({ kind, metadata }))
     try {
       rmSync(path, { force: true })
     } catch (cause) {

@@ -1,6 +1,6 @@
 /** Removes the status entries of deleted Nodes from TrafficPolicyBindings, because no agent is left to do it. */
 import type { Logger } from 'pino'
-import { momentOfStaleness, type NodeEntry } from '#enforce/condition-installed'
+import { type NodeEntry, staleDeadline } from '#enforce/condition-installed'
 import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-schema'
 import { type ClusterClient, statusOf } from '#sources/cluster/client'
 import { type ApiObject, objectKey, startInformer } from '#sources/cluster/informer'
@@ -40,7 +40,7 @@ export function startEntryPruner({ client, bindings, log, intervalMs = 2000 }: P
     const key = `${metadata.uid}/${entry.node}`
     if (!removed.has(key)) return true
     removed.set(key, performance.now())
-    return (momentOfStaleness(entry) ?? 0) <= Date.now()
+    return (staleDeadline(entry) ?? 0) <= Date.now()
   }
 
   async function prune(binding: ApiObject): Promise<void> {

@@ -4,7 +4,7 @@
  */
 import type { Logger } from 'pino'
 import { Failure } from '#base/failure'
-import { type JudgedObject, type SurveyOptions, surveyConditions } from '#enforce/compute-conditions'
+import { type ConditionOptions, computeConditions, type ObjectConditions } from '#enforce/compute-conditions'
 import { mergeStatuses } from '#enforce/merge-status'
 import type { ObjectsRead, Watch } from '#sources/watch-source'
 import { type ConditionPatch, printConditionPatch } from '#wire/condition-patch'
@@ -17,7 +17,7 @@ export type ControllerClock = {
   readonly after: (milliseconds: number, run: () => void) => () => void
 }
 
-export type ControllerOptions = SurveyOptions & {
+export type ControllerOptions = ConditionOptions & {
   readonly store: ObjectStore
   readonly clock: ControllerClock
   readonly log: Pick<Logger, 'info' | 'warn' | 'error'>
@@ -61,7 +61,7 @@ export function startController({ store, clock, log, ...options }: ControllerOpt
       return
     }
     const now = clock.now()
-    const survey = surveyConditions(objects.cluster, now, options)
+    const survey = computeConditions(objects.cluster, now, options)
     const failed = await writeAll(survey.objects.filter(({ isChanged }) => isChanged))
     const moments = [...(survey.nextAt === undefined ? [] : [survey.nextAt]), ...(failed ? [now + retryMs] : [])]
     retryMs = failed ? Math.min(2 * retryMs, longestRetryMs) : firstRetryMs
@@ -69,7 +69,7 @@ export function startController({ store, clock, log, ...options }: ControllerOpt
   }
 
   /** One that cannot be written keeps no other from being written. */
-  async function writeAll(changed: readonly JudgedObject[]): Promise<boolean> {
+  async function writeAll(changed: readonly ObjectConditions[]): Promise<boolean> {
     let failed = false
     for (const one of changed) {
       if (isStopped) break
@@ -98,7 +98,7 @@ export function startController({ store, clock, log, ...options }: ControllerOpt
       objects = read
       wake()
     },
-    tell: (trouble) => log.warn(trouble),
+    tell: (problem) => log.warn(problem),
   })
   const resync = (): void => {
     watch.refresh()
@@ -122,7 +122,7 @@ export function startController({ store, clock, log, ...options }: ControllerOpt
   }
 }
 
-export function patchOf({ kind, meta, conditions }: JudgedObject): ConditionPatch {
+export function patchOf({ kind, meta, conditions }: ObjectConditions): ConditionPatch {
   return printConditionPatch(kind, meta, conditions)
 }
 

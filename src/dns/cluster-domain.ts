@@ -4,19 +4,19 @@ import { listOf } from '#base/text'
 import { fqdn } from './domain-name'
 import { dnsFinding } from './findings'
 
-export const usualClusterDomain = 'cluster.local'
+export const defaultClusterDomain = 'cluster.local'
 
 /** Without one given it is the first zone of the Corefile, else the usual one. `zones` are folded, with the closing dot. */
 export function chooseClusterDomain(given: string | undefined, zones: readonly string[]): Parsed<string> {
   const [first] = zones
   const served = first === undefined || first === '.' ? undefined : first.slice(0, -1)
-  const value = given?.replace(/\.$/, '') ?? served ?? usualClusterDomain
+  const value = given?.replace(/\.$/, '') ?? served ?? defaultClusterDomain
   return { value, findings: compareDomain(value, zones, given === undefined) }
 }
 
 function compareDomain(domain: string, zones: readonly string[], isAssumed: boolean): readonly Finding[] {
   if (zones.length === 0) return []
-  if (isAssumed && domain !== usualClusterDomain) {
+  if (isAssumed && domain !== defaultClusterDomain) {
     const message = `the kubelets are assumed to use the cluster domain ${domain}, as the Corefile serves it`
     return [dnsFinding('dns.cluster-domain-assumed', { message, hint: 'pass --cluster-domain' })]
   }

@@ -3,9 +3,9 @@ import { countOf, listOf } from '#base/text'
 import type { DnsServer } from './build-dns-server'
 import { foldName, isWithin, labelsOf } from './domain-name'
 import { type Client, type DnsRecord, printRecordData, type Reply } from './record'
-import type { Ask, Heard } from './resolver/attempt'
+import type { DnsResponse, SendQuery } from './resolver/attempt'
 
-export type Asking = {
+export type QueryContext = {
   readonly typed: string
   readonly client?: Client
   /** Whether a folded name is that of a Service, as NAME.NAMESPACE, or one below it. */
@@ -13,7 +13,7 @@ export type Asking = {
 }
 
 /** The name as typed counts as answered outside; what the search list makes of it is assumed not to be there. */
-export function askCluster(server: DnsServer, { typed, client, isService }: Asking): Ask {
+export function queryCluster(server: DnsServer, { typed, client, isService }: QueryContext): SendQuery {
   const asTyped = foldName(typed)
   return (name, type) => {
     const reply = server.answer({ name, type, ...(client !== undefined && { client }) })
@@ -40,7 +40,7 @@ export function askCluster(server: DnsServer, { typed, client, isService }: Aski
 }
 
 /** A nameserver that is not the cluster's: it knows no name of the cluster. */
-export function askOutside(clusterZones: readonly string[], { typed, isService }: Asking): Ask {
+export function queryUpstream(clusterZones: readonly string[], { typed, isService }: QueryContext): SendQuery {
   const asTyped = foldName(typed)
   return (name) => {
     const folded = foldName(name)
@@ -51,7 +51,7 @@ export function askOutside(clusterZones: readonly string[], { typed, isService }
 }
 
 /** An empty resolv.conf: the C library asks 127.0.0.1, where a pod has no nameserver, and hears so at once. */
-export const askNobody: Ask = () => ({
+export const queryUnreachable: SendQuery = () => ({
   rcode: 'REFUSED',
   answers: [],
   isPositive: false,
@@ -59,7 +59,7 @@ export const askNobody: Ask = () => ({
 })
 
 /** musl sends to all nameservers at once; where these do not say the same, chance decides. */
-export function askBoth(cluster: Ask, outside: Ask): Ask {
+export function queryClusterAndUpstream(cluster: SendQuery, outside: SendQuery): SendQuery {
   return (name, type) => {
     const heard = cluster(name, type)
     const other = outside(name, type)
@@ -69,7 +69,7 @@ export function askBoth(cluster: Ask, outside: Ask): Ask {
   }
 }
 
-function hearReply({ rcode, answers, because, forwarded, unsure, by, isServiceName }: Reply): Heard {
+function hearReply({ rcode, answers, because, forwarded, unsure, by, isServiceName }: Reply): DnsResponse {
   const kept = by === 'kubernetes' || by === 'server' ? because : `${because} (plugin ${by})`
   const fitting = countFitting(answers)
   return {
@@ -96,10 +96,10 @@ function countFitting(answers: readonly DnsRecord[]): number {
 type Outside = {
   readonly isTyped: boolean
   readonly how: string
-  readonly isService: Asking['isService']
+  readonly isService: QueryContext['isService']
 }
 
-function hearOutside(name: string, { isTyped, how, isService }: Outside): Heard {
+function hearOutside(name: string, { isTyped, how, isService }: Outside): DnsResponse {
   if (!isTyped) return assumedMissing(`${how}; assumed absent: the name comes from the search list`)
   const absence = explainAbsence(name, isService)
   if (absence !== undefined) return assumedMissing(`${how}; assumed absent: ${absence}`)
@@ -108,14 +108,14 @@ function hearOutside(name: string, { isTyped, how, isService }: Outside): Heard 
 }
 
 /** Why no nameserver outside is taken to have the name. */
-export function explainAbsence(name: string, isService: Asking['isService']): string | undefined {
+export function explainAbsence(name: string, isService: QueryContext['isService']): string | undefined {
   const labels = labelsOf(name)
   if (labels.length < 2) return 'it has one label'
   if (labels.at(-1)?.toLowerCase() === 'svc') return 'external names do not end in svc'
   return isService?.(foldName(name)) === true ? 'it names a Service of the cluster' : undefined
 }
 
-function assumedMissing(because: string): Heard {
+function assumedMissing(because: string): DnsResponse {
   return { rcode: 'NXDOMAIN', answers: [], isPositive: false, because, isAssumed: true }
 }
 
@@ -123,7 +123,7 @@ function assumedMissing(because: string): Heard {
 const longestData = 48
 
 /** `10.96.0.20`, `NXDOMAIN`, `no records`: what one attempt brought, in short. */
-export function describeHeard({ rcode, answers, isForwarded }: Heard): string {
+export function describeResponse({ rcode, answers, isForwarded }: DnsResponse): string {
   if (rcode !== 'NOERROR') return rcode
   const data = listOf(answers.map(printRecordData))
   if (answers.length > 0) return data.length > longestData ? countOf(answers.length, 'record') : data

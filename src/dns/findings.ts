@@ -101,7 +101,7 @@ export const findingCodes = {
 
 export type DnsFindingCode = keyof typeof findingCodes
 
-type Told = {
+type Reported = {
   readonly message: string
   readonly origin?: Origin
   readonly object?: ObjectRef
@@ -109,11 +109,11 @@ type Told = {
   readonly hint?: string
 }
 
-export function dnsFinding(code: DnsFindingCode, told: Told): Finding {
+export function dnsFinding(code: DnsFindingCode, told: Reported): Finding {
   return { code, severity: findingCodes[code].severity, ...told }
 }
 
 /** A finding about the Corefile. */
-export function corefileFinding(code: DnsFindingCode, told: Told): Finding {
+export function corefileFinding(code: DnsFindingCode, told: Reported): Finding {
   return dnsFinding(code, { object: { kind: 'ConfigMap', namespace: 'kube-system', name: 'coredns' }, ...told })
 }

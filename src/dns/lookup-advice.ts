@@ -1,16 +1,16 @@
 /** How a lookup could cost fewer questions: each suggestion is tried and counted before it is made. */
 import { countOf } from '#base/text'
 import { foldName } from './domain-name'
-import { type Ask, countQueries, type Resolution } from './resolver/attempt'
+import { countQueries, type Resolution, type SendQuery } from './resolver/attempt'
 import { type Lookup, resolveName } from './resolver/resolve-name'
 import type { ResolverSettings } from './resolver/resolver-settings'
 
 export type Advice = { readonly change: string; readonly queries: number; readonly sentence: string }
 
-export type Priced = { readonly lookup: Lookup; readonly settings: ResolverSettings; readonly ask: Ask }
+export type LookupCost = { readonly lookup: Lookup; readonly settings: ResolverSettings; readonly ask: SendQuery }
 
 /** Only changes that lead to the same name are suggested. */
-export function adviseLookup(priced: Priced, resolution: Resolution): readonly Advice[] {
+export function adviseLookup(priced: LookupCost, resolution: Resolution): readonly Advice[] {
   const { found } = resolution
   if (found === undefined) return []
   const now = countQueries(resolution.attempts)
@@ -18,7 +18,7 @@ export function adviseLookup(priced: Priced, resolution: Resolution): readonly A
   return [withDot(priced, found), withNdots(priced, found), withOneType(priced, found)].filter(isBetter)
 }
 
-function withDot({ lookup, settings, ask }: Priced, found: string): Advice | undefined {
+function withDot({ lookup, settings, ask }: LookupCost, found: string): Advice | undefined {
   const queries = costOf({ lookup: { ...lookup, name: found }, settings, ask }, found)
   if (queries === undefined) return undefined
   const isTyped = foldName(lookup.name) === foldName(found)
@@ -29,7 +29,7 @@ function withDot({ lookup, settings, ask }: Priced, found: string): Advice | und
 }
 
 /** The largest ndots that costs least: short names keep their search list. */
-function withNdots(priced: Priced, found: string): Advice | undefined {
+function withNdots(priced: LookupCost, found: string): Advice | undefined {
   const { settings } = priced
   let best: { readonly ndots: number; readonly queries: number } | undefined
   for (let ndots = settings.ndots - 1; ndots >= 1; ndots--) {
@@ -46,7 +46,7 @@ function withNdots(priced: Priced, found: string): Advice | undefined {
   return { change: `ndots:${ndots}`, queries, sentence }
 }
 
-function withOneType(priced: Priced, found: string): Advice | undefined {
+function withOneType(priced: LookupCost, found: string): Advice | undefined {
   const { lookup, settings } = priced
   if (!lookup.types.includes('AAAA') || lookup.types.length < 2) return undefined
   const queries = costOf({ ...priced, lookup: { name: found, types: ['A'] } }, found)
@@ -55,7 +55,7 @@ function withOneType(priced: Priced, found: string): Advice | undefined {
   return { change: 'ipv4-only', queries, sentence: `an IPv4-only lookup with a trailing dot needs ${queries} (${how})` }
 }
 
-function costOf({ lookup, settings, ask }: Priced, wanted: string): number | undefined {
+function costOf({ lookup, settings, ask }: LookupCost, wanted: string): number | undefined {
   const { found, attempts } = resolveName(lookup, settings, ask)
   return found !== undefined && foldName(found) === foldName(wanted) ? countQueries(attempts) : undefined
 }

@@ -2,7 +2,7 @@
 
 import { printTable, type TerminalStyle } from '#base/terminal'
 import { countOf, listOf, plainText } from '#base/text'
-import { describeHeard } from './cluster-responses'
+import { describeResponse } from './cluster-responses'
 import { printRecord, printRecordData } from './record'
 import type { ClusterResolution } from './resolve-in-cluster'
 import type { Attempt } from './resolver/attempt'
@@ -112,7 +112,7 @@ function printAttempts(attempts: readonly Attempt[], style: TerminalStyle): stri
     attempt.name,
     attempt.type,
     ...(isRepeated ? [`${attempt.sends}×`] : []),
-    attempt.isAssumed === true ? 'unknown' : describeHeard(attempt),
+    attempt.isAssumed === true ? 'unknown' : describeResponse(attempt),
     attempt.because,
   ])
   return printTable(header, rows, { ...style, indent: 2 })

@@ -12,7 +12,7 @@ export type ServiceRecord = Owned & {
   readonly target: string
 }
 export type TextRecord = Owned & { readonly type: 'TXT'; readonly text: string }
-export type StartRecord = Owned & {
+export type SoaRecord = Owned & {
   readonly type: 'SOA'
   readonly nameserver: string
   readonly mailbox: string
@@ -23,7 +23,7 @@ export type StartRecord = Owned & {
   readonly minimum: number
 }
 
-export type DnsRecord = AddressRecord | PointerRecord | ServiceRecord | TextRecord | StartRecord
+export type DnsRecord = AddressRecord | PointerRecord | ServiceRecord | TextRecord | SoaRecord
 
 export type Rcode = 'NOERROR' | 'FORMERR' | 'SERVFAIL' | 'NXDOMAIN' | 'NOTIMP' | 'REFUSED'
 

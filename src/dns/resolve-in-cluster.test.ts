@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { selectSlices } from '#services/endpointslices/select-slices'
 import { buildFrom, type Raw, rawService } from '../../test/support/raw-objects'
 import { buildDnsServer } from './build-dns-server'
-import { standIn } from './plugins/synthetic-answers'
+import { syntheticAnswer } from './plugins/synthetic-answers'
 import { resolutionJson } from './print-resolution-json'
 import { type ClusterLookup, resolveInCluster } from './resolve-in-cluster'
 import { noteResolver } from './resolver/note-resolver'
@@ -228,7 +228,7 @@ describe('JSON', () => {
 })
 
 describe('stand-ins for a real client', () => {
-  const outside = standIn({ clusterZones: server.clusterZones, searches: usual.conf.searches })
+  const outside = syntheticAnswer({ clusterZones: server.clusterZones, searches: usual.conf.searches })
   const hear = (name: string, type = 'A') => {
     const question = { name, type }
     const { rcode, answers } = outside(question, server.answer(question))
@@ -236,7 +236,7 @@ describe('stand-ins for a real client', () => {
   }
 
   test('are none for the short name of a Service', () => {
-    const knowing = standIn({
+    const knowing = syntheticAnswer({
       clusterZones: server.clusterZones,
       searches: [],
       isService: (name) => isServiceName(name, cluster),

@@ -1,11 +1,11 @@
 /** A pod's lookup from the name it types to the answer: its resolv.conf, its C library, and the DNS of its cluster. */
 import { canonicalIp } from '#base/ip'
 import type { DnsServer } from './build-dns-server'
-import { askBoth, askCluster, askNobody, askOutside } from './cluster-responses'
+import { queryCluster, queryClusterAndUpstream, queryUnreachable, queryUpstream } from './cluster-responses'
 import { fqdn } from './domain-name'
 import { type Advice, adviseLookup } from './lookup-advice'
 import type { Client, DnsRecord } from './record'
-import { type Ask, type Attempt, countQueries, type Resolution } from './resolver/attempt'
+import { type Attempt, countQueries, type Resolution, type SendQuery } from './resolver/attempt'
 import type { DnsSource } from './resolver/form-resolv-conf'
 import { type HostsEntry, lookUpHosts } from './resolver/pod-hosts'
 import { printResolvConf, type ResolvConf } from './resolver/resolv-conf'
@@ -31,7 +31,7 @@ export type ClusterLookup = {
 export type Outcome = 'resolved' | 'forwarded' | 'not-found' | 'failed' | 'unknown'
 
 /** How the pod's nameservers stand to the cluster's DNS: of several, glibc hears the first as long as that says anything. */
-export type Asks = 'cluster' | 'outside' | 'cluster-first' | 'outside-first' | 'nobody'
+export type QueryTarget = 'cluster' | 'outside' | 'cluster-first' | 'outside-first' | 'nobody'
 
 export type ClusterResolution = {
   readonly lookup: ClusterLookup
@@ -47,7 +47,7 @@ export type ClusterResolution = {
   readonly passes?: number
   readonly unsure: readonly string[]
   readonly advice: readonly Advice[]
-  readonly asks: Asks
+  readonly asks: QueryTarget
   /** The line of /etc/hosts that answered without a question. */
   readonly hostsEntry?: HostsEntry
 }
@@ -62,7 +62,7 @@ export function resolveInCluster(server: DnsServer, lookup: ClusterLookup): Clus
   const { name: typed, client, isService } = lookup
   const asking = { typed, ...(client !== undefined && { client }), ...(isService !== undefined && { isService }) }
   const zones = [...server.clusterZones, fqdn(lookup.clusterDomain)]
-  const ask = chooseAsk(base, askCluster(server, asking), askOutside(zones, asking))
+  const ask = chooseAsk(base, queryCluster(server, asking), queryUpstream(zones, asking))
   const asked = { name: lookup.name, types }
   const resolution = resolveName(asked, settings, ask)
   const { attempts, found, seconds, passes } = resolution
@@ -82,25 +82,29 @@ export function resolveInCluster(server: DnsServer, lookup: ClusterLookup): Clus
   }
 }
 
-function chooseAsk({ asks, settings }: { asks: Asks; settings: ResolverSettings }, cluster: Ask, outside: Ask): Ask {
+function chooseAsk(
+  { asks, settings }: { asks: QueryTarget; settings: ResolverSettings },
+  cluster: SendQuery,
+  outside: SendQuery,
+): SendQuery {
   switch (asks) {
     case 'cluster':
       return cluster
     case 'outside':
       return outside
     case 'nobody':
-      return askNobody
+      return queryUnreachable
     case 'cluster-first':
-      return settings.libc === 'musl' ? askBoth(cluster, outside) : cluster
+      return settings.libc === 'musl' ? queryClusterAndUpstream(cluster, outside) : cluster
     case 'outside-first':
-      return settings.libc === 'musl' ? askBoth(cluster, outside) : outside
+      return settings.libc === 'musl' ? queryClusterAndUpstream(cluster, outside) : outside
     default:
       return asks satisfies never
   }
 }
 
 /** The cluster's policy leads to its DNS; other nameservers are compared with its addresses. */
-function whomItAsks({ source, clusterDns, conf }: ClusterLookup, { nameservers }: ResolverSettings): Asks {
+function whomItAsks({ source, clusterDns, conf }: ClusterLookup, { nameservers }: ResolverSettings): QueryTarget {
   if (source === 'none' && conf.nameservers.length === 0) return 'nobody'
   const own =
     source === 'cluster' ? [...clusterDns, ...conf.nameservers.slice(0, Math.max(1, clusterDns.length))] : clusterDns

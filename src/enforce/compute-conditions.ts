@@ -3,21 +3,28 @@ import { compareText } from '#base/text'
 import { describeProblems } from '#bpf/traffic-policy/compile-policy'
 import { compareBindings } from '#bpf/traffic-policy/lint-traffic-policies'
 import type { Cluster } from '#model/cluster'
-import type { JudgedKind } from '#model/condition-schema'
+import type { KindWithConditions } from '#model/condition-schema'
 import { keyOf, type Meta } from '#model/meta'
 import type { Problem, TrafficPolicyBinding } from '#model/traffic-policy'
-import { type Condition, controllerTypes, datedConditions, type Judgement } from './condition'
+import { type Condition, controllerTypes, datedConditions, type UndatedCondition } from './condition'
 import {
+  enforcingCondition,
   type InstalledFacts,
-  judgeEnforcing,
-  judgeInstalled,
-  momentOfStaleness,
+  installedCondition,
   type NodeEntry,
+  staleDeadline,
 } from './condition-installed'
-import { judgeEdgeService, judgePolicy, judgeResolved, type Resolver, refused, resolverOf } from './condition-resolved'
+import {
+  edgeServiceCondition,
+  policyCondition,
+  type Resolver,
+  refused,
+  resolvedCondition,
+  resolverOf,
+} from './condition-resolved'
 
-export type JudgedObject = {
-  readonly kind: JudgedKind
+export type ObjectConditions = {
+  readonly kind: KindWithConditions
   readonly meta: Meta
   readonly conditions: readonly Condition[]
   /** False where the conditions are, time and all, what the object holds already. */
@@ -25,8 +32,8 @@ export type JudgedObject = {
 }
 
 /** `objects` by namespace and name. */
-export type Survey = {
-  readonly objects: readonly JudgedObject[]
+export type ClusterConditions = {
+  readonly objects: readonly ObjectConditions[]
   /** When an answer changes with no object changing: the first heartbeat to turn stale, in milliseconds since the epoch. */
   readonly nextAt?: number
 }
@@ -36,48 +43,56 @@ export type TrafficObjects = Pick<
   'trafficPolicies' | 'trafficPolicyBindings' | 'vpcAttachments' | 'edgeServices'
 >
 
-export type SurveyOptions = {
+export type ConditionOptions = {
   /** False if the agents run without TrafficPolicy. */
   readonly trafficPolicy?: boolean
 }
 
 /** Each object's status is what is written of it: by its nodes, and by the controller before. */
-export function surveyConditions(cluster: TrafficObjects, now: number, options: SurveyOptions = {}): Survey {
+export function computeConditions(
+  cluster: TrafficObjects,
+  now: number,
+  options: ConditionOptions = {},
+): ClusterConditions {
   const isDisabled = options.trafficPolicy === false
   const resolve = resolverOf(cluster)
   const losers = findLosers(cluster)
   const moments: number[] = []
-  const dated = (kind: JudgedKind, object: Judged, judged: readonly Judgement[]): JudgedObject => {
+  const dated = (
+    kind: KindWithConditions,
+    object: Evaluated,
+    evaluated: readonly UndatedCondition[],
+  ): ObjectConditions => {
     const { meta, generation, status } = object
     const before = status?.conditions ?? []
-    const conditions = datedConditions(judged, { before, generation, now })
+    const conditions = datedConditions(evaluated, { before, generation, now })
     return { kind, meta, conditions, isChanged: !isSame(before, conditions) }
   }
   const policies = [...cluster.trafficPolicies.values()].map((policy) =>
-    dated('TrafficPolicy', policy, [judgePolicy(resolve, policy)]),
+    dated('TrafficPolicy', policy, [policyCondition(resolve, policy)]),
   )
   const bindings = [...cluster.trafficPolicyBindings.values()].map((binding) => {
     const nodes = factsOf(cluster, binding, { resolve, now, isDisabled })
     for (const { entry } of nodes) {
-      const staleAt = entry && momentOfStaleness(entry)
+      const staleAt = entry && staleDeadline(entry)
       if (staleAt !== undefined && staleAt > now) moments.push(staleAt)
     }
     const facts = worstNode(nodes)
     const winner = losers.get(keyOf(binding.meta))
-    return dated('TrafficPolicyBinding', binding, judgeBinding(binding, { resolve, facts, winner, cluster }))
+    return dated('TrafficPolicyBinding', binding, evaluateBinding(binding, { resolve, facts, winner, cluster }))
   })
   const services = [...cluster.edgeServices.values()].map((service) =>
-    dated('EdgeService', service, [judgeEdgeService(resolve, service)]),
+    dated('EdgeService', service, [edgeServiceCondition(resolve, service)]),
   )
   const objects = [...policies, ...bindings, ...services].sort(compareObjects)
   return moments.length === 0 ? { objects } : { objects, nextAt: moments.reduce((a, b) => Math.min(a, b)) }
 }
 
-function compareObjects({ meta: one }: JudgedObject, { meta: other }: JudgedObject): number {
+function compareObjects({ meta: one }: ObjectConditions, { meta: other }: ObjectConditions): number {
   return compareText(one.namespace, other.namespace) || compareText(one.name, other.name)
 }
 
-type Judged = {
+type Evaluated = {
   readonly meta: Meta
   readonly generation: number
   readonly status?: { readonly conditions?: readonly Condition[] }
@@ -92,22 +107,22 @@ type Judging = {
   readonly cluster: TrafficObjects
 }
 
-function judgeBinding(
+function evaluateBinding(
   binding: TrafficPolicyBinding,
   { resolve, facts, winner, cluster }: Judging,
-): readonly Judgement[] {
+): readonly UndatedCondition[] {
   const { meta, spec, problems } = binding
   if (spec === undefined || facts === undefined) {
     return (['Resolved', 'Installed', 'Enforcing'] as const).map((type) => ({ type, ...refused(problems) }))
   }
   const lost = cluster.vpcAttachments.has(facts.attachment) ? {} : { lostAttachment: facts.attachment }
-  const resolved = judgeResolved(resolve, { namespace: meta.namespace, refs: spec, ...lost })
+  const resolved = resolvedCondition(resolve, { namespace: meta.namespace, refs: spec, ...lost })
   if (winner !== undefined) return [...resolved, ...conflicts(facts.attachment, winner)]
-  const installed = judgeInstalled(facts)
-  return [...resolved, installed, judgeEnforcing(installed, facts)]
+  const installed = installedCondition(facts)
+  return [...resolved, installed, enforcingCondition(installed, facts)]
 }
 
-function conflicts(attachment: string, winner: string): readonly Judgement[] {
+function conflicts(attachment: string, winner: string): readonly UndatedCondition[] {
   const reason = 'Conflict'
   const message = `VPCAttachment ${attachment} is bound by TrafficPolicyBinding ${winner}, which is older and takes precedence; delete one of the two, or bind another attachment`
   const not = { status: 'False', reason, message } as const
@@ -154,7 +169,7 @@ function factsOf(
 /** The binding is enforcing only if every node is. */
 function worstNode(nodes: readonly InstalledFacts[]): InstalledFacts | undefined {
   return (
-    nodes.find((one) => judgeInstalled(one).status !== 'True') ??
+    nodes.find((one) => installedCondition(one).status !== 'True') ??
     nodes.find((one) => one.entry?.mode !== 'Enforce') ??
     nodes[0]
   )

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { parseCluster } from '#manifests/parse-cluster'
 import type { Cluster } from '#model/cluster'
-import { type JudgedObject, surveyConditions } from './compute-conditions'
+import { computeConditions, type ObjectConditions } from './compute-conditions'
 import type { Condition } from './condition'
 import { staleAfterMs } from './condition-installed'
 
@@ -46,8 +46,8 @@ function world({ node = 'n1', podUid, generation = 3, entries }: World): Cluster
   return value
 }
 
-function bindingOf(cluster: Cluster, now: number): JudgedObject {
-  const found = surveyConditions(cluster, now).objects.find(({ kind }) => kind === 'TrafficPolicyBinding')
+function bindingOf(cluster: Cluster, now: number): ObjectConditions {
+  const found = computeConditions(cluster, now).objects.find(({ kind }) => kind === 'TrafficPolicyBinding')
   if (found === undefined) throw new Error('there is no binding')
   return found
 }
@@ -60,7 +60,7 @@ const shortOf = (conditions: readonly Condition[], ...types: readonly string[]):
 
 /** What a controller would leave behind: the objects with the conditions it writes. */
 function written(cluster: Cluster, now: number): Cluster {
-  const { objects } = surveyConditions(cluster, now)
+  const { objects } = computeConditions(cluster, now)
   const conditionsOf = (kind: string, name: string) =>
     objects.find((one) => one.kind === kind && one.meta.name === name)?.conditions ?? []
   const bindings = [...cluster.trafficPolicyBindings].map(
@@ -166,9 +166,9 @@ describe.each(cases)('case %s', (_, given, installed, enforcing, message) => {
 
   test('62: a controller that starts anew says the same, and has nothing to write', () => {
     const left = written(cluster, start)
-    expect(surveyConditions(left, start).objects.map(({ isChanged }) => isChanged)).toEqual([false, false])
-    const { nextAt = start + 1 } = surveyConditions(left, start)
-    const later = surveyConditions(left, nextAt - 1)
+    expect(computeConditions(left, start).objects.map(({ isChanged }) => isChanged)).toEqual([false, false])
+    const { nextAt = start + 1 } = computeConditions(left, start)
+    const later = computeConditions(left, nextAt - 1)
     expect(later.objects.filter(({ isChanged }) => isChanged)).toEqual([])
     expect(bindingOf(left, nextAt - 1).conditions).toEqual(bindingOf(cluster, start).conditions)
   })
@@ -182,17 +182,17 @@ test('61: a heartbeat of 24 min 59 s is fresh, one of 25 min 0 s is stale, and t
     'True/Enforcing',
   ])
   expect(bindingOf(cluster, last).isChanged).toBe(false)
-  const { nextAt = 0 } = surveyConditions(cluster, last)
+  const { nextAt = 0 } = computeConditions(cluster, last)
   expect(new Date(nextAt).toISOString()).toBe('2026-10-15T12:30:00.000Z')
   const stale = bindingOf(cluster, nextAt)
   expect(shortOf(stale.conditions, 'Installed', 'Enforcing')).toEqual(['False/Stale', 'False/Stale'])
   expect(stale.isChanged).toBe(true)
-  expect(surveyConditions(cluster, nextAt).nextAt).toBeUndefined()
+  expect(computeConditions(cluster, nextAt).nextAt).toBeUndefined()
 })
 
 test('the next survey is due when the first heartbeat of any replica turns stale', () => {
   const entries = [entry({}), entry({ node: 'n2', heartbeat: '2026-10-15T12:00:00Z' })]
-  expect(surveyConditions(world({ podUid: 'p', entries }), start).nextAt).toBe(Date.parse('2026-10-15T12:25:00Z'))
+  expect(computeConditions(world({ podUid: 'p', entries }), start).nextAt).toBe(Date.parse('2026-10-15T12:25:00Z'))
 })
 
 test.each([
@@ -200,7 +200,7 @@ test.each([
   ['Stale', { node: null, entries: [entry({ hasPods: true })] }],
   ['NoNodes', { node: null, entries: [] }],
 ])('with enforcement disabled, a binding is %s and the message names the Helm value', (reason, given) => {
-  const { objects } = surveyConditions(world(given), start, { trafficPolicy: false })
+  const { objects } = computeConditions(world(given), start, { trafficPolicy: false })
   expect(objects.flatMap(({ conditions }) => conditions).find(({ type }) => type === 'Enforcing')).toMatchObject({
     status: 'False',
     reason,
@@ -243,7 +243,7 @@ test('of two bindings of one attachment the older counts, and the other has a Co
       binding('b', '2026-10-01T00:00:00Z'),
     ].join('---\n'),
   )
-  const found = surveyConditions(value, start).objects.map(({ meta, conditions }) => [
+  const found = computeConditions(value, start).objects.map(({ meta, conditions }) => [
     meta.name,
     ...shortOf(conditions, 'Installed', 'Enforcing', 'Conflict'),
   ])
@@ -256,17 +256,17 @@ test('of two bindings of one attachment the older counts, and the other has a Co
 test('58: a status that cannot be read is no missing node: the condition says what is wrong with it, and where', () => {
   const attachment = `${head}kind: VPCAttachment\nmetadata: {namespace: tenant, name: web-0}\n`
   const binding = `${head}kind: TrafficPolicyBinding\nmetadata: {namespace: tenant, name: web-0}\nspec: {vpcAttachmentRef: {name: web-0}}\n`
-  const judge = (status: string, ofBinding = '') => {
+  const evaluator = (status: string, ofBinding = '') => {
     const { value } = parseCluster([attachment + status, binding + ofBinding].join('---\n'))
     const installed = bindingOf(value, start).conditions.find(({ type }) => type === 'Installed')
     return `${installed?.reason}: ${installed?.message}`
   }
-  expect(judge('status: {node: 7}\n')).toMatch(
+  expect(evaluator('status: {node: 7}\n')).toMatch(
     /^NoNodes: the status of VPCAttachment tenant\/web-0 cannot be read.*: status\.node: .*; /,
   )
-  expect(judge('status: nothing\n')).toMatch(/^NoNodes: the status of VPCAttachment .* cannot be read.*: status: /)
-  expect(judge('status: {}\n')).toMatch(/^NoNodes: VPCAttachment tenant\/web-0 is on no node; annotate/)
-  expect(judge('status: {node: n1}\n', 'status: {nodes: 3}\n')).toMatch(
+  expect(evaluator('status: nothing\n')).toMatch(/^NoNodes: the status of VPCAttachment .* cannot be read.*: status: /)
+  expect(evaluator('status: {}\n')).toMatch(/^NoNodes: VPCAttachment tenant\/web-0 is on no node; annotate/)
+  expect(evaluator('status: {node: n1}\n', 'status: {nodes: 3}\n')).toMatch(
     /^Pending: the binding status from n1 cannot be read: status\.nodes: .*; /,
   )
 })

@@ -5,7 +5,7 @@
 import { defaultDenyAll } from '#bpf/traffic-policy/default-deny-all'
 import type { Direction } from '#bpf/traffic-policy/entry'
 import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-schema'
-import type { Judgement } from './condition'
+import type { UndatedCondition } from './condition'
 import type { InstalledPolicy } from './plan-direction'
 import type { Resolution } from './resolve-reference'
 
@@ -34,7 +34,7 @@ export type InstalledFacts = {
   readonly now: number
 }
 
-type Answer = Pick<Judgement, 'reason' | 'message'>
+type Answer = Pick<UndatedCondition, 'reason' | 'message'>
 type Test = (facts: InstalledFacts & { readonly node: string; readonly entry: NodeEntry }) => Answer | undefined
 
 const directions = ['ingress', 'egress'] as const
@@ -42,7 +42,7 @@ const directions = ['ingress', 'egress'] as const
 /** The first that holds decides: an entry that is stale describes nothing any more, also where it says Failed. */
 const tests: readonly Test[] = [testStale, testFailed, testPending]
 
-export function judgeInstalled(facts: InstalledFacts): Judgement {
+export function installedCondition(facts: InstalledFacts): UndatedCondition {
   const { reason, message } = whyNotInstalled(facts) ?? {
     reason: 'Installed',
     message: `${facts.node} has installed both directions of binding generation ${facts.generation}`,
@@ -88,7 +88,7 @@ function whyDisabled({ entry }: InstalledFacts): Answer {
 }
 
 function testStale({ node, entry, now }: Parameters<Test>[0]): Answer | undefined {
-  const staleAt = momentOfStaleness(entry)
+  const staleAt = staleDeadline(entry)
   if (staleAt !== undefined && now < staleAt) return undefined
   const since = entry.heartbeatTime === undefined ? 'has sent no heartbeat' : `last reported at ${entry.heartbeatTime}`
   return {
@@ -98,7 +98,7 @@ function testStale({ node, entry, now }: Parameters<Test>[0]): Answer | undefine
 }
 
 /** When the entry turns stale, in milliseconds since the epoch; undefined where it has no readable heartbeat. */
-export function momentOfStaleness({ heartbeatTime }: NodeEntry): number | undefined {
+export function staleDeadline({ heartbeatTime }: NodeEntry): number | undefined {
   const beat = Date.parse(heartbeatTime ?? '')
   return Number.isNaN(beat) ? undefined : beat + staleAfterMs
 }
@@ -159,7 +159,7 @@ const modeMessages: Readonly<Record<Mode, string>> = {
 }
 
 /** Only True means protected. An entry without a mode is of an older writer: unknown. */
-export function judgeEnforcing(installed: Judgement, { node, entry }: InstalledFacts): Judgement {
+export function enforcingCondition(installed: UndatedCondition, { node, entry }: InstalledFacts): UndatedCondition {
   if (installed.status !== 'True') return { ...installed, type: 'Enforcing' }
   const mode = entry?.mode ?? 'Unknown'
   const isEnforcing = mode === 'Enforce'

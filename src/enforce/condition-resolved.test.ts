@@ -1,7 +1,7 @@
 /** Whether references resolve: of bindings, of EdgeServices (cases 65 and 68), and of policies themselves. */
 import { expect, test } from 'vitest'
 import { parseCluster } from '#manifests/parse-cluster'
-import { surveyConditions } from './compute-conditions'
+import { computeConditions } from './compute-conditions'
 
 const head = 'apiVersion: portolan.dev/v1alpha1\n'
 const policy = (name: string, spec = '{rules: [{name: a, action: Deny}]}', namespace = 'tenant'): string =>
@@ -14,7 +14,7 @@ const service = (trafficPolicy: string): string =>
 
 function conditionsOf(kind: string, ...texts: readonly string[]): readonly string[] {
   const { value } = parseCluster(texts.join('---\n'))
-  const { objects } = surveyConditions(value, 0)
+  const { objects } = computeConditions(value, 0)
   return objects
     .filter((one) => one.kind === kind)
     .flatMap(({ conditions }) =>

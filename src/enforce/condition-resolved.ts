@@ -4,7 +4,7 @@ import type { Cluster } from '#model/cluster'
 import { keyOf } from '#model/meta'
 import type { EdgeService, Problem, TrafficPolicy } from '#model/traffic-policy'
 import { reservedPolicyName } from '#model/traffic-policy-schema'
-import type { Judgement } from './condition'
+import type { UndatedCondition } from './condition'
 import { isOwnedByController, type Resolution, resolveReference } from './resolve-reference'
 
 type References = {
@@ -12,7 +12,7 @@ type References = {
   readonly egressPolicyRef?: { readonly name: string }
 }
 
-type Answer = Pick<Judgement, 'status' | 'reason' | 'message'>
+type Answer = Pick<UndatedCondition, 'status' | 'reason' | 'message'>
 
 /** Resolves one reference of a namespace; a survey gives one that compiles each policy once. */
 export type Resolver = (namespace: string, reference: { readonly name: string } | undefined) => Resolution
@@ -68,10 +68,10 @@ function together({ ingress, egress }: Both): Answer {
 }
 
 /** `Resolved` speaks of both directions and of the attachment, `IngressResolved` and `EgressResolved` of one each. */
-export function judgeResolved(
+export function resolvedCondition(
   resolve: Resolver,
   { namespace, refs, lostAttachment }: ResolvedFacts,
-): readonly Judgement[] {
+): readonly UndatedCondition[] {
   const both = answersOf(resolve, namespace, refs)
   const lost = {
     status: 'False',
@@ -93,7 +93,7 @@ export type ResolvedFacts = {
 }
 
 /** The service's own namespace alone is asked: the provider has no say. */
-export function judgeEdgeService(resolve: Resolver, { meta, spec, problems }: EdgeService): Judgement {
+export function edgeServiceCondition(resolve: Resolver, { meta, spec, problems }: EdgeService): UndatedCondition {
   const type = 'TrafficPolicyResolved'
   if (spec === undefined) return { type, ...refused(problems) }
   return { type, ...together(answersOf(resolve, meta.namespace, spec.trafficPolicy ?? {})) }
@@ -106,7 +106,7 @@ export function refused(problems: readonly Problem[]): Answer {
 }
 
 /** By its own name the reserved one resolves to the built-in policy, so that a tenant's is looked at first. */
-export function judgePolicy(resolve: Resolver, { meta }: TrafficPolicy): Judgement {
+export function policyCondition(resolve: Resolver, { meta }: TrafficPolicy): UndatedCondition {
   const type = 'Valid'
   const resolution = resolve(meta.namespace, { name: meta.name })
   if (resolution.kind === 'policy') {

@@ -3,8 +3,8 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseCluster } from '#manifests/parse-cluster'
 import type { Cluster } from '#model/cluster'
-import { bindingStates, modeWords } from '#model/traffic-policy-binding-schema'
-import { surveyConditions } from './compute-conditions'
+import { bindingStates, modeNames } from '#model/traffic-policy-binding-schema'
+import { computeConditions } from './compute-conditions'
 import { printTime } from './condition'
 import type { NodeEntry } from './condition-installed'
 
@@ -29,7 +29,7 @@ const age = fc.constantFrom(-60, 0, 600, 1499, 1500, 1501, 7200)
 
 const entryOf = (node: string): fc.Arbitrary<NodeEntry> =>
   fc
-    .record({ ingress: side, egress: side, mode: fc.constantFrom(...modeWords), age }, { requiredKeys: [] })
+    .record({ ingress: side, egress: side, mode: fc.constantFrom(...modeNames), age }, { requiredKeys: [] })
     .map(({ age, ...rest }) => ({
       node,
       ...rest,
@@ -69,8 +69,8 @@ function expected({ node, entries }: World): readonly [string, string] {
   return [reason, reason]
 }
 
-const judge = (cluster: Cluster, time: number) => {
-  const survey = surveyConditions(cluster, time)
+const evaluator = (cluster: Cluster, time: number) => {
+  const survey = computeConditions(cluster, time)
   const [object] = survey.objects
   if (object === undefined) throw new Error('there is no binding')
   const of = (type: string) => object.conditions.find((one) => one.type === type)
@@ -80,7 +80,7 @@ const judge = (cluster: Cluster, time: number) => {
 test('reasons are those of the tables, True only where all holds, and every False names the node', () => {
   fc.assert(
     fc.property(world, (given) => {
-      const { installed, enforcing } = judge(clusterOf(given), now)
+      const { installed, enforcing } = evaluator(clusterOf(given), now)
       expect([installed?.reason, enforcing?.reason]).toEqual(expected(given))
       expect(installed?.status).toBe(installed?.reason === 'Installed' ? 'True' : 'False')
       expect(enforcing?.status).toBe(enforcing?.reason === 'Enforcing' ? 'True' : 'False')
@@ -94,18 +94,18 @@ test('nothing is written again until the moment that was named, and something is
   fc.assert(
     fc.property(world, (given) => {
       const cluster = clusterOf(given)
-      const { survey, object } = judge(cluster, now)
+      const { survey, object } = evaluator(cluster, now)
       const binding = cluster.trafficPolicyBindings.get('tenant/web-0')
       if (binding === undefined) throw new Error('there is no binding')
       const status = { ...binding.status, conditions: object.conditions }
       const left = { ...cluster, trafficPolicyBindings: new Map([['tenant/web-0', { ...binding, status }]]) }
       const { nextAt } = survey
-      expect(judge(left, now).object.isChanged).toBe(false)
-      if (nextAt === undefined) expect(judge(left, now + 86_400_000).object.isChanged).toBe(false)
+      expect(evaluator(left, now).object.isChanged).toBe(false)
+      if (nextAt === undefined) expect(evaluator(left, now + 86_400_000).object.isChanged).toBe(false)
       else {
-        expect(judge(left, nextAt - 1).object.isChanged).toBe(false)
-        expect(judge(left, nextAt).object.isChanged).toBe(true)
-        expect(judge(left, nextAt).enforcing?.reason).toBe('Stale')
+        expect(evaluator(left, nextAt - 1).object.isChanged).toBe(false)
+        expect(evaluator(left, nextAt).object.isChanged).toBe(true)
+        expect(evaluator(left, nextAt).enforcing?.reason).toBe('Stale')
       }
     }),
     { seed: 9, numRuns: 500 },

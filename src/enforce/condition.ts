@@ -4,7 +4,7 @@ import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-s
 export type Condition = NonNullable<TrafficPolicyBindingStatus['conditions']>[number]
 
 /** Without its times. Messages hold no moment that passes by itself, so that an unchanged world is an unchanged status. */
-export type Judgement = Pick<Condition, 'type' | 'status' | 'reason' | 'message'>
+export type UndatedCondition = Pick<Condition, 'type' | 'status' | 'reason' | 'message'>
 
 export type ConditionHistory = {
   /** As they were written last. */
@@ -29,10 +29,10 @@ export const controllerTypes: readonly string[] = [
 
 /** `lastTransitionTime` moves when the status of a type changes, not with its reason. */
 export function datedConditions(
-  judged: readonly Judgement[],
+  evaluated: readonly UndatedCondition[],
   { before, generation, now }: ConditionHistory,
 ): readonly Condition[] {
-  return judged.map(({ type, status, reason, message }) => {
+  return evaluated.map(({ type, status, reason, message }) => {
     const known = before.find((one) => one.type === type && one.status === status)
     return {
       type,

@@ -17,7 +17,7 @@ import { isAdmitted, whyGateIsClosed } from './edge-gate'
 import { resolveReference } from './resolve-reference'
 
 /** What one direction is to have. */
-export type Wanted =
+export type DesiredPolicy =
   | {
       readonly kind: 'policy'
       readonly name: string
@@ -45,7 +45,7 @@ export type Absent = {
   readonly others: ReadonlySet<string>
 }
 
-export type WantedDirections = Readonly<Record<Direction, Wanted>>
+export type DesiredDirections = Readonly<Record<Direction, DesiredPolicy>>
 
 /** The object that a status entry belongs to. */
 export type BindingOfInterface = {
@@ -55,7 +55,7 @@ export type BindingOfInterface = {
   readonly generation: number
 }
 
-export type WantedInterface = {
+export type DesiredInterface = {
   readonly kind: 'VPCAttachment' | 'EdgeAttachment'
   readonly namespace: string
   readonly attachment: string
@@ -73,7 +73,7 @@ export type WantedInterface = {
   readonly takenBy?: string
   /** Absent without a binding, and for edge links, which have no status. */
   readonly binding?: BindingOfInterface
-  readonly directions: WantedDirections
+  readonly directions: DesiredDirections
 }
 
 /** The kinds that say what a node's interfaces are to have. */
@@ -82,10 +82,10 @@ export type TrafficObjects = Pick<
   'trafficPolicies' | 'trafficPolicyBindings' | 'vpcAttachments' | 'edgeServices' | 'edgeAttachments'
 >
 
-type Draft = WantedInterface & { readonly created: string }
+type Draft = DesiredInterface & { readonly created: string }
 
 /** In the order of the objects, workloads before edges. */
-export function wantedOfNode(objects: TrafficObjects, node: string): readonly WantedInterface[] {
+export function desiredStateOfNode(objects: TrafficObjects, node: string): readonly DesiredInterface[] {
   const wanted = resolverOf(objects)
   const bindings = bindingsByAttachment(objects)
   const isHere = ({ status }: { readonly status?: { readonly node?: string } }): boolean => status?.node === node
@@ -98,11 +98,11 @@ export function wantedOfNode(objects: TrafficObjects, node: string): readonly Wa
   return settleClaims([...workloads, ...edges])
 }
 
-type Resolver = (namespace: string, reference: { readonly name: string } | undefined) => Wanted
+type Resolver = (namespace: string, reference: { readonly name: string } | undefined) => DesiredPolicy
 
 /** Each policy is compiled once, however many interfaces it is bound to. */
 function resolverOf(objects: TrafficObjects): Resolver {
-  const known = new Map<string, Wanted>()
+  const known = new Map<string, DesiredPolicy>()
   const uids = [...objects.trafficPolicies.values()].map(({ meta }) => uidOf(meta))
   const absent: Absent = { others: new Set([...uids, defaultDenyAll.uid]) }
   return (namespace, reference) => {
@@ -118,9 +118,9 @@ const builtIn = {
   name: defaultDenyAll.name,
   compiled: compiledDefaultDenyAll,
   isUnnumbered: false,
-} as const satisfies Wanted
+} as const satisfies DesiredPolicy
 
-const withoutBinding: Wanted = { ...builtIn, lacksBinding: true }
+const withoutBinding: DesiredPolicy = { ...builtIn, lacksBinding: true }
 
 type ResolverContext = { readonly objects: TrafficObjects; readonly absent: Absent }
 
@@ -128,7 +128,7 @@ function wantedOf(
   { objects, absent }: ResolverContext,
   namespace: string,
   reference: { readonly name: string } | undefined,
-): Wanted {
+): DesiredPolicy {
   const resolution = resolveReference(objects, namespace, reference)
   switch (resolution.kind) {
     case 'default':
@@ -148,7 +148,7 @@ function wantedOf(
   return resolution satisfies never
 }
 
-function policyOf({ meta }: TrafficPolicy, compiled: CompiledPolicy): Wanted {
+function policyOf({ meta }: TrafficPolicy, compiled: CompiledPolicy): DesiredPolicy {
   const isUnnumbered = meta.assumed.includes('metadata.generation')
   return { kind: 'policy', name: meta.name, namespace: meta.namespace, compiled, isUnnumbered }
 }
@@ -167,7 +167,7 @@ function bindingsByAttachment({ trafficPolicyBindings }: TrafficObjects): Readon
 type WorkloadContext = { readonly wanted: Resolver; readonly binding: TrafficPolicyBinding | undefined }
 
 function workloadOf({ meta, spec, status }: VpcAttachment, { wanted, binding }: WorkloadContext): Draft {
-  const directionOf = (reference: { readonly name: string } | undefined): Wanted =>
+  const directionOf = (reference: { readonly name: string } | undefined): DesiredPolicy =>
     binding === undefined ? withoutBinding : wanted(meta.namespace, reference)
   const attached = status?.conditions?.find((one) => one.type === 'Attached')
   return {
@@ -201,7 +201,7 @@ function edgeOf(attachment: EdgeAttachment, { edgeServices }: TrafficObjects, wa
   const closed = whyGateIsClosed(attachment, service)
   const absent = service === undefined && isAdmitted(attachment) ? { absent: anyPolicy } : {}
   const policies = service?.spec?.trafficPolicy
-  const directionOf = (reference: { readonly name: string } | undefined): Wanted =>
+  const directionOf = (reference: { readonly name: string } | undefined): DesiredPolicy =>
     closed === undefined ? wanted(namespace, reference) : { kind: 'nothing', message: closed, ...absent }
   return {
     ...identityOf(meta, status?.hostInterface),
@@ -221,7 +221,7 @@ function identityOf(meta: Meta, hostInterface: string | undefined) {
 }
 
 /** An interface is one attachment's: the oldest has it, of one age the lesser name. */
-function settleClaims(drafts: readonly Draft[]): readonly WantedInterface[] {
+function settleClaims(drafts: readonly Draft[]): readonly DesiredInterface[] {
   const holders = new Map<string, Draft>()
   for (const draft of [...drafts].sort(compareClaims)) {
     if (draft.interface !== undefined && !holders.has(draft.interface)) holders.set(draft.interface, draft)
@@ -237,6 +237,6 @@ function compareClaims(one: Draft, other: Draft): number {
   return compareText(one.created, other.created) || compareText(claimOf(one), claimOf(other))
 }
 
-function claimOf({ kind, namespace, attachment }: WantedInterface): string {
+function claimOf({ kind, namespace, attachment }: DesiredInterface): string {
   return `${kind} ${namespace}/${attachment}`
 }

@@ -1,12 +1,12 @@
 /** What several field managers say of one object, and that each keeps its own part. */
 import { expect, test } from 'vitest'
 import { parseCluster } from '#manifests/parse-cluster'
-import { mergeStatuses, type Said } from './merge-status'
+import { mergeStatuses, type StatusContribution } from './merge-status'
 
 const binding = (status: string, uid = ''): string =>
   `apiVersion: portolan.dev/v1alpha1\nkind: TrafficPolicyBinding\nmetadata: {namespace: tenant, name: web-0${uid}}\nspec: {vpcAttachmentRef: {name: web-0}}\n${status}`
 
-function merged(text: string, said: Partial<Said>) {
+function merged(text: string, said: Partial<StatusContribution>) {
   const { value } = parseCluster(text)
   return mergeStatuses(value, { nodes: [], conditions: [], ...said }).trafficPolicyBindings.get('tenant/web-0')?.status
 }

@@ -1,6 +1,6 @@
 /** What field managers say of objects, put into the objects: each owns its part, and none removes another's. */
 import { compareText } from '#base/text'
-import type { JudgedKind } from '#model/condition-schema'
+import type { KindWithConditions } from '#model/condition-schema'
 import type { TrafficPolicyBinding } from '#model/traffic-policy'
 import type { TrafficObjects } from './compute-conditions'
 import { type Condition, controllerTypes } from './condition'
@@ -8,19 +8,22 @@ import type { NodeEntry } from './condition-installed'
 
 type Named = { readonly namespace: string; readonly name: string; readonly uid?: string }
 
-export type SaidByNode = { readonly metadata: Named; readonly status: { readonly nodes: readonly NodeEntry[] } }
+export type NodeStatusPatch = { readonly metadata: Named; readonly status: { readonly nodes: readonly NodeEntry[] } }
 
-export type SaidByController = {
-  readonly kind: JudgedKind
+export type ControllerStatusPatch = {
+  readonly kind: KindWithConditions
   readonly metadata: Named
   readonly status: { readonly conditions: readonly Condition[] }
 }
 
-export type Said = { readonly nodes: readonly SaidByNode[]; readonly conditions: readonly SaidByController[] }
+export type StatusContribution = {
+  readonly nodes: readonly NodeStatusPatch[]
+  readonly conditions: readonly ControllerStatusPatch[]
+}
 
 /** An entry takes the place of the object's own of that node, and what the controller says that of all it said before. */
-export function mergeStatuses<T extends TrafficObjects>(objects: T, { nodes, conditions }: Said): T {
-  const conditionsOf = (kind: JudgedKind) => groupByKey(conditions.filter((one) => one.kind === kind))
+export function mergeStatuses<T extends TrafficObjects>(objects: T, { nodes, conditions }: StatusContribution): T {
+  const conditionsOf = (kind: KindWithConditions) => groupByKey(conditions.filter((one) => one.kind === kind))
   const entries = groupByKey(nodes)
   const bindings = withConditions(objects.trafficPolicyBindings, conditionsOf('TrafficPolicyBinding'))
   return {
@@ -46,19 +49,19 @@ function mapValues<T>(map: ReadonlyMap<string, T>, change: (key: string, value: 
   return new Map([...map].map(([key, value]) => [key, change(key, value)]))
 }
 
-type Judged = {
+type Evaluated = {
   readonly meta: { readonly uid?: string }
   readonly status?: { readonly conditions?: readonly Condition[] }
 }
 
 /** What was said of an object of another UID was said of one that is gone. */
-function isAbout({ metadata }: { readonly metadata: Named }, { meta }: Judged): boolean {
+function isAbout({ metadata }: { readonly metadata: Named }, { meta }: Evaluated): boolean {
   return metadata.uid === undefined || meta.uid === undefined || metadata.uid === meta.uid
 }
 
-function withConditions<T extends Judged>(
+function withConditions<T extends Evaluated>(
   objects: ReadonlyMap<string, T>,
-  said: ReadonlyMap<string, readonly SaidByController[]>,
+  said: ReadonlyMap<string, readonly ControllerStatusPatch[]>,
 ): ReadonlyMap<string, T> {
   return mapValues(objects, (key, object) => {
     const own = (said.get(key) ?? []).filter((one) => isAbout(one, object)).flatMap(({ status }) => status.conditions)
@@ -69,7 +72,7 @@ function withConditions<T extends Judged>(
 }
 
 /** Sorted by node. Of two entries of one node the one with the later heartbeat counts. */
-function withEntries(binding: TrafficPolicyBinding, said: readonly SaidByNode[]): TrafficPolicyBinding {
+function withEntries(binding: TrafficPolicyBinding, said: readonly NodeStatusPatch[]): TrafficPolicyBinding {
   const own = said.filter((one) => isAbout(one, binding)).flatMap(({ status }) => status.nodes)
   if (own.length === 0) return binding
   const entries = new Map<string, NodeEntry>()

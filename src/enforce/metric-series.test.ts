@@ -34,9 +34,9 @@ const view = (interfaces: readonly InterfaceView[], rest: Partial<NodeView> = {}
   ...rest,
 })
 
-type Told = { readonly labels: Labels; readonly value: number }
+type Reported = { readonly labels: Labels; readonly value: number }
 
-function samplesOf(name: string, of: NodeView): readonly Told[] {
+function samplesOf(name: string, of: NodeView): readonly Reported[] {
   const family = metricFamilies.find((one) => one.name === `portolan_traffic_policy_${name}`)
   if (family === undefined) throw new Error(`there is no ${name}`)
   return family.read(of).map(({ shared, own, value }) => ({ labels: { ...shared, ...own }, value }))

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { parseIp } from '#base/ip'
 import { printPrefix } from '#base/prefix'
-import { findPathPrefix, mostPrefixes, printPathPrefixes, readPathPrefixes } from './path-prefixes'
+import { findPathPrefix, maxPrefixes, printPathPrefixes, readPathPrefixes } from './path-prefixes'
 
 const good = `
 - vpc: 7
@@ -73,6 +73,6 @@ test('more networks than the table has rows are refused', () => {
     const list = Array.from({ length: count }, (_, index) => `10.${index >> 8}.${index & 255}.0/24`)
     return `- vpc: ${vpc}\n  Private: [${list.join(', ')}]\n`
   }
-  expect(prefixesOf(many(1, mostPrefixes))).toHaveLength(mostPrefixes)
-  expect(refusalOf(many(1, mostPrefixes) + many(2, 1))).toMatch(/16385 CIDRs exceed the limit of 16384/)
+  expect(prefixesOf(many(1, maxPrefixes))).toHaveLength(maxPrefixes)
+  expect(refusalOf(many(1, maxPrefixes) + many(2, 1))).toMatch(/16385 CIDRs exceed the limit of 16384/)
 })

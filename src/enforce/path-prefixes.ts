@@ -11,19 +11,19 @@ import { cidrRule } from '#model/traffic-policy-schema'
 export type PathPrefix = { readonly vpc: number; readonly prefix: Prefix; readonly path: PathClass }
 
 /** Rows of the datapath's table. */
-export const mostPrefixes = 16_384
+export const maxPrefixes = 16_384
 
 const networks = {
   kind: 'list',
   item: { kind: 'text', minLength: 1, maxLength: 49, rules: [cidrRule] },
-  maxItems: mostPrefixes,
+  maxItems: maxPrefixes,
   merge: 'set',
 } as const
 
 /** `unclassified` takes a part of a wider network out of its class. */
 const schema = {
   kind: 'list',
-  maxItems: mostPrefixes,
+  maxItems: maxPrefixes,
   merge: { keys: ['vpc'] },
   item: {
     kind: 'map',
@@ -91,8 +91,8 @@ function findRepeated(prefixes: readonly PathPrefix[]): readonly Problem[] {
 }
 
 function findExcess({ length }: readonly PathPrefix[]): readonly Problem[] {
-  if (length <= mostPrefixes) return []
-  const message = `${length} CIDRs exceed the limit of ${mostPrefixes} per node`
+  if (length <= maxPrefixes) return []
+  const message = `${length} CIDRs exceed the limit of ${maxPrefixes} per node`
   return [{ path: '', message, hint: 'merge adjacent CIDRs' }]
 }
 

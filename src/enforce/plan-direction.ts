@@ -2,7 +2,7 @@
 import { buildSnapshot, snapshotContent } from '#bpf/traffic-policy/build-snapshot'
 import type { CompiledPolicy } from '#bpf/traffic-policy/compile-policy'
 import type { Snapshot } from '#bpf/traffic-policy/snapshot'
-import type { Wanted } from './desired-state'
+import type { DesiredPolicy } from './desired-state'
 
 export type Bound = {
   /** Absent where it cannot be read, as its pin was lost before this process began. */
@@ -44,7 +44,7 @@ export type Outcome = (failure: string | undefined) => DirectionState
 
 export type DirectionPlan = { readonly step: Step; readonly outcome: Outcome }
 
-export function planDirection(wanted: Wanted, found: Found): DirectionPlan {
+export function planDirection(wanted: DesiredPolicy, found: Found): DirectionPlan {
   const { token, bound, isPartial } = found
   // What another lifetime of the interface had is none of this one's.
   const isOwn = bound?.snapshot === undefined || bound.snapshot.token === token
@@ -71,11 +71,11 @@ function stay(state: DirectionState): DirectionPlan {
 }
 
 /** One policy is never kept in the place of another: what is bound may be what is named unless it is known to be another. */
-function mayBeOf({ absent }: Extract<Wanted, { readonly kind: 'nothing' }>, { snapshot }: Bound): boolean {
+function mayBeOf({ absent }: Extract<DesiredPolicy, { readonly kind: 'nothing' }>, { snapshot }: Bound): boolean {
   return absent !== undefined && !(snapshot !== undefined && absent.others.has(snapshot.policyUid))
 }
 
-type WantedPolicy = Extract<Wanted, { readonly kind: 'policy' }>
+type WantedPolicy = Extract<DesiredPolicy, { readonly kind: 'policy' }>
 
 function planPolicy(wanted: WantedPolicy, own: Bound | undefined, isPartial: boolean): DirectionPlan {
   const { compiled, name, isUnnumbered, lacksBinding } = wanted
@@ -106,7 +106,7 @@ function planPolicy(wanted: WantedPolicy, own: Bound | undefined, isPartial: boo
 }
 
 function planUncompilable(
-  { name, uid, message }: Extract<Wanted, { readonly kind: 'uncompilable' }>,
+  { name, uid, message }: Extract<DesiredPolicy, { readonly kind: 'uncompilable' }>,
   own: Bound | undefined,
   bound: Bound | undefined,
 ): DirectionPlan {

@@ -1,6 +1,6 @@
 /** One node: what all its interfaces are to have, held against what its datapath has, as steps and what they come to. */
 import type { Direction } from '#bpf/traffic-policy/entry'
-import type { Wanted, WantedInterface } from './desired-state'
+import type { DesiredInterface, DesiredPolicy } from './desired-state'
 import { type Bound, type DirectionPlan, type DirectionState, planDirection } from './plan-direction'
 
 export const bothDirections = ['ingress', 'egress'] as const satisfies readonly Direction[]
@@ -15,11 +15,11 @@ export type NodeRow = {
   readonly isHere: boolean
 }
 
-export type Place = { readonly slot: number; readonly direction: Direction }
+export type AttachPoint = { readonly slot: number; readonly direction: Direction }
 
 export type NodeFacts = {
   readonly rows: readonly NodeRow[]
-  readonly boundAt: (place: Place) => Bound | undefined
+  readonly boundAt: (place: AttachPoint) => Bound | undefined
   /** Why an interface without a row is under policy all the same; undefined where it is not. */
   readonly whyStrange: (interfaceName: string) => string | undefined
   /** Objects were read in part: what is missing may be there. */
@@ -31,7 +31,7 @@ export type NodeFacts = {
 export type PlannedDirection = DirectionPlan & { readonly direction: Direction }
 
 export type PlannedInterface = {
-  readonly wanted: WantedInterface
+  readonly wanted: DesiredInterface
   readonly row?: NodeRow
   readonly directions: readonly PlannedDirection[]
 }
@@ -39,10 +39,10 @@ export type PlannedInterface = {
 export type NodePlan = {
   readonly interfaces: readonly PlannedInterface[]
   /** To be unbound: their interfaces are no attachment's. */
-  readonly unclaimed: readonly Place[]
+  readonly unclaimed: readonly AttachPoint[]
 }
 
-export function planNode(wanted: readonly WantedInterface[], facts: NodeFacts): NodePlan {
+export function planNode(wanted: readonly DesiredInterface[], facts: NodeFacts): NodePlan {
   const interfaces = wanted.map((one) => planInterface(one, facts))
   const claimed = new Set(interfaces.map(({ row }) => row?.slot))
   const mayUnclaim = facts.isResync && !facts.isPartial
@@ -54,7 +54,7 @@ export function planNode(wanted: readonly WantedInterface[], facts: NodeFacts): 
 }
 
 /** Without a datapath nothing can be installed, and each direction says why. */
-export function planWithoutDatapath(wanted: readonly WantedInterface[], why: string): NodePlan {
+export function planWithoutDatapath(wanted: readonly DesiredInterface[], why: string): NodePlan {
   const interfaces = wanted.map((one) => ({
     wanted: one,
     directions: bothDirections.map((direction) => idle(direction, stateWithout(one.directions[direction], why))),
@@ -62,12 +62,12 @@ export function planWithoutDatapath(wanted: readonly WantedInterface[], why: str
   return { interfaces, unclaimed: [] }
 }
 
-function stateWithout(wanted: Wanted, why: string): DirectionState {
+function stateWithout(wanted: DesiredPolicy, why: string): DirectionState {
   if (wanted.kind === 'nothing') return { state: 'Pending', message: wanted.message }
   return { state: 'Failed', message: wanted.kind === 'uncompilable' ? wanted.message : why }
 }
 
-function planInterface(wanted: WantedInterface, facts: NodeFacts): PlannedInterface {
+function planInterface(wanted: DesiredInterface, facts: NodeFacts): PlannedInterface {
   const { takenBy } = wanted
   if (takenBy !== undefined) {
     const message = `interface ${wanted.interface} belongs to ${takenBy}, which is older or sorts first by name; correct status.hostInterface of one of them, or delete the one that is left over`

@@ -32,14 +32,14 @@ function checkTexts(flow: IncomingFlow): Complaint | undefined {
     ['decision', flow.decision.toUpperCase()],
   ] as const
   for (const [field, text] of texts) {
-    const message = complainOfText(text ?? '')
+    const message = validateText(text ?? '')
     if (message !== undefined) return { field, message }
   }
   return undefined
 }
 
 /** Of any text that is stored by itself. */
-export function complainOfText(text: string): string | undefined {
+export function validateText(text: string): string | undefined {
   if (text.length > mostBytes || bytesOf(text) > mostBytes) return `longer than ${mostBytes} bytes`
   // A database cannot store NUL, and the others separate the parts of a flow's key.
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for

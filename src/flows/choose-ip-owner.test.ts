@@ -1,12 +1,12 @@
 /** The cases of the guard and of the order, each with its values, and the kinds of answer. */
 import { describe, expect, test } from 'vitest'
-import { chooseHolder } from './choose-ip-owner'
+import { chooseIpOwner } from './choose-ip-owner'
 import { parseInstant } from './instant'
-import type { Holder, PodHolder, ServiceHolder } from './ip-owner'
+import type { IpOwner, PodIpOwner, ServiceIpOwner } from './ip-owner'
 
 const at = (text: string): number => parseInstant(text) ?? Number.NaN
 
-function pod(name: string, startedAt: string | null, more: Partial<PodHolder> = {}): PodHolder {
+function pod(name: string, startedAt: string | null, more: Partial<PodIpOwner> = {}): PodIpOwner {
   return {
     kind: 'pod',
     namespace: 'shop',
@@ -23,7 +23,7 @@ function pod(name: string, startedAt: string | null, more: Partial<PodHolder> = 
   }
 }
 
-function dead(name: string, startedAt: string, lastSeen: string | null, more: Partial<PodHolder> = {}): PodHolder {
+function dead(name: string, startedAt: string, lastSeen: string | null, more: Partial<PodIpOwner> = {}): PodIpOwner {
   return pod(name, startedAt, {
     isDead: true,
     lastSeen: lastSeen === null ? null : at(lastSeen),
@@ -32,7 +32,7 @@ function dead(name: string, startedAt: string, lastSeen: string | null, more: Pa
   })
 }
 
-function service(name: string, more: Partial<ServiceHolder> = {}): ServiceHolder {
+function service(name: string, more: Partial<ServiceIpOwner> = {}): ServiceIpOwner {
   return {
     kind: 'service',
     namespace: 'shop',
@@ -47,8 +47,8 @@ function service(name: string, more: Partial<ServiceHolder> = {}): ServiceHolder
   }
 }
 
-function chosen(holders: readonly Holder[], time: string): string | null {
-  const answer = chooseHolder(holders, at(time))
+function chosen(holders: readonly IpOwner[], time: string): string | null {
+  const answer = chooseIpOwner(holders, at(time))
   return answer.kind === 'resolved' ? `${answer.peerKind} ${answer.holder.name}` : null
 }
 
@@ -168,18 +168,20 @@ describe('Services', () => {
 
 describe('what is not resolved', () => {
   test('case 12: an address that nobody held is told from one whose holders are rejected', () => {
-    expect(chooseHolder([], at('2026-07-23T10:00:00'))).toEqual({ kind: 'never-held' })
+    expect(chooseIpOwner([], at('2026-07-23T10:00:00'))).toEqual({ kind: 'never-held' })
   })
 
   test('the nearest candidate is named, with the reason', () => {
     const near = pod('near', '2026-07-23T10:00:05')
     const far = dead('far', '2026-07-01T00:00:00', '2026-07-23T09:00:00')
-    expect(chooseHolder([far, pod('ghost', null), near], at('2026-07-23T10:00:00'))).toEqual({
+    expect(chooseIpOwner([far, pod('ghost', null), near], at('2026-07-23T10:00:00'))).toEqual({
       kind: 'rejected',
       nearest: near,
       reason: 'started-after',
     })
-    expect(chooseHolder([far, pod('ghost', null)], at('2026-07-23T10:00:00'))).toMatchObject({ reason: 'ended-before' })
-    expect(chooseHolder([pod('ghost', null)], at('2026-07-23T10:00:00'))).toMatchObject({ reason: 'start-unknown' })
+    expect(chooseIpOwner([far, pod('ghost', null)], at('2026-07-23T10:00:00'))).toMatchObject({
+      reason: 'ended-before',
+    })
+    expect(chooseIpOwner([pod('ghost', null)], at('2026-07-23T10:00:00'))).toMatchObject({ reason: 'start-unknown' })
   })
 })

@@ -1,9 +1,9 @@
 /** A directory: the pods, Services, nodes and workloads that are known beside the flows, and how they are looked up. */
 import type { LabelSelector } from '#model/selector'
 import { canonicalAddress } from './address'
-import { chooseHolder } from './choose-ip-owner'
+import { chooseIpOwner } from './choose-ip-owner'
 import type { Instant } from './instant'
-import type { DeathReason, Holder, Labels, PodHolder, ServiceHolder, Workload } from './ip-owner'
+import type { IpOwner, Labels, PodIpOwner, ServiceIpOwner, TerminationReason, Workload } from './ip-owner'
 
 export type KnownPort = { readonly name?: string; readonly protocol: string; readonly port: number }
 
@@ -24,7 +24,7 @@ export type KnownPod = {
   readonly lastSeen: Instant | null
   readonly isDead: boolean
   readonly diedAt: Instant | null
-  readonly deathReason: DeathReason | null
+  readonly deathReason: TerminationReason | null
   /** Ports of its containers; null where these are not known. */
   readonly ports: readonly KnownPort[] | null
 }
@@ -97,7 +97,7 @@ export type DirectoryIndex = Directory & {
   readonly podsByNamespace: ReadonlyMap<string, readonly KnownPod[]>
   readonly servicesByName: ReadonlyMap<string, readonly KnownService[]>
   readonly nodesByAddress: ReadonlyMap<string, KnownNode>
-  readonly holdersByAddress: ReadonlyMap<string, readonly Holder[]>
+  readonly holdersByAddress: ReadonlyMap<string, readonly IpOwner[]>
   /** By `kind namespace/name`. */
   readonly workloadsByName: ReadonlyMap<string, KnownWorkload>
   /** Endpoints of default/kubernetes. */
@@ -117,7 +117,7 @@ export function indexDirectory(directory: Directory): DirectoryIndex {
     nodesByAddress: new Map(
       nodes.flatMap((node) => node.addresses.map((address) => [canonicalAddress(address), node])),
     ),
-    holdersByAddress: groupHolders(directory),
+    holdersByAddress: groupIpOwners(directory),
     workloadsByName: new Map(workloads.map((one) => [`${one.kind} ${named(one)}`, one])),
     apiServers: new Map(
       apiServer.flatMap(({ endpoints }) =>
@@ -140,16 +140,16 @@ function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMa
   return groups
 }
 
-function groupHolders({ pods, services }: Directory): ReadonlyMap<string, readonly Holder[]> {
+function groupIpOwners({ pods, services }: Directory): ReadonlyMap<string, readonly IpOwner[]> {
   const held = [
-    ...pods.flatMap((pod) => pod.addresses.map((address) => ({ address, holder: podHolder(pod) as Holder }))),
-    ...services.flatMap((one) => one.addresses.map((address) => ({ address, holder: serviceHolder(one) as Holder }))),
+    ...pods.flatMap((pod) => pod.addresses.map((address) => ({ address, holder: podIpOwner(pod) as IpOwner }))),
+    ...services.flatMap((one) => one.addresses.map((address) => ({ address, holder: serviceIpOwner(one) as IpOwner }))),
   ]
   const groups = groupBy(held, ({ address }) => canonicalAddress(address))
   return new Map([...groups].map(([address, list]) => [address, list.map(({ holder }) => holder)]))
 }
 
-function podHolder(pod: KnownPod): PodHolder {
+function podIpOwner(pod: KnownPod): PodIpOwner {
   const { namespace, name, uid, workload, isHostNetwork, startedAt, lastSeen, isDead, diedAt, deathReason } = pod
   return {
     kind: 'pod',
@@ -166,7 +166,7 @@ function podHolder(pod: KnownPod): PodHolder {
   }
 }
 
-function serviceHolder({ namespace, name, uid, createdAt, deletedAt }: KnownService): ServiceHolder {
+function serviceIpOwner({ namespace, name, uid, createdAt, deletedAt }: KnownService): ServiceIpOwner {
   return {
     kind: 'service',
     namespace,
@@ -193,8 +193,8 @@ export function findPod(index: DirectoryIndex, pod: MeantPod, at: Instant): Know
   }
   const named = (index.podsByName.get(nameKey(pod)) ?? []).filter((one) => one.uid === null || pod.uid === null)
   if (named.length < 2) return named[0]
-  const holders = named.map(podHolder)
-  const answer = chooseHolder(holders, at)
+  const holders = named.map(podIpOwner)
+  const answer = chooseIpOwner(holders, at)
   return answer.kind === 'resolved' ? named.find((_, place) => holders[place] === answer.holder) : undefined
 }
 

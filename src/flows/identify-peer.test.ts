@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { emptyDirectory, indexDirectory, type KnownPod } from './directory'
 import { identifyPeer } from './identify-peer'
-import { type Ends, newEnds, ownEndOf, peerEndOf } from './intern-endpoints'
+import { createEndpointPool, type EndpointPool, localEndpointOf, peerEndpointOf } from './intern-endpoints'
 import type { ObservedFlow, ObservedPeer } from './observed-flow'
 
 const day = 86_400_000_000
@@ -81,7 +81,7 @@ test.each([
     const found = identifyPeer(index, asked)
     expect(found.kind === 'pod' ? found.labels : undefined).toEqual(labels)
     const own = flow({ lastSeen: time * day, pod: { ...asked.pod, name: 'web-0' } })
-    expect(ownEndOf(newEnds(index), own).labels ?? undefined).toEqual(labels)
+    expect(localEndpointOf(createEndpointPool(index), own).labels ?? undefined).toEqual(labels)
   }
 })
 
@@ -93,18 +93,18 @@ test('of one pod with the name it is that one, whenever', () => {
 test('rows of one uid that tell a workload and rows that do not are two ends, in either order', () => {
   const told = flow({ pod: { ...flow().pod, uid: 'u', workload: { kind: 'StatefulSet', name: 'db' } } })
   const untold = flow({ pod: { ...flow().pod, uid: 'u' } })
-  const workloadsOf = (ends: Ends, flows: readonly ObservedFlow[]) =>
-    flows.map((one) => ownEndOf(ends, one).workload?.name)
-  expect(workloadsOf(newEnds(nothing), [told, untold, told])).toEqual(['db', undefined, 'db'])
-  expect(workloadsOf(newEnds(nothing), [untold, told])).toEqual([undefined, 'db'])
+  const workloadsOf = (ends: EndpointPool, flows: readonly ObservedFlow[]) =>
+    flows.map((one) => localEndpointOf(ends, one).workload?.name)
+  expect(workloadsOf(createEndpointPool(nothing), [told, untold, told])).toEqual(['db', undefined, 'db'])
+  expect(workloadsOf(createEndpointPool(nothing), [untold, told])).toEqual([undefined, 'db'])
   const host = { ...told, pod: { ...told.pod, isHostNetwork: true } }
-  const ends = newEnds(nothing)
-  expect([told, host].map((one) => ownEndOf(ends, one).isHostNetwork)).toEqual([false, true])
+  const ends = createEndpointPool(nothing)
+  expect([told, host].map((one) => localEndpointOf(ends, one).isHostNetwork)).toEqual([false, true])
 })
 
 test('peers of one uid and different workloads are two, and those of two moments are looked up for each', () => {
-  const ends = newEnds(indexDirectory({ ...emptyDirectory, pods: [first, second] }))
-  const kindOf = (one: ObservedFlow) => peerEndOf(ends, one).identity
+  const ends = createEndpointPool(indexDirectory({ ...emptyDirectory, pods: [first, second] }))
+  const kindOf = (one: ObservedFlow) => peerEndpointOf(ends, one).identity
   const web = flow({ peer: { ...peer, uid: 'u' } })
   const other = flow({ peer: { ...peer, uid: 'u', workload: null } })
   expect(kindOf(web)).toMatchObject({ workload: { name: 'web' } })

@@ -2,7 +2,7 @@
 import { parseIp, printIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
 import { canonicalAddress } from './address'
-import { chooseHolder } from './choose-ip-owner'
+import { chooseIpOwner } from './choose-ip-owner'
 import { apiServerName, type DirectoryIndex, findPod, type KnownPod, type KnownService } from './directory'
 import { isUntranslated } from './flow-detail'
 import type { Labels, Workload } from './ip-owner'
@@ -56,9 +56,9 @@ export type PeerIdentity =
   /** By its Service's address (`isService`) or by one of its endpoints'. */
   | { readonly kind: 'api-server'; readonly address: string; readonly isService: boolean }
   /** No policy can speak of it. */
-  | { readonly kind: 'nobody'; readonly why: NobodyReason }
+  | { readonly kind: 'nobody'; readonly why: UnattributedReason }
 
-export type NobodyReason = 'no-address' | 'not-an-address' | 'loopback' | 'itself' | 'link-local'
+export type UnattributedReason = 'no-address' | 'not-an-address' | 'loopback' | 'itself' | 'link-local'
 
 type Asked = Pick<
   ObservedFlow,
@@ -88,7 +88,7 @@ export function identifyPeer(index: DirectoryIndex, flow: Asked): PeerIdentity {
 const loopback = ['127.0.0.0/8', '0.0.0.0/32', '::1/128', '::/128'].flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
 const linkLocal = ['169.254.0.0/16', 'fe80::/10'].flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
 
-function refusal(address: string, { pod, direction, peerPort }: Asked): NobodyReason | undefined {
+function refusal(address: string, { pod, direction, peerPort }: Asked): UnattributedReason | undefined {
   if (address === '') return 'no-address'
   const ip = parseIp(address)
   if (ip === undefined) return 'not-an-address'
@@ -197,7 +197,7 @@ function isEmpty(labels: Labels): boolean {
 
 /** Uses the same guard as the broker. */
 function lookUp(index: DirectoryIndex, flow: Asked, address: string): PeerIdentity {
-  const answer = chooseHolder(index.holdersByAddress.get(address) ?? [], flow.lastSeen)
+  const answer = chooseIpOwner(index.holdersByAddress.get(address) ?? [], flow.lastSeen)
   if (answer.kind === 'rejected') return unattributed(index, address)
   if (answer.kind === 'never-held') {
     // The broker may have known an owner that this directory lacks.

@@ -1,7 +1,7 @@
 /** The two ends of flows, each kept once: a million rows have few of them, and what is worked out of one holds for all. */
 
 import { canonicalAddress } from './address'
-import { chooseHolder } from './choose-ip-owner'
+import { chooseIpOwner } from './choose-ip-owner'
 import { type DirectoryIndex, findPod, hasSeveral, type KnownPod } from './directory'
 import { isUntranslated } from './flow-detail'
 import { identifyPeer, type PeerIdentity } from './identify-peer'
@@ -10,7 +10,7 @@ import type { ObservedFlow } from './observed-flow'
 import { stableLabels } from './stable-labels'
 
 /** The pod that a flow was observed at. */
-export type OwnEnd = {
+export type LocalEndpoint = {
   readonly id: number
   readonly namespace: string | null
   readonly name: string
@@ -22,7 +22,7 @@ export type OwnEnd = {
   readonly pod: KnownPod | undefined
 }
 
-export type PeerEnd = { readonly id: number; readonly identity: PeerIdentity }
+export type PeerEndpoint = { readonly id: number; readonly identity: PeerIdentity }
 
 /** What a row says of a pod beside the key. */
 type Given = {
@@ -35,19 +35,19 @@ type Given = {
 
 type Remembered<End> = { readonly given: Given; readonly address: string | null; readonly end: End }
 
-export type Ends = {
+export type EndpointPool = {
   readonly index: DirectoryIndex
-  readonly own: Map<string, Remembered<OwnEnd>[]>
-  readonly peers: Map<string, Remembered<PeerEnd>[]>
+  readonly own: Map<string, Remembered<LocalEndpoint>[]>
+  readonly peers: Map<string, Remembered<PeerEndpoint>[]>
   readonly counts: { own: number; peers: number }
 }
 
-export function newEnds(index: DirectoryIndex): Ends {
+export function createEndpointPool(index: DirectoryIndex): EndpointPool {
   return { index, own: new Map(), peers: new Map(), counts: { own: 0, peers: 0 } }
 }
 
 /** A key that is a uid alone need not be joined, which would take longer than all the rest. */
-export function ownEndOf(ends: Ends, flow: ObservedFlow): OwnEnd {
+export function localEndpointOf(ends: EndpointPool, flow: ObservedFlow): LocalEndpoint {
   const { pod } = flow
   const { namespace, name, uid, address } = pod
   const key = uid ?? `${namespace} ${name}${timePart(ends, pod, flow)}`
@@ -56,11 +56,11 @@ export function ownEndOf(ends: Ends, flow: ObservedFlow): OwnEnd {
 }
 
 /** Whom a name alone means depends on the moment where several pods had it. */
-function timePart({ index }: Ends, pod: Parameters<typeof hasSeveral>[1], { lastSeen }: ObservedFlow): string {
+function timePart({ index }: EndpointPool, pod: Parameters<typeof hasSeveral>[1], { lastSeen }: ObservedFlow): string {
   return hasSeveral(index, pod) ? ` at ${lastSeen}` : ''
 }
 
-function buildOwnEnd({ index, counts }: Ends, { pod, lastSeen }: ObservedFlow): OwnEnd {
+function buildOwnEnd({ index, counts }: EndpointPool, { pod, lastSeen }: ObservedFlow): LocalEndpoint {
   const known = findPod(index, pod, lastSeen)
   const labels = pod.labels ?? known?.labels ?? null
   return {
@@ -76,9 +76,10 @@ function buildOwnEnd({ index, counts }: Ends, { pod, lastSeen }: ObservedFlow): 
 }
 
 /** What an address was depends on the row's own pod and port in a few cases alone: those rows have a key of their own. */
-export function peerEndOf(ends: Ends, flow: ObservedFlow): PeerEnd {
+export function peerEndpointOf(ends: EndpointPool, flow: ObservedFlow): PeerEndpoint {
   const { peer, peerAddress } = flow
-  if (peer === null && flow.inferredPeer !== undefined) return peerEndOf(ends, { ...flow, peer: flow.inferredPeer })
+  if (peer === null && flow.inferredPeer !== undefined)
+    return peerEndpointOf(ends, { ...flow, peer: flow.inferredPeer })
   const part = peer === null ? ownPart(ends, flow) : `${ownPart(ends, flow)}${timePart(ends, peer, flow)}`
   const key = part === '' ? peerKey(ends, flow) : `${peerKey(ends, flow)}${part}`
   const given: Given = peer ?? nobody
@@ -88,11 +89,11 @@ export function peerEndOf(ends: Ends, flow: ObservedFlow): PeerEnd {
   return remember(ends.peers, key, { given, address: peerAddress, end })
 }
 
-function peerKey({ index }: Ends, { peer, outcome, peerAddress, lastSeen }: ObservedFlow): string {
+function peerKey({ index }: EndpointPool, { peer, outcome, peerAddress, lastSeen }: ObservedFlow): string {
   if (peer === null) {
     const holders = index.holdersByAddress.get(canonicalAddress(peerAddress?.trim() ?? ''))
     if (holders === undefined) return `${peerAddress} ${outcome?.kind}`
-    const owner = chooseHolder(holders, lastSeen)
+    const owner = chooseIpOwner(holders, lastSeen)
     return `${peerAddress} owner ${owner.kind === 'resolved' ? holders.indexOf(owner.holder) : 'none'}`
   }
   if (peer.uid !== null && peer.kind === 'pod') return peer.uid
@@ -101,7 +102,10 @@ function peerKey({ index }: Ends, { peer, outcome, peerAddress, lastSeen }: Obse
 
 const nobody = { namespace: null, name: '', labels: null, workload: null } as const
 
-function ownPart({ index }: Ends, { pod, peerAddress, peerPort, direction, peer, detail }: ObservedFlow): string {
+function ownPart(
+  { index }: EndpointPool,
+  { pod, peerAddress, peerPort, direction, peer, detail }: ObservedFlow,
+): string {
   if (peerAddress === null || peerAddress === pod.address) return ' itself'
   if (peer?.name === 'kubernetes' && detail?.backend !== undefined)
     return ` ${direction} ${peerPort} ${detail.backend.address}`

@@ -7,9 +7,9 @@ export type Labels = Readonly<Record<string, string>>
 export type Workload = { readonly kind: string; readonly name: string }
 
 /** What became of a pod that is dead: told so, not heard of for too long, or another pod of its name was seen. */
-export type DeathReason = 'marked' | 'stale' | 'replaced' | 'address-left'
+export type TerminationReason = 'marked' | 'stale' | 'replaced' | 'address-left'
 
-export type PodHolder = {
+export type PodIpOwner = {
   readonly kind: 'pod'
   readonly namespace: string
   readonly name: string
@@ -22,12 +22,12 @@ export type PodHolder = {
   readonly lastSeen: Instant | null
   readonly isDead: boolean
   readonly diedAt: Instant | null
-  readonly deathReason: DeathReason | null
+  readonly deathReason: TerminationReason | null
 }
 
 export type ServiceAddressKind = 'cluster' | 'external' | 'load-balancer' | 'node-port'
 
-export type ServiceHolder = {
+export type ServiceIpOwner = {
   readonly kind: 'service'
   readonly namespace: string
   readonly name: string
@@ -41,7 +41,7 @@ export type ServiceHolder = {
   readonly diedAt: Instant | null
 }
 
-export type Holder = PodHolder | ServiceHolder
+export type IpOwner = PodIpOwner | ServiceIpOwner
 
 /** What a flow's peer was: a pod, a node (seen through one of its host-network pods) or a Service. */
 export type PeerKind = 'pod' | 'node' | 'service'
@@ -49,9 +49,9 @@ export type PeerKind = 'pod' | 'node' | 'service'
 /** Why a holder cannot have been the one at a time. */
 export type RejectionReason = 'started-after' | 'start-unknown' | 'ended-before' | 'end-unknown'
 
-export type HolderAnswer =
-  | { readonly kind: 'resolved'; readonly peerKind: PeerKind; readonly holder: Holder }
-  | { readonly kind: 'rejected'; readonly nearest: Holder; readonly reason: RejectionReason }
+export type IpOwnerResult =
+  | { readonly kind: 'resolved'; readonly peerKind: PeerKind; readonly holder: IpOwner }
+  | { readonly kind: 'rejected'; readonly nearest: IpOwner; readonly reason: RejectionReason }
   | { readonly kind: 'never-held' }
 
 /** An address, who held it, and from when until when. */
@@ -70,5 +70,5 @@ export type Ownership = {
   readonly heldUntil: Instant | null
   readonly lastSeen: Instant
   readonly isDead: boolean
-  readonly deathReason: DeathReason | 'deleted' | null
+  readonly deathReason: TerminationReason | 'deleted' | null
 }

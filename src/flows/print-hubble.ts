@@ -1,7 +1,7 @@
 /** A walk as the flows that Hubble would print of it: one for each verdict of policy, each point that traces it, and its drop. */
 
 import { parseEndpoint, printIp } from '#base/ip'
-import type { Leg, Walk, WalkPacket, WalkStep } from '#model/path'
+import type { PacketPath, PathLeg, PathPacket, PathStep } from '#model/path'
 import { icmpSummary } from './icmp-summary'
 import { hubbleDropName } from './recorded-flow-hubble'
 
@@ -30,7 +30,7 @@ export type HubbleRow = {
 }
 
 /** In the order of the walk, the answer's after the request's; zero values are left out, as protobuf's JSON does. */
-export function hubbleRows({ request, reply }: Walk, naming: HubbleNaming): readonly HubbleRow[] {
+export function hubbleRows({ request, reply }: PacketPath, naming: HubbleNaming): readonly HubbleRow[] {
   return [
     ...legRows(request, { naming, isReply: false }),
     ...(reply === undefined ? [] : legRows(reply, { naming, isReply: true })),
@@ -52,7 +52,7 @@ type Seen = {
   readonly more?: Readonly<Record<string, unknown>>
 }
 
-function legRows(leg: Leg, setting: Setting): readonly HubbleRow[] {
+function legRows(leg: PathLeg, setting: Setting): readonly HubbleRow[] {
   return leg.steps.flatMap((step, at) => {
     const isLast = at === leg.steps.length - 1
     const seen = [
@@ -80,7 +80,7 @@ const points: Readonly<Record<string, number>> = {
   TO_NETWORK: 11,
 }
 
-function traceSeen(step: WalkStep, isReply: boolean): readonly Seen[] {
+function traceSeen(step: PathStep, isReply: boolean): readonly Seen[] {
   const isSocket = step.at.hook.startsWith('cgroup/')
   if (isSocket && (step.changes ?? []).length > 0) {
     const more = { sock_xlate_point: 'SOCK_XLATE_POINT_POST_DIRECTION_FWD' }
@@ -104,7 +104,7 @@ function traceSeen(step: WalkStep, isReply: boolean): readonly Seen[] {
  * Mirrors decodeTrafficDirection of pkg/hubble/parser/threefour: where the datapath tells the endpoint and what connection
  * tracking said, which it does on the way out of a program; answers are of the other direction.
  */
-function directionAt({ at }: WalkStep, point: string, isReply: boolean): Seen['direction'] {
+function directionAt({ at }: PathStep, point: string, isReply: boolean): Seen['direction'] {
   if (!isReasonKnown(point)) return 'TRAFFIC_DIRECTION_UNKNOWN'
   const isReceiver = point === 'TO_ENDPOINT' || at.program === 'cil_lxc_policy'
   if (!isReceiver && at.program !== undefined && at.program !== 'cil_from_container') return 'TRAFFIC_DIRECTION_UNKNOWN'
@@ -116,7 +116,7 @@ function isReasonKnown(point: string | undefined): boolean {
 }
 
 /** A connection's first packet gets a verdict at each end that a policy is asked at. */
-function policySeen(leg: Leg, step: WalkStep, next: WalkStep | undefined): readonly Seen[] {
+function policySeen(leg: PathLeg, step: PathStep, next: PathStep | undefined): readonly Seen[] {
   const direction = policyDirection(step)
   if (direction === undefined) return []
   const isRefused = step.policy?.decision === 'denied' || step.policy?.decision === 'unknown'
@@ -147,7 +147,7 @@ function policySeen(leg: Leg, step: WalkStep, next: WalkStep | undefined): reado
 }
 
 /** Of the row that decided, as bpf/lib/policy.h numbers it: of two that were found the longer one, then the identity's own. */
-function matchType({ lookups = [] }: WalkStep): number | undefined {
+function matchType({ lookups = [] }: PathStep): number | undefined {
   const rows = lookups.flatMap(({ map, value }) => {
     const [, identity, port] = (/_policy_/.test(map) && /^(?:Ingress|Egress): (\d+) (\S+) /.exec(value ?? '')) || []
     if (identity === undefined || port === undefined) return []
@@ -161,7 +161,7 @@ function matchType({ lookups = [] }: WalkStep): number | undefined {
 }
 
 /** Hubble calls a rejection a drop as well; a policy of kube-proxy’s nodes has no number of its own. */
-function dropSeen({ verdict, drop, steps }: Leg, step: WalkStep): readonly Seen[] {
+function dropSeen({ verdict, drop, steps }: PathLeg, step: PathStep): readonly Seen[] {
   if (verdict.kind === 'allowed' || verdict.kind === 'unknown') return []
   const number = drop?.number ?? (verdict.kind === 'denied' ? 133 : undefined)
   const asked = steps.findLast((one) => policyDirection(one) !== undefined)
@@ -178,7 +178,7 @@ function dropSeen({ verdict, drop, steps }: Leg, step: WalkStep): readonly Seen[
   ]
 }
 
-function rowOf(step: WalkStep, seen: Seen, { naming, isReply }: Setting): HubbleRow {
+function rowOf(step: PathStep, seen: Seen, { naming, isReply }: Setting): HubbleRow {
   const { packet, at } = step
   const [source, destination] = [packet.source, packet.destination].map(endOf)
   const { describe, time } = naming
@@ -218,14 +218,14 @@ function endOf(text: string): { readonly ip: string; readonly port?: number } | 
 type Icmp = { readonly name: 'ICMPv4' | 'ICMPv6'; readonly type: number; readonly code: number }
 
 /** Without a code, type 3 means that fragmentation is needed. */
-function icmpOf({ protocol: text, icmp }: WalkPacket, isReply: boolean): Icmp {
+function icmpOf({ protocol: text, icmp }: PathPacket, isReply: boolean): Icmp {
   const [protocol = ''] = text.split(' ')
   const type = icmp?.type ?? echoType(protocol, isReply)
   const code = icmp?.code ?? (protocol === 'ICMP' && type === 3 ? 4 : 0)
   return { name: protocol === 'ICMP' ? 'ICMPv4' : 'ICMPv6', type, code }
 }
 
-function layer4({ packet }: WalkStep, isReply: boolean): Readonly<Record<string, unknown>> {
+function layer4({ packet }: PathStep, isReply: boolean): Readonly<Record<string, unknown>> {
   const [protocol = ''] = packet.protocol.split(' ')
   if (protocol.startsWith('ICMP')) {
     const { name, type, code } = icmpOf(packet, isReply)
@@ -244,7 +244,7 @@ function echoType(protocol: string, isReply: boolean): number {
   return isReply ? 129 : 128
 }
 
-function summaryOf(packet: WalkPacket, isReply: boolean): string {
+function summaryOf(packet: PathPacket, isReply: boolean): string {
   const { protocol } = packet
   if (protocol === 'TCP') return isReply ? 'TCP Flags: SYN, ACK' : 'TCP Flags: SYN'
   if (!protocol.startsWith('ICMP')) return protocol
@@ -252,14 +252,14 @@ function summaryOf(packet: WalkPacket, isReply: boolean): string {
   return icmpSummary(name, kind)
 }
 
-function pointOf({ point }: WalkStep): string | undefined {
+function pointOf({ point }: PathStep): string | undefined {
   return point?.replace('-', '_').toUpperCase()
 }
 
-function policyDirection({ policy }: WalkStep): 'INGRESS' | 'EGRESS' | undefined {
+function policyDirection({ policy }: PathStep): 'INGRESS' | 'EGRESS' | undefined {
   return policy && (policy.direction === 'ingress' ? 'INGRESS' : 'EGRESS')
 }
 
-function proxyPort(step: WalkStep): Readonly<Record<string, unknown>> {
+function proxyPort(step: PathStep): Readonly<Record<string, unknown>> {
   return step.proxyPort === undefined ? {} : { proxy_port: step.proxyPort }
 }

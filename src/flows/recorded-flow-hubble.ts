@@ -1,12 +1,12 @@
 /** One flow of Hubble's as the packet that it tells of (flow/flow.proto of Cilium 1.18): where it was seen, and what became of it there. */
 import { canonicalIp } from '#base/ip'
-import type { WalkProtocol } from '#model/path'
-import { lacks, passOver, type Row, type RowReading, rowIn, textIn } from './file/row'
+import type { PathProtocol } from '#model/path'
+import { lacks, type Row, type RowReading, rowIn, skipRow, textIn } from './file/row'
 
 export const hubbleVerdicts = ['FORWARDED', 'DROPPED', 'ERROR', 'AUDIT', 'REDIRECTED', 'TRACED', 'TRANSLATED'] as const
 export type HubbleVerdict = (typeof hubbleVerdicts)[number]
 
-export type RecordedEnd = {
+export type RecordedEndpoint = {
   readonly address: string
   readonly identity?: number
   readonly namespace?: string
@@ -19,9 +19,9 @@ export type RecordedFlow = {
   readonly verdict: HubbleVerdict
   /** As flow.proto names it: `POLICY_DENIED`. */
   readonly dropReason?: string
-  readonly protocol: WalkProtocol
-  readonly source: RecordedEnd
-  readonly destination: RecordedEnd
+  readonly protocol: PathProtocol
+  readonly source: RecordedEndpoint
+  readonly destination: RecordedEndpoint
   readonly sourcePort: number
   /** Of ICMP the type. */
   readonly port: number
@@ -42,7 +42,7 @@ export function readRecordedFlow(entry: Row, line: number, reading: RowReading):
   const verdict = hubbleVerdicts.find((one) => one === textIn(flow, 'verdict'))
   if (hasBadVerdict(flow)) return lacks(knownVerdict, reading)
   if (verdict === undefined || flow.Type === 'L7' || flow.Type === 'SOCK' || flow.l7 !== undefined)
-    return passOver(reading)
+    return skipRow(reading)
   const [source, destination] = (['source', 'destination'] as const).map((side) => endOf(flow, side))
   if (source === undefined || destination === undefined) return lacks('its two addresses', reading)
   const layer = layer4(flow)
@@ -107,7 +107,7 @@ function dropReasonOf(flow: Row): string | undefined {
   return textIn(flow, 'verdict') === 'DROPPED' && number !== undefined ? hubbleDropName(number) : undefined
 }
 
-function endOf(flow: Row, side: 'source' | 'destination'): RecordedEnd | undefined {
+function endOf(flow: Row, side: 'source' | 'destination'): RecordedEndpoint | undefined {
   const address = canonicalIp(textIn(rowIn(flow, 'IP'), side) ?? '')
   if (address === undefined) return undefined
   const row = rowIn(flow, side)

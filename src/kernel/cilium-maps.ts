@@ -18,10 +18,10 @@ function isLoadable({ layout }: DumpedMap): boolean {
 export function loadMaps(at: string, maps: readonly DumpedMap[]): readonly LoadedMap[] {
   const bpf = openBpf()
   // Mount points are told by their whole paths.
-  const folder = resolve(at)
-  mountBpffs(bpf, folder)
+  const directory = resolve(at)
+  mountBpffs(bpf, directory)
   return maps.filter(isLoadable).map((map) => {
-    const path = join(folder, map.layout.name)
+    const path = join(directory, map.layout.name)
     const loaded = map.inner === undefined ? loadRows(bpf, map) : loadTables(bpf, map)
     try {
       repin(bpf, loaded.fd, path)

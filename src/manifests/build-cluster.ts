@@ -12,7 +12,7 @@ import { clusterFamilies } from './assume/families'
 import { fillServices } from './assume/fill-services'
 import { implyPods } from './assume/imply-pods'
 import { placePods } from './assume/place-pods'
-import { tellMissingNamespaces } from './assume/report-missing-namespaces'
+import { reportMissingNamespaces } from './assume/report-missing-namespaces'
 import { type Draft, markDraft, newDraft } from './draft'
 import { manifestFinding } from './findings'
 import { attachedPodsGap } from './gaps/attached-pods'
@@ -70,7 +70,7 @@ export function finish(draft: Draft, options: BuildOptions): Parsed<Cluster> {
   placePods(draft, families, options.podCidrs ?? [])
   fillServices(draft, families, options.serviceCidrs ?? [])
   assumeNamespaces(draft)
-  tellMissingNamespaces(draft)
+  reportMissingNamespaces(draft)
   reportSkipped(draft)
   return { value: clusterOf(draft), findings: draft.findings }
 }

@@ -7,17 +7,20 @@ import { dumpGaps } from './gaps/dump-format'
 import { unparsableGap } from './gaps/unparsable-text'
 import { type Gathered, gatherObjects } from './text/flatten-lists'
 import { parseDocument } from './text/parse-document'
-import { type JsonRefusal, type JsonText, parseJson } from './text/parse-json'
+import { type JsonError, type JsonText, parseJson } from './text/parse-json'
 import type { YamlProblem } from './text/parse-yaml'
 import type { RawObject } from './text/raw-object'
-import { recogniseText } from './text/recognize-text'
+import { recognizeText } from './text/recognize-text'
 import { splitYaml, type YamlDocument } from './text/split-yaml'
 import { stripNoise } from './text/strip-noise'
 
 /** Why nothing of a text is used: `foreign` is readable but no Kubernetes object, `cut-short` would give half an answer. */
-export type Refusal = { readonly reason: 'empty' | 'foreign' | 'broken' | 'cut-short'; readonly message: string }
+export type ParseError = { readonly reason: 'empty' | 'foreign' | 'broken' | 'cut-short'; readonly message: string }
 
-export type ParsedText = Parsed<readonly RawObject[]> & { readonly refusal?: Refusal; readonly gaps?: readonly Gap[] }
+export type ParsedText = Parsed<readonly RawObject[]> & {
+  readonly refusal?: ParseError
+  readonly gaps?: readonly Gap[]
+}
 
 const remedy = 'write the objects into it, for example with kubectl get pods,services -A -o yaml'
 
@@ -56,7 +59,7 @@ function gatherJson(values: readonly JsonText[], file: string, gathered: Gathere
 function parseStripped(text: string, file: string, gathered: Gathered): ParsedText {
   const first = firstCharacter(text)
   if (first === '') return refuse('empty', `it is empty; ${remedy}`)
-  const known = recogniseText(text)
+  const known = recognizeText(text)
   if (known?.isError === true) gathered.gaps.push(unparsableGap('', { file }))
   if (known !== undefined) return refuse(known.isError ? 'broken' : 'foreign', known.message)
   const json = first === '{' || first === '[' ? parseJson(text) : undefined
@@ -67,7 +70,7 @@ function parseStripped(text: string, file: string, gathered: Gathered): ParsedTe
   return parseDocuments(splitYaml(text), { file, json, gathered })
 }
 
-type DocumentContext = { readonly file: string; readonly json: JsonRefusal | undefined; readonly gathered: Gathered }
+type DocumentContext = { readonly file: string; readonly json: JsonError | undefined; readonly gathered: Gathered }
 
 /** `json` says what is wrong with the text as JSON, if it looks like that: it is told when it is not YAML either. */
 function parseDocuments(documents: readonly YamlDocument[], { file, json, gathered }: DocumentContext): ParsedText {
@@ -122,6 +125,6 @@ function parsed(gathered: Gathered, file: string): ParsedText {
   return { value: gathered.objects, findings: gathered.findings }
 }
 
-function refuse(reason: Refusal['reason'], message: string): ParsedText {
+function refuse(reason: ParseError['reason'], message: string): ParsedText {
   return { value: [], findings: [], refusal: { reason, message } }
 }

@@ -7,10 +7,10 @@ export type ValidationRule = {
   /** What to do about it. */
   readonly hint: string
   /** What breaks the rule; `at` is the path below the value. Asked only of values that fit their schema otherwise. */
-  readonly fault: (value: never) => Fault | undefined
+  readonly fault: (value: never) => SchemaViolation | undefined
 }
 
-export type Fault = { readonly at?: string; readonly message: string }
+export type SchemaViolation = { readonly at?: string; readonly message: string }
 
 export type Described = { readonly description?: string; readonly rules?: readonly ValidationRule[] }
 

@@ -7,8 +7,8 @@ export const nameOfObject = { kind: 'text', minLength: 1, maxLength: 253 } as co
 export const localReference = { kind: 'map', fields: { name: nameOfObject } } as const
 
 /** Kinds whose conditions the controller writes. */
-export const judgedKinds = ['TrafficPolicy', 'TrafficPolicyBinding', 'EdgeService'] as const
-export type JudgedKind = (typeof judgedKinds)[number]
+export const kindsWithConditions = ['TrafficPolicy', 'TrafficPolicyBinding', 'EdgeService'] as const
+export type KindWithConditions = (typeof kindsWithConditions)[number]
 
 export const conditionsSchema = {
   kind: 'list',

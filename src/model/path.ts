@@ -4,10 +4,10 @@ import type { Ip } from '#base/ip'
 import type { Pod } from './pod'
 import type { Hop, Target, Verdict } from './trace'
 
-export type WalkProtocol = 'TCP' | 'UDP' | 'SCTP' | 'ICMP' | 'ICMPv6'
+export type PathProtocol = 'TCP' | 'UDP' | 'SCTP' | 'ICMP' | 'ICMPv6'
 
 /** An address and who holds it: a pod, a node by name, or nobody of the cluster. */
-export type WalkEnd = {
+export type PathEndpoint = {
   readonly ip: Ip
   readonly pod?: Pod
   readonly node?: string
@@ -16,11 +16,11 @@ export type WalkEnd = {
 }
 
 /** The packet that is asked about: a connection's first, unless state that is given knows it. */
-export type WalkQuestion = {
-  readonly source: WalkEnd
+export type PathQuery = {
+  readonly source: PathEndpoint
   /** Also an address of a Service, which nobody holds. */
-  readonly destination: WalkEnd
-  readonly protocol: WalkProtocol
+  readonly destination: PathEndpoint
+  readonly protocol: PathProtocol
   /** Of ICMP the identifier. */
   readonly sourcePort: number
   /** Of ICMP the type. */
@@ -33,12 +33,12 @@ export type WalkQuestion = {
   readonly backend?: string
   readonly isReplyWanted: boolean
   /** Of an error of ICMP: the packet that it is about. */
-  readonly about?: WalkInner
+  readonly about?: IcmpInnerPacket
 }
 
 /** A packet inside an error of ICMP, as whoever sends the error met it; of an echo the identifier is its source port. */
-export type WalkInner = {
-  readonly protocol: WalkProtocol
+export type IcmpInnerPacket = {
+  readonly protocol: PathProtocol
   readonly source: Ip
   readonly sourcePort: number
   readonly destination: Ip
@@ -46,7 +46,7 @@ export type WalkInner = {
 }
 
 /** `node` is absent outside the cluster; `device` is as the node names it, or the pod and its device. */
-export type WalkPlace = {
+export type PathLocation = {
   readonly node?: string
   readonly device?: string
   /** `cgroup/connect4`, `tc ingress`, `xdp`, `routing`, `wire`, or netfilter's hook. */
@@ -73,7 +73,7 @@ export type HeaderChange = {
 }
 
 /** The packet after a step: `10.244.1.10:43210`, the mark in hex, and what it is wrapped in, outermost last. */
-export type WalkPacket = {
+export type PathPacket = {
   readonly protocol: string
   /** Set where `protocol` displays an ICMP type. */
   readonly icmp?: { readonly type: number; readonly code?: number }
@@ -96,14 +96,14 @@ export type PolicyCheck = {
 }
 
 /** `did` and `because` are display text. Programs read the typed fields. */
-export type WalkStep = {
+export type PathStep = {
   readonly point?: ObservationPoint
   readonly policy?: PolicyCheck
   readonly proxyPort?: number
-  readonly at: WalkPlace
+  readonly at: PathLocation
   readonly did: string
   readonly because: string
-  readonly packet: WalkPacket
+  readonly packet: PathPacket
   readonly lookups?: readonly MapLookup[]
   readonly changes?: readonly HeaderChange[]
   /** What the step rests on, beside its look-ups. */
@@ -118,8 +118,8 @@ export type WalkStep = {
 /** As the datapath numbers and names it. */
 export type DropReason = { readonly number: number; readonly name: string }
 
-export type Leg = {
-  readonly steps: readonly WalkStep[]
+export type PathLeg = {
+  readonly steps: readonly PathStep[]
   readonly verdict: Verdict
   readonly drop?: DropReason
   /** Where it ends, with shares where the datapath chooses. */
@@ -136,11 +136,11 @@ export type StateRow = {
   readonly isNew: boolean
 }
 
-export type Walk = {
+export type PacketPath = {
   readonly datapath: 'cilium' | 'iptables' | 'nftables'
-  readonly request: Leg
+  readonly request: PathLeg
   /** Absent when nobody asked, or nothing came that could be answered. */
-  readonly reply?: Leg
+  readonly reply?: PathLeg
   readonly before: readonly StateRow[]
   readonly after: readonly StateRow[]
   readonly findings: readonly Finding[]

@@ -22,7 +22,7 @@ export type Reason = {
 export type Verdict = { readonly kind: VerdictKind; readonly because: readonly [Reason, ...Reason[]] }
 
 /** Where a hop happened; `line` is the rule's line in the saved text. */
-export type HopPlace = {
+export type HopLocation = {
   readonly hook: string
   readonly table?: string
   readonly chain?: string
@@ -33,7 +33,7 @@ export type HopAction = 'dnat' | 'snat' | 'end-of-chain' | 'routing-drop'
 
 /** `share` is the part of connections that take this hop, absent when all do; `when` is a condition on unknown fields. */
 export type Hop = {
-  readonly at: HopPlace
+  readonly at: HopLocation
   readonly rule?: string
   /** Set for the hops that programs need to recognize. `did` is display text. */
   readonly action?: HopAction

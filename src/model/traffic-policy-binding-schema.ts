@@ -4,7 +4,7 @@ import { optional } from './api-schema'
 import { conditionsSchema, localReference } from './condition-schema'
 
 export const bindingStates = ['Applied', 'Pending', 'Failed'] as const
-export const modeWords = ['Off', 'Audit', 'Enforce', 'Unsupported', 'Unknown'] as const
+export const modeNames = ['Off', 'Audit', 'Enforce', 'Unsupported', 'Unknown'] as const
 
 const generation = { kind: 'number', from: 0, to: Number.MAX_SAFE_INTEGER } as const
 const time = { kind: 'text', format: 'date-time' } as const
@@ -35,7 +35,7 @@ const nodeSchema = {
     node: { kind: 'text', minLength: 1, maxLength: 253 },
     ingress: optional(directionSchema),
     egress: optional(directionSchema),
-    mode: optional({ kind: 'text', words: modeWords }),
+    mode: optional({ kind: 'text', words: modeNames }),
     heartbeatTime: optional(time),
     hasPods: optional({ kind: 'flag', description: 'True if annotated pods on the node name the attachment.' }),
   },

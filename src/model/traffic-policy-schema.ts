@@ -4,13 +4,13 @@ import type { ApiKind, ValidationRule, ValueOf } from './api-schema'
 import { optional } from './api-schema'
 import { conditionsSchema } from './condition-schema'
 
-export const pathWords = ['Private', 'Internet', 'VIP', 'Service', 'Edge'] as const
+export const pathClassNames = ['Private', 'Internet', 'VIP', 'Service', 'Edge'] as const
 /** As Kubernetes writes them, and in the small letters of the command line. */
-export const protocolWords = ['TCP', 'UDP', 'SCTP', 'ICMP', 'ICMPv6', 'tcp', 'udp', 'sctp', 'icmp', 'icmpv6'] as const
+export const protocolNames = ['TCP', 'UDP', 'SCTP', 'ICMP', 'ICMPv6', 'tcp', 'udp', 'sctp', 'icmp', 'icmpv6'] as const
 export const reservedPolicyName = 'default-deny-all'
-export const mostRules = 64
+export const maxPolicyRules = 64
 /** Of the CIDRs of one side, and of the port ranges of one side. */
-export const mostListed = 16
+export const maxListItems = 16
 
 const nameSchema = {
   kind: 'text',
@@ -36,7 +36,7 @@ export const cidrRule: ValidationRule = {
 const cidrs = {
   kind: 'list',
   item: { kind: 'text', minLength: 1, maxLength: 49, rules: [cidrRule] },
-  maxItems: mostListed,
+  maxItems: maxListItems,
   merge: 'set',
 } as const
 
@@ -57,7 +57,7 @@ const portRange = {
   ],
 } as const
 
-const portRanges = { kind: 'list', item: portRange, maxItems: mostListed, merge: 'atomic' } as const
+const portRanges = { kind: 'list', item: portRange, maxItems: maxListItems, merge: 'atomic' } as const
 
 const icmp = {
   kind: 'list',
@@ -69,7 +69,7 @@ const icmp = {
       code: optional({ kind: 'number', from: 0, to: 255 }),
     },
   },
-  maxItems: mostListed,
+  maxItems: maxListItems,
   merge: 'atomic',
 } as const
 
@@ -164,8 +164,8 @@ const matchSchema = {
     paths: optional({
       kind: 'list',
       description: 'Path classes. If set, unclassified traffic does not match.',
-      item: { kind: 'text', words: pathWords },
-      maxItems: pathWords.length,
+      item: { kind: 'text', words: pathClassNames },
+      maxItems: pathClassNames.length,
       merge: 'set',
     }),
     ipFamily: optional({ kind: 'text', words: ['IPv4', 'IPv6'] }),
@@ -174,7 +174,7 @@ const matchSchema = {
     protocols: optional({
       kind: 'list',
       description: 'Defaults to every protocol, or to TCP, UDP and SCTP if ports are set.',
-      item: { kind: 'text', words: protocolWords },
+      item: { kind: 'text', words: protocolNames },
       maxItems: 5,
       merge: 'atomic',
     }),
@@ -217,7 +217,7 @@ const specSchema = {
       kind: 'list',
       description: 'Evaluated in order. The first match decides, and unmatched traffic is denied.',
       item: ruleSchema,
-      maxItems: mostRules,
+      maxItems: maxPolicyRules,
       merge: 'atomic',
       rules: [uniqueNames],
     },

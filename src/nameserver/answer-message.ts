@@ -29,20 +29,20 @@ type Sender = { readonly address: string; readonly transport: Transport }
 
 /** Undefined when nothing is sent back. Never throws: a bug in answering is SERVFAIL, as CoreDNS recovers from a panic. */
 export function answerMessage(message: Buffer, sender: Sender, answering: Answering): Buffer | undefined {
-  const judged = readQuery(message)
-  switch (judged.kind) {
+  const evaluated = readQuery(message)
+  switch (evaluated.kind) {
     case 'drop':
       return undefined
     case 'refuse':
-      return writeHeader(judged.header, judged.rcode)
+      return writeHeader(evaluated.header, evaluated.rcode)
     case 'query':
       try {
-        return answerQuery(judged.query, sender, answering)
+        return answerQuery(evaluated.query, sender, answering)
       } catch {
-        return writeHeader(judged.query.header, rcodes.SERVFAIL)
+        return writeHeader(evaluated.query.header, rcodes.SERVFAIL)
       }
     default:
-      return judged satisfies never
+      return evaluated satisfies never
   }
 }
 

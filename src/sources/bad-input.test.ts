@@ -6,8 +6,8 @@ import { Failure } from '#base/failure'
 import { printFinding } from '#base/finding'
 import { readFrom } from './read-from'
 
-const folder = mkdtempSync(join(tmpdir(), 'portolan-bad-'))
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+const directory = mkdtempSync(join(tmpdir(), 'portolan-bad-'))
+afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
 async function failureOf(path: string): Promise<{ code: string; message: string }> {
   const error = await readFrom([path]).then(
@@ -106,7 +106,7 @@ describe('input that cannot be read at all ends in one sentence with place and r
       'it is neither JSON nor YAML: at line 1, column 17, a value is missing',
     ],
   ])('%s', async (file, text, code, reason) => {
-    const path = join(folder, file)
+    const path = join(directory, file)
     writeFileSync(path, text)
     if (reason === undefined) expect((await readFrom([path])).value.pods.size).toBe(0)
     else expect(await failureOf(path)).toEqual({ code, message: `${path} cannot be used: ${reason}` })

@@ -6,7 +6,7 @@ import { Failure } from '#base/failure'
 import { codeOf } from './system-error'
 
 /** The longest text that V8 can hold, about 512 MB. */
-export const mostBytes = constants.MAX_STRING_LENGTH
+export const maxInputBytes = constants.MAX_STRING_LENGTH
 
 /** `foreign` says what stands there instead of text, and what to do. */
 export type Decoded =
@@ -21,7 +21,7 @@ export type Named = { readonly name: string; readonly remedy: string }
 
 /** Throws `Failure` for gzip data that is damaged or too large. */
 export async function decodeText(bytes: Buffer, named: Named): Promise<Decoded> {
-  const maxBytes = Math.min(mostBytes, Math.max(alwaysUnpackedBytes, bytes.length * maxExpansion))
+  const maxBytes = Math.min(maxInputBytes, Math.max(alwaysUnpackedBytes, bytes.length * maxExpansion))
   const plain = isGzip(bytes) ? await unpack(bytes, named, maxBytes) : bytes
   const decoded = decodePlain(plain)
   const format = packingOf(plain)?.format
@@ -42,7 +42,7 @@ export function packingOf(bytes: Buffer): Packing | undefined {
 }
 
 export function expandsTooFar({ name, remedy }: Named, maxBytes: number): Failure {
-  if (maxBytes === mostBytes) return tooLarge(name, remedy)
+  if (maxBytes === maxInputBytes) return tooLarge(name, remedy)
   return new Failure(
     'input.too-large',
     `${name} expands to more than ${maxExpansion} times its size; unpack it first if that is expected`,
@@ -50,7 +50,7 @@ export function expandsTooFar({ name, remedy }: Named, maxBytes: number): Failur
 }
 
 export function tooLarge(name: string, remedy: string): Failure {
-  const most = Math.floor(mostBytes / 1e6)
+  const most = Math.floor(maxInputBytes / 1e6)
   return new Failure('input.too-large', `${name} contains more than ${most} MB, the size limit; ${remedy}`)
 }
 

@@ -14,8 +14,8 @@ export async function explainError(path: string, error: unknown): Promise<Failur
 }
 
 async function explainMissing(path: string, cause: unknown): Promise<Failure> {
-  const folder = dirname(path)
-  const names = await readdir(folder).catch(() => undefined)
+  const directory = dirname(path)
+  const names = await readdir(directory).catch(() => undefined)
   if (names?.includes(basename(path)) === true) {
     const message = `${path} is a broken symbolic link; fix or delete it`
     return new Failure('input.unreadable', message, cause)
@@ -23,10 +23,10 @@ async function explainMissing(path: string, cause: unknown): Promise<Failure> {
   const nearest = names === undefined ? undefined : findNearest(basename(path), names)
   const remedy =
     names === undefined
-      ? `the directory ${folder} does not exist either; check the path`
+      ? `the directory ${directory} does not exist either; check the path`
       : nearest === undefined
         ? 'check the path'
-        : `did you mean ${join(folder, nearest)}?`
+        : `did you mean ${join(directory, nearest)}?`
   return new Failure('input.unreadable', `there is no file or directory ${path}; ${remedy}`, cause)
 }
 

@@ -7,8 +7,8 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { buildCluster } from '#manifests/build-cluster'
 import { parseManifestText } from '#manifests/parse-text'
 
-const folder = mkdtempSync(join(tmpdir(), 'portolan-large-'))
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+const directory = mkdtempSync(join(tmpdir(), 'portolan-large-'))
+afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
 /** A pod about as large as kubectl prints one, with nothing that Portolan reads left out. */
 function pod(index: number): string {
@@ -41,7 +41,7 @@ function pod(index: number): string {
 }
 
 function writePods(bytes: number): string {
-  const path = join(folder, 'pods.json')
+  const path = join(directory, 'pods.json')
   const file = openSync(path, 'w')
   writeSync(file, '{"kind": "List", "apiVersion": "v1", "items": [')
   for (let index = 0, size = 0; size < bytes; ) {

@@ -3,25 +3,25 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { listFolder } from './list-directory'
+import { listDirectory } from './list-directory'
 import { startProgress } from './progress'
 
-let folder = ''
+let directory = ''
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'portolan-list-'))
+  directory = mkdtempSync(join(tmpdir(), 'portolan-list-'))
 })
-afterEach(() => rmSync(folder, { recursive: true, force: true }))
+afterEach(() => rmSync(directory, { recursive: true, force: true }))
 
 function touch(...names: readonly string[]): void {
   for (const name of names) {
-    mkdirSync(dirname(join(folder, name)), { recursive: true })
-    writeFileSync(join(folder, name), '')
+    mkdirSync(dirname(join(directory, name)), { recursive: true })
+    writeFileSync(join(directory, name), '')
   }
 }
 
 async function list(): Promise<{ files: string[]; ignored: string[] }> {
-  const { files, ignored } = await listFolder(folder)
-  const short = (paths: readonly string[]) => paths.map((path) => path.slice(folder.length + 1))
+  const { files, ignored } = await listDirectory(directory)
+  const short = (paths: readonly string[]) => paths.map((path) => path.slice(directory.length + 1))
   return { files: short(files), ignored: short(ignored) }
 }
 
@@ -37,13 +37,13 @@ test('names decide what is read, in any case; hidden files are left aside, and c
 
 test('links to files are read as a mounted ConfigMap needs it, and links round in a circle end', async () => {
   touch('..data/web.yaml', 'sub/x.yaml')
-  symlinkSync('..data/web.yaml', join(folder, 'web.yaml'))
-  symlinkSync('..', join(folder, 'sub/up'))
+  symlinkSync('..data/web.yaml', join(directory, 'web.yaml'))
+  symlinkSync('..', join(directory, 'sub/up'))
   expect((await list()).files).toEqual(['sub/x.yaml', 'web.yaml'])
 })
 
 test('a link that leads nowhere is listed, so that reading it says so', async () => {
-  symlinkSync('nowhere', join(folder, 'lost.yaml'))
+  symlinkSync('nowhere', join(directory, 'lost.yaml'))
   expect((await list()).files).toEqual(['lost.yaml'])
 })
 
@@ -61,8 +61,8 @@ test('progress is silent for two seconds, then speaks once a second, and at once
 
 test('pipes are left aside: reading one would never end', async () => {
   touch('a.yaml', 'sub/b.yaml')
-  execFileSync('mkfifo', [join(folder, 'pipe.yaml'), join(folder, 'sub/pipe.json')])
-  symlinkSync('/dev/zero', join(folder, 'zero.yaml'))
+  execFileSync('mkfifo', [join(directory, 'pipe.yaml'), join(directory, 'sub/pipe.json')])
+  symlinkSync('/dev/zero', join(directory, 'zero.yaml'))
   expect(await list()).toEqual({
     files: ['a.yaml', 'sub/b.yaml'],
     ignored: ['pipe.yaml', 'sub/pipe.json', 'zero.yaml'],

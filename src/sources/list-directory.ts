@@ -8,32 +8,32 @@ import { explainError } from './explain-error'
  * that hold objects by their names, and pipes, sockets and devices: reading one may never end. Other hidden files and
  * folders are nobody's business.
  */
-export type FolderFiles = { readonly files: readonly string[]; readonly ignored: readonly string[] }
+export type DirectoryListing = { readonly files: readonly string[]; readonly ignored: readonly string[] }
 
-export const wantedName = /\.(?:ya?ml|json|gz)$/i
+export const manifestFileName = /\.(?:ya?ml|json|gz)$/i
 
-export async function listFolder(folder: string): Promise<FolderFiles> {
+export async function listDirectory(directory: string): Promise<DirectoryListing> {
   const found = { files: [], ignored: [] }
-  await walk(folder, found, new Set())
+  await walk(directory, found, new Set())
   return found
 }
 
 type Found = { readonly files: string[]; readonly ignored: string[] }
 
 /** `seen` holds the real places of folders, so that a link to one above does not go round for ever. */
-async function walk(folder: string, found: Found, seen: Set<string>): Promise<void> {
-  const place = await realpath(folder).catch(explain(folder))
+async function walk(directory: string, found: Found, seen: Set<string>): Promise<void> {
+  const place = await realpath(directory).catch(explain(directory))
   if (seen.has(place)) return
   seen.add(place)
-  const names = await readdir(folder).catch(explain(folder))
+  const names = await readdir(directory).catch(explain(directory))
   for (const name of names.sort()) {
-    const path = join(folder, name)
+    const path = join(directory, name)
     const isHidden = name.startsWith('.')
-    if (isHidden && !wantedName.test(name)) continue
+    if (isHidden && !manifestFileName.test(name)) continue
     const kind = await kindOf(path)
     if (kind === 'folder' && isHidden) continue
     if (kind === 'folder') await walk(path, found, seen)
-    else if (kind === 'file' && !isHidden && wantedName.test(name)) found.files.push(path)
+    else if (kind === 'file' && !isHidden && manifestFileName.test(name)) found.files.push(path)
     else found.ignored.push(path)
   }
 }
@@ -45,8 +45,8 @@ async function kindOf(path: string): Promise<'folder' | 'file' | 'other'> {
   return stats === undefined || stats.isFile() ? 'file' : 'other'
 }
 
-function explain(folder: string): (error: unknown) => Promise<never> {
+function explain(directory: string): (error: unknown) => Promise<never> {
   return async (error) => {
-    throw await explainError(folder, error)
+    throw await explainError(directory, error)
   }
 }

@@ -6,9 +6,9 @@ import { dirname, resolve } from 'node:path'
  * Throws what the system says. Node's own recursive mkdir never ends where the system says that a folder is missing which
  * is there, as in /proc.
  */
-export function makeFolders(path: string): void {
+export function makeDirectories(path: string): void {
   const whole = resolve(path)
-  if (!existsSync(whole) && dirname(whole) !== whole) makeFolders(dirname(whole))
+  if (!existsSync(whole) && dirname(whole) !== whole) makeDirectories(dirname(whole))
   try {
     mkdirSync(whole)
   } catch (cause) {

@@ -10,14 +10,14 @@ import { sourceFindings } from './findings'
 import { readFrom } from './read-from'
 import type { ReadOptions } from './read-text'
 
-let folder = ''
+let directory = ''
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'portolan-from-'))
+  directory = mkdtempSync(join(tmpdir(), 'portolan-from-'))
 })
-afterEach(() => rmSync(folder, { recursive: true, force: true }))
+afterEach(() => rmSync(directory, { recursive: true, force: true }))
 
 function put(name: string, content: string | Uint8Array): string {
-  const path = join(folder, name)
+  const path = join(directory, name)
   mkdirSync(dirname(path), { recursive: true })
   writeFileSync(path, content)
   return path
@@ -44,7 +44,7 @@ async function failure(paths: readonly string[], options?: ReadOptions): Promise
     (reason: unknown) => reason,
   )
   if (!(error instanceof Failure)) throw new Error('the input was read', { cause: error })
-  return `${error.code}: ${error.message}`.replaceAll(`${folder}/`, '')
+  return `${error.code}: ${error.message}`.replaceAll(`${directory}/`, '')
 }
 
 describe('several inputs', () => {
@@ -133,32 +133,32 @@ describe('a folder', () => {
     put('b/logs.txt', '')
     put('.git/c.yaml', service('hidden'))
     put('.d.yaml', service('hidden'))
-    const { names, told } = await read([folder])
+    const { names, told } = await read([directory])
     expect(names).toEqual(['a', 'b1', 'b2'])
     expect(told).toMatchObject([
       {
         code: 'source.ignored-files',
         severity: 'info',
-        message: `3 files in ${folder} skipped (hidden, or not .yaml, .yml, .json or .gz): .d.yaml, logs.txt and notes.txt`,
+        message: `3 files in ${directory} skipped (hidden, or not .yaml, .yml, .json or .gz): .d.yaml, logs.txt and notes.txt`,
       },
     ])
   })
 
   test('with files of no objects: null is told, a List without items only where nothing else is there', async () => {
     put('list.json', '{"kind": "PodList", "apiVersion": "v1", "items": null}')
-    expect((await read([folder])).told).toMatchObject([{ code: 'manifest.no-objects', severity: 'warning' }])
+    expect((await read([directory])).told).toMatchObject([{ code: 'manifest.no-objects', severity: 'warning' }])
     put('null.yaml', 'null\n')
     put('web.yaml', service('web'))
-    const { names, told } = await read([folder])
+    const { names, told } = await read([directory])
     expect(names).toEqual(['web'])
-    expect(told).toMatchObject([{ code: 'manifest.no-objects', origin: { file: join(folder, 'null.yaml') } }])
+    expect(told).toMatchObject([{ code: 'manifest.no-objects', origin: { file: join(directory, 'null.yaml') } }])
   })
 
   test('with what kubectl said in place of objects: the file is left out, and an error is told as one', async () => {
     put('web.yaml', service('web'))
     put('pods.yaml', 'Error from server (Forbidden): pods is forbidden')
     put('table.yaml', 'NAME    READY\nweb-0   1/1\n')
-    expect((await read([folder])).told).toMatchObject([
+    expect((await read([directory])).told).toMatchObject([
       { code: 'source.unreadable-file', severity: 'error' },
       { code: 'source.foreign-file', severity: 'warning' },
     ])
@@ -194,7 +194,7 @@ describe('a folder', () => {
     put('shop/replication-controllers.json', list('ReplicationControllerList', 'v1'))
     put('shop/events.json', list('EventList', 'v1', { metadata: { name: 'e', namespace: 'shop' } }))
     put('shop/web-0/logs.txt', '{"not": "ours"')
-    const { names, cluster, told } = await read([folder])
+    const { names, cluster, told } = await read([directory])
     expect(names).toEqual(['web'])
     expect([...cluster.pods.keys(), ...cluster.nodes.keys()]).toEqual(['shop/web-0', 'node-a'])
     expect([...cluster.skippedKinds]).toEqual([['Event', 1]])
@@ -207,9 +207,11 @@ describe('a folder', () => {
     put('empty.yaml', '')
     put('picture.yaml', Buffer.from([0x89, 0x50, 0x4e, 0x47, 0, 0, 0, 13]))
     put('broken.yaml', 'a:\n\tb: 1\n')
-    const { names, told } = await read([folder])
+    const { names, told } = await read([directory])
     expect(names).toEqual(['web'])
-    expect(told.map(({ code, origin, severity }) => [code, origin?.file.slice(folder.length + 1), severity])).toEqual([
+    expect(
+      told.map(({ code, origin, severity }) => [code, origin?.file.slice(directory.length + 1), severity]),
+    ).toEqual([
       ['source.unreadable-file', 'broken.yaml', 'error'],
       ['source.foreign-file', 'empty.yaml', 'warning'],
       ['source.foreign-file', 'picture.yaml', 'warning'],
@@ -220,31 +222,31 @@ describe('a folder', () => {
   test('with a file that is cut short ends the whole', async () => {
     put('web.yaml', service('web'))
     put('pods.json', '{"kind": "PodList", "items": [{"meta')
-    expect(await failure([folder])).toMatch(
+    expect(await failure([directory])).toMatch(
       /^input.unreadable: pods.json cannot be used: the JSON ends too early, at line 1, column 37/,
     )
     put('pods.json', '[]')
     put('more.yaml.gz', gzipSync(service('api')).subarray(0, 60))
-    expect(await failure([folder])).toBe(
+    expect(await failure([directory])).toBe(
       'input.unreadable: more.yaml.gz cannot be read: the gzip data ends too early; write the file again',
     )
   })
 
   test('without anything to use is told, with the first reason', async () => {
     put('notes.txt', 'x')
-    expect(await failure([folder])).toContain(
+    expect(await failure([directory])).toContain(
       'contains no file with Kubernetes objects; only .yaml, .yml, .json and .gz files are read',
     )
     put('values.yaml', 'replicas: 3\n')
-    expect(await failure([folder])).toContain(
+    expect(await failure([directory])).toContain(
       'contains no file with Kubernetes objects: in values.yaml, the file is skipped: line 1: the map is not a Kubernetes object',
     )
   })
 
   test('that links to itself is walked once', async () => {
     put('web.yaml', service('web'))
-    symlinkSync(folder, join(folder, 'again'))
-    expect((await read([folder])).names).toEqual(['web'])
+    symlinkSync(directory, join(directory, 'again'))
+    expect((await read([directory])).names).toEqual(['web'])
   })
 })
 
@@ -266,7 +268,7 @@ describe('a path that leads nowhere', () => {
   ])('%s', async (name, message) => {
     put('pods.yaml', service('web'))
     put('.ci', 'a hidden file that nobody means')
-    expect(await failure([join(folder, name)])).toBe(`input.unreadable: ${message}`)
+    expect(await failure([join(directory, name)])).toBe(`input.unreadable: ${message}`)
   })
 })
 

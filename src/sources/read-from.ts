@@ -5,12 +5,12 @@ import { Failure } from '#base/failure'
 import type { Finding, Parsed } from '#base/finding'
 import { countOf, listOf } from '#base/text'
 import { type BuildOptions, buildCluster } from '#manifests/build-cluster'
-import { type ParsedText, parseManifestText, type Refusal } from '#manifests/parse-text'
+import { type ParsedText, type ParseError, parseManifestText } from '#manifests/parse-text'
 import type { RawObject } from '#manifests/text/raw-object'
 import type { Cluster } from '#model/cluster'
 import type { Gap } from '#model/gap'
 import { sourceFinding } from './findings'
-import { listFolder, wantedName } from './list-directory'
+import { listDirectory, manifestFileName } from './list-directory'
 import type { Progress } from './progress'
 import { kindOfPath, megabytes, membersOf, progressOf, type Read, type ReadOptions, readPath } from './read-text'
 import { isRenderRoot, refuseUnrendered, renderDirectory } from './render-directory'
@@ -62,9 +62,9 @@ export async function readSources(sources: readonly ObjectSource[], progress: Pr
 
 export function sourceAt(path: string, options: ReadOptions): ObjectSource {
   return async (progress) => {
-    const isFolder = path !== '-' && (await kindOfPath(path)) === 'folder'
-    if (!isFolder && isRenderRoot(path)) return renderDirectory(path, options.namespace)
-    return isFolder ? readFolder(path, options, progress) : readSingle(path, options, progress)
+    const isDirectory = path !== '-' && (await kindOfPath(path)) === 'folder'
+    if (!isDirectory && isRenderRoot(path)) return renderDirectory(path, options.namespace)
+    return isDirectory ? readDirectory(path, options, progress) : readSingle(path, options, progress)
   }
 }
 
@@ -78,15 +78,15 @@ async function readSingle(path: string, options: ReadOptions, progress: Progress
 }
 
 /** One bad file does not spoil a folder, but a file that is cut short does: half of it would give a wrong answer. */
-async function readFolder(folder: string, options: ReadOptions, progress: Progress): Promise<ParsedText> {
-  const { files, ignored } = await listFolder(folder)
+async function readDirectory(directory: string, options: ReadOptions, progress: Progress): Promise<ParsedText> {
+  const { files, ignored } = await listDirectory(directory)
   const all = [...files, ...ignored]
-  const root = all.findLast((file) => isRenderRoot(file) && relative(folder, file) === basename(file))
+  const root = all.findLast((file) => isRenderRoot(file) && relative(directory, file) === basename(file))
   if (root !== undefined) return renderDirectory(root, options.namespace)
-  refuseUnrendered(folder, all, 'name the ones that you deploy')
+  refuseUnrendered(directory, all, 'name the ones that you deploy')
   const texts: ParsedText[] = []
   for (const file of files) texts.push(parseMember(await readPath(file, options, progress), progress))
-  return joinFiles(folder, texts, ignored)
+  return joinFiles(directory, texts, ignored)
 }
 
 function isArchive({ decoded }: Read): boolean {
@@ -94,7 +94,7 @@ function isArchive({ decoded }: Read): boolean {
 }
 
 async function parseArchive(read: Read, progress: Progress): Promise<readonly ParsedText[]> {
-  const members = await membersOf(read, wantedName)
+  const members = await membersOf(read, manifestFileName)
   refuseUnrendered(
     read.name,
     members.map(({ name }) => name),
@@ -103,7 +103,7 @@ async function parseArchive(read: Read, progress: Progress): Promise<readonly Pa
   return members.map((member) => parseMember(member, progress))
 }
 
-function joinFiles(folder: string, texts: readonly ParsedText[], ignored: readonly string[] = []): ParsedText {
+function joinFiles(directory: string, texts: readonly ParsedText[], ignored: readonly string[] = []): ParsedText {
   const objects: RawObject[] = []
   const findings: Finding[] = []
   const emptyLists: Finding[] = []
@@ -116,10 +116,10 @@ function joinFiles(folder: string, texts: readonly ParsedText[], ignored: readon
     for (const finding of read.findings) (isEmptyList(finding) ? emptyLists : findings).push(finding)
   }
   if (objects.length === 0) for (const finding of emptyLists) findings.push(finding)
-  if (used === 0) throw nothingIn(folder, findings)
+  if (used === 0) throw nothingIn(directory, findings)
   if (ignored.length > 0) {
     const names = listOf([...new Set(ignored.map((path) => basename(path)))], 5)
-    const message = `${countOf(ignored.length, 'file')} in ${folder} skipped (hidden, or not .yaml, .yml, .json or .gz): ${names}`
+    const message = `${countOf(ignored.length, 'file')} in ${directory} skipped (hidden, or not .yaml, .yml, .json or .gz): ${names}`
     findings.push(sourceFinding('source.ignored-files', { message }))
   }
   return { value: objects, findings, gaps }
@@ -140,7 +140,7 @@ function parseMember(read: Read, progress: Progress): ParsedText {
   return refusal === undefined ? parsed : { ...parsed, ...leaveOut(file, refusal) }
 }
 
-function leaveOut(file: string, refusal: Refusal): ParsedText {
+function leaveOut(file: string, refusal: ParseError): ParsedText {
   const code = refusal.reason === 'broken' ? 'source.unreadable-file' : 'source.foreign-file'
   const message = `the file is skipped: ${refusal.message}`
   return { value: [], findings: [sourceFinding(code, { message, origin: { file } })], refusal }
@@ -155,14 +155,14 @@ function parse(text: string, { name, size, file }: TextOf, progress: Progress): 
   return parseManifestText(text, file)
 }
 
-function refusalOf({ reason, message }: Refusal, name: string): Failure {
+function refusalOf({ reason, message }: ParseError, name: string): Failure {
   const code = reason === 'cut-short' ? 'input.unreadable' : 'input.not-objects'
   return new Failure(code, `${name} cannot be used: ${message}`)
 }
 
-function nothingIn(folder: string, findings: readonly Finding[]): Failure {
+function nothingIn(directory: string, findings: readonly Finding[]): Failure {
   const [first] = findings
-  const wanted = `${folder} contains no file with Kubernetes objects`
+  const wanted = `${directory} contains no file with Kubernetes objects`
   if (first === undefined) {
     return new Failure('input.not-objects', `${wanted}; only .yaml, .yml, .json and .gz files are read`)
   }

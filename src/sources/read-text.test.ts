@@ -7,11 +7,11 @@ import { gzipSync } from 'node:zlib'
 import { afterAll, describe, expect, test } from 'vitest'
 import { readText } from './read-text'
 
-const folder = mkdtempSync(join(tmpdir(), 'portolan-text-'))
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+const directory = mkdtempSync(join(tmpdir(), 'portolan-text-'))
+afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
 function readBytes(bytes: Uint8Array): Promise<string> {
-  const path = join(folder, 'f')
+  const path = join(directory, 'f')
   writeFileSync(path, bytes)
   return readText(path)
 }
@@ -66,7 +66,7 @@ describe('encodings', () => {
   ])('%s is refused with the remedy', async (_, bytes, sentence) => {
     await expect(readBytes(bytes)).rejects.toMatchObject({
       code: 'input.unreadable',
-      message: `${join(folder, 'f')} ${sentence}`,
+      message: `${join(directory, 'f')} ${sentence}`,
     })
   })
 
@@ -78,7 +78,7 @@ describe('encodings', () => {
       'its gzip data is damaged',
     ],
   ])('gzip data that is %s', async (_, bytes, fact) => {
-    const message = `${join(folder, 'f')} cannot be read: ${fact}; write the file again`
+    const message = `${join(directory, 'f')} cannot be read: ${fact}; write the file again`
     await expect(readBytes(bytes)).rejects.toMatchObject({ code: 'input.unreadable', message })
   })
 
@@ -89,7 +89,7 @@ describe('encodings', () => {
 })
 
 test('a pipe is read to its end, as a shell makes one for <(command)', async () => {
-  const pipe = join(folder, 'pipe')
+  const pipe = join(directory, 'pipe')
   execFileSync('sh', ['-c', 'mkfifo "$0"', pipe])
   const [text] = await Promise.all([readText(pipe), writeFile(pipe, 'kind: Pod\n')])
   expect(text).toBe('kind: Pod\n')
@@ -108,8 +108,8 @@ test('one text that is too large is sent to no kubectl command', async () => {
 })
 
 test('a folder is no text', async () => {
-  await expect(readText(folder)).rejects.toMatchObject({
-    message: `${folder} is a directory; specify a file`,
+  await expect(readText(directory)).rejects.toMatchObject({
+    message: `${directory} is a directory; specify a file`,
   })
 })
 

@@ -3,7 +3,7 @@
 import { createReadStream } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
 import { Failure } from '#base/failure'
-import { type Decoded, decodeText, mostBytes, type Named, tooLarge } from './decode-text'
+import { type Decoded, decodeText, maxInputBytes, type Named, tooLarge } from './decode-text'
 import { explainError } from './explain-error'
 import { type Progress, startProgress } from './progress'
 import { readArchive } from './read-archive'
@@ -103,7 +103,7 @@ async function readWhole(path: string, { remedy }: Named, progress: Progress): P
   const handle = await open(path)
   try {
     const { size } = await handle.stat()
-    if (size > mostBytes) throw tooLarge(path, remedy)
+    if (size > maxInputBytes) throw tooLarge(path, remedy)
     const buffer = Buffer.allocUnsafe(size)
     let filled = 0
     while (filled < size) {
@@ -128,7 +128,7 @@ export async function readStream(
   let size = 0
   for await (const chunk of stream) {
     size += chunk.length
-    if (size > mostBytes) throw tooLarge(name, remedy)
+    if (size > maxInputBytes) throw tooLarge(name, remedy)
     chunks.push(chunk)
     const done = size
     progress.tell(() => `reading ${name}: ${megabytes(done)} MB so far`)

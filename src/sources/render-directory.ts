@@ -5,7 +5,7 @@ import { promisify } from 'node:util'
 import { Failure } from '#base/failure'
 import { listOf, plainText } from '#base/text'
 import { type ParsedText, parseManifestText } from '#manifests/parse-text'
-import { mostBytes } from './decode-text'
+import { maxInputBytes } from './decode-text'
 import { sourceFinding } from './findings'
 import { codeOf, reasonOf } from './system-error'
 
@@ -43,7 +43,7 @@ export async function renderDirectory(root: string, namespace = 'default'): Prom
   // An absolute path cannot be mistaken for a flag or a remote repository.
   const { stdout } = await promisify(execFile)(tool, [...args, resolve(directory)], {
     env: { ...process.env, HELM_NO_PLUGINS: '1', KUBERC: 'off' },
-    maxBuffer: mostBytes,
+    maxBuffer: maxInputBytes,
     timeout: timeoutSeconds * 1000,
   }).catch((error: { readonly stderr?: string; readonly killed?: boolean }) => {
     const reason =

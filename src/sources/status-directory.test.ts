@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { printConditionPatch } from '#wire/condition-patch'
 import { printStatusPatch } from '#wire/status-file'
-import { readStatusFolder } from './status-directory'
-import { makeStatusFolder, writeStatusFile } from './write-status-file'
+import { readStatusDirectory } from './status-directory'
+import { makeStatusDirectory, writeStatusFile } from './write-status-file'
 
 const root = mkdtempSync(join(tmpdir(), 'portolan-status-'))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -14,31 +14,31 @@ afterAll(() => rmSync(root, { recursive: true, force: true }))
 const object = { namespace: 'tenant', name: 'web-0' }
 
 test('what agents and the controller wrote is read back, each under its own folder, and nothing is left beside it', () => {
-  const folder = join(root, 'good')
+  const directory = join(root, 'good')
   const nodes = ['n1', 'n2'].map((node) => printStatusPatch(object, { node, heartbeatTime: '2026-10-15T12:05:00Z' }))
   for (const [at, patch] of nodes.entries()) {
-    writeStatusFile(join(folder, `portolan-agent-n${at + 1}/trafficpolicybindings/tenant/web-0.json`), patch)
+    writeStatusFile(join(directory, `portolan-agent-n${at + 1}/trafficpolicybindings/tenant/web-0.json`), patch)
   }
   const own = printConditionPatch('TrafficPolicy', object, [])
-  writeStatusFile(join(folder, 'portolan-controller/trafficpolicies/tenant/web-0.json'), own)
-  expect(readStatusFolder(folder)).toEqual({ nodes, conditions: [own], troubles: [] })
-  expect(readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.part'))).toEqual(
-    [],
-  )
+  writeStatusFile(join(directory, 'portolan-controller/trafficpolicies/tenant/web-0.json'), own)
+  expect(readStatusDirectory(directory)).toEqual({ nodes, conditions: [own], troubles: [] })
+  expect(
+    readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.part')),
+  ).toEqual([])
 })
 
 test('a folder that is not there says nothing; what is no status is told, with the file, and the rest counts', () => {
-  expect(readStatusFolder(join(root, 'none'))).toEqual({ nodes: [], conditions: [], troubles: [] })
-  const folder = join(root, 'bad')
-  const place = join(folder, 'portolan-agent-n1/trafficpolicybindings/tenant')
+  expect(readStatusDirectory(join(root, 'none'))).toEqual({ nodes: [], conditions: [], troubles: [] })
+  const directory = join(root, 'bad')
+  const place = join(directory, 'portolan-agent-n1/trafficpolicybindings/tenant')
   mkdirSync(place, { recursive: true })
   writeFileSync(join(place, 'cut.json'), '{"kind":')
   writeFileSync(join(place, 'list.json'), '[]')
   writeFileSync(join(place, 'other.txt'), 'left alone')
   symlinkSync(join(root, 'nowhere'), join(place, 'gone.json'))
   writeStatusFile(join(place, 'web-0.json'), printStatusPatch(object, { node: 'n1' }))
-  writeFileSync(join(folder, 'README.json'), 'no folder of a field manager')
-  const { nodes, troubles } = readStatusFolder(folder)
+  writeFileSync(join(directory, 'README.json'), 'no folder of a field manager')
+  const { nodes, troubles } = readStatusDirectory(directory)
   expect(nodes).toHaveLength(1)
   expect(troubles.map((one) => one.replace(`${place}/`, '').split(':')[0])).toEqual([
     'cut.json is skipped',
@@ -50,10 +50,12 @@ test('a place that can be no folder is refused with its reason, and is no endles
   const file = join(root, 'file')
   writeFileSync(file, '')
   for (const place of [file, join(file, 'below')]) {
-    expect(() => makeStatusFolder(place)).toThrow(/^the status .*file.* cannot be written: E/)
+    expect(() => makeStatusDirectory(place)).toThrow(/^the status .*file.* cannot be written: E/)
     expect(() => writeStatusFile(join(place, 'a.json'), {})).toThrow(/ cannot be written: E/)
   }
-  expect(() => readStatusFolder(file)).toThrow(/cannot be read: ENOTDIR/)
+  expect(() => readStatusDirectory(file)).toThrow(/cannot be read: ENOTDIR/)
   // The kernel says ENOENT of a folder to be made here, although the folder above is there.
-  expect(() => makeStatusFolder('/proc/nope/deeper')).toThrow(/^the status \/proc\/nope\/deeper cannot be written: E/)
+  expect(() => makeStatusDirectory('/proc/nope/deeper')).toThrow(
+    /^the status \/proc\/nope\/deeper cannot be written: E/,
+  )
 })

@@ -7,7 +7,7 @@ import { trafficPolicyBindingKind } from '#model/traffic-policy-binding-schema'
 import { type ConditionPatch, controllerFieldManager, readConditionPatch } from '#wire/condition-patch'
 import { readStatusPatch, type StatusPatch } from '#wire/status-file'
 
-export type StatusFolder = {
+export type StatusDirectory = {
   /** Of every agent. */
   readonly nodes: readonly StatusPatch[]
   /** Of the controller. */
@@ -17,13 +17,13 @@ export type StatusFolder = {
 }
 
 /** A folder that is not there yet says nothing; one that cannot be looked into is a Failure. */
-export function readStatusFolder(folder: string): StatusFolder {
+export function readStatusDirectory(directory: string): StatusDirectory {
   const nodes: StatusPatch[] = []
   const conditions: ConditionPatch[] = []
   const troubles: string[] = []
-  for (const manager of foldersIn(folder)) {
+  for (const manager of directoriesIn(directory)) {
     const isController = manager === controllerFieldManager
-    const place = isController ? join(folder, manager) : join(folder, manager, trafficPolicyBindingKind.plural)
+    const place = isController ? join(directory, manager) : join(directory, manager, trafficPolicyBindingKind.plural)
     for (const path of filesIn(place)) {
       const value = readJson(path, troubles)
       if (value === undefined) continue
@@ -38,27 +38,27 @@ export function readStatusFolder(folder: string): StatusFolder {
   return { nodes, conditions, troubles }
 }
 
-function foldersIn(folder: string): readonly string[] {
+function directoriesIn(directory: string): readonly string[] {
   try {
-    return readdirSync(folder, { withFileTypes: true })
+    return readdirSync(directory, { withFileTypes: true })
       .filter((entry) => entry.isDirectory())
       .map(({ name }) => name)
       .sort(compareText)
   } catch (cause) {
     if (codeOf(cause) === 'ENOENT') return []
-    throw unreadable(folder, cause)
+    throw unreadable(directory, cause)
   }
 }
 
-function filesIn(folder: string): readonly string[] {
+function filesIn(directory: string): readonly string[] {
   try {
-    return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    return readdirSync(directory, { recursive: true, encoding: 'utf8' })
       .filter((name) => name.endsWith('.json'))
       .sort(compareText)
-      .map((name) => join(folder, name))
+      .map((name) => join(directory, name))
   } catch (cause) {
     if (codeOf(cause) === 'ENOENT') return []
-    throw unreadable(folder, cause)
+    throw unreadable(directory, cause)
   }
 }
 
@@ -73,8 +73,8 @@ function readJson(path: string, troubles: string[]): unknown {
   }
 }
 
-function unreadable(folder: string, cause: unknown): Failure {
-  return new Failure('input.unreadable', `${folder} cannot be read: ${reasonOf(cause)}; check --status`, cause)
+function unreadable(directory: string, cause: unknown): Failure {
+  return new Failure('input.unreadable', `${directory} cannot be read: ${reasonOf(cause)}; check --status`, cause)
 }
 
 function codeOf(cause: unknown): string | undefined {

@@ -2,7 +2,7 @@
 import { type FSWatcher, readdirSync, realpathSync, statSync, watch } from 'node:fs'
 import { dirname, join } from 'node:path'
 
-export type FolderWatch = {
+export type DirectoryWatch = {
   /** The files and folders that count from now on; what is not among them is watched no more. */
   readonly watch: (paths: readonly string[]) => void
   readonly close: () => void
@@ -11,36 +11,36 @@ export type FolderWatch = {
 type Watched = { readonly identity: string; readonly watcher: FSWatcher }
 
 /** `changed` is called for any change in a folder, of whatever name: how an editor or a ConfigMap replaces a file is theirs. */
-export function watchFolders(changed: () => void): FolderWatch {
+export function watchDirectories(changed: () => void): DirectoryWatch {
   const watched = new Map<string, Watched>()
-  const forget = (folder: string): void => {
-    watched.get(folder)?.watcher.close()
-    watched.delete(folder)
+  const forget = (directory: string): void => {
+    watched.get(directory)?.watcher.close()
+    watched.delete(directory)
   }
   return {
     watch(paths) {
-      const folders = new Set(paths.flatMap(foldersOf))
-      for (const folder of [...watched.keys()]) if (!folders.has(folder)) forget(folder)
-      for (const folder of folders) {
-        const identity = identityOf(folder)
-        if (identity === undefined || watched.get(folder)?.identity === identity) continue
-        forget(folder)
-        const watcher = tryWatch(folder, changed)
+      const directories = new Set(paths.flatMap(foldersOf))
+      for (const directory of [...watched.keys()]) if (!directories.has(directory)) forget(directory)
+      for (const directory of directories) {
+        const identity = identityOf(directory)
+        if (identity === undefined || watched.get(directory)?.identity === identity) continue
+        forget(directory)
+        const watcher = tryWatch(directory, changed)
         if (watcher === undefined) continue
-        watcher.on('error', () => forget(folder))
-        watched.set(folder, { identity, watcher })
+        watcher.on('error', () => forget(directory))
+        watched.set(directory, { identity, watcher })
       }
     },
     close() {
-      for (const folder of [...watched.keys()]) forget(folder)
+      for (const directory of [...watched.keys()]) forget(directory)
     },
   }
 }
 
 /** A folder that is made anew may have the number of the one that was removed. */
-function identityOf(folder: string): string | undefined {
+function identityOf(directory: string): string | undefined {
   try {
-    const { dev, ino, birthtimeNs } = statSync(folder, { bigint: true })
+    const { dev, ino, birthtimeNs } = statSync(directory, { bigint: true })
     return `${dev} ${ino} ${birthtimeNs}`
   } catch {
     return undefined
@@ -50,13 +50,13 @@ function identityOf(folder: string): string | undefined {
 /** A folder itself with all below it, the one that holds the path, and where links lead to. */
 function foldersOf(path: string): readonly string[] {
   const real = realOf(path)
-  const all = [path, real].flatMap((one) => [dirname(one), ...(isFolder(one) ? [one, ...foldersIn(one)] : [])])
+  const all = [path, real].flatMap((one) => [dirname(one), ...(isDirectory(one) ? [one, ...directoriesIn(one)] : [])])
   return [...new Set(all)]
 }
 
-function foldersIn(folder: string): readonly string[] {
+function directoriesIn(directory: string): readonly string[] {
   try {
-    const entries = readdirSync(folder, { recursive: true, withFileTypes: true })
+    const entries = readdirSync(directory, { recursive: true, withFileTypes: true })
     return entries.filter((entry) => entry.isDirectory()).map((entry) => join(entry.parentPath, entry.name))
   } catch {
     return []
@@ -71,7 +71,7 @@ function realOf(path: string): string {
   }
 }
 
-function isFolder(path: string): boolean {
+function isDirectory(path: string): boolean {
   try {
     return statSync(path).isDirectory()
   } catch {
@@ -81,9 +81,9 @@ function isFolder(path: string): boolean {
 }
 
 /** Where the system gives no more watches, the next look at everything finds what changed. */
-function tryWatch(folder: string, changed: () => void): FSWatcher | undefined {
+function tryWatch(directory: string, changed: () => void): FSWatcher | undefined {
   try {
-    return watch(folder, { persistent: false }, changed)
+    return watch(directory, { persistent: false }, changed)
   } catch {
     return undefined
   }

@@ -8,19 +8,19 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { watchFiles } from './watch-files'
 import type { ObjectsRead, Watch } from './watch-source'
 
-let folder: string
+let directory: string
 let watch: Watch | undefined
 let reads: ObjectsRead[] = []
 let told: string[] = []
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'portolan-watch-'))
+  directory = mkdtempSync(join(tmpdir(), 'portolan-watch-'))
   reads = []
   told = []
 })
 afterEach(() => {
   watch?.close()
-  rmSync(folder, { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 })
 
 const policies = (...names: readonly string[]): string =>
@@ -30,14 +30,14 @@ const policies = (...names: readonly string[]): string =>
         `apiVersion: portolan.dev/v1alpha1\nkind: TrafficPolicy\nmetadata: {namespace: tenant, name: ${name}}\nspec: {rules: []}\n`,
     )
     .join('---\n')
-const put = (name: string, text: string): void => writeFileSync(join(folder, name), text)
+const put = (name: string, text: string): void => writeFileSync(join(directory, name), text)
 const names = (): readonly string[] =>
   [...(reads.at(-1)?.cluster.trafficPolicies.keys() ?? [])].map((key) => key.slice(7))
 
 function open(...paths: readonly string[]): void {
-  watch = watchFiles(paths.map((path) => join(folder, path)))({
+  watch = watchFiles(paths.map((path) => join(directory, path)))({
     take: (read) => void reads.push(read),
-    tell: (trouble) => void told.push(trouble),
+    tell: (problem) => void told.push(problem),
   })
 }
 
@@ -53,7 +53,7 @@ const quiet = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 
 test.each([1, 50])(
   'others that write beside the files every %i ms keep neither a change from being read nor what is wrong from being told',
   async (milliseconds) => {
-    mkdirSync(join(folder, 'objects'))
+    mkdirSync(join(directory, 'objects'))
     put('objects/a.yaml', policies('one'))
     open('objects')
     await until(() => names().join() === 'one')
@@ -75,17 +75,17 @@ test.each([1, 50])(
 
 test('a folder is read at first and after each change: written, added, deleted, and in folders below it', async () => {
   put('a.yaml', policies('one'))
-  mkdirSync(join(folder, 'below'))
+  mkdirSync(join(directory, 'below'))
   open('')
   await until(() => names().join() === 'one')
   put('a.yaml', policies('one', 'two'))
   await until(() => names().join() === 'one,two')
   put('below/b.yaml', policies('three'))
   await until(() => names().length === 3)
-  mkdirSync(join(folder, 'new'))
+  mkdirSync(join(directory, 'new'))
   put('new/c.yaml', policies('four'))
   await until(() => names().length === 4)
-  rmSync(join(folder, 'a.yaml'))
+  rmSync(join(directory, 'a.yaml'))
   await until(() => [...names()].sort().join() === 'four,three')
   expect(reads.every(({ isPartial }) => !isPartial)).toBe(true)
   expect(told).toEqual([])
@@ -111,10 +111,10 @@ test('a file that is broken, emptied or taken away counts on as it was read last
   put('a.yaml', `${policies('three')}---\nkind: [`)
   await until(() => told.length === 1)
   expect(told[0]).toMatch(/a\.yaml is only partly used: line \d+: .*; its last valid content remains in effect/)
-  truncateSync(join(folder, 'a.yaml'))
+  truncateSync(join(directory, 'a.yaml'))
   await until(() => told.length === 2)
   expect(told[1]).toMatch(/a\.yaml is not used: it is empty; .*remains in effect/)
-  rmSync(join(folder, 'a.yaml'))
+  rmSync(join(directory, 'a.yaml'))
   await until(() => told.length === 3)
   put('b.yaml', policies('two', 'four'))
   await until(() => names().join() === 'one,two,four')
@@ -125,24 +125,24 @@ test('a file that is broken, emptied or taken away counts on as it was read last
 
 test('a pipe in the place of a file, or beside it, keeps nothing from being read', async () => {
   put('sub.yaml', policies('one'))
-  mkdirSync(join(folder, 'more'))
+  mkdirSync(join(directory, 'more'))
   put('more/a.yaml', policies('two'))
   open('sub.yaml', 'more')
   await until(() => names().join() === 'one,two')
-  rmSync(join(folder, 'sub.yaml'))
-  execFileSync('mkfifo', [join(folder, 'sub.yaml'), join(folder, 'more/pipe.yaml')])
+  rmSync(join(directory, 'sub.yaml'))
+  execFileSync('mkfifo', [join(directory, 'sub.yaml'), join(directory, 'more/pipe.yaml')])
   await until(() => told.length === 1)
   expect(told[0]).toMatch(/sub\.yaml is a pipe or a device now, .*remains in effect/)
   put('more/a.yaml', policies('three'))
   await until(() => names().join() === 'one,three')
-  rmSync(join(folder, 'sub.yaml'))
+  rmSync(join(directory, 'sub.yaml'))
   put('sub.yaml', policies('four'))
   await until(() => names().join() === 'four,three')
 })
 
 test('a link that leads nowhere is told as one', async () => {
   put('a.yaml', policies('one'))
-  symlinkSync('nowhere', join(folder, 'lost.yaml'))
+  symlinkSync('nowhere', join(directory, 'lost.yaml'))
   open('')
   await until(() => names().join() === 'one')
   expect(told).toEqual([expect.stringMatching(/lost\.yaml is a broken symbolic link; /)])
@@ -167,7 +167,7 @@ test('a file that is truncated and written again soon is never read by half, nor
   put('a.yaml', policies('one'))
   open('a.yaml')
   await until(() => names().join() === 'one')
-  truncateSync(join(folder, 'a.yaml'))
+  truncateSync(join(directory, 'a.yaml'))
   await quiet()
   put('a.yaml', policies('two'))
   await until(() => names().join() === 'two')
@@ -177,24 +177,24 @@ test('a file that is truncated and written again soon is never read by half, nor
 
 test('a folder as a ConfigMap is mounted: files are links, and one rename replaces all of them', async () => {
   const version = (name: string, text: string): void => {
-    mkdirSync(join(folder, name))
+    mkdirSync(join(directory, name))
     put(`${name}/a.yaml`, text)
   }
   version('..1', policies('one'))
-  symlinkSync('..1', join(folder, '..data'))
-  symlinkSync('..data/a.yaml', join(folder, 'a.yaml'))
+  symlinkSync('..1', join(directory, '..data'))
+  symlinkSync('..data/a.yaml', join(directory, 'a.yaml'))
   open('')
   await until(() => names().join() === 'one')
   version('..2', policies('two'))
-  symlinkSync('..2', join(folder, '..data_tmp'))
-  renameSync(join(folder, '..data_tmp'), join(folder, '..data'))
+  symlinkSync('..2', join(directory, '..data_tmp'))
+  renameSync(join(directory, '..data_tmp'), join(directory, '..data'))
   await until(() => names().join() === 'two')
 })
 
 test('a link to a file elsewhere is followed when that one changes, and a file may be replaced by a rename', async () => {
   const elsewhere = mkdtempSync(join(tmpdir(), 'portolan-elsewhere-'))
   writeFileSync(join(elsewhere, 'real.yaml'), policies('one'))
-  symlinkSync(join(elsewhere, 'real.yaml'), join(folder, 'a.yaml'))
+  symlinkSync(join(elsewhere, 'real.yaml'), join(directory, 'a.yaml'))
   open('a.yaml')
   await until(() => names().join() === 'one')
   writeFileSync(join(elsewhere, 'real.yaml'), policies('two'))
@@ -206,14 +206,14 @@ test('a link to a file elsewhere is followed when that one changes, and a file m
 })
 
 test('a folder that goes away takes nothing with it, and one in its place is watched', async () => {
-  mkdirSync(join(folder, 'policies'))
+  mkdirSync(join(directory, 'policies'))
   put('policies/a.yaml', policies('one'))
   open('policies')
   await until(() => names().join() === 'one')
-  renameSync(join(folder, 'policies'), join(folder, 'away'))
+  renameSync(join(directory, 'policies'), join(directory, 'away'))
   await until(() => told.length > 0)
   expect(names()).toEqual(['one'])
-  mkdirSync(join(folder, 'policies'))
+  mkdirSync(join(directory, 'policies'))
   put('policies/a.yaml', policies('two'))
   await until(() => names().join() === 'two')
   put('policies/a.yaml', policies('three'))
@@ -222,9 +222,9 @@ test('a folder that goes away takes nothing with it, and one in its place is wat
 
 test('what does not fit in beside what was read is left out and told, and read once there is room', async () => {
   const size = policies('a').length
-  watch = watchFiles([folder], { mostBytes: 3 * size })({
+  watch = watchFiles([directory], { mostBytes: 3 * size })({
     take: (read) => void reads.push(read),
-    tell: (trouble) => void told.push(trouble),
+    tell: (problem) => void told.push(problem),
   })
   put('b.yaml', policies('a'))
   await until(() => names().join() === 'a')
@@ -233,12 +233,12 @@ test('what does not fit in beside what was read is left out and told, and read o
   put('b.yaml', policies('b'))
   await until(() => names().join() === 'b')
   expect(reads.at(-1)?.isPartial).toBe(true)
-  writeFileSync(join(folder, 'c.yaml.gz'), gzipSync(policies(...'klmnopqr')))
+  writeFileSync(join(directory, 'c.yaml.gz'), gzipSync(policies(...'klmnopqr')))
   await until(() => told.some((one) => /c\.yaml\.gz is not used: with it/.test(one)))
   put('b.yaml', policies(...'stuvwxyz'))
   await until(() => told.some((one) => /b\.yaml is not used: .*; its last valid content remains in effect/.test(one)))
   expect(names()).toEqual(['b'])
-  for (const name of ['b.yaml', 'c.yaml.gz']) rmSync(join(folder, name))
+  for (const name of ['b.yaml', 'c.yaml.gz']) rmSync(join(directory, name))
   put('a-huge.yaml', policies('c', 'd'))
   await until(() => names().join() === 'c,d')
   expect(reads.at(-1)?.isPartial).toBe(false)

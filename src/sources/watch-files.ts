@@ -7,10 +7,10 @@ import type { Finding } from '#base/finding'
 import { buildCluster } from '#manifests/build-cluster'
 import { parseManifestText } from '#manifests/parse-text'
 import type { RawObject } from '#manifests/text/raw-object'
-import { listFolder } from './list-directory'
+import { listDirectory } from './list-directory'
 import { quietTimer } from './quiet-timer'
 import { kindOfPath, progressOf, type ReadOptions, readPath } from './read-text'
-import { watchFolders } from './watch-directories'
+import { watchDirectories } from './watch-directories'
 import type { Watch, WatchHandlers, WatchObjects } from './watch-source'
 
 export type FileWatchOptions = ReadOptions & {
@@ -36,7 +36,7 @@ type Known = {
 }
 
 /** What stands at a place and is not used; `dueAt` by the clock of `performance`. */
-type Trouble = { readonly sentence: string; readonly dueAt: number; isTold: boolean }
+type Problem = { readonly sentence: string; readonly dueAt: number; isTold: boolean }
 
 const usualQuietMs = 10
 /** What is being written may be unreadable for a moment: only what stays so is told. */
@@ -51,14 +51,14 @@ export function watchFiles(paths: readonly string[], options: FileWatchOptions =
 
 function startWatch(paths: readonly string[], options: FileWatchOptions, handlers: WatchHandlers): Watch {
   const known = new Map<string, Known>()
-  const troubled = new Map<string, Trouble>()
+  const troubled = new Map<string, Problem>()
   let patience: NodeJS.Timeout | undefined
   let scanning: Promise<void> | undefined
   let isAgain = false
   let isFirst = true
   let isClosed = false
   const timer = quietTimer(start)
-  const folders = watchFolders(() => schedule(options.quietMs ?? usualQuietMs))
+  const directories = watchDirectories(() => schedule(options.quietMs ?? usualQuietMs))
 
   function schedule(ms: number): void {
     if (!isClosed) timer.wake(ms)
@@ -76,7 +76,7 @@ function startWatch(paths: readonly string[], options: FileWatchOptions, handler
     isAgain = false
     const troubles = new Map<string, string>()
     const { files, isPartial, places } = await listFiles(paths, known, troubles)
-    folders.watch(places)
+    directories.watch(places)
     let isChanged = isFirst || [...known.keys()].some((file) => !files.includes(file))
     for (const file of [...known.keys()]) if (!files.includes(file)) known.delete(file)
     for (const file of files) {
@@ -87,7 +87,7 @@ function startWatch(paths: readonly string[], options: FileWatchOptions, handler
       if (now.trouble !== undefined) troubles.set(file, now.trouble)
     }
     if (isClosed) return
-    tellTroubles(troubles)
+    reportErrors(troubles)
     if (!isChanged) return
     isFirst = false
     const all = files.flatMap((file) => known.get(file) ?? [])
@@ -108,25 +108,25 @@ function startWatch(paths: readonly string[], options: FileWatchOptions, handler
   }
 
   /** Once it has stayed a while, but for the first reading of all, which nobody was writing to. */
-  function tellTroubles(troubles: ReadonlyMap<string, string>): void {
+  function reportErrors(troubles: ReadonlyMap<string, string>): void {
     for (const [place, { sentence }] of troubled) if (troubles.get(place) !== sentence) troubled.delete(place)
     const dueAt = performance.now() + (isFirst ? 0 : patienceMs)
     for (const [place, sentence] of troubles) {
       if (!troubled.has(place)) troubled.set(place, { sentence, dueAt, isTold: false })
     }
-    tellDue()
+    reportDue()
   }
 
-  function tellDue(): void {
+  function reportDue(): void {
     clearTimeout(patience)
     const now = performance.now()
     const untold = [...troubled.values()].filter(({ isTold }) => !isTold)
-    for (const trouble of untold.filter(({ dueAt }) => dueAt <= now)) {
-      trouble.isTold = true
-      handlers.tell(trouble.sentence)
+    for (const problem of untold.filter(({ dueAt }) => dueAt <= now)) {
+      problem.isTold = true
+      handlers.tell(problem.sentence)
     }
     const later = untold.filter(({ isTold }) => !isTold).map(({ dueAt }) => dueAt)
-    if (later.length > 0) patience = setTimeout(tellDue, Math.min(...later) - now)
+    if (later.length > 0) patience = setTimeout(reportDue, Math.min(...later) - now)
   }
 
   start()
@@ -136,7 +136,7 @@ function startWatch(paths: readonly string[], options: FileWatchOptions, handler
       isClosed = true
       timer.close()
       clearTimeout(patience)
-      folders.close()
+      directories.close()
     },
   }
 }
@@ -158,10 +158,10 @@ async function listFiles(
   let isPartial = false
   for (const path of paths) {
     try {
-      const isFolder = path !== '-' && (await kindOfPath(path)) === 'folder'
-      const found = isFolder ? (await listFolder(path)).files : [path]
-      if (isFolder ? known.has(path) : [...known.keys()].some((file) => file.startsWith(`${path}/`))) {
-        const [now, before] = isFolder ? ['directory', 'file'] : ['file', 'directory']
+      const isDirectory = path !== '-' && (await kindOfPath(path)) === 'folder'
+      const found = isDirectory ? (await listDirectory(path)).files : [path]
+      if (isDirectory ? known.has(path) : [...known.keys()].some((file) => file.startsWith(`${path}/`))) {
+        const [now, before] = isDirectory ? ['directory', 'file'] : ['file', 'directory']
         throw new Failure('input.unreadable', `${path} is a ${now} now, but was a ${before}; restore the ${before}`)
       }
       files.push(...found)
@@ -184,19 +184,19 @@ type Reading = FileWatchOptions & {
 
 async function readAgain(file: string, before: Known | undefined, options: Reading): Promise<Known> {
   const isOnce = file === '-' || (await isEndless(file))
-  if (isOnce && before !== undefined) return before.stamp === once ? before : { ...before, trouble: pipeTrouble(file) }
+  if (isOnce && before !== undefined) return before.stamp === once ? before : { ...before, trouble: pipeError(file) }
   const stampNow = isOnce ? once : await stampOf(file)
   if (before !== undefined && stampNow !== '' && stampNow === before.stamp) return before
-  const { objects, findings, digest, size, trouble, isForeign, isExcess } = await readNow(file, options)
+  const { objects, findings, digest, size, trouble: problem, isForeign, isExcess } = await readNow(file, options)
   // Whether there is room is asked again whenever anything changes.
   const stamp = isExcess === true ? '' : stampNow
   if (before !== undefined && digest !== '' && digest === before.digest) return { ...before, stamp }
-  if (trouble === undefined) return { stamp, digest, size, objects, findings, isPartial: false }
+  if (problem === undefined) return { stamp, digest, size, objects, findings, isPartial: false }
   if (before !== undefined && !before.isPartial) {
     const kept = before.objects.length > 0 ? '; its last valid content remains in effect' : ''
-    return { ...before, stamp, digest, trouble: `${trouble}${kept}` }
+    return { ...before, stamp, digest, trouble: `${problem}${kept}` }
   }
-  return { stamp, digest, size, objects, findings, isPartial: !isForeign, trouble }
+  return { stamp, digest, size, objects, findings, isPartial: !isForeign, trouble: problem }
 }
 
 const once = 'once'
@@ -207,7 +207,7 @@ async function isEndless(file: string): Promise<boolean> {
   return stats !== undefined && !stats.isFile() && !stats.isDirectory()
 }
 
-function pipeTrouble(file: string): string {
+function pipeError(file: string): string {
   return `${file} is a pipe or a device now, but was a file; restore the file; its last valid content remains in effect`
 }
 
@@ -254,8 +254,8 @@ async function readNow(file: string, options: Reading): Promise<ReadNow> {
     const { value: objects, findings } = parsed
     const broken = findings.find(({ code }) => code === 'manifest.broken-document')
     if (broken === undefined) return { digest, size, objects, findings, isForeign: false }
-    const trouble = `${name} is only partly used: line ${broken.origin?.line}: ${broken.message}`
-    return { digest, size, objects, findings, isForeign: false, trouble }
+    const problem = `${name} is only partly used: line ${broken.origin?.line}: ${broken.message}`
+    return { digest, size, objects, findings, isForeign: false, trouble: problem }
   } catch (error) {
     return { ...nothing, isForeign: false, trouble: sentenceOf(error) }
   }

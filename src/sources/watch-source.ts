@@ -13,7 +13,7 @@ export type WatchHandlers = {
   /** With everything there is: at first, and after each change. */
   readonly take: (read: ObjectsRead) => void
   /** What cannot be read, as a sentence; what was read of it before counts on. */
-  readonly tell: (trouble: string) => void
+  readonly tell: (problem: string) => void
 }
 
 export type Watch = {

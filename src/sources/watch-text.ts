@@ -3,14 +3,14 @@ import { resolve } from 'node:path'
 import { Failure } from '#base/failure'
 import { quietTimer } from './quiet-timer'
 import { readText } from './read-text'
-import { watchFolders } from './watch-directories'
+import { watchDirectories } from './watch-directories'
 import type { Watch } from './watch-source'
 
 export type TextHandlers = {
   /** At first, and when it is another text. */
   readonly take: (text: string) => void
   /** Why it cannot be read, as a sentence. */
-  readonly tell: (trouble: string) => void
+  readonly tell: (problem: string) => void
 }
 
 /** Milliseconds without a change before it is read: what is being written is not read by half. */
@@ -20,14 +20,14 @@ export function watchText(path: string, { take, tell }: TextHandlers): Watch {
   let known: string | undefined
   let isClosed = false
   const timer = quietTimer(() => void look())
-  const folders = watchFolders(() => schedule(quietMs))
+  const directories = watchDirectories(() => schedule(quietMs))
 
   function schedule(ms: number): void {
     if (!isClosed) timer.wake(ms)
   }
 
   async function look(): Promise<void> {
-    folders.watch([resolve(path)])
+    directories.watch([resolve(path)])
     try {
       const text = await readText(path, { say: () => {} })
       if (isClosed || text === known) return
@@ -47,7 +47,7 @@ export function watchText(path: string, { take, tell }: TextHandlers): Watch {
     close() {
       isClosed = true
       timer.close()
-      folders.close()
+      directories.close()
     },
   }
 }

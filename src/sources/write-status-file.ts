@@ -2,12 +2,12 @@
 import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { Failure } from '#base/failure'
-import { makeFolders } from './make-directories'
+import { makeDirectories } from './make-directories'
 
 export function writeStatusFile(path: string, patch: object): void {
   const beside = `${path}.part`
   try {
-    makeFolders(dirname(path))
+    makeDirectories(dirname(path))
     writeFileSync(beside, `${JSON.stringify(patch, undefined, 2)}\n`)
     renameSync(beside, path)
   } catch (cause) {
@@ -16,9 +16,9 @@ export function writeStatusFile(path: string, patch: object): void {
   }
 }
 
-export function makeStatusFolder(path: string): void {
+export function makeStatusDirectory(path: string): void {
   try {
-    makeFolders(path)
+    makeDirectories(path)
     readdirSync(path)
   } catch (cause) {
     throw cannotWrite(path, cause)

@@ -2,7 +2,7 @@
 import { type Engine, inTransaction, type Session } from './engines/engine'
 
 /** The result of a job, unless another broker is running it. */
-export type PassAnswer<Done> = { readonly kind: 'done'; readonly done: Done } | { readonly kind: 'held-elsewhere' }
+export type JobResult<Done> = { readonly kind: 'done'; readonly done: Done } | { readonly kind: 'held-elsewhere' }
 
 /** Advisory locks are numbers; these are this product's in a database that others may share. */
 const lockClass = 1_886_351_476
@@ -22,15 +22,15 @@ const lockNumbers = {
 export type LockName = keyof typeof lockNumbers
 
 /** What a pass works with: on PostgreSQL the connection that holds the lock, so that a lost lock ends the work. */
-export type PassSession = Session & Pick<Engine, 'transaction'>
+export type JobSession = Session & Pick<Engine, 'transaction'>
 
 const running = new WeakMap<Engine, Set<LockName>>()
 
 export async function runOnce<Done>(
   engine: Engine,
   name: LockName,
-  work: (session: PassSession) => Promise<Done>,
-): Promise<PassAnswer<Done>> {
+  work: (session: JobSession) => Promise<Done>,
+): Promise<JobResult<Done>> {
   return engine.kind === 'embedded' ? runAlone(engine, name, work) : runLocked(engine, name, work)
 }
 
@@ -45,8 +45,8 @@ export async function lockForTransaction(session: Session, name: LockName): Prom
 async function runAlone<Done>(
   engine: Engine,
   name: LockName,
-  work: (session: PassSession) => Promise<Done>,
-): Promise<PassAnswer<Done>> {
+  work: (session: JobSession) => Promise<Done>,
+): Promise<JobResult<Done>> {
   const names = running.get(engine) ?? new Set()
   running.set(engine, names)
   if (names.has(name)) return { kind: 'held-elsewhere' }
@@ -61,8 +61,8 @@ async function runAlone<Done>(
 function runLocked<Done>(
   engine: Engine,
   name: LockName,
-  work: (session: PassSession) => Promise<Done>,
-): Promise<PassAnswer<Done>> {
+  work: (session: JobSession) => Promise<Done>,
+): Promise<JobResult<Done>> {
   return engine.session(async (session) => {
     const values = [lockClass, lockNumbers[name]]
     const { rows } = await session.query<{ locked: boolean }>({

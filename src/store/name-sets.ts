@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 import type { Labels } from '#flows/ip-owner'
 import { stableLabels } from '#flows/stable-labels'
 import { arrayText, type Session } from './engines/engine'
-import type { EdgeEnd } from './store'
+import type { EdgeEndpoint } from './store'
 
 /** The number of a set of labels; null for none known. */
 export async function labelsId(session: Session, labels: Labels | null | undefined): Promise<number | null> {
@@ -20,13 +20,13 @@ export async function labelsId(session: Session, labels: Labels | null | undefin
   return rows[0]?.labels_id ?? null
 }
 
-export async function endId(session: Session, end: EdgeEnd): Promise<number> {
-  const [id] = await endIds(session, [end])
+export async function endpointId(session: Session, end: EdgeEndpoint): Promise<number> {
+  const [id] = await endpointIds(session, [end])
   return id as number
 }
 
 /** Their numbers, in the same order. */
-export async function endIds(session: Session, ends: readonly EdgeEnd[]): Promise<readonly number[]> {
+export async function endpointIds(session: Session, ends: readonly EdgeEndpoint[]): Promise<readonly number[]> {
   const { rows } = await session.query<{ end_id: number }>({
     text: `with asked as (
         select * from unnest($1::uuid[], $2::text[], $3::text[], $4::text[], $5::text[], $6::text[]) with ordinality
@@ -67,6 +67,6 @@ export function jsonOrNull(value: unknown): string | null {
   return value === undefined || value === null ? null : jsonText(value)
 }
 
-function endHash({ kind, namespace, workload, name }: EdgeEnd): string {
+function endHash({ kind, namespace, workload, name }: EdgeEndpoint): string {
   return hashUuid(JSON.stringify([kind, namespace, workload?.kind ?? null, workload?.name ?? null, name]))
 }

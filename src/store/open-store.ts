@@ -4,7 +4,7 @@ import type { Instant } from '#flows/instant'
 import { keepOwnPods } from './agents/keep-own-pods'
 import { retireAgent } from './agents/retire-agent'
 import { listAgents, storeReport } from './agents/store-report'
-import { auditPass } from './audit/audit-job'
+import { runAuditJob } from './audit/audit-job'
 import { hasAuditPolicies, putAuditObjects, readAuditObjects, removeAuditObjects } from './audit/audit-objects'
 import { readAuditSummary } from './audit/audit-summary'
 import { readVerdicts } from './audit/read-verdicts'
@@ -20,15 +20,15 @@ import { ingest } from './ingest/ingest'
 import { runOnce } from './job-lock'
 import { makeLiveEvents } from './live-events'
 import { lateResolve } from './owners/late-resolve'
-import { markDead, sweepStale } from './owners/mark-terminated'
-import { holderAt, ownershipHistory } from './owners/ownership'
+import { markTerminated, sweepStale } from './owners/mark-terminated'
+import { ipOwnerAt, ownershipHistory } from './owners/ownership'
 import { putPod } from './owners/put-pod'
 import { deleteService, putService } from './owners/put-service'
 import { podAt, podByName, podByUid, readExtent, readNamespaces, readPods } from './owners/read-pods'
 import { readServices, serviceByAddress, serviceByName } from './owners/read-services'
 import { reviewOwners } from './owners/review-owners'
 import { streamConnections } from './reads/connections'
-import { countOlderEdges, foldEdges, readEdges } from './reads/edges'
+import { aggregateEdges, countOlderEdges, readEdges } from './reads/edges'
 import { streamPages } from './reads/paging'
 import { readFlows } from './reads/read-flows'
 import { trafficReads } from './reads/read-traffic'
@@ -36,7 +36,7 @@ import { sumTraffic } from './reads/traffic-rollup'
 import { retain } from './retain'
 import { migrate } from './schema/migrate'
 import { daysFrom, ensureDays } from './schema/partitions'
-import type { Store, StorePasses } from './store'
+import type { Store, StoreJobs } from './store'
 import { vacuum, vacuumQueues } from './vacuum'
 import { watchWrites } from './write-health'
 
@@ -116,7 +116,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
       return answer
     },
     putPod: (post, now) => putPod(engine, post, now),
-    markDead: (mark, now) => markDead(engine, mark, now),
+    markDead: (mark, now) => markTerminated(engine, mark, now),
     putService: (post, now) => putService(engine, post, now),
     deleteService: (target, now) => deleteService(engine, target, now),
     flows: (filter, page) => readFlows(engine, filter, page),
@@ -129,7 +129,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
     namespaces: () => readNamespaces(engine),
     podByUid: (uid) => podByUid(engine, uid),
     podAt: (address, at) => podAt(engine, address, at),
-    holderAt: (address, at, target) => holderAt(engine, address, at, target),
+    holderAt: (address, at, target) => ipOwnerAt(engine, address, at, target),
     ownershipHistory: (address, page) => ownershipHistory(engine, address, page),
     services: (query, page) => readServices(engine, query, page),
     streamServices: (query) => streamPages((page) => readServices(engine, query, page)),
@@ -173,20 +173,20 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
   }
 }
 
-function passesOf(engine: Engine): StorePasses {
+function passesOf(engine: Engine): StoreJobs {
   return {
     lateResolve: (now, settings) => lateResolve(engine, now, settings),
     reviewOwners: () => reviewOwners(engine),
     sumTraffic: (now, minRows) => sumTraffic(engine, now, minRows),
     sweepStale: (now, settings) => sweepStale(engine, now, settings),
     retain: (now, settings) => retain(engine, now, settings),
-    foldEdges: () => foldEdges(engine),
+    foldEdges: () => aggregateEdges(engine),
     ensurePartitions: (now: Instant) =>
       runOnce(engine, 'ensure-partitions', async (session) => ({
         made: await ensureDays(session, daysFrom(now, daysAhead)),
       })),
     vacuum: () => vacuum(engine),
     vacuumQueues: () => vacuumQueues(engine),
-    audit: (now, settings) => auditPass(engine, now, settings),
+    audit: (now, settings) => runAuditJob(engine, now, settings),
   }
 }

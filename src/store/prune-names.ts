@@ -1,7 +1,7 @@
 /** Deletes label sets and edge ends that nothing refers to. */
 import { type Instant, printDay } from '#flows/instant'
 import { arrayText, type Session, withoutTimeout } from './engines/engine'
-import type { PassSession } from './job-lock'
+import type { JobSession } from './job-lock'
 
 const sets = [
   {
@@ -34,7 +34,7 @@ const sets = [
  * A row is first marked, and deleted more than a day later. A writer clears the mark before it uses the row, so no
  * running transaction can be left with a deleted ID. The flows are scanned at most once a day.
  */
-export async function pruneNames(session: PassSession, now: Instant): Promise<void> {
+export async function pruneNames(session: JobSession, now: Instant): Promise<void> {
   const today = printDay(now)
   for (const { table, id, owners, history } of sets) {
     await session.query({

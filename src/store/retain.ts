@@ -5,11 +5,11 @@ import { errorCode } from './database-failure'
 import { isDistributed } from './engines/distribute'
 import { type Engine, type Session, withoutTimeout } from './engines/engine'
 import { mergeFlowsSql, valueColumns } from './ingest/merge-flows-sql'
-import { type PassSession, runOnce } from './job-lock'
+import { type JobSession, runOnce } from './job-lock'
 import { instantSql } from './owners/pod-rows'
 import { pruneNames } from './prune-names'
 import { dropDay, ensureDays, listDays, lockForPartitions, microsPerDay, partitionName } from './schema/partitions'
-import type { PassAnswer, RetentionSettings } from './store'
+import type { JobResult, RetentionSettings } from './store'
 
 type Done = { readonly droppedDays: readonly string[]; readonly carriedFlows: number; readonly deletedPods: number }
 
@@ -17,7 +17,7 @@ type Done = { readonly droppedDays: readonly string[]; readonly carriedFlows: nu
 const replaySeconds = 86_400
 const receiptSeconds = 3600
 
-export function retain(engine: Engine, now: Instant, settings: RetentionSettings): Promise<PassAnswer<Done>> {
+export function retain(engine: Engine, now: Instant, settings: RetentionSettings): Promise<JobResult<Done>> {
   return runOnce(engine, 'retain', async (session) => {
     const batchRows = Math.min(100_000, Math.max(100, settings.batchRows ?? 5000))
     // The embedded database has no concurrent readers, and Citus cannot detach concurrently.
@@ -44,7 +44,7 @@ export function retain(engine: Engine, now: Instant, settings: RetentionSettings
 }
 
 async function retainFlows(
-  session: PassSession,
+  session: JobSession,
   now: Instant,
   flowDays: number,
   detaches: boolean,
@@ -67,7 +67,7 @@ async function retainFlows(
 }
 
 /** Returns the number of carried flows. Recording the day in the same transaction prevents carrying them twice. */
-function expireDay(session: PassSession, day: string, today: string, detaches: boolean): Promise<number> {
+function expireDay(session: JobSession, day: string, today: string, detaches: boolean): Promise<number> {
   return session.transaction(async (timed) => {
     const inside = await withoutTimeout(timed)
     await lockForPartitions(inside)
@@ -104,7 +104,7 @@ async function dropExpired(session: Session): Promise<boolean> {
 }
 
 /** An expired edge stays as long as a carried flow was first or last seen on its day. */
-async function retainEdges(session: PassSession, cutoff: string): Promise<void> {
+async function retainEdges(session: JobSession, cutoff: string): Promise<void> {
   const text = `with carried as materialized (
       select distinct (first_seen at time zone 'UTC')::date as first_day, (last_seen at time zone 'UTC')::date as last_day,
         case direction when 'INGRESS' then peer_end else pod_end end as from_end,
@@ -173,7 +173,7 @@ async function carry(session: Session, day: string, today: string, detaches: boo
 
 /** Dead pods, deleted Services, and node addresses that no pod has shown for as long. */
 async function retainPods(
-  session: PassSession,
+  session: JobSession,
   now: Instant,
   settings: { readonly days: number; readonly batchRows: number },
 ): Promise<number> {

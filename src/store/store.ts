@@ -5,31 +5,31 @@ import type { FlowFilter } from '#flows/filter'
 import type { BadRow, IncomingFlow, StoredFlow } from '#flows/flow'
 import type { Instant } from '#flows/instant'
 import type {
-  DeathReason,
-  HolderAnswer,
+  IpOwnerResult,
   Labels,
   Ownership,
   PeerKind,
   ServiceAddressKind,
+  TerminationReason,
   Workload,
 } from '#flows/ip-owner'
 import type { AgentStore } from './agents/agent-store'
-import type { AuditPassDone, AuditPassSettings, AuditStore, StoredVerdict } from './audit/audit-store'
-import type { PassAnswer } from './job-lock'
+import type { AuditJobResult, AuditJobSettings, AuditStore, StoredVerdict } from './audit/audit-store'
+import type { JobResult } from './job-lock'
 import type { TrafficReads } from './reads/traffic-store'
 
 export type { StoredVerdict } from './audit/audit-store'
-export type { PassAnswer } from './job-lock'
+export type { JobResult } from './job-lock'
 
 export type Store = {
   readonly engine: 'embedded' | 'postgres'
   /** Sentences that the operator should read at start: durability, a directory that was moved aside. */
   readonly notices: readonly string[]
-  readonly ingest: (batch: FlowBatch) => Promise<IngestAnswer>
+  readonly ingest: (batch: FlowBatch) => Promise<IngestResult>
   /** Undefined when nothing was written: a blank name, or nothing that could hold an address. */
   readonly putPod: (post: PodPost, now: Instant) => Promise<StoredPod | undefined>
   /** How many pods became dead. */
-  readonly markDead: (mark: DeadMark, now: Instant) => Promise<number>
+  readonly markDead: (mark: TerminationMark, now: Instant) => Promise<number>
   readonly putService: (post: ServicePost, now: Instant) => Promise<StoredService | undefined>
   /** How many Services were deleted. */
   readonly deleteService: (target: ServiceTarget, now: Instant) => Promise<number>
@@ -52,7 +52,7 @@ export type Store = {
   /** With a time: the pod that the guard lets through. Without: the living first, then by last seen. */
   readonly podAt: (address: string, at?: Instant) => Promise<StoredPod | undefined>
   /** The explained answer, pods and Services alike. */
-  readonly holderAt: (address: string, at: Instant, target?: PortTarget) => Promise<HolderAnswer>
+  readonly holderAt: (address: string, at: Instant, target?: PortTarget) => Promise<IpOwnerResult>
   /** Who held an address, newest first. */
   readonly ownershipHistory: (address: string, page: PageRequest) => Promise<Page<Ownership>>
   /** By namespace, name. Living ones only, unless the query says otherwise. */
@@ -69,7 +69,7 @@ export type Store = {
   readonly traffic: TrafficReads
   readonly audit: AuditStore
   readonly agents: AgentStore
-  readonly passes: StorePasses
+  readonly passes: StoreJobs
   /** Live events, of this broker and of others on the same database, one after the other; the answer ends it. */
   readonly listen: (onEvent: (event: StoreEvent) => void | Promise<void>) => Promise<() => Promise<void>>
   /** Never throws; `waitMillis` bounds how long it may take (500 when absent). */
@@ -99,7 +99,7 @@ export type IngestLimits = {
   readonly pastSeconds: number
 }
 
-export type IngestAnswer = {
+export type IngestResult = {
   /** Rows that are new. */
   readonly stored: number
   /** Sightings that were added to a row of this batch or an earlier one. */
@@ -151,11 +151,11 @@ export type StoredPod = {
   readonly lastSeen: Instant
   readonly isDead: boolean
   readonly diedAt: Instant | null
-  readonly deathReason: DeathReason | null
+  readonly deathReason: TerminationReason | null
 }
 
 /** A blank name marks nothing; an address, when given, must be one that the pod holds. */
-export type DeadMark = {
+export type TerminationMark = {
   readonly name: string
   readonly namespace?: string
   readonly uid?: string
@@ -227,7 +227,7 @@ export type ServiceQuery = Visibility & {
 }
 
 /** An end of an edge: a workload, a bare pod, a Service, or what stands for everything that is none. */
-export type EdgeEnd = {
+export type EdgeEndpoint = {
   readonly kind: PeerKind | 'internet' | 'private-network' | 'unattributed'
   readonly namespace: string | null
   readonly workload: Workload | null
@@ -246,8 +246,8 @@ export type EdgeQuery = {
 }
 
 export type Edge = {
-  readonly from: EdgeEnd
-  readonly to: EdgeEnd
+  readonly from: EdgeEndpoint
+  readonly to: EdgeEndpoint
   readonly protocol: string
   readonly port: number
   readonly decision: string
@@ -278,32 +278,32 @@ export type StoreEvent = { readonly kind: 'flows'; readonly flows: readonly Stor
 
 export type StoreHealth = { readonly reachable: boolean; readonly schemaReady: boolean }
 
-export type StorePasses = {
+export type StoreJobs = {
   readonly lateResolve: (
     now: Instant,
     settings: { readonly windowSeconds: number; readonly chunkRows?: number },
-  ) => Promise<PassAnswer<{ readonly examined: number; readonly resolved: number; readonly merged: number }>>
-  readonly reviewOwners: () => Promise<PassAnswer<{ readonly changes: number }>>
+  ) => Promise<JobResult<{ readonly examined: number; readonly resolved: number; readonly merged: number }>>
+  readonly reviewOwners: () => Promise<JobResult<{ readonly changes: number }>>
   /** Refreshes the map's rollup of each changed day that has more than `minRows` flows. */
-  readonly sumTraffic: (now: Instant, minRows?: number) => Promise<PassAnswer<{ readonly days: number }>>
+  readonly sumTraffic: (now: Instant, minRows?: number) => Promise<JobResult<{ readonly days: number }>>
   readonly sweepStale: (
     now: Instant,
     settings: { readonly staleSeconds: number },
-  ) => Promise<PassAnswer<{ readonly died: number }>>
+  ) => Promise<JobResult<{ readonly died: number }>>
   readonly retain: (
     now: Instant,
     settings: RetentionSettings,
   ) => Promise<
-    PassAnswer<{ readonly droppedDays: readonly string[]; readonly carriedFlows: number; readonly deletedPods: number }>
+    JobResult<{ readonly droppedDays: readonly string[]; readonly carriedFlows: number; readonly deletedPods: number }>
   >
-  readonly foldEdges: (now: Instant) => Promise<PassAnswer<{ readonly folded: number }>>
+  readonly foldEdges: (now: Instant) => Promise<JobResult<{ readonly folded: number }>>
   /** Makes the partitions of today and of the days to come. */
-  readonly ensurePartitions: (now: Instant) => Promise<PassAnswer<{ readonly made: number }>>
+  readonly ensurePartitions: (now: Instant) => Promise<JobResult<{ readonly made: number }>>
   /** Only the embedded database needs it: it has no autovacuum. */
-  readonly vacuum: () => Promise<PassAnswer<{ readonly vacuumed: boolean }>>
-  readonly vacuumQueues: () => Promise<PassAnswer<{ readonly vacuumed: boolean }>>
+  readonly vacuum: () => Promise<JobResult<{ readonly vacuumed: boolean }>>
+  readonly vacuumQueues: () => Promise<JobResult<{ readonly vacuumed: boolean }>>
   /** Judges the flows that wait for policies in audit mode, each once. */
-  readonly audit: (now: Instant, settings: AuditPassSettings) => Promise<PassAnswer<AuditPassDone>>
+  readonly audit: (now: Instant, settings: AuditJobSettings) => Promise<JobResult<AuditJobResult>>
 }
 
 export type RetentionSettings = {

@@ -1,7 +1,7 @@
 /** Gives room back: the embedded database has no autovacuum, so what passes delete would stay for ever. */
 import type { Engine } from './engines/engine'
 import { runOnce } from './job-lock'
-import type { PassAnswer } from './store'
+import type { JobResult } from './store'
 
 /** Every report adds dead rows to these, and each later report scans them. */
 const queues = ['edge_batches', 'audit_queue', 'held_flows', 'agents']
@@ -23,7 +23,7 @@ const tables = [
   'traffic_days',
 ]
 
-export function vacuum(engine: Engine): Promise<PassAnswer<{ readonly vacuumed: boolean }>> {
+export function vacuum(engine: Engine): Promise<JobResult<{ readonly vacuumed: boolean }>> {
   return runOnce(engine, 'vacuum', async (session) => {
     if (engine.kind !== 'embedded') return { vacuumed: false }
     // One table at a time: between them the broker's other statements get their turn.
@@ -32,7 +32,7 @@ export function vacuum(engine: Engine): Promise<PassAnswer<{ readonly vacuumed: 
   })
 }
 
-export function vacuumQueues(engine: Engine): Promise<PassAnswer<{ readonly vacuumed: boolean }>> {
+export function vacuumQueues(engine: Engine): Promise<JobResult<{ readonly vacuumed: boolean }>> {
   return runOnce(engine, 'vacuum-queues', async (session) => {
     for (const table of queues) await session.query({ text: `vacuum ${table}` })
     return { vacuumed: true }

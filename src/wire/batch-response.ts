@@ -1,7 +1,7 @@
 /** What became of a batch, whole under /api/v1 and as headers on the compatible path. */
 import Type, { type Static } from 'typebox'
 
-export const BatchAnswer = Type.Object(
+export const BatchResponse = Type.Object(
   {
     stored: Type.Integer({ description: 'Number of new flows' }),
     merged: Type.Integer({ description: 'Rows merged into an existing flow, including retries' }),
@@ -20,13 +20,13 @@ export const BatchAnswer = Type.Object(
   { description: 'The result of storing a batch.' },
 )
 
-export type BatchAnswer = Static<typeof BatchAnswer>
+export type BatchResponse = Static<typeof BatchResponse>
 
 /** A header has little room. */
 const mostNamed = 10
 
 /** ASCII only, as headers must be. */
-export function batchHeaders(answer: BatchAnswer): Readonly<Record<string, string>> {
+export function batchHeaders(answer: BatchResponse): Readonly<Record<string, string>> {
   const bad = JSON.stringify(answer.bad.slice(0, mostNamed)).replace(
     /[^\x20-\x7e]/g,
     (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`,

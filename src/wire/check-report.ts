@@ -1,5 +1,5 @@
 /** What no database keeps of a report: control characters, texts without end, manifests nested without end. */
-import { complainOfText } from '#flows/check-flow'
+import { validateText } from '#flows/check-flow'
 import type { PostedDeath, ReadPod } from './pod-record'
 import type { FieldError } from './problem'
 import { isJsonObject } from './schema-parts'
@@ -52,7 +52,7 @@ function checkTexts(named: Readonly<Record<string, Texts>>): readonly FieldError
   return Object.entries(named).flatMap(([field, texts]) => {
     const message = [texts ?? []]
       .flat()
-      .map(complainOfText)
+      .map(validateText)
       .find((one) => one !== undefined)
     return message === undefined ? [] : [{ field: `body.${field}`, message }]
   })

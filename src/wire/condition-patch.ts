@@ -1,7 +1,7 @@
 /** What the controller says of an object: the body of its server-side apply, and the file that stands for it. */
 import { readValue } from '#manifests/kinds/read-value'
 import { isRecord } from '#manifests/text/raw-object'
-import { conditionsSchema, type JudgedKind, judgedKinds } from '#model/condition-schema'
+import { conditionsSchema, type KindWithConditions, kindsWithConditions } from '#model/condition-schema'
 import { type Problem, trafficGroup, trafficKinds, trafficVersion } from '#model/traffic-policy'
 import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-schema'
 
@@ -11,7 +11,7 @@ type Conditions = NonNullable<TrafficPolicyBindingStatus['conditions']>
 
 export type ConditionPatch = {
   readonly apiVersion: string
-  readonly kind: JudgedKind
+  readonly kind: KindWithConditions
   readonly metadata: {
     readonly namespace: string
     readonly name: string
@@ -24,7 +24,7 @@ export type ConditionPatch = {
 type Named = { readonly namespace: string; readonly name: string; readonly uid?: string }
 
 export function printConditionPatch(
-  kind: JudgedKind,
+  kind: KindWithConditions,
   { namespace, name, uid }: Named,
   conditions: Conditions,
 ): ConditionPatch {
@@ -55,8 +55,8 @@ export type ConditionReading =
 export function readConditionPatch(value: unknown): ConditionReading {
   const { kind, metadata, status } = isRecord(value) ? value : {}
   const { namespace, name, uid } = isRecord(metadata) ? metadata : {}
-  const judged = judgedKinds.find((one) => one === kind)
-  if (judged === undefined || !isFileName(namespace) || !isFileName(name)) {
+  const evaluated = kindsWithConditions.find((one) => one === kind)
+  if (evaluated === undefined || !isFileName(namespace) || !isFileName(name)) {
     const message = 'it does not name an object that the controller manages'
     return { kind: 'refused', problems: [{ path: 'metadata', message, hint: 'delete the file' }] }
   }
@@ -65,5 +65,5 @@ export function readConditionPatch(value: unknown): ConditionReading {
   const conditions = readValue(conditionsSchema, given, 'status.conditions', { told, isStrict: false })
   if (told.length > 0) return { kind: 'refused', problems: told }
   const object = { namespace, name, ...(typeof uid === 'string' && { uid }) }
-  return { kind: 'patch', patch: printConditionPatch(judged, object, conditions as Conditions) }
+  return { kind: 'patch', patch: printConditionPatch(evaluated, object, conditions as Conditions) }
 }

@@ -2,7 +2,7 @@
 
 import Type, { type Static } from 'typebox'
 import { type Instant, printInstant } from '#flows/instant'
-import type { Holder, HolderAnswer, Labels, Ownership, RejectionReason, ServiceAddressKind } from '#flows/ip-owner'
+import type { IpOwner, IpOwnerResult, Labels, Ownership, RejectionReason, ServiceAddressKind } from '#flows/ip-owner'
 import { WorkloadRecord } from './flow-record'
 import type { PrintablePod } from './pod-record'
 import { labelsOf, objectIn } from './pod-record'
@@ -10,7 +10,7 @@ import { isJsonObject, isPort, nullableFlag, nullableObject, nullableText, word 
 
 const kindOfPeer = word(['pod', 'node', 'service'], 'node includes host-network pods, which use the node’s IP')
 
-export const PodAnswer = Type.Object(
+export const PodOwnerRecord = Type.Object(
   {
     namespace: Type.String(),
     name: Type.String(),
@@ -45,7 +45,7 @@ const ServicePortRecord = Type.Object({
   nodePort: Type.Integer({ description: '0 if there is no NodePort' }),
 })
 
-export const ServiceAnswer = Type.Object(
+export const ServiceOwnerRecord = Type.Object(
   {
     namespace: Type.String(),
     name: Type.String(),
@@ -84,7 +84,7 @@ const HolderRecord = Type.Object(
   { description: 'An IP owner.' },
 )
 
-export const AddressAnswer = Type.Object(
+export const AddressRecord = Type.Object(
   {
     address: Type.String(),
     at: Type.String(),
@@ -116,9 +116,9 @@ export const OwnershipRecord = Type.Object(
   { description: 'A period of IP ownership.' },
 )
 
-export type PodAnswer = Static<typeof PodAnswer>
-export type ServiceAnswer = Static<typeof ServiceAnswer>
-export type AddressAnswer = Static<typeof AddressAnswer>
+export type PodOwnerRecord = Static<typeof PodOwnerRecord>
+export type ServiceOwnerRecord = Static<typeof ServiceOwnerRecord>
+export type AddressRecord = Static<typeof AddressRecord>
 export type OwnershipRecord = Static<typeof OwnershipRecord>
 
 /** What the store’s pods, Services and times of holding have, without knowing the store. */
@@ -145,7 +145,7 @@ type AnswerableService = {
   readonly deletedAt: Instant | null
 }
 
-export function printPodAnswer(pod: AnswerablePod & { readonly record?: unknown }): PodAnswer {
+export function printPodOwner(pod: AnswerablePod & { readonly record?: unknown }): PodOwnerRecord {
   const allLabels = isJsonObject(pod.record) ? labelsOf(objectIn(pod.record, 'metadata')?.labels) : null
   return {
     namespace: pod.namespace,
@@ -166,7 +166,7 @@ export function printPodAnswer(pod: AnswerablePod & { readonly record?: unknown 
   }
 }
 
-export function printServiceAnswer(service: AnswerableService): ServiceAnswer {
+export function printServiceOwner(service: AnswerableService): ServiceOwnerRecord {
   return {
     namespace: service.namespace,
     name: service.name,
@@ -216,19 +216,19 @@ export function printOwnership(ownership: Ownership): OwnershipRecord {
   }
 }
 
-export function printAddressAnswer(address: string, at: Instant, answer: HolderAnswer): AddressAnswer {
+export function printAddressRecord(address: string, at: Instant, answer: IpOwnerResult): AddressRecord {
   const holder = answer.kind === 'resolved' ? answer.holder : answer.kind === 'rejected' ? answer.nearest : undefined
   return {
     address,
     at: printInstant(at),
     answer: answer.kind,
-    because: explainHolder(address, at, answer),
+    because: explainIpOwner(address, at, answer),
     reason: answer.kind === 'rejected' ? answer.reason : null,
-    holder: holder === undefined ? null : printHolder(holder),
+    holder: holder === undefined ? null : printIpOwner(holder),
   }
 }
 
-function printHolder(holder: Holder): Static<typeof HolderRecord> {
+function printIpOwner(holder: IpOwner): Static<typeof HolderRecord> {
   const isPod = holder.kind === 'pod'
   return {
     kind: isPod ? (holder.isHostNetwork ? 'node' : 'pod') : 'service',
@@ -257,7 +257,7 @@ export const rejections: Readonly<Record<RejectionReason, string>> = {
 }
 
 /** One sentence: who, and why it is known. */
-function explainHolder(address: string, at: Instant, answer: HolderAnswer): string {
+function explainIpOwner(address: string, at: Instant, answer: IpOwnerResult): string {
   const when = printInstant(at)
   if (answer.kind === 'never-held') return `${address} had no known owner at ${when}`
   const holder = answer.kind === 'resolved' ? answer.holder : answer.nearest

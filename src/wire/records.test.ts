@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { StoredFlow } from '#flows/flow'
 import { batchHeaders } from './batch-response'
 import { FlowRecord, printFlowRecord } from './flow-record'
-import { printAddressAnswer } from './owner-record'
+import { printAddressRecord } from './owner-record'
 import { readPostedPod } from './pod-record'
 import { readPostedService } from './service-record'
 import { parseTrafficRow, printTrafficRow, TrafficRow } from './traffic-row'
@@ -173,10 +173,10 @@ test('an answer says who, and why that is known', () => {
     diedAt: null,
     deathReason: null,
   } as const
-  const resolved = printAddressAnswer('10.0.0.1', at, { kind: 'resolved', peerKind: 'pod', holder: pod })
+  const resolved = printAddressRecord('10.0.0.1', at, { kind: 'resolved', peerKind: 'pod', holder: pod })
   expect(resolved.because).toBe('pod shop/web-1 has had this IP since 2026-07-23T09:14:02.118377Z and is running')
-  const rejected = printAddressAnswer('10.0.0.1', at - 1, { kind: 'rejected', nearest: pod, reason: 'started-after' })
+  const rejected = printAddressRecord('10.0.0.1', at - 1, { kind: 'rejected', nearest: pod, reason: 'started-after' })
   expect(rejected).toMatchObject({ answer: 'rejected', reason: 'started-after', holder: { name: 'web-1' } })
   expect(rejected.because).toBe('shop/web-1 is the closest known owner of 10.0.0.1, but it started later')
-  expect(printAddressAnswer('10.0.0.2', at, { kind: 'never-held' }).holder).toBeNull()
+  expect(printAddressRecord('10.0.0.2', at, { kind: 'never-held' }).holder).toBeNull()
 })

@@ -3,7 +3,7 @@ import Type, { type Static } from 'typebox'
 import { type Instant, printNaive } from '#flows/instant'
 import { nullableText, word } from './schema-parts'
 
-export const verdictWords = ['Allow', 'WouldDeny'] as const
+export const verdictNames = ['Allow', 'WouldDeny'] as const
 export const policyDirections = ['Ingress', 'Egress'] as const
 
 export const VerdictRecord = Type.Object(
@@ -21,7 +21,7 @@ export const VerdictRecord = Type.Object(
     protocol: Type.String(),
     reason: nullableText('Why the flow would be denied'),
     observed_at: Type.String({ description: 'UTC' }),
-    verdict: word(verdictWords, 'The verdict if the policy were enforced'),
+    verdict: word(verdictNames, 'The verdict if the policy were enforced'),
   },
   { description: 'The verdict of an audit policy for one flow.' },
 )
@@ -40,7 +40,7 @@ type PrintableVerdict = {
   readonly protocol: string
   readonly reason: string | null
   readonly observedAt: Instant
-  readonly verdict: (typeof verdictWords)[number]
+  readonly verdict: (typeof verdictNames)[number]
 }
 
 export function printVerdict(verdict: PrintableVerdict): VerdictRecord {

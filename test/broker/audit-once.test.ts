@@ -124,9 +124,9 @@ async function killWhileJudging(args: readonly string[]): Promise<void> {
 
 test('a broker that is killed while it judges, and started again, has counted every flow once: embedded', async () => {
   buildProgram()
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-audit-'))
-  await killWhileJudging(['--data', join(folder, 'data')])
-  rmSync(folder, { recursive: true, force: true })
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-audit-'))
+  await killWhileJudging(['--data', join(directory, 'data')])
+  rmSync(directory, { recursive: true, force: true })
 }, 180_000)
 
 test.skipIf(!found.ok)(

@@ -31,7 +31,7 @@ async function put(broker: TestBroker, path: string, body: string | object): Pro
 const summaryOf = (broker: TestBroker) => broker.read<AuditSummaryRecord>('/api/v1/audit/summary')
 
 /** Turns the clock until every flow that is due is judged. */
-async function judge(broker: TestBroker, seconds = 15): Promise<AuditSummaryRecord> {
+async function evaluator(broker: TestBroker, seconds = 15): Promise<AuditSummaryRecord> {
   const runs = async (): Promise<number> => {
     const text = await (await broker.get('/metrics')).text()
     return Number(/pass_runs_total\{pass="audit",outcome="done"\} (\d+)/.exec(text)?.[1] ?? 0)
@@ -80,7 +80,7 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
       { ...web, peer: '10.1.0.3', time },
       { ...web, peer: '10.1.0.3', port: '9090', decision: 'DROP', time },
     ])
-    const { sets, policies, waiting } = await judge(broker)
+    const { sets, policies, waiting } = await evaluator(broker)
     expect(waiting).toBe(0)
     expect(sets).toMatchObject([
       { semantics: 'k8s', flows: { evaluated: 2, allowed: 1, wouldDeny: 1, unknown: 0, dropped: 1 } },
@@ -110,12 +110,12 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
       { ...web, peer: '10.1.0.7', time: '2026-09-10T12:00:05' },
     ])
     // Nobody is known to have had 10.1.0.7: the flow waits, as the late pass may find out.
-    expect((await judge(broker)).sets[0]?.flows.evaluated).toBe(before)
+    expect((await evaluator(broker)).sets[0]?.flows.evaluated).toBe(before)
     expect((await summaryOf(broker)).waiting).toBe(1)
     const late = { name: 'front-2', ip: '10.1.0.7', labels: { app: 'frontend' }, workload: 'Deployment/front' }
     await broker.send('/pod/spec', podPost({ ...late, start: '2026-09-10T12:00:00Z', seen: '2026-09-10T12:00:40' }))
-    await judge(broker, 60)
-    for (let tries = 0; tries < 50 && (await summaryOf(broker)).waiting > 0; tries++) await judge(broker)
+    await evaluator(broker, 60)
+    for (let tries = 0; tries < 50 && (await summaryOf(broker)).waiting > 0; tries++) await evaluator(broker)
     const { sets } = await summaryOf(broker)
     expect(sets[0]?.flows).toMatchObject({ evaluated: Number(before) + 1, allowed: 2, wouldDeny: 1 })
     const verdicts = (await broker.read<VerdictRecord[]>('/audit/verdicts?policy=web')).map(verdictsOf)
@@ -127,9 +127,9 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
   test('who stays nobody is judged as an address when the window is over', async () => {
     const broker = given()
     await post([{ ...web, peer: '203.0.113.9', time: new Date(broker.clock.now() / 1000).toISOString().slice(0, 19) }])
-    expect((await judge(broker)).waiting).toBe(1)
-    await judge(broker, 615)
-    for (let tries = 0; tries < 50 && (await summaryOf(broker)).waiting > 0; tries++) await judge(broker)
+    expect((await evaluator(broker)).waiting).toBe(1)
+    await evaluator(broker, 615)
+    for (let tries = 0; tries < 50 && (await summaryOf(broker)).waiting > 0; tries++) await evaluator(broker)
     const verdicts = (await broker.read<VerdictRecord[]>('/audit/verdicts?policy=web&verdict=WouldDeny')).map(
       verdictsOf,
     )
@@ -142,7 +142,7 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
     const broker = given()
     const before = await summaryOf(broker)
     await put(broker, `${policiesPath}/-/no-other`, clusterWide)
-    const { policies, sets } = await judge(broker)
+    const { policies, sets } = await evaluator(broker)
     // The older policy’s counters, and those of the set, count no flow twice.
     expect(sets).toMatchObject([{ flows: before.sets[0]?.flows }])
     expect(policies.find(({ name }) => name === 'web')?.flows).toEqual(before.policies[0]?.flows)
@@ -167,7 +167,7 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
     const whole = await put(broker, policiesPath, webFromFrontend.replace('8080', '9090'))
     expect(whole.items.map(({ name, generation }) => [name, generation])).toEqual([['web', 3]])
     expect((await summaryOf(broker)).policies).toMatchObject([{ flows: { evaluated: 0 }, offenders: [] }])
-    const { policies } = await judge(broker)
+    const { policies } = await evaluator(broker)
     expect(policies[0]?.flows.wouldDeny).toBe(policies[0]?.flows.evaluated)
     const one = await broker.read<{ manifest: object }>(`${policiesPath}/shop/web`)
     expect(one.manifest).toMatchObject({ kind: 'NetworkPolicy', metadata: { name: 'web' } })
@@ -185,7 +185,7 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
       'CiliumNetworkPolicy cilium-1.17',
       'NetworkPolicy k8s',
     ])
-    const { sets } = await judge(broker)
+    const { sets } = await evaluator(broker)
     expect(sets.map(({ semantics }) => semantics)).toEqual(['cilium-1.17', 'k8s'])
     expect((await broker.get(`${policiesPath}/shop/web`)).status).toBe(409)
     expect((await broker.get(`${policiesPath}/shop/web?kind=NetworkPolicy`)).status).toBe(200)

@@ -5,7 +5,7 @@ import Type from 'typebox'
 import { afterEach, describe, expect, test } from 'vitest'
 import { openClient } from '../../src/cli/broker/broker-client'
 import { readBrokerDirectory } from '../../src/cli/broker/broker-directory'
-import { swapped, troubleOf } from '../../src/cli/broker/broker-errors'
+import { brokerErrorOf, swapped } from '../../src/cli/broker/broker-errors'
 
 const servers: Server[] = []
 afterEach(() => {
@@ -118,12 +118,12 @@ describe('what cannot be staged here', () => {
     ['ERR_TLS_CERT_ALTNAME_INVALID', 'its certificate does not match the host name'],
     ['ERR_SSL_TLSV1_ALERT_INTERNAL_ERROR', 'TLS failed (ERR_SSL_TLSV1_ALERT_INTERNAL_ERROR)'],
   ])('%s', (code, why) => {
-    expect(troubleOf('https://broker', coded(code), 1000).why).toBe(why)
+    expect(brokerErrorOf('https://broker', coded(code), 1000).why).toBe(why)
   })
 
   test('a timeout tells how long it was waited, and what is not known is one line', () => {
     const aborted = Object.assign(new Error('aborted'), { name: 'AbortError' })
-    expect(troubleOf('http://broker', aborted, 35_000).why).toBe('no response within 35 s')
-    expect(troubleOf('http://broker', coded('EWHAT', 'one\n  two\n'), 1).why).toBe('one two')
+    expect(brokerErrorOf('http://broker', aborted, 35_000).why).toBe('no response within 35 s')
+    expect(brokerErrorOf('http://broker', coded('EWHAT', 'one\n  two\n'), 1).why).toBe('one two')
   })
 })

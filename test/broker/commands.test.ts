@@ -11,11 +11,11 @@ import { quietIo, runWords as run } from '../run-words'
 import { type BrokerProcess, buildProgram, startProcess } from './broker-process'
 import { flowPost, podPost, servicePost } from './messages'
 
-const folder = mkdtempSync(join(tmpdir(), 'portolan-commands-'))
+const directory = mkdtempSync(join(tmpdir(), 'portolan-commands-'))
 const token = 'reads-and-writes-0123456789'
-const tokenFile = join(folder, 'token')
+const tokenFile = join(directory, 'token')
 
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+afterAll(() => rmSync(directory, { recursive: true, force: true }))
 
 describe('against a broker', () => {
   let broker: BrokerProcess
@@ -25,7 +25,7 @@ describe('against a broker', () => {
   beforeAll(async () => {
     buildProgram()
     writeFileSync(tokenFile, `${token}\n`)
-    broker = await startProcess(['--data', join(folder, 'data'), '--token-ingest-file', tokenFile])
+    broker = await startProcess(['--data', join(directory, 'data'), '--token-ingest-file', tokenFile])
     const pod = { start: `${minutesAgo(60)}Z`, seen: minutesAgo(0) }
     await broker.send(
       '/pod/spec',
@@ -188,7 +188,7 @@ describe('against a broker', () => {
   })
 
   test('a second broker on the same directory is refused by its name', async () => {
-    await expect(startProcess(['--data', join(folder, 'data')])).rejects.toThrow(/ended with 2: [\s\S]*data/)
+    await expect(startProcess(['--data', join(directory, 'data')])).rejects.toThrow(/ended with 2: [\s\S]*data/)
   })
 
   test('flows --follow shows what arrives', async () => {

@@ -103,11 +103,11 @@ beforeAll(() => {
 
 // Together: while one starts, the other stores.
 test.concurrent(`the embedded database survives ${crashes} kills`, async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-crash-'))
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-crash-'))
   try {
-    await crashAgainAndAgain('embedded', ['--data', join(folder, 'data')])
+    await crashAgainAndAgain('embedded', ['--data', join(directory, 'data')])
   } finally {
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
   }
 }, 3_600_000)
 

@@ -84,12 +84,12 @@ test('demo --once shows the tour and the recorded day, and ends', async () => {
 }, 120_000)
 
 test('the day is counted once, however often it is played into one database', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-demo-test-'))
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-demo-test-'))
   const { value: cluster } = await readFrom([join(root, 'samples/shop')])
   const tables: string[] = []
   for (let round = 0; round < 2; round++) {
     const broker = await startDemoBroker(quietIo, {
-      data: join(folder, 'data'),
+      data: join(directory, 'data'),
       listen: { address: '127.0.0.1', port: 0 },
       mayMove: false,
     })
@@ -100,7 +100,7 @@ test('the day is counted once, however often it is played into one database', as
   }
   expect(tables[0]?.split('\n').length).toBeGreaterThan(15)
   expect(tables[1]).toBe(tables[0])
-  rmSync(folder, { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 })
 
 test('the tour fits 80 columns, except for its rules and YAML', async () => {
@@ -135,12 +135,12 @@ test('broker queries fit 80 and 120 columns', async () => {
 
 test('nothing is left of it where nobody reads on', async () => {
   buildProgram()
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-demo-test-'))
-  const { child, ended } = startDemo(['--once'], { TMPDIR: folder })
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-demo-test-'))
+  const { child, ended } = startDemo(['--once'], { TMPDIR: directory })
   child.stdout?.once('data', () => child.stdout?.destroy())
   await ended
-  expect(readdirSync(folder)).toEqual([])
-  rmSync(folder, { recursive: true, force: true })
+  expect(readdirSync(directory)).toEqual([])
+  rmSync(directory, { recursive: true, force: true })
 }, 120_000)
 
 test('--tour prints the broker URL and runs until it is interrupted', async () => {

@@ -19,20 +19,20 @@ const page = readFileSync(join(root, 'docs/guides/generate-policies.md'), 'utf8'
 const place = 'http://127.0.0.1:8090'
 const commands = page.split('\n').filter((line) => /^(npx portolan|curl) .*http:\/\/127/.test(line))
 
-let folder = ''
+let directory = ''
 let broker: DemoBroker | undefined
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'portolan-page-'))
+  directory = mkdtempSync(join(tmpdir(), 'portolan-page-'))
   const { value: cluster } = await readFrom([join(root, 'samples/shop')])
   const listen = { address: '127.0.0.1', port: 0 }
-  broker = await startDemoBroker(quietIo, { data: join(folder, 'data'), listen, mayMove: false })
+  broker = await startDemoBroker(quietIo, { data: join(directory, 'data'), listen, mayMove: false })
   await broker.play(recordedDay(cluster))
 }, 120_000)
 
 afterAll(async () => {
   await broker?.stop()
-  rmSync(folder, { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 })
 
 function lineWith(text: string): string {

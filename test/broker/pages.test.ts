@@ -62,8 +62,8 @@ test('the flow queries in the quickstart work', async () => {
     .flatMap((line) => /^npx portolan ((?:flows|who) .*?)(?:\s+#.*)?$/.exec(line)?.[1] ?? [])
   expect(commands).toHaveLength(2)
   buildProgram()
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-readme-'))
-  const broker = await startProcess(['--data', join(folder, 'flows')])
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-readme-'))
+  const broker = await startProcess(['--data', join(directory, 'flows')])
   const hourAgo = new Date(Date.now() - 3_500_000).toISOString().slice(0, -5)
   await broker.send(
     '/pod/spec',
@@ -77,5 +77,5 @@ test('the flow queries in the quickstart work', async () => {
     expect(out, question).toContain('web-1')
   }
   expect(await broker.end('SIGINT')).toBe(0)
-  rmSync(folder, { recursive: true, force: true })
+  rmSync(directory, { recursive: true, force: true })
 })

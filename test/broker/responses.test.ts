@@ -51,8 +51,8 @@ beforeAll(async () => {
   examples['/api/v1/flows/explanation'] = `/api/v1/flows/explanation?id=${first?.id}&firstSeen=${first?.firstSeen}`
   await broker.store.passes.foldEdges(broker.clock.now())
   await broker.clock.advance(15)
-  const judged = async () => (await broker.read<AuditSummaryRecord>('/api/v1/audit/summary')).sets.length > 0
-  while (!(await judged())) await sleep(20)
+  const evaluated = async () => (await broker.read<AuditSummaryRecord>('/api/v1/audit/summary')).sets.length > 0
+  while (!(await evaluated())) await sleep(20)
 })
 afterAll(() => broker?.stop())
 

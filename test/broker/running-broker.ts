@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { buildTokenBook, type GivenToken } from '../../src/broker/auth/tokens'
+import { buildTokenRegistry, type GivenToken } from '../../src/broker/auth/tokens'
 import { openLog } from '../../src/broker/log'
 import { readSettings, type Settings } from '../../src/broker/settings'
 import { type BrokerOptions, type RunningBroker, startBroker } from '../../src/broker/start-broker'
@@ -36,9 +36,9 @@ export type TestBrokerOptions = Pick<BrokerOptions, 'authCluster' | 'certificate
 }
 
 export async function openBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
-  const folder = options.database === undefined ? mkdtempSync(join(tmpdir(), 'portolan-broker-')) : undefined
+  const directory = options.database === undefined ? mkdtempSync(join(tmpdir(), 'portolan-broker-')) : undefined
   const store = await openStore(
-    folder === undefined ? { database: options.database ?? '' } : { data: join(folder, 'data') },
+    directory === undefined ? { database: options.database ?? '' } : { data: join(directory, 'data') },
   )
   const clock = manualClock(options.now ?? '2026-09-10T12:00:00')
   const lines: string[] = []
@@ -47,7 +47,7 @@ export async function openBroker(options: TestBrokerOptions = {}): Promise<TestB
     listen: { address: '127.0.0.1', port: 0 },
     store,
     settings: { ...readSettings({}).settings, ...options.settings },
-    tokens: buildTokenBook(options.tokens ?? []),
+    tokens: buildTokenRegistry(options.tokens ?? []),
     isInsecure: false,
     allowedOrigins: options.allowedOrigins ?? [],
     version: '0.0.0-test',
@@ -62,7 +62,7 @@ export async function openBroker(options: TestBrokerOptions = {}): Promise<TestB
     log: () => lines.join(''),
     stop: async () => {
       await broker.stop()
-      if (folder !== undefined) rmSync(folder, { recursive: true, force: true })
+      if (directory !== undefined) rmSync(directory, { recursive: true, force: true })
     },
   }
 }

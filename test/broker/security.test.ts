@@ -1,7 +1,7 @@
 /** Who may do what: tokens and scopes, paths written in other ways, names of the host, and what the log never shows. */
 import { connect } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { buildTokenBook, type GivenToken } from '../../src/broker/auth/tokens'
+import { buildTokenRegistry, type GivenToken } from '../../src/broker/auth/tokens'
 import { openLog } from '../../src/broker/log'
 import { readSettings } from '../../src/broker/settings'
 import { startBroker } from '../../src/broker/start-broker'
@@ -166,11 +166,11 @@ test('beyond this machine a token is needed, unless it is said that none is', as
     clock: broker.clock,
     log: openLog(() => {}, 'silent'),
   }
-  const open = buildTokenBook([])
+  const open = buildTokenRegistry([])
   await expect(startBroker({ ...options, tokens: open, isInsecure: false })).rejects.toThrow(/no token is set/)
   for (const allowed of [
     { tokens: open, isInsecure: true },
-    { tokens: buildTokenBook(tokens), isInsecure: false },
+    { tokens: buildTokenRegistry(tokens), isInsecure: false },
   ]) {
     const second = await startBroker({ ...options, ...allowed })
     await second.stop()

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { createParser, type EventSourceMessage } from 'eventsource-parser'
 import { beforeAll, expect, test } from 'vitest'
 import type { FlowRecord } from '../../src/wire/flow-record'
-import type { OwnershipRecord, PodAnswer } from '../../src/wire/owner-record'
+import type { OwnershipRecord, PodOwnerRecord } from '../../src/wire/owner-record'
 import { describeBroker } from './engines'
 import { flowPost, podPost } from './messages'
 import type { TestBroker } from './running-broker'
@@ -112,9 +112,9 @@ describeBroker({ settings: { streamBufferBytes: 65_536, maxStreams: 3 } }, (brok
   })
 
   test('pods are found by namespace and name', async () => {
-    expect((await broker().read<PodAnswer>('/api/v1/pods/shop/web-1')).addresses).toEqual(['10.5.0.1'])
+    expect((await broker().read<PodOwnerRecord>('/api/v1/pods/shop/web-1')).addresses).toEqual(['10.5.0.1'])
     expect((await broker().get('/api/v1/pods/back/web-1')).status).toBe(404)
-    const { items } = await broker().read<{ items: PodAnswer[] }>('/api/v1/pods?namespace=back')
+    const { items } = await broker().read<{ items: PodOwnerRecord[] }>('/api/v1/pods?namespace=back')
     expect(items.map(({ name }) => name)).toEqual(['api-1'])
   })
 

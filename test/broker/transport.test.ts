@@ -20,9 +20,9 @@ describePostgres('the HTTP server, PostgreSQL', (opened) => {
   }
 
   test('serves a renewed certificate, and keeps the old one while the files are invalid', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'portolan-tls-'))
-    onTestFinished(() => rmSync(folder, { recursive: true }))
-    const [cert, key] = [join(folder, 'crt'), join(folder, 'key')]
+    const directory = mkdtempSync(join(tmpdir(), 'portolan-tls-'))
+    onTestFinished(() => rmSync(directory, { recursive: true }))
+    const [cert, key] = [join(directory, 'crt'), join(directory, 'key')]
     function issue() {
       const args = 'req -x509 -newkey ed25519 -nodes -subj /CN=broker -addext subjectAltName=IP:127.0.0.1'.split(' ')
       execFileSync('openssl', [...args, '-out', cert, '-keyout', key], { stdio: 'ignore' })

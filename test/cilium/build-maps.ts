@@ -1,7 +1,7 @@
 /** Questions to the maps of a node of the example world of Cilium's cases. */
 import { dumpMaps } from '#cilium/maps/dump/dump-maps'
 import type { DumpedMap, DumpedRow } from '#cilium/maps/dump/dumped-map'
-import type { WorldOptions } from '#cilium/maps/node-context'
+import type { NodeContextOptions } from '#cilium/maps/node-context'
 import { type NodeMaps, nodeMaps } from '#cilium/maps/node-maps'
 import { printHex } from '#cilium/maps/struct-bytes'
 import { parseCluster } from '#manifests/parse-cluster'
@@ -10,7 +10,7 @@ import { selectSlices } from '#services/endpointslices/select-slices'
 import { exampleWorld } from '../policy/evaluate-cilium'
 import type { Raw } from '../policy/policy-objects'
 
-export type AskOptions = Partial<Pick<WorldOptions, 'node' | 'learned' | 'devices'>> & {
+export type AskOptions = Partial<Pick<NodeContextOptions, 'node' | 'learned' | 'devices'>> & {
   readonly version?: CiliumVersion
   /** Of the ConfigMap cilium-config. */
   readonly config?: Readonly<Record<string, string>>

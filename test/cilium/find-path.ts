@@ -1,13 +1,13 @@
 /** Walks through the example world of Cilium's cases: A, B, C and D are pods, as there, and node-gw is a gateway. */
 import { type Ip, parseIp, printIp } from '#base/ip'
-import { type CiliumNet, prepareCilium } from '#cilium/path/cilium-network'
-import { walkCilium } from '#cilium/path/find-path'
+import { type CiliumNetwork, prepareCilium } from '#cilium/path/cilium-network'
+import { findCiliumPath } from '#cilium/path/find-path'
 import type { CiliumState } from '#cilium/path/state-tables'
 import { parseCluster } from '#manifests/parse-cluster'
 import type { CiliumVersion } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 import { nodeIps } from '#model/node'
-import type { Leg, Walk, WalkEnd, WalkInner, WalkProtocol } from '#model/path'
+import type { IcmpInnerPacket, PacketPath, PathEndpoint, PathLeg, PathProtocol } from '#model/path'
 import { selectSlices } from '#services/endpointslices/select-slices'
 import { exampleWorld } from '../policy/evaluate-cilium'
 import { node, type Raw } from '../policy/policy-objects'
@@ -56,29 +56,29 @@ export type PathOptions = {
 }
 
 export type PathPacket = {
-  readonly protocol?: WalkProtocol
+  readonly protocol?: PathProtocol
   readonly sourcePort?: number
   readonly entryNode?: string
   readonly backend?: string
   readonly isReplyWanted?: boolean
   readonly icmpType?: number
   readonly icmpCode?: number
-  readonly about?: WalkInner
+  readonly about?: IcmpInnerPacket
   /** The address that the source claims. */
   readonly as?: string
 }
 
 export type PathNet = {
-  readonly net: CiliumNet
+  readonly net: CiliumNetwork
   readonly cluster: Cluster
   /** `A`, a node's name or an address to `C:8080` or the like. */
   readonly walk: (source: string, target: string, packet?: PathPacket, state?: CiliumState) => AskedWalk
 }
 
 export type AskedWalk = {
-  readonly walk: Walk
+  readonly walk: PacketPath
   /** `allowed`, `unknown`, or the number of the drop reason. */
-  readonly fate: string
+  readonly outcome: string
   readonly back: string
   /** Trace points in their order: `from-endpoint`, `to-overlay` … */
   readonly points: readonly string[]
@@ -116,12 +116,12 @@ export function preparePath(objects: readonly Raw[], options: PathOptions = {}):
       isReplyWanted,
       ...rest,
     }
-    return asked(state === undefined ? walkCilium(net, question) : walkCilium(net, question, state))
+    return asked(state === undefined ? findCiliumPath(net, question) : findCiliumPath(net, question, state))
   }
   return { net, cluster, walk }
 }
 
-function endOf(cluster: Cluster, name: string): WalkEnd {
+function endOf(cluster: Cluster, name: string): PathEndpoint {
   const pod = cluster.pods.get(pods[name] ?? name)
   if (pod !== undefined) {
     return { ip: askedIp(pod.podIPs[0] ?? ''), pod, isByName: true, ...(pod.nodeName && { node: pod.nodeName }) }
@@ -139,12 +139,12 @@ export function askedIp(text: string): Ip {
   return ip
 }
 
-function asked(walk: Walk): AskedWalk {
+function asked(walk: PacketPath): AskedWalk {
   const { request, reply, after } = walk
   return {
     walk,
-    fate: fateOf(request),
-    back: reply === undefined ? 'none' : fateOf(reply),
+    outcome: outcomeOf(request),
+    back: reply === undefined ? 'none' : outcomeOf(reply),
     points: pointsOf(request),
     end: endText(request),
     backEnd: reply === undefined ? 'none' : endText(reply),
@@ -159,7 +159,7 @@ function asked(walk: Walk): AskedWalk {
   }
 }
 
-function fateOf({ verdict, drop }: Leg): string {
+function outcomeOf({ verdict, drop }: PathLeg): string {
   if (verdict.kind === 'allowed' || verdict.kind === 'unknown') return verdict.kind
   return drop === undefined ? verdict.kind : String(drop.number)
 }
@@ -167,11 +167,11 @@ function fateOf({ verdict, drop }: Leg): string {
 const traced =
   /\((from-endpoint|to-endpoint|from-overlay|to-overlay|from-network|to-network|to-stack|to-proxy|from-proxy|to-host|from-host)\)/g
 
-function pointsOf({ steps }: Leg): readonly string[] {
+function pointsOf({ steps }: PathLeg): readonly string[] {
   return steps.flatMap(({ because }) => [...because.matchAll(traced)].map(([, point]) => String(point)))
 }
 
-function endText({ steps }: Leg): string {
+function endText({ steps }: PathLeg): string {
   const last = steps.at(-1)?.packet
   return last === undefined ? 'none' : `${last.source} → ${last.destination}`
 }

@@ -12,14 +12,14 @@ import { makeCertificates } from './certificates'
 import { configOf, run, writeConfig } from './kubeconfig'
 import { answering, policies, type Read, read as readServer, serving } from './serving'
 
-const folder = mkdtempSync(join(tmpdir(), 'portolan-refusals-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const directory = mkdtempSync(join(tmpdir(), 'portolan-refusals-'))
+afterAll(() => rmSync(directory, { recursive: true }))
 
 const packet = ['--src', '10.0.0.1', '--dst', '10.0.0.2', '--proto', 'tcp', '--dport', '80']
 const explain = ['policy', 'explain', '--policy', 'tenant/web', ...packet]
 
 function read(server: ApiServer, kinds: readonly string[], limits: Partial<RequestLimits> = {}): Promise<Read> {
-  return readServer(server.url, { folder, kinds, limits })
+  return readServer(server.url, { folder: directory, kinds, limits })
 }
 
 describe('pages', () => {
@@ -101,7 +101,7 @@ describe('a server with too much to do', () => {
 
 describe('an authenticating proxy in front of the API server', () => {
   test('receives basic authentication and impersonation headers', async () => {
-    const made = makeCertificates(mkdtempSync(join(folder, 'proxy-')))
+    const made = makeCertificates(mkdtempSync(join(directory, 'proxy-')))
     const base64 = (text: string) => Buffer.from(text).toString('base64')
     const seen: IncomingHttpHeaders[] = []
     const server = await startApiServer({
@@ -114,7 +114,7 @@ describe('an authenticating proxy in front of the API server', () => {
       },
     })
     const user = { username: 'jane', password: 'pass', as: 'system:viewer', 'as-groups': ['a', 'b'], 'as-uid': '7' }
-    const kubeconfig = writeConfig(folder, {
+    const kubeconfig = writeConfig(directory, {
       server: server.url,
       cluster: { 'certificate-authority-data': base64(made.authority) },
       user: { ...user, 'as-user-extra': { 'why/so': ['x'], 'a(b)%é': ['grün'] } },
@@ -141,14 +141,14 @@ describe('an authenticating proxy in front of the API server', () => {
     await new Promise<void>((ready) => server.listen(0, '127.0.0.1', ready))
     const { port } = server.address() as AddressInfo
     const parts = { server: `http://127.0.0.1:${port}/k8s/clusters/c-1/` }
-    await run([...explain, '--kubeconfig', writeConfig(folder, parts)])
+    await run([...explain, '--kubeconfig', writeConfig(directory, parts)])
     server.close()
     expect(asked).toEqual(['/k8s/clusters/c-1/apis'])
   })
 
   test('that requires a client certificate is reported', async () => {
-    await serving({ tls: makeCertificates(mkdtempSync(join(folder, 'proxy-'))) }, async ({ url }) => {
-      const kubeconfig = writeConfig(folder, { server: url, cluster: { 'insecure-skip-tls-verify': true } })
+    await serving({ tls: makeCertificates(mkdtempSync(join(directory, 'proxy-'))) }, async ({ url }) => {
+      const kubeconfig = writeConfig(directory, { server: url, cluster: { 'insecure-skip-tls-verify': true } })
       expect((await run([...explain, '--kubeconfig', kubeconfig])).err).toMatch(
         /requires a valid client certificate|closed the connection/,
       )
@@ -160,7 +160,7 @@ describe('one sentence each', () => {
   const token = 'SECRET-0123456789'
 
   async function refusal(config: object): Promise<string> {
-    const path = join(folder, 'refused')
+    const path = join(directory, 'refused')
     writeFileSync(path, dump(config))
     const ran = await run([...explain, '--kubeconfig', path])
     expect(ran).toMatchObject({ code: 2, out: '' })
@@ -189,7 +189,7 @@ describe('one sentence each', () => {
   }
 
   test('a token that the server repeats in its error is redacted', async () => {
-    const tls = makeCertificates(mkdtempSync(join(folder, 'known-')))
+    const tls = makeCertificates(mkdtempSync(join(directory, 'known-')))
     const cluster = { 'certificate-authority-data': Buffer.from(tls.authority).toString('base64') }
     const meddle = answering(/./, 401, { kind: 'Status', message: `token ${token} is old` })
     await serving({ tls, token: 'another', meddle }, async ({ url }) => {
@@ -232,7 +232,7 @@ describe('one sentence each', () => {
   })
 
   test('a load balancer that has its own CA and drops plain HTTP, and one without TLS', async () => {
-    const place = mkdtempSync(join(folder, 'tls-'))
+    const place = mkdtempSync(join(directory, 'tls-'))
     const tls = makeCertificates(place)
     await serving({ tls, token }, async ({ url }) => {
       expect(await to(url)).toMatch(/is not trusted: its certificate is not signed by the CA in the kubeconfig/)
@@ -314,7 +314,7 @@ describe('one sentence each', () => {
   })
 
   test('a kubeconfig that is cut in the middle of a token', async () => {
-    const path = join(folder, 'cut')
+    const path = join(directory, 'cut')
     writeFileSync(path, `users:\n- name: u\n  user:\n    token: "${token}\nclusters: [`)
     const { err, code } = await run([...explain, '--kubeconfig', path])
     expect(err).toMatch(
@@ -324,7 +324,7 @@ describe('one sentence each', () => {
   })
 
   test('a context that does not exist, and files beside a cluster', async () => {
-    const kubeconfig = writeConfig(folder, { server: 'https://127.0.0.1:1' })
+    const kubeconfig = writeConfig(directory, { server: 'https://127.0.0.1:1' })
     expect((await run([...explain, '--kubeconfig', kubeconfig, '--context', 'prod'])).err).toMatch(
       /^portolan: no context is named "prod" in \S+: there are test; select one with --context\n$/,
     )

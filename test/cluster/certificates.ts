@@ -31,17 +31,17 @@ type Who = 'server' | 'client'
 
 /** `times` are those that a certificate is valid from and to, as `20200101000000Z`; else two days from now. */
 export function makeCertificates(
-  folder: string,
+  directory: string,
   name = '127.0.0.1',
   times: Partial<Record<Who, readonly [string, string]>> = {},
 ): Certificates {
   const openssl = (...words: readonly string[]): void => {
-    execFileSync('openssl', words, { cwd: folder, stdio: 'pipe' })
+    execFileSync('openssl', words, { cwd: directory, stdio: 'pipe' })
   }
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes']
   openssl('req', '-x509', ...key, '-keyout', 'ca.key', '-out', 'ca.crt', '-days', '2', '-subj', '/CN=authority')
   const sign = (who: Who, subject: string, extension: string): void => {
-    writeFileSync(join(folder, `${who}.ext`), extension)
+    writeFileSync(join(directory, `${who}.ext`), extension)
     openssl('req', ...key, '-keyout', `${who}.key`, '-out', `${who}.csr`, '-subj', subject)
     const ca = ['-CA', 'ca.crt', '-CAkey', 'ca.key', '-CAcreateserial']
     const [from, to] = times[who] ?? []
@@ -50,15 +50,15 @@ export function makeCertificates(
       openssl('x509', '-req', ...files, ...ca, '-days', '2')
       return
     }
-    writeFileSync(join(folder, 'ca.cnf'), authorityConfig)
-    writeFileSync(join(folder, 'index'), '')
+    writeFileSync(join(directory, 'ca.cnf'), authorityConfig)
+    writeFileSync(join(directory, 'index'), '')
     const issue = ['ca', '-batch', '-config', 'ca.cnf', '-rand_serial', '-notext', ...files]
     openssl(...issue, '-startdate', from, '-enddate', to)
   }
   const isAddress = /^[\d.:]+$/.test(name)
   sign('server', '/CN=kubernetes', `subjectAltName=${isAddress ? 'IP' : 'DNS'}:${name}`)
   sign('client', '/O=readers/CN=jane', 'extendedKeyUsage=clientAuth')
-  const read = (file: string): string => readFileSync(join(folder, file), 'utf8')
+  const read = (file: string): string => readFileSync(join(directory, file), 'utf8')
   return {
     authority: read('ca.crt'),
     serverKey: read('server.key'),

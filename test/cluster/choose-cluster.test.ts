@@ -8,11 +8,11 @@ import { chooseCluster } from '../../src/sources/cluster/kubeconfig'
 import { proxyOf } from '../../src/sources/cluster/proxy'
 import { configOf } from './kubeconfig'
 
-const folder = mkdtempSync(join(tmpdir(), 'portolan-choose-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const directory = mkdtempSync(join(tmpdir(), 'portolan-choose-'))
+afterAll(() => rmSync(directory, { recursive: true }))
 
 const write = (name: string, config: object): string => {
-  const path = join(folder, name)
+  const path = join(directory, name)
   writeFileSync(path, dump(config))
   return path
 }
@@ -20,7 +20,7 @@ const write = (name: string, config: object): string => {
 test('of several files the first that sets a value wins, and one that is not there is passed over', async () => {
   const one = write('one', configOf({ server: 'https://one.example', namespace: 'first', context: 'a' }))
   const two = write('two', { ...configOf({ server: 'https://two.example', context: 'b' }), 'current-context': 'b' })
-  const KUBECONFIG = [join(folder, 'absent'), one, two].join(':')
+  const KUBECONFIG = [join(directory, 'absent'), one, two].join(':')
   const chosen = await chooseCluster({}, { KUBECONFIG })
   expect(chosen).toMatchObject({
     context: 'a',
@@ -39,14 +39,14 @@ test('of several files the first that sets a value wins, and one that is not the
 test('--kubeconfig is read alone, else KUBECONFIG, else the one in the home folder', async () => {
   const given = write('given', configOf({ server: 'https://given.example' }))
   const listed = write('listed', configOf({ server: 'https://listed.example' }))
-  mkdirSync(join(folder, '.kube'))
+  mkdirSync(join(directory, '.kube'))
   write('.kube/config', configOf({ server: 'https://home.example' }))
   const serverOf = async (options: object, environment: Record<string, string>): Promise<unknown> =>
-    (await chooseCluster(options, { HOME: folder, ...environment }))?.cluster.fields.server
+    (await chooseCluster(options, { HOME: directory, ...environment }))?.cluster.fields.server
   expect(await serverOf({ kubeconfig: given }, { KUBECONFIG: listed })).toBe('https://given.example')
   expect(await serverOf({}, { KUBECONFIG: listed })).toBe('https://listed.example')
   expect(await serverOf({}, { KUBECONFIG: '' })).toBe('https://home.example')
-  expect(await serverOf({}, { KUBECONFIG: join(folder, 'absent') })).toBe(undefined)
+  expect(await serverOf({}, { KUBECONFIG: join(directory, 'absent') })).toBe(undefined)
 })
 
 test.each([

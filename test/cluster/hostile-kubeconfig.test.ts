@@ -11,7 +11,7 @@ import { readSamples, startApiServer } from './api-server'
 import { type Certificates, makeCertificates } from './certificates'
 import { type ConfigParts, configOf, run, writeConfig } from './kubeconfig'
 
-const folder = mkdtempSync(join(tmpdir(), 'portolan-hostile-'))
+const directory = mkdtempSync(join(tmpdir(), 'portolan-hostile-'))
 const token = 'SECRET-token-of-jane'
 const packet = ['--src', '10.0.0.1', '--dst', '10.0.0.2', '--proto', 'tcp', '--dport', '80', '--path', 'Private']
 const explain = ['policy', 'explain', '--policy', 'tenant/web', ...packet]
@@ -22,11 +22,11 @@ const server = { url: 'https://127.0.0.1:1' }
 let cluster: Readonly<Record<string, unknown>>
 
 beforeAll(() => {
-  made = makeCertificates(folder)
+  made = makeCertificates(directory)
   cluster = { 'certificate-authority-data': base64(made.authority) }
 })
 
-afterAll(() => rmSync(folder, { recursive: true }))
+afterAll(() => rmSync(directory, { recursive: true }))
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64')
 
@@ -34,14 +34,14 @@ type Answered = { readonly code: number; readonly out: string; readonly err: str
 
 /** The answer with this user, without a secret in any of it. */
 async function ask(user: object, parts: Partial<ConfigParts> = {}): Promise<Answered> {
-  const kubeconfig = writeConfig(folder, { server: server.url, cluster, user: { ...user }, ...parts })
+  const kubeconfig = writeConfig(directory, { server: server.url, cluster, user: { ...user }, ...parts })
   const ran = await run([...explain, '--kubeconfig', kubeconfig])
   expect(`${ran.out}${ran.err}`).not.toMatch(/SECRET|bug in Portolan/)
   return ran
 }
 
 function write(name: string, content: string | object): string {
-  const path = join(folder, name)
+  const path = join(directory, name)
   writeFileSync(path, typeof content === 'string' ? content : dump(content))
   return path
 }
@@ -66,7 +66,7 @@ describe('the file', () => {
   })
 
   test('of a pod: POD_NAMESPACE says where a bare name is, and an address of IPv6 stands in brackets', async () => {
-    const account = mkdtempSync(join(folder, 'account-'))
+    const account = mkdtempSync(join(directory, 'account-'))
     for (const [name, text] of Object.entries({ token, 'ca.crt': made.authority, namespace: 'tenant' })) {
       writeFileSync(join(account, name), text)
     }
@@ -80,7 +80,7 @@ describe('the file', () => {
 
 describe('the server', () => {
   test('at an address of IPv6, below a path with slashes too many, is asked with the token; no other ever is', async () => {
-    const place = mkdtempSync(join(folder, 'six-'))
+    const place = mkdtempSync(join(directory, 'six-'))
     const six = makeCertificates(place, '::1')
     const objects = await readSamples('samples/traffic-policy')
     const own = await startApiServer({ objects, tls: six, token, host: '::1', below: '//k8s/clusters/c-1' })
@@ -95,7 +95,7 @@ describe('the server', () => {
   })
 
   test('is asked for no namespace that would be another path', async () => {
-    const kubeconfig = writeConfig(folder, { server: server.url, cluster, user: { token }, namespace: '..' })
+    const kubeconfig = writeConfig(directory, { server: server.url, cluster, user: { token }, namespace: '..' })
     const refused = /^portolan: "[^"]*" is not a namespace name: 1 to 63 of .*; choose another with -n\n$/
     for (const words of [
       ['endpoints', '-n', '..'],
@@ -120,7 +120,7 @@ describe('the server', () => {
     })
     const told = write('never-told', '')
     write('run-me', `#!/bin/sh\necho run > ${told}\n`)
-    chmodSync(join(folder, 'run-me'), 0o755)
+    chmodSync(join(directory, 'run-me'), 0o755)
     for (const user of [
       { token, as: 'jane' },
       { username: 'jane', password: 'SECRET' },
@@ -184,7 +184,7 @@ function plugin(command: string, rest: object = {}): object {
 
 function writePlugin(name: string, script: string): void {
   write(name, `#!${process.execPath}\n${script}\n`)
-  chmodSync(join(folder, name), 0o755)
+  chmodSync(join(directory, name), 0o755)
 }
 
 describe('a credential plugin', () => {
@@ -221,7 +221,7 @@ describe('a credential plugin', () => {
       `process.stderr.write(${JSON.stringify(lines.join('\n'))}); setTimeout(() => process.exit(1), 800)`,
     )
     const ran = await ask({ exec: plugin('./helpful') })
-    const place = join(folder, 'helpful')
+    const place = join(directory, 'helpful')
     expect(ran.err.split('\n').slice(0, 4)).toEqual(lines.map((line) => `${place}: ${line}`))
   })
 

@@ -9,9 +9,9 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { readSamples, startApiServer } from './api-server'
 import { read } from './serving'
 
-const folder = mkdtempSync(join(tmpdir(), 'portolan-proxy-'))
+const directory = mkdtempSync(join(tmpdir(), 'portolan-proxy-'))
 const token = 'SECRET-token-of-jane'
-afterAll(() => rmSync(folder, { recursive: true }))
+afterAll(() => rmSync(directory, { recursive: true }))
 
 type Proxy = {
   readonly url: string
@@ -58,7 +58,7 @@ describe('through a proxy', () => {
   test('an http server is asked, and is sent no token', async () => {
     const open = await startApiServer({ objects: await readSamples('samples/traffic-policy') })
     await proxying(lead, async ({ url, asked }) => {
-      const { cluster } = await read(open.url, { folder, kinds, parts: own(url) })
+      const { cluster } = await read(open.url, { folder: directory, kinds, parts: own(url) })
       expect(cluster.trafficPolicies.size).toBe(3)
       expect(asked).toContain(open.url.replace('http://', ''))
     })
@@ -83,7 +83,9 @@ describe('through a proxy', () => {
     await proxying(onConnect, async ({ url }) => {
       const started = performance.now()
       const limits = { connectMilliseconds: 500 }
-      await expect(read('https://127.0.0.1:1', { folder, kinds, parts: own(url), limits })).rejects.toThrow(sentence)
+      await expect(read('https://127.0.0.1:1', { folder: directory, kinds, parts: own(url), limits })).rejects.toThrow(
+        sentence,
+      )
       expect(performance.now() - started).toBeLessThan(8000)
     })
   })

@@ -12,14 +12,14 @@ import type { ApiServerOptions } from './api-server'
 import { type Certificates, makeCertificates } from './certificates'
 import { answering, policies, read, serving } from './serving'
 
-const folder = mkdtempSync(join(tmpdir(), 'portolan-bad-day-'))
+const directory = mkdtempSync(join(tmpdir(), 'portolan-bad-day-'))
 const token = 'SECRET-token-of-jane'
 let tls: Certificates
 
 beforeAll(() => {
-  tls = makeCertificates(folder)
+  tls = makeCertificates(directory)
 })
-afterAll(() => rmSync(folder, { recursive: true }))
+afterAll(() => rmSync(directory, { recursive: true }))
 
 const trusted = (user: object): object => ({
   cluster: { 'certificate-authority-data': Buffer.from(tls.authority).toString('base64') },
@@ -29,9 +29,9 @@ const trusted = (user: object): object => ({
 type Meddle = NonNullable<ApiServerOptions['meddle']>
 
 /** What is told of NetworkPolicies, the only kind that is asked for. */
-async function trouble(meddle: Meddle, count = 3): Promise<{ readonly message: string; readonly hint: string }> {
+async function problem(meddle: Meddle, count = 3): Promise<{ readonly message: string; readonly hint: string }> {
   return serving({ objects: policies(count), meddle }, async ({ url }) => {
-    const { cluster, unread } = await read(url, { folder, kinds: ['NetworkPolicy'] })
+    const { cluster, unread } = await read(url, { folder: directory, kinds: ['NetworkPolicy'] })
     expect(cluster.networkPolicies.size).toBe(0)
     expect(unread.length).toBe(1)
     const [{ finding } = { finding: { message: '', hint: '' } }] = unread
@@ -47,14 +47,14 @@ describe('discovery', () => {
     ['a failure with 200', { kind: 'Status', status: 'Failure' }, /is not a list of kinds$/],
     ['a login page', '<html>log in</html>', /the response is text\/html, not JSON$/],
   ])('of a group that is %s leaves its kinds unknown, not absent', async (_, body, sentence) => {
-    expect((await trouble(answering(group, 200, body))).message).toMatch(sentence)
+    expect((await problem(answering(group, 200, body))).message).toMatch(sentence)
   })
 
   test('of a group that something else answers 404 leaves its kinds unknown; the server’s own word is taken', async () => {
-    const page = await trouble(answering(group, 404, '<html>no such page</html>'))
+    const page = await problem(answering(group, 404, '<html>no such page</html>'))
     expect(page.message).toMatch(/the server returned 404 with text\/html$/)
     await serving({ meddle: answering(group, 404, { kind: 'Status', message: 'gone' }) }, async ({ url }) => {
-      const { findings, unread } = await read(url, { folder, kinds: ['NetworkPolicy'] })
+      const { findings, unread } = await read(url, { folder: directory, kinds: ['NetworkPolicy'] })
       expect(unread).toEqual([])
       expect(findings[0]?.message).toBe('cluster test does not serve NetworkPolicies: it has no such objects')
     })
@@ -63,7 +63,7 @@ describe('discovery', () => {
   test('of a list of kinds that is null is one without kinds', async () => {
     const body = { kind: 'APIResourceList', groupVersion: 'networking.k8s.io/v1', resources: null }
     await serving({ meddle: answering(group, 200, body) }, async ({ url }) => {
-      const { findings, unread } = await read(url, { folder, kinds: ['NetworkPolicy'] })
+      const { findings, unread } = await read(url, { folder: directory, kinds: ['NetworkPolicy'] })
       expect([unread.length, findings[0]?.code]).toEqual([0, 'cluster.kind-not-served'])
     })
   })
@@ -94,12 +94,12 @@ describe('discovery', () => {
     const both = answering(/^\/apis$/, 200, groups)
     const meddle: Meddle = (...args) => busy(...args) || both(...args)
     await serving({ objects: [slice('v1beta1')], meddle }, async ({ url }) => {
-      const { cluster, unread } = await read(url, { folder, kinds: ['EndpointSlice'] })
+      const { cluster, unread } = await read(url, { folder: directory, kinds: ['EndpointSlice'] })
       expect(unread).toEqual([])
       expect(cluster.slices.get('shop/web-1')?.endpoints[0]?.nodeName).toBe('node-a')
     })
     await serving({ objects: [], meddle }, async ({ url }) => {
-      const { unread } = await read(url, { folder, kinds: ['EndpointSlice'] })
+      const { unread } = await read(url, { folder: directory, kinds: ['EndpointSlice'] })
       expect(unread[0]?.finding.message).toMatch(/the server returned 503: starting$/)
     })
   })
@@ -109,11 +109,11 @@ describe('a list', () => {
   const lists = /limit=/
 
   test('that a load balancer answers 404 is unknown; a kind that went away is none, and told', async () => {
-    expect((await trouble(answering(lists, 404, 'not here'))).message).toMatch(
+    expect((await problem(answering(lists, 404, 'not here'))).message).toMatch(
       /the server returned 404 with text\/html$/,
     )
     await serving({ meddle: answering(lists, 404, { kind: 'Status' }) }, async ({ url }) => {
-      const { findings, unread } = await read(url, { folder, kinds: ['NetworkPolicy'] })
+      const { findings, unread } = await read(url, { folder: directory, kinds: ['NetworkPolicy'] })
       expect([unread.length, findings[0]?.code]).toEqual([0, 'cluster.kind-not-served'])
     })
   })
@@ -127,7 +127,7 @@ describe('a list', () => {
       [200, { items: [null] }],
       [200, { items: {}, metadata: { continue: 7 } }],
     ] as const) {
-      await trouble(answering(later, status, body), 600)
+      await problem(answering(later, status, body), 600)
     }
   })
 
@@ -149,7 +149,7 @@ describe('a list', () => {
     ],
   ])('%s is read', async (_, body, count) => {
     await serving({ meddle: answering(lists, 200, body) }, async ({ url }) => {
-      const { cluster, unread } = await read(url, { folder, kinds: ['NetworkPolicy'] })
+      const { cluster, unread } = await read(url, { folder: directory, kinds: ['NetworkPolicy'] })
       expect([cluster.networkPolicies.size, unread]).toEqual([count, []])
     })
   })
@@ -165,7 +165,7 @@ describe('a list', () => {
         return true
       }
       await serving({ objects: policies(2), meddle }, async ({ url }) => {
-        const { cluster, pauses } = await read(url, { folder, kinds: ['NetworkPolicy'] })
+        const { cluster, pauses } = await read(url, { folder: directory, kinds: ['NetworkPolicy'] })
         expect([cluster.networkPolicies.size, pauses]).toEqual([2, [500]])
       })
     }
@@ -180,20 +180,20 @@ describe('a list', () => {
       return true
     }
     await serving({ objects: policies(1200), meddle }, async ({ url }) => {
-      const { cluster, unread, pauses } = await read(url, { folder, kinds: ['NetworkPolicy'] })
+      const { cluster, unread, pauses } = await read(url, { folder: directory, kinds: ['NetworkPolicy'] })
       expect([cluster.networkPolicies.size, unread, pauses]).toEqual([1200, [], [500]])
     })
   })
 
   test('that is rejected with 401 after discovery succeeded asks for a new login', async () => {
-    expect((await trouble(answering(lists, 401, { kind: 'Status' }))).hint).toMatch(/^log in again, or choose/)
+    expect((await problem(answering(lists, 401, { kind: 'Status' }))).hint).toMatch(/^log in again, or choose/)
   })
 })
 
 describe('credentials that change while they are used', () => {
   test('a plugin that fails later ends the reading at once, though a list waits to be asked again', async () => {
-    const first = join(folder, 'first-run')
-    const path = join(folder, 'fails-later')
+    const first = join(directory, 'first-run')
+    const path = join(directory, 'fails-later')
     const given = `{ token: '${token}', expirationTimestamp: new Date(0).toISOString() }`
     writeFileSync(
       path,
@@ -225,7 +225,7 @@ describe('credentials that change while they are used', () => {
           })
         }
         const kinds = ['TrafficPolicy', 'NetworkPolicy']
-        const reading = read(server.url, { folder, kinds, parts: trusted({ exec }), sleep })
+        const reading = read(server.url, { folder: directory, kinds, parts: trusted({ exec }), sleep })
         await expect(reading).rejects.toThrow(/fails-later of user "u" exited with status 1/)
         const asked = server.requests.length
         await setTimeout(300)
@@ -265,7 +265,7 @@ describe('a connection', () => {
     const { port } = mute.address() as { readonly port: number }
     const started = performance.now()
     const reading = read(`https://127.0.0.1:${port}`, {
-      folder,
+      folder: directory,
       kinds: ['Pod'],
       parts: trusted({ token }),
       limits: { connectMilliseconds: 300 },
@@ -284,7 +284,7 @@ describe('a connection', () => {
     })
     await new Promise<void>((ready) => other.listen(0, '127.0.0.1', ready))
     const { port } = other.address() as { readonly port: number }
-    await expect(read(`http://127.0.0.1:${port}`, { folder, kinds: ['Pod'] })).rejects.toThrow(
+    await expect(read(`http://127.0.0.1:${port}`, { folder: directory, kinds: ['Pod'] })).rejects.toThrow(
       /is not a Kubernetes API server: the response is not HTTP \(HPE_\w+\); write https:\/\/ before server .*, if the server uses TLS$/,
     )
     other.close()
@@ -309,7 +309,7 @@ describe('a connection', () => {
     ]
     await serving({ objects: [], meddle: slow }, async ({ url }) => {
       const { unread } = await read(url, {
-        folder,
+        folder: directory,
         kinds: [...kinds, ...more, 'CiliumCIDRGroup'],
         limits: { totalMilliseconds: 900 },
       })
@@ -323,7 +323,7 @@ describe('a connection', () => {
     const meddle = answering(/limit=/, 429, { kind: 'Status' }, { headers: { 'retry-after': '3' }, times: 1 })
     await serving({ objects: policies(3), meddle }, async ({ url }) => {
       const sleep = (milliseconds: number): Promise<void> => setTimeout(milliseconds)
-      const { said, cluster } = await read(url, { folder, kinds: ['NetworkPolicy'], sleep })
+      const { said, cluster } = await read(url, { folder: directory, kinds: ['NetworkPolicy'], sleep })
       expect(cluster.networkPolicies.size).toBe(3)
       expect(said).toContain('reading cluster test: too many requests (429); retrying in 3 s')
     })
@@ -333,7 +333,7 @@ describe('a connection', () => {
       return true
     }
     await serving({ objects: policies(600), meddle: slow }, async ({ url }) => {
-      const { said } = await read(url, { folder, kinds: ['NetworkPolicy'] })
+      const { said } = await read(url, { folder: directory, kinds: ['NetworkPolicy'] })
       expect(said).toContain('500 objects read from cluster test so far')
     })
   })

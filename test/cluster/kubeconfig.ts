@@ -23,8 +23,8 @@ export function configOf({ server, cluster, user, namespace, context = 'test' }:
   }
 }
 
-export function writeConfig(folder: string, parts: ConfigParts, name = 'config'): string {
-  const path = join(folder, name)
+export function writeConfig(directory: string, parts: ConfigParts, name = 'config'): string {
+  const path = join(directory, name)
   writeFileSync(path, dump(configOf(parts)))
   return path
 }

@@ -25,9 +25,9 @@ const endless: NonNullable<ApiServerOptions['meddle']> = ({ url = '' }, response
 }
 
 test('a list without end is given up before the memory is full', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-endless-'))
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-endless-'))
   const server = await startApiServer({ objects: [], meddle: endless })
-  const kubeconfig = writeConfig(folder, { server: server.url })
+  const kubeconfig = writeConfig(directory, { server: server.url })
   const words = ['bin/portolan.js', 'endpoints', '--kubeconfig', kubeconfig]
   const child = spawn(process.execPath, words, {
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -36,7 +36,7 @@ test('a list without end is given up before the memory is full', async () => {
   const ended = new Promise((resolve) => child.on('close', resolve))
   const [out, err, code] = await Promise.all([text(child.stdout), text(child.stderr), ended])
   await server.close()
-  rmSync(folder, { recursive: true })
+  rmSync(directory, { recursive: true })
   expect(err).toMatch(
     /^portolan: cluster test does not fit into the memory of this process: \d+ of 160 MB are full after \d+ objects; set NODE_OPTIONS=--max-old-space-size=320$/m,
   )

@@ -2,7 +2,7 @@
 import type { RawObject } from '../../src/manifests/text/raw-object'
 import { chooseCluster, type Environment } from '../../src/sources/cluster/kubeconfig'
 import { type ClusterReading, readLiveCluster } from '../../src/sources/cluster/read-cluster'
-import { type RequestLimits, usualLimits } from '../../src/sources/cluster/request'
+import { defaultLimits, type RequestLimits } from '../../src/sources/cluster/request'
 import { type ApiServer, type ApiServerOptions, readSamples, startApiServer } from './api-server'
 import { type ConfigParts, writeConfig } from './kubeconfig'
 
@@ -32,8 +32,8 @@ export type Reading = {
 }
 
 export async function read(url: string, reading: Reading): Promise<Read> {
-  const { folder, kinds, parts, environment = {}, limits } = reading
-  const kubeconfig = writeConfig(folder, { ...parts, server: url }, `config-${new URL(url).port}`)
+  const { folder: directory, kinds, parts, environment = {}, limits } = reading
+  const kubeconfig = writeConfig(directory, { ...parts, server: url }, `config-${new URL(url).port}`)
   const chosen = await chooseCluster({ kubeconfig }, {})
   if (chosen === undefined) throw new Error('the kubeconfig is not found')
   const pauses: number[] = []
@@ -49,7 +49,7 @@ export async function read(url: string, reading: Reading): Promise<Read> {
     {
       environment,
       say: (sentence) => said.push(sentence),
-      limits: { ...usualLimits, ...limits },
+      limits: { ...defaultLimits, ...limits },
       sleep,
     },
   )

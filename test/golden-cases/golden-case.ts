@@ -10,13 +10,13 @@ export type Section = { readonly kind: 'run' | 'file'; readonly name: string; re
 
 export type Story = { readonly path: string; readonly head: string; readonly sections: readonly Section[] }
 
-const folder = join(dirname(fileURLToPath(import.meta.url)), '..', 'cases')
+const directory = join(dirname(fileURLToPath(import.meta.url)), '..', 'cases')
 
 export function storyPaths(): readonly string[] {
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' })
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.txt'))
     .sort()
-    .map((name) => join(folder, name))
+    .map((name) => join(directory, name))
 }
 
 const mark = /^-- (?:(run): )?(.+) --$/gm

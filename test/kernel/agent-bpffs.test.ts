@@ -7,7 +7,7 @@ import { openBpf } from '#kernel/bpf/bpf-sys'
 import { mountBpffs } from '#kernel/bpf/bpffs'
 import { openAttacher } from '#kernel/datapath/datapath'
 import { readNodeMode } from '#kernel/datapath/node-mode'
-import { foldersOf } from '#kernel/datapath/tables'
+import { directoriesOf } from '#kernel/datapath/tables'
 import type { RawRecord } from '#manifests/text/raw-object'
 import { type AgentWorld, agentWorld } from '../agent/agent-fixture'
 import { attachment, binding, echo, policy, rest } from '../agent/traffic-objects'
@@ -149,7 +149,7 @@ for (const hooks of ['tcx', 'clsact'] as const)
     })
 
     test('removed: the folder and everything in it are made again at the next pass', async () => {
-      const { root } = foldersOf(node.folder)
+      const { root } = directoriesOf(node.folder)
       const before = readdirSync(root, { recursive: true }).length
       const denied = sendDenied()
       rmSync(root, { recursive: true })
@@ -167,8 +167,8 @@ for (const hooks of ['tcx', 'clsact'] as const)
 
     test.each(['tp_tables', 'tp_links', 'tp_programs', 'tp_snapshots'])(
       'single pins that are removed (%s): nothing opens, and each is made again',
-      async (folder) => {
-        const place = join(foldersOf(node.folder).root, folder)
+      async (directory) => {
+        const place = join(directoriesOf(node.folder).root, directory)
         const before = readdirSync(place).sort()
         for (const name of before) rmSync(join(place, name))
         await world.hear({ mayBeGone: true })
@@ -188,7 +188,7 @@ for (const hooks of ['tcx', 'clsact'] as const)
       mount()
       await world.advance(5)
       expect(node.pins()).toEqual([])
-      expect(readdirSync(foldersOf(node.folder).links)).toEqual([])
+      expect(readdirSync(directoriesOf(node.folder).links)).toEqual([])
     })
 
     test('what a CNI chain attached meanwhile on the new mount is taken over, and never open', async () => {
@@ -211,13 +211,13 @@ for (const hooks of ['tcx', 'clsact'] as const)
       expect([node.passes(other, 'egress'), node.passes(other, 'ingress')]).toEqual([true, true])
       expect(verdicts()).toEqual({ egress: true, ingress: false })
       const left = readdirSync(node.folder).filter((name) => !name.endsWith('.debug'))
-      expect(left).toEqual([basename(foldersOf(node.folder).root)])
+      expect(left).toEqual([basename(directoriesOf(node.folder).root)])
       node.unlink(other)
     })
 
     test('what a process that ended in the middle has left aside is taken over at the start, and never open', async () => {
       await world.stop()
-      const { root } = foldersOf(node.folder)
+      const { root } = directoriesOf(node.folder)
       renameSync(root, `${root}-aside-1`)
       const denied = sendDenied()
       expect(verdicts()).toEqual({ egress: true, ingress: false })
@@ -240,7 +240,9 @@ for (const hooks of ['tcx', 'clsact'] as const)
       expect(() => node.attachAnew(device)).toThrow(
         new RegExp(`${device} has programs of another datapath.*bpffs was unmounted.*agent.*pins them again`),
       )
-      expect(existsSync(foldersOf(node.folder).links) ? readdirSync(foldersOf(node.folder).links) : []).toEqual([])
+      expect(existsSync(directoriesOf(node.folder).links) ? readdirSync(directoriesOf(node.folder).links) : []).toEqual(
+        [],
+      )
       expect(verdicts()).toEqual({ egress: true, ingress: false })
       await world.advance(300)
       expect(verdicts()).toEqual({ egress: true, ingress: false })

@@ -20,18 +20,18 @@ function portolan(...argv: readonly string[]): Promise<Captured> {
 }
 
 /** Everything under a folder, by path. */
-function treeOf(folder: string): readonly string[] {
-  return readdirSync(folder, { recursive: true, encoding: 'utf8' }).sort()
+function treeOf(directory: string): readonly string[] {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort()
 }
 
 describeKernel('the commands of a node', () => {
-  let folder: BpffsFolder
+  let directory: BpffsFolder
   let bpffs: string
   let pair: ReturnType<typeof createPair>
 
   beforeAll(() => {
-    folder = createBpffsFolder()
-    bpffs = join(folder.path, 'portolan')
+    directory = createBpffsFolder()
+    bpffs = join(directory.path, 'portolan')
     pair = createPair()
   })
   afterEach(() => {
@@ -40,7 +40,7 @@ describeKernel('the commands of a node', () => {
   })
   afterAll(() => {
     removeNamespaces([pair.host, pair.workload])
-    folder.remove()
+    directory.remove()
   })
 
   const attach = (...more: readonly string[]): Promise<Captured> =>
@@ -48,12 +48,12 @@ describeKernel('the commands of a node', () => {
   const mode = (...more: readonly string[]): Promise<Captured> => portolan('agent', 'mode', '--bpffs', bpffs, ...more)
 
   test('what cannot be is refused before anything is made: no memory, no load, no interface, no namespace', async () => {
-    const before = treeOf(folder.path)
+    const before = treeOf(directory.path)
     const refused = async (faults: string, ...argv: readonly string[]): Promise<string> => {
       process.env.PORTOLAN_FAULTS = faults
       const { code, out, err } = await portolan('agent', 'attach', ...argv)
       expect([code, out], err).toEqual([2, ''])
-      expect(treeOf(folder.path)).toEqual(before)
+      expect(treeOf(directory.path)).toEqual(before)
       return err
     }
     const there = ['host0', '--netns', pair.host, '--bpffs', bpffs]
@@ -70,15 +70,15 @@ describeKernel('the commands of a node', () => {
       /names on a bpffs cannot contain dots \(EPERM\); choose another directory/,
     )
     expect(await by(`${bpffs}/${'x'.repeat(256)}`)).toMatch(/too long \(ENAMETOOLONG\); give a shorter one/)
-    expect(await by(`${folder.path}/maps.debug`)).toMatch(
+    expect(await by(`${directory.path}/maps.debug`)).toMatch(
       /is not a directory \(E[A-Z]+\); specify a directory on a bpffs/,
     )
     expect(await refused('', 'host0', '--netns', pair.host, '--bpffs', '/tmp')).toMatch(/mount -t bpf bpf \/tmp/)
-    mustRun(['mount', '-o', 'remount,ro', folder.path])
+    mustRun(['mount', '-o', 'remount,ro', directory.path])
     expect(await refused('', ...there)).toMatch(/cannot be written to: it is mounted read-only .*remount,rw/)
-    mustRun(['mount', '-o', 'remount,rw', folder.path])
+    mustRun(['mount', '-o', 'remount,rw', directory.path])
     expect(await mode()).toMatchObject({ code: 3, out: 'unknown\n' })
-    expect(treeOf(folder.path)).toEqual(before)
+    expect(treeOf(directory.path)).toEqual(before)
   })
 
   test('attached before link-up it denies from the first packet; again is the same lifetime; modes are read back', async () => {
@@ -129,13 +129,13 @@ describeKernel('the commands of a node', () => {
     expect(await mode('off')).toMatchObject({ code: 0, out: 'off\n' })
     delete process.env.PORTOLAN_FAULTS
     expect(await mode('enforce')).toMatchObject({ code: 0, out: 'enforce\n' })
-    mustRun(['mount', '-o', 'remount,ro', folder.path])
+    mustRun(['mount', '-o', 'remount,ro', directory.path])
     expect(await mode()).toMatchObject({ code: 0, out: 'enforce\n' })
     expect(await mode('off')).toMatchObject({
       code: 2,
       err: expect.stringMatching(/read-only; mount the bpffs read-write/),
     })
-    mustRun(['mount', '-o', 'remount,rw', folder.path])
+    mustRun(['mount', '-o', 'remount,rw', directory.path])
     expect(await portolan('agent', 'mode', '--bpffs', '/nowhere/bpf')).toMatchObject({
       code: 3,
       out: 'unknown\n',
@@ -161,7 +161,7 @@ describeKernel('the commands of a node', () => {
 
   test('two at once on one folder: each has a slot of its own', () => {
     const pairs = [createPair(), createPair()]
-    const fresh = join(folder.path, 'at-once')
+    const fresh = join(directory.path, 'at-once')
     const started = pairs.map(({ host }) => `${attachAlone(fresh, `/run/netns/${host}`).map(quote).join(' ')} &`)
     const done = runCommand(['sh', '-c', `${started.join('\n')}\nwait`])
     expect(done.ok, done.output).toBe(true)
@@ -170,10 +170,10 @@ describeKernel('the commands of a node', () => {
   })
 
   test('the three capabilities are enough in its own namespace, and without them it says which', () => {
-    const mine = join(folder.path, 'mine')
+    const mine = join(directory.path, 'mine')
     mkdirSync(mine)
     chownSync(mine, 65534, 65534)
-    chownSync(folder.path, 65534, 65534)
+    chownSync(directory.path, 65534, 65534)
     const caps = '+bpf,+net_admin,+perfmon'
     const as = (set: readonly string[]): ReturnType<typeof spawnSync> => {
       const [program = '', ...args] = inside(pair.host, ['setpriv', '--reuid=65534', '--clear-groups', ...set])
@@ -200,8 +200,8 @@ describeKernel('the commands of a node', () => {
 })
 
 /** A process that does what the command does, without the rest of the command line. */
-function attachAlone(folder: string, namespacePath?: string): readonly string[] {
-  const request = JSON.stringify({ name: 'host0', side: 'host', folder, namespacePath })
+function attachAlone(directory: string, namespacePath?: string): readonly string[] {
+  const request = JSON.stringify({ name: 'host0', side: 'host', folder: directory, namespacePath })
   const script = `import('#kernel/datapath/attach-once').then(({ attachOnce }) => {
     const { held, isNew } = attachOnce(${request})
     console.log('slot ' + held.slot + (isNew ? ' is new' : ' was there'))
@@ -215,7 +215,7 @@ function quote(word: string): string {
 
 describeKernel('the pages', () => {
   test('quickstart: the commands of a node', async () => {
-    const folder = createBpffsFolder()
+    const directory = createBpffsFolder()
     const { host, workload } = createPair()
     const lines = [
       ...readFileSync('docs/getting-started/quickstart.md', 'utf8').matchAll(
@@ -225,15 +225,15 @@ describeKernel('the pages', () => {
     expect(lines.length).toBe(2)
     for (const [, line = ''] of lines) {
       const words = line.replace('--netns workload', `--netns ${workload}`).split(/ +/)
-      const answer = await portolan(...words, '--bpffs', folder.path)
+      const answer = await portolan(...words, '--bpffs', directory.path)
       expect(answer, line).toMatchObject({ code: 0, out: expect.stringMatching(/\benforce$/m) })
     }
     removeNamespaces([host, workload])
-    folder.remove()
+    directory.remove()
   })
 
   test('quickstart: the agent of a node', async () => {
-    const folder = createBpffsFolder()
+    const directory = createBpffsFolder()
     const files = agentFiles()
     const { host, workload } = createPair()
     const [line] =
@@ -241,12 +241,12 @@ describeKernel('the pages', () => {
         .exec(readFileSync('docs/getting-started/quickstart.md', 'utf8'))
         ?.slice(1) ?? []
     const words = (line ?? '').replace('--status status', `--status ${files.status}`).split(/ +/)
-    const agent = spawnAgent([...words, '--bpffs', folder.path], { namespace: host })
+    const agent = spawnAgent([...words, '--bpffs', directory.path], { namespace: host })
     await until('it tells of the binding', () => existsSync(files.status), 20_000, agent.output)
     agent.child.kill('SIGTERM')
     expect(await agent.ended, agent.output()).toBe(0)
     removeNamespaces([host, workload])
-    folder.remove()
+    directory.remove()
     files.remove()
   })
 })

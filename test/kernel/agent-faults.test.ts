@@ -22,12 +22,12 @@ describeKernel('mishaps of an agent’s process', () => {
   let node: KernelNode
   let files: AgentFiles
   let agent: AgentProcess
-  let folder: string
+  let directory: string
 
   beforeAll(() => {
     node = kernelNode()
     files = agentFiles()
-    folder = mkdtempSync(join(tmpdir(), 'portolan-mishaps-'))
+    directory = mkdtempSync(join(tmpdir(), 'portolan-mishaps-'))
     node.attach('m1')
   })
   afterEach(async () => {
@@ -37,7 +37,7 @@ describeKernel('mishaps of an agent’s process', () => {
   afterAll(() => {
     node.close()
     files.remove()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
   })
 
   const generation = () => files.entry('tenant/web')?.egress?.policy?.generation
@@ -136,7 +136,7 @@ describeKernel('mishaps of an agent’s process', () => {
     files.write(objects('m1', 3))
     await start()
     await until('it is told', () => generation() === 3, 10_000, agent.output)
-    renameSync(files.from, join(folder, 'away'))
+    renameSync(files.from, join(directory, 'away'))
     await until(
       'it is logged',
       () => /there is no file or directory .*remains in effect/.test(agent.output()),
@@ -144,7 +144,7 @@ describeKernel('mishaps of an agent’s process', () => {
       agent.output,
     )
     expect([passes(), generation()]).toEqual([true, 3])
-    renameSync(join(folder, 'away'), files.from)
+    renameSync(join(directory, 'away'), files.from)
     files.write(objects('m1', 4, [rest]))
     await until('it counts', () => generation() === 4 && !passes(), 20_000, agent.output)
     rmSync(files.from, { recursive: true })
@@ -174,8 +174,8 @@ describeKernel('mishaps of an agent’s process', () => {
       `---\napiVersion: portolan.dev/v1alpha1\nkind: TrafficPolicy\nmetadata: {namespace: n, name: p-${index}, annotations: {note: ${note}}}\nspec: {rules: [{name: a, action: Allow}]}\n`
     const text = Array.from({ length: 200_000 }, (_, index) => one(index)).join('')
     expect(text.length).toBeGreaterThan(90e6)
-    writeFileSync(join(folder, 'huge'), text)
-    renameSync(join(folder, 'huge'), join(files.from, 'huge.yaml'))
+    writeFileSync(join(directory, 'huge'), text)
+    renameSync(join(directory, 'huge'), join(files.from, 'huge.yaml'))
     await until(
       'it is logged',
       () =>

@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { openBpf } from '#kernel/bpf/bpf-sys'
 import { withPin } from '#kernel/bpf/bpffs'
 import { detachLink } from '#kernel/bpf/links'
-import { foldersOf } from '#kernel/datapath/tables'
+import { directoriesOf } from '#kernel/datapath/tables'
 import type { RawRecord } from '#manifests/text/raw-object'
 import { attachment, binding, policy, rest } from '../agent/traffic-objects'
 import { type KernelNode, kernelNode } from './agent-kernel'
@@ -128,7 +128,7 @@ describeKernel('interfaces that change under an agent', () => {
       const { slot } = node.attach('i7')
       await start()
       await applied('closed')
-      withPin(openBpf(), join(foldersOf(node.folder).links, `${slot}-${hook}`), (fd) => detachLink(openBpf(), fd))
+      withPin(openBpf(), join(directoriesOf(node.folder).links, `${slot}-${hook}`), (fd) => detachLink(openBpf(), fd))
       // The agent may have looked already: whatever comes or goes makes it.
       expect(reaches('i7', other)).toBe(false)
       node.attach('i8')

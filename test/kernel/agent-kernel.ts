@@ -1,13 +1,13 @@
 /** A node's kernel for the agent's suite: veth pairs between two namespaces, a datapath of few counter rows, real packets. */
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { boundRow, datapathMaps, snapshotShape, usualSizes } from '#bpf/traffic-policy/datapath-maps'
+import { boundRow, datapathMaps, defaultSizes, snapshotShape } from '#bpf/traffic-policy/datapath-maps'
 import type { Direction } from '#bpf/traffic-policy/entry'
 import { openBpf } from '#kernel/bpf/bpf-sys'
 import { openPin, pin } from '#kernel/bpf/bpffs'
 import { closeMap, createMap, numberKey, remove } from '#kernel/bpf/maps'
 import { type Attacher, type DatapathOptions, openAttacher, openDatapath } from '#kernel/datapath/datapath'
-import { foldersOf } from '#kernel/datapath/tables'
+import { directoriesOf } from '#kernel/datapath/tables'
 import { type Fault, withFaults } from '#kernel/faults'
 import { loadNative, type Native } from '#kernel/native'
 import { namespaceInode, ownNamespace } from '#kernel/netlink/network-namespace'
@@ -31,12 +31,12 @@ export type KernelNode = NodeKernel & {
 }
 
 export function kernelNode({ counterRows = fewRows }: { readonly counterRows?: number } = {}): KernelNode {
-  const folder = createBpffsFolder()
+  const directory = createBpffsFolder()
   const faults = new Set<Fault>()
   const steps: KernelNode['steps'] = {}
   const options: DatapathOptions = {
-    folder: folder.path,
-    sizes: { ...usualSizes, counterRows },
+    folder: directory.path,
+    sizes: { ...defaultSizes, counterRows },
     native: withSteps(withFaults(loadNative(), faults), steps),
   }
   const [host = '', workload = ''] = createNamespaces(['host', 'workload'])
@@ -45,7 +45,7 @@ export function kernelNode({ counterRows = fewRows }: { readonly counterRows?: n
   const quiet = ['all', 'default'].map((which) => `net.ipv6.conf.${which}.disable_ipv6=1`)
   for (const end of [host, workload]) mustRun(inside(end, ['sysctl', '-qw', ...quiet]))
   let attacher = openAttacher(options)
-  const pinFolder = foldersOf(folder.path).snapshots
+  const pinFolder = directoriesOf(directory.path).snapshots
   const numbers = new Map<string, number>()
   const numberOf = (name: string): number => {
     if (!numbers.has(name)) numbers.set(name, numbers.size + 1)
@@ -62,7 +62,7 @@ export function kernelNode({ counterRows = fewRows }: { readonly counterRows?: n
   }
 
   return {
-    folder: folder.path,
+    folder: directory.path,
     host,
     workload,
     addressesOf,
@@ -101,8 +101,8 @@ export function kernelNode({ counterRows = fewRows }: { readonly counterRows?: n
     },
     setMode: (mode) => attacher.setMode(mode),
     unbindBehind({ slot, direction }) {
-      const { bound: shape } = datapathMaps(usualSizes)
-      const fd = openPin(bpf, join(foldersOf(folder.path).tables, shape.name))
+      const { bound: shape } = datapathMaps(defaultSizes)
+      const fd = openPin(bpf, join(directoriesOf(directory.path).tables, shape.name))
       if (fd === undefined) throw new Error('the table is pinned')
       remove(bpf, { fd, shape }, numberKey(boundRow(slot, direction satisfies Direction)))
       closeMap({ fd, shape })
@@ -110,7 +110,7 @@ export function kernelNode({ counterRows = fewRows }: { readonly counterRows?: n
     close() {
       attacher.close()
       removeNamespaces([host, workload])
-      folder.remove()
+      directory.remove()
     },
   }
 }

@@ -26,13 +26,13 @@ const objects = [
 describeKernel('path classes by networks of the VPC', () => {
   let node: KernelNode
   let files: AgentFiles
-  let folder: string
+  let directory: string
   let agent: AgentProcess
 
   beforeAll(async () => {
     node = kernelNode()
     files = agentFiles()
-    folder = mkdtempSync(join(tmpdir(), 'portolan-paths-'))
+    directory = mkdtempSync(join(tmpdir(), 'portolan-paths-'))
     node.attach('v1')
     const attacher = openAttacher({ folder: node.folder })
     attacher.attach({ name: 'v1', namespacePath: `/run/netns/${node.host}`, side: 'host', vpc: 7 })
@@ -48,10 +48,10 @@ describeKernel('path classes by networks of the VPC', () => {
     await agent.ended
     node.close()
     files.remove()
-    rmSync(folder, { recursive: true })
+    rmSync(directory, { recursive: true })
   })
 
-  const setting = (): string => join(folder, 'paths.yaml')
+  const setting = (): string => join(directory, 'paths.yaml')
   const start = (...more: string[]): void => {
     const own = [
       '--node',
@@ -151,7 +151,7 @@ describeKernel('path classes by networks of the VPC', () => {
   })
 
   test('a setting that is wrong at the start is a slip: exit code 2, and nothing changes', async () => {
-    const wrong = join(folder, 'wrong.yaml')
+    const wrong = join(directory, 'wrong.yaml')
     writeFileSync(wrong, '- vpc: 7\n  Privat: [10.0.0.0/8]\n')
     const own = ['--node', 'n2', '--from', files.from, '--bpffs', node.folder]
     const refused = spawnAgent([...own, '--metrics-listen', 'none', '--path-prefixes', wrong])

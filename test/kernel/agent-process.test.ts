@@ -201,11 +201,11 @@ describeKernel('an agent’s process', () => {
     const pair = createPair()
     bringUp(pair.host, pair.workload)
     const other = agentFiles()
-    const folder = createBpffsFolder()
+    const directory = createBpffsFolder()
     other.write([...web('host0'), policy('ping', { rules: [rest] })])
-    const argv = ['--node', 'n1', '--from', other.from, '--status', other.status, '--bpffs', folder.path]
+    const argv = ['--node', 'n1', '--from', other.from, '--status', other.status, '--bpffs', directory.path]
     const options = { namespace: pair.host, environment: { PORTOLAN_FAULTS: 'refused-load' } }
-    const refused = spawnAgent(['attach', 'host0', '--mode', 'enforce', '--bpffs', folder.path], options)
+    const refused = spawnAgent(['attach', 'host0', '--mode', 'enforce', '--bpffs', directory.path], options)
     expect(await refused.ended, refused.output()).toBe(2)
     const agent = spawnAgent([...argv, '--mode', 'enforce', '--metrics-listen', 'none'], options)
     running.push(agent)
@@ -219,7 +219,7 @@ describeKernel('an agent’s process', () => {
     agent.child.kill('SIGTERM')
     await agent.ended
     removeNamespaces([pair.host, pair.workload])
-    folder.remove()
+    directory.remove()
     other.remove()
   })
 

@@ -17,14 +17,14 @@ export type AgentFiles = {
 }
 
 export function agentFiles(node = 'n1'): AgentFiles {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-agent-'))
-  const [from, status] = [join(folder, 'from'), join(folder, 'status')]
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-agent-'))
+  const [from, status] = [join(directory, 'from'), join(directory, 'status')]
   mkdirSync(from)
   return {
     from,
     status,
     write(objects, name = 'objects.json') {
-      const beside = join(folder, 'beside')
+      const beside = join(directory, 'beside')
       writeFileSync(beside, JSON.stringify(objects))
       renameSync(beside, join(from, name))
     },
@@ -33,7 +33,7 @@ export function agentFiles(node = 'n1'): AgentFiles {
       const path = join(status, statusFilePath(node, { namespace, name }))
       return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as StatusPatch).status.nodes[0] : undefined
     },
-    remove: () => rmSync(folder, { recursive: true, force: true }),
+    remove: () => rmSync(directory, { recursive: true, force: true }),
   }
 }
 

@@ -43,12 +43,12 @@ function constant(verdict: number) {
 }
 
 describeKernel('bpf(2)', () => {
-  let folder: BpffsFolder
+  let directory: BpffsFolder
 
   beforeAll(() => {
-    folder = createBpffsFolder()
+    directory = createBpffsFolder()
   })
-  afterAll(() => folder.remove())
+  afterAll(() => directory.remove())
 
   test.each(['hash', 'array', 'lruHash', 'perCpuHash', 'perCpuArray', 'lruPerCpuHash', 'prefixTrie'] as const)(
     'a row of a map of kind %s reads back, on every CPU where each has its own',
@@ -128,10 +128,10 @@ describeKernel('bpf(2)', () => {
     expect(new Set(names.map(encodePinName)).size).toBe(names.length)
     expect(names.map(encodePinName).join('')).not.toMatch(/[./]/)
     const [one, other] = [createMap(bpf, shape('array')), createMap(bpf, shape('array'))]
-    const path = join(folder.path, encodePinName('my.pin'))
+    const path = join(directory.path, encodePinName('my.pin'))
     pin(bpf, one.fd, path)
     expect(() => pin(bpf, one.fd, path)).toThrow(/\(EEXIST\)/)
-    expect(() => pin(bpf, one.fd, join(folder.path, 'with.dot'))).toThrow(/with no dots in pin names;.+\(EPERM\)/)
+    expect(() => pin(bpf, one.fd, join(directory.path, 'with.dot'))).toThrow(/with no dots in pin names;.+\(EPERM\)/)
     repin(bpf, other.fd, path)
     const opened = openPin(bpf, path)
     expect(opened === undefined ? 0 : readMapShape(bpf, opened).id).toBe(readMapShape(bpf, other.fd).id)

@@ -28,8 +28,8 @@ export type Capture = {
 
 export function startCapture(node: KernelNode, linkName: string): Capture {
   const link = linkNamed(node, linkName)
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-capture-'))
-  const file = join(folder, 'frames.pcap')
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-capture-'))
+  const file = join(directory, 'frames.pcap')
   const options = ['-Q', 'in', '-U', '--immediate-mode', '-B', '16384', '-n', '-Z', 'root']
   const [program = '', ...args] = inside(link.peerNamespace, ['tcpdump', '-i', 'peer', ...options, '-w', file])
   const child = spawn(program, args, { stdio: 'ignore', env: toolEnvironment })
@@ -45,7 +45,7 @@ export function startCapture(node: KernelNode, linkName: string): Capture {
     },
     close: () => {
       child.kill('SIGKILL')
-      rmSync(folder, { recursive: true, force: true })
+      rmSync(directory, { recursive: true, force: true })
     },
   }
 }

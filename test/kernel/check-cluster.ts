@@ -13,7 +13,7 @@ import { answerDifference } from './compare-results'
 import type { KernelNode } from './kernel-node'
 import { createRecentLists } from './recent-lists'
 import { loadRules, saveRules, tablesOfSave } from './rules'
-import type { Trouble } from './run-cases'
+import type { Problem } from './run-cases'
 import type { SentPacket } from './sent-packet'
 import { type Tally, tallyPackets } from './tally'
 import { tracePackets } from './trace-packets'
@@ -30,7 +30,7 @@ export type ClusterRig = {
 /** The packets of one call are sent after those of the calls before it, whose connections are forgotten. */
 export type Calls = readonly (readonly SentPacket[])[]
 
-export function checkCluster(rig: ClusterRig, sketch: ClusterSketch, calls: Calls): Trouble | undefined {
+export function checkCluster(rig: ClusterRig, sketch: ClusterSketch, calls: Calls): Problem | undefined {
   const loaded = loadBoth(rig, sketch)
   if ('trouble' in loaded) return loaded.trouble
   const lists = createRecentLists()
@@ -57,7 +57,7 @@ export function checkCluster(rig: ClusterRig, sketch: ClusterSketch, calls: Call
   return undefined
 }
 
-type Loaded = { readonly ruleset: Ruleset } | { readonly trouble: Trouble }
+type Loaded = { readonly ruleset: Ruleset } | { readonly trouble: Problem }
 
 /** The restore text loads in both engines, what they save is what is computed, and that text reads back as itself. */
 function loadBoth(rig: ClusterRig, sketch: ClusterSketch): Loaded {

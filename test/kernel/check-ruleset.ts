@@ -8,7 +8,7 @@ import { answerDifference } from './compare-results'
 import type { KernelNode } from './kernel-node'
 import { answersTo, secondPackets } from './later-packets'
 import { loadRules, loadSets, saveRules, saveSets } from './rules'
-import type { Trouble } from './run-cases'
+import type { Problem } from './run-cases'
 import type { SentPacket } from './sent-packet'
 import { type Tally, tallyPackets } from './tally'
 import { type PacketOutcome, tracePackets } from './trace-packets'
@@ -26,7 +26,7 @@ export function checkRuleset(
   rig: RulesetRig,
   sketch: RulesetSketch,
   packets: readonly SentPacket[],
-): Trouble | undefined {
+): Problem | undefined {
   const { node, refused } = rig
   const { family } = sketch
   const sets = loadSets(node, sketch.sets)
@@ -40,14 +40,14 @@ export function checkRuleset(
 }
 
 /** First packets, the answers to some of them, and what their senders say next. */
-function sendAll(rig: RulesetRig, known: TracedNode, packets: readonly SentPacket[]): Trouble | undefined {
+function sendAll(rig: RulesetRig, known: TracedNode, packets: readonly SentPacket[]): Problem | undefined {
   const send = (sent: readonly SentPacket[], state?: 'ESTABLISHED') => {
     const outcomes = tracePackets({ ...rig, keepConnections: state !== undefined }, sent)
     tallyPackets(rig.tally, outcomes)
     if (state !== undefined) rig.tally.set('later packet', (rig.tally.get('later packet') ?? 0) + outcomes.length)
     const options = state === undefined ? {} : { state }
-    const trouble = outcomes.map((seen) => troubleOf(seen, comparePaths(seen, known, options)))
-    return { outcomes, trouble: trouble.find((one) => one !== undefined) }
+    const problem = outcomes.map((seen) => troubleOf(seen, comparePaths(seen, known, options)))
+    return { outcomes, trouble: problem.find((one) => one !== undefined) }
   }
   const first = send(packets)
   const answers = send(answersTo(first.outcomes), 'ESTABLISHED')
@@ -55,7 +55,7 @@ function sendAll(rig: RulesetRig, known: TracedNode, packets: readonly SentPacke
   return first.trouble ?? answers.trouble ?? second.trouble
 }
 
-function troubleOf(seen: PacketOutcome, compared: ComparedPacket): Trouble | undefined {
+function troubleOf(seen: PacketOutcome, compared: ComparedPacket): Problem | undefined {
   if (compared.difference !== undefined) return { what: 'the walk is not as traced', shown: compared.difference.shown }
   const difference = answerDifference(seen, compared)
   return difference === undefined ? undefined : { what: 'the answer is not what happened', shown: difference }

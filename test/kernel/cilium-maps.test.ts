@@ -63,16 +63,16 @@ function shapeOf({ layout }: DumpedMap) {
 }
 
 describeKernel('maps of Cilium', () => {
-  let folder: BpffsFolder
+  let directory: BpffsFolder
 
   beforeAll(() => {
-    folder = createBpffsFolder()
+    directory = createBpffsFolder()
   })
-  afterAll(() => folder.remove())
+  afterAll(() => directory.remove())
 
   test.each(ciliumVersions)('of version %s load with their layouts and read back equal', (version) => {
     const { dumped } = askMaps(objects, { version, config })
-    const loaded = loadMaps(join(folder.path, 'maps'), dumped)
+    const loaded = loadMaps(join(directory.path, 'maps'), dumped)
     expect(loaded.length).toBeGreaterThan(12)
     for (const map of dumped) {
       const found = loaded.find(({ name }) => name === map.layout.name)
@@ -89,7 +89,7 @@ describeKernel('maps of Cilium', () => {
   })
 
   test('the command loads them, and says what it wrote', async () => {
-    const at = join(folder.path, 'command')
+    const at = join(directory.path, 'command')
     const words = ['maps', '--from', 'samples/cilium', '--node', 'node-a', '--load', at]
     const { code, out } = await runWords(words)
     expect(code).toBe(0)
@@ -129,7 +129,7 @@ describeKernel('maps of Cilium', () => {
     const { dumped } = askMaps(objects, { config })
     const map = dumped.find(({ layout }) => layout.name === 'cilium_lb4_maglev')
     const [loaded] = loadMaps(
-      join(folder.path, 'tables'),
+      join(directory.path, 'tables'),
       dumped.filter((one) => one === map),
     )
     const opened = { fd: openPin(bpf, loaded?.path ?? '') ?? -1, shape: shapeOf(map as DumpedMap) }

@@ -3,7 +3,7 @@ import type { Ruleset } from '#netfilter/nftables/ruleset'
 import { isIptablesRule } from '#netfilter/trace/hooks/hop-rule'
 import type { Outcome } from '#netfilter/trace/hooks/trace-hooks'
 import type { HopEvent } from '#netfilter/trace/trace-branch'
-import { type RulesetTraceInput, walkEveryPath } from '#netfilter/trace/trace-ruleset'
+import { type RulesetTraceInput, traceAllBranches } from '#netfilter/trace/trace-ruleset'
 import { fateDifference, fateOfKernel, fateOfPath } from './kernel-trace-lines'
 import { agreesWithPacket } from './known-answers'
 import type { PacketOutcome } from './trace-packets'
@@ -11,7 +11,7 @@ import type { PacketOutcome } from './trace-packets'
 /** Undefined when one of the paths is the kernel's walk; else both, side by side. */
 export function compareNftPaths(seen: PacketOutcome, input: RulesetTraceInput, ruleset: Ruleset): string | undefined {
   const kernel = kernelLines(seen)
-  const paths = walkEveryPath(input).filter((path) => path.path.share > 0 && agreesWithPacket(path, seen))
+  const paths = traceAllBranches(input).filter((path) => path.path.share > 0 && agreesWithPacket(path, seen))
   const candidates = paths.map((path) => ({ path, lines: pathLines(path, ruleset) }))
   const same = candidates.filter(({ lines }) => lines.join('\n') === kernel.join('\n'))
   if (same.some(({ path }) => fateDifference(seen, path) === undefined)) return undefined

@@ -3,7 +3,7 @@
 import type { ConnectionState } from '#model/packet'
 import type { Ruleset } from '#netfilter/iptables/rule'
 import type { Outcome } from '#netfilter/trace/hooks/trace-hooks'
-import { type RulesetTraceInput, walkEveryPath } from '#netfilter/trace/trace-ruleset'
+import { type RulesetTraceInput, traceAllBranches } from '#netfilter/trace/trace-ruleset'
 import { traceInputOf } from '../random/random-packets'
 import { fateDifference, fateOfKernel, fateOfPath, isTaken, linesOfKernel, linesOfPath } from './kernel-trace-lines'
 import { agreesWithPacket } from './known-answers'
@@ -41,7 +41,7 @@ export function comparePaths(
   { isPossible = () => true, state, linkTo }: CompareOptions = {},
 ): ComparedPacket {
   const input = traceInputOf(seen.packet, { ...known, rulesets: [ruleset] }, state)
-  const paths = walkEveryPath(input).filter(
+  const paths = traceAllBranches(input).filter(
     (path) => path.path.share > 0 && agreesWithPacket(path, seen, linkTo) && isPossible(path),
   )
   const kernel = linesOfKernel(seen)
@@ -52,7 +52,7 @@ export function comparePaths(
   if (match !== undefined) return { input, paths, path: match.path, difference: undefined }
   const [first = closest(candidates, kernel)] = sameWay
   const shown = first === undefined ? [...kernel, 'Portolan finds no path'] : sideBySide(kernel, first.lines)
-  const fates =
+  const outcomes =
     first === undefined
       ? []
       : [
@@ -60,7 +60,7 @@ export function comparePaths(
           `Portolan ends: ${fateOfPath(first.path)}`,
           fateDifference(seen, first.path) ?? 'the fates agree',
         ]
-  const text = [`${JSON.stringify(seen.packet)}, ${paths.length} paths`, ...shown, ...fates].join('\n')
+  const text = [`${JSON.stringify(seen.packet)}, ${paths.length} paths`, ...shown, ...outcomes].join('\n')
   return { input, paths, path: undefined, difference: { packet: seen.packet, shown: text } }
 }
 

@@ -15,21 +15,21 @@ export function answerDifference(seen: PacketOutcome, { input, path }: ComparedP
   const isTranslated = path?.path.fields.isDnat ?? false
   if (isTaken(seen) || answers.some((answer) => isAnswer(seen, answer, isTranslated))) return undefined
   const shown = answers.map(({ verdict, targets, masquerade }) => JSON.stringify({ verdict, targets, masquerade }))
-  return [JSON.stringify(seen.packet), `kernel: ${JSON.stringify(fateOf(seen))}`, ...shown].join('\n')
+  return [JSON.stringify(seen.packet), `kernel: ${JSON.stringify(outcomeOf(seen))}`, ...shown].join('\n')
 }
 
 function isAnswer(seen: PacketOutcome, { verdict, targets, masquerade }: Answer, isTranslated: boolean): boolean {
-  const fate = fateOf(seen)
+  const outcome = outcomeOf(seen)
   const codes = verdict.because.map(({ code }) => code)
-  if (fate.kind === 'vanished') return verdict.kind === 'dropped'
-  if (fate.address === undefined) return codes.some((code) => code.startsWith(`trace.${fate.kind}-by-`))
-  const target = targets.find(({ address, share }) => share > 0 && isTarget(address, fate))
+  if (outcome.kind === 'vanished') return verdict.kind === 'dropped'
+  if (outcome.address === undefined) return codes.some((code) => code.startsWith(`trace.${outcome.kind}-by-`))
+  const target = targets.find(({ address, share }) => share > 0 && isTarget(address, outcome))
   const isWhole = targets.reduce((sum, { share }) => sum + share, 0) > 0.999
   // What is stopped in part, or undecided, tells its targets all the same.
   const isOpen = codes.includes('trace.undecided') || !isWhole
   if (verdict.kind !== 'allowed' && !(isOpen && (target !== undefined || !isTranslated))) return false
   if (isTranslated ? target === undefined : isWhole) return false
-  return fate.hasNewSource ? masquerade.length > 0 : true
+  return outcome.hasNewSource ? masquerade.length > 0 : true
 }
 
 /** Of a port that is one of several, or an address of the node that is one of several, a trace tells what it knows. */
@@ -40,10 +40,10 @@ function isTarget(told: string, { address, port }: { readonly address: string; r
   return isInside && (range[1] === 'this node' || `${range[1]}:${port}` === address)
 }
 
-function fateOf({ packet, walks }: PacketOutcome) {
-  const { fate } = walks.at(-1) ?? walks[0]
-  if (fate.kind !== 'left' && fate.kind !== 'delivered') return { kind: fate.kind } as const
-  const { destination, destinationPort, source } = fate.packet
+function outcomeOf({ packet, walks }: PacketOutcome) {
+  const { outcome } = walks.at(-1) ?? walks[0]
+  if (outcome.kind !== 'left' && outcome.kind !== 'delivered') return { kind: outcome.kind } as const
+  const { destination, destinationPort, source } = outcome.packet
   const address = destinationPort === undefined ? destination : printEndpoint(destination, destinationPort)
-  return { kind: fate.kind, address, port: destinationPort ?? 0, hasNewSource: source !== packet.source } as const
+  return { kind: outcome.kind, address, port: destinationPort ?? 0, hasNewSource: source !== packet.source } as const
 }

@@ -11,20 +11,20 @@ import { describeKernel } from './describe-kernel'
 import { createPacketRunner, createSegmentRunner } from './packet-runner'
 
 describeKernel('the branches of the datapath’s programs', () => {
-  let folder: BpffsFolder
+  let directory: BpffsFolder
   let datapath: DatapathCase
 
   beforeEach(() => {
-    folder = createBpffsFolder()
+    directory = createBpffsFolder()
     // So few events that they are full soon.
-    datapath = openDatapathCase(folder, { events: 4096 })
+    datapath = openDatapathCase(directory, { events: 4096 })
     writeConfig(datapath.bpf, datapath.tables, (row) => {
       row.writeUInt32LE(modeNumbers.enforce, configLayout.mode)
       row.writeUInt32LE(0x700, configLayout.markMask)
       row.writeUInt32LE(8, configLayout.markShift)
     })
   })
-  afterEach(() => folder.remove())
+  afterEach(() => directory.remove())
 
   /** Two that no packet can take: bits run out before the verifier's bound, and bytes at hand are not copied. */
   const isImpossible = (name: string, readsDirectly: boolean): boolean =>

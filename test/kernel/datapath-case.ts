@@ -1,6 +1,6 @@
 /** A datapath of test runs alone: tables and programs without interfaces, and policies published straight into slots. */
 import { randomBytes } from 'node:crypto'
-import { type DatapathSizes, interfaceLayout, usualSizes } from '#bpf/traffic-policy/datapath-maps'
+import { type DatapathSizes, defaultSizes, interfaceLayout } from '#bpf/traffic-policy/datapath-maps'
 import type { Direction, Entry } from '#bpf/traffic-policy/entry'
 import { ruleNameHash } from '#bpf/traffic-policy/print-snapshot'
 import type { Snapshot } from '#bpf/traffic-policy/snapshot'
@@ -8,17 +8,17 @@ import { type Bpf, openBpf } from '#kernel/bpf/bpf-sys'
 import { numberKey, update } from '#kernel/bpf/maps'
 import { ensurePrograms } from '#kernel/datapath/programs'
 import { bindPrepared, dropPrepared, prepareSnapshot, unbind } from '#kernel/datapath/snapshots'
-import { type Folders, makeFolders, openTables, type Tables } from '#kernel/datapath/tables'
+import { makePinDirectories, openTables, type PinDirectories, type Tables } from '#kernel/datapath/tables'
 import type { BpffsFolder } from './bpffs-directory'
 
-export type DatapathCase = { readonly bpf: Bpf; readonly tables: Tables; readonly folders: Folders }
+export type DatapathCase = { readonly bpf: Bpf; readonly tables: Tables; readonly folders: PinDirectories }
 
-export function openDatapathCase(folder: BpffsFolder, sizes: Partial<DatapathSizes> = {}): DatapathCase {
+export function openDatapathCase(directory: BpffsFolder, sizes: Partial<DatapathSizes> = {}): DatapathCase {
   const bpf = openBpf()
-  const folders = makeFolders(folder.path)
-  const tables = openTables({ bpf, folders, sizes: { ...usualSizes, connections: 1 << 18, ...sizes } })
+  const directories = makePinDirectories(directory.path)
+  const tables = openTables({ bpf, folders: directories, sizes: { ...defaultSizes, connections: 1 << 18, ...sizes } })
   ensurePrograms(bpf, tables)
-  return { bpf, tables, folders }
+  return { bpf, tables, folders: directories }
 }
 
 /** A new lifetime in the slot; earlier connections there are void. */

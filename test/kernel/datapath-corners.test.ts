@@ -67,17 +67,17 @@ function frame(packet: readonly number[]): Buffer {
 }
 
 describeKernel('the datapath and packets at the edge', () => {
-  let folder: BpffsFolder
+  let directory: BpffsFolder
   let datapath: DatapathCase
   let run: PacketRunner
 
   beforeAll(() => {
-    folder = createBpffsFolder()
-    datapath = openDatapathCase(folder)
+    directory = createBpffsFolder()
+    datapath = openDatapathCase(directory)
     writeConfig(datapath.bpf, datapath.tables, (row) => row.writeUInt32LE(modeNumbers.enforce, configLayout.mode))
     run = createPacketRunner(datapath.bpf, datapath.tables.programs)
   })
-  afterAll(() => folder.remove())
+  afterAll(() => directory.remove())
 
   /** What goes out by these entries, and of what comes in only what belongs to it; a new lifetime unless it is an edit. */
   const bind = (entries: readonly Entry[], after?: Snapshot): Snapshot => {

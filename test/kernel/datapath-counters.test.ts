@@ -3,7 +3,7 @@ import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { hasSameContent } from '#bpf/traffic-policy/build-snapshot'
-import { datapathVersion, snapshotShape, usualSizes } from '#bpf/traffic-policy/datapath-maps'
+import { datapathVersion, defaultSizes, snapshotShape } from '#bpf/traffic-policy/datapath-maps'
 import type { Action, Entry } from '#bpf/traffic-policy/entry'
 import { openBpf } from '#kernel/bpf/bpf-sys'
 import { openPin, pin } from '#kernel/bpf/bpffs'
@@ -202,12 +202,12 @@ describeKernel('publications, counters and pins', () => {
     ['it is pinned', '^pin .*tp_snapshots', 2],
     ['it is bound', '^swap snapshot$', 2],
   ])('killed right after %s, what is attached denies, and the next process finishes the work', (_, step, nth) => {
-    const folder = createBpffsFolder()
+    const directory = createBpffsFolder()
     const { host, workload } = createPair()
     const script = new URL('./killed-at-step.ts', import.meta.url).pathname
-    const killed = runCommand([process.execPath, '--import', 'tsx', script, folder.path, host, step, String(nth)])
+    const killed = runCommand([process.execPath, '--import', 'tsx', script, directory.path, host, step, String(nth)])
     expect(killed.ok ? 'it ended by itself' : killed.message).toMatch(/ended by SIGKILL/)
-    const datapath = openDatapath({ folder: folder.path })
+    const datapath = openDatapath({ folder: directory.path })
     datapath.setMode('enforce')
     datapath.sweep()
     const held = datapath.attach({ name: 'host0', namespacePath: `/run/netns/${host}`, side: 'host' })
@@ -216,14 +216,14 @@ describeKernel('publications, counters and pins', () => {
     expect(pings(workload, hostIp)).toBe(step.includes('swap'))
     datapath.publish([requestOf(held, 'ingress', denyAll), requestOf(held, 'egress', { ...allowAll, generation: 3 })])
     expect(pings(workload, hostIp)).toBe(true)
-    expect(readdirSync(join(folder.path, `v${datapathVersion}`, 'tp_snapshots'))).toHaveLength(2)
-    expect(readdirSync(join(folder.path, `v${datapathVersion}`, 'tp_links')).sort()).toEqual([
+    expect(readdirSync(join(directory.path, `v${datapathVersion}`, 'tp_snapshots'))).toHaveLength(2)
+    expect(readdirSync(join(directory.path, `v${datapathVersion}`, 'tp_links')).sort()).toEqual([
       `${held.slot}-egress`,
       `${held.slot}-ingress`,
     ])
-    expect(datapath.freeRows()).toBe(usualSizes.counterRows - 2)
+    expect(datapath.freeRows()).toBe(defaultSizes.counterRows - 2)
     datapath.close()
     removeNamespaces([host, workload])
-    folder.remove()
+    directory.remove()
   })
 })

@@ -27,17 +27,17 @@ function passing() {
 
 describeKernel('devices under the datapath', () => {
   const native = loadNative()
-  let folder: BpffsFolder
+  let directory: BpffsFolder
   let datapath: Datapath
 
   beforeAll(() => {
-    folder = createBpffsFolder()
-    datapath = openDatapath({ folder: folder.path })
+    directory = createBpffsFolder()
+    datapath = openDatapath({ folder: directory.path })
     datapath.setMode('enforce')
   })
   afterAll(() => {
     datapath.close()
-    folder.remove()
+    directory.remove()
   })
 
   const ip = (namespace: string, ...lines: readonly string[]): void => {

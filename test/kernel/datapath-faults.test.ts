@@ -69,8 +69,8 @@ describeKernel('requests that the kernel refuses, one by one', () => {
   })
 
   const descriptors = (): number => readdirSync('/proc/self/fd').length
-  const pinsIn = (folder: string, kind: string): readonly string[] =>
-    readdirSync(join(folder, `v${datapathVersion}`, kind)).sort()
+  const pinsIn = (directory: string, kind: string): readonly string[] =>
+    readdirSync(join(directory, `v${datapathVersion}`, kind)).sort()
 
   /** The sentence, or why there is none. */
   function failureOf(work: () => unknown): string {
@@ -156,16 +156,16 @@ describeKernel('requests that the kernel refuses, one by one', () => {
   })
 
   test('a folder’s first opening: no table is pinned and no descriptor is open, and the next one goes through', () => {
-    const folder = createBpffsFolder()
+    const directory = createBpffsFolder()
     const first = failingNative(native)
-    const open = () => openDatapath({ folder: folder.path, native: first.native })
+    const open = () => openDatapath({ folder: directory.path, native: first.native })
     open().close()
     const other = createBpffsFolder()
     const openOther = () => openDatapath({ folder: other.path, native: first.native })
     first.restart()
     openOther().close()
     const failures = failuresOf(first.steps())
-    folder.remove()
+    directory.remove()
     other.remove()
     expect(failures.length).toBeGreaterThan(20)
     for (const failing of failures) {

@@ -15,22 +15,22 @@ const ends = { sourceMac: '02:00:00:00:00:02', destinationMac: '02:00:00:00:00:0
 
 describeKernel('frames of a link through the datapath', () => {
   let lab: Lab
-  let folder: string
+  let directory: string
 
   beforeAll(() => {
     lab = openLab()
-    folder = mkdtempSync(join(tmpdir(), 'portolan-frames-'))
+    directory = mkdtempSync(join(tmpdir(), 'portolan-frames-'))
     lab.datapath.setMode('enforce')
     publish(lab, 'ingress', denyAll)
   })
   afterAll(() => {
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
     lab.close()
   })
 
   /** From the workload, in this order. */
   const send = (frames: readonly Buffer[]): void => {
-    const file = join(folder, 'frames.pcap')
+    const file = join(directory, 'frames.pcap')
     writeFileSync(file, printPcap(frames))
     mustRun(inside(lab.workload, ['tcpreplay', '--quiet', '--topspeed', '--intf1=eth0', file]))
   }

@@ -2,7 +2,7 @@
 
 import { spawn, spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { usualSizes } from '#bpf/traffic-policy/datapath-maps'
+import { defaultSizes } from '#bpf/traffic-policy/datapath-maps'
 import { openAttacher, openDatapath } from '#kernel/datapath/datapath'
 import { runPreflight } from '#kernel/datapath/preflight'
 import { type Fault, parseFaults, withFaults } from '#kernel/faults'
@@ -152,9 +152,9 @@ describeKernel('interfaces of the datapath', () => {
   })
 
   test('on a kernel without TCX the same programs are filters of clsact', () => {
-    const folder = createBpffsFolder()
+    const directory = createBpffsFolder()
     const native = withFaults(loadNative(), new Set<Fault>(['no-tcx']))
-    const datapath = openDatapath({ folder: folder.path, native })
+    const datapath = openDatapath({ folder: directory.path, native })
     datapath.setMode('enforce')
     const { host, workload } = createPair()
     const held = datapath.attach({ name: 'host0', namespacePath: `/run/netns/${host}`, side: 'host' })
@@ -186,7 +186,7 @@ describeKernel('interfaces of the datapath', () => {
     expect(pings(workload, hostIp)).toBe(false)
     datapath.close()
     removeNamespaces([host, workload])
-    folder.remove()
+    directory.remove()
   })
 
   test('moved to another namespace and renamed it keeps its programs and its lifetime, and one slot', () => {
@@ -239,8 +239,8 @@ describeKernel('interfaces of the datapath', () => {
   })
 
   test('slots of interfaces that are gone are given again, also by no agent; what is there keeps its own', () => {
-    const folder = createBpffsFolder()
-    const attacher = openAttacher({ folder: folder.path, sizes: { ...usualSizes, slots: 3 } })
+    const directory = createBpffsFolder()
+    const attacher = openAttacher({ folder: directory.path, sizes: { ...defaultSizes, slots: 3 } })
     const pairs = [createPair(), createPair(), createPair()]
     const [one, two, three] = pairs.map(
       ({ host }) => ({ name: 'host0', namespacePath: `/run/netns/${host}`, side: 'host' }) as const,
@@ -252,7 +252,7 @@ describeKernel('interfaces of the datapath', () => {
     expect(attacher.attach(three).slot).toBe(1)
     attacher.close()
     removeNamespaces(pairs.flatMap(({ host, workload }) => [host, workload]))
-    folder.remove()
+    directory.remove()
   })
 
   test('an interface that appears is told at once, and one that goes', async () => {

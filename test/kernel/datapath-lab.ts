@@ -22,17 +22,17 @@ export type Lab = {
 }
 
 export function openLab(options: Omit<DatapathOptions, 'folder'> = {}): Lab {
-  const folder = createBpffsFolder()
-  const datapath = openDatapath({ ...options, folder: folder.path })
+  const directory = createBpffsFolder()
+  const datapath = openDatapath({ ...options, folder: directory.path })
   const { host, workload } = createPair()
   const held = datapath.attach({ name: 'host0', namespacePath: `/run/netns/${host}`, side: 'host' })
   bringUp(host, workload)
   const close = (): void => {
     datapath.close()
     removeNamespaces([host, workload])
-    folder.remove()
+    directory.remove()
   }
-  return { folder, datapath, host, workload, held, close }
+  return { folder: directory, datapath, host, workload, held, close }
 }
 
 /** The two ends, down and without addresses. */

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test } from 'vitest'
-import { datapathMaps, datapathVersion, usualSizes } from '#bpf/traffic-policy/datapath-maps'
+import { datapathMaps, datapathVersion, defaultSizes } from '#bpf/traffic-policy/datapath-maps'
 import { openBpf } from '#kernel/bpf/bpf-sys'
 import { queryHook } from '#kernel/bpf/links'
 import { type Datapath, openAttacher, openDatapath } from '#kernel/datapath/datapath'
@@ -14,7 +14,7 @@ import { describeKernel } from './describe-kernel'
 import { inside, removeNamespaces } from './namespace'
 import { mustRun } from './run-command'
 
-const names = Object.values(datapathMaps(usualSizes)).map(({ name }) => name)
+const names = Object.values(datapathMaps(defaultSizes)).map(({ name }) => name)
 const needed = ['tp_config', 'tp_interfaces']
 
 describeKernel('tables that lost their pins', () => {
@@ -50,13 +50,13 @@ describeKernel('tables that lost their pins', () => {
   test.each(names.filter((name) => !needed.includes(name)))(
     '%s: the next agent makes the datapath anew, and denies until it publishes',
     (table) => {
-      const { folder, host, workload } = lose(table)
-      datapath = openDatapath({ folder: folder.path })
+      const { folder: directory, host, workload } = lose(table)
+      datapath = openDatapath({ folder: directory.path })
       expect(datapath.mode()).toBe('enforce')
       const [held] = datapath.interfaces()
       if (held === undefined) throw new Error('it was taken over')
       expect(programsOn(host)).toEqual([1, 1])
-      expect(readdirSync(folder.path).filter((name) => /^v\d/.test(name))).toEqual([`v${datapathVersion}`])
+      expect(readdirSync(directory.path).filter((name) => /^v\d/.test(name))).toEqual([`v${datapathVersion}`])
       expect(pings(workload, hostIp)).toBe(false)
       const now = { datapath, held }
       publish(now, 'egress', allowAll)
@@ -69,9 +69,9 @@ describeKernel('tables that lost their pins', () => {
   )
 
   test.each(needed)('%s: refused with what to do, and what is bound decides on', (table) => {
-    const { folder, workload } = lose(table)
+    const { folder: directory, workload } = lose(table)
     for (const open of [openDatapath, openAttacher]) {
-      expect(() => open({ folder: folder.path })).toThrow(
+      expect(() => open({ folder: directory.path })).toThrow(
         new RegExp(`has lost ${table}, which the programs of its interfaces use.*; recreate the interfaces`),
       )
     }
@@ -79,14 +79,14 @@ describeKernel('tables that lost their pins', () => {
   })
 
   test('who attaches in between makes a datapath beside it, which the next agent takes over with the rest', () => {
-    const { folder, workload } = lose('tp_bound')
+    const { folder: directory, workload } = lose('tp_bound')
     const other = createPair()
-    const attacher = openAttacher({ folder: folder.path })
+    const attacher = openAttacher({ folder: directory.path })
     expect(attacher.mode()).toBe('enforce')
     attacher.attach({ name: 'host0', namespacePath: `/run/netns/${other.host}`, side: 'host' })
     attacher.close()
     expect(pings(workload, hostIp)).toBe(true)
-    datapath = openDatapath({ folder: folder.path })
+    datapath = openDatapath({ folder: directory.path })
     expect(datapath.interfaces()).toHaveLength(2)
     expect(pings(workload, hostIp)).toBe(false)
     removeNamespaces([other.host, other.workload])
@@ -102,12 +102,12 @@ describeKernel('tables that lost their pins', () => {
   })
 
   test('where nothing is attached only the mode is kept', () => {
-    const folder = createBpffsFolder()
-    const first = openDatapath({ folder: folder.path })
+    const directory = createBpffsFolder()
+    const first = openDatapath({ folder: directory.path })
     first.setMode('audit')
     first.close()
-    rmSync(join(folder.path, `v${datapathVersion}`, 'tp_tables', 'tp_bound'))
-    const again = openDatapath({ folder: folder.path })
+    rmSync(join(directory.path, `v${datapathVersion}`, 'tp_tables', 'tp_bound'))
+    const again = openDatapath({ folder: directory.path })
     expect(again.mode()).toBe('audit')
     const { host, workload } = createPair()
     const held = again.attach({ name: 'host0', namespacePath: `/run/netns/${host}`, side: 'host' })
@@ -115,6 +115,6 @@ describeKernel('tables that lost their pins', () => {
     expect(again.published({ slot: held.slot, direction: 'egress' })?.snapshot?.policyUid).toBe('egress-policy')
     again.close()
     removeNamespaces([host, workload])
-    folder.remove()
+    directory.remove()
   })
 })

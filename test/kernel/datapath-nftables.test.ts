@@ -21,12 +21,12 @@ const packetsOfEach = 300
 
 describeKernel('the datapath and naive nftables rules', () => {
   let lab: Lab
-  let folder: string
+  let directory: string
   const seed = seedOfRun()
 
   beforeAll(() => {
     lab = openLab()
-    folder = mkdtempSync(join(tmpdir(), 'portolan-naive-'))
+    directory = mkdtempSync(join(tmpdir(), 'portolan-naive-'))
     // Denials are counted and not dropped, so that nftables sees each packet as well.
     lab.datapath.setMode('audit')
     // Nothing but what is sent here: no reply, no neighbour.
@@ -34,7 +34,7 @@ describeKernel('the datapath and naive nftables rules', () => {
       mustRun(inside(end, ['sh', '-c', 'echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6']))
   })
   afterAll(() => {
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
     lab.close()
   })
 
@@ -65,7 +65,7 @@ describeKernel('the datapath and naive nftables rules', () => {
       mustRun(inside(lab.host, ['nft', '-f', '-']), `flush ruleset\n${naiveTrafficRules(spec, 'host0')}`)
       const before = fallbacksOf(lab, 'egress').no_match
       const frames = sampleFrames(at)
-      const file = join(folder, 'frames.pcap')
+      const file = join(directory, 'frames.pcap')
       writeFileSync(file, printPcap(frames))
       mustRun(inside(lab.workload, ['tcpreplay', '--quiet', '--topspeed', '--intf1=eth0', file]))
       const theirs = readCounters(lab.host)

@@ -2,8 +2,8 @@
 import { openDatapath } from '#kernel/datapath/datapath'
 import { denyAll, requestOf } from './datapath-lab'
 
-const [folder = '', host = ''] = process.argv.slice(2)
-const datapath = openDatapath({ folder })
+const [directory = '', host = ''] = process.argv.slice(2)
+const datapath = openDatapath({ folder: directory })
 const held = datapath.attach({ name: 'host0', namespacePath: `/run/netns/${host}`, side: 'host' })
 datapath.setMode('enforce')
 datapath.publish([

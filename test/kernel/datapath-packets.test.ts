@@ -14,13 +14,13 @@ const packetsPerRound = 20_480
 const rounds = Math.ceil(Number(process.env.PORTOLAN_FUZZ_BPF_PACKETS ?? 200_000) / packetsPerRound)
 
 describeKernel('the datapath and random packets', () => {
-  let folder: BpffsFolder
+  let directory: BpffsFolder
   let datapath: DatapathCase
   let run: PacketRunner
 
   beforeAll(() => {
-    folder = createBpffsFolder()
-    datapath = openDatapathCase(folder)
+    directory = createBpffsFolder()
+    datapath = openDatapathCase(directory)
     writeConfig(datapath.bpf, datapath.tables, (row) => {
       row.writeUInt32LE(modeNumbers.enforce, configLayout.mode)
       row.writeUInt32LE(0x700, configLayout.markMask)
@@ -28,7 +28,7 @@ describeKernel('the datapath and random packets', () => {
     })
     run = createPacketRunner(datapath.bpf, datapath.tables.programs)
   })
-  afterAll(() => folder.remove())
+  afterAll(() => directory.remove())
 
   test('verdict, reason, rule and counters agree for every pair of a policy and a packet', () => {
     const seed = seedOfRun()

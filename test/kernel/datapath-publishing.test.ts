@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import { datapathVersion, snapshotShape, usualSizes } from '#bpf/traffic-policy/datapath-maps'
+import { datapathVersion, defaultSizes, snapshotShape } from '#bpf/traffic-policy/datapath-maps'
 import type { Entry } from '#bpf/traffic-policy/entry'
 import { openBpf } from '#kernel/bpf/bpf-sys'
 import { pin } from '#kernel/bpf/bpffs'
@@ -130,7 +130,7 @@ describeKernel('publishing into the datapath', () => {
   })
 
   test('when counter rows run out an update is refused whole, and fewer rules go through again', () => {
-    const small = openLab({ sizes: { ...usualSizes, counterRows: 8 } })
+    const small = openLab({ sizes: { ...defaultSizes, counterRows: 8 } })
     const rules = (count: number): TestPolicy => ({
       uid: 'many',
       entries: Array.from({ length: count }, (_, rule) => ({ action: 'allow', rule })),
@@ -153,18 +153,20 @@ describeKernel('publishing into the datapath', () => {
   })
 
   test('a program that the kernel refuses to load opens no datapath', () => {
-    const folder = createBpffsFolder()
+    const directory = createBpffsFolder()
     const native = withFaults(loadNative(), new Set<Fault>(['refused-load']))
-    expect(() => openDatapath({ folder: folder.path, native })).toThrow(/loading the program .+ failed: the verifier/)
-    expect(readdirSync(join(folder.path, `v${datapathVersion}`, 'tp_tables'))).toEqual([])
-    folder.remove()
+    expect(() => openDatapath({ folder: directory.path, native })).toThrow(
+      /loading the program .+ failed: the verifier/,
+    )
+    expect(readdirSync(join(directory.path, `v${datapathVersion}`, 'tp_tables'))).toEqual([])
+    directory.remove()
   })
 
   test('killed while traffic flows, it enforces as before, and its next process counts on from there', async () => {
-    const folder = createBpffsFolder()
+    const directory = createBpffsFolder()
     const { host, workload } = createPair()
     const owner = new URL('./datapath-owner.ts', import.meta.url).pathname
-    const child = spawn(process.execPath, ['--import', 'tsx', owner, folder.path, host], {
+    const child = spawn(process.execPath, ['--import', 'tsx', owner, directory.path, host], {
       stdio: ['ignore', 'pipe', 'inherit'],
     })
     endWithUs(child)
@@ -186,7 +188,7 @@ describeKernel('publishing into the datapath', () => {
     expect(pings(host, workloadIp)).toBe(false)
     await streamed
     expect(output).toMatch(/150 packets transmitted, 150 received, 0% packet loss/)
-    const again = openDatapath({ folder: folder.path })
+    const again = openDatapath({ folder: directory.path })
     const [held] = again.interfaces()
     expect(held?.name).toBe('host0')
     const found = { datapath: again, held: held ?? lab.held }
@@ -202,7 +204,7 @@ describeKernel('publishing into the datapath', () => {
     expect(hitsOf(found, 'egress', 0)).toBe(hits + 1)
     again.close()
     removeNamespaces([host, workload])
-    folder.remove()
+    directory.remove()
   })
 
   test('what is bound and lost its pin goes on unread until it is published anew, and a stray pin is swept', () => {

@@ -52,7 +52,7 @@ const request: TestPacket = { slot, direction: 'egress', linkLayer: 'ethernet', 
 const answer: TestPacket = { ...request, direction: 'ingress', frame: udpFrame(true) }
 
 describeKernel('the datapath and time, segments, paths and scattered bytes', () => {
-  let folder: BpffsFolder
+  let directory: BpffsFolder
   let datapath: DatapathCase
   let run: PacketRunner
   let ticksPerSecond = 0
@@ -94,8 +94,8 @@ describeKernel('the datapath and time, segments, paths and scattered bytes', () 
   }
 
   beforeAll(() => {
-    folder = createBpffsFolder()
-    datapath = openDatapathCase(folder)
+    directory = createBpffsFolder()
+    datapath = openDatapathCase(directory)
     writeConfig(datapath.bpf, datapath.tables, (row) => {
       row.writeUInt32LE(modeNumbers.enforce, configLayout.mode)
       row.writeUInt32LE(0x700, configLayout.markMask)
@@ -104,7 +104,7 @@ describeKernel('the datapath and time, segments, paths and scattered bytes', () 
     run = createPacketRunner(datapath.bpf, datapath.tables.programs)
     ticksPerSecond = measureTicksPerSecond(datapath.bpf)
   })
-  afterAll(() => folder.remove())
+  afterAll(() => directory.remove())
 
   test('the check notices one entry that was changed behind its back', () => {
     const spoil = randomOf(seed)

@@ -51,10 +51,10 @@ describeKernel('a datapath that an earlier version left', () => {
     ['clsact', ['no-tcx']],
   ] as const)('by %s its interfaces and mode are taken over: denied until a policy is published', (_, faults) => {
     const by = withFaults(native, new Set<Fault>(faults))
-    const { folder, older, host, workload, held } = openOlder(by)
+    const { folder: directory, older, host, workload, held } = openOlder(by)
     expect(pings(workload, hostIp)).toBe(true)
     const stream = startStream(host, workload)
-    datapath = openDatapath({ folder: folder.path, native: by })
+    datapath = openDatapath({ folder: directory.path, native: by })
     const { sent, passed } = stream.end()
     expect(sent).toBeGreaterThan(100)
     expect(passed).toBe(0)
@@ -74,19 +74,19 @@ describeKernel('a datapath that an earlier version left', () => {
   })
 
   test('what is gone is not taken over, and what was half made is no hindrance', () => {
-    const { folder, older, host } = openOlder()
+    const { folder: directory, older, host } = openOlder()
     mustRun(['ip', '-n', host, 'link', 'delete', 'host0'])
-    datapath = openDatapath({ folder: folder.path })
+    datapath = openDatapath({ folder: directory.path })
     expect(datapath.interfaces()).toEqual([])
     expect(existsSync(older)).toBe(false)
     datapath.close()
     mkdirSync(join(older, 'tp_tables'), { recursive: true })
-    datapath = openDatapath({ folder: folder.path })
+    datapath = openDatapath({ folder: directory.path })
     expect(existsSync(older)).toBe(false)
   })
 
   test('one that was renamed and moved is found by its program; in a namespace without a name it keeps it', () => {
-    const { folder, older, host, workload } = openOlder()
+    const { folder: directory, older, host, workload } = openOlder()
     const nameless = spawn('unshare', ['--net', 'sleep', '600'], { stdio: 'ignore' })
     endWithUs(nameless)
     const pid = String(nameless.pid)
@@ -94,7 +94,7 @@ describeKernel('a datapath that an earlier version left', () => {
     try {
       waitUntil('the namespace is there', () => namespaceInode(there) !== namespaceInode(ownNamespace))
       mustRun(['ip', '-n', host, 'link', 'set', 'host0', 'netns', pid])
-      datapath = openDatapath({ folder: folder.path })
+      datapath = openDatapath({ folder: directory.path })
       expect(datapath.interfaces()).toEqual([])
       expect(readdirSync(join(older, 'tp_links'))).toHaveLength(2)
       for (const change of [
@@ -103,7 +103,7 @@ describeKernel('a datapath that an earlier version left', () => {
       ])
         mustRun(['nsenter', `--net=${there}`, 'ip', 'link', 'set', ...change])
       datapath.close()
-      datapath = openDatapath({ folder: folder.path })
+      datapath = openDatapath({ folder: directory.path })
       expect(datapath.interfaces().map(({ name }) => name)).toEqual(['moved0'])
       expect(existsSync(older)).toBe(false)
     } finally {
@@ -112,22 +112,22 @@ describeKernel('a datapath that an earlier version left', () => {
   })
 
   test('while its agent runs the new one is refused, and nothing is made or changed', () => {
-    const { folder, older, host, workload } = openOlder()
+    const { folder: directory, older, host, workload } = openOlder()
     const lock = takeWriterLock(native, older)
-    expect(() => openDatapath({ folder: folder.path })).toThrow(/another agent writes to .*\/v1; stop it/)
+    expect(() => openDatapath({ folder: directory.path })).toThrow(/another agent writes to .*\/v1; stop it/)
     lock.release()
-    expect(existsSync(join(folder.path, `v${datapathVersion}`))).toBe(false)
+    expect(existsSync(join(directory.path, `v${datapathVersion}`))).toBe(false)
     expect(programsOn(host)).toEqual([1, 1])
     expect(pings(workload, hostIp)).toBe(true)
   })
 
   test('what a CNI chain attaches before the new agent has started is under the mode that the node had', () => {
-    const { folder, older } = openOlder()
-    const attacher = openAttacher({ folder: folder.path })
+    const { folder: directory, older } = openOlder()
+    const attacher = openAttacher({ folder: directory.path })
     expect(attacher.mode()).toBe('enforce')
     attacher.setMode('audit')
     attacher.close()
-    datapath = openDatapath({ folder: folder.path })
+    datapath = openDatapath({ folder: directory.path })
     expect(datapath.mode()).toBe('audit')
     expect(existsSync(older)).toBe(false)
   })

@@ -45,9 +45,9 @@ function findOut(): Availability {
 }
 
 function isOnPath(tool: string): boolean {
-  return toolEnvironment.PATH.split(':').some((folder) => {
+  return toolEnvironment.PATH.split(':').some((directory) => {
     try {
-      accessSync(`${folder}/${tool}`, constants.X_OK)
+      accessSync(`${directory}/${tool}`, constants.X_OK)
       return true
     } catch {
       return false

@@ -1,5 +1,5 @@
 /** How resolvers behave, case by case: the name, the server's replies, and what glibc 2.36 and musl 1.2.3 say and send. */
-import type { Heard } from '#dns/resolver/attempt'
+import type { DnsResponse } from '#dns/resolver/attempt'
 
 /** The search list of namespace shop, with one domain of the node. */
 export const cluster = 'search shop.svc.cluster.local svc.cluster.local cluster.local corp.example\noptions ndots:5\n'
@@ -181,7 +181,7 @@ export const cases: readonly Case[] = [
 ]
 
 /** What the scripted server says, as a resolver hears it. */
-export function hear(replies: Replies): (name: string, type: string) => Heard {
+export function hear(replies: Replies): (name: string, type: string) => DnsResponse {
   return (name, type) => {
     const reply = replies[`${name} ${type}`] ?? replies[name] ?? 'NXDOMAIN'
     const silent = { rcode: 'TIMEOUT', answers: [], isPositive: false, because: '' } as const

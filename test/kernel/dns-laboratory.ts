@@ -40,9 +40,9 @@ export function describeLibc(title: string, suite: () => void): void {
 }
 
 function isOnPath(tool: string): boolean {
-  return toolEnvironment.PATH.split(':').some((folder) => {
+  return toolEnvironment.PATH.split(':').some((directory) => {
     try {
-      accessSync(`${folder}/${tool}`, constants.X_OK)
+      accessSync(`${directory}/${tool}`, constants.X_OK)
       return true
     } catch {
       return false
@@ -55,9 +55,9 @@ let programs: Readonly<Record<Libc, string>> | undefined
 /** Compiled once a process. */
 function clients(): Readonly<Record<Libc, string>> {
   if (programs !== undefined) return programs
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-libc-'))
-  process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
-  const built = { glibc: join(folder, 'glibc'), musl: join(folder, 'musl') }
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-libc-'))
+  process.on('exit', () => rmSync(directory, { recursive: true, force: true }))
+  const built = { glibc: join(directory, 'glibc'), musl: join(directory, 'musl') }
   mustRun(['gcc', '-o', built.glibc, here('dns-look-up.c')])
   mustRun(['musl-gcc', '-static', '-o', built.musl, here('dns-look-up.c')])
   programs = built
@@ -85,21 +85,21 @@ export async function openLaboratory(server: readonly string[]): Promise<Laborat
   const programs = clients()
   const [namespace = ''] = createNamespaces(['dns'])
   mustRun(['ip', '-n', namespace, 'link', 'set', 'lo', 'up'])
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-dns-'))
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-dns-'))
   const [program = '', ...args] = inside(namespace, server)
   const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'], env: toolEnvironment, cwd: here('../..') })
   endWithUs(child)
   const log = readLines(child)
   await log.until((line) => line === 'ready' || line.startsWith('answering on '))
-  writeFileSync(join(folder, 'nsswitch.conf'), 'hosts: files dns\n')
+  writeFileSync(join(directory, 'nsswitch.conf'), 'hosts: files dns\n')
   const enter = (command: readonly string[]): string[] => {
-    const mounts = ['resolv.conf', 'nsswitch.conf'].map((name) => `mount --bind ${folder}/${name} /etc/${name}`)
+    const mounts = ['resolv.conf', 'nsswitch.conf'].map((name) => `mount --bind ${directory}/${name} /etc/${name}`)
     return inside(namespace, ['sh', '-c', `${mounts.join(' && ')} && exec "$@"`, 'sh', ...command])
   }
   return {
     run: async (...command) => (await runTool(inside(namespace, command))).stdout,
     lookUp: async (libc, name, resolvConf) => {
-      writeFileSync(join(folder, 'resolv.conf'), resolvConf)
+      writeFileSync(join(directory, 'resolv.conf'), resolvConf)
       log.take()
       const delay = monitorEventLoopDelay({ resolution: 10 })
       delay.enable()
@@ -116,7 +116,7 @@ export async function openLaboratory(server: readonly string[]): Promise<Laborat
     },
     close: () => {
       child.kill()
-      rmSync(folder, { recursive: true, force: true })
+      rmSync(directory, { recursive: true, force: true })
       removeNamespaces([namespace])
     },
   }

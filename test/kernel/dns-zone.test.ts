@@ -62,7 +62,7 @@ const names = [
   'a.b.c.d.e.example.org',
 ]
 
-type Told = {
+type Reported = {
   readonly outcome: string
   readonly queries: number
   readonly answers: readonly string[]
@@ -74,8 +74,8 @@ async function portolan(...argv: readonly string[]): Promise<string> {
 }
 
 describeLibc('the computed zone on the wire', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-zone-'))
-  const file = join(folder, 'more.yaml')
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-zone-'))
+  const file = join(directory, 'more.yaml')
   const input = [
     '--from',
     'samples/shop',
@@ -98,13 +98,13 @@ describeLibc('the computed zone on the wire', () => {
   })
   afterAll(() => {
     laboratory?.close()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
   })
 
   test.each(names.flatMap((name) => (['glibc', 'musl'] as const).map((libc) => [name, libc] as const)))(
     '%s by %s',
     async (name, libc) => {
-      const told: Told = JSON.parse(
+      const told: Reported = JSON.parse(
         await portolan('dns', name, ...input, '--nameserver', '127.0.0.1', '--libc', libc, '-o', 'json'),
       )
       const real = await laboratory.lookUp(libc, name, conf)

@@ -23,8 +23,8 @@ export type ErrorCapture = {
 }
 
 export function captureErrors(namespace: string): ErrorCapture {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-errors-'))
-  const file = join(folder, 'frames.pcap')
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-errors-'))
+  const file = join(directory, 'frames.pcap')
   const options = ['-i', 'eth0', '-Q', 'in', '-U', '--immediate-mode', '-n', '-Z', 'root', '-w', file]
   const [program = '', ...args] = inside(namespace, ['tcpdump', ...options, 'icmp'])
   const child = spawn(program, args, { stdio: 'ignore', env: toolEnvironment })
@@ -42,7 +42,7 @@ export function captureErrors(namespace: string): ErrorCapture {
     },
     close: () => {
       child.kill('SIGKILL')
-      rmSync(folder, { recursive: true, force: true })
+      rmSync(directory, { recursive: true, force: true })
     },
   }
 }

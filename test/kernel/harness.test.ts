@@ -101,7 +101,7 @@ describeKernel('a node in a namespace', () => {
         packet: { family, protocol: name, inInterface: 'eth0', ttl: 64 },
       })
       expect(linesOf(walks[0])).toContain('filter FORWARD policy')
-      expect(walks[0].fate).toMatchObject({ kind: 'left', outInterface: 'cni0', packet: { ttl: 63 } })
+      expect(walks[0].outcome).toMatchObject({ kind: 'left', outInterface: 'cni0', packet: { ttl: 63 } })
     }
   })
 
@@ -158,13 +158,13 @@ describeKernel('a node in a namespace', () => {
       { ...toService, destination: '192.168.50.11', destinationPort: 99 },
       { ...toService, destination: '10.244.1.9', destinationPort: 9999 },
     )
-    expect(dropped?.walks[0].fate).toMatchObject({ kind: 'dropped', at: { chain: 'INPUT', index: 0 } })
-    expect(rejected?.walks[0].fate).toMatchObject({ kind: 'rejected', at: { chain: 'FORWARD', index: 0 } })
+    expect(dropped?.walks[0].outcome).toMatchObject({ kind: 'dropped', at: { chain: 'INPUT', index: 0 } })
+    expect(rejected?.walks[0].outcome).toMatchObject({ kind: 'rejected', at: { chain: 'FORWARD', index: 0 } })
   })
 
   test('a packet that no rule ends but routing does vanishes after PREROUTING', () => {
     const walk = onlyWalk(trace({ ...toService, ttl: 1 }))
-    expect(walk.fate).toEqual({ kind: 'vanished' })
+    expect(walk.outcome).toEqual({ kind: 'vanished' })
     expect(walk.sights.map((sight) => sight.hook)).toEqual(['prerouting'])
   })
 
@@ -172,7 +172,7 @@ describeKernel('a node in a namespace', () => {
     const [syn, echo] = trace(fromNode, { ...fromNode, protocol: 'icmp', icmp: { type: 8, code: 0, id: 4711 } })
     expect(syn?.walks[0]).toMatchObject({
       entry: 'local',
-      fate: { kind: 'left', packet: { destination: '10.244.1.9' } },
+      outcome: { kind: 'left', packet: { destination: '10.244.1.9' } },
     })
     expect(syn?.walks[0].steps[0]).toMatchObject({ chain: 'OUTPUT', rule: '-A OUTPUT -j SERVICE' })
     expect(echo?.walks[0].packet.icmp).toEqual({ type: 8, code: 0, id: 4711 })
@@ -180,7 +180,7 @@ describeKernel('a node in a namespace', () => {
 
   test('a local packet that DNAT turns back to the node has a second walk, on lo', () => {
     const [outcome] = trace({ ...fromNode, protocol: 'udp', destination: '10.96.0.2', destinationPort: 53 })
-    expect(outcome?.walks.map(({ entry, fate }) => [entry, fate.kind])).toEqual([
+    expect(outcome?.walks.map(({ entry, outcome: pathOutcome }) => [entry, pathOutcome.kind])).toEqual([
       ['local', 'left'],
       ['wire', 'delivered'],
     ])
@@ -188,7 +188,7 @@ describeKernel('a node in a namespace', () => {
 
   test('the system call of a local sender tells what OUTPUT dropped', () => {
     const [outcome] = trace({ ...fromNode, protocol: 'udp', destinationPort: 98 })
-    expect(outcome).toMatchObject({ sendError: 'EPERM', walks: [{ fate: { kind: 'dropped' } }] })
+    expect(outcome).toMatchObject({ sendError: 'EPERM', walks: [{ outcome: { kind: 'dropped' } }] })
   })
 
   test('frames at the far ends and connections show the same translation as the walks', () => {
@@ -211,7 +211,7 @@ describeKernel('a node in a namespace', () => {
     const outcomes = trace(...packets)
     expect(outcomes.map(({ packet }) => packet)).toEqual(packets)
     expect(outcomes.map(({ walks: [walk] }) => walk.packet.sourcePort)).toEqual(packets.map((one) => one.sourcePort))
-    expect(new Set(outcomes.map(({ walks: [walk] }) => `${walk.steps.length} ${walk.fate.kind}`))).toEqual(
+    expect(new Set(outcomes.map(({ walks: [walk] }) => `${walk.steps.length} ${walk.outcome.kind}`))).toEqual(
       new Set(['9 left']),
     )
   })
@@ -252,7 +252,7 @@ describeKernel('a node under nftables', () => {
         `proxy ip daddr . meta l4proto . th dport vmap { ${map} }`,
         'proxy meta l4proto tcp dnat to 10.244.1.9:8080',
       ])
-      expect(rejected?.walks[0].fate).toMatchObject({ kind: 'rejected', at: { chain: 'nothing', index: 0 } })
+      expect(rejected?.walks[0].outcome).toMatchObject({ kind: 'rejected', at: { chain: 'nothing', index: 0 } })
     } finally {
       reader.close()
       node.close()
@@ -268,7 +268,7 @@ describeKernel('a node under iptables-legacy', () => {
       expect(loadRules(node, { variant: 'legacy', family: 'ipv4' }, service)).toMatchObject({ ok: true })
       const walk = onlyWalk(tracePackets({ node, reader }, [toService]))
       expect(walk.steps).toEqual([])
-      expect(walk.fate).toMatchObject({ kind: 'left', packet: { source: '10.244.1.1', destination: '10.244.1.9' } })
+      expect(walk.outcome).toMatchObject({ kind: 'left', packet: { source: '10.244.1.1', destination: '10.244.1.9' } })
     } finally {
       reader.close()
       node.close()

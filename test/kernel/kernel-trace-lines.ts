@@ -3,7 +3,7 @@ import { printEndpoint, printIp } from '#base/ip'
 import type { Action, Ruleset } from '#netfilter/iptables/rule'
 import { isIptablesRule } from '#netfilter/trace/hooks/hop-rule'
 import type { Outcome } from '#netfilter/trace/hooks/trace-hooks'
-import type { HopEvent, Log } from '#netfilter/trace/trace-branch'
+import type { HopEvent, HopLog } from '#netfilter/trace/trace-branch'
 import type { Step, Walk } from './kernel-trace'
 import type { PacketOutcome } from './trace-packets'
 
@@ -25,7 +25,7 @@ export function linesOfPath({ path }: Outcome, ruleset: Ruleset): readonly strin
   return hopsOf(path.log).flatMap((hop) => lineOfHop(hop, ruleset))
 }
 
-function hopsOf(log: Log | undefined): readonly HopEvent[] {
+function hopsOf(log: HopLog | undefined): readonly HopEvent[] {
   const hops: HopEvent[] = []
   for (let entry = log; entry !== undefined; entry = entry.earlier) hops.unshift(entry.hop)
   return hops
@@ -67,11 +67,11 @@ function verdictOf(action: Action | undefined, chains: ReadonlyMap<string, unkno
 }
 
 export function fateOfKernel({ walks }: Pick<PacketOutcome, 'walks'>): string {
-  const fate = (walks.at(-1) ?? walks[0]).fate
-  if (!('packet' in fate)) return fate.kind
-  const { packet } = fate
+  const outcome = (walks.at(-1) ?? walks[0]).outcome
+  if (!('packet' in outcome)) return outcome.kind
+  const { packet } = outcome
   const end = `${endOf(packet.source, packet.sourcePort)} → ${endOf(packet.destination, packet.destinationPort)}`
-  return `${fate.kind} ${end} mark 0x${fate.mark.toString(16)}`
+  return `${outcome.kind} ${end} mark 0x${outcome.mark.toString(16)}`
 }
 
 export function fateOfPath({ kind, delivered, path }: Outcome): string {
@@ -92,19 +92,19 @@ export function fateDifference(
   { kind, delivered, path }: Outcome,
 ): string | undefined {
   const last: Walk = seen.walks.at(-1) ?? seen.walks[0]
-  const { fate } = last
-  if (fate.kind === 'vanished') {
+  const { outcome } = last
+  if (outcome.kind === 'vanished') {
     const isRefused = kind === 'dropped' && path.end?.place.kind === 'note'
     return isRefused ? undefined : `no rule ended it, and it left by no interface; Portolan says ${kind}`
   }
-  if (!('packet' in fate)) return differs('fate', fate.kind, kind)
-  if (kind !== 'delivered') return differs('fate', fate.kind, kind)
+  if (!('packet' in outcome)) return differs('outcome', outcome.kind, kind)
+  if (kind !== 'delivered') return differs('outcome', outcome.kind, kind)
   const { fields } = path
-  const { packet } = fate
+  const { packet } = outcome
   return (
-    differs('place', fate.kind, delivered === 'local' ? 'delivered' : 'left') ??
+    differs('place', outcome.kind, delivered === 'local' ? 'delivered' : 'left') ??
     destinationDifference(packet, fields) ??
-    (fields.mark === undefined ? undefined : differs('mark', String(fate.mark), String(fields.mark))) ??
+    (fields.mark === undefined ? undefined : differs('mark', String(outcome.mark), String(fields.mark))) ??
     sourceDifference(seen.packet, packet, fields)
   )
 }

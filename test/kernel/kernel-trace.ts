@@ -21,7 +21,7 @@ export type Step = RuleStep | EndStep
 /** The packet at the very end of a hook, after every table's rules and translations there. */
 export type Sight = { readonly hook: Hook; readonly packet: SeenPacket; readonly mark: number }
 
-export type Fate =
+export type Outcome =
   | { readonly kind: 'left'; readonly outInterface: string; readonly packet: SeenPacket; readonly mark: number }
   | { readonly kind: 'delivered'; readonly packet: SeenPacket; readonly mark: number }
   | { readonly kind: 'dropped' | 'rejected'; readonly at: Step }
@@ -35,7 +35,7 @@ export type Walk = {
   readonly entry: 'wire' | 'local'
   readonly steps: readonly Step[]
   readonly sights: readonly Sight[]
-  readonly fate: Fate
+  readonly outcome: Outcome
 }
 
 /** The table whose chains watch; its rules are no part of a walk. */
@@ -68,7 +68,7 @@ export function buildWalks(events: readonly TraceEvent[], book: RuleBook): Walk[
   }
   return all.map(({ packet, mark, entry, steps, sights }) => ({
     ...{ packet, mark, entry, steps, sights },
-    fate: fateOf(steps, sights),
+    outcome: outcomeOf(steps, sights),
   }))
 }
 
@@ -100,7 +100,7 @@ function takeEvent(walk: OpenWalk, event: TraceEvent, book: RuleBook): void {
   walk.steps.push({ ...place, kind: 'rule', rule: booked.text, index: booked.index })
 }
 
-function fateOf(steps: readonly Step[], sights: readonly Sight[]): Fate {
+function outcomeOf(steps: readonly Step[], sights: readonly Sight[]): Outcome {
   const last = steps.at(-1)
   if (last?.verdict.kind === 'drop') {
     const rejects = last.kind === 'rule' && /-j REJECT\b|\breject\b/.test(last.rule)

@@ -7,7 +7,7 @@ import { loadNative, type Native } from '#kernel/native'
 import { allowAll, denyAll, requestOf } from './datapath-lab'
 import { sleep } from './run-command'
 
-const [folder = '', host = '', step = '', count = '1', slow] = process.argv.slice(2)
+const [directory = '', host = '', step = '', count = '1', slow] = process.argv.slice(2)
 let left = Number(count)
 const usual = loadNative()
 const native: Native = {
@@ -23,11 +23,11 @@ const native: Native = {
 }
 const request = { name: 'host0', namespacePath: `/run/netns/${host}`, side: 'host' } as const
 if (slow === undefined) {
-  const datapath = openDatapath({ folder, native })
+  const datapath = openDatapath({ folder: directory, native })
   datapath.setMode('enforce')
   const held = datapath.attach(request)
   datapath.publish([requestOf(held, 'ingress', denyAll)])
   datapath.publish([requestOf(held, 'egress', { ...allowAll, generation: 2 })])
 } else {
-  openAttacher({ folder, native }).attach(request)
+  openAttacher({ folder: directory, native }).attach(request)
 }

@@ -1,6 +1,6 @@
 /** What is true of a packet of these tests where a trace must ask: a path that assumes otherwise is not the kernel's. */
 
-import type { Question } from '#netfilter/trace/condition'
+import type { Condition } from '#netfilter/trace/condition'
 import type { Outcome } from '#netfilter/trace/hooks/trace-hooks'
 import { coversPattern } from '#netfilter/trace/trace-branch'
 import { linkOf, places } from '../random/node-layout'
@@ -22,7 +22,7 @@ export function agreesWithPacket(
 
 /** Undefined where these tests do not know it either. */
 function truthOf(
-  { key, subject }: Question,
+  { key, subject }: Condition,
   seen: PacketOutcome & { readonly linkTo: (address: string) => string },
 ): boolean | undefined {
   if (subject.kind === 'out-interface') {

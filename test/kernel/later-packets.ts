@@ -23,14 +23,14 @@ function idOf({ protocol, sourcePort = 0, destinationPort = 0, icmp }: SentPacke
 }
 
 function isPlain({ packet, walks }: PacketOutcome): boolean {
-  const [{ fate, steps }] = walks
+  const [{ outcome, steps }] = walks
   if (packet.flags !== undefined || !mayBeAnswered(packet)) return false
-  if (fate.kind !== 'left' || !isLink(fate.outInterface) || walks.length > 1 || !isLink(packet.from)) return false
-  const isSameEnds = fate.packet.source === packet.source && fate.packet.destination === packet.destination
+  if (outcome.kind !== 'left' || !isLink(outcome.outInterface) || walks.length > 1 || !isLink(packet.from)) return false
+  const isSameEnds = outcome.packet.source === packet.source && outcome.packet.destination === packet.destination
   const isSamePorts =
-    fate.packet.sourcePort === packet.sourcePort &&
-    fate.packet.destinationPort === packet.destinationPort &&
-    fate.packet.icmp?.id === packet.icmp?.id
+    outcome.packet.sourcePort === packet.sourcePort &&
+    outcome.packet.destinationPort === packet.destinationPort &&
+    outcome.packet.icmp?.id === packet.icmp?.id
   const isTracked = !steps.some((step) => step.kind === 'rule' && /-j (NOTRACK|CT .*--notrack)/.test(step.rule))
   return isSameEnds && isSamePorts && isTracked
 }
@@ -48,12 +48,12 @@ function isLink(name: string): boolean {
 }
 
 function answerTo({ packet, walks }: PacketOutcome): SentPacket[] {
-  const [{ fate }] = walks
-  if (fate.kind !== 'left' || isEchoAnswer(packet)) return []
+  const [{ outcome }] = walks
+  if (outcome.kind !== 'left' || isEchoAnswer(packet)) return []
   const { source, sourcePort, destination, destinationPort, icmp } = packet
   return [
     {
-      from: fate.outInterface,
+      from: outcome.outInterface,
       protocol: packet.protocol,
       source: destination,
       destination: source,

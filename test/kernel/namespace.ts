@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process'
 import { existsSync, readdirSync } from 'node:fs'
 import { mustRun, runCommand } from './run-command'
 
-const folder = '/run/netns'
+const directory = '/run/netns'
 const prefix = 'portolan-'
 const names = new Set<string>()
 const children = new Set<ChildProcess>()
@@ -21,7 +21,7 @@ export function createNamespaces(labels: readonly string[]): string[] {
 }
 
 export function removeNamespaces(gone: readonly string[]): void {
-  const present = gone.filter((name) => existsSync(`${folder}/${name}`))
+  const present = gone.filter((name) => existsSync(`${directory}/${name}`))
   if (present.length > 0)
     runCommand(['ip', '-force', '-batch', '-'], present.map((name) => `netns delete ${name}\n`).join(''))
   for (const name of gone) names.delete(name)
@@ -40,8 +40,8 @@ export function endWithUs(child: ChildProcess): void {
 
 /** What a process that was killed outright left behind is removed by the next one. */
 function removeStale(): void {
-  if (!existsSync(folder)) return
-  const stale = readdirSync(folder).filter((name) => {
+  if (!existsSync(directory)) return
+  const stale = readdirSync(directory).filter((name) => {
     const pid = new RegExp(`^${prefix}(\\d+)-`).exec(name)?.[1]
     return pid !== undefined && !existsSync(`/proc/${pid}`)
   })

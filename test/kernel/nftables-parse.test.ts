@@ -23,9 +23,9 @@ import { createNamespaces, inside, removeNamespaces } from './namespace'
 import { findLacks, type Lacks } from './nftables-lacks'
 import { type CommandOutcome, mustRun, runCommand } from './run-command'
 
-const folder = new URL('../saves-nft/', import.meta.url)
+const directory = new URL('../saves-nft/', import.meta.url)
 const savesFolder = new URL('../saves/', import.meta.url)
-const names = readdirSync(folder).flatMap((file) => (file.endsWith('.nft') ? [file.slice(0, -4)] : []))
+const names = readdirSync(directory).flatMap((file) => (file.endsWith('.nft') ? [file.slice(0, -4)] : []))
 
 /** Tables of iptables-nft do not load as nft lists them; they come from the save that nft shows here. */
 const iptablesSaves: Readonly<Record<string, string>> = {
@@ -108,8 +108,8 @@ describeKernel('nftables parsers', () => {
       const save = read(`${name}.nft`)
       loadSave(name, save)
       if (process.env.PORTOLAN_UPDATE_SAVES === '1') {
-        writeFileSync(new URL(`${name}.nft`, folder), listShown())
-        writeFileSync(new URL(`${name}.json.txt`, folder), nft(['-j', 'list', 'ruleset']))
+        writeFileSync(new URL(`${name}.nft`, directory), listShown())
+        writeFileSync(new URL(`${name}.json.txt`, directory), nft(['-j', 'list', 'ruleset']))
         return
       }
       expect(withoutMoments(listShown())).toBe(withoutMoments(save))
@@ -120,7 +120,7 @@ describeKernel('nftables parsers', () => {
   })
 
   function read(file: string): string {
-    return readFileSync(new URL(file, folder), 'utf8')
+    return readFileSync(new URL(file, directory), 'utf8')
   }
 
   function loadSave(name: string, save: string): void {
@@ -231,7 +231,7 @@ describeKernel('nftables parsers', () => {
 })
 
 test('the page of test/saves-nft has one row for each ruleset', () => {
-  const rows = [...readFileSync(new URL('README.md', folder), 'utf8').matchAll(/^\| `([^`]+)\.nft`/gm)].map(
+  const rows = [...readFileSync(new URL('README.md', directory), 'utf8').matchAll(/^\| `([^`]+)\.nft`/gm)].map(
     (row) => row[1],
   )
   expect(rows.sort()).toEqual(names.sort())

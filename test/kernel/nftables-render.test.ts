@@ -25,7 +25,7 @@ describeKernel('kube-proxy tables', () => {
   afterAll(() => removeNamespaces([namespace]))
 
   /** What the kernel says against the table, undefined when it lists it as computed. */
-  function trouble(table: Table): string | undefined {
+  function problem(table: Table): string | undefined {
     const ruleset = rulesetOf([table])
     const loaded = loadRuleset(namespace, ruleset)
     if (!loaded.ok) return loaded.message
@@ -37,11 +37,11 @@ describeKernel('kube-proxy tables', () => {
   }
 
   test.each(layouts)('scenario G1 in layout %s', (layout) => {
-    expect(trouble(g1Table(layout))).toBeUndefined()
+    expect(problem(g1Table(layout))).toBeUndefined()
   })
 
   test.each(layouts)('the IPv6 scenario in layout %s', (layout) => {
-    expect(trouble(ipv6Table(layout))).toBeUndefined()
+    expect(problem(ipv6Table(layout))).toBeUndefined()
   })
 
   test('a script takes the place of the table that is there', () => {
@@ -59,17 +59,17 @@ describeKernel('kube-proxy tables', () => {
     for (let at = 0; at < caseCount; at++) {
       const sketch = randomCluster(seed + at, at % 2 === 0 ? 'ipv4' : 'ipv6')
       const layout = layouts[at % layouts.length] ?? '1.34'
-      if (trouble(tableOfSketch(sketch, layout)) !== undefined) expect.fail(explain(shrink(sketch, layout), layout))
+      if (problem(tableOfSketch(sketch, layout)) !== undefined) expect.fail(explain(shrink(sketch, layout), layout))
     }
   })
 
   function shrink(sketch: ClusterSketch, layout: Layout): ClusterSketch {
-    const smaller = smallerClusters(sketch).find((one) => trouble(tableOfSketch(one, layout)) !== undefined)
+    const smaller = smallerClusters(sketch).find((one) => problem(tableOfSketch(one, layout)) !== undefined)
     return smaller === undefined ? sketch : shrink(smaller, layout)
   }
 
   function explain(sketch: ClusterSketch, layout: Layout): string {
-    const found = trouble(tableOfSketch(sketch, layout))
+    const found = problem(tableOfSketch(sketch, layout))
     return `PORTOLAN_SEED=${sketch.seed}, layout ${layout}: ${found}\n${JSON.stringify(sketch)}`
   }
 })

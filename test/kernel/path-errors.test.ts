@@ -2,10 +2,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseIp } from '#base/ip'
 import type { GivenRules } from '#kube-proxy/path/path-context'
-import type { Walk, WalkInner } from '#model/path'
+import type { IcmpInnerPacket, PacketPath } from '#model/path'
 import { parseSave } from '#netfilter/iptables/parse-save'
 import { type ConntrackEntry, type ConntrackTuple, parseConntrackLines } from '#netfilter/trace/hooks/conntrack-entry'
-import { walk, web, world } from '../support/kube-proxy-path'
+import { context, walk, web } from '../support/kube-proxy-path'
 import { describeKernel } from './describe-kernel'
 import { captureErrors, type ErrorCapture, type SeenError } from './error-capture'
 import { createJourneyLab, type JourneyLab, type Label } from './path-lab'
@@ -65,18 +65,23 @@ describeKernel('errors between nodes', () => {
     return last
   }
 
-  function innerOf({ source, sourcePort = 0, destination, destinationPort = 0 }: ConntrackTuple): WalkInner {
+  function innerOf({ source, sourcePort = 0, destination, destinationPort = 0 }: ConntrackTuple): IcmpInnerPacket {
     const [from, to] = [parseIp(destination), parseIp(source)]
     if (from === undefined || to === undefined) throw new Error('a row has no address')
     return { protocol: 'UDP', source: from, sourcePort: destinationPort, destination: to, port: sourcePort }
   }
 
-  type Told = { readonly datapath: Datapath; readonly met: Met; readonly sender: string; readonly inner: WalkInner }
+  type Reported = {
+    readonly datapath: Datapath
+    readonly met: Met
+    readonly sender: string
+    readonly inner: IcmpInnerPacket
+  }
   type Kind = { readonly type: number; readonly code: number; readonly rulesets?: ReadonlyMap<string, GivenRules> }
 
-  function tell({ datapath, met, sender, inner }: Told, { type, code, rulesets }: Kind): Walk {
+  function tell({ datapath, met, sender, inner }: Reported, { type, code, rulesets }: Kind): PacketPath {
     const setting = { conntrack: met.tables, ...(rulesets !== undefined && { rulesets }) }
-    const one = world({ datapath, objects, setting })
+    const one = context({ datapath, objects, setting })
     const to = inner.source.words.flatMap((word) => [word >>> 24, (word >>> 16) & 255, (word >>> 8) & 255, word & 255])
     return walk(one, sender, to.slice(0, 4).join('.'), {
       protocol: 'ICMP',
@@ -87,7 +92,7 @@ describeKernel('errors between nodes', () => {
     })
   }
 
-  function expectSame({ request }: Walk, seen: readonly SeenError[]): void {
+  function expectSame({ request }: PacketPath, seen: readonly SeenError[]): void {
     expect(request.verdict.kind).toBe('allowed')
     const last = request.steps.at(-1)?.packet
     const [error] = seen
@@ -100,7 +105,7 @@ describeKernel('errors between nodes', () => {
 
   for (const datapath of ['iptables', 'nftables'] as const) {
     test(`${datapath}: port unreachable comes to each client as from where it sent to`, () => {
-      loadRules(lab, world({ datapath, objects }), datapath)
+      loadRules(lab, context({ datapath, objects }), datapath)
       const cases: readonly (Sent & { readonly way: readonly Node[] })[] = [
         { from: 'a', to: '10.244.2.30:5353', way: ['n1', 'n2'] },
         ...Array.from({ length: 2 }, () => ({ from: 'a', to: '10.96.0.54:53', way: ['n1', 'n2'] }) as const),
@@ -125,7 +130,7 @@ describeKernel('errors between nodes', () => {
     })
 
     test(`${datapath}: that its TTL is used up is told by a router whom no connection knows`, () => {
-      loadRules(lab, world({ datapath, objects }), datapath)
+      loadRules(lab, context({ datapath, objects }), datapath)
       for (let again = 0; again < 3; again++) {
         const met = sendOne({ from: 'a', to: '10.96.0.54:53', ttl: 2 })
         const row = met.tables.get('n1')?.at(-1)
@@ -140,7 +145,7 @@ describeKernel('errors between nodes', () => {
     })
 
     test(`${datapath}: about what a node does not track it gets as far as the rules for it let it`, () => {
-      loadRules(lab, world({ datapath, objects }), datapath)
+      loadRules(lab, context({ datapath, objects }), datapath)
       const raw = '*raw\n-A PREROUTING -p udp -j NOTRACK\nCOMMIT\n'
       lab.run('n1', ['iptables-restore', '--noflush'], raw)
       const { rulesets } = parseSave(lab.run('n1', ['iptables-save']), 'n1')

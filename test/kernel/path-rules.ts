@@ -3,7 +3,7 @@
 import { savedRuleset } from '#kube-proxy/iptables/render-iptables'
 import { nodeIptables } from '#kube-proxy/node/node-iptables'
 import { nodeNftables } from '#kube-proxy/node/node-nftables'
-import type { JourneyWorld } from '#kube-proxy/path/path-context'
+import type { PathContext } from '#kube-proxy/path/path-context'
 import { printSave } from '#netfilter/iptables/print-save'
 import { printList } from '#netfilter/nftables/print/print-list'
 import { rulesetOf } from '#netfilter/nftables/ruleset'
@@ -14,7 +14,7 @@ export const journeyNodes = ['n1', 'n2', 'n3'] as const
 export type Datapath = 'iptables' | 'nftables'
 
 /** In the place of whatever rules there were. */
-export function loadRules(lab: JourneyLab, { setting }: JourneyWorld, datapath: Datapath): void {
+export function loadRules(lab: JourneyLab, { setting }: PathContext, datapath: Datapath): void {
   const { cluster, slices, settings } = setting
   for (const node of journeyNodes) {
     const options = { family: 'ipv4', node, settings } as const

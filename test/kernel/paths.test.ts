@@ -1,11 +1,11 @@
 /** Journeys between kube-proxy nodes, held to the kernel: the packet goes, the answer returns, and both sockets see the ends that were told. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import type { JourneyWorld } from '#kube-proxy/path/path-context'
-import type { Walk } from '#model/path'
+import type { PathContext } from '#kube-proxy/path/path-context'
+import type { PacketPath } from '#model/path'
 import { parseSave } from '#netfilter/iptables/parse-save'
 import { type ConntrackTuple, parseConntrackLines } from '#netfilter/trace/hooks/conntrack-entry'
 import type { Raw } from '../policy/policy-objects'
-import { walk, web, world } from '../support/kube-proxy-path'
+import { context, walk, web } from '../support/kube-proxy-path'
 import { describeKernel } from './describe-kernel'
 import { createJourneyLab, type JourneyLab, type Label, type Seen } from './path-lab'
 import { loadRules, journeyNodes as nodes } from './path-rules'
@@ -49,7 +49,10 @@ describeKernel('journeys', () => {
   type Asked = { readonly from: Label; readonly source: string; readonly to: string; readonly entryNode?: string }
 
   /** The kernel's choice of a backend is the one that is followed. */
-  function go(one: JourneyWorld, { from, source, to, entryNode }: Asked): { readonly seen: Seen; readonly told: Walk } {
+  function go(
+    one: PathContext,
+    { from, source, to, entryNode }: Asked,
+  ): { readonly seen: Seen; readonly told: PacketPath } {
     port += 1
     for (const node of nodes) lab.run(node, ['sh', '-c', 'conntrack -F 2>/dev/null'])
     const [host = '', number = ''] = to.split(':')
@@ -84,7 +87,7 @@ describeKernel('journeys', () => {
     return entries.map(({ original, reply }) => `${node} ${tupleText(original)} / ${tupleText(reply)}`)
   }
 
-  function expectAgreement({ seen, told }: { readonly seen: Seen; readonly told: Walk }): void {
+  function expectAgreement({ seen, told }: { readonly seen: Seen; readonly told: PacketPath }): void {
     const { request, reply } = told
     expect(request.verdict.kind).toBe('allowed')
     if (seen.error !== undefined)
@@ -109,7 +112,7 @@ describeKernel('journeys', () => {
   for (const datapath of ['iptables', 'nftables'] as const) {
     test(`${datapath}: pods, ClusterIPs and node ports, and the rows that they leave`, () => {
       reset()
-      const one = world({ datapath, objects })
+      const one = context({ datapath, objects })
       loadRules(lab, one, datapath)
       const cases: readonly Asked[] = [
         { ...a, to: '10.244.1.20:8080' },
@@ -128,7 +131,7 @@ describeKernel('journeys', () => {
 
     test(`${datapath}: what is rejected is refused, and what is dropped waits in vain`, () => {
       reset()
-      const one = world({ datapath, objects })
+      const one = context({ datapath, objects })
       loadRules(lab, one, datapath)
       const rejected = go(one, { ...a, to: '10.96.0.51:80' })
       expect([rejected.told.request.verdict.kind, rejected.seen.error]).toEqual(['rejected', 'ECONNREFUSED'])
@@ -143,12 +146,12 @@ describeKernel('journeys', () => {
 
     test(`${datapath}: a client that was noted goes back where it went`, () => {
       reset()
-      const plain = world({ datapath, objects })
+      const plain = context({ datapath, objects })
       loadRules(lab, plain, datapath)
       const first = go(plain, { ...a, to: '10.96.0.53:80' })
       expectAgreement(first)
       const remembered = first.told.after.filter(({ table }) => table !== 'conntrack')
-      const later = world({ datapath, objects, setting: { remembered } })
+      const later = context({ datapath, objects, setting: { remembered } })
       for (let again = 0; again < 3; again++) {
         const { seen, told } = go(later, { ...a, to: '10.96.0.53:80' })
         expectAgreement({ seen, told })
@@ -159,14 +162,14 @@ describeKernel('journeys', () => {
 
   test('the rules of a real node take the place of the computed ones: a plugin’s masquerade is walked', () => {
     reset()
-    const plain = world({ datapath: 'iptables', objects })
+    const plain = context({ datapath: 'iptables', objects })
     loadRules(lab, plain, 'iptables')
     const plugin = '*nat\n-A POSTROUTING -s 10.244.0.0/16 ! -d 10.244.0.0/16 -j MASQUERADE\nCOMMIT\n'
     for (const node of nodes) lab.run(node, ['iptables-restore', '--noflush'], plugin)
     const rulesets = new Map(
       nodes.map((node) => [node, { rulesets: parseSave(lab.run(node, ['iptables-save']), node).rulesets }]),
     )
-    const real = world({ datapath: 'iptables', objects, setting: { rulesets } })
+    const real = context({ datapath: 'iptables', objects, setting: { rulesets } })
     const out = go(real, { ...a, to: '8.8.8.8:443' })
     expectAgreement(out)
     expect(out.told.findings).toEqual([])

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseIp } from '#base/ip'
 import type { Cluster } from '#model/cluster'
-import type { Party } from '#policy/evaluate/endpoint'
+import type { Endpoint } from '#policy/evaluate/endpoint'
 import { evaluate } from '#policy/evaluate/evaluate'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
@@ -22,7 +22,7 @@ import {
 import { describeKernel } from './describe-kernel'
 import { naivePolicyRules } from './naive-policy-rules'
 import { type PolicyLaboratory, type Probe, startLaboratory } from './policy-laboratory'
-import { runCases, type Trouble } from './run-cases'
+import { type Problem, runCases } from './run-cases'
 
 const probesOfCase = 160
 const packetCount = Number(process.env.PORTOLAN_FUZZ_PACKETS ?? 12_000)
@@ -40,7 +40,7 @@ function probesOf({ seed }: PolicySketch): readonly Probe[] {
   })
 }
 
-function partyOf(cluster: Cluster, address: string): Party {
+function endpointOf(cluster: Cluster, address: string): Endpoint {
   const node = cluster.nodes.get(nodeName)
   if (address === nodeIp && node !== undefined) return { kind: 'node', node }
   const pod = [...cluster.pods.values()].find(({ podIPs }) => podIPs.includes(address))
@@ -61,7 +61,7 @@ describeKernel('random policies', () => {
   })
   afterAll(() => laboratory?.close())
 
-  function check(sketch: PolicySketch): Trouble | undefined {
+  function check(sketch: PolicySketch): Problem | undefined {
     const cluster = clusterOfPolicies(sketch)
     const world = preparePolicies(cluster, { semantics: kubernetesSemantics })
     const script = naivePolicyRules(sketch)
@@ -71,8 +71,8 @@ describeKernel('random policies', () => {
     sent += probes.length
     for (const [at, probe] of probes.entries()) {
       const { protocol, port } = probe
-      const source = partyOf(cluster, probe.source)
-      const target = partyOf(cluster, probe.target)
+      const source = endpointOf(cluster, probe.source)
+      const target = endpointOf(cluster, probe.target)
       const answer = evaluate(world, { source, target, protocol, port })
       const result = results[at]
       count(`${protocol} ${result === 'open' ? 'open' : 'closed'}`)

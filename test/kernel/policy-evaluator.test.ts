@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { compilePolicy } from '#bpf/traffic-policy/compile-policy'
 import { evaluatePolicy } from '#bpf/traffic-policy/evaluate-policy'
-import { openPolicyDecider } from '#kernel/datapath/policy-evaluator'
+import { openKernelEvaluator } from '#kernel/datapath/policy-evaluator'
 import { arbitraryPacket, arbitrarySpec, policyOf } from '../random/arbitrary-traffic-policy'
 import { seedOfRun } from '../random/random'
 import { describeKernel } from './describe-kernel'
@@ -15,7 +15,7 @@ describeKernel('the kernel as a decider', () => {
       fc.property(arbitrarySpec, fc.array(arbitraryPacket, { minLength: 100, maxLength: 100 }), (spec, packets) => {
         const compilation = compilePolicy(policyOf(spec))
         if (compilation.kind === 'refused') return
-        const kernel = openPolicyDecider(compilation.compiled)
+        const kernel = openKernelEvaluator(compilation.compiled)
         try {
           for (const packet of packets) {
             const decided = kernel.decide(packet)

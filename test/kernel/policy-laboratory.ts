@@ -51,7 +51,7 @@ export type LaboratorySpec = {
 }
 
 export function startLaboratory({ nodeIp, ips, ports }: LaboratorySpec): PolicyLaboratory {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-policies-'))
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-policies-'))
   const node = createNode({
     links: ips.map((ip, at) => ({ name: `pod${at}`, addresses: [], routes: [`${ip}/32`] })),
     localAddresses: [`${nodeIp}/32`],
@@ -62,10 +62,10 @@ export function startLaboratory({ nodeIp, ips, ports }: LaboratorySpec): PolicyL
   const agents = new Map<string, Agent>()
   const namespaces = [node.namespace, ...node.links.map(({ peerNamespace }) => peerNamespace)]
   for (const [at, ip] of [nodeIp, ...ips].entries()) {
-    agents.set(ip, startAgent(folder, { name: `agent${at}`, namespace: namespaces[at] ?? '', ports }))
+    agents.set(ip, startAgent(directory, { name: `agent${at}`, namespace: namespaces[at] ?? '', ports }))
   }
   for (const { name } of agents.values()) {
-    waitUntil(`${name} listens`, () => existsSync(join(folder, `${name}-ready.json`)))
+    waitUntil(`${name} listens`, () => existsSync(join(directory, `${name}-ready.json`)))
   }
   const linkOf = (ip: string): string => `pod${ips.indexOf(ip)}`
   let job = 0
@@ -78,7 +78,7 @@ export function startLaboratory({ nodeIp, ips, ports }: LaboratorySpec): PolicyL
     send: (probes) => {
       job += 1
       const results = new Map<Probe, ProbeResult>()
-      sendSockets({ folder, agents, job }, probes, results)
+      sendSockets({ folder: directory, agents, job }, probes, results)
       sendFrames({ node, linkOf }, probes, results)
       return probes.map((probe) => results.get(probe) ?? 'not sent')
     },
@@ -88,7 +88,7 @@ export function startLaboratory({ nodeIp, ips, ports }: LaboratorySpec): PolicyL
         closeSync(pipe)
       }
       node.close()
-      rmSync(folder, { recursive: true, force: true })
+      rmSync(directory, { recursive: true, force: true })
     },
   }
 }
@@ -111,11 +111,11 @@ type Agent = { readonly name: string; readonly child: ChildProcess; readonly pip
 type AgentSpec = { readonly name: string; readonly namespace: string; readonly ports: readonly number[] }
 
 /** A named pipe is written to at once, while this process waits for the answers. */
-function startAgent(folder: string, { name, namespace, ports }: AgentSpec): Agent {
-  const path = join(folder, `${name}.pipe`)
+function startAgent(directory: string, { name, namespace, ports }: AgentSpec): Agent {
+  const path = join(directory, `${name}.pipe`)
   mustRun(['mkfifo', path])
   const pipe = openSync(path, constants.O_RDWR)
-  const [command = '', ...args] = inside(namespace, [process.execPath, program, folder, name, JSON.stringify(ports)])
+  const [command = '', ...args] = inside(namespace, [process.execPath, program, directory, name, JSON.stringify(ports)])
   const child = spawn(command, args, { stdio: [pipe, 'ignore', 'inherit'], env: toolEnvironment })
   endWithUs(child)
   return { name, child, pipe }
@@ -123,14 +123,18 @@ function startAgent(folder: string, { name, namespace, ports }: AgentSpec): Agen
 
 type Post = { readonly folder: string; readonly agents: ReadonlyMap<string, Agent>; readonly job: number }
 
-function sendSockets({ folder, agents, job }: Post, probes: readonly Probe[], results: Map<Probe, ProbeResult>): void {
+function sendSockets(
+  { folder: directory, agents, job }: Post,
+  probes: readonly Probe[],
+  results: Map<Probe, ProbeResult>,
+): void {
   const waiting: { readonly path: string; readonly own: readonly Probe[]; readonly name: string }[] = []
   for (const [ip, { name, pipe }] of agents) {
     const own = probes.filter(({ source, protocol }) => source === ip && protocol !== 'SCTP')
     if (own.length === 0) continue
     const sent = own.map(({ protocol, target, port }) => ({ protocol, address: target, port }))
     writeSync(pipe, `${JSON.stringify({ id: job, probes: sent })}\n`)
-    waiting.push({ path: join(folder, `${name}-${job}.json`), own, name })
+    waiting.push({ path: join(directory, `${name}-${job}.json`), own, name })
   }
   for (const { path, own, name } of waiting) {
     waitUntil(`${name} has tried ${own.length} connections`, () => existsSync(path), 30_000)

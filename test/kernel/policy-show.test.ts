@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { compilePolicy } from '#bpf/traffic-policy/compile-policy'
 import type { Captured } from '#cli/capture'
 import { readDatapath } from '#kernel/datapath/read-datapath'
-import { foldersOf } from '#kernel/datapath/tables'
+import { directoriesOf } from '#kernel/datapath/tables'
 import { parseCluster } from '#manifests/parse-cluster'
 import { runWords } from '../run-words'
 import { hostIp, hostIp6, type Lab, openLab, pings } from './datapath-lab'
@@ -36,13 +36,13 @@ spec:
 
 describeKernel('policy show', () => {
   let lab: Lab
-  let folder: string
+  let directory: string
   let file: string
 
   beforeAll(() => {
     lab = openLab()
-    folder = mkdtempSync(join(tmpdir(), 'portolan-show-'))
-    file = join(folder, 'objects.yaml')
+    directory = mkdtempSync(join(tmpdir(), 'portolan-show-'))
+    file = join(directory, 'objects.yaml')
     writeFileSync(file, objects(7))
     // Nothing is dropped, so that the answers come too and are counted.
     lab.datapath.setMode('audit')
@@ -50,7 +50,7 @@ describeKernel('policy show', () => {
   })
   afterAll(() => {
     lab.close()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
   })
 
   function publishObjects(text: string): void {
@@ -122,7 +122,7 @@ describeKernel('policy show', () => {
   })
 
   test('a snapshot whose pin was lost is bound, and cannot be read', () => {
-    const pins = foldersOf(lab.folder.path).snapshots
+    const pins = directoriesOf(lab.folder.path).snapshots
     mustRun(['sh', '-c', `rm -f ${pins}/*`])
     const reading = readDatapath({ folder: lab.folder.path })
     expect(reading.direction(lab.held.slot, 'egress')).toMatchObject({ bound: {}, counts: [] })

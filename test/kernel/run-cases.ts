@@ -3,12 +3,12 @@ import { expect } from 'vitest'
 import { seedOfRun } from '../random/random'
 
 /** What is not as computed, and how: read side by side. */
-export type Trouble = { readonly what: string; readonly shown: string }
+export type Problem = { readonly what: string; readonly shown: string }
 
 export type RandomCases<Sketch> = {
   readonly make: (seed: number) => Sketch
   /** Undefined: all is as computed. */
-  readonly check: (sketch: Sketch) => Trouble | undefined
+  readonly check: (sketch: Sketch) => Problem | undefined
   /** How many packets have been sent in all. */
   readonly sent: () => number
   readonly smaller: (sketch: Sketch) => readonly Sketch[]
@@ -23,9 +23,9 @@ export function runCases<Sketch>(cases: RandomCases<Sketch>, packetCount: number
   let count = 0
   for (; cases.sent() < packetCount; count++) {
     const sketch = cases.make(seed + count)
-    const trouble = cases.check(sketch)
-    if (trouble !== undefined) {
-      const smallest = shrink(cases, { sketch, trouble }, Date.now() + shrinkMilliseconds)
+    const problem = cases.check(sketch)
+    if (problem !== undefined) {
+      const smallest = shrink(cases, { sketch, trouble: problem }, Date.now() + shrinkMilliseconds)
       const head = `${smallest.trouble.what}; PORTOLAN_SEED=${seed + count} begins with this case, here made smaller:`
       expect.fail([head, cases.print(smallest.sketch), smallest.trouble.shown].join('\n'))
     }
@@ -34,14 +34,14 @@ export function runCases<Sketch>(cases: RandomCases<Sketch>, packetCount: number
   return { count }
 }
 
-type Found<Sketch> = { readonly sketch: Sketch; readonly trouble: Trouble }
+type Found<Sketch> = { readonly sketch: Sketch; readonly trouble: Problem }
 
 /** Only what fails in the same way is a smaller case of it. */
 function shrink<Sketch>(cases: RandomCases<Sketch>, found: Found<Sketch>, end: number): Found<Sketch> {
   for (const sketch of cases.smaller(found.sketch)) {
     if (Date.now() > end) return found
-    const trouble = cases.check(sketch)
-    if (trouble?.what === found.trouble.what) return shrink(cases, { sketch, trouble }, end)
+    const problem = cases.check(sketch)
+    if (problem?.what === found.trouble.what) return shrink(cases, { sketch, trouble: problem }, end)
   }
   return found
 }

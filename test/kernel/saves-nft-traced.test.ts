@@ -16,13 +16,13 @@ import { bySender } from './sent-packet'
 import { tracePackets } from './trace-packets'
 import { startTrace, type TraceReader } from './trace-reader'
 
-const folder = new URL('../saves-nft/', import.meta.url)
+const directory = new URL('../saves-nft/', import.meta.url)
 
 /**
  * Listings that `nft -f` takes back: those of iptables-nft hold `xt` statements, which it does not, and those of the
  * netdev family name devices that this node does not have.
  */
-const names = readdirSync(folder)
+const names = readdirSync(directory)
   .filter((name) => name.endsWith('.nft') && !/xt (match|target)|^table netdev/m.test(textOf(name)))
   .map((name) => name.replace(/\.nft$/, ''))
 
@@ -31,7 +31,7 @@ const names = readdirSync(folder)
  * stand in a rule, which the kernel's trace names.
  */
 function textOf(file: string): string {
-  const text = readFileSync(new URL(file, folder), 'utf8')
+  const text = readFileSync(new URL(file, directory), 'utf8')
   return text
     .replaceAll(/^.*\[invalid type\].*\n/gm, '')
     .replaceAll(/^.*(?:jump|goto) \{\n(?:\t{3}.*\n)*\t\t\}.*\n/gm, '')

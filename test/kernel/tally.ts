@@ -10,13 +10,13 @@ export function tallyPackets(tally: Tally, outcomes: readonly PacketOutcome[]): 
 }
 
 function kindsOf({ packet, walks }: PacketOutcome): readonly string[] {
-  const { fate } = walks.at(-1) ?? walks[0]
+  const { outcome } = walks.at(-1) ?? walks[0]
   const steps = walks.flatMap((walk) => walk.steps)
   const isRemembered = steps.some((step) => step.kind === 'rule' && /-m recent --rcheck/.test(step.rule))
-  const end = 'packet' in fate ? fate.packet : undefined
+  const end = 'packet' in outcome ? outcome.packet : undefined
   return [
     'packets',
-    fate.kind,
+    outcome.kind,
     ...(end !== undefined && end.destination !== packet.destination ? ['destination translated'] : []),
     ...(end !== undefined && end.source !== packet.source ? ['source translated'] : []),
     ...(walks.length > 1 ? ['came back on lo'] : []),

@@ -44,7 +44,7 @@ function traceChunk(node: KernelNode, reader: TraceReader, packets: readonly Sen
     const outcomes = packets.map((packet, index) => outcomeOf(packet, index, walks))
     // A packet may still be on its way while nothing is reported: what looks lost gets another look.
     const isWhole = outcomes.every(
-      (outcome) => outcome && (tries > 2 || outcome.walks.at(-1)?.fate.kind !== 'vanished'),
+      (outcome) => outcome && (tries > 2 || outcome.walks.at(-1)?.outcome.kind !== 'vanished'),
     )
     if (isWhole) return outcomes.flatMap((outcome, index) => (outcome ? [withError(outcome, errors[index])] : []))
     if (tries === 20) {
@@ -94,7 +94,7 @@ function outcomeOf(packet: SentPacket, index: number, walks: readonly Walk[]): P
   const walk = walks[first]
   if (walk === undefined) return undefined
   const back =
-    walk.fate.kind === 'left' && walk.fate.outInterface === 'lo' ? returnOf(walk, walks.slice(first)) : undefined
+    walk.outcome.kind === 'left' && walk.outcome.outInterface === 'lo' ? returnOf(walk, walks.slice(first)) : undefined
   return { packet, walks: back ? [walk, back] : [walk] }
 }
 

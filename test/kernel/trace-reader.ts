@@ -67,8 +67,8 @@ const watchRules = `table inet ${watchTable} {
 
 export function startTrace(node: KernelNode): TraceReader {
   mustRun(inside(node.namespace, ['nft', '-f', '-']), watchRules)
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-trace-'))
-  const file = join(folder, 'events')
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-trace-'))
+  const file = join(directory, 'events')
   const output = openSync(file, 'a')
   const [program = '', ...args] = inside(node.namespace, ['nft', '-n', '-a', 'monitor', 'trace'])
   const child = spawn(program, args, { stdio: ['ignore', output, output], env: toolEnvironment })
@@ -76,7 +76,7 @@ export function startTrace(node: KernelNode): TraceReader {
   const close = () => {
     child.kill('SIGKILL')
     closeSync(output)
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
   }
   waitUntilListening(child)
   const read = (): Walk[] => {

@@ -13,17 +13,17 @@ export type NumberedPacket = { readonly packet: SentPacket; readonly id: number 
 
 /** One tcpreplay for each run of packets from the same link, so that all packets arrive in the order given. */
 export function sendFromWire(node: KernelNode, packets: readonly NumberedPacket[]): void {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-wire-'))
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-wire-'))
   try {
     for (const run of runsByLink(packets)) {
       const link = linkNamed(node, run[0]?.packet.from ?? '')
       const ends = { sourceMac: link.peerMac, destinationMac: link.mac }
-      const file = join(folder, 'frames.pcap')
+      const file = join(directory, 'frames.pcap')
       writeFileSync(file, printPcap(run.map(({ packet, id }) => buildFrame(packet, id, ends))))
       mustRun(inside(link.peerNamespace, ['tcpreplay', '--quiet', '--topspeed', '--intf1=peer', file]))
     }
   } finally {
-    rmSync(folder, { recursive: true })
+    rmSync(directory, { recursive: true })
   }
 }
 

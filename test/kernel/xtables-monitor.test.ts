@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { parseSave } from '#netfilter/iptables/parse-save'
-import { walkEveryPath } from '#netfilter/trace/trace-ruleset'
+import { traceAllBranches } from '#netfilter/trace/trace-ruleset'
 import { layoutSpec, nodeAddresses } from '../random/node-layout'
 import { traceInputOf } from '../random/random-packets'
 import { describeKernel } from './describe-kernel'
@@ -54,7 +54,7 @@ describeKernel('xtables-monitor --trace', () => {
         const lines = printed.find(({ id }) => id === index + 1)?.lines
         const input = traceInputOf(packet, { rulesets: [ruleset], nodeIps: nodeAddresses.ipv4 })
         // Places in a chain are not printed.
-        const ours = walkEveryPath(input).map((path) =>
+        const ours = traceAllBranches(input).map((path) =>
           linesOfPath(path, ruleset).map((line) => line.replace(/\[\d+\]/, '')),
         )
         expect(ours).toContainEqual(lines)

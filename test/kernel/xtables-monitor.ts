@@ -15,8 +15,8 @@ export type XtablesMonitor = { readonly read: () => readonly PrintedWalk[]; read
 
 /** It prints rules as they are when it starts, so those must be there before. */
 export function startXtablesMonitor(node: KernelNode): XtablesMonitor {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-monitor-'))
-  const file = join(folder, 'events')
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-monitor-'))
+  const file = join(directory, 'events')
   const output = openSync(file, 'a')
   const [program = '', ...args] = inside(node.namespace, ['xtables-nft-multi', 'xtables-monitor', '--trace'])
   const child = spawn(program, args, { stdio: ['ignore', output, output], env: toolEnvironment })
@@ -30,7 +30,7 @@ export function startXtablesMonitor(node: KernelNode): XtablesMonitor {
     close: () => {
       child.kill('SIGKILL')
       closeSync(output)
-      rmSync(folder, { recursive: true, force: true })
+      rmSync(directory, { recursive: true, force: true })
     },
   }
 }

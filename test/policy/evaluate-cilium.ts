@@ -2,7 +2,7 @@
 import type { Finding } from '#base/finding'
 import { parseIp } from '#base/ip'
 import { labelSet, reservedLabel } from '#cilium/identities/label'
-import { endpointPolicyMap, type PolicyEndpoint, policyMaker } from '#cilium/policy/map/endpoint-map'
+import { createPolicyMapBuilder, endpointPolicyMap, type PolicyEndpoint } from '#cilium/policy/map/endpoint-map'
 import type { PolicyEntry } from '#cilium/policy/map/policy-entry'
 import type { CiliumOptions } from '#cilium/policy/options'
 import { labelsOfPod } from '#cilium/policy/peer-identities'
@@ -11,11 +11,11 @@ import { parseCluster } from '#manifests/parse-cluster'
 import type { Cluster } from '#model/cluster'
 import { namedPorts } from '#model/pod'
 import { decide } from '#policy/evaluate/decide'
-import type { Party } from '#policy/evaluate/endpoint'
-import { commonFamily, nearnessOf } from '#policy/evaluate/endpoint-facts'
+import type { Endpoint } from '#policy/evaluate/endpoint'
+import { commonFamily, localityOf } from '#policy/evaluate/endpoint-facts'
 import { evaluate } from '#policy/evaluate/evaluate'
-import { classOf, type PolicyWorld, partyOfIp, preparePolicies } from '#policy/evaluate/prepare-policies'
-import type { DirectionAnswer } from '#policy/evaluate/result'
+import { classOf, endpointOfIp, type PolicyIndex, preparePolicies } from '#policy/evaluate/prepare-policies'
+import type { DirectionResult } from '#policy/evaluate/result'
 import type { Direction, PolicyProtocol } from '#policy/rules/policy-rule'
 import { namespace, node, pod, type Raw } from './policy-objects'
 
@@ -69,15 +69,15 @@ export function ccnp(name: string, spec: Raw): Raw {
 export type CiliumAsked = {
   readonly cluster: Cluster
   readonly semantics: CiliumSemantics
-  readonly world: PolicyWorld
+  readonly world: PolicyIndex
   readonly findings: readonly Finding[]
   /** Of one direction: `allowed`, `unknown`, or the number of the drop reason. */
   readonly at: (direction: Direction, source: string, target: string, connection: string) => string
-  readonly answer: (direction: Direction, source: string, target: string, connection: string) => DirectionAnswer
+  readonly answer: (direction: Direction, source: string, target: string, connection: string) => DirectionResult
   /** `Allow Ingress 1001 8080/TCP`, sorted. */
   readonly map: (endpoint: string) => readonly string[]
   readonly entries: (endpoint: string) => readonly PolicyEntry[]
-  readonly party: (name: string) => Party
+  readonly endpoint: (name: string) => Endpoint
 }
 
 export function askCilium(objects: readonly Raw[], options: CiliumOptions = {}): CiliumAsked {
@@ -85,10 +85,10 @@ export function askCilium(objects: readonly Raw[], options: CiliumOptions = {}):
   const { value: cluster, findings } = parseCluster(text, 'f.json')
   const semantics = ciliumSemantics(cluster, options)
   const world = preparePolicies(cluster, { semantics })
-  const party = (name: string): Party => findParty(world, names[name] ?? name)
+  const member = (name: string): Endpoint => findParty(world, names[name] ?? name)
   const answer: CiliumAsked['answer'] = (direction, source, target, connection) => {
     const [protocol = '', port, code] = connection.split(' ')
-    const [from, to] = [party(source), party(target)]
+    const [from, to] = [member(source), member(target)]
     const found = evaluate(world, {
       source: from,
       target: to,
@@ -106,16 +106,29 @@ export function askCilium(objects: readonly Raw[], options: CiliumOptions = {}):
     return decision === 'denied' ? (drop ?? 'denied') : decision
   }
   const entries = (endpoint: string): readonly PolicyEntry[] =>
-    endpointPolicyMap(policyMaker(semantics.identities, world.policies), endpointOf(semantics, party(endpoint))).entries
+    endpointPolicyMap(
+      createPolicyMapBuilder(semantics.identities, world.policies),
+      endpointOf(semantics, member(endpoint)),
+    ).entries
   const map = (endpoint: string): readonly string[] => entries(endpoint).map(printEntry).sort()
-  return { cluster, semantics, world, findings: [...findings, ...semantics.findings], at, answer, map, entries, party }
+  return {
+    cluster,
+    semantics,
+    world,
+    findings: [...findings, ...semantics.findings],
+    at,
+    answer,
+    map,
+    entries,
+    endpoint: member,
+  }
 }
 
-function endpointOf({ identities }: CiliumSemantics, party: Party): PolicyEndpoint {
-  if (party.kind === 'pod' && !party.pod.hostNetwork) {
-    return { kind: 'endpoints', labels: labelsOfPod(identities, party.pod), ports: namedPorts(party.pod) }
+function endpointOf({ identities }: CiliumSemantics, endpoint: Endpoint): PolicyEndpoint {
+  if (endpoint.kind === 'pod' && !endpoint.pod.hostNetwork) {
+    return { kind: 'endpoints', labels: labelsOfPod(identities, endpoint.pod), ports: namedPorts(endpoint.pod) }
   }
-  const labels = party.kind === 'node' ? Object.entries(party.node.meta.labels) : []
+  const labels = endpoint.kind === 'node' ? Object.entries(endpoint.node.meta.labels) : []
   const own = labels.map(([key, value]) => ({ source: 'k8s', key, value }))
   return { kind: 'host', labels: labelSet([...own, reservedLabel('host')]), ports: [] }
 }
@@ -129,7 +142,7 @@ type FastQuestion = {
 /** The fast way must say the same. */
 function checkFastWay(
   { world, cluster }: Pick<CiliumAsked, 'world' | 'cluster'>,
-  { from, to }: { readonly from: Party; readonly to: Party },
+  { from, to }: { readonly from: Endpoint; readonly to: Endpoint },
   { protocol, port, found }: FastQuestion,
 ): void {
   const family = commonFamily(cluster, from, to)
@@ -138,16 +151,16 @@ function checkFastWay(
     target: classOf(world, to, family).id,
     protocol,
     port: Number(port ?? (protocol === 'ICMP' ? 8 : protocol === 'ICMPv6' ? 128 : 0)),
-    nearness: nearnessOf(from, to),
+    locality: localityOf(from, to),
   })
   const told = found.allowed === null ? 'unknown' : found.allowed ? 'allowed' : 'denied'
   if (fast !== told) throw new Error(`decide says ${fast}, and evaluate ${told}`)
 }
 
-function findParty(world: PolicyWorld, name: string): Party {
+function findParty(world: PolicyIndex, name: string): Endpoint {
   const { cluster } = world
   const ip = parseIp(name)
-  if (ip !== undefined) return partyOfIp(world, ip)
+  if (ip !== undefined) return endpointOfIp(world, ip)
   const found = cluster.pods.get(name)
   if (found !== undefined) return { kind: 'pod', pod: found }
   const onNode = cluster.nodes.get(name)

@@ -4,23 +4,23 @@ import { parseIp } from '#base/ip'
 import { parseCluster } from '#manifests/parse-cluster'
 import type { Cluster } from '#model/cluster'
 import { decide } from '#policy/evaluate/decide'
-import type { Party } from '#policy/evaluate/endpoint'
-import { commonFamily, nearnessOf } from '#policy/evaluate/endpoint-facts'
+import type { Endpoint } from '#policy/evaluate/endpoint'
+import { commonFamily, localityOf } from '#policy/evaluate/endpoint-facts'
 import { evaluate } from '#policy/evaluate/evaluate'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
-import { classOf, type PolicyWorld, preparePolicies } from '#policy/evaluate/prepare-policies'
-import type { DirectionAnswer, PolicyAnswer } from '#policy/evaluate/result'
+import { classOf, type PolicyIndex, preparePolicies } from '#policy/evaluate/prepare-policies'
+import type { DirectionResult, PolicyResult } from '#policy/evaluate/result'
 import type { PolicyProtocol } from '#policy/rules/policy-rule'
 import type { Raw } from './policy-objects'
 
 export type Asked = {
-  readonly world: PolicyWorld
+  readonly world: PolicyIndex
   readonly cluster: Cluster
   readonly findings: readonly Finding[]
-  readonly answer: (source: string, target: string, connection: string) => PolicyAnswer
+  readonly answer: (source: string, target: string, connection: string) => PolicyResult
   /** `yes`, `no` or `unknown`, the same from the explaining and from the fast way. */
   readonly may: (source: string, target: string, connection: string) => 'yes' | 'no' | 'unknown'
-  readonly party: (name: string) => Party
+  readonly endpoint: (name: string) => Endpoint
 }
 
 export function askPolicies(objects: readonly Raw[]): Asked {
@@ -28,13 +28,13 @@ export function askPolicies(objects: readonly Raw[]): Asked {
   const text = JSON.stringify({ apiVersion: 'v1', kind: 'List', items })
   const { value: cluster, findings } = parseCluster(text, 'f.json')
   const world = preparePolicies(cluster, { semantics: kubernetesSemantics })
-  const party = (name: string): Party => findParty(cluster, name)
+  const endpoint = (name: string): Endpoint => findParty(cluster, name)
   const answer: Asked['answer'] = (source, target, connection) => {
     const [protocol = '', port] = connection.split(' ')
     const rest = port === undefined ? {} : { port: Number(port) }
     return evaluate(world, {
-      source: party(source),
-      target: party(target),
+      source: endpoint(source),
+      target: endpoint(target),
       protocol: protocol as PolicyProtocol,
       ...rest,
     })
@@ -42,24 +42,24 @@ export function askPolicies(objects: readonly Raw[]): Asked {
   const may: Asked['may'] = (source, target, connection) => {
     const { allowed } = answer(source, target, connection)
     const [protocol = '', port = '0'] = connection.split(' ')
-    const [from, to] = [party(source), party(target)]
+    const [from, to] = [endpoint(source), endpoint(target)]
     const family = commonFamily(cluster, from, to)
     const fast = decide(world, {
       source: classOf(world, from, family).id,
       target: classOf(world, to, family).id,
       protocol: protocol as PolicyProtocol,
       port: Number(port),
-      nearness: nearnessOf(from, to),
+      locality: localityOf(from, to),
     })
     const told = allowed === null ? 'unknown' : allowed ? 'allowed' : 'denied'
     const isEnded = [from, to].some(({ kind }) => kind === 'pod') && told === 'denied'
     if (!isEnded && fast !== told) throw new Error(`decide says ${fast}, and evaluate ${told}`)
     return allowed === null ? 'unknown' : allowed ? 'yes' : 'no'
   }
-  return { world, cluster, findings, answer, may, party }
+  return { world, cluster, findings, answer, may, endpoint }
 }
 
-function findParty(cluster: Cluster, name: string): Party {
+function findParty(cluster: Cluster, name: string): Endpoint {
   const ip = parseIp(name)
   if (ip !== undefined) return { kind: 'address', ip }
   const pod = cluster.pods.get(name)
@@ -69,6 +69,6 @@ function findParty(cluster: Cluster, name: string): Party {
   return { kind: 'node', node }
 }
 
-export function sentencesOf({ because }: DirectionAnswer): string {
+export function sentencesOf({ because }: DirectionResult): string {
   return because.map(({ sentence }) => sentence).join('\n')
 }

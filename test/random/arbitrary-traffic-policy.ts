@@ -4,7 +4,12 @@ import { type Ip, parseIp } from '#base/ip'
 import { type EntryProtocol, pathClasses } from '#bpf/traffic-policy/entry'
 import type { PolicyPacket } from '#bpf/traffic-policy/policy-packet'
 import type { TrafficPolicy } from '#model/traffic-policy'
-import { pathWords, type TrafficMatch, type TrafficPolicySpec, type TrafficRule } from '#model/traffic-policy-schema'
+import {
+  pathClassNames,
+  type TrafficMatch,
+  type TrafficPolicySpec,
+  type TrafficRule,
+} from '#model/traffic-policy-schema'
 
 const networks = {
   IPv4: ['0.0.0.0/0', '10.0.0.0/8', '10.0.0.0/24', '10.0.0.4/30', '10.0.0.5/32', '10.1.0.0/16', '203.0.113.0/24'],
@@ -36,7 +41,7 @@ const match: fc.Arbitrary<TrafficMatch> = fc.constantFrom(...families).chain((ip
   const cidrs = fc.uniqueArray(fc.constantFrom<string>(...networks[ipFamily]), { maxLength: 3 })
   const [, , , icmpOf] = protocols[ipFamily]
   const base = {
-    paths: fc.uniqueArray(fc.constantFrom(...pathWords), { maxLength: 2 }),
+    paths: fc.uniqueArray(fc.constantFrom(...pathClassNames), { maxLength: 2 }),
     sources: cidrs,
     destinations: cidrs,
   }

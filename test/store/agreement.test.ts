@@ -1,11 +1,11 @@
 /** The SQL decides as the pure functions do: holders of random histories, rows of random filters, keys of random flows. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { chooseHolder } from '#flows/choose-ip-owner'
+import { chooseIpOwner } from '#flows/choose-ip-owner'
 import type { FlowCondition, FlowFilter } from '#flows/filter'
 import type { IncomingFlow, StoredFlow } from '#flows/flow'
 import { flowKeyText } from '#flows/flow-key'
-import type { Holder, HolderAnswer, PodHolder, ServiceHolder } from '#flows/ip-owner'
+import type { IpOwner, IpOwnerResult, PodIpOwner, ServiceIpOwner } from '#flows/ip-owner'
 import { matchesFlow } from '#flows/matches-flow'
 import { arrayText, type Engine } from '#store/engines/engine'
 import { describeStores } from './describe-stores'
@@ -18,7 +18,7 @@ const filters = 150
 const moment = fc.integer({ min: -6, max: 6 }).map((step) => noon + step * second)
 const name = fc.constantFrom('a', 'b', 'c')
 
-const podHolder: fc.Arbitrary<PodHolder> = fc
+const podIpOwner: fc.Arbitrary<PodIpOwner> = fc
   .record({
     namespace: fc.constantFrom('shop', 'cache'),
     name,
@@ -36,10 +36,10 @@ const podHolder: fc.Arbitrary<PodHolder> = fc
     workload: null,
     isDead: death !== null,
     diedAt: death?.diedAt ?? null,
-    deathReason: (death?.reason ?? null) as PodHolder['deathReason'],
+    deathReason: (death?.reason ?? null) as PodIpOwner['deathReason'],
   }))
 
-const serviceHolder: fc.Arbitrary<ServiceHolder> = fc
+const serviceIpOwner: fc.Arbitrary<ServiceIpOwner> = fc
   .record({
     namespace: fc.constantFrom('shop', 'cache'),
     name,
@@ -48,21 +48,21 @@ const serviceHolder: fc.Arbitrary<ServiceHolder> = fc
     lastSeen: moment,
     diedAt: fc.option(moment),
   })
-  .map((service) => ({ ...service, kind: 'service', uid: null, isDead: service.diedAt !== null }) as ServiceHolder)
+  .map((service) => ({ ...service, kind: 'service', uid: null, isDead: service.diedAt !== null }) as ServiceIpOwner)
 
 const history = fc
-  .array(fc.oneof({ weight: 3, arbitrary: podHolder }, { weight: 1, arbitrary: serviceHolder }), { maxLength: 7 })
+  .array(fc.oneof({ weight: 3, arbitrary: podIpOwner }, { weight: 1, arbitrary: serviceIpOwner }), { maxLength: 7 })
   .map((holders) => holders.map((holder, index) => ({ ...holder, uid: `u${index}` })))
 
 /** Written past the store's own rules, so that every history there could be is tried. */
-async function write(engine: Engine, holders: readonly Holder[], address: string): Promise<void> {
+async function write(engine: Engine, holders: readonly IpOwner[], address: string): Promise<void> {
   for (const holder of holders)
     await (holder.kind === 'pod' ? writePod : writeService)(engine, holder as never, address)
 }
 
 const time = (parameter: number): string => `(timestamptz 'epoch' + $${parameter}::int8 * interval '1 microsecond')`
 
-async function writePod(engine: Engine, pod: PodHolder, address: string): Promise<void> {
+async function writePod(engine: Engine, pod: PodIpOwner, address: string): Promise<void> {
   const isTold = pod.deathReason === 'marked' || pod.deathReason === 'replaced'
   const until = isTold ? Math.max(pod.lastSeen ?? 0, pod.diedAt ?? 0) : pod.lastSeen
   await engine.query({
@@ -89,7 +89,7 @@ async function writePod(engine: Engine, pod: PodHolder, address: string): Promis
   })
 }
 
-async function writeService(engine: Engine, service: ServiceHolder, address: string): Promise<void> {
+async function writeService(engine: Engine, service: ServiceIpOwner, address: string): Promise<void> {
   const isPort = service.addressKind === 'node-port'
   const columns = 'namespace, name, uid, created_at, last_seen, is_dead, died_at'
   await engine.query({
@@ -117,7 +117,7 @@ async function writeService(engine: Engine, service: ServiceHolder, address: str
   })
 }
 
-function summary(answer: HolderAnswer): unknown {
+function summary(answer: IpOwnerResult): unknown {
   if (answer.kind === 'resolved') return ['resolved', answer.peerKind, answer.holder.uid]
   return answer.kind === 'rejected' ? ['rejected', answer.reason, answer.nearest.uid] : ['never-held']
 }
@@ -129,7 +129,7 @@ function outcomeOf(flow: StoredFlow | undefined): unknown {
     : [flow?.outcome?.kind]
 }
 
-function expectedOutcome(answer: HolderAnswer): unknown {
+function expectedOutcome(answer: IpOwnerResult): unknown {
   if (answer.kind !== 'rejected') return summary(answer)
   return ['rejected', answer.reason, `${answer.nearest.namespace}/${answer.nearest.name}`]
 }
@@ -152,9 +152,9 @@ describeStores('the SQL agrees with the pure functions', (opened) => {
       const own = holders.filter((holder) => holder.kind === 'pod' || holder.addressKind !== 'node-port')
       const moment = moments[index % moments.length] ?? noon
       const plain = await store.holderAt(address(index), moment)
-      expect([index, summary(plain)]).toEqual([index, summary(chooseHolder(own, moment))])
+      expect([index, summary(plain)]).toEqual([index, summary(chooseIpOwner(own, moment))])
       const withPorts = await store.holderAt(address(index), moment, { protocol: 'tcp', port: 5432 })
-      expect([index, kindOf(withPorts)]).toEqual([index, kindOf(chooseHolder([...own, ...ports], moment))])
+      expect([index, kindOf(withPorts)]).toEqual([index, kindOf(chooseIpOwner([...own, ...ports], moment))])
     }
     for (const moment of moments) {
       const rows = given.map((_, index) =>
@@ -166,7 +166,7 @@ describeStores('the SQL agrees with the pure functions', (opened) => {
     for (const [index, holders] of given.entries()) {
       const own = holders.filter((holder) => holder.kind === 'pod' || holder.addressKind !== 'node-port')
       for (const moment of moments) {
-        const answer = chooseHolder(own, moment)
+        const answer = chooseIpOwner(own, moment)
         expect([index, moment, outcomeOf(flows.get(`${address(index)} ${moment}`))]).toEqual([
           index,
           moment,
@@ -205,7 +205,7 @@ describeStores('the SQL agrees with the pure functions', (opened) => {
 })
 
 /** Node ports of every history are in play, so which of them is the one is not compared, only that it is one. */
-function kindOf(answer: HolderAnswer): unknown {
+function kindOf(answer: IpOwnerResult): unknown {
   return answer.kind === 'resolved' && answer.peerKind === 'service' ? 'service' : summary(answer)
 }
 

@@ -15,9 +15,9 @@ import { describePostgres, describeStores } from './describe-stores'
 import { allFlows, day, egress, ingest, noon, putPod, putService } from './fixtures'
 import { createDatabase } from './shared-postgres'
 
-const folder = mkdtempSync(join(tmpdir(), 'portolan-backup-'))
-afterAll(() => rmSync(folder, { recursive: true }))
-const file = join(folder, 'portolan.backup')
+const directory = mkdtempSync(join(tmpdir(), 'portolan-backup-'))
+afterAll(() => rmSync(directory, { recursive: true }))
+const file = join(directory, 'portolan.backup')
 const save = (lines: string[]) => writeFileSync(file, gzipSync(`${lines.join('\n')}\n`))
 
 async function fill(store: Store) {
@@ -125,7 +125,7 @@ describePostgres('backup commands, PostgreSQL', (opened) => {
     expect(await allFlows(opened().store)).toEqual(await allFlows(broker.store))
 
     const whole = readFileSync(file)
-    const data = join(folder, 'data')
+    const data = join(directory, 'data')
     for (const [bytes, reason] of [
       [whole.subarray(0, 2000), 'truncated'],
       [whole.subarray(0, -1), 'truncated'],

@@ -1,6 +1,6 @@
 /** Flows added up for policies: fewer rows where there may be, and the same policies. */
 import { expect, test } from 'vitest'
-import { gatherFlows, startGathering } from '#analysis/generate/gather-flows'
+import { createFlowCollector, gatherFlows } from '#analysis/generate/gather-flows'
 import { generatePolicies } from '#analysis/generate/generate-policies'
 import { emptyDirectory } from '#flows/directory'
 import { everyFlow, type FlowFilter } from '#flows/filter'
@@ -54,7 +54,7 @@ async function rowsOf(pages: AsyncIterable<readonly StoredFlow[]>): Promise<read
 }
 
 function policiesOf(rows: readonly StoredFlow[]): readonly string[] {
-  const gathering = gatherFlows(startGathering(emptyDirectory), rows)
+  const gathering = gatherFlows(createFlowCollector(emptyDirectory), rows)
   return generatePolicies(gathering, { kind: 'networkpolicy', choice: {} }).policies.map(({ text }) => text)
 }
 

@@ -18,21 +18,21 @@ import { lockDirectory } from '#store/engines/directory-lock'
 import { openStore } from '#store/open-store'
 import { allFlows, egress, ingest, noon } from './fixtures'
 
-const folder = mkdtempSync(join(tmpdir(), 'portolan-store-'))
-afterAll(() => rmSync(folder, { recursive: true, force: true }))
+const dir = mkdtempSync(join(tmpdir(), 'portolan-store-'))
+afterAll(() => rmSync(dir, { recursive: true, force: true }))
 
 test('a second opener is refused and told who has it; after the first has closed, everything is there', async () => {
-  const data = join(folder, 'flows')
+  const data = join(dir, 'flows')
   const store = await openStore({ data })
   await ingest(store, [egress('8.8.8.8', noon)])
   const refusal = await openStore({ data }).catch((error: unknown) => error)
   expect(refusal).toMatchObject({ code: 'data-directory-locked' })
   expect(String(refusal)).toContain(`process ${process.pid} on ${hostname()}`)
   expect(String(refusal)).toContain(data)
-  const link = join(folder, 'link')
+  const link = join(dir, 'link')
   symlinkSync(data, link)
   await expect(openStore({ data: link })).rejects.toMatchObject({ code: 'data-directory-locked' })
-  expect(readdirSync(folder)).toEqual(['flows', 'link'])
+  expect(readdirSync(dir)).toEqual(['flows', 'link'])
   await store.close()
   // As after a backup tool that copies only files.
   execFileSync('find', [data, '-type', 'd', '-empty', '-delete'])
@@ -42,7 +42,7 @@ test('a second opener is refused and told who has it; after the first has closed
 })
 
 test.runIf(process.platform === 'linux')('the lock holds without its file, and ends with a killed container', () => {
-  const data = mkdtempSync(join(folder, 'kernel-'))
+  const data = mkdtempSync(join(dir, 'kernel-'))
   const file = join(data, 'portolan.lock')
   const lock = lockDirectory(data)
   const owner = JSON.parse(readFileSync(file, 'utf8'))
@@ -56,12 +56,12 @@ test.runIf(process.platform === 'linux')('the lock holds without its file, and e
 })
 
 test('a link to a missing volume does not start an empty database', async () => {
-  symlinkSync(join(folder, 'unmounted'), join(folder, 'dangling'))
-  await expect(openStore({ data: join(folder, 'dangling') })).rejects.toMatchObject({ code: 'database-refused' })
+  symlinkSync(join(dir, 'unmounted'), join(dir, 'dangling'))
+  await expect(openStore({ data: join(dir, 'dangling') })).rejects.toMatchObject({ code: 'database-refused' })
 })
 
 test('the lock of a process that is no more is taken over, that of one that lives never', async () => {
-  const data = join(folder, 'stale')
+  const data = join(dir, 'stale')
   const sleeper = spawn('sleep', ['600'])
   const pid = sleeper.pid ?? 0
   writeFileSync(`${data}.lock`, JSON.stringify({ pid, started: '', host: hostname() }))
@@ -73,14 +73,14 @@ test('the lock of a process that is no more is taken over, that of one that live
 })
 
 test('a lock of this very number, of a process that started at another time, is stale: containers begin at 1', () => {
-  const data = join(folder, 'container')
+  const data = join(dir, 'container')
   mkdirSync(data)
   writeFileSync(join(data, 'portolan.lock'), JSON.stringify({ pid: process.pid, started: '1', host: hostname() }))
   expect(() => lockDirectory(data).release()).not.toThrow()
 })
 
 test('an interrupted first start is repeated, but a damaged database is set aside only on request', async () => {
-  const data = join(folder, 'broken')
+  const data = join(dir, 'broken')
   mkdirSync(join(data, 'base'), { recursive: true })
   writeFileSync(join(data, 'portolan.initializing'), '')
   const store = await openStore({ data })
@@ -97,7 +97,7 @@ test('an interrupted first start is repeated, but a damaged database is set asid
 })
 
 test('what is not ours is neither written to nor moved aside', async () => {
-  const foreign = join(folder, 'foreign')
+  const foreign = join(dir, 'foreign')
   const holdings: Readonly<Record<string, readonly string[]>> = {
     letters: ['letter.txt'],
     kustomize: ['base/deployment.yaml', 'overlays/shop/kustomization.yaml'],

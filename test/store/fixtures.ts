@@ -2,7 +2,7 @@
 import { everyFlow } from '#flows/filter'
 import type { IncomingFlow, StoredFlow } from '#flows/flow'
 import { type Instant, parseInstant } from '#flows/instant'
-import type { FlowBatch, IngestAnswer, PodPost, ServicePost, Store, StoredPod } from '#store/store'
+import type { FlowBatch, IngestResult, PodPost, ServicePost, Store, StoredPod } from '#store/store'
 
 export function at(text: string): Instant {
   const instant = parseInstant(text.length === 10 ? `${text}T00:00:00` : text)
@@ -64,7 +64,7 @@ export function ingest(
   store: Store,
   rows: readonly IncomingFlow[],
   more: Partial<FlowBatch> = {},
-): Promise<IngestAnswer> {
+): Promise<IngestResult> {
   return store.ingest({ rows, now: noon, limits: { futureSeconds: 400 * 86_400, pastSeconds: 400 * 86_400 }, ...more })
 }
 

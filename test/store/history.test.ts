@@ -1,10 +1,10 @@
 /** Late reports, retries, rollups and pruning. */
 import { expect, test } from 'vitest'
-import { gatherFlows, startGathering } from '#analysis/generate/gather-flows'
+import { createFlowCollector, gatherFlows } from '#analysis/generate/gather-flows'
 import { generatePolicies } from '#analysis/generate/generate-policies'
 import { knownPod } from '#broker/directory-records'
 import { emptyDirectory } from '#flows/directory'
-import { printPodAnswer } from '#wire/owner-record'
+import { printPodOwner } from '#wire/owner-record'
 import { readPostedPod } from '#wire/pod-record'
 import { describeStores } from './describe-stores'
 import { allFlows, day, egress, ingest, noon, peerOf, putPod, second } from './fixtures'
@@ -29,9 +29,9 @@ describeStores('history', (opened) => {
   }
   async function generate() {
     const { store } = opened()
-    const gathering = startGathering({
+    const gathering = createFlowCollector({
       ...emptyDirectory,
-      pods: (await store.pods({}, page)).rows.map((one) => knownPod(printPodAnswer(one))),
+      pods: (await store.pods({}, page)).rows.map((one) => knownPod(printPodOwner(one))),
     })
     for await (const flows of store.streamConnections({ terms: [] })) gatherFlows(gathering, flows)
     const { policies, findings } = generatePolicies(gathering, { kind: 'networkpolicy', choice: {} })

@@ -28,7 +28,7 @@ function startBroker(data: string): Run {
 }
 
 test('a broker whose database thread dies says so and ends; what it acknowledged is there again', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-lost-'))
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-lost-'))
   const threads = new Set<Worker>()
   const post = Worker.prototype.postMessage
   vi.spyOn(Worker.prototype, 'postMessage').mockImplementation(function (this: Worker, ...given) {
@@ -36,7 +36,7 @@ test('a broker whose database thread dies says so and ends; what it acknowledged
     post.apply(this, given)
   })
   try {
-    const first = startBroker(join(folder, 'data'))
+    const first = startBroker(join(directory, 'data'))
     const url = /answers on (\S+)/.exec(await first.said)?.[1]
     const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'a', namespace: 'shop', uid: 'u1' } }
     const taken = await fetch(`${url}/pod/spec`, {
@@ -61,7 +61,7 @@ test('a broker whose database thread dies says so and ends; what it acknowledged
       /portolan: the embedded database stopped: .*; acknowledged writes are safe, so restart the broker\n$/,
     )
 
-    const second = startBroker(join(folder, 'data'))
+    const second = startBroker(join(directory, 'data'))
     const again = /answers on (\S+)/.exec(await second.said)?.[1]
     const pods = await (await fetch(`${again}/pod/info`)).text()
     expect(pods).toContain('"10.0.0.1"')
@@ -69,6 +69,6 @@ test('a broker whose database thread dies says so and ends; what it acknowledged
     expect(await second.ended).toBe(2)
   } finally {
     vi.restoreAllMocks()
-    rmSync(folder, { recursive: true, force: true })
+    rmSync(directory, { recursive: true, force: true })
   }
 })

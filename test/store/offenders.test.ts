@@ -1,7 +1,7 @@
 /** Peers of denied flows, however long their names. */
 import { randomBytes } from 'node:crypto'
 import { expect, test } from 'vitest'
-import type { JudgedFlows } from '#store/audit/audit-store'
+import type { AuditedFlows } from '#store/audit/audit-store'
 import { describeStores } from './describe-stores'
 import { egress, ingest, noon, putPod } from './fixtures'
 
@@ -32,7 +32,7 @@ describeStores('offenders', (opened) => {
   })
 })
 
-function judgedOf(peer: string, flows: number): JudgedFlows {
+function judgedOf(peer: string, flows: number): AuditedFlows {
   const lastSeen = noon + flows
   return {
     verdicts: [],

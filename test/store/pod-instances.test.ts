@@ -1,6 +1,6 @@
 /** Late and partial reports: what is said of an earlier holder of a name, and of less than all, changes no more than it tells. */
 import { expect, test } from 'vitest'
-import { chooseHolder } from '#flows/choose-ip-owner'
+import { chooseIpOwner } from '#flows/choose-ip-owner'
 import { indexDirectory } from '#flows/directory'
 import { readStoreDirectory } from '../../src/broker/store-directory'
 import { describeStores } from './describe-stores'
@@ -124,7 +124,7 @@ describeStores('a reused ClusterIP and NodePort', (opened) => {
     const found = []
     for (const at of times.map(time)) {
       const answers = [await store.holderAt(clusterIp, at), await store.holderAt(nodeIp, at, nodePort)]
-      if (inDirectory) answers.push(chooseHolder(holders, at))
+      if (inDirectory) answers.push(chooseIpOwner(holders, at))
       const uids = answers.map((one) => (one.kind === 'resolved' && one.peerKind === 'service' ? one.holder.uid : '-'))
       found.push([...new Set(uids)].join('|'))
     }

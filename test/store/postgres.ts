@@ -39,10 +39,10 @@ export async function startPostgres(settings: readonly string[] = [], keptFolder
   const found = findPostgres()
   if (!found.ok) throw new Error(found.reason)
   const { bin } = found
-  const folder = keptFolder ?? mkdtempSync(join(tmpdir(), 'portolan-postgres-'))
-  mkdirSync(folder, { recursive: true })
-  if (isRoot()) chownSync(folder, ...idsOf(user))
-  const directory = join(folder, 'data')
+  const dir = keptFolder ?? mkdtempSync(join(tmpdir(), 'portolan-postgres-'))
+  mkdirSync(dir, { recursive: true })
+  if (isRoot()) chownSync(dir, ...idsOf(user))
+  const directory = join(dir, 'data')
   const password = randomBytes(12).toString('hex')
   if (!existsSync(directory))
     run([
@@ -59,13 +59,13 @@ export async function startPostgres(settings: readonly string[] = [], keptFolder
   const port = await freePort()
   const options = [
     `-p ${port}`,
-    `-k ${folder}`,
+    `-k ${dir}`,
     '-h 127.0.0.1',
     '-c max_connections=100',
     ...settings.map((one) => `-c ${one}`),
   ]
   const start = (): void => {
-    run([join(bin, 'pg_ctl'), 'start', '-w', '-s', '-D', directory, '-l', join(folder, 'log'), '-o', options.join(' ')])
+    run([join(bin, 'pg_ctl'), 'start', '-w', '-s', '-D', directory, '-l', join(dir, 'log'), '-o', options.join(' ')])
   }
   const stop = (mode: 'fast' | 'immediate' = 'fast'): void => {
     if (existsSync(join(directory, 'postmaster.pid')))
@@ -73,14 +73,14 @@ export async function startPostgres(settings: readonly string[] = [], keptFolder
   }
   const remove = (): void => {
     stop(keptFolder === undefined ? 'immediate' : 'fast')
-    if (keptFolder === undefined) rmSync(folder, { recursive: true, force: true })
+    if (keptFolder === undefined) rmSync(dir, { recursive: true, force: true })
     process.off('exit', remove)
   }
   process.on('exit', remove)
   start()
   return {
     url: (database = 'postgres') => `postgres://${user}:${password}@127.0.0.1:${port}/${database}`,
-    socket: join(folder, `.s.PGSQL.${port}`),
+    socket: join(dir, `.s.PGSQL.${port}`),
     pid: () => Number(readFileSync(join(directory, 'postmaster.pid'), 'utf8').split('\n')[0]),
     start,
     stop,

@@ -8,7 +8,7 @@ import { openEmbedded } from '#store/engines/embedded-engine'
 import { openPostgres } from '#store/engines/postgres-engine'
 import { storeOf } from '#store/open-store'
 import { migrate } from '#store/schema/migrate'
-import type { EdgeEnd, Store } from '#store/store'
+import type { EdgeEndpoint, Store } from '#store/store'
 import { describePostgres } from './describe-stores'
 import { allFlows, at, egress, ingest, noon, putPod } from './fixtures'
 
@@ -57,7 +57,7 @@ async function upgrade(engine: Opened): Promise<void> {
 
 async function edgesOf(store: Store): Promise<unknown> {
   const { rows } = await store.edges({ since: at('2026-07-23T00:00:00'), until: noon }, { limit: 10 })
-  const nameOf = ({ kind, namespace, name }: EdgeEnd): string => (name === null ? kind : `${namespace}/${name}`)
+  const nameOf = ({ kind, namespace, name }: EdgeEndpoint): string => (name === null ? kind : `${namespace}/${name}`)
   return rows.map(({ from, to, hits, firstSeen, lastSeen }) => [
     nameOf(from),
     nameOf(to),

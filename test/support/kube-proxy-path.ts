@@ -1,9 +1,9 @@
 /** Questions about packets of a small cluster whose nodes run kube-proxy. */
 import { canonicalIp, parseIp } from '#base/ip'
-import { walkJourney } from '#kube-proxy/path/find-path'
-import { type JourneySetting, type JourneyWorld, journeyWorld } from '#kube-proxy/path/path-context'
+import { findKubeProxyPath } from '#kube-proxy/path/find-path'
+import { createPathContext, type PathContext, type PathSettings } from '#kube-proxy/path/path-context'
 import { parseCluster } from '#manifests/parse-cluster'
-import type { Leg, Walk, WalkEnd, WalkInner, WalkProtocol } from '#model/path'
+import type { IcmpInnerPacket, PacketPath, PathEndpoint, PathLeg, PathProtocol } from '#model/path'
 import { selectSlices } from '#services/endpointslices/select-slices'
 import { node, pod, type Raw } from '../policy/policy-objects'
 
@@ -32,35 +32,35 @@ export function web(spec: Raw = {}): Raw {
 export type Ask = {
   readonly objects?: readonly Raw[]
   readonly datapath?: 'iptables' | 'nftables'
-  readonly setting?: Partial<JourneySetting>
+  readonly setting?: Partial<PathSettings>
 }
 
-export function world({ objects = [web()], datapath = 'iptables', setting = {} }: Ask = {}): JourneyWorld {
+export function context({ objects = [web()], datapath = 'iptables', setting = {} }: Ask = {}): PathContext {
   const items = [...nodes, ...pods, ...objects]
   const { value: cluster } = parseCluster(JSON.stringify({ apiVersion: 'v1', kind: 'List', items }))
   const slices = selectSlices(cluster, 'computed').value
   const detectLocal = { kind: 'ClusterCIDR', cidrs: ['10.244.0.0/16'] } as const
-  return journeyWorld({ cluster, slices, datapath, settings: { detectLocal }, seed: 1, ...setting })
+  return createPathContext({ cluster, slices, datapath, settings: { detectLocal }, seed: 1, ...setting })
 }
 
 export type AskWalk = {
-  readonly protocol?: WalkProtocol
+  readonly protocol?: PathProtocol
   readonly sourcePort?: number
   readonly entryNode?: string
   readonly backend?: string
   readonly icmpType?: number
   readonly icmpCode?: number
-  readonly about?: WalkInner
+  readonly about?: IcmpInnerPacket
   readonly isReplyWanted?: boolean
 }
 
 /** `shop/a`, `node/n1` or an address; to `shop/b:8080` or `ip:port`. */
-export function walk(one: JourneyWorld, source: string, target: string, asked: AskWalk = {}): Walk {
+export function walk(one: PathContext, source: string, target: string, asked: AskWalk = {}): PacketPath {
   const { icmpType = 8, ...more } = asked
   const at = target.lastIndexOf(':')
   const host = target.slice(0, at).replace(/^\[(.*)\]$/, '$1')
   const [to, port] = more.protocol === 'ICMP' ? [target, icmpType] : [host, Number(target.slice(at + 1))]
-  return walkJourney(one, {
+  return findKubeProxyPath(one, {
     source: endOf(one, source),
     destination: endOf(one, to),
     protocol: 'TCP',
@@ -71,7 +71,7 @@ export function walk(one: JourneyWorld, source: string, target: string, asked: A
   })
 }
 
-function endOf({ setting: { cluster } }: JourneyWorld, text: string): WalkEnd {
+function endOf({ setting: { cluster } }: PathContext, text: string): PathEndpoint {
   const own = cluster.pods.get(text)
   const name = text.startsWith('node/') ? text.slice(5) : undefined
   const address = own?.podIPs[0] ?? cluster.nodes.get(name ?? '')?.addresses[0]?.address ?? canonicalIp(text)
@@ -81,13 +81,13 @@ function endOf({ setting: { cluster } }: JourneyWorld, text: string): WalkEnd {
 }
 
 /** `n1 PREROUTING: sent to …`, one a step. */
-export function steps(leg: Leg | undefined): readonly string[] {
+export function steps(leg: PathLeg | undefined): readonly string[] {
   return (leg?.steps ?? []).map(({ at, did, share }) => {
     const part = share === undefined ? '' : ` (${Math.round(share * 100)} %)`
     return `${at.node ?? 'world'} ${at.device ?? ''}${at.device === undefined ? '' : ' '}${at.hook}: ${did}${part}`
   })
 }
 
-export function rows(walked: Walk): readonly string[] {
+export function rows(walked: PacketPath): readonly string[] {
   return walked.after.map(({ node: name, row, table }) => `${name} ${table === 'conntrack' ? '' : `${table} `}${row}`)
 }

@@ -1,7 +1,7 @@
 /** Flows and directories for tests, in few words. */
 import { load } from 'js-yaml'
 import type { TargetChoice } from '#analysis/generate/choose-targets'
-import { gatherFlows, startGathering } from '#analysis/generate/gather-flows'
+import { createFlowCollector, gatherFlows } from '#analysis/generate/gather-flows'
 import {
   type Generated,
   type GenerateOptions,
@@ -110,7 +110,7 @@ export function generate(
   flows: readonly ObservedFlow[],
   { known = emptyDirectory, ...options }: Asked = {},
 ): Generated {
-  const gathering = gatherFlows(startGathering(known), flows)
+  const gathering = gatherFlows(createFlowCollector(known), flows)
   return generatePolicies(gathering, { kind: 'networkpolicy', choice: {}, ...options })
 }
 

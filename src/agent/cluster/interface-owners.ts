@@ -1,7 +1,7 @@
 /** Records which interface was attached for which pod, as empty directories next to the pins, so a restart keeps it. */
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { foldersOf } from '#kernel/datapath/tables'
+import { directoriesOf } from '#kernel/datapath/tables'
 
 export type InterfaceOwners = {
   /** Interface index by pod UID. */
@@ -11,7 +11,7 @@ export type InterfaceOwners = {
 }
 
 export function openInterfaceOwners(bpffs: string): InterfaceOwners {
-  const directory = join(foldersOf(bpffs).root, 'tp_pods')
+  const directory = join(directoriesOf(bpffs).root, 'tp_pods')
   const indexes = new Map<string, number>()
   for (const name of existsSync(directory) ? readdirSync(directory) : []) {
     const [uid = '', index] = name.split('@')

@@ -5,7 +5,7 @@ import { type PodNetwork, readPodNetwork } from '#kernel/netlink/pod-interface'
 import { listInterfaces, type NetworkInterface } from '#kernel/netlink/rtnetlink'
 import { reasonOf } from '#sources/system-error'
 import type { AgentLog } from '../agent-log'
-import type { KernelDatapath, KernelPlace } from '../kernel-datapath'
+import type { KernelDatapath, KernelLocation } from '../kernel-datapath'
 import { openInterfaceOwners } from './interface-owners'
 import { type LocalPod, ownedIps } from './local-pod'
 
@@ -34,7 +34,7 @@ const redirectingPlugins: ReadonlyMap<string, string> = new Map([
   ['bpfin.cali', 'Calico in eBPF mode'],
 ])
 
-export function openPodAttacher(datapath: KernelDatapath, place: KernelPlace, log: AgentLog): PodAttacher {
+export function openPodAttacher(datapath: KernelDatapath, place: KernelLocation, log: AgentLog): PodAttacher {
   const native = place.native()
   const owners = openInterfaceOwners(place.folder)
   /** Each pod's status while its interface existed. */

@@ -7,7 +7,7 @@ import type { ApiObject } from '#sources/cluster/informer'
 import type { AgentOptions } from '../agent-options'
 import type { CniDirectories } from '../cni/install-plugin'
 import { type CniRequest, serveCni } from '../cni/serve-cni'
-import type { KernelDatapath, KernelPlace } from '../kernel-datapath'
+import type { KernelDatapath, KernelLocation } from '../kernel-datapath'
 import { type RunningAgent, startAgent } from '../start-agent'
 import { parseLocalPod } from './local-pod'
 import { watchNodeObjects } from './node-objects'
@@ -15,7 +15,7 @@ import { openPodAttacher, type PodAttacher } from './pod-attacher'
 
 export type ClusterAgentOptions = Omit<AgentOptions, 'objects' | 'status'> & {
   readonly client: ClusterClient
-  readonly place: KernelPlace
+  readonly place: KernelLocation
   /** The datapath that `open` returned. */
   readonly datapath: () => KernelDatapath | undefined
   readonly cni?: CniDirectories

@@ -24,7 +24,7 @@ const makers: readonly { readonly name: string; readonly chain: RegExp }[] = [
   { name: 'ufw', chain: /^ufw6?-/ },
 ]
 
-export function makersOf(rulesets: readonly Ruleset[]): readonly string[] {
+export function ruleOwnersOf(rulesets: readonly Ruleset[]): readonly string[] {
   const chains = rulesets.flatMap((ruleset) =>
     [...ruleset.tables.values()].flatMap((table) => [...table.chains.keys()]),
   )
@@ -32,7 +32,7 @@ export function makersOf(rulesets: readonly Ruleset[]): readonly string[] {
 }
 
 /** What a person who asks for a Service must know of this dump before any answer. */
-export function recogniseNode({ rulesets, signs }: Pick<RulesetParse, 'rulesets' | 'signs'>): readonly Finding[] {
+export function recognizeNode({ rulesets, signs }: Pick<RulesetParse, 'rulesets' | 'signs'>): readonly Finding[] {
   const findings: Finding[] = []
   const hasServices = rulesets.some(hasServiceChains)
   if (!hasServices && rulesets.some(isIpvs) && rulesets.every(({ virtualServers }) => virtualServers === undefined)) {
@@ -43,7 +43,7 @@ export function recogniseNode({ rulesets, signs }: Pick<RulesetParse, 'rulesets'
         'add the output of `ipvsadm -Ln` and `ipset save` with --ruleset',
       ),
     )
-  } else if (!hasServices && makersOf(rulesets).includes('Cilium')) {
+  } else if (!hasServices && ruleOwnersOf(rulesets).includes('Cilium')) {
     findings.push(
       verifyFinding(
         'ruleset.cilium',
@@ -51,7 +51,7 @@ export function recogniseNode({ rulesets, signs }: Pick<RulesetParse, 'rulesets'
         'read `cilium-dbg bpf lb list` in the agent of the node',
       ),
     )
-  } else if (!hasServices && rulesets.length > 0 && makersOf(rulesets).length === 0) {
+  } else if (!hasServices && rulesets.length > 0 && ruleOwnersOf(rulesets).length === 0) {
     findings.push(verifyFinding('ruleset.no-kube-proxy', 'the dump contains no kube-proxy rules'))
   }
   findings.push(...otherVariant(signs, hasServices), ...bothVariants(rulesets), ...staleChains(rulesets))

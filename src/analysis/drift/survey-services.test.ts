@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { parseIpset } from '#netfilter/iptables/parse-ipset'
 import { parseSave } from '#netfilter/iptables/parse-save'
 import { parseNftList } from '#netfilter/nftables/parse/parse-list'
-import { makersOf, recogniseNode } from './recognize-node'
+import { recognizeNode, ruleOwnersOf } from './recognize-node'
 import { surveyServices } from './survey-services'
 
 const saves = (name: string): string => readFileSync(new URL(`../../../test/saves/${name}`, import.meta.url), 'utf8')
@@ -58,7 +58,7 @@ test.each([
   ['cilium.save', ['Cilium']],
   ['istio-sidecar.save', ['Istio']],
 ])('the makers of %s are known', (name, makers) => {
-  const found = makersOf(parseSave(saves(name), name).rulesets)
+  const found = ruleOwnersOf(parseSave(saves(name), name).rulesets)
   for (const maker of makers) expect(found).toContain(maker)
 })
 
@@ -66,21 +66,21 @@ test.each([
   ['P6', 'kube-proxy-ipvs.save', 'ruleset.ipvs'],
   ['P7', 'cilium.save', 'ruleset.cilium'],
 ])('%s: %s is told what it is', (_, name, code) => {
-  const findings = recogniseNode(parseSave(saves(name), name))
+  const findings = recognizeNode(parseSave(saves(name), name))
   expect(findings.map((finding) => finding.code)).toContain(code)
 })
 
 test('P5: an empty dump with the warning about the other variant says where the rules are', () => {
   const text =
     '# Warning: iptables-legacy tables present, use iptables-legacy-save to see them\n*filter\n:INPUT ACCEPT [0:0]\nCOMMIT\n'
-  const [finding] = recogniseNode(parseSave(text, 'x')).filter((one) => one.code === 'ruleset.other-variant')
+  const [finding] = recognizeNode(parseSave(text, 'x')).filter((one) => one.code === 'ruleset.other-variant')
   expect(finding?.message).toBe('the rules are in the other iptables variant')
   expect(finding?.hint).toContain('iptables-legacy-save')
 })
 
 test('a Service chain that no rule jumps to is told as stale', () => {
   const text = saves('kube-proxy.save').replace(/^-A KUBE-SERVICES -d 10.96.10.1\/32.*\n/m, '')
-  expect(recogniseNode(parseSave(text, 'x')).map((finding) => finding.code)).toEqual(['ruleset.stale-chains'])
+  expect(recognizeNode(parseSave(text, 'x')).map((finding) => finding.code)).toEqual(['ruleset.stale-chains'])
 })
 
 test('every save of every maker is surveyed without an error, sets and all', () => {

@@ -5,7 +5,7 @@ import { parseIp } from '#base/ip'
 import { parseSave } from '#netfilter/iptables/parse-save'
 import { parseNftList } from '#netfilter/nftables/parse/parse-list'
 import { traceRuleset } from '#netfilter/trace/trace-ruleset'
-import { recogniseNode } from './recognize-node'
+import { recognizeNode } from './recognize-node'
 import { isPartOfRuleset, withholdVerdict } from './withhold-verdict'
 
 function answer(text: string, to: string): readonly [string, string | undefined] {
@@ -13,7 +13,7 @@ function answer(text: string, to: string): readonly [string, string | undefined]
   const destination = parseIp(to)
   if (destination === undefined) throw new Error(to)
   const packet = { destination, destinationPort: 443, protocol: 'tcp' as const }
-  const codes = new Set(recogniseNode(parsed).map((finding) => finding.code))
+  const codes = new Set(recognizeNode(parsed).map((finding) => finding.code))
   const traced = traceRuleset({ rulesets: parsed.rulesets, packet }).value
   const { verdict } = withholdVerdict(traced, { rulesets: parsed.rulesets, family: destination.family, codes })
   return [verdict.kind, verdict.because[0].code]

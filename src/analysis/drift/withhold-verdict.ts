@@ -4,7 +4,7 @@ import type { Reason, Trace, Verdict } from '#model/trace'
 import type { Ruleset } from '#netfilter/iptables/rule'
 import type { Ruleset as NftRuleset } from '#netfilter/nftables/ruleset'
 
-export type Ground = {
+export type VerdictBasis = {
   readonly family: Family
   readonly rulesets: readonly Ruleset[]
   readonly nft?: NftRuleset
@@ -13,7 +13,7 @@ export type Ground = {
 }
 
 /** The trace, or `unknown` in place of an `allowed` that rests on nothing. */
-export function withholdVerdict(trace: Trace, ground: Ground): Trace {
+export function withholdVerdict(trace: Trace, ground: VerdictBasis): Trace {
   const reason = reasonToDoubt(ground)
   const { kind, because } = trace.verdict
   if (reason === undefined || trace.targets.length > 0) return trace
@@ -24,7 +24,7 @@ export function withholdVerdict(trace: Trace, ground: Ground): Trace {
   return { ...rest, verdict, ...(kept.length === 0 ? {} : { branches: kept }) }
 }
 
-export function reasonToDoubt({ family, rulesets, nft, codes }: Ground): Reason | undefined {
+export function reasonToDoubt({ family, rulesets, nft, codes }: VerdictBasis): Reason | undefined {
   const own = rulesets.filter((ruleset) => ruleset.family === family)
   const nftFamilies = family === 'ipv4' ? ['ip', 'inet'] : ['ip6', 'inet']
   const hasNft = [...(nft?.tables.values() ?? [])].some((table) => nftFamilies.includes(table.family))

@@ -2,13 +2,13 @@
 import { dnsPort } from '#flows/identify-peer'
 import type { TargetRules } from './collect-rules'
 import { rulesOfPeer } from './peer-rules'
-import { addRule, portText, type RuleNews } from './rule-draft'
-import type { Surroundings } from './select-pods'
+import { addRule, portText, type RuleAddition } from './rule-draft'
+import type { PodInventory } from './select-pods'
 
 const usual = { namespace: 'kube-system', labels: { 'k8s-app': 'kube-dns' } } as const
 
 /** The DNS itself is not its own client. */
-export function allowDns(surroundings: Surroundings, all: readonly TargetRules[]): void {
+export function allowDns(surroundings: PodInventory, all: readonly TargetRules[]): void {
   const rules = rulesForDns(surroundings)
   for (const { target, egress, dnsPorts } of all) {
     const { matchLabels } = target.selector
@@ -18,10 +18,10 @@ export function allowDns(surroundings: Surroundings, all: readonly TargetRules[]
   }
 }
 
-function rulesForDns(surroundings: Surroundings): readonly RuleNews[] {
+function rulesForDns(surroundings: PodInventory): readonly RuleAddition[] {
   const services = surroundings.index.servicesByName.get('kube-system/kube-dns') ?? []
   const service = services.find(({ selector }) => selector !== null && Object.keys(selector).length > 0)
-  return (['UDP', 'TCP'] as const).flatMap((protocol): readonly RuleNews[] => {
+  return (['UDP', 'TCP'] as const).flatMap((protocol): readonly RuleAddition[] => {
     if (service === undefined) {
       const peer = { kind: 'pods', ...usual, without: [] } as const
       return [{ peer, ports: [{ protocol, port: dnsPort }], time: 0, isOwn: true }]

@@ -7,9 +7,9 @@ import { stableLabels } from '#flows/stable-labels'
 import { explainBadName } from '#manifests/kinds/names'
 import { type LabelSelector, matchesSelector } from '#model/selector'
 import { type GenerateCode, generateFinding } from './findings'
-import type { Gathering } from './gather-flows'
+import type { FlowCollector } from './gather-flows'
 import { policyName } from './policy-name'
-import { areLabels, lastingLabels, type Surroundings, seenLabels } from './select-pods'
+import { areLabels, lastingLabels, type PodInventory, seenLabels } from './select-pods'
 
 /** Without a namespace all of them; with a name one workload or bare pod, of a kind where the name is not enough. */
 export type TargetChoice = { readonly namespace?: string; readonly kind?: string; readonly name?: string }
@@ -45,7 +45,7 @@ type Candidate = {
   isRecorded: boolean
 }
 
-export function chooseTargets(gathering: Gathering, surroundings: Surroundings, choice: TargetChoice): Choice {
+export function chooseTargets(gathering: FlowCollector, surroundings: PodInventory, choice: TargetChoice): Choice {
   const candidates = findCandidates(gathering, surroundings.index)
   const isNamed = choice.name !== undefined
   const chosen = candidates.filter((one) => isChosen(one, choice) && (isNamed || one.isRecorded))
@@ -60,7 +60,7 @@ export function chooseTargets(gathering: Gathering, surroundings: Surroundings, 
     const alsoSelects = others(candidates, one, selector)
     return [{ namespace, kind, name, selector, isHostNetwork, isRecorded, alsoSelects }]
   })
-  findings.push(...targets.flatMap(tellTarget), ...tellSilent(candidates, choice))
+  findings.push(...targets.flatMap(reportTarget), ...reportSilent(candidates, choice))
   return { targets, findings, known: candidates.map(({ namespace, kind, name }) => `${namespace}/${kind}/${name}`) }
 }
 
@@ -75,7 +75,7 @@ export function workloadKeyOf(namespace: string, workload: Workload | null, pod:
 }
 
 /** Every workload that flows or the directory name, in the order of namespace, name and kind. */
-function findCandidates(gathering: Gathering, index: DirectoryIndex): readonly Candidate[] {
+function findCandidates(gathering: FlowCollector, index: DirectoryIndex): readonly Candidate[] {
   const found = new Map<string, Candidate>()
   const add = (namespace: string, workload: Workload | null, pod: string): Candidate => {
     const key = workloadKeyOf(namespace, workload, pod)
@@ -128,7 +128,7 @@ function addLabels({ living, labelSets }: Candidate, labels: Labels, isLiving: b
 
 /** The workload's own selector, but for what a roll-out changes; else what all of its pods have. Or why there is none. */
 function selectorOf(
-  surroundings: Surroundings,
+  surroundings: PodInventory,
   one: Candidate,
   candidates: readonly Candidate[],
 ): LabelSelector | Finding {
@@ -154,7 +154,7 @@ function selectorOf(
 }
 
 function lastingSelector(
-  surroundings: Surroundings,
+  surroundings: PodInventory,
   { matchLabels, matchExpressions }: LabelSelector,
 ): LabelSelector | undefined {
   const lasting = seenLabels(surroundings, stableLabels(matchLabels))
@@ -188,7 +188,7 @@ function others(candidates: readonly Candidate[], own: Candidate, selector: Labe
     .map(({ kind, name }) => `${kind} ${name}`)
 }
 
-function tellTarget(target: Target): readonly Finding[] {
+function reportTarget(target: Target): readonly Finding[] {
   const { alsoSelects, isHostNetwork } = target
   const told: Finding[] = []
   if (alsoSelects.length > 0) {
@@ -206,7 +206,7 @@ function about(code: GenerateCode, { namespace, kind, name }: Candidate | Target
   return generateFinding(code, { message, object: { kind, namespace, name } })
 }
 
-function tellSilent(candidates: readonly Candidate[], choice: TargetChoice): readonly Finding[] {
+function reportSilent(candidates: readonly Candidate[], choice: TargetChoice): readonly Finding[] {
   const silent = candidates.filter((one) => isChosen(one, choice) && !one.isRecorded)
   if (choice.name !== undefined || silent.length === 0) return []
   const names = listOf(silent.map(({ namespace, name }) => `${namespace}/${name}`))

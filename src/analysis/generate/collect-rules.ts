@@ -6,17 +6,17 @@
 import { nameOfWorkload } from '#analysis/policy/audit/flow-endpoints'
 import { dnsPort } from '#flows/identify-peer'
 import type { Instant } from '#flows/instant'
-import type { OwnEnd, PeerEnd } from '#flows/intern-endpoints'
+import type { LocalEndpoint, PeerEndpoint } from '#flows/intern-endpoints'
 import type { Labels, Workload } from '#flows/ip-owner'
 import { backendsOf } from '#flows/service-backends'
 import { stableLabels } from '#flows/stable-labels'
 import { matchesSelector } from '#model/selector'
 import { type Target, workloadKeyOf } from './choose-targets'
 import { fqdnRules } from './fqdn-rules'
-import { type Fact, factsOf, type Gathering } from './gather-flows'
-import { peerOfOwnEnd, rulesOfPeer, untoldService } from './peer-rules'
+import { connectionsOf, type FlowCollector, type ObservedConnection } from './gather-flows'
+import { peerOfLocalEndpoint, rulesOfPeer, serviceWithoutBackends } from './peer-rules'
 import { addRule, portText, type RuleDraft, type RuleDrafts } from './rule-draft'
-import type { Surroundings } from './select-pods'
+import type { PodInventory } from './select-pods'
 import { unselectableNote } from './unattributed-peers'
 
 /** What was not let through: no rule comes of it. */
@@ -45,7 +45,7 @@ export type TargetRules = {
 }
 
 type Collecting = {
-  readonly surroundings: Surroundings
+  readonly surroundings: PodInventory
   readonly all: readonly TargetRules[]
   readonly byWorkload: ReadonlyMap<string, TargetRules>
   readonly ofOwn: (readonly TargetRules[] | undefined)[]
@@ -53,8 +53,8 @@ type Collecting = {
 }
 
 export function collectRules(
-  gathering: Gathering,
-  surroundings: Surroundings,
+  gathering: FlowCollector,
+  surroundings: PodInventory,
   targets: readonly Target[],
   usesFqdns: boolean,
 ): readonly TargetRules[] {
@@ -72,7 +72,7 @@ export function collectRules(
   )
   const byWorkload = new Map(all.map((one) => [`${one.target.namespace}/${one.target.kind}/${one.target.name}`, one]))
   const collecting: Collecting = { surroundings, all, byWorkload, ofOwn: [], ofPeer: new Map() }
-  for (const fact of factsOf(gathering)) {
+  for (const fact of connectionsOf(gathering)) {
     if (!fact.isAllowed) addRefused(collecting, fact)
     else {
       addOwn(collecting, fact, usesFqdns)
@@ -100,7 +100,7 @@ function policiesFor(
   return all.filter(({ target }) => target.namespace === pod.namespace && matchesSelector(target.selector, labels))
 }
 
-function policiesForOwn(collecting: Collecting, own: OwnEnd): readonly TargetRules[] {
+function policiesForOwn(collecting: Collecting, own: LocalEndpoint): readonly TargetRules[] {
   const known = collecting.ofOwn[own.id]
   if (known !== undefined) return known
   const { namespace, isHostNetwork } = own
@@ -111,9 +111,9 @@ function policiesForOwn(collecting: Collecting, own: OwnEnd): readonly TargetRul
   return kept
 }
 
-function addOwn(collecting: Collecting, fact: Fact, usesFqdns: boolean): void {
+function addOwn(collecting: Collecting, fact: ObservedConnection, usesFqdns: boolean): void {
   const { own, peer, isEgress, lastSeen } = fact
-  const untold = untoldService(collecting.surroundings, peer.identity, fact)
+  const untold = serviceWithoutBackends(collecting.surroundings, peer.identity, fact)
   const services = [...(fact.services ?? [])]
   const notes = services.map((service) => `recorded endpoint of ${service}`)
   for (const one of policiesForOwn(collecting, own)) {
@@ -130,7 +130,7 @@ function addOwn(collecting: Collecting, fact: Fact, usesFqdns: boolean): void {
   }
 }
 
-function ownerNotes({ peer: { identity }, owners }: Fact): Iterable<string> {
+function ownerNotes({ peer: { identity }, owners }: ObservedConnection): Iterable<string> {
   return identity.kind === 'pod' || identity.kind === 'service' ? [unselectableNote(identity)] : (owners ?? [])
 }
 
@@ -142,16 +142,16 @@ function noteUnattributed(
   unattributed.set(address, new Set([...(unattributed.get(address) ?? []), ...notes]))
 }
 
-function widen(rules: TargetRules, { firstSeen, lastSeen }: Fact): void {
+function widen(rules: TargetRules, { firstSeen, lastSeen }: ObservedConnection): void {
   rules.firstSeen = Math.min(rules.firstSeen ?? firstSeen, firstSeen)
   rules.lastSeen = Math.max(rules.lastSeen ?? lastSeen, lastSeen)
 }
 
-function addMirrored(collecting: Collecting, fact: Fact): void {
+function addMirrored(collecting: Collecting, fact: ObservedConnection): void {
   const { own, peer, isEgress, protocol, port, lastSeen } = fact
   const there = policiesAtPeer(collecting, peer)
   if (there.length === 0) return
-  const reporter = peerOfOwnEnd(collecting.surroundings, own)
+  const reporter = peerOfLocalEndpoint(collecting.surroundings, own)
   if (reporter === undefined) return
   const [rule] = peer.identity.kind === 'service' ? rulesOfPeer(collecting.surroundings, peer.identity, fact) : []
   const ports = rule?.ports ?? [{ protocol, port }]
@@ -165,7 +165,7 @@ function addMirrored(collecting: Collecting, fact: Fact): void {
   }
 }
 
-function policiesAtPeer(collecting: Collecting, { id, identity }: PeerEnd): readonly TargetRules[] {
+function policiesAtPeer(collecting: Collecting, { id, identity }: PeerEndpoint): readonly TargetRules[] {
   if (identity.kind !== 'pod' && identity.kind !== 'service') return []
   const known = collecting.ofPeer.get(id)
   if (known !== undefined) return known
@@ -176,7 +176,7 @@ function policiesAtPeer(collecting: Collecting, { id, identity }: PeerEnd): read
 
 function policiesBehind(
   collecting: Collecting,
-  { namespace, selector }: Extract<PeerEnd['identity'], { kind: 'service' }>,
+  { namespace, selector }: Extract<PeerEndpoint['identity'], { kind: 'service' }>,
 ): readonly TargetRules[] {
   if (selector === null) return []
   const backends = backendsOf(collecting.surroundings.index, namespace, selector).filter(
@@ -222,7 +222,7 @@ function isWider(wider: Selecting, { namespace, labels, set }: Selecting): boole
   return wider.labels.every(([key, value]) => set[key] === value)
 }
 
-function addRefused(collecting: Collecting, fact: Fact): void {
+function addRefused(collecting: Collecting, fact: ObservedConnection): void {
   for (const { refused } of policiesForOwn(collecting, fact.own)) {
     const text = describeRefused(fact)
     const known = refused.get(text) ?? { text, hits: 0, lastSeen: fact.lastSeen }
@@ -232,11 +232,11 @@ function addRefused(collecting: Collecting, fact: Fact): void {
   }
 }
 
-function describeRefused({ peer, isEgress, port, protocol }: Fact): string {
+function describeRefused({ peer, isEgress, port, protocol }: ObservedConnection): string {
   return `${isEgress ? 'egress to' : 'ingress from'} ${describePeer(peer)} ${portText({ port, protocol })}`
 }
 
-function describePeer({ identity }: PeerEnd): string {
+function describePeer({ identity }: PeerEndpoint): string {
   switch (identity.kind) {
     case 'pod':
       return nameOfWorkload(identity.namespace, identity.workload, identity.name)

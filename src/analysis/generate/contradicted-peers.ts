@@ -1,10 +1,10 @@
 /** Finds flows whose stored peer is contradicted by the IP history that was reported afterwards. */
 import type { Finding } from '#base/finding'
 import { compareText } from '#base/text'
-import { chooseHolder, rejection } from '#flows/choose-ip-owner'
+import { chooseIpOwner, rejection } from '#flows/choose-ip-owner'
 import type { DirectoryIndex } from '#flows/directory'
-import type { OwnEnd } from '#flows/intern-endpoints'
-import type { Holder } from '#flows/ip-owner'
+import type { LocalEndpoint } from '#flows/intern-endpoints'
+import type { IpOwner } from '#flows/ip-owner'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { generateFinding } from './findings'
 
@@ -14,16 +14,16 @@ export type Contradictions = Map<string, Set<string>>
 export function noteContradiction(
   found: Contradictions,
   index: DirectoryIndex,
-  own: OwnEnd,
+  own: LocalEndpoint,
   { peer, peerAddress, lastSeen }: ObservedFlow,
 ): void {
   const holders = index.holdersByAddress.get(peerAddress ?? '')
   if (peer === null || peer.kind === 'node' || holders === undefined || holders.length < 2) return
-  const answer = chooseHolder(holders, lastSeen)
+  const answer = chooseIpOwner(holders, lastSeen)
   if (answer.kind !== 'resolved' || answer.holder.kind !== peer.kind) return
   const holder = { workload: null, ...answer.holder }
   // Services can share an external IP, so only a deleted Service is contradicted.
-  const hasEnded = (one: Holder): boolean => one.uid === peer.uid && rejection(one, lastSeen) === 'ended-before'
+  const hasEnded = (one: IpOwner): boolean => one.uid === peer.uid && rejection(one, lastSeen) === 'ended-before'
   if (peer.kind === 'service' && !holders.some(hasEnded)) return
   if (keyOf(holder) === keyOf(peer)) return
   const message = `a flow with ${peerAddress} is recorded for ${peer.namespace}/${peer.name}, but the IP history shows ${holder.namespace}/${holder.name} at that time`
@@ -43,6 +43,6 @@ export function contradictionFindings(
     )
 }
 
-function keyOf({ namespace, workload, name }: Pick<OwnEnd, 'namespace' | 'workload' | 'name'>): string {
+function keyOf({ namespace, workload, name }: Pick<LocalEndpoint, 'namespace' | 'workload' | 'name'>): string {
   return `${namespace}/${workload?.name ?? name}`
 }

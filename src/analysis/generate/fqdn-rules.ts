@@ -1,11 +1,16 @@
 /** Egress rules by the DNS names that were recorded for external peers. */
 import type { DnsCache } from '#cilium/policy/dns-cache'
-import { type Fact, factsOf, type Gathering } from './gather-flows'
+import { connectionsOf, type FlowCollector, type ObservedConnection } from './gather-flows'
 import type { PeerRule } from './peer-rules'
 import type { RuleDrafts } from './rule-draft'
 
 /** Undefined if no name was recorded. Connections without a name keep their CIDR rule. */
-export function fqdnRules({ peer: { identity }, dnsNames, protocol, port }: Fact): readonly PeerRule[] | undefined {
+export function fqdnRules({
+  peer: { identity },
+  dnsNames,
+  protocol,
+  port,
+}: ObservedConnection): readonly PeerRule[] | undefined {
   if (dnsNames === undefined || identity.kind !== 'address') return undefined
   const { address } = identity
   return [...dnsNames].map((name) => ({
@@ -19,9 +24,9 @@ export function hasFqdns(drafts: RuleDrafts): boolean {
 }
 
 /** What Cilium's DNS proxy would have learned from the recorded lookups. */
-export function recordedDnsCache(gathering: Gathering): DnsCache {
+export function recordedDnsCache(gathering: FlowCollector): DnsCache {
   const cache = new Map<string, Set<string>>()
-  for (const { dnsNames = [], peer } of factsOf(gathering)) {
+  for (const { dnsNames = [], peer } of connectionsOf(gathering)) {
     if (peer.identity.kind !== 'address') continue
     for (const name of dnsNames)
       if (name !== null) cache.set(name, (cache.get(name) ?? new Set<string>()).add(peer.identity.address))

@@ -1,16 +1,17 @@
 /** Gathering flows: what a million rows say of who connected to whom, each thing once, with when it was seen. */
+import type { PortProtocol } from '#analysis/policy/audit/denials'
 
-import { isPorted, type PortedProtocol } from '#analysis/policy/audit/evaluate-flow'
+import { hasPortNumbers } from '#analysis/policy/audit/evaluate-flow'
 import { type Directory, type DirectoryIndex, indexDirectory, type KnownPod } from '#flows/directory'
 import { dnsPort } from '#flows/identify-peer'
 import {
   connectedPort,
-  type Ends,
-  newEnds,
-  type OwnEnd,
-  ownEndOf,
-  type PeerEnd,
-  peerEndOf,
+  createEndpointPool,
+  type EndpointPool,
+  type LocalEndpoint,
+  localEndpointOf,
+  type PeerEndpoint,
+  peerEndpointOf,
 } from '#flows/intern-endpoints'
 import type { Labels } from '#flows/ip-owner'
 import type { ObservedFlow } from '#flows/observed-flow'
@@ -20,11 +21,11 @@ import { datagramPathOf } from './dropped-datagrams'
 import { ownerNote } from './unattributed-peers'
 
 /** Every row of the pods of one workload, those of one peer, a direction, a port and a decision; the ends are those of one row. */
-export type Fact = {
-  readonly own: OwnEnd
-  readonly peer: PeerEnd
+export type ObservedConnection = {
+  readonly own: LocalEndpoint
+  readonly peer: PeerEndpoint
   readonly isEgress: boolean
-  readonly protocol: PortedProtocol
+  readonly protocol: PortProtocol
   readonly port: number
   /** Set if the Service is unknown and `port` is the recorded port of its backend. */
   servicePort?: number
@@ -42,7 +43,7 @@ export type Fact = {
 }
 
 /** Why no rule can be made of a row. */
-export type LeftOut =
+export type SkippedFlows =
   | 'no-port'
   | 'protocol'
   | 'no-namespace'
@@ -52,20 +53,20 @@ export type LeftOut =
   | 'itself'
   | 'link-local'
 
-export type Gathering = {
+export type FlowCollector = {
   readonly directory: Directory
-  readonly ends: Ends
-  readonly kinds: EndKinds
+  readonly ends: EndpointPool
+  readonly kinds: EndpointKinds
   /** By the kind of the own end, then by all else. */
-  readonly facts: Map<number, Fact>[]
-  readonly leftOut: Map<LeftOut, number>
+  readonly facts: Map<number, ObservedConnection>[]
+  readonly leftOut: Map<SkippedFlows, number>
   readonly contradictions: Contradictions
 }
 
-export function startGathering(directory: Directory): Gathering {
+export function createFlowCollector(directory: Directory): FlowCollector {
   return {
     directory,
-    ends: newEnds(indexDirectory(directory)),
+    ends: createEndpointPool(indexDirectory(directory)),
     kinds: newKinds(),
     facts: [],
     leftOut: new Map(),
@@ -76,7 +77,7 @@ export function startGathering(directory: Directory): Gathering {
 const protocolNumbers = { TCP: 0, UDP: 1, SCTP: 2 } as const
 
 /** The gathering is taken over and given back. */
-export function gatherFlows(gathering: Gathering, flows: readonly ObservedFlow[]): Gathering {
+export function gatherFlows(gathering: FlowCollector, flows: readonly ObservedFlow[]): FlowCollector {
   for (const flow of flows) {
     const why = gatherFlow(gathering, flow)
     if (why !== undefined) gathering.leftOut.set(why, (gathering.leftOut.get(why) ?? 0) + 1)
@@ -84,15 +85,15 @@ export function gatherFlows(gathering: Gathering, flows: readonly ObservedFlow[]
   return gathering
 }
 
-function gatherFlow(gathering: Gathering, flow: ObservedFlow): LeftOut | undefined {
+function gatherFlow(gathering: FlowCollector, flow: ObservedFlow): SkippedFlows | undefined {
   const { ends, contradictions } = gathering
   // A pod of which nothing can be used was recorded all the same.
-  const own = ownEndOf(ends, flow)
+  const own = localEndpointOf(ends, flow)
   const protocol = flow.protocol.toUpperCase()
-  if (!isPorted(protocol)) return 'protocol'
+  if (!hasPortNumbers(protocol)) return 'protocol'
   const calledPort = connectedPort(flow)
   if (calledPort === undefined) return 'no-port'
-  const peer = peerEndOf(ends, flow)
+  const peer = peerEndpointOf(ends, flow)
   if (peer.identity.kind === 'nobody') return peer.identity.why
   if (own.namespace === null) return 'no-namespace'
   noteContradiction(contradictions, ends.index, own, flow)
@@ -104,22 +105,22 @@ function gatherFlow(gathering: Gathering, flow: ObservedFlow): LeftOut | undefin
   return undefined
 }
 
-type Connection = Pick<Fact, 'own' | 'peer' | 'protocol'> & {
+type Connection = Pick<ObservedConnection, 'own' | 'peer' | 'protocol'> & {
   readonly calledPort: number
   readonly datagramPath: string | undefined
 }
 
 /** Without a selector, the rules allow the Service's known endpoints and the backend that the flow reached. */
 function gatherBackend(
-  gathering: Gathering,
+  gathering: FlowCollector,
   { flow, direct }: Readonly<Record<'flow' | 'direct', ObservedFlow>>,
   connection: Connection,
-): LeftOut | undefined {
+): SkippedFlows | undefined {
   const endpoints = calledEndpoints(flow, connection.peer.identity)
   if (endpoints.length > 0) addFact(gathering, flow, connection)
   const isListed = endpoints.some(({ address, port }) => address === direct.peerAddress && port === direct.peerPort)
   if (isListed && direct.peer === null) return undefined
-  const peer = peerEndOf(gathering.ends, direct)
+  const peer = peerEndpointOf(gathering.ends, direct)
   if (peer.identity.kind === 'nobody') return endpoints.length > 0 ? undefined : peer.identity.why
   const fact = addFact(gathering, direct, { ...connection, peer, calledPort: direct.peerPort ?? connection.calledPort })
   if (connection.calledPort === dnsPort) fact.servicePort = dnsPort
@@ -130,7 +131,7 @@ function gatherBackend(
   return undefined
 }
 
-function addFact(gathering: Gathering, flow: ObservedFlow, connection: Connection): Fact {
+function addFact(gathering: FlowCollector, flow: ObservedFlow, connection: Connection): ObservedConnection {
   const fact = mergeFact(gathering, flow, connection)
   const { identity } = connection.peer
   const note = identity.kind === 'unattributed' ? ownerNote(gathering.ends.index, flow, identity.address) : undefined
@@ -138,7 +139,7 @@ function addFact(gathering: Gathering, flow: ObservedFlow, connection: Connectio
   return fact
 }
 
-function mergeFact({ kinds, facts }: Gathering, flow: ObservedFlow, connection: Connection): Fact {
+function mergeFact({ kinds, facts }: FlowCollector, flow: ObservedFlow, connection: Connection): ObservedConnection {
   const { own, peer, protocol, calledPort, datagramPath } = connection
   const isEgress = flow.direction === 'EGRESS'
   const isAllowed = wasLetThrough(flow)
@@ -153,7 +154,7 @@ function mergeFact({ kinds, facts }: Gathering, flow: ObservedFlow, connection: 
   const { firstSeen, lastSeen, hits } = flow
   const dnsName = isEgress && peer.identity.kind === 'address' ? (flow.detail?.dnsName ?? null) : null
   if (known === undefined) {
-    const fact: Fact = { own, peer, isEgress, protocol, port, isAllowed, firstSeen, lastSeen, hits }
+    const fact: ObservedConnection = { own, peer, isEgress, protocol, port, isAllowed, firstSeen, lastSeen, hits }
     if (dnsName !== null) fact.dnsNames = new Set([dnsName])
     if (port !== calledPort) fact.servicePort = calledPort
     if (datagramPath !== undefined) fact.datagramPath = datagramPath
@@ -169,7 +170,7 @@ function mergeFact({ kinds, facts }: Gathering, flow: ObservedFlow, connection: 
 }
 
 /** A Service that is deleted or hidden from the user has no known targetPort, but agents record the port after DNAT. */
-function backendPortOf({ direction, detail }: ObservedFlow, { identity }: PeerEnd): number | undefined {
+function backendPortOf({ direction, detail }: ObservedFlow, { identity }: PeerEndpoint): number | undefined {
   const isUnknown = identity.kind === 'service' && identity.service === undefined
   return isUnknown && direction === 'EGRESS' ? detail?.backend?.port : undefined
 }
@@ -182,17 +183,17 @@ function wasLetThrough({ decision }: ObservedFlow): boolean {
 }
 
 /** Numbers of ends that rules do not tell apart: the pods of one workload with the same labels. */
-export type EndKinds = {
+export type EndpointKinds = {
   readonly numbers: Map<string, number>
   readonly own: number[]
   readonly peers: number[]
 }
 
-function newKinds(): EndKinds {
+function newKinds(): EndpointKinds {
   return { numbers: new Map(), own: [], peers: [] }
 }
 
-function kindOfOwn({ numbers, own: known }: EndKinds, own: OwnEnd): number {
+function kindOfOwn({ numbers, own: known }: EndpointKinds, own: LocalEndpoint): number {
   const found = known[own.id]
   if (found !== undefined) return found
   const { id, labels, isHostNetwork } = own
@@ -202,7 +203,7 @@ function kindOfOwn({ numbers, own: known }: EndKinds, own: OwnEnd): number {
   return number
 }
 
-function kindOfPeer({ numbers, peers: known }: EndKinds, { id, identity }: PeerEnd): number {
+function kindOfPeer({ numbers, peers: known }: EndpointKinds, { id, identity }: PeerEndpoint): number {
   const found = known[id]
   if (found !== undefined) return found
   const number = numberOf(numbers, identity.kind === 'pod' ? podText(identity) : `peer ${id}`)
@@ -210,7 +211,7 @@ function kindOfPeer({ numbers, peers: known }: EndKinds, { id, identity }: PeerE
   return number
 }
 
-type KindFacts = Pick<OwnEnd, 'namespace' | 'workload' | 'name'> & { readonly labels: Labels }
+type KindFacts = Pick<LocalEndpoint, 'namespace' | 'workload' | 'name'> & { readonly labels: Labels }
 
 function podText({ namespace, workload, name, labels }: KindFacts): string {
   return JSON.stringify([namespace, workload?.kind ?? '', workload?.name ?? name, Object.entries(labels)])
@@ -222,12 +223,12 @@ function numberOf(numbers: Map<string, number>, text: string): number {
   return known
 }
 
-export function* factsOf({ facts }: Gathering): Generator<Fact> {
+export function* connectionsOf({ facts }: FlowCollector): Generator<ObservedConnection> {
   for (const own of facts) if (own !== undefined) yield* own.values()
 }
 
 /** What the directory knows, and the pods that it lacks as the flows show them. */
-export function observedIndex(gathering: Gathering): DirectoryIndex {
+export function observedIndex(gathering: FlowCollector): DirectoryIndex {
   const { directory, ends } = gathering
   const seen = new Map<string, KnownPod>()
   for (const remembered of ends.own.values()) {

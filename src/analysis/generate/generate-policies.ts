@@ -9,18 +9,18 @@ import { contradictionFindings } from './contradicted-peers'
 import { markDroppedDatagrams } from './dropped-datagrams'
 import { generateFinding } from './findings'
 import { hasFqdns } from './fqdn-rules'
-import { factsOf, type Gathering, type LeftOut, observedIndex } from './gather-flows'
+import { connectionsOf, type FlowCollector, observedIndex, type SkippedFlows } from './gather-flows'
 import { type PolicyKind, policyName } from './policy-name'
 import { printPolicy } from './policy-text'
 import { renderCiliumPolicy } from './render-cilium-policy'
 import { renderNetworkPolicy } from './render-network-policy'
-import { type RuleDraft, strangersOf } from './rule-draft'
-import { surroundingsOf } from './select-pods'
+import { type RuleDraft, unintendedPeersOf } from './rule-draft'
+import { podInventoryOf } from './select-pods'
 import { unattributedFindings } from './unattributed-peers'
-import { type Proof, provePolicies } from './verify-policies'
+import { type Verification, verifyPolicies } from './verify-policies'
 
 export type { PolicyKind } from './policy-name'
-export type { Proof } from './verify-policies'
+export type { Verification } from './verify-policies'
 
 export type GenerateOptions = {
   readonly kind: PolicyKind
@@ -44,21 +44,21 @@ export type Generated = {
   /** By namespace, name and kind of the workload. */
   readonly policies: readonly GeneratedPolicy[]
   readonly findings: readonly Finding[]
-  readonly proof: Proof
+  readonly proof: Verification
   /** `namespace/Kind/name` of all that is known, for a choice that fits none. */
   readonly known: readonly string[]
 }
 
 /** The same for any order in which the flows were gathered. */
 export function generatePolicies(
-  gathering: Gathering,
+  gathering: FlowCollector,
   { kind, choice, allowsDns, usesFqdns }: GenerateOptions,
 ): Generated {
-  markDroppedDatagrams(factsOf(gathering))
-  const surroundings = surroundingsOf(observedIndex(gathering), kind)
+  markDroppedDatagrams(connectionsOf(gathering))
+  const surroundings = podInventoryOf(observedIndex(gathering), kind)
   const { targets, findings, known } = chooseTargets(gathering, surroundings, choice)
   const all = collectRules(gathering, surroundings, targets, usesFqdns === true && kind === 'ciliumnetworkpolicy')
-  const told = all.flatMap((rules) => tellRules(rules, allowsDns === true))
+  const told = all.flatMap((rules) => reportRules(rules, allowsDns === true))
   allowDns(
     surroundings,
     all.filter(({ egress, dnsPorts }) => allowsDns === true || (hasFqdns(egress) && dnsPorts.size === 0)),
@@ -71,7 +71,7 @@ export function generatePolicies(
     const fileName = `${target.namespace}.${name}.${kind}.yaml`
     return { namespace: target.namespace, name, target, fileName, text: printPolicy(render(rules)) }
   })
-  const proof = provePolicies(
+  const proof = verifyPolicies(
     policies.map(({ text }) => text),
     { gathering, surroundings, kind },
   )
@@ -79,14 +79,14 @@ export function generatePolicies(
   const contradicted = targets.flatMap((target) => contradictionFindings(gathering.contradictions, target))
   return {
     policies,
-    findings: [...findings, ...told, ...unheld, ...contradicted, ...tellLeftOut(gathering)],
+    findings: [...findings, ...told, ...unheld, ...contradicted, ...reportLeftOut(gathering)],
     proof,
     known,
   }
 }
 
 /** A policy that holds for none of the pods proves nothing of them. */
-function tellUnheld(target: Target, { held }: Proof): readonly Finding[] {
+function tellUnheld(target: Target, { held }: Verification): readonly Finding[] {
   const { kind, namespace, name, isHostNetwork, isRecorded } = target
   if (!isRecorded || isHostNetwork || held.has(`${namespace}/${policyName(target)}`)) return []
   const message = 'its policy selects none of the recorded pods, because their labels have changed'
@@ -94,7 +94,7 @@ function tellUnheld(target: Target, { held }: Proof): readonly Finding[] {
   return [{ ...generateFinding('generate.selects-nobody', { message, object: { kind, namespace, name } }), hint }]
 }
 
-function tellRules(
+function reportRules(
   { target, ingress, egress, untold, partlyKnown, unattributed }: TargetRules,
   allowsDns: boolean,
 ): readonly Finding[] {
@@ -103,7 +103,7 @@ function tellRules(
   const notes = [
     ...tellStrangers(object, [...ingress.values(), ...egress.values()]),
     ...tellUntold(object, untold),
-    ...tellPartlyKnown(object, partlyKnown),
+    ...reportPartlyKnown(object, partlyKnown),
     ...unattributedFindings(object, unattributed),
   ]
   if (ingress.size + egress.size === 0) {
@@ -124,7 +124,7 @@ function tellUntold(object: ObjectRef, untold: ReadonlySet<string>): readonly Fi
   return [generateFinding('generate.service-untold', { message, object, hint })]
 }
 
-function tellPartlyKnown(object: ObjectRef, services: ReadonlySet<string>): readonly Finding[] {
+function reportPartlyKnown(object: ObjectRef, services: ReadonlySet<string>): readonly Finding[] {
   if (services.size === 0) return []
   const message = `its policy allows only the recorded endpoints of ${listOf([...services].sort(compareText))}, and there may be others`
   const hint = 'add Services and EndpointSlices with --context NAME or --from PATH'
@@ -132,14 +132,14 @@ function tellPartlyKnown(object: ObjectRef, services: ReadonlySet<string>): read
 }
 
 function tellStrangers(object: ObjectRef, drafts: readonly RuleDraft[]): readonly Finding[] {
-  const strangers = [...new Set(drafts.flatMap(strangersOf))].sort(compareText)
+  const strangers = [...new Set(drafts.flatMap(unintendedPeersOf))].sort(compareText)
   if (strangers.length === 0) return []
   const message = `its policy allows ${listOf(strangers)} too, whose pods have the labels of a peer that was seen`
   const hint = 'give them a label that the peer lacks, or the peer one that they lack'
   return [generateFinding('generate.lets-others', { message, object, hint })]
 }
 
-const reasons: Readonly<Record<LeftOut, string>> = {
+const reasons: Readonly<Record<SkippedFlows, string>> = {
   'no-port': 'without a destination port',
   protocol: 'of a protocol without ports',
   'no-namespace': 'of a pod without a namespace',
@@ -150,9 +150,9 @@ const reasons: Readonly<Record<LeftOut, string>> = {
   'link-local': 'with a link-local address',
 }
 
-function tellLeftOut({ leftOut }: Gathering): readonly Finding[] {
+function reportLeftOut({ leftOut }: FlowCollector): readonly Finding[] {
   if (leftOut.size === 0) return []
-  const parts = (Object.keys(reasons) as LeftOut[]).flatMap((reason) => {
+  const parts = (Object.keys(reasons) as SkippedFlows[]).flatMap((reason) => {
     const count = leftOut.get(reason)
     return count === undefined ? [] : [`${count} ${reasons[reason]}`]
   })

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { dump, load } from 'js-yaml'
 import { expect, test } from 'vitest'
-import { type Audit, type AuditVerdict, judgeFlow, startAudit } from '#analysis/policy/audit/audit'
+import { type Audit, type AuditVerdict, evaluateFlow, startAudit } from '#analysis/policy/audit/audit'
 import { ciliumSemantics } from '#cilium/policy/semantics'
 import { emptyDirectory } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
@@ -26,7 +26,7 @@ const textsOf = (flows: readonly ObservedFlow[], kind: PolicyKind): readonly str
   generate(flows, { kind, known: smallCluster }).policies.map(({ text }) => text)
 
 const kindsOf = (audit: Audit, flows: readonly ObservedFlow[]): readonly AuditVerdict['kind'][] =>
-  flows.map((flow) => judgeFlow(audit.judge, flow).kind)
+  flows.map((flow) => evaluateFlow(audit.evaluator, flow).kind)
 
 test.each(both)(`generated policies deny none of the flows they came from (%s, seed ${seed})`, (kind) => {
   fc.assert(
@@ -43,7 +43,7 @@ test.each(both)(`generated policies deny none of the flows they came from (%s, s
         const hasNoTarget = service?.ports.every(
           ({ port, protocol }) => port !== flow.peerPort || protocol !== flow.protocol,
         )
-        expect(hasNoTarget ? ['allowed', 'unknown'] : ['allowed']).toContain(judgeFlow(audit.judge, flow).kind)
+        expect(hasNoTarget ? ['allowed', 'unknown'] : ['allowed']).toContain(evaluateFlow(audit.evaluator, flow).kind)
       }
     }),
     runs,
@@ -138,7 +138,7 @@ test.each(both)(`generating from all that the policies allow gives the same poli
       const recorded = new Set(flows.map(({ pod }) => `${pod.namespace}/${pod.workload?.name}`))
       const more = everyFlow
         .filter(({ pod }) => recorded.has(`${pod.namespace}/${pod.workload?.name}`))
-        .filter((flow) => !isSamePod(flow) && judgeFlow(audit.judge, flow).kind === 'allowed')
+        .filter((flow) => !isSamePod(flow) && evaluateFlow(audit.evaluator, flow).kind === 'allowed')
       added += more.length
       expect(textsOf([...flows, ...more], kind).map(specOf)).toEqual(texts.map(specOf))
     }),
@@ -213,7 +213,7 @@ test(`without one rule the audit tells exactly the flows behind it (seed ${seed}
       }
       const texts = policies.map((one) => dump(one === policy ? without : one))
       const audit = auditOf(texts, 'networkpolicy')
-      const denied = passed.filter((flow) => judgeFlow(audit.judge, flow).kind === 'denied')
+      const denied = passed.filter((flow) => evaluateFlow(audit.evaluator, flow).kind === 'denied')
       expect(denied).toEqual(passed.filter((flow) => isBehind(flow, chosen)))
     }),
     runs,

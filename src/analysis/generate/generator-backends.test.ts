@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { judgeFlow, newJudge } from '#analysis/policy/audit/evaluate-flow'
+import { createFlowEvaluator, evaluateFlow } from '#analysis/policy/audit/evaluate-flow'
 import { type Directory, indexDirectory } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { FlowBackend } from '#flows/flow-detail'
@@ -40,8 +40,11 @@ endpoints: [{ addresses: [192.0.2.1] }, { addresses: [192.0.2.2] }]
 )
 
 function audit(text: string, flow: ObservedFlow, known: Directory): string {
-  return judgeFlow(
-    newJudge(preparePolicies(parseCluster(text).value, { semantics: kubernetesSemantics }), indexDirectory(known)),
+  return evaluateFlow(
+    createFlowEvaluator(
+      preparePolicies(parseCluster(text).value, { semantics: kubernetesSemantics }),
+      indexDirectory(known),
+    ),
     flow,
   ).kind
 }

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest'
 import { both, directory, generate, knownPod, knownService, observed, policyOf } from '../../../test/support/observed'
-import { gatherFlows, observedIndex, startGathering } from './gather-flows'
-import { surroundingsOf } from './select-pods'
-import { provePolicies } from './verify-policies'
+import { createFlowCollector, gatherFlows, observedIndex } from './gather-flows'
+import { podInventoryOf } from './select-pods'
+import { verifyPolicies } from './verify-policies'
 
 const block = (cidr: string): object => ({ ipBlock: { cidr } })
 const tcp = (port: number): object => ({ protocol: 'TCP', port })
@@ -236,10 +236,10 @@ describe('a rule for a reusable IP', () => {
 
 describe('the proof', () => {
   const prove = (texts: readonly string[]) => {
-    const gathering = gatherFlows(startGathering(directory()), [observed()])
-    return provePolicies(texts, {
+    const gathering = gatherFlows(createFlowCollector(directory()), [observed()])
+    return verifyPolicies(texts, {
       gathering,
-      surroundings: surroundingsOf(observedIndex(gathering), 'networkpolicy'),
+      surroundings: podInventoryOf(observedIndex(gathering), 'networkpolicy'),
       kind: 'networkpolicy',
     })
   }
@@ -270,10 +270,10 @@ describe('the proof', () => {
   })
 
   test('a connection of pods without known labels is unknown, and no fault', () => {
-    const gathering = gatherFlows(startGathering(directory()), [observed({ pod: { labels: null } })])
-    const proof = provePolicies([closed], {
+    const gathering = gatherFlows(createFlowCollector(directory()), [observed({ pod: { labels: null } })])
+    const proof = verifyPolicies([closed], {
       gathering,
-      surroundings: surroundingsOf(observedIndex(gathering), 'networkpolicy'),
+      surroundings: podInventoryOf(observedIndex(gathering), 'networkpolicy'),
       kind: 'networkpolicy',
     })
     expect(proof).toMatchObject({ connections: 1, unknown: 1, faults: [] })

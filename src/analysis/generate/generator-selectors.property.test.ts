@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { judgeFlow, startAudit } from '#analysis/policy/audit/audit'
+import { evaluateFlow, startAudit } from '#analysis/policy/audit/audit'
 import { ciliumSemantics } from '#cilium/policy/semantics'
 import type { Directory } from '#flows/directory'
 import type { Labels } from '#flows/ip-owner'
@@ -72,11 +72,11 @@ test.each(both)(`a workload that was not seen is denied, or told (%s, seed ${see
       const told = findings.flatMap(({ code, message }) => (code === 'generate.lets-others' ? [message] : [])).join()
       const { value: cluster } = parseCluster(policies.map(({ text }) => `---\n${text}`).join(''))
       const semantics = kind === 'networkpolicy' ? kubernetesSemantics : ciliumSemantics(cluster)
-      const { judge } = startAudit(preparePolicies(cluster, { semantics }), known(crowd))
+      const { evaluator } = startAudit(preparePolicies(cluster, { semantics }), known(crowd))
       for (const [workload] of crowd.entries()) {
         if (seen.has(workload) || told.includes(`Deployment shop/w${workload}`)) continue
         for (const replica of [0, 1]) {
-          expect(judgeFlow(judge, toDb(crowd, workload, replica)).kind).toBe('denied')
+          expect(evaluateFlow(evaluator, toDb(crowd, workload, replica)).kind).toBe('denied')
           denied++
         }
       }

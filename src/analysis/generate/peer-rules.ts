@@ -3,18 +3,18 @@
 import { apiServerPort } from '#analysis/policy/audit/flow-endpoints'
 import type { DirectoryIndex, KnownPod } from '#flows/directory'
 import { type HostIdentity, isLinkLocal, type PeerIdentity, type ServiceIdentity } from '#flows/identify-peer'
-import type { OwnEnd } from '#flows/intern-endpoints'
+import type { LocalEndpoint } from '#flows/intern-endpoints'
 import type { Labels, Workload } from '#flows/ip-owner'
 import { backendsOf, endpointsAt, portNumbersAt, targetPortOf } from '#flows/service-backends'
 import { stableLabels } from '#flows/stable-labels'
-import type { Fact } from './gather-flows'
+import type { ObservedConnection } from './gather-flows'
 import type { PolicyPort, RulePeer } from './rule-draft'
 import {
   areLabels,
   isNamespace,
+  type PodInventory,
   type PodSelection,
   type SelectedPod,
-  type Surroundings,
   seenLabels,
   selectionOf,
 } from './select-pods'
@@ -27,9 +27,9 @@ export type PeerRule = RuleOfPeer & {
 /** The selection is absent where whoever has the labels is meant, as by a Service's selector. */
 export type RuleOfPeer = { readonly peer: RulePeer; readonly selection?: PodSelection }
 
-type Connection = Pick<Fact, 'isEgress' | 'protocol' | 'port' | 'servicePort'>
+type Connection = Pick<ObservedConnection, 'isEgress' | 'protocol' | 'port' | 'servicePort'>
 
-export function rulesOfPeer(surroundings: Surroundings, identity: PeerIdentity, at: Connection): readonly PeerRule[] {
+export function rulesOfPeer(surroundings: PodInventory, identity: PeerIdentity, at: Connection): readonly PeerRule[] {
   const ports: readonly PolicyPort[] = [{ protocol: at.protocol, port: at.port }]
   switch (identity.kind) {
     case 'pod':
@@ -54,8 +54,8 @@ export function rulesOfPeer(surroundings: Surroundings, identity: PeerIdentity, 
  * The Service of which nobody knows what is behind it, or at which port: its rule is written as the connection was seen, and policies
  * are asked about another address or port.
  */
-export function untoldService(
-  { index, kind }: Surroundings,
+export function serviceWithoutBackends(
+  { index, kind }: PodInventory,
   identity: PeerIdentity,
   { isEgress, protocol, port }: Connection,
 ): string | undefined {
@@ -73,7 +73,7 @@ export function untoldService(
   return isTold ? undefined : `${namespace}/svc/${name}`
 }
 
-function rulePeerOf(surroundings: Surroundings, pod: SelectedPod): RuleOfPeer | undefined {
+function rulePeerOf(surroundings: PodInventory, pod: SelectedPod): RuleOfPeer | undefined {
   const selection = selectionOf(surroundings, pod)
   if (selection === undefined) return undefined
   const { labels, without } = selection
@@ -94,7 +94,7 @@ function hostTitle(namespace: string, workload: Workload | null, pod: string): s
 }
 
 /** The pod that recorded the flow, as a peer of its peer. */
-export function peerOfOwnEnd(surroundings: Surroundings, own: OwnEnd): RuleOfPeer | undefined {
+export function peerOfLocalEndpoint(surroundings: PodInventory, own: LocalEndpoint): RuleOfPeer | undefined {
   const { namespace, name, workload, address, labels, isHostNetwork, pod } = own
   if (namespace === null) return undefined
   if (isHostNetwork) {
@@ -107,7 +107,7 @@ export function peerOfOwnEnd(surroundings: Surroundings, own: OwnEnd): RuleOfPee
 }
 
 /** Of ingress nothing is mapped: the port is the pod's own. */
-function rulesOfService(surroundings: Surroundings, identity: ServiceIdentity, at: Connection): readonly PeerRule[] {
+function rulesOfService(surroundings: PodInventory, identity: ServiceIdentity, at: Connection): readonly PeerRule[] {
   const { namespace, selector } = identity
   const { index } = surroundings
   const target = at.isEgress ? mappedPort(identity, at) : { port: at.port, comments: [] }
@@ -130,7 +130,7 @@ type Backends = { readonly selector: Labels; readonly pods: readonly KnownPod[] 
 
 /** A selector of one replica would be gone with it, and Cilium does not see every label: then the pods' other labels name them. */
 function peersBehind(
-  surroundings: Surroundings,
+  surroundings: PodInventory,
   { namespace, address }: ServiceIdentity,
   { selector, pods }: Backends,
 ): readonly RuleOfPeer[] {

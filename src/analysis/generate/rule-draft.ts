@@ -45,7 +45,7 @@ type DraftPort = {
 /** By the key of the peer. */
 export type RuleDrafts = Map<string, RuleDraft>
 
-export type RuleNews = {
+export type RuleAddition = {
   readonly peer: RulePeer
   readonly ports: readonly PolicyPort[]
   readonly comments?: readonly string[]
@@ -54,7 +54,7 @@ export type RuleNews = {
   readonly isOwn: boolean
 }
 
-export function addRule(drafts: RuleDrafts, news: RuleNews): void {
+export function addRule(drafts: RuleDrafts, news: RuleAddition): void {
   const { peer, ports, comments = [], selection, time, isOwn } = news
   const key = keyOfPeer(peer)
   const draft = drafts.get(key) ?? {
@@ -79,7 +79,7 @@ export function addRule(drafts: RuleDrafts, news: RuleNews): void {
 }
 
 /** Workloads that a port is open to although nothing was seen of them there, as they have the labels of one that was; sorted. */
-export function strangersOf({ others, ports }: RuleDraft): readonly string[] {
+export function unintendedPeersOf({ others, ports }: RuleDraft): readonly string[] {
   const strangers = [...ports.values()].flatMap(({ owners }) =>
     owners === undefined ? [] : [...others].filter((one) => !owners.has(one)),
   )
@@ -158,7 +158,7 @@ export function sortRules(drafts: RuleDrafts): readonly SortedRule[] {
 }
 
 function commentOnStrangers(draft: RuleDraft): readonly string[] {
-  const strangers = strangersOf(draft)
+  const strangers = unintendedPeersOf(draft)
   if (strangers.length === 0) return []
   return [`this rule also allows ${listOf(strangers)}, whose pods have the same labels`]
 }

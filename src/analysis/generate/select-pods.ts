@@ -25,7 +25,7 @@ export type SelectedPod = {
   readonly labels: Labels
 }
 
-export type Surroundings = {
+export type PodInventory = {
   readonly kind: PolicyKind
   readonly index: DirectoryIndex
   /** Whether policies of the kind can ask for a label. */
@@ -38,7 +38,7 @@ export type Surroundings = {
 /** One set of labels that pods of a workload have. */
 type Crowded = { readonly owner: string; readonly labels: Labels }
 
-export function surroundingsOf(index: DirectoryIndex, kind: PolicyKind): Surroundings {
+export function podInventoryOf(index: DirectoryIndex, kind: PolicyKind): PodInventory {
   const filter = parseLabelFilter()
   // Cilium makes identities of some labels alone: what asks for another one selects nobody.
   const isSeen = kind === 'networkpolicy' ? () => true : (key: string) => isIdentityLabel(labelOf(key), filter)
@@ -70,7 +70,7 @@ function ownerOf({ namespace, workload, name }: Omit<SelectedPod, 'labels'>): st
 }
 
 /** Undefined where no selector can mean the pod, and it is an address. */
-export function selectionOf(surroundings: Surroundings, pod: SelectedPod): PodSelection | undefined {
+export function selectionOf(surroundings: PodInventory, pod: SelectedPod): PodSelection | undefined {
   const { known } = surroundings
   if (known.has(pod.labels)) return known.get(pod.labels)
   const made = canBeNamed(pod) ? selectPods(surroundings, pod) : undefined
@@ -88,7 +88,7 @@ export function isNamespace(name: string): boolean {
 }
 
 /** Labels of a release are kept where they alone keep another workload out. */
-function selectPods(surroundings: Surroundings, pod: SelectedPod): PodSelection | undefined {
+function selectPods(surroundings: PodInventory, pod: SelectedPod): PodSelection | undefined {
   const seen = seenLabels(surroundings, pod.labels)
   if (Object.keys(seen).length === 0) return undefined
   const lasting = select(surroundings, pod, lastingLabels(seen))
@@ -97,7 +97,7 @@ function selectPods(surroundings: Surroundings, pod: SelectedPod): PodSelection 
   return exact.others.length < lasting.others.length ? exact : lasting
 }
 
-function select({ crowds, isSeen }: Surroundings, pod: SelectedPod, labels: Labels): PodSelection {
+function select({ crowds, isSeen }: PodInventory, pod: SelectedPod, labels: Labels): PodSelection {
   const owner = ownerOf(pod)
   const crowd = crowds.get(pod.namespace) ?? []
   const own = new Set(crowd.filter((one) => one.owner === owner).flatMap((one) => Object.keys(one.labels)))
@@ -120,7 +120,7 @@ function compareCrowded(a: Crowded, b: Crowded): number {
   return left < right ? -1 : left > right ? 1 : 0
 }
 
-export function seenLabels({ isSeen }: Pick<Surroundings, 'isSeen'>, labels: Labels): Labels {
+export function seenLabels({ isSeen }: Pick<PodInventory, 'isSeen'>, labels: Labels): Labels {
   return Object.fromEntries(Object.entries(labels).filter(([key]) => isSeen(key)))
 }
 

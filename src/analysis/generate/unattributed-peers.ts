@@ -1,7 +1,7 @@
 /** Warns about rules that allow an IP in place of a pod or Service, because another one can get that IP. */
 import type { Finding, ObjectRef } from '#base/finding'
 import { compareText, listOf } from '#base/text'
-import { chooseHolder } from '#flows/choose-ip-owner'
+import { chooseIpOwner } from '#flows/choose-ip-owner'
 import type { DirectoryIndex } from '#flows/directory'
 import type { PeerKind, RejectionReason } from '#flows/ip-owner'
 import type { ObservedFlow } from '#flows/observed-flow'
@@ -21,7 +21,7 @@ export function ownerNote(index: DirectoryIndex, flow: ObservedFlow, address: st
   const { outcome, lastSeen } = flow
   const peer = flow.peer ?? flow.inferredPeer
   if (peer !== undefined) return unselectableNote(peer)
-  const answer = chooseHolder(index.holdersByAddress.get(address) ?? [], lastSeen)
+  const answer = chooseIpOwner(index.holdersByAddress.get(address) ?? [], lastSeen)
   if (answer.kind === 'resolved') return unselectableNote(answer.holder)
   const rejected = outcome?.kind === 'rejected' ? outcome : answer
   return rejected.kind === 'rejected' ? `${relations[rejected.reason]} ${nameOf(rejected.nearest)}` : undefined

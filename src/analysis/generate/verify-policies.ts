@@ -1,7 +1,13 @@
 /** The proof: the printed policies are read back and applied to the flows they came from, of which none may be denied. */
 
-import { type AuditJudge, judgeEnds, newJudge, pairsOfEnds, textOfRef } from '#analysis/policy/audit/evaluate-flow'
-import { type AuditParty, nameOfWorkload, ownParty } from '#analysis/policy/audit/flow-endpoints'
+import {
+  createFlowEvaluator,
+  evaluateFlowEndpoints,
+  type FlowEvaluator,
+  pairsOfEndpoints,
+} from '#analysis/policy/audit/evaluate-flow'
+import { type AuditEndpoint, localEndpoint, nameOfWorkload } from '#analysis/policy/audit/flow-endpoints'
+import { printRef } from '#base/finding'
 import { ciliumSemantics } from '#cilium/policy/semantics'
 import type { DirectoryIndex } from '#flows/directory'
 import { buildCluster } from '#manifests/build-cluster'
@@ -9,18 +15,18 @@ import { parseManifestText } from '#manifests/parse-text'
 import { type Cluster, emptyCluster } from '#model/cluster'
 import type { EndpointsSubset } from '#model/endpoint-slice'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
-import type { PolicyWorld } from '#policy/evaluate/policy-index'
+import type { PolicyIndex } from '#policy/evaluate/policy-index'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
 import { policiesFor } from '#policy/evaluate/select-rules'
 import type { Direction } from '#policy/rules/policy-rule'
 import { recordedDnsCache } from './fqdn-rules'
-import { type Fact, factsOf, type Gathering } from './gather-flows'
-import { untoldService } from './peer-rules'
+import { connectionsOf, type FlowCollector, type ObservedConnection } from './gather-flows'
+import { serviceWithoutBackends } from './peer-rules'
 import { type PolicyKind, policyName } from './policy-name'
 import { portText } from './rule-draft'
-import { type Surroundings, selectionOf } from './select-pods'
+import { type PodInventory, selectionOf } from './select-pods'
 
-export type Proof = {
+export type Verification = {
   /** The successful connections to which a generated policy applies: each pod, peer, direction and port once. */
   readonly connections: number
   /** Of which the policies allow so many, and of so many nobody can tell. */
@@ -34,53 +40,59 @@ export type Proof = {
 
 const mostFaults = 20
 
-export type ProofInput = {
-  readonly gathering: Gathering
-  readonly surroundings: Surroundings
+export type VerificationInput = {
+  readonly gathering: FlowCollector
+  readonly surroundings: PodInventory
   readonly kind: PolicyKind
 }
 
-export function provePolicies(texts: readonly string[], { gathering, surroundings, kind }: ProofInput): Proof {
+export function verifyPolicies(
+  texts: readonly string[],
+  { gathering, surroundings, kind }: VerificationInput,
+): Verification {
   const { index } = surroundings
   const { cluster, faults } = readBack(texts, index)
   const cilium =
     kind === 'ciliumnetworkpolicy' ? ciliumSemantics(cluster, { dnsCache: recordedDnsCache(gathering) }) : undefined
   const refused = (cilium?.findings ?? []).map(({ message }) => message)
-  const world = preparePolicies(cluster, { semantics: cilium ?? kubernetesSemantics })
-  const judge = newJudge(world, index, gathering.ends)
+  const policyIndex = preparePolicies(cluster, { semantics: cilium ?? kubernetesSemantics })
+  const evaluator = createFlowEvaluator(policyIndex, index, gathering.ends)
   let [connections, allowed, unknown] = [0, 0, 0]
   const denied: string[] = []
-  for (const fact of factsToProve(judge, gathering)) {
+  for (const fact of connectionsToVerify(evaluator, gathering)) {
     connections++
-    const verdict = judgeEnds(judge, fact)
-    const isUntold = untoldService(surroundings, fact.peer.identity, fact) !== undefined
+    const verdict = evaluateFlowEndpoints(evaluator, fact)
+    const isUntold = serviceWithoutBackends(surroundings, fact.peer.identity, fact) !== undefined
     if (verdict.kind === 'allowed' && isUntold) unknown++
     else if (verdict.kind === 'allowed') allowed++
     else if (verdict.kind === 'unknown' || !canBeMeant(surroundings, fact)) unknown++
     else if (denied.length < mostFaults) {
-      const by = verdict.denials.flatMap(({ policies }) => policies.map(textOfRef)).join(' and ')
+      const by = verdict.denials.flatMap(({ policies }) => policies.map(printRef)).join(' and ')
       denied.push(
         `${by || 'a policy'} would deny ${describeFact(fact, verdict.peer)}, which succeeded when it was recorded`,
       )
     }
   }
-  const held = heldPolicies(world, index, gathering)
+  const held = heldPolicies(policyIndex, index, gathering)
   return { connections, allowed, unknown, held, faults: [...faults, ...refused, ...denied].slice(0, mostFaults) }
 }
 
 /** The successful connections with an end that a policy selects, or could select if its labels were known. */
-export function* factsToProve(judge: AuditJudge, gathering: Gathering): Generator<Fact> {
-  const { world } = judge
-  const namespaces = new Set(world.policies.map(({ source }) => source.object.namespace))
-  const isSelected = (direction: Direction, { of }: AuditParty): boolean =>
-    policiesFor(world, direction, of).policies.length > 0
-  for (const fact of factsOf(gathering)) {
+export function* connectionsToVerify(
+  evaluator: FlowEvaluator,
+  gathering: FlowCollector,
+): Generator<ObservedConnection> {
+  const { world: policyIndex } = evaluator
+  const namespaces = new Set(policyIndex.policies.map(({ source }) => source.object.namespace))
+  const isSelected = (direction: Direction, { of }: AuditEndpoint): boolean =>
+    policiesFor(policyIndex, direction, of).policies.length > 0
+  for (const fact of connectionsOf(gathering)) {
     if (!fact.isAllowed) continue
     const {
       own,
       peer: { identity },
     } = fact
-    const pairs = pairsOfEnds(judge, fact)
+    const pairs = pairsOfEndpoints(evaluator, fact)
     const applies =
       pairs.length === 0
         ? namespaces.has(own.namespace ?? '') || ('namespace' in identity && namespaces.has(identity.namespace))
@@ -90,26 +102,26 @@ export function* factsToProve(judge: AuditJudge, gathering: Gathering): Generato
 }
 
 /** Where no selector can mean one of the two it is an address in the rules, and as such nobody can tell whether it is let in. */
-function canBeMeant(surroundings: Surroundings, { own, peer: { identity } }: Fact): boolean {
+function canBeMeant(surroundings: PodInventory, { own, peer: { identity } }: ObservedConnection): boolean {
   const { namespace, labels } = own
   if (identity.kind === 'pod' && selectionOf(surroundings, identity) === undefined) return false
   return namespace === null || labels === null || selectionOf(surroundings, { ...own, namespace, labels }) !== undefined
 }
 
-function heldPolicies(world: PolicyWorld, index: DirectoryIndex, { ends }: Gathering): ReadonlySet<string> {
+function heldPolicies(policyIndex: PolicyIndex, index: DirectoryIndex, { ends }: FlowCollector): ReadonlySet<string> {
   const held = new Set<string>()
   for (const { end } of [...ends.own.values()].flat()) {
-    const party = ownParty(world, index, end)
-    if (party === undefined) continue
+    const endpoint = localEndpoint(policyIndex, index, end)
+    if (endpoint === undefined) continue
     const name = policyName(end.workload ?? { kind: 'Pod', name: end.name })
-    const { policies } = policiesFor(world, 'ingress', party.of)
+    const { policies } = policiesFor(policyIndex, 'ingress', endpoint.of)
     const isHeld = policies.some(({ source: { object } }) => object.name === name && object.namespace === end.namespace)
     if (isHeld) held.add(`${end.namespace}/${name}`)
   }
   return held
 }
 
-function describeFact({ own, isEgress, port, protocol }: Fact, peer: string): string {
+function describeFact({ own, isEgress, port, protocol }: ObservedConnection, peer: string): string {
   const name = nameOfWorkload(own.namespace ?? '?', own.workload, own.name)
   return `${isEgress ? `${name} to ${peer}` : `${peer} to ${name}`} ${portText({ port, protocol })}`
 }

@@ -2,11 +2,11 @@
 import { anySource, namespaceKey, namespaceLabelPrefix, splitKey } from '#cilium/identities/label'
 import { type CiliumPolicy, type CiliumSelector, ciliumSections } from '#model/cilium-policy'
 import type { Expression, LabelSelector } from '#model/selector'
-import type { PolicyWorld } from '#policy/evaluate/prepare-policies'
+import type { PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { compileKubernetesPolicies } from '#policy/rules/compile-kubernetes-policies'
 import type { NamespaceMatch, PeerMatch, PodsMatch } from '#policy/rules/policy-rule'
 
-export function namedPods({ cluster, policies, semantics }: PolicyWorld): readonly PodsMatch[] {
+export function namedPods({ cluster, policies, semantics }: PolicyIndex): readonly PodsMatch[] {
   const kubernetes = semantics.name === 'k8s' ? policies : compileKubernetesPolicies(cluster)
   const known = new Set(policies.map(({ source: { object } }) => `${object.kind} ${object.namespace}/${object.name}`))
   const ofKubernetes = kubernetes

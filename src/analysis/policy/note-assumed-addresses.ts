@@ -3,10 +3,10 @@ import type { Finding } from '#base/finding'
 import { parseIp } from '#base/ip'
 import { containsIp, printPrefix } from '#base/prefix'
 import { keyOf } from '#model/meta'
-import type { PolicyWorld } from '#policy/evaluate/prepare-policies'
+import type { PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { lintFinding } from './findings'
 
-export function noteAssumedAddresses({ cluster, policies, semantics }: PolicyWorld): readonly Finding[] {
+export function noteAssumedAddresses({ cluster, policies, semantics }: PolicyIndex): readonly Finding[] {
   if (semantics.name !== 'k8s') return []
   const pods = [...cluster.pods.values()]
     .filter(({ meta: { assumed } }) => assumed.includes('*') || assumed.includes('status.podIPs'))

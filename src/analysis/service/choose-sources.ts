@@ -12,7 +12,7 @@ export type SourceClass = (typeof sourceClasses)[number]
 /** Absent for the node, whose address depends on where it sends; for a pod, that no pod address is known. */
 export type Sources = Readonly<Record<SourceClass, Ip | undefined>>
 
-export const sourceWords: Readonly<Record<SourceClass, string>> = {
+export const sourceNames: Readonly<Record<SourceClass, string>> = {
   pod: 'a pod',
   node: 'the node',
   outside: 'outside',

@@ -1,6 +1,6 @@
 /** The rules that kube-proxy would write on a node now, with the engine and layout that the node uses. */
 
-import { makersOf } from '#analysis/drift/recognize-node'
+import { ruleOwnersOf } from '#analysis/drift/recognize-node'
 import type { Family } from '#base/ip'
 import type { Layout } from '#kube-proxy/nftables/layout'
 import { nodeRules } from '#kube-proxy/node/node-rules'
@@ -35,7 +35,7 @@ export function computeRules(
 export function layoutOf({ rulesets, nft }: NodeRuleset, family: Family): Layout | undefined {
   const own = family === 'ipv4' ? 'ip' : 'ip6'
   const table = [...(nft?.tables.values() ?? [])].find((one) => one.name === 'kube-proxy' && one.family === own)
-  if (table === undefined || makersOf(rulesets).includes('kube-proxy')) return undefined
+  if (table === undefined || ruleOwnersOf(rulesets).includes('kube-proxy')) return undefined
   if (table.chains.has('filter-output-post-dnat')) return '1.31'
   return table.sets.has('hairpin-connections') ? '1.36' : '1.34'
 }

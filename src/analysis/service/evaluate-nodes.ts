@@ -1,6 +1,6 @@
 /** The nodes whose rules are looked at, each with what its rules should do and, where they were given, what they do. */
 
-import { makersOf, recogniseNode } from '#analysis/drift/recognize-node'
+import { recognizeNode, ruleOwnersOf } from '#analysis/drift/recognize-node'
 import type { Finding } from '#base/finding'
 import { type Family, familyOf } from '#base/ip'
 import { compareText, listOf } from '#base/text'
@@ -14,11 +14,11 @@ import { chooseSources } from './choose-sources'
 import { memoize } from './cluster-index'
 import { computeRules, layoutOf } from './compute-rules'
 import type { NodeRuleset } from './explain-input'
-import { type Destination, listDestinations, standIn } from './list-destinations'
+import { type Destination, exampleAddress, listDestinations } from './list-destinations'
 import type { ServiceView } from './service-view'
-import { type Answer, type TracedRules, traceNode } from './trace-node'
+import { type NodeTraceResult, type TracedRules, traceNode } from './trace-node'
 
-export type NodeAnswers = {
+export type NodeResults = {
   /** Absent where nobody said which node it is. */
   readonly node?: string
   /** What to call it in a sentence. */
@@ -30,17 +30,17 @@ export type NodeAnswers = {
   readonly computed: TracedRules
   readonly destinations: readonly Destination[]
   /** By the rules that kube-proxy would write there now. */
-  readonly expected: readonly Answer[]
+  readonly expected: readonly NodeTraceResult[]
   /** By the rules that were given, and what they say of themselves. */
-  readonly given?: GivenAnswers
+  readonly given?: DumpResults
 }
 
-export type GivenAnswers = {
+export type DumpResults = {
   readonly ruleset: NodeRuleset
   /** Of the family at hand. */
   readonly rules: TracedRules
   /** Empty where Services are not in these rules, as `findings` then say. */
-  readonly answers: readonly Answer[]
+  readonly answers: readonly NodeTraceResult[]
   /** There are rules of the family at hand. */
   readonly hasFamily: boolean
   readonly isElsewhere: boolean
@@ -48,7 +48,7 @@ export type GivenAnswers = {
 }
 
 /** What is told of a node: what its rules do where they were given, else what they should do. */
-export function answersShown({ given, expected }: NodeAnswers): readonly Answer[] {
+export function shownResults({ given, expected }: NodeResults): readonly NodeTraceResult[] {
   return given === undefined ? expected : given.answers
 }
 
@@ -61,7 +61,7 @@ function mostGroups({ slices }: ServiceView): number {
   return Math.max(2, Math.min(8, Math.floor(4000 / Math.max(1, endpoints))))
 }
 
-export function answerNodes(view: ServiceView): readonly NodeAnswers[] {
+export function evaluateNodes(view: ServiceView): readonly NodeResults[] {
   const { input, families } = view
   if (input.nodeRulesets.length > 0) {
     return input.nodeRulesets.flatMap((ruleset) => families.map((family) => answerGiven(view, family, ruleset)))
@@ -91,7 +91,7 @@ type Labelled = {
   readonly layout?: Layout
 }
 
-function answerComputed(view: ServiceView, family: Family, labelled: Labelled): NodeAnswers {
+function answerComputed(view: ServiceView, family: Family, labelled: Labelled): NodeResults {
   const { node, alike, label, layout } = labelled
   const nodeIps = ipsOf(view, family, node)
   const { plan, rules } = computeRules(view, { family, node, ...(layout !== undefined && { layout }) })
@@ -101,7 +101,7 @@ function answerComputed(view: ServiceView, family: Family, labelled: Labelled): 
   return { ...(node !== undefined && { node }), label, alike, family, plan, computed: rules, destinations, expected }
 }
 
-function answerGiven(view: ServiceView, family: Family, ruleset: NodeRuleset): NodeAnswers {
+function answerGiven(view: ServiceView, family: Family, ruleset: NodeRuleset): NodeResults {
   const node = ruleset.node ?? onlyNode(view)
   const label = ruleset.node ?? `the node of ${listOf(ruleset.files)}`
   const layout = layoutOf(ruleset, family)
@@ -117,7 +117,7 @@ function answerGiven(view: ServiceView, family: Family, ruleset: NodeRuleset): N
   return { ...base, given: { ruleset, rules, answers, hasFamily, isElsewhere, findings } }
 }
 
-const recognize = memoize(recogniseNode)
+const recognize = memoize(recognizeNode)
 
 /** A remembered client always gets one endpoint, which would look like the others are missing. */
 const withoutAffinityState = memoize(({ tables }: NftRuleset) =>
@@ -157,7 +157,7 @@ function isToldHere({ code }: Finding, _at: number, all: readonly Finding[]): bo
 function ipsOf({ input }: ServiceView, family: Family, node: string | undefined): readonly string[] {
   const known = node === undefined ? undefined : input.cluster.nodes.get(node)
   const ips = known === undefined ? [] : nodeIps(known)
-  return ips.some((ip) => familyOf(ip) === family) ? ips : [...ips, standIn[family]]
+  return ips.some((ip) => familyOf(ip) === family) ? ips : [...ips, exampleAddress[family]]
 }
 
 /** An address at which the setting nodePortAddresses lets node ports answer, the primary one where it may be. */
@@ -186,7 +186,7 @@ function hasServicesElsewhere({ rulesets, nft, signs }: NodeRuleset, findings: r
   if (nft !== undefined) return false
   if (findings.some(({ code }) => code === 'ruleset.ipvs' || code === 'ruleset.cilium')) return true
   const hasOther = signs.has('legacy-present') || signs.has('nft-present')
-  return hasOther && !makersOf(rulesets).includes('kube-proxy')
+  return hasOther && !ruleOwnersOf(rulesets).includes('kube-proxy')
 }
 
 export type NodeGroup = { readonly node: string | undefined; readonly alike: readonly string[] }

@@ -8,7 +8,7 @@ import type { Service } from '#model/service'
 import type { RulesetParse } from '#netfilter/iptables/parse-save'
 import type { Route } from '#netfilter/trace/node-facts'
 import type { RulesetTraceInput } from '#netfilter/trace/trace-ruleset'
-import type { PolicyWorld } from '#policy/evaluate/policy-index'
+import type { PolicyIndex } from '#policy/evaluate/policy-index'
 import type { SliceMode } from '#services/endpointslices/select-slices'
 import type { ProxySettings } from '#services/plan/proxy-settings'
 import type { ConntrackTable } from './parse-conntrack'
@@ -51,5 +51,5 @@ export type ExplainInput = {
   /** Set if kube-proxy runs in nftables mode. */
   readonly layout?: Layout
   /** Defaults to the policies of the cluster under Kubernetes semantics. */
-  readonly policies?: { readonly world: PolicyWorld; readonly findings: readonly Finding[]; readonly hasGaps: boolean }
+  readonly policies?: { readonly world: PolicyIndex; readonly findings: readonly Finding[]; readonly hasGaps: boolean }
 }

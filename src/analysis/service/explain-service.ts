@@ -1,5 +1,5 @@
 /** One Service, layer by layer in the order a packet meets them, and the sentence that says what is wrong. */
-import { answerNodes } from './evaluate-nodes'
+import { evaluateNodes } from './evaluate-nodes'
 import type { ExplainInput } from './explain-input'
 import type { Explanation } from './explanation'
 import { explainConntrack } from './layers/explain-conntrack'
@@ -11,11 +11,11 @@ import { explainServiceObject } from './layers/explain-service-object'
 import { explainSlices } from './layers/explain-slices'
 import { explainTraffic } from './layers/explain-traffic'
 import { viewService } from './service-view'
-import { writeSentence } from './summarize'
+import { summarizeLayers } from './summarize'
 
 export function explainService(input: ExplainInput): Explanation {
   const view = viewService(input)
-  const nodes = answerNodes(view)
+  const nodes = evaluateNodes(view)
   const layers = [
     explainName(view),
     explainServiceObject(view),
@@ -29,7 +29,7 @@ export function explainService(input: ExplainInput): Explanation {
   const findings = layers.flatMap((layer) => layer.findings)
   return {
     service: view.key,
-    sentence: writeSentence(view, layers),
+    sentence: summarizeLayers(view, layers),
     layers,
     findings,
     isUndecided:

@@ -260,7 +260,7 @@ export const findingCodes = {
 
 export type FindingCode = keyof typeof findingCodes
 
-export type Told = {
+export type FindingDetails = {
   readonly about: Meta | ObjectRef
   readonly message: string
   readonly path?: string
@@ -273,7 +273,7 @@ export type Told = {
 }
 
 /** A finding about one object, with what shows it and what to do. */
-export function explainFinding(code: FindingCode, { about, ...told }: Told): ExplainFinding {
+export function explainFinding(code: FindingCode, { about, ...told }: FindingDetails): ExplainFinding {
   const { severity } = findingCodes[code]
   if (!('labels' in about)) return { code, severity, object: about, ...told }
   return { code, severity, object: refOf(about), origin: about.origin, ...told }

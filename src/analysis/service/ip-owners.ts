@@ -3,13 +3,13 @@ import type { Cluster } from '#model/cluster'
 import { nodeIps } from '#model/node'
 import type { Pod } from '#model/pod'
 
-export type Holders = {
+export type IpOwners = {
   readonly pods: ReadonlyMap<string, readonly Pod[]>
   readonly nodes: ReadonlyMap<string, string>
 }
 
 /** A finished pod has given its address back. */
-export function indexHolders(cluster: Cluster): Holders {
+export function indexIpOwners(cluster: Cluster): IpOwners {
   const pods = new Map<string, Pod[]>()
   for (const pod of cluster.pods.values()) {
     if (pod.phase === 'Succeeded' || pod.phase === 'Failed') continue
@@ -25,7 +25,7 @@ export function indexHolders(cluster: Cluster): Holders {
 }
 
 /** Pods of the host network share the node's address, which is then told as the node's. */
-export function holderOf({ pods, nodes }: Holders, ip: string): string | undefined {
+export function ipOwnerOf({ pods, nodes }: IpOwners, ip: string): string | undefined {
   const node = nodes.get(ip)
   if (node !== undefined) return `node ${node}`
   const [first] = pods.get(ip) ?? []

@@ -18,7 +18,7 @@ export type Destination = {
 }
 
 /** RFC 5737 and RFC 3849 addresses stand for a node whose own are not known. */
-export const standIn: Readonly<Record<Family, string>> = { ipv4: '192.0.2.1', ipv6: '2001:db8::1' }
+export const exampleAddress: Readonly<Record<Family, string>> = { ipv4: '192.0.2.1', ipv6: '2001:db8::1' }
 
 const protocols = { TCP: 'tcp', UDP: 'udp', SCTP: 'sctp' } as const
 

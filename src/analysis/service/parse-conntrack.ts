@@ -13,10 +13,10 @@ export type ConntrackTable = {
 /** Never throws: a line that is no entry is told once, with how many there are. */
 export function parseConntrack(text: string, file: string): ConntrackTable {
   const { entries, badLines } = parseConntrackLines(text)
-  return { file, entries, findings: badLines.length === 0 ? [] : [tellBadLines(file, badLines)] }
+  return { file, entries, findings: badLines.length === 0 ? [] : [reportBadLines(file, badLines)] }
 }
 
-function tellBadLines(file: string, bad: readonly number[]): Finding {
+function reportBadLines(file: string, bad: readonly number[]): Finding {
   const line = bad[0] ?? 1
   return {
     code: 'explain.conntrack-bad-line',

@@ -5,22 +5,22 @@ import { groupBy } from '#base/group-by'
 import { compareIp, type Family, type Ip, parseIp, printIp } from '#base/ip'
 import type { AddressRange } from '#policy/evaluate/address-atoms'
 import { decide } from '#policy/evaluate/decide'
-import type { Party, PartyClass } from '#policy/evaluate/endpoint'
-import { familiesOf, hasEnded } from '#policy/evaluate/endpoint-facts'
-import { judgeDirection } from '#policy/evaluate/evaluate-direction'
+import type { Endpoint, EndpointClass } from '#policy/evaluate/endpoint'
+import { familiesOf, isTerminated } from '#policy/evaluate/endpoint-facts'
+import { evaluateDirection } from '#policy/evaluate/evaluate-direction'
 import { ownerOf } from '#policy/evaluate/pod-owner'
-import { classOf, type PolicyWorld } from '#policy/evaluate/prepare-policies'
+import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
 import type { Decision, PolicyReason } from '#policy/evaluate/result'
 import type { Direction } from '#policy/rules/policy-rule'
 import { memoize } from './cluster-index'
 
 /** `name` is the workload, or the range of addresses. */
-export type Client = { readonly name: string; readonly party: Party }
+export type Client = { readonly name: string; readonly endpoint: Endpoint }
 
 export type Reach = 'all' | 'some' | 'none' | 'unknown'
 
 /** The first reason of the side that decides; for a client that reaches all, of the side that lets it in. */
-export type ClientAnswer = {
+export type ClientResult = {
   readonly client: Client
   readonly reach: Reach
   readonly direction: Direction
@@ -29,77 +29,80 @@ export type ClientAnswer = {
 }
 
 /** A node can always reach its own pods. That exception depends on placement, so clients are evaluated from another node. */
-const nearness = 'apart'
+const locality = 'apart'
 
 /** One client for each workload and set of labels; pods that have ended are none. */
-export function findClients(world: PolicyWorld, families: readonly Family[]): readonly Client[] {
-  return [...podClients(world), ...families.flatMap((family) => addressClients(world)[family])]
+export function findClients(policyIndex: PolicyIndex, families: readonly Family[]): readonly Client[] {
+  return [...podClients(policyIndex), ...families.flatMap((family) => addressClients(policyIndex)[family])]
 }
 
-const addressClients = memoize((world: PolicyWorld) => ({
-  ipv4: outsideClients(world, 'ipv4'),
-  ipv6: outsideClients(world, 'ipv6'),
+const addressClients = memoize((policyIndex: PolicyIndex) => ({
+  ipv4: outsideClients(policyIndex, 'ipv4'),
+  ipv6: outsideClients(policyIndex, 'ipv6'),
 }))
 
-const clientsByNamespace = memoize((world: PolicyWorld) =>
-  groupBy(podClients(world), ({ party }) => namespaceOf(party)),
+const clientsByNamespace = memoize((policyIndex: PolicyIndex) =>
+  groupBy(podClients(policyIndex), ({ endpoint }) => namespaceOf(endpoint)),
 )
 
-function namespaceOf(party: Party | undefined): string {
-  return party?.kind === 'pod' ? party.pod.meta.namespace : ''
+function namespaceOf(endpoint: Endpoint | undefined): string {
+  return endpoint?.kind === 'pod' ? endpoint.pod.meta.namespace : ''
 }
 
 /** The clients that show a problem with the port: those that reach only some backends, or a few denied ones if all are denied. */
 export function sampleClients(
-  world: PolicyWorld,
+  policyIndex: PolicyIndex,
   { protocol, backends }: ServiceRoute,
   families: readonly Family[],
 ): readonly Client[] {
-  const targets = backends.map((backend) => ({ ...backend, id: classOf(world, backend.party, backend.family).id }))
+  const targets = backends.map((backend) => ({
+    ...backend,
+    id: classOf(policyIndex, backend.endpoint, backend.family).id,
+  }))
   const distinct = [...groupBy(targets, ({ id, port, family }) => `${id} ${port} ${family}`).values()]
-  const reach = ({ party }: Client): Reach =>
+  const reach = ({ endpoint }: Client): Reach =>
     reachOf(
       distinct.flatMap((alike) => {
-        const target = alike.find((one) => !isSame(party, one.party))
-        if (target === undefined || !hasFamily(world, party, target.family)) return []
-        const source = classOf(world, party, target.family).id
-        return decide(world, {
+        const target = alike.find((one) => !isSame(endpoint, one.endpoint))
+        if (target === undefined || !hasFamily(policyIndex, endpoint, target.family)) return []
+        const source = classOf(policyIndex, endpoint, target.family).id
+        return decide(policyIndex, {
           source,
           target: target.id,
           protocol,
           port: target.port,
-          nearness,
+          locality,
         })
       }),
     )
   const mayReach = (client: Client): boolean => reach(client) !== 'none'
-  const neighbors = clientsByNamespace(world).get(namespaceOf(backends[0]?.party)) ?? []
-  if (!neighbors.some(mayReach) && !findClients(world, families).some(mayReach)) {
-    return [...neighbors.slice(0, 3), ...families.flatMap((family) => addressClients(world)[family].slice(0, 1))]
+  const neighbors = clientsByNamespace(policyIndex).get(namespaceOf(backends[0]?.endpoint)) ?? []
+  if (!neighbors.some(mayReach) && !findClients(policyIndex, families).some(mayReach)) {
+    return [...neighbors.slice(0, 3), ...families.flatMap((family) => addressClients(policyIndex)[family].slice(0, 1))]
   }
-  return distinct.length === 1 ? [] : findClients(world, families).filter((client) => reach(client) === 'some')
+  return distinct.length === 1 ? [] : findClients(policyIndex, families).filter((client) => reach(client) === 'some')
 }
 
-const podClients = memoize((world: PolicyWorld): readonly Client[] => {
+const podClients = memoize((policyIndex: PolicyIndex): readonly Client[] => {
   const found = new Map<string, Client>()
-  for (const pod of world.cluster.pods.values()) {
-    if (hasEnded(pod)) continue
-    const party: Party = { kind: 'pod', pod }
-    const { kind, namespace, name } = ownerOf(world.cluster, pod)
+  for (const pod of policyIndex.cluster.pods.values()) {
+    if (isTerminated(pod)) continue
+    const endpoint: Endpoint = { kind: 'pod', pod }
+    const { kind, namespace, name } = ownerOf(policyIndex.cluster, pod)
     const label = kind === 'Pod' ? `${namespace}/${name}` : `${namespace}/${name} (${kind})`
-    const key = `${label} ${classOf(world, party).id}`
-    if (!found.has(key)) found.set(key, { name: pod.hostNetwork ? `${label} from another node` : label, party })
+    const key = `${label} ${classOf(policyIndex, endpoint).id}`
+    if (!found.has(key)) found.set(key, { name: pod.hostNetwork ? `${label} from another node` : label, endpoint })
   }
   return [...found.values()]
 })
 
 /** One address of each range that policies tell apart; ranges of pods and nodes are told with these. */
-function outsideClients(world: PolicyWorld, family: Family): readonly Client[] {
-  const { atoms } = world.atoms[family]
+function outsideClients(policyIndex: PolicyIndex, family: Family): readonly Client[] {
+  const { atoms } = policyIndex.atoms[family]
   return atoms.map(({ from, to }): Client => {
     const [first, last] = [printIp(from), printIp(to)]
     const name = atoms.length === 1 ? 'external addresses' : first === last ? first : `${first}–${last}`
-    return { name, party: { kind: 'address', ip: sampleOf({ from, to }) } }
+    return { name, endpoint: { kind: 'address', ip: sampleOf({ from, to }) } }
   })
 }
 
@@ -113,16 +116,16 @@ function sampleOf({ from, to }: AddressRange): Ip {
   return sample ?? from
 }
 
-export function askClient(
-  world: PolicyWorld,
+export function evaluateClient(
+  policyIndex: PolicyIndex,
   client: Client,
   { protocol, backends }: ServiceRoute,
-): ClientAnswer | undefined {
+): ClientResult | undefined {
   const asked = backends.filter(
-    ({ party, family }) => !isSame(client.party, party) && hasFamily(world, client.party, family),
+    ({ endpoint, family }) => !isSame(client.endpoint, endpoint) && hasFamily(policyIndex, client.endpoint, family),
   )
-  const answers = asked.map(({ party, port, family }) =>
-    askBackend(world, client.party, party, { protocol, port, family }),
+  const answers = asked.map(({ endpoint, port, family }) =>
+    askBackend(policyIndex, client.endpoint, endpoint, { protocol, port, family }),
   )
   const [first] = answers
   if (first === undefined) return undefined
@@ -131,12 +134,12 @@ export function askClient(
 }
 
 /** A client without any address may get one of either family. */
-function hasFamily({ cluster }: PolicyWorld, client: Party, family: Family): boolean {
+function hasFamily({ cluster }: PolicyIndex, client: Endpoint, family: Family): boolean {
   const families = familiesOf(cluster, client)
   return families.length === 0 || families.includes(family)
 }
 
-function isSame(client: Party, backend: Party): boolean {
+function isSame(client: Endpoint, backend: Endpoint): boolean {
   return client.kind === 'pod' && backend.kind === 'pod' && client.pod === backend.pod
 }
 
@@ -147,14 +150,22 @@ function reachOf(decisions: readonly Decision[]): Reach {
   return seen.has('allowed') ? 'all' : 'none'
 }
 
-type BackendAnswer = Pick<ClientAnswer, 'direction' | 'reason' | 'changes'> & { readonly decision: Decision }
+type BackendAnswer = Pick<ClientResult, 'direction' | 'reason' | 'changes'> & { readonly decision: Decision }
 type At = { readonly protocol: ServiceRoute['protocol']; readonly port: number; readonly family: Family }
 
-function askBackend(world: PolicyWorld, source: Party, target: Party, { family, ...at }: At): BackendAnswer {
-  const from: PartyClass = { ...classOf(world, source, family), party: source }
-  const to: PartyClass = { ...classOf(world, target, family), party: target }
-  const ingress = judgeDirection(world, 'ingress', { ends: { subject: to, peer: from, nearness }, at }).judgement
-  const egress = judgeDirection(world, 'egress', { ends: { subject: from, peer: to, nearness }, at }).judgement
+function askBackend(
+  policyIndex: PolicyIndex,
+  source: Endpoint,
+  target: Endpoint,
+  { family, ...at }: At,
+): BackendAnswer {
+  const from: EndpointClass = { ...classOf(policyIndex, source, family), endpoint: source }
+  const to: EndpointClass = { ...classOf(policyIndex, target, family), endpoint: target }
+  const ingress = evaluateDirection(policyIndex, 'ingress', {
+    ends: { subject: to, peer: from, locality },
+    at,
+  }).explained
+  const egress = evaluateDirection(policyIndex, 'egress', { ends: { subject: from, peer: to, locality }, at }).explained
   const direction = decides(ingress.decision, egress.decision)
   const { decision, because, changes } = direction === 'ingress' ? ingress : egress
   return { direction, decision, reason: because.at(-1) ?? because[0], changes }

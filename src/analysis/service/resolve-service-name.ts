@@ -3,7 +3,7 @@
 import type { Finding } from '#base/finding'
 import type { Family } from '#base/ip'
 import { buildDnsServer } from '#dns/build-dns-server'
-import { chooseClusterDomain, usualClusterDomain } from '#dns/cluster-domain'
+import { chooseClusterDomain, defaultClusterDomain } from '#dns/cluster-domain'
 import { clusterNameservers } from '#dns/cluster-nameservers'
 import type { Reply } from '#dns/record'
 import type { Cluster } from '#model/cluster'
@@ -13,23 +13,23 @@ import { memoize } from './cluster-index'
 import { focusOn, serviceSlices } from './service-slices'
 import type { ServiceView } from './service-view'
 
-export type NameAnswer = { readonly type: 'A' | 'AAAA'; readonly reply: Reply; readonly addresses: readonly string[] }
+export type NameResult = { readonly type: 'A' | 'AAAA'; readonly reply: Reply; readonly addresses: readonly string[] }
 
-export type NameAnswers = {
+export type NameResults = {
   /** Without the closing dot. */
   readonly name: string
   readonly domain: string
   /** One for each family of the Service. */
-  readonly answers: readonly NameAnswer[]
+  readonly answers: readonly NameResult[]
   /** Of the Corefile and the zone; what is only assumed about them is left out. */
   readonly findings: readonly Finding[]
 }
 
-const types: Readonly<Record<Family, NameAnswer['type']>> = { ipv4: 'A', ipv6: 'AAAA' }
+const types: Readonly<Record<Family, NameResult['type']>> = { ipv4: 'A', ipv6: 'AAAA' }
 
 export const nameserversOf = memoize(clusterNameservers)
 
-export function askDns(view: ServiceView): NameAnswers {
+export function resolveServiceName(view: ServiceView): NameResults {
   const { input, service, families } = view
   const related = relatedServices(view)
   const slices = [
@@ -39,12 +39,12 @@ export function askDns(view: ServiceView): NameAnswers {
   const { value: server, findings } = buildDnsServer({
     cluster: smallCluster(input.cluster, [service, ...related]),
     slices,
-    clusterDomain: input.clusterDomain ?? usualClusterDomain,
+    clusterDomain: input.clusterDomain ?? defaultClusterDomain,
   })
   const domain = chooseClusterDomain(input.clusterDomain, server.clusterZones)
   const name = `${service.meta.name}.${service.meta.namespace}.svc.${domain.value}`
   const client = { namespace: service.meta.namespace }
-  const answers = families.map((family): NameAnswer => {
+  const answers = families.map((family): NameResult => {
     const reply = server.answer({ name: `${name}.`, type: types[family], client })
     const addresses = reply.answers.flatMap((record) => ('address' in record ? [record.address] : []))
     return { type: types[family], reply, addresses }

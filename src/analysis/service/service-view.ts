@@ -14,7 +14,7 @@ import type { ServicePlan } from '#services/plan/service-plan'
 import { memoize, selectedPods } from './cluster-index'
 import { endpointsOf, stateOf } from './describe-endpoint'
 import type { ExplainInput } from './explain-input'
-import { type Holders, indexHolders } from './ip-owners'
+import { type IpOwners, indexIpOwners } from './ip-owners'
 import { focusOn, type ServiceSlices, serviceSlices } from './service-slices'
 
 export type ServiceView = {
@@ -31,12 +31,12 @@ export type ServiceView = {
   readonly slices: ServiceSlices
   /** Of `--node`, or of no node in particular. */
   readonly plans: readonly ServicePlan[]
-  readonly holders: Holders
+  readonly holders: IpOwners
   /** Of reading, slices and planning, about this Service and what belongs to it. */
   readonly findings: readonly Finding[]
 }
 
-const holdersOf = memoize(indexHolders)
+const ipOwnersOf = memoize(indexIpOwners)
 const settingsOf = memoize(proxySettingsOf)
 
 export function viewService(input: ExplainInput): ServiceView {
@@ -63,7 +63,7 @@ export function viewService(input: ExplainInput): ServiceView {
     pods,
     slices,
     plans: planned.map((plan) => plan.value),
-    holders: holdersOf(cluster),
+    holders: ipOwnersOf(cluster),
     findings: withoutDoubles([...own, ...told.filter((finding) => isNews(finding, slices))]),
   }
 }

@@ -3,7 +3,7 @@ import { countOf } from '#base/text'
 import type { ExplainFinding, Layer } from './explanation'
 import type { ServiceView } from './service-view'
 
-export function writeSentence(view: Pick<ServiceView, 'key'>, layers: readonly Layer[]): string {
+export function summarizeLayers(view: Pick<ServiceView, 'key'>, layers: readonly Layer[]): string {
   const findings = layers.flatMap((layer) => layer.findings)
   const of = (severity: ExplainFinding['severity']): readonly ExplainFinding[] =>
     findings.filter((finding) => finding.severity === severity)

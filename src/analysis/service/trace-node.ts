@@ -3,9 +3,9 @@ import { familyOf, type Ip, parseEndpoint, parseIp, printIp } from '#base/ip'
 import type { Target, Trace } from '#model/trace'
 import { type RulesetTraceInput, traceRuleset } from '#netfilter/trace/trace-ruleset'
 import { type SourceClass, type Sources, sourceClasses } from './choose-sources'
-import { type Destination, standIn } from './list-destinations'
+import { type Destination, exampleAddress } from './list-destinations'
 
-export type Answer = {
+export type NodeTraceResult = {
   readonly destination: Destination
   readonly from: SourceClass
   /** The example that was traced; absent for the node's own processes. */
@@ -16,13 +16,13 @@ export type Answer = {
 }
 
 export type TracedRules = Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'routes' | 'nodeIps' | 'isBrief'> &
-  Pick<Answer, 'linesIn'>
+  Pick<NodeTraceResult, 'linesIn'>
 
 export function traceNode(
   rules: TracedRules,
   destinations: readonly Destination[],
   sources: Sources,
-): readonly Answer[] {
+): readonly NodeTraceResult[] {
   return destinations.flatMap((destination) =>
     sourceClasses.flatMap((from) => traceOne(rules, destination, { from, sources })),
   )
@@ -32,7 +32,7 @@ function traceOne(
   { linesIn, ...rules }: TracedRules,
   destination: Destination,
   { from, sources }: { readonly from: SourceClass; readonly sources: Sources },
-): readonly Answer[] {
+): readonly NodeTraceResult[] {
   const ip = parseIp(destination.address)
   const source = from === 'node' ? nodeSource(rules.nodeIps ?? [], destination) : sources[from]
   if (ip === undefined || (source === undefined && from !== 'node')) return []
@@ -60,13 +60,13 @@ function traceOne(
 
 /** The kernel sends to an address of its own from that same one, and else from the node's primary address. */
 function nodeSource(nodeIps: readonly string[], { address, family }: Destination): Ip | undefined {
-  const own = nodeIps.filter((one) => familyOf(one) === family && one !== standIn[family])
+  const own = nodeIps.filter((one) => familyOf(one) === family && one !== exampleAddress[family])
   const chosen = own.includes(address) ? address : own[0]
   return chosen === undefined ? undefined : parseIp(chosen)
 }
 
 /** How the source is seen by the endpoint: `some` when that depends on what is not known, or on who is chosen. */
-export function masqueradeOf({ trace, source }: Answer): 'always' | 'never' | 'some' {
+export function masqueradeOf({ trace, source }: NodeTraceResult): 'always' | 'never' | 'some' {
   if (trace.masquerade.length === 0) return 'never'
   const isItself = ({ address }: Target): boolean => source !== undefined && hostOf(address) === source
   if (trace.targets.some(isItself)) return 'some'
@@ -82,7 +82,7 @@ function hostOf(address: string): string | undefined {
 const notesClient = /(?:-m recent --set --name|recent: SET name:) KUBE-SEP-|update @affinity-/
 
 /** Whether the rules remember clients, and for how long where they say it. */
-export function memoryOf({ trace }: Answer): {
+export function affinityOf({ trace }: NodeTraceResult): {
   readonly remembers: boolean
   readonly seconds?: number
   readonly rule?: string
@@ -94,12 +94,12 @@ export function memoryOf({ trace }: Answer): {
 }
 
 /** kube-proxy in nftables mode stops what goes to cluster IPs or ports of no Service; in iptables mode nothing does. */
-export function isStoppedAsUnknown({ trace }: Answer): boolean {
+export function isStoppedAsUnknown({ trace }: NodeTraceResult): boolean {
   return trace.verdict.because[0].at?.chain === 'cluster-ips-check'
 }
 
 /** What happened and why, with the rule's line where the rules were given. */
-export function outcomeText({ trace, linesIn }: Answer): string {
+export function outcomeText({ trace, linesIn }: NodeTraceResult): string {
   const [{ sentence, line }] = trace.verdict.because
   const kind = trace.verdict.kind === 'unknown' ? 'unknown: ' : ''
   return `${kind}${sentence}${lineText(line, linesIn)}`

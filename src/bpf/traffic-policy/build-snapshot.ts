@@ -4,7 +4,7 @@ import type { Direction } from './entry'
 import { printSnapshot, ruleNameHash } from './print-snapshot'
 import type { Snapshot } from './snapshot'
 
-export type SnapshotPlace = {
+export type SnapshotTarget = {
   readonly token: bigint
   readonly direction: Direction
   /** The publication with which the policy came to stay: this one's own number unless it follows one of the same UID. */
@@ -14,7 +14,7 @@ export type SnapshotPlace = {
   readonly counterRows: readonly number[]
 }
 
-export function buildSnapshot(compiled: CompiledPolicy, place: SnapshotPlace): Snapshot {
+export function buildSnapshot(compiled: CompiledPolicy, place: SnapshotTarget): Snapshot {
   const { token, direction, binding, publication, counterRows } = place
   return {
     token,

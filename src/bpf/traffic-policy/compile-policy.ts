@@ -5,7 +5,7 @@ import { type Prefix, parsePrefix } from '#base/prefix'
 import { readValue } from '#manifests/kinds/read-value'
 import { type Problem, type TrafficPolicy, uidOf } from '#model/traffic-policy'
 import {
-  pathWords,
+  pathClassNames,
   type TrafficMatch,
   type TrafficPolicySpec,
   type TrafficRule,
@@ -131,5 +131,5 @@ function rangesOf(ranges: TrafficMatch['sourcePorts'] = []): readonly (PortRange
 
 /** In the order of their bits, so that the order of the list changes nothing. */
 function pathsOf(paths: NonNullable<TrafficMatch['paths']>): readonly PathClass[] {
-  return pathWords.filter((path) => paths.includes(path))
+  return pathClassNames.filter((path) => paths.includes(path))
 }

@@ -18,7 +18,7 @@ export const seenBits = {
 } as const
 
 /** A connection met in its middle counts as established. */
-export const metInTheMiddle = seenBits.opened | seenBits.answered | seenBits.established
+export const pickedUpMidstream = seenBits.opened | seenBits.answered | seenBits.established
 
 export const timeoutSeconds = {
   tcp: {

@@ -20,7 +20,7 @@ export type DatapathSizes = {
 }
 
 /** 100 interfaces with 64 rules both ways use 12,800 counter rows, and as many again while all are republished. */
-export const usualSizes: DatapathSizes = {
+export const defaultSizes: DatapathSizes = {
   slots: 1024,
   counterRows: 32_768,
   connections: 131_072,
@@ -82,7 +82,7 @@ export const maxSlots = 1 << 16
 export const fragmentKind = { ingress: 0x10, egress: 0x30 } as const
 export const familyBits = 0x0f
 /** In an echo's `remotePort` beside the request's type: the request came from the local end. */
-export const localAsks = 0x100
+export const localInitiator = 0x100
 
 export const connectionLayout = {
   token: 0,

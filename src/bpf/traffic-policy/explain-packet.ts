@@ -6,7 +6,7 @@ import { evaluatePolicy } from './evaluate-policy'
 import { type Decision, isSameDecision, type PolicyPacket } from './policy-packet'
 
 /** A decider may be unable to be asked about a packet. */
-export type Decider = { readonly name: string; readonly decide: (packet: PolicyPacket) => Decision | undefined }
+export type PacketEvaluator = { readonly name: string; readonly decide: (packet: PolicyPacket) => Decision | undefined }
 
 /** A field that is left out may be anything: each value that the policy tells apart is tried. */
 export type PartialPacket = Omit<PolicyPacket, 'sourcePort' | 'destinationPort' | 'icmpType' | 'icmpCode'> &
@@ -31,14 +31,14 @@ export type PacketExplanation =
 
 export type PacketField = 'sourcePort' | 'destinationPort' | 'icmpType' | 'icmpCode'
 
-export type Deciding = {
+export type EvaluatorSet = {
   readonly spec: TrafficPolicySpec
   readonly compiled: EntryList
   /** Deciders beside the two that are always asked, such as the kernel. */
-  readonly others?: readonly Decider[]
+  readonly others?: readonly PacketEvaluator[]
 }
 
-export function decidersOf({ spec, compiled, others = [] }: Deciding): readonly Decider[] {
+export function evaluatorsOf({ spec, compiled, others = [] }: EvaluatorSet): readonly PacketEvaluator[] {
   return [
     { name: 'policy', decide: (packet) => evaluatePolicy(spec, packet) },
     { name: 'compiled entries', decide: (packet) => evaluateEntries(compiled, packet) },
@@ -46,13 +46,13 @@ export function decidersOf({ spec, compiled, others = [] }: Deciding): readonly 
   ]
 }
 
-export function explainPacket(packet: PartialPacket, deciding: Deciding): PacketExplanation {
+export function explainPacket(packet: PartialPacket, deciding: EvaluatorSet): PacketExplanation {
   const tried = missingFields(packet).map((field) => ({ field, values: valuesOf(field, deciding) }))
   const values = tried.map((one) => one.values)
   // What the policy never asks of needs no telling.
   const missing = tried.filter((one) => one.values.length > 1).map(({ field }) => field)
   if (values.reduce((count, list) => count * list.length, 1) > mostTried) return { kind: 'open', missing }
-  const deciders = decidersOf(deciding)
+  const deciders = evaluatorsOf(deciding)
   const found: Decision[] = []
   const by = new Set<string>()
   for (const given of combinations(tried)) {
@@ -91,7 +91,7 @@ const most: Readonly<Record<PacketField, number>> = {
 }
 
 /** Each value at which some range begins, or has just ended, and the least of all. */
-function valuesOf(field: PacketField, { spec, compiled }: Deciding): readonly number[] {
+function valuesOf(field: PacketField, { spec, compiled }: EvaluatorSet): readonly number[] {
   const ranges = [
     ...spec.rules.flatMap(({ match }) => rangesOf(match ?? {}, field)),
     ...compiled.entries.flatMap(({ [`${field}s` as 'sourcePorts']: range, [field as 'icmpType']: one }) =>

@@ -41,8 +41,8 @@ function lintShadows(
     const alone = earlier.findIndex((those) => isWhollyCovered(own, those))
     const told =
       alone < 0
-        ? tellTogether(rules, earlier, own)
-        : tellAlone(rules, alone, { rule, isSame: isWhollyCovered(boxes[alone] ?? [], own) })
+        ? reportTogether(rules, earlier, own)
+        : reportAlone(rules, alone, { rule, isSame: isWhollyCovered(boxes[alone] ?? [], own) })
     return [trafficFinding('traffic-policy.shadowed-rule', meta, { path: `spec.rules[${index}]`, ...told })]
   })
 }
@@ -51,13 +51,13 @@ function isWhollyCovered(boxes: readonly PacketBox[], by: readonly PacketBox[]):
   return boxes.every((box) => isCovered(box, by) === true)
 }
 
-type Told = { readonly message: string; readonly hint: string }
+type Reported = { readonly message: string; readonly hint: string }
 
-function tellAlone(
+function reportAlone(
   rules: readonly TrafficRule[],
   at: number,
   { rule, isSame }: { readonly rule: TrafficRule; readonly isSame: boolean },
-): Told {
+): Reported {
   const before = rules[at]
   const name = before?.name ?? ''
   const takes =
@@ -71,11 +71,11 @@ function tellAlone(
   return { message: `rule "${rule.name}" is unreachable: ${takes}`, hint }
 }
 
-function tellTogether(
+function reportTogether(
   rules: readonly TrafficRule[],
   earlier: readonly (readonly PacketBox[])[],
   own: readonly PacketBox[],
-): Told {
+): Reported {
   // Those without which something of it would be left.
   const needed = earlier.flatMap((_, at) => {
     const rest = earlier.flatMap((those, other) => (other === at ? [] : those))

@@ -87,7 +87,7 @@ export function createReference() {
 
   function decideWhole(packet: ReferencePacket, own: Snapshot, parsed: WholePacket): Decision {
     const key = connectionKey(packet.direction, parsed)
-    const row = key === undefined || !tracks(packet.direction) ? undefined : standing(key, packet, parsed.transport)
+    const row = key === undefined || !tracks(packet.direction) ? undefined : position(key, packet, parsed.transport)
     if (row === undefined) return decideFresh(packet, own, { parsed, key })
     const opener = bound.get(row.opener)
     if (opener === undefined) return decideFresh(packet, own, { parsed, key })
@@ -99,7 +99,7 @@ export function createReference() {
   }
 
   /** The row, while it counts for this packet. */
-  function standing(key: string, packet: ReferencePacket, transport: ParsedTransport): Connection | undefined {
+  function position(key: string, packet: ReferencePacket, transport: ParsedTransport): Connection | undefined {
     const row = connections.get(key)
     const opener = row === undefined ? undefined : bound.get(row.opener)
     if (row === undefined || opener === undefined || packet.seconds > row.until || !isOf(row, opener)) return undefined

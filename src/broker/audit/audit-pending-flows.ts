@@ -1,55 +1,61 @@
 /** Flows that wait are judged by every set of policies: what each policy does with them, and what that adds to its counters. */
 
-import { newJudge, textOfRef } from '#analysis/policy/audit/evaluate-flow'
-import { type EffectsJudge, effectsOf, newEffectsJudge, type PolicyEffect } from '#analysis/policy/audit/policy-effects'
+import { createFlowEvaluator } from '#analysis/policy/audit/evaluate-flow'
+import {
+  createEffectsEvaluator,
+  type EffectsEvaluator,
+  effectsOf,
+  type PolicyEffect,
+} from '#analysis/policy/audit/policy-effects'
+import { printRef } from '#base/finding'
 import { type Directory, indexDirectory } from '#flows/directory'
 import type { StoredFlow } from '#flows/flow'
 import { connectedPort } from '#flows/intern-endpoints'
 import type {
+  AuditedFlows,
   AuditKey,
   AuditObjects,
-  JudgedFlows,
   NewVerdict,
   Offender,
+  PendingFlow,
   SetCounts,
   StoredAuditObject,
-  WaitingFlow,
 } from '#store/audit/audit-store'
 import { isAuditPolicy } from './audit-manifests'
-import { worldOf } from './policy-indexes'
+import { policyIndexOf } from './policy-indexes'
 
 type AuditSet = {
   readonly semantics: string
-  readonly judge: EffectsJudge
+  readonly evaluator: EffectsEvaluator
   /** By `kind namespace/name`. */
   readonly policies: ReadonlyMap<string, StoredAuditObject>
 }
 
-export function judgeWaiting(
+export function auditPendingFlows(
   { objects }: AuditObjects,
   directory: Directory,
-): (flows: readonly WaitingFlow[]) => JudgedFlows {
+): (flows: readonly PendingFlow[]) => AuditedFlows {
   const index = indexDirectory(directory)
   const policies = objects.filter(isAuditPolicy)
   const sets = [...new Set(policies.map(({ semantics }) => semantics))].map((semantics): AuditSet => {
     const own = policies.filter((policy) => policy.semantics === semantics)
     return {
       semantics,
-      judge: newEffectsJudge(newJudge(worldOf(objects, semantics), index)),
+      evaluator: createEffectsEvaluator(createFlowEvaluator(policyIndexOf(objects, semantics), index)),
       policies: new Map(own.map((policy) => [refText(policy), policy])),
     }
   })
   return (flows) => {
     const draft = newDraft()
     for (const { flow, scope } of flows) {
-      if (flow !== undefined) for (const set of sets) judgeIn(draft, set, { flow, scope })
+      if (flow !== undefined) for (const set of sets) evaluateIn(draft, set, { flow, scope })
     }
     return finish(draft)
   }
 }
 
 function refText({ kind, namespace, name }: AuditKey): string {
-  return textOfRef({ kind, ...(namespace !== '' && { namespace }), name })
+  return printRef({ kind, ...(namespace !== '' && { namespace }), name })
 }
 
 type Open<Counts> = { -readonly [Name in keyof Counts]: Counts[Name] }
@@ -67,7 +73,7 @@ function newDraft(): Draft {
 
 type Scoped = { readonly flow: StoredFlow; readonly scope: number }
 
-function judgeIn(draft: Draft, set: AuditSet, { flow, scope }: Scoped): void {
+function evaluateIn(draft: Draft, set: AuditSet, { flow, scope }: Scoped): void {
   const all = [...set.policies.values()]
   const isNew = ({ generation }: StoredAuditObject): boolean => generation >= scope
   if (!all.some(isNew)) return
@@ -77,13 +83,13 @@ function judgeIn(draft: Draft, set: AuditSet, { flow, scope }: Scoped): void {
     counts.dropped++
     return
   }
-  const { verdict, effects } = effectsOf(set.judge, flow)
+  const { verdict, effects } = effectsOf(set.evaluator, flow)
   counts.evaluated++
   if (verdict.kind === 'allowed') counts.allowed++
   else if (verdict.kind === 'denied') counts.wouldDeny++
   else counts.unknown++
   const own = effects.flatMap((effect) => {
-    const policy = set.policies.get(textOfRef(effect.policy))
+    const policy = set.policies.get(printRef(effect.policy))
     return policy === undefined || !isNew(policy) ? [] : [{ policy, effect }]
   })
   for (const { policy, effect } of own) draft.verdicts.push(verdictOf(flow, policy, effect))
@@ -146,7 +152,7 @@ function verdictOf(flow: StoredFlow, policy: StoredAuditObject, effect: PolicyEf
   }
 }
 
-function finish({ verdicts, sets, policies, offenders }: Draft): JudgedFlows {
+function finish({ verdicts, sets, policies, offenders }: Draft): AuditedFlows {
   return {
     verdicts,
     sets: [...sets].map(([semantics, counts]) => ({ semantics, ...counts })),

@@ -4,13 +4,13 @@ import { ciliumSemantics } from '#cilium/policy/semantics'
 import { buildCluster } from '#manifests/build-cluster'
 import { type CiliumVersion, ciliumVersions, defaultCiliumVersion } from '#model/cilium-version'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
-import { type PolicyWorld, preparePolicies } from '#policy/evaluate/prepare-policies'
+import { type PolicyIndex, preparePolicies } from '#policy/evaluate/prepare-policies'
 import type { AuditObject } from '#store/audit/audit-store'
 
-export const semanticsWords = ['k8s', 'cilium'] as const
+export const semanticsNames = ['k8s', 'cilium'] as const
 
 /** `k8s`, or `cilium-1.18`. */
-export function semanticsText(semantics: (typeof semanticsWords)[number] = 'k8s', version?: CiliumVersion): string {
+export function semanticsText(semantics: (typeof semanticsNames)[number] = 'k8s', version?: CiliumVersion): string {
   return semantics === 'k8s' ? 'k8s' : `cilium-${version ?? defaultCiliumVersion}`
 }
 
@@ -19,7 +19,7 @@ export function ciliumVersionOf(semantics: string): CiliumVersion | undefined {
 }
 
 /** Of policies of one semantics, and of what they read. */
-export function worldOf(objects: readonly AuditObject[], semantics: string): PolicyWorld {
+export function policyIndexOf(objects: readonly AuditObject[], semantics: string): PolicyIndex {
   const own = objects.filter((object) => object.semantics === semantics || object.semantics === '')
   const raw = own.map(({ kind, manifest }) => ({
     kind,

@@ -3,8 +3,8 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { sendProblem } from '../http/send-problem'
 import type { Caller, IdentifyCaller } from './caller'
-import { namespaceRefusal } from './namespace-access'
-import type { Scope, TokenBook } from './tokens'
+import { namespaceAccessError } from './namespace-access'
+import type { Scope, TokenRegistry } from './tokens'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -18,7 +18,7 @@ declare module 'fastify' {
 }
 
 export type Guard = {
-  readonly tokens: TokenBook
+  readonly tokens: TokenRegistry
   /** Consulted for tokens that are not static. */
   readonly identify?: IdentifyCaller | undefined
   readonly isReadOnly?: boolean | undefined
@@ -30,7 +30,7 @@ export type Guard = {
  * Runs after routing, on the route that was found: whatever way a path was written, it is the route’s own scope that counts.
  * Returns true when the request may go on. Which of no, a wrong and a narrow token it was is told as RFC 6750 (section 3.1) has it.
  */
-export async function mayPass(guard: Guard, request: FastifyRequest, reply: FastifyReply): Promise<boolean> {
+export async function isAuthorized(guard: Guard, request: FastifyRequest, reply: FastifyReply): Promise<boolean> {
   // Not request.hostname, which follows X-Forwarded-Host behind a trusted proxy.
   const host = (request.headers.host ?? '').replace(/:\d*$/, '')
   if (guard.hostsAllowed?.(host) === false)
@@ -84,7 +84,7 @@ function refusalOf({ scopes, node, namespaces }: Caller, request: FastifyRequest
   if (access === 'read' && namespaces?.length === 0)
     return 'this token may not list pods in any namespace that the broker has data for'
   if (!scopes.some((scope) => scope === access)) return `the token does not have the scope ${access ?? 'of this path'}`
-  return namespaces && namespaceRefusal(request, namespaces)
+  return namespaces && namespaceAccessError(request, namespaces)
 }
 
 function forbid(reply: FastifyReply, reason: string): false {

@@ -20,7 +20,7 @@ const filteredRoutes = new Set([
 type Fields = { readonly namespace?: string | string[]; readonly mode?: string }
 
 /** Returns why the request is forbidden, if it is. */
-export function namespaceRefusal(
+export function namespaceAccessError(
   { routeOptions: { url = '' }, params, query }: FastifyRequest,
   allowed: readonly string[],
 ): string | undefined {

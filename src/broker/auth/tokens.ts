@@ -12,7 +12,7 @@ export type GivenToken = {
   readonly scopes: readonly Scope[]
 }
 
-export type TokenBook = {
+export type TokenRegistry = {
   /** Without any token everybody may do everything. */
   readonly isOpen: boolean
   readonly warnings: readonly string[]
@@ -44,7 +44,7 @@ export function tokensOfEnvironment(environment: Readonly<Record<string, string 
 
 const shortest = 16
 
-export function buildTokenBook(given: readonly GivenToken[]): TokenBook {
+export function buildTokenRegistry(given: readonly GivenToken[]): TokenRegistry {
   refuseDoubles(given)
   refuseUnsendable(given)
   const known = given.map(({ value, scopes }) => ({ digest: digestOf(value), scopes }))

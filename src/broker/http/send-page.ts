@@ -4,7 +4,7 @@ import Type from 'typebox'
 import type { Page, PageRequest } from '#store/store'
 import type { Logger } from '../log'
 import { readLimit, wholeNumber } from './read-limit'
-import { streamAnswer, wantsLines } from './stream-response'
+import { streamResponse, wantsLines } from './stream-response'
 
 export const pageParameters = {
   limit: wholeNumber('1 to 1000, default 100; unlimited by default with NDJSON'),
@@ -28,11 +28,11 @@ type Asked = { readonly headers: { readonly accept?: string | undefined }; reado
 
 type PageQuery = { readonly limit?: string; readonly cursor?: string }
 
-export async function answerPage<Row>(request: Asked, reply: FastifyReply, list: List<Row>): Promise<FastifyReply> {
+export async function sendPage<Row>(request: Asked, reply: FastifyReply, list: List<Row>): Promise<FastifyReply> {
   const { limit, cursor } = request.query as PageQuery
   if (wantsLines(request.headers.accept)) {
     const pages = list.stream !== undefined && cursor === undefined ? list.stream() : everyPage(list, cursor)
-    return streamAnswer(reply, {
+    return streamResponse(reply, {
       pages: firstRows(pages, readLimit(limit, linesRule)),
       print: list.print,
       as: 'lines',

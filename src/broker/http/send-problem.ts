@@ -19,7 +19,7 @@ export function sendProblem(
 }
 
 /** Fields of a body that its schema lets through and that cannot be stored all the same. */
-export function refuseFields(reply: FastifyReply, errors: readonly [FieldError, ...FieldError[]]): FastifyReply {
+export function rejectFields(reply: FastifyReply, errors: readonly [FieldError, ...FieldError[]]): FastifyReply {
   return sendProblem(reply, 'wrong-fields', sentenceOf(errors[0]), errors)
 }
 
@@ -33,7 +33,7 @@ function send(reply: FastifyReply, problem: Problem): FastifyReply {
 }
 
 /** The one place where failures of the broker's requests become answers. */
-export function answerError(error: unknown, request: FastifyRequest, reply: FastifyReply): FastifyReply {
+export function sendError(error: unknown, request: FastifyRequest, reply: FastifyReply): FastifyReply {
   const problem = problemOf(error, request)
   if (problem.code === 'bug') request.log.error({ err: error }, 'unexpected error in a request')
   else if (problem.status >= 500) request.log.warn({ reason: reasonOf(error) }, problem.detail)

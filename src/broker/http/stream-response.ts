@@ -18,7 +18,7 @@ export type Streaming<Row> = {
 }
 
 /** The first page is read before the answer begins, so that a database that is away is still told as 503. */
-export async function streamAnswer<Row>(reply: FastifyReply, streaming: Streaming<Row>): Promise<FastifyReply> {
+export async function streamResponse<Row>(reply: FastifyReply, streaming: Streaming<Row>): Promise<FastifyReply> {
   const pages = streaming.pages[Symbol.asyncIterator]()
   const first = await pages.next()
   reply.hijack()

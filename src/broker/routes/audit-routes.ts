@@ -14,7 +14,7 @@ import { Problem } from '#wire/problem'
 import { word } from '#wire/schema-parts'
 import type { App } from '../app'
 import { isAuditPolicy, type ReadManifests, readAuditManifests } from '../audit/audit-manifests'
-import { semanticsText, semanticsWords } from '../audit/policy-indexes'
+import { semanticsNames, semanticsText } from '../audit/policy-indexes'
 import type { Broker } from '../broker'
 import { sendProblem, yamlTypes } from '../http/send-problem'
 import { closedQuery, v1Read } from './v1-parameters'
@@ -23,7 +23,7 @@ const tags = ['v1']
 const config = { access: 'admin' as const }
 
 export const semanticsParameters = {
-  semantics: Type.Optional(word(semanticsWords, 'Policy semantics. Defaults to k8s')),
+  semantics: Type.Optional(word(semanticsNames, 'Policy semantics. Defaults to k8s')),
   cilium: Type.Optional(word(ciliumVersions, 'with semantics=cilium: its version, 1.18 when absent')),
 }
 

@@ -7,7 +7,7 @@ import { AuditReportRecord, printAuditReport } from '#wire/audit-record'
 import { Problem } from '#wire/problem'
 import type { App } from '../app'
 import { isAuditPolicy, readAuditManifests } from '../audit/audit-manifests'
-import { semanticsText, worldOf } from '../audit/policy-indexes'
+import { policyIndexOf, semanticsText } from '../audit/policy-indexes'
 import type { Broker } from '../broker'
 import { sendProblem } from '../http/send-problem'
 import { readStoreDirectory } from '../store-directory'
@@ -47,7 +47,7 @@ export function addAuditRunRoute(app: App, broker: Broker): void {
         return sendProblem(reply, 'unavailable', 'too many audits are running; try again')
       }
       try {
-        const report = await runAudit(broker, reply, { filter, world: worldOf(read.objects, text) })
+        const report = await runAudit(broker, reply, { filter, world: policyIndexOf(read.objects, text) })
         return report === undefined ? reply : reply.send(printAuditReport(report) as never)
       } finally {
         release()
@@ -61,15 +61,15 @@ type AuditQuery = {
   readonly cilium?: Parameters<typeof semanticsText>[1]
 }
 
-type Asked = { readonly filter: FlowFilter; readonly world: ReturnType<typeof worldOf> }
+type Asked = { readonly filter: FlowFilter; readonly world: ReturnType<typeof policyIndexOf> }
 
 /** Undefined when nobody waits for the answer any more. */
 async function runAudit(
   { store }: Broker,
   reply: FastifyReply,
-  { filter, world }: Asked,
+  { filter, world: policyIndex }: Asked,
 ): Promise<AuditReport | undefined> {
-  const audit = startAudit(world, await readStoreDirectory(store))
+  const audit = startAudit(policyIndex, await readStoreDirectory(store))
   for await (const flows of store.streamFlows(filter)) {
     if (reply.raw.destroyed) return undefined
     auditFlows(audit, flows)

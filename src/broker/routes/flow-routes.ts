@@ -8,8 +8,8 @@ import { Problem } from '#wire/problem'
 import { listPage } from '#wire/schema-parts'
 import type { App } from '../app'
 import type { Broker } from '../broker'
-import { answerPage, pageParameters } from '../http/send-page'
-import { ndjsonMediaType, streamAnswer } from '../http/stream-response'
+import { pageParameters, sendPage } from '../http/send-page'
+import { ndjsonMediaType, streamResponse } from '../http/stream-response'
 import { closedQuery, flowParameters, readFlowFilter, refuseTime, v1Read } from './v1-parameters'
 
 const tags = ['v1']
@@ -36,7 +36,7 @@ function addFlows(app: App, broker: Broker): void {
     async (request, reply) => {
       const filter = readFlowFilter(request.query, broker, reply)
       if (filter === undefined) return reply
-      return answerPage(request, reply, {
+      return sendPage(request, reply, {
         page: (page) => store.flows(filter, page),
         stream: () => store.streamFlows(filter),
         print: printFlowRecord,
@@ -69,7 +69,7 @@ function addConnections(app: App, broker: Broker): void {
     async (request, reply) => {
       const filter = readFlowFilter(request.query, broker, reply)
       if (filter === undefined) return reply
-      return streamAnswer(reply, { pages: store.streamConnections(filter), print: printFlowRecord, as: 'lines', log })
+      return streamResponse(reply, { pages: store.streamConnections(filter), print: printFlowRecord, as: 'lines', log })
     },
   )
 }
@@ -129,7 +129,7 @@ function addEdges(app: App, { store, clock, log }: Broker): void {
       }
       const summary = async (): Promise<object> =>
         query.cursor === undefined ? { olderEdges: await store.olderEdges(edges) } : {}
-      return answerPage(request, reply, { page: (page) => store.edges(edges, page), summary, print: printEdge, log })
+      return sendPage(request, reply, { page: (page) => store.edges(edges, page), summary, print: printEdge, log })
     },
   )
 }

@@ -7,22 +7,22 @@ import { canonicalAddress } from '#flows/address'
 import { checkDeletion } from '#wire/check-report'
 import { parseTimeOrAge, timeParameter } from '#wire/flow-query'
 import {
-  AddressAnswer,
+  AddressRecord,
   OwnershipRecord,
-  PodAnswer,
-  printAddressAnswer,
+  PodOwnerRecord,
+  printAddressRecord,
   printOwnership,
-  printPodAnswer,
-  printServiceAnswer,
-  ServiceAnswer,
+  printPodOwner,
+  printServiceOwner,
+  ServiceOwnerRecord,
 } from '#wire/owner-record'
 import { Problem } from '#wire/problem'
 import { listPage } from '#wire/schema-parts'
 import { PostedDeletion } from '#wire/service-record'
 import type { App } from '../app'
 import type { Broker } from '../broker'
-import { answerPage, pageParameters } from '../http/send-page'
-import { hasErrors, refuseFields, sendProblem } from '../http/send-problem'
+import { pageParameters, sendPage } from '../http/send-page'
+import { hasErrors, rejectFields, sendProblem } from '../http/send-problem'
 import { closedQuery, refuseTime, v1Read } from './v1-parameters'
 
 const tags = ['v1']
@@ -58,7 +58,7 @@ function addPods(app: App, { store, log }: Broker): void {
         tags,
         summary: 'List pod instances',
         querystring: closedQuery(parameters),
-        response: { 200: listPage(PodAnswer, 'Pods.'), 400: Problem },
+        response: { 200: listPage(PodOwnerRecord, 'Pods.'), 400: Problem },
       },
     },
     async (request, reply) => {
@@ -71,10 +71,10 @@ function addPods(app: App, { store, log }: Broker): void {
         visibleNamespaces: request.caller?.namespaces,
         ...(dead !== undefined && { isDead: dead === 'true' }),
       }
-      return answerPage(request, reply, {
+      return sendPage(request, reply, {
         page: (page) => store.pods(query, page),
         stream: () => store.streamPods(query),
-        print: printPodAnswer,
+        print: printPodOwner,
         log,
       })
     },
@@ -87,14 +87,14 @@ function addPods(app: App, { store, log }: Broker): void {
         tags,
         summary: 'Get the newest pod with a name',
         params: nameParams,
-        response: { 200: PodAnswer, 404: Problem },
+        response: { 200: PodOwnerRecord, 404: Problem },
       },
     },
     async ({ params: { namespace, name } }, reply) => {
       const pod = await store.podByName(name, namespace)
       return pod === undefined
         ? sendProblem(reply, 'not-found', `no pod ${namespace}/${name} is known`)
-        : printPodAnswer(pod)
+        : printPodOwner(pod)
     },
   )
 }
@@ -116,7 +116,7 @@ function addServices(app: App, { store, log }: Broker): void {
         tags,
         summary: 'List Services',
         querystring: closedQuery(parameters),
-        response: { 200: listPage(ServiceAnswer, 'Services.'), 400: Problem },
+        response: { 200: listPage(ServiceOwnerRecord, 'Services.'), 400: Problem },
       },
     },
     async (request, reply) => {
@@ -127,10 +127,10 @@ function addServices(app: App, { store, log }: Broker): void {
         visibleNamespaces: request.caller?.namespaces,
         ...(deleted === 'true' && { withDeleted: true }),
       }
-      return answerPage(request, reply, {
+      return sendPage(request, reply, {
         page: (page) => store.services(query, page),
         stream: () => store.streamServices(query),
-        print: printServiceAnswer,
+        print: printServiceOwner,
         log,
       })
     },
@@ -139,11 +139,16 @@ function addServices(app: App, { store, log }: Broker): void {
     '/api/v1/services/:namespace/:name',
     {
       config: v1Read,
-      schema: { tags, summary: 'Get a Service', params: nameParams, response: { 200: ServiceAnswer, 404: Problem } },
+      schema: {
+        tags,
+        summary: 'Get a Service',
+        params: nameParams,
+        response: { 200: ServiceOwnerRecord, 404: Problem },
+      },
     },
     async ({ params: { namespace, name } }, reply) => {
       const service = await store.serviceByName(namespace, name)
-      if (service !== undefined) return printServiceAnswer(service)
+      if (service !== undefined) return printServiceOwner(service)
       return sendProblem(reply, 'not-found', `no Service ${namespace}/${name} is known`)
     },
   )
@@ -163,7 +168,7 @@ function addServiceDeletion(app: App, { store, clock }: Broker): void {
     },
     async ({ body }, reply) => {
       const errors = checkDeletion(body)
-      return hasErrors(errors) ? refuseFields(reply, errors) : { deleted: await store.deleteService(body, clock.now()) }
+      return hasErrors(errors) ? rejectFields(reply, errors) : { deleted: await store.deleteService(body, clock.now()) }
     },
   )
 }
@@ -187,7 +192,7 @@ function addAddresses(app: App, { store, clock, log }: Broker): void {
           ),
           protocol: Type.Optional(Type.String({ maxLength: 20, description: 'Defaults to TCP. Requires a port' })),
         }),
-        response: { 200: AddressAnswer, 400: Problem },
+        response: { 200: AddressRecord, 400: Problem },
       },
     },
     async ({ params: { ip }, query }, reply) => {
@@ -201,7 +206,7 @@ function addAddresses(app: App, { store, clock, log }: Broker): void {
       const at = given === '' ? clock.now() : parseTimeOrAge(given, clock.now())
       if (at === undefined) return refuseTime(reply, 'at')
       const target = port === undefined ? undefined : { port, protocol: String(query.protocol ?? 'TCP') }
-      return printAddressAnswer(address, at, await store.holderAt(address, at, target))
+      return printAddressRecord(address, at, await store.holderAt(address, at, target))
     },
   )
   app.get(
@@ -219,7 +224,7 @@ function addAddresses(app: App, { store, clock, log }: Broker): void {
     async (request, reply) => {
       const address = readAddress(request.params.ip)
       if (address === undefined) return refuseAddress(reply, request.params.ip)
-      return answerPage(request, reply, {
+      return sendPage(request, reply, {
         page: (page) => store.ownershipHistory(address, page),
         print: printOwnership,
         log,

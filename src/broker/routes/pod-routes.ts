@@ -10,8 +10,8 @@ import { blankAsNull } from '#wire/traffic-row'
 import type { App } from '../app'
 import type { Broker } from '../broker'
 import { takeRows } from '../http/read-limit'
-import { hasErrors, refuseFields } from '../http/send-problem'
-import { streamAnswer } from '../http/stream-response'
+import { hasErrors, rejectFields } from '../http/send-problem'
+import { streamResponse } from '../http/stream-response'
 
 const tags = ['compatible']
 
@@ -63,7 +63,7 @@ function addPodWrites(app: App, { store, clock, log }: Broker): void {
       const now = clock.now()
       const pod = readPostedPod(body)
       const errors = checkPod(pod)
-      if (hasErrors(errors)) return refuseFields(reply, errors)
+      if (hasErrors(errors)) return rejectFields(reply, errors)
       const stored = await store.putPod(pod, now)
       if (body.is_dead === true) {
         const { name, namespace, uid } = pod
@@ -87,7 +87,7 @@ function addPodWrites(app: App, { store, clock, log }: Broker): void {
     async ({ body }, reply) => {
       if (body.pod_name.trim() === '') return 0
       const errors = checkDeath(body)
-      if (hasErrors(errors)) return refuseFields(reply, errors)
+      if (hasErrors(errors)) return rejectFields(reply, errors)
       const [address, namespace, uid] = [body.pod_ip, body.pod_namespace, body.pod_uid].map(blankAsNull)
       if (address == null) log.warn({ pod: body.pod_name }, 'a terminated pod was matched by name only')
       return store.markDead(
@@ -111,7 +111,7 @@ function addPodReads(app: App, { store, log }: Broker): void {
       schema: { tags, summary: 'List the newest pod of each name', response: { 200: Type.Array(PodRecord) } },
     },
     async (request, reply) =>
-      streamAnswer(reply, {
+      streamResponse(reply, {
         pages: newestOfEachName(store.streamPods({ visibleNamespaces: request.caller?.namespaces })),
         print: printPodRecord,
         as: 'array',

@@ -13,8 +13,8 @@ import {
 } from '#wire/service-record'
 import type { App } from '../app'
 import type { Broker } from '../broker'
-import { hasErrors, refuseFields } from '../http/send-problem'
-import { streamAnswer } from '../http/stream-response'
+import { hasErrors, rejectFields } from '../http/send-problem'
+import { streamResponse } from '../http/stream-response'
 import { noDataFound } from './pod-routes'
 
 const tags = ['compatible']
@@ -38,7 +38,7 @@ export function addServiceRoutes(app: App, { store, clock, log }: Broker): void 
         return body
       }
       const errors = checkService(service)
-      if (hasErrors(errors)) return refuseFields(reply, errors)
+      if (hasErrors(errors)) return rejectFields(reply, errors)
       const stored = await store.putService(service, clock.now())
       return stored === undefined ? body : printServiceRecord(stored, canonicalAddress(body.svc_ip.trim()))
     },
@@ -54,7 +54,7 @@ export function addServiceRoutes(app: App, { store, clock, log }: Broker): void 
       },
     },
     async (request, reply) =>
-      streamAnswer(reply, {
+      streamResponse(reply, {
         pages: oneForEachAddress(store.streamServices({ visibleNamespaces: request.caller?.namespaces })),
         print: ({ service, address }) => printServiceRecord(service, address),
         as: 'array',

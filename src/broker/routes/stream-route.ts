@@ -79,7 +79,7 @@ async function follow(broker: Broker, reply: FastifyReply, filter: FlowFilter): 
       told.add(sightingOf(flow))
       sendFlow(broker, stream, flow)
     }
-    const tell = tellOnce(broker, stream, told)
+    const tell = reportOnce(broker, stream, told)
     await gate.open(stream, tell)
     if (store.engine === 'postgres') catchUp(broker, stream, { recent, tell, done: () => told.clear() })
     else told.clear()
@@ -90,10 +90,10 @@ async function follow(broker: Broker, reply: FastifyReply, filter: FlowFilter): 
   return reply
 }
 
-type Tell = (flow: StoredFlow) => void
+type Reporter = (flow: StoredFlow) => void
 
 /** `told` always holds something until the catch-up is over, and then nothing. */
-function tellOnce(broker: Broker, stream: EventStream, told: Set<string>): Tell {
+function reportOnce(broker: Broker, stream: EventStream, told: Set<string>): Reporter {
   return (flow) => {
     const sighting = sightingOf(flow)
     if (told.has(sighting)) return
@@ -105,13 +105,13 @@ function tellOnce(broker: Broker, stream: EventStream, told: Set<string>): Tell 
 /** Other brokers learn within two seconds that somebody listens here; what they stored until then is read once. */
 const catchUpMs = 3000
 
-type CatchUp = { readonly recent: FlowFilter; readonly tell: Tell; readonly done: () => void }
+type CatchUp = { readonly recent: FlowFilter; readonly tell: Reporter; readonly done: () => void }
 
 function catchUp({ store, clock, log }: Broker, stream: EventStream, { recent, tell, done }: CatchUp): void {
   clock.after(catchUpMs, () => {
     if (!stream.isOpen()) return
     takeRows(store.streamFlows(recent), mostReplayed)
-      .then((rows) => tellAll(stream, rows.toReversed(), tell))
+      .then((rows) => reportAll(stream, rows.toReversed(), tell))
       .catch((error: unknown) =>
         log.warn({ err: error }, 'a new live stream may miss flows that other brokers stored while it started'),
       )
@@ -120,7 +120,7 @@ function catchUp({ store, clock, log }: Broker, stream: EventStream, { recent, t
 }
 
 /** No faster than the client reads. */
-async function tellAll(stream: EventStream, flows: readonly StoredFlow[], tell: Tell): Promise<void> {
+async function reportAll(stream: EventStream, flows: readonly StoredFlow[], tell: Reporter): Promise<void> {
   for (const flow of flows) {
     if (!(await stream.drain())) return
     tell(flow)
@@ -129,14 +129,14 @@ async function tellAll(stream: EventStream, flows: readonly StoredFlow[], tell: 
 
 type Gate = {
   readonly listener: Pick<FlowListener, 'take' | 'miss' | 'end'>
-  readonly open: (stream: EventStream, tell: Tell) => Promise<void>
+  readonly open: (stream: EventStream, tell: Reporter) => Promise<void>
 }
 
 /** Holds what arrives until what was there before has been told. */
 function buildGate(): Gate {
   const waiting: StoredFlow[] = []
   let missed = 0
-  let through: { readonly stream: EventStream; readonly tell: Tell } | undefined
+  let through: { readonly stream: EventStream; readonly tell: Reporter } | undefined
   return {
     listener: {
       take: (flow) => {
@@ -151,7 +151,7 @@ function buildGate(): Gate {
       end: () => through?.stream.close(),
     },
     open: async (stream, tell) => {
-      while (waiting.length > 0) await tellAll(stream, waiting.splice(0), tell)
+      while (waiting.length > 0) await reportAll(stream, waiting.splice(0), tell)
       if (missed > 0) stream.send({ name: 'missed', data: { flows: missed } })
       through = { stream, tell }
     },

@@ -3,14 +3,14 @@
 import type { FastifyReply, FastifyRequest, FastifySchemaCompiler } from 'fastify'
 import Type from 'typebox'
 import { everyFlow } from '#flows/filter'
-import { BatchAnswer, batchHeaders } from '#wire/batch-response'
+import { BatchResponse, batchHeaders } from '#wire/batch-response'
 import { Problem } from '#wire/problem'
 import { blankAsNull, PostedTrafficRow, printTrafficRow, TrafficRow } from '#wire/traffic-row'
 import type { App } from '../app'
 import { visibleFlows } from '../auth/caller'
 import type { Broker } from '../broker'
 import { readLimit, takeRows, wholeNumber } from '../http/read-limit'
-import { refuseFields, sendProblem } from '../http/send-problem'
+import { rejectFields, sendProblem } from '../http/send-problem'
 import { ingestBatch } from '../ingest-batch'
 import { addAgentRoutes } from './agent-routes'
 
@@ -67,7 +67,7 @@ export function addTrafficRoutes(app: App, broker: Broker): void {
       const [bad] = answer.bad
       if (bad === undefined) return reply.headers(batchHeaders(answer)).send(answer.stored)
       const field = bad.field === '' ? 'body' : `body.${bad.field}`
-      return refuseFields(reply, [{ field, message: bad.message }])
+      return rejectFields(reply, [{ field, message: bad.message }])
     },
   )
   app.post(
@@ -79,7 +79,7 @@ export function addTrafficRoutes(app: App, broker: Broker): void {
         headers: idempotencyHeaders,
         summary: 'Store a batch and list its rejected rows',
         body: batchBody,
-        response: { 200: BatchAnswer, 413: Problem },
+        response: { 200: BatchResponse, 413: Problem },
       },
       validatorCompiler: compileForBatch,
     },
@@ -94,7 +94,7 @@ async function takeBatch(
   broker: Broker,
   request: FastifyRequest,
   reply: FastifyReply,
-): Promise<BatchAnswer | undefined> {
+): Promise<BatchResponse | undefined> {
   const rows = request.body as readonly unknown[]
   const most = broker.settings.batchLimitRows
   if (rows.length > most) {
@@ -112,7 +112,7 @@ async function ingestOnce(
   rows: readonly unknown[],
   request: FastifyRequest,
   reply: FastifyReply,
-): Promise<BatchAnswer | undefined> {
+): Promise<BatchResponse | undefined> {
   const key = keyOf(request)
   if (key === undefined || key.length <= longestKey) return ingestBatch(broker, rows, key)
   sendProblem(reply, 'bad-request', `the Idempotency-Key has more than ${longestKey} characters; send a UUID`)

@@ -1,7 +1,7 @@
 /** Verdicts of watched policies on the compatible path, as the audit pass left them. */
 import Type from 'typebox'
 import { Problem } from '#wire/problem'
-import { policyDirections, printVerdict, VerdictRecord, verdictWords } from '#wire/verdict-record'
+import { policyDirections, printVerdict, VerdictRecord, verdictNames } from '#wire/verdict-record'
 import type { App } from '../app'
 import type { Broker } from '../broker'
 import { readLimit, wholeNumber } from '../http/read-limit'
@@ -26,7 +26,7 @@ export function addVerdictRoutes(app: App, { store }: Broker): void {
           namespace: Type.Optional(
             Type.String({ description: 'Policy namespace; blank matches only cluster-scoped policies' }),
           ),
-          verdict: wordOrBlank(verdictWords),
+          verdict: wordOrBlank(verdictNames),
           direction: wordOrBlank(policyDirections),
           limit: wholeNumber('1 to 500, default 100'),
         }),

@@ -1,6 +1,6 @@
 /** One flow with the policy rules that allow or deny it. */
 import Type from 'typebox'
-import { explainFlow, pathEndsOf } from '#query/map/explain-flow'
+import { explainFlow, pathEndpointsOf } from '#query/map/explain-flow'
 import { FlowExplanation } from '#wire/analysis-record'
 import { printFlowRecord } from '#wire/flow-record'
 import { Problem } from '#wire/problem'
@@ -26,7 +26,11 @@ export function addExplanationRoute(app: App, backend: UiBackend, broker: Broker
       const flow = flows.find(({ id }) => id === query.id)
       if (flow !== undefined) {
         const current = { ...backend.current(), directory: await backend.directory() }
-        return { flow: printFlowRecord(flow), ...pathEndsOf(current.context, flow), policy: explainFlow(current, flow) }
+        return {
+          flow: printFlowRecord(flow),
+          ...pathEndpointsOf(current.context, flow),
+          policy: explainFlow(current, flow),
+        }
       }
       if (flows.some(({ firstSeen }) => firstSeen < filter.since)) break
     }

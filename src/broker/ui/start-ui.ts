@@ -2,7 +2,7 @@
 import { printEndpoint } from '#base/ip'
 import type { ObjectFeed } from '#sources/object-feed'
 import { isLoopbackName } from '../auth/access'
-import { buildTokenBook } from '../auth/tokens'
+import { buildTokenRegistry } from '../auth/tokens'
 import { buildServer } from '../build-server'
 import { systemClock } from '../clock'
 import { closeServer, type Listen, openPort } from '../http/open-port'
@@ -23,7 +23,7 @@ export async function startUi({
   version,
   log,
 }: UiOptions): Promise<{ readonly url: string; readonly stop: () => Promise<void> }> {
-  const guard = { tokens: buildTokenBook([]), hostsAllowed: isLoopbackName }
+  const guard = { tokens: buildTokenRegistry([]), hostsAllowed: isLoopbackName }
   const app = await buildServer(
     { settings: readSettings({}).settings, guard, log, version, allowedOrigins: [] },
     (routes) => addUiRoutes(routes, { objects, version, clock: systemClock }),

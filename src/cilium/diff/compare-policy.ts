@@ -4,7 +4,7 @@ import { containsPrefix, parsePrefix } from '#base/prefix'
 import { aggregateNumbers, identityNumbers, scopeOf } from '#cilium/identities/numbers'
 import { authNames, policySource, portText } from '#cilium/maps/dump/dump-policy-maps'
 import type { NodeMaps } from '#cilium/maps/node-maps'
-import type { FoundMap } from '#cilium/maps/parse/parsed-map'
+import type { ParsedMap } from '#cilium/maps/parse/parsed-map'
 import { worldNumber } from '#cilium/maps/render-ipcache'
 import { type EndpointPolicy, policyEndpoint } from '#cilium/maps/render-policy-maps'
 import { dynamicEntries } from '#cilium/policy/map/endpoint-map'
@@ -13,7 +13,7 @@ import { lookUpPolicy, type PolicyLookup, wildcardFor } from '#cilium/policy/map
 import { groupByIdentity, type PolicyMap } from '#cilium/policy/map/policy-map'
 import { unmodeledPolicyFeature } from '#cilium/policy/options'
 import { defaultCiliumVersion } from '#model/cilium-version'
-import { hintOf, placeOf } from './compare-rows'
+import { hintOf, locationOf } from './compare-rows'
 import { diffFinding } from './findings'
 import { asDumped, type IdentityResolver, identityResolver, identityText, parseEntry } from './policy-entries'
 
@@ -27,7 +27,7 @@ type NodeFacts = {
 }
 
 /** Returns the comparison for each policy map of one dump. */
-export function policyComparer(maps: NodeMaps, dump: readonly FoundMap[]): (map: FoundMap) => readonly Finding[] {
+export function policyComparer(maps: NodeMaps, dump: readonly ParsedMap[]): (map: ParsedMap) => readonly Finding[] {
   const ipcache = dump.filter(({ kind, isCut }) => kind === 'ipcache' && !isCut).flatMap(({ rows }) => rows)
   const endpoints = dump.filter(({ kind }) => kind === 'lxc' || kind === 'endpoints').flatMap(({ rows }) => rows)
   const reserved = Object.values(identityNumbers).filter((number) => number <= identityNumbers.ingress)
@@ -61,15 +61,15 @@ function skipped(what: string, origin: Origin): Finding {
 
 type Pair = {
   readonly title: string
-  readonly map: FoundMap
+  readonly map: ParsedMap
   readonly expected: PolicyMap
   readonly found: PolicyMap
   readonly origins: ReadonlyMap<PolicyEntry, Origin>
   readonly dynamic: readonly PolicyEntry[]
 }
 
-function compareMap(node: NodeFacts, { endpoint, rows }: EndpointPolicy, map: FoundMap): readonly Finding[] {
-  const { world, settings } = node.maps
+function compareMap(node: NodeFacts, { endpoint, rows }: EndpointPolicy, map: ParsedMap): readonly Finding[] {
+  const { world: context, settings } = node.maps
   const title = `the policy map of ${endpoint.title}`
   const origins = new Map<PolicyEntry, Origin>()
   const findings: Finding[] = []
@@ -97,7 +97,7 @@ function compareMap(node: NodeFacts, { endpoint, rows }: EndpointPolicy, map: Fo
     expected: mapOf(rows.map(({ entry }) => asDumped(entry))),
     found: mapOf([...origins.keys()]),
     origins,
-    dynamic: dynamicEntries(world.maker, policyEndpoint(world, endpoint)),
+    dynamic: dynamicEntries(context.maker, policyEndpoint(context, endpoint)),
   }
   const isNumeric = map.rows.some((row) => /^\d+$/.test(identityText(row)))
   for (const identity of identitiesToProbe(node, pair, isNumeric)) {
@@ -178,7 +178,7 @@ function verdictOf(lookup: PolicyLookup | undefined): string {
 function report(pair: Pair, expected: PolicyLookup | undefined, found: PolicyLookup | undefined): readonly Finding[] {
   const { title, map, origins } = pair
   const effect = `traffic is ${verdictOf(found)}, expected ${verdictOf(expected)}`
-  const place = expected === undefined ? {} : placeOf(policySource(expected.chosen))
+  const place = expected === undefined ? {} : locationOf(policySource(expected.chosen))
   if (expected !== undefined && !hasKey(pair.found, expected.chosen)) {
     const message = `${title} lacks ${entryText(expected.chosen)}: ${effect}`
     return map.isCut

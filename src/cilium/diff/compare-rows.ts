@@ -2,7 +2,7 @@
 import type { Finding } from '#base/finding'
 import { compareText } from '#base/text'
 import type { RowSource } from '#cilium/maps/map-source'
-import type { FoundMap, FoundRow } from '#cilium/maps/parse/parsed-map'
+import type { ParsedEntry, ParsedMap } from '#cilium/maps/parse/parsed-map'
 import type { ExpectedRow, ExpectedRows } from './expected-maps'
 import { diffFinding, type MapsDiffCode } from './findings'
 
@@ -11,7 +11,7 @@ export type Comparison = {
   readonly codes?: Partial<Readonly<Record<'missing' | 'stale' | 'differs', MapsDiffCode>>>
 }
 
-export function compareRows(expected: ExpectedRows, map: FoundMap, comparison: Comparison): readonly Finding[] {
+export function compareRows(expected: ExpectedRows, map: ParsedMap, comparison: Comparison): readonly Finding[] {
   const pairs = pairRows(expected, map)
   const missing = [...expected].filter(
     ([key, { family, isOptional }]) =>
@@ -27,19 +27,19 @@ export function compareRows(expected: ExpectedRows, map: FoundMap, comparison: C
 }
 
 type Pairs = {
-  readonly both: readonly (readonly [string, ExpectedRow, FoundRow])[]
+  readonly both: readonly (readonly [string, ExpectedRow, ParsedEntry])[]
   readonly taken: ReadonlySet<string>
-  readonly stale: readonly FoundRow[]
+  readonly stale: readonly ParsedEntry[]
 }
 
 /** Keys of a dump may tell less than ours: no protocol before 1.17, and no port of a backend from 1.18 on. */
-export function pairRows(expected: ExpectedRows, map: FoundMap): Pairs {
+export function pairRows(expected: ExpectedRows, map: ParsedMap): Pairs {
   const byShort = new Map<string, string[]>()
   for (const key of expected.keys())
     for (const short of shortKeys(map.kind, key)) byShort.set(short, [...(byShort.get(short) ?? []), key])
-  const both: (readonly [string, ExpectedRow, FoundRow])[] = []
+  const both: (readonly [string, ExpectedRow, ParsedEntry])[] = []
   const taken = new Set<string>()
-  const stale: FoundRow[] = []
+  const stale: ParsedEntry[] = []
   for (const found of map.rows) {
     const keys = expected.has(found.key) ? [found.key] : (byShort.get(found.key) ?? [])
     if (keys.length === 0 && !isPassedOver(map.kind, found)) stale.push(found)
@@ -52,14 +52,14 @@ export function pairRows(expected: ExpectedRows, map: FoundMap): Pairs {
   return { both, taken, stale }
 }
 
-function shortKeys(kind: FoundMap['kind'], key: string): readonly string[] {
+function shortKeys(kind: ParsedMap['kind'], key: string): readonly string[] {
   if (kind === 'services') return [key.replace(/\/[A-Z]+(?=\/i$|$)/, '/ANY')]
   if (kind === 'backends') return [key.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1')]
   return []
 }
 
 /** No object lists all of the node's own addresses and endpoints. */
-function isPassedOver(kind: FoundMap['kind'], { key, fields }: FoundRow): boolean {
+function isPassedOver(kind: ParsedMap['kind'], { key, fields }: ParsedEntry): boolean {
   if (kind === 'lxc') return fields.host === 'yes' || ['4', '8'].includes(fields.identity ?? '')
   if (kind === 'endpoints') return Number(fields.identity) < 256
   const isAddress = kind === 'ipcache' && key.endsWith(key.includes(':') ? '/128' : '/32')
@@ -67,13 +67,13 @@ function isPassedOver(kind: FoundMap['kind'], { key, fields }: FoundRow): boolea
 }
 
 /** Routers and health endpoints of other nodes have rows that only CiliumNode objects imply. */
-function isRouter({ identity, node }: FoundRow['fields']): boolean {
+function isRouter({ identity, node }: ParsedEntry['fields']): boolean {
   return identity === '6' && node !== undefined && node !== 'none'
 }
 
 function compareFields(
   key: string,
-  [row, found]: readonly [ExpectedRow, FoundRow],
+  [row, found]: readonly [ExpectedRow, ParsedEntry],
   { title, codes }: Comparison,
 ): readonly Finding[] {
   return Object.entries({ ...found.fields, ...found.details }).flatMap(([name, there]): readonly Finding[] => {
@@ -86,25 +86,25 @@ function compareFields(
           ? 'maps-diff.wrong-identity'
           : (codes?.differs ?? 'maps-diff.row-differs')
     const message = `${key} in ${title} has ${name} ${there}, expected ${wanted}${byNote(row.source)}`
-    return [diffFinding(code, { message, ...placeOf(row.source), origin: found.origin })]
+    return [diffFinding(code, { message, ...locationOf(row.source), origin: found.origin })]
   })
 }
 
 function missingRow(
   key: string,
   row: ExpectedRow,
-  { map, comparison }: { readonly map: FoundMap; readonly comparison: Comparison },
+  { map, comparison }: { readonly map: ParsedMap; readonly comparison: Comparison },
 ): Finding {
   const told = fieldText(row.fields)
   return diffFinding(comparison.codes?.missing ?? 'maps-diff.row-missing', {
     message: `${key} is missing from ${comparison.title}${told === '' ? '' : ` (${told})`}${byNote(row.source)}`,
-    ...placeOf(row.source),
+    ...locationOf(row.source),
     origin: map.origin,
     ...hintOf(map),
   })
 }
 
-function staleRow({ key, fields, origin }: FoundRow, { title, codes }: Comparison): Finding {
+function staleRow({ key, fields, origin }: ParsedEntry, { title, codes }: Comparison): Finding {
   const told = fieldText(fields)
   return diffFinding(codes?.stale ?? 'maps-diff.row-stale', {
     message: `${key} in ${title}${told === '' ? '' : ` (${told})`} is stale: it matches no object`,
@@ -120,7 +120,7 @@ function fieldText(fields: ExpectedRow['fields']): string {
     .join(', ')
 }
 
-export function hintOf({ unread = 0 }: FoundMap): Pick<Finding, 'hint'> {
+export function hintOf({ unread = 0 }: ParsedMap): Pick<Finding, 'hint'> {
   if (unread === 0) return {}
   return { hint: `it may be ${unread === 1 ? 'the entry' : `one of the ${unread} entries`} that could not be parsed` }
 }
@@ -130,6 +130,6 @@ function byNote({ object, note }: RowSource): string {
   return object === undefined ? ` (${note ?? 'added by the agent'})` : ''
 }
 
-export function placeOf({ object, path }: RowSource): Pick<Finding, 'object' | 'path'> {
+export function locationOf({ object, path }: RowSource): Pick<Finding, 'object' | 'path'> {
   return { ...(object !== undefined && { object }), ...(path !== undefined && path !== '' && { path }) }
 }

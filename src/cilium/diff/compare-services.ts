@@ -7,19 +7,19 @@ import { backendText } from '#cilium/maps/dump/dump-services'
 import type { BackendRow, ServiceRow } from '#cilium/maps/lb-rows'
 import type { NodeMaps } from '#cilium/maps/node-maps'
 import { emptySlot } from '#cilium/maps/parse/join-services'
-import { type FoundMap, type FoundRow, foundKinds } from '#cilium/maps/parse/parsed-map'
+import { type ParsedEntry, type ParsedMap, parsedKinds } from '#cilium/maps/parse/parsed-map'
 import { renderServices } from '#cilium/maps/render-services'
 import { weightsOf } from '#cilium/maps/service-backends'
 import { printServiceFlags, serviceFlags } from '#cilium/maps/service-flags'
 import { ciliumCapabilities, supports } from '#model/cilium-version'
-import { compareRows, pairRows, placeOf } from './compare-rows'
+import { compareRows, locationOf, pairRows } from './compare-rows'
 import { frontendText, type NodeNumbers } from './diff-by-id'
 import type { ExpectedRow } from './expected-maps'
 import { diffFinding, type MapsDiffCode } from './findings'
 
 type ExpectedFrontend = ExpectedRow & { readonly service: ServiceRow }
 
-export function compareServices(maps: NodeMaps, map: FoundMap, { hostIps }: NodeNumbers): readonly Finding[] {
+export function compareServices(maps: NodeMaps, map: ParsedMap, { hostIps }: NodeNumbers): readonly Finding[] {
   const expected = expectedFrontends(maps, map, frontendText)
   const rows = map.rows.flatMap((row) => {
     const type = row.frontend?.flags?.[0]
@@ -36,22 +36,26 @@ export function compareServices(maps: NodeMaps, map: FoundMap, { hostIps }: Node
       ...selectionProblems(maps, service, row),
       ...backendProblems(service, row, map.isCut),
     ].map(([code, text]) =>
-      diffFinding(code, { message: `${key} ${text}`, ...placeOf(service.source), origin: row.origin }),
+      diffFinding(code, { message: `${key} ${text}`, ...locationOf(service.source), origin: row.origin }),
     )
   })
   return [
     ...differing,
-    ...compareRows(expected, { ...map, rows }, { title: foundKinds.services }),
+    ...compareRows(expected, { ...map, rows }, { title: parsedKinds.services }),
     ...compareWildcards(maps, map, hostIps),
   ]
 }
 
-function isWildcardRow({ key }: FoundRow): boolean {
+function isWildcardRow({ key }: ParsedEntry): boolean {
   return key.endsWith(':0/ANY')
 }
 
 /** A wildcard frontend drops external traffic to the unused ports of its IP. Beside kube-proxy, nothing looks it up. */
-function compareWildcards({ lb, settings }: NodeMaps, map: FoundMap, hostIps: ReadonlySet<string>): readonly Finding[] {
+function compareWildcards(
+  { lb, settings }: NodeMaps,
+  map: ParsedMap,
+  hostIps: ReadonlySet<string>,
+): readonly Finding[] {
   const rows = map.rows.filter(isWildcardRow)
   const { version } = settings.policy
   if (rows.length > 0 && !supports(version, 'wildcardFrontends')) {
@@ -68,7 +72,7 @@ function compareWildcards({ lb, settings }: NodeMaps, map: FoundMap, hostIps: Re
 
 function expectedFrontends(
   maps: NodeMaps,
-  map: FoundMap,
+  map: ParsedMap,
   keyOf: (service: ServiceRow) => string,
 ): ReadonlyMap<string, ExpectedFrontend> {
   const isAgentView = map.rows.some(({ frontend }) => frontend?.isAgentView)
@@ -89,9 +93,9 @@ function expectedFrontends(
 }
 
 /** Beside kube-proxy, releases differ in which external frontends the agent installs. */
-function possibleFrontends({ lb, world, settings }: NodeMaps): readonly ServiceRow[] {
+function possibleFrontends({ lb, world: context, settings }: NodeMaps): readonly ServiceRow[] {
   if (settings.replacesKubeProxy) return lb.services
-  return renderServices({ ...world, findings: [], settings: { ...settings, replacesKubeProxy: true } }).services
+  return renderServices({ ...context, findings: [], settings: { ...settings, replacesKubeProxy: true } }).services
 }
 
 function mayBeAbsent({ settings }: NodeMaps, { type, scope, isSurrogate }: ServiceRow, isAgentView: boolean): boolean {
@@ -103,7 +107,7 @@ function mayBeAbsent({ settings }: NodeMaps, { type, scope, isSurrogate }: Servi
 
 type Problem = readonly [MapsDiffCode, string]
 
-function flagProblems(maps: NodeMaps, service: ServiceRow, { frontend }: FoundRow): readonly Problem[] {
+function flagProblems(maps: NodeMaps, service: ServiceRow, { frontend }: ParsedEntry): readonly Problem[] {
   if (frontend?.flags === undefined || frontend.isAgentView) return []
   const { flags } = frontend
   const expected = printServiceFlags(service.flags).split(', ')
@@ -116,11 +120,11 @@ function flagProblems(maps: NodeMaps, service: ServiceRow, { frontend }: FoundRo
 }
 
 /** The flags that the input determines and that affect traffic to this frontend. */
-function comparedFlags({ settings, world }: NodeMaps, { type, flags }: ServiceRow): readonly string[] {
+function comparedFlags({ settings, world: context }: NodeMaps, { type, flags }: ServiceRow): readonly string[] {
   if (type === 'LocalRedirect') return []
   const isExternal = type !== 'ClusterIP' && type !== 'HostPort'
   const readsDsr = settings.hasModeAnnotation || supports(settings.policy.version, 'hybridDsrFlag')
-  const knowsEnvoy = world.cluster.envoyConfigs.size > 0 || (flags & serviceFlags.l7) !== 0
+  const knowsEnvoy = context.cluster.envoyConfigs.size > 0 || (flags & serviceFlags.l7) !== 0
   return [
     ...['InternalLocal', 'two-scopes', 'sessionAffinity', 'non-routable', 'check source-range', 'deny'],
     ...['46x64', 'loopback', 'delegate-if-local'],
@@ -134,7 +138,7 @@ function comparedFlags({ settings, world }: NodeMaps, { type, flags }: ServiceRo
 function selectionProblems(
   { settings }: NodeMaps,
   { affinitySeconds, algorithm }: ServiceRow,
-  { frontend }: FoundRow,
+  { frontend }: ParsedEntry,
 ): readonly Problem[] {
   if (frontend?.selection === undefined || frontend.flags?.includes('l7-load-balancer')) return []
   const problems: Problem[] = []
@@ -150,7 +154,7 @@ function selectionProblems(
 
 function backendProblems(
   { slots, inactiveSlots = [], flags }: ServiceRow,
-  { frontend }: FoundRow,
+  { frontend }: ParsedEntry,
   isCut: boolean,
 ): readonly Problem[] {
   if (frontend === undefined || (flags & serviceFlags.l7) !== 0) return []
@@ -176,18 +180,18 @@ function backendProblems(
 }
 
 /** The agent may also keep endpoints that no frontend uses, such as unready ones. */
-export function compareBackendMap({ lb, world }: NodeMaps, map: FoundMap): readonly Finding[] {
+export function compareBackendMap({ lb, world: context }: NodeMaps, map: ParsedMap): readonly Finding[] {
   const used = new Set(lb.services.flatMap(({ slots, flags }) => ((flags & serviceFlags.l7) === 0 ? slots : [])))
   const expected = new Map<string, ExpectedRow>()
-  for (const { endpoints, ports } of world.slices) {
+  for (const { endpoints, ports } of context.slices) {
     const keys = endpoints
       .flatMap(({ addresses }) => addresses)
       .flatMap((ip) => ports.map(({ port = 0 }) => printEndpoint(ip, port)))
     for (const key of keys) expected.set(key, { fields: {}, source: { by: 'services' }, isOptional: true })
   }
-  const weights = weightsOf(world.slices, world.settings)
+  const weights = weightsOf(context.slices, context.settings)
   const inactive = new Set(
-    world.slices
+    context.slices
       .flatMap(({ endpoints }) => endpoints)
       .flatMap((one) =>
         one.conditions.ready === false || one.conditions.terminating === true || weights.get(one) === 0
@@ -201,10 +205,10 @@ export function compareBackendMap({ lb, world }: NodeMaps, map: FoundMap): reado
     expected.set(addressOf(backend), { fields: {}, details, family: backend.ip.family, source: backend.source })
   }
   const codes = { missing: 'maps-diff.backend-missing', stale: 'maps-diff.stale-backend' } as const
-  return compareRows(expected, map, { title: foundKinds.backends, codes })
+  return compareRows(expected, map, { title: parsedKinds.backends, codes })
 }
 
-export function compareReverseNat(maps: NodeMaps, map: FoundMap, { services }: NodeNumbers): readonly Finding[] {
+export function compareReverseNat(maps: NodeMaps, map: ParsedMap, { services }: NodeNumbers): readonly Finding[] {
   const crossed = map.rows.flatMap(({ key, number = 0, origin }) => {
     const frontend = services.get(number)
     if (frontend === undefined || withoutProtocol(frontend) === key) return []
@@ -224,14 +228,14 @@ export function compareReverseNat(maps: NodeMaps, map: FoundMap, { services }: N
   return [
     ...crossed,
     ...unmapped,
-    ...compareRows(expectedFrontends(maps, map, addressOf), map, { title: foundKinds.reverseNat }),
+    ...compareRows(expectedFrontends(maps, map, addressOf), map, { title: parsedKinds.reverseNat }),
   ]
 }
 
 /** Compares per frontend if the dump maps IDs to frontends. CIDRs of a frontend that does not check them have no effect. */
 export function compareSourceRanges(
   { lb, settings }: NodeMaps,
-  map: FoundMap,
+  map: ParsedMap,
   { services }: NodeNumbers,
 ): readonly Finding[] {
   const frontends = new Map(lb.services.map((service) => [service.revNat, frontendText(service)]))
@@ -252,7 +256,7 @@ export function compareSourceRanges(
       services.size === 0 ? settings.replacesKubeProxy || expected.has(row.key) : checking.has(frontend ?? '')
     return hasEffect ? [{ ...row, key: keyOf(row.key, frontend) }] : []
   })
-  return compareRows(expected, { ...map, rows }, { title: foundKinds.sourceRanges })
+  return compareRows(expected, { ...map, rows }, { title: parsedKinds.sourceRanges })
 }
 
 function addressOf({ ip, port }: Pick<BackendRow, 'ip' | 'port'>): string {

@@ -4,9 +4,9 @@ import { type Family, printEndpoint, printIp } from '#base/ip'
 import { countOf, listOf } from '#base/text'
 import type { BackendRow, ServiceRow } from '#cilium/maps/lb-rows'
 import { type MaglevRow, type NodeMaps, protocolName } from '#cilium/maps/node-maps'
-import type { FoundMap, FoundRow } from '#cilium/maps/parse/parsed-map'
+import type { ParsedEntry, ParsedMap } from '#cilium/maps/parse/parsed-map'
 import { serviceFlags } from '#cilium/maps/service-flags'
-import { placeOf } from './compare-rows'
+import { locationOf } from './compare-rows'
 import { diffFinding } from './findings'
 
 /** Numbers of the dumped maps, by family where each family has maps of its own. */
@@ -23,10 +23,10 @@ export type NodeNumbers = {
   readonly hostIps: ReadonlySet<string>
 }
 
-export function readNumbers(found: readonly FoundMap[]): NodeNumbers {
-  const rows = (kind: FoundMap['kind']): readonly FoundRow[] =>
+export function readNumbers(found: readonly ParsedMap[]): NodeNumbers {
+  const rows = (kind: ParsedMap['kind']): readonly ParsedEntry[] =>
     found.filter((map) => map.kind === kind && !map.isCut).flatMap((map) => map.rows)
-  const numbered = (kind: FoundMap['kind']): readonly (readonly [number, string])[] =>
+  const numbered = (kind: ParsedMap['kind']): readonly (readonly [number, string])[] =>
     rows(kind).flatMap(({ key, number }) => (number === undefined ? [] : [[number, key] as const]))
   const services = numbered('services')
   const backends = numbered('backends')
@@ -43,7 +43,7 @@ export function readNumbers(found: readonly FoundMap[]): NodeNumbers {
   }
 }
 
-export function compareMaglev(maps: NodeMaps, map: FoundMap, numbers: NodeNumbers): readonly Finding[] {
+export function compareMaglev(maps: NodeMaps, map: ParsedMap, numbers: NodeNumbers): readonly Finding[] {
   const wanted = new Map(maps.maglev.map((one) => [frontendText(one.service), one]))
   const tables = new Map(map.rows.map((row) => [row.number, row]))
   const stray = numbers.services.size === 0 ? [] : map.rows.filter(({ number }) => !numbers.services.has(number ?? 0))
@@ -61,14 +61,14 @@ export function compareMaglev(maps: NodeMaps, map: FoundMap, numbers: NodeNumber
       if (map.isCut || expected.service.scope === 'internal') return []
       const message = `the Maglev table of ${frontend} is missing, so external traffic is dropped`
       return [
-        diffFinding('maps-diff.row-missing', { message, ...placeOf(expected.service.source), origin: map.origin }),
+        diffFinding('maps-diff.row-missing', { message, ...locationOf(expected.service.source), origin: map.origin }),
       ]
     }),
   ]
 }
 
 type Table = {
-  readonly row: FoundRow
+  readonly row: ParsedEntry
   readonly frontend: string
   readonly expected: MaglevRow
   readonly numbers: NodeNumbers
@@ -81,7 +81,7 @@ function compareTable({ settings }: NodeMaps, { row, frontend, expected, numbers
     diffFinding('maps-diff.maglev-differs', {
       message,
       origin,
-      ...placeOf(service.source),
+      ...locationOf(service.source),
       ...(hint !== undefined && { hint }),
     }),
   ]
@@ -120,7 +120,7 @@ function compareCounts(table: readonly number[], { frontend, service, tell }: Co
 }
 
 /** Members are pairs of a backend and a Service with affinity. */
-export function compareAffinity(maps: NodeMaps, map: FoundMap, numbers: NodeNumbers): readonly Finding[] {
+export function compareAffinity(maps: NodeMaps, map: ParsedMap, numbers: NodeNumbers): readonly Finding[] {
   const wanted = new Map(maps.lb.services.map((service) => [frontendText(service), service]))
   return [...staleAffinity(wanted, map, numbers), ...(map.isCut ? [] : missingAffinity(wanted, map, numbers))]
 }
@@ -128,7 +128,7 @@ export function compareAffinity(maps: NodeMaps, map: FoundMap, numbers: NodeNumb
 /** Without its entry, a backend loses its clients on their next connection. */
 function missingAffinity(
   wanted: ReadonlyMap<string, ServiceRow>,
-  map: FoundMap,
+  map: ParsedMap,
   { services, backends, backendFamilies }: NodeNumbers,
 ): readonly Finding[] {
   if (backends === undefined) return []
@@ -141,13 +141,13 @@ function missingAffinity(
     )
     if (missing.length === 0) return []
     const message = `${frontend} has no session affinity entry for ${listOf(missing.map(({ ip }) => printIp(ip)))}`
-    return [diffFinding('maps-diff.row-missing', { message, ...placeOf(service.source), origin: map.origin })]
+    return [diffFinding('maps-diff.row-missing', { message, ...locationOf(service.source), origin: map.origin })]
   })
 }
 
 function staleAffinity(
   wanted: ReadonlyMap<string, ServiceRow>,
-  map: FoundMap,
+  map: ParsedMap,
   numbers: NodeNumbers,
 ): readonly Finding[] {
   const stray = map.rows.filter(({ number = 0, table }) => {

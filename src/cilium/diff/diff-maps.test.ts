@@ -73,11 +73,11 @@ function filesOf(one: AskedMaps, print: (map: DumpedMap) => string) {
 }
 
 function diff(files: readonly { readonly file: string; readonly text: string }[], one: AskedMaps = asked) {
-  const { world, settings } = one.maps
+  const { world: context, settings } = one.maps
   const dump = parseDump(files)
-  const { findings } = diffMaps(world.cluster, dump.maps, {
+  const { findings } = diffMaps(context.cluster, dump.maps, {
     node: 'node-a',
-    slices: world.slices,
+    slices: context.slices,
     cilium: { version: settings.policy.version },
   })
   return {
@@ -221,8 +221,8 @@ test.each(ciliumVersions)('a policy map as bytes tells that it is of %s', (versi
     .map((map) => ({ file: map.layout.name, text: printMapRaw(map) }))
   const { maps } = parseDump(files)
   expect(maps.map(({ versions }) => versions?.includes(version))).toEqual(files.map(() => true))
-  const { world } = askMaps([]).maps
-  const { findings } = diffMaps(world.cluster, maps, { node: 'node-a', slices: world.slices })
+  const { world: context } = askMaps([]).maps
+  const { findings } = diffMaps(context.cluster, maps, { node: 'node-a', slices: context.slices })
   const told = findings.filter(({ code }) => code === 'maps-diff.other-version').map(({ hint }) => hint)
   expect(told).toEqual(version === '1.17' || version === '1.18' ? [] : [`add --cilium ${version}`])
 })

@@ -3,11 +3,11 @@
 import type { Finding } from '#base/finding'
 import { countOf, listOf } from '#base/text'
 import { scopeOf } from '#cilium/identities/numbers'
-import { nodeWorld, type WorldOptions } from '#cilium/maps/node-context'
+import { createNodeContext, type NodeContextOptions } from '#cilium/maps/node-context'
 import { type NodeMaps, nodeMaps } from '#cilium/maps/node-maps'
 import type { DumpFile } from '#cilium/maps/parse/parse-dump'
-import { type FoundMap, foundKinds } from '#cilium/maps/parse/parsed-map'
-import { mayBeOpen } from '#cilium/policy/map/unresolved-rules'
+import { type ParsedMap, parsedKinds } from '#cilium/maps/parse/parsed-map'
+import { mayBeUnresolved } from '#cilium/policy/map/unresolved-rules'
 import type { Cluster } from '#model/cluster'
 import { nodeIps } from '#model/node'
 import { policyComparer } from './compare-policy'
@@ -17,8 +17,8 @@ import { compareAffinity, compareMaglev, type NodeNumbers, readNumbers } from '.
 import { diffState } from './diff-state'
 import { expectedRows } from './expected-maps'
 import { diffFinding } from './findings'
-import { tellPressure } from './map-pressure'
-import { learnNumbers } from './read-allocated-ids'
+import { reportMapPressure } from './map-pressure'
+import { readAllocatedIds } from './read-allocated-ids'
 
 export type MapsDiff = {
   readonly maps: NodeMaps
@@ -30,16 +30,20 @@ export type MapsDiff = {
 /** `states` are dumps of connections and translations, which traffic makes. */
 export function diffMaps(
   cluster: Cluster,
-  found: readonly FoundMap[],
-  { states = [], ...options }: WorldOptions & { readonly states?: readonly DumpFile[] },
+  found: readonly ParsedMap[],
+  { states = [], ...options }: NodeContextOptions & { readonly states?: readonly DumpFile[] },
 ): MapsDiff {
-  const learned = learnNumbers(nodeWorld(cluster, options), found)
+  const learned = readAllocatedIds(createNodeContext(cluster, options), found)
   const maps = nodeMaps(cluster, { ...options, learned })
   const numbers = readNumbers(found)
   const dump = { numbers, comparePolicy: policyComparer(maps, found) }
   const findings = [
-    ...found.flatMap((map) => tellOtherNode(cluster, map, options.node)),
-    ...found.flatMap((map) => [...compareMap(maps, map, dump), ...tellPressure(maps, map), ...checkVersion(maps, map)]),
+    ...found.flatMap((map) => reportOtherNode(cluster, map, options.node)),
+    ...found.flatMap((map) => [
+      ...compareMap(maps, map, dump),
+      ...reportMapPressure(maps, map),
+      ...checkVersion(maps, map),
+    ]),
     ...states.flatMap((file) => diffState(maps, file, numbers)),
   ]
   return { maps, findings: dedupe(findings), compared: found.length + states.length }
@@ -50,9 +54,9 @@ function dedupe(findings: readonly Finding[]): readonly Finding[] {
   return [...new Map(findings.map((finding) => [`${finding.code} ${finding.message}`, finding])).values()]
 }
 
-type Dump = { readonly numbers: NodeNumbers; readonly comparePolicy: (map: FoundMap) => readonly Finding[] }
+type Dump = { readonly numbers: NodeNumbers; readonly comparePolicy: (map: ParsedMap) => readonly Finding[] }
 
-function compareMap(maps: NodeMaps, map: FoundMap, { numbers, comparePolicy }: Dump): readonly Finding[] {
+function compareMap(maps: NodeMaps, map: ParsedMap, { numbers, comparePolicy }: Dump): readonly Finding[] {
   const { kind } = map
   if (kind === 'maglev') return compareMaglev(maps, map, numbers)
   if (kind === 'affinityMatch') return compareAffinity(maps, map, numbers)
@@ -64,15 +68,15 @@ function compareMap(maps: NodeMaps, map: FoundMap, { numbers, comparePolicy }: D
   if (kind === 'sourceRanges') return compareSourceRanges(maps, map, numbers)
   if (kind === 'ipcache') return compareIpcache(maps, map)
   const codes = kind === 'egress' ? ({ differs: 'maps-diff.egress-differs' } as const) : {}
-  return compareRows(expectedRows(maps, kind), map, { title: foundKinds[kind], codes })
+  return compareRows(expectedRows(maps, kind), map, { title: parsedKinds[kind], codes })
 }
 
 /** toFQDNs rules and groups add local identities at run time, and each agent numbers node identities itself. */
-function compareIpcache(maps: NodeMaps, map: FoundMap): readonly Finding[] {
+function compareIpcache(maps: NodeMaps, map: ParsedMap): readonly Finding[] {
   const expected = expectedRows(maps, 'ipcache')
   const hasDynamicRules = [...maps.world.maker.policies.values()]
     .flat()
-    .some(({ policy }) => policy.rules.some(mayBeOpen))
+    .some(({ policy }) => policy.rules.some(mayBeUnresolved))
   // A dump without any hastunnel flag comes from a release that does not have it.
   const hasFlag = map.rows.some(({ details }) => details?.hastunnel === 'on')
   const rows = map.rows.flatMap((dumped) => {
@@ -83,12 +87,12 @@ function compareIpcache(maps: NodeMaps, map: FoundMap): readonly Finding[] {
     const isNode = scope === 'remote-node' && scopeOf(Number(identity)) === scope
     return [isNode ? { ...row, fields: { ...row.fields, identity } } : row]
   })
-  return compareRows(expected, { ...map, rows }, { title: foundKinds.ipcache })
+  return compareRows(expected, { ...map, rows }, { title: parsedKinds.ipcache })
 }
 
 /** The agents of a cluster keep an identity for a while after its last pod is gone. */
-function unusedIdentities({ world }: NodeMaps, map: FoundMap): readonly Finding[] {
-  const used = new Set(world.pods.map(({ identity }) => identity))
+function unusedIdentities({ world: context }: NodeMaps, map: ParsedMap): readonly Finding[] {
+  const used = new Set(context.pods.map(({ identity }) => identity))
   const unused = map.rows.filter(({ key }) => {
     const number = Number(key)
     return number >= 256 && number < 0x01000000 && !used.has(number)
@@ -99,7 +103,7 @@ function unusedIdentities({ world }: NodeMaps, map: FoundMap): readonly Finding[
 }
 
 /** Rows of the host are the node's own: a wrong `--node` is told before all that differs for it. */
-function tellOtherNode({ nodes, ciliumNodes }: Cluster, map: FoundMap, node: string): readonly Finding[] {
+function reportOtherNode({ nodes, ciliumNodes }: Cluster, map: ParsedMap, node: string): readonly Finding[] {
   if (map.kind !== 'ipcache') return []
   const owners = new Map([
     ...[...nodes.values()].flatMap((one) => nodeIps(one).map((ip) => [ip, one.meta.name] as const)),
@@ -115,7 +119,7 @@ function tellOtherNode({ nodes, ciliumNodes }: Cluster, map: FoundMap, node: str
   return [diffFinding('maps-diff.other-node', { message, origin: map.origin, hint: `add --node ${other}` })]
 }
 
-function checkVersion({ settings }: NodeMaps, { versions = [], origin }: FoundMap): readonly Finding[] {
+function checkVersion({ settings }: NodeMaps, { versions = [], origin }: ParsedMap): readonly Finding[] {
   const { version } = settings.policy
   if (versions.length === 0 || versions.includes(version)) return []
   const message = `this dump has the layout of Cilium ${versions.join(' or ')}, not ${version}`

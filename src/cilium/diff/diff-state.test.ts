@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { printMapText } from '#cilium/maps/dump/print-maps'
 import { parseDump } from '#cilium/maps/parse/parse-dump'
-import type { FoundMap } from '#cilium/maps/parse/parsed-map'
+import type { ParsedMap } from '#cilium/maps/parse/parsed-map'
 import { askMaps, egressPolicy, service, worldConfig } from '../../../test/cilium/build-maps'
 import { node } from '../../../test/policy/policy-objects'
 import { diffMaps } from './diff-maps'
@@ -22,10 +22,10 @@ const objects = [
 const config = { ...worldConfig, 'bpf-lb-algorithm': 'maglev', 'bpf-lb-maglev-table-size': '251' }
 const asked = askMaps(objects, { config })
 
-function told(text: string, maps: readonly FoundMap[] = [], on = 'node-a') {
-  const { world } = asked.maps
+function told(text: string, maps: readonly ParsedMap[] = [], on = 'node-a') {
+  const { world: context } = asked.maps
   const states = text === '' ? [] : [{ file: 'state.md', text }]
-  const { findings } = diffMaps(world.cluster, maps, { node: on, slices: world.slices, states })
+  const { findings } = diffMaps(context.cluster, maps, { node: on, slices: context.slices, states })
   return findings.map(({ code, message }) => `${code.replace('maps-diff.', '')}: ${message}`)
 }
 

@@ -55,7 +55,7 @@ export function diffState(maps: NodeMaps, file: DumpFile, numbers: NodeNumbers):
 
 type Asked = { readonly maps: NodeMaps; readonly numbers: NodeNumbers; readonly origin: Origin }
 
-function tellMany<T>(
+function reportMany<T>(
   code: MapsDiffCode,
   rows: readonly T[],
   {
@@ -79,7 +79,7 @@ function connectionFindings({ ct }: NodeState, { maps, numbers, origin }: Asked)
   const services = rows.filter(({ isService }) => isService)
   const of = (count: number): string => countOf(count, 'connection')
   return [
-    ...tellMany(
+    ...reportMany(
       'maps-diff.ct-gone-pod',
       direct.filter(({ source, destination }) => isGone(source) || isGone(destination)),
       {
@@ -88,7 +88,7 @@ function connectionFindings({ ct }: NodeState, { maps, numbers, origin }: Asked)
         say: (count, list) => `${of(count)} with a pod IP that no pod in the input has: ${list}`,
       },
     ),
-    ...tellMany(
+    ...reportMany(
       'maps-diff.ct-lost-backend',
       services.filter(
         ({ backendId = 0 }) => numbers.backends !== undefined && backendId !== 0 && !numbers.backends.has(backendId),
@@ -99,7 +99,7 @@ function connectionFindings({ ct }: NodeState, { maps, numbers, origin }: Asked)
         say: (count, list) => `${of(count)} to a Service backend that the node no longer has: ${list}`,
       },
     ),
-    ...tellMany(
+    ...reportMany(
       'maps-diff.ct-unknown-service',
       rows.filter(({ revNat }) => revNat !== 0 && numbers.reverse !== undefined && !numbers.reverse.has(revNat)),
       {
@@ -112,8 +112,8 @@ function connectionFindings({ ct }: NodeState, { maps, numbers, origin }: Asked)
 }
 
 /** Addresses in the pod ranges that are neither a pod's nor the node's own; without ranges nothing is called gone. */
-function goneFrom({ world, lxc }: NodeMaps): (ip: Ip) => boolean {
-  const { cluster } = world
+function goneFrom({ world: context, lxc }: NodeMaps): (ip: Ip) => boolean {
+  const { cluster } = context
   const ranges = podRanges({ cluster })
   const held = new Set([...cluster.pods.values()].flatMap(({ podIPs }) => podIPs))
   for (const { ip } of lxc) held.add(printIp(ip))
@@ -130,7 +130,7 @@ function translationFindings({ nat }: NodeState, { maps, origin }: Asked): reado
   const reverse = rows.filter(({ direction }) => direction === 'IN')
   const of = (count: number): string => countOf(count, 'SNAT entry', 'SNAT entries')
   return [
-    ...tellMany(
+    ...reportMany(
       'maps-diff.nat-gone-pod',
       [...forward.filter(({ source }) => isGone(source)), ...reverse.filter(({ to }) => isGone(to.ip))],
       {
@@ -139,7 +139,7 @@ function translationFindings({ nat }: NodeState, { maps, origin }: Asked): reado
         say: (count, list) => `${of(count)} for a pod IP that no pod in the input has: ${list}`,
       },
     ),
-    ...tellMany(
+    ...reportMany(
       'maps-diff.nat-foreign-address',
       forward.filter(({ to }) => !isOwn(to.ip)),
       {
@@ -155,8 +155,8 @@ function translationFindings({ nat }: NodeState, { maps, origin }: Asked): reado
   ]
 }
 
-function ownAddresses({ world, lxc, egress }: NodeMaps): (ip: Ip) => boolean {
-  const { cluster, node, devices } = world
+function ownAddresses({ world: context, lxc, egress }: NodeMaps): (ip: Ip) => boolean {
+  const { cluster, node, devices } = context
   const texts = new Set<string>([...devices.values()].flat())
   for (const { address } of cluster.nodes.get(node)?.addresses ?? []) texts.add(address)
   for (const { address } of cluster.ciliumNodes.get(node)?.addresses ?? []) texts.add(address)
@@ -171,7 +171,7 @@ function collisions(forward: readonly NatRow[], origin: Origin): readonly Findin
   const twice = [...groups].filter(
     ([, rows]) => new Set(rows.map(({ source, sourcePort }) => endText(source, sourcePort))).size > 1,
   )
-  return tellMany('maps-diff.nat-collision', twice, {
+  return reportMany('maps-diff.nat-collision', twice, {
     origin,
     text: ([place, rows]) =>
       `${place} of ${listOf(
@@ -190,7 +190,7 @@ function unpaired(forward: readonly NatRow[], reverse: readonly NatRow[], origin
     ...forward.filter((row) => !back.has(forwardKey(row))),
     ...reverse.filter((row) => !ahead.has(reverseKey(row))),
   ]
-  return tellMany('maps-diff.nat-unpaired', alone, {
+  return reportMany('maps-diff.nat-unpaired', alone, {
     origin,
     text: natText,
     say: (count, list) =>
@@ -216,7 +216,7 @@ function scarce(forward: readonly NatRow[], origin: Origin): readonly Finding[] 
     ({ protocol, to, destination, port }) => `${protocol} ${printIp(to.ip)} → ${endText(destination, port)}`,
   )
   const full = [...groups].filter(([, { length }]) => length > 0.5 * portCount)
-  return tellMany('maps-diff.nat-ports-scarce', full, {
+  return reportMany('maps-diff.nat-ports-scarce', full, {
     origin,
     text: ([place, { length }]) => `${place} has ${length}`,
     say: (_, list) =>

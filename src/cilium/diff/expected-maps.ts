@@ -6,7 +6,7 @@ import { gatewayText } from '#cilium/maps/dump/dump-egress'
 import type { RowSource } from '#cilium/maps/map-source'
 import type { NodeMaps } from '#cilium/maps/node-maps'
 import { nodeText } from '#cilium/maps/parse/parse-cells'
-import type { FoundKind } from '#cilium/maps/parse/parsed-map'
+import type { ParsedKind } from '#cilium/maps/parse/parsed-map'
 import { excludedRange } from '#cilium/maps/render-egress'
 
 export type ExpectedRow = {
@@ -23,7 +23,7 @@ export type ExpectedRow = {
 export type ExpectedRows = ReadonlyMap<string, ExpectedRow>
 
 /** The maps that are compared entry by entry. */
-type PlainKind = Extract<FoundKind, 'lxc' | 'ipcache' | 'egress' | 'tunnels' | 'ipMasq' | 'nodeIds' | 'endpoints'>
+type PlainKind = Extract<ParsedKind, 'lxc' | 'ipcache' | 'egress' | 'tunnels' | 'ipMasq' | 'nodeIds' | 'endpoints'>
 
 export function expectedRows(maps: NodeMaps, kind: PlainKind): ExpectedRows {
   const readers: Readonly<Record<PlainKind, () => ExpectedRows>> = {
@@ -51,8 +51,8 @@ export function expectedRows(maps: NodeMaps, kind: PlainKind): ExpectedRows {
 }
 
 /** Numbers of endpoints that are made up are no news of the node. */
-function lxcRows({ lxc, world }: NodeMaps): ExpectedRows {
-  const madeUp = new Set(world.endpoints.filter(({ isNumbered }) => isNumbered).map(({ id }) => id))
+function lxcRows({ lxc, world: context }: NodeMaps): ExpectedRows {
+  const madeUp = new Set(context.endpoints.filter(({ isNumbered }) => isNumbered).map(({ id }) => id))
   return new Map(
     lxc.map(({ ip, endpointId, identity, flags, source }) => {
       const own = { host: 'no', identity: String(identity), ...(!madeUp.has(endpointId) && { id: String(endpointId) }) }
@@ -103,9 +103,9 @@ function egressRows({ egress }: NodeMaps): ExpectedRows {
   )
 }
 
-function endpointRows({ world }: NodeMaps): ExpectedRows {
+function endpointRows({ world: context }: NodeMaps): ExpectedRows {
   return new Map(
-    world.endpoints.flatMap(({ ips, identity, id, isNumbered, meta, kind }) =>
+    context.endpoints.flatMap(({ ips, identity, id, isNumbered, meta, kind }) =>
       ips.map(({ ip, path }) => {
         const source: RowSource = {
           by: 'endpoints',

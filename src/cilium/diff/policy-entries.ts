@@ -3,16 +3,16 @@
 import { printLabel } from '#cilium/identities/label'
 import { identityNumbers } from '#cilium/identities/numbers'
 import { authNames, labelsByNumber } from '#cilium/maps/dump/dump-policy-maps'
-import type { NodeWorld } from '#cilium/maps/node-context'
-import type { FoundRow } from '#cilium/maps/parse/parsed-map'
+import type { NodeContext } from '#cilium/maps/node-context'
+import type { ParsedEntry } from '#cilium/maps/parse/parsed-map'
 import { type PolicyEntry, type PolicyKey, protocolNumbers } from '#cilium/policy/map/policy-entry'
 
 /** Resolves an identity column, which holds a number or labels. */
 export type IdentityResolver = (text: string) => number | undefined
 
-export function identityResolver(world: NodeWorld): IdentityResolver {
+export function identityResolver(context: NodeContext): IdentityResolver {
   const numbers = new Map(
-    [...labelsByNumber(world)].map(([number, labels]) => [labels.map(printLabel).join(';'), number]),
+    [...labelsByNumber(context)].map(([number, labels]) => [labels.map(printLabel).join(';'), number]),
   )
   return (text) => {
     if (/^\d+$/.test(text)) return Number(text)
@@ -23,12 +23,12 @@ export function identityResolver(world: NodeWorld): IdentityResolver {
   }
 }
 
-export function identityText({ key }: FoundRow): string {
+export function identityText({ key }: ParsedEntry): string {
   return key.slice(key.indexOf(' ') + 1, key.lastIndexOf(' '))
 }
 
 /** Undefined if the identity or the port cannot be resolved. */
-export function parseEntry(row: FoundRow, resolve: IdentityResolver): PolicyEntry | undefined {
+export function parseEntry(row: ParsedEntry, resolve: IdentityResolver): PolicyEntry | undefined {
   const { key, fields } = row
   const identity = resolve(identityText(row))
   const ports = parsePorts(key.slice(key.lastIndexOf(' ') + 1))

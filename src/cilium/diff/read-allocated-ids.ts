@@ -4,17 +4,17 @@ import type { GivenIdentity } from '#cilium/identities/identities'
 import { type LabelSet, labelSet, parseLabel, printLabelSet } from '#cilium/identities/label'
 import { firstClusterNumber, firstLocalNumber, firstRemoteNodeNumber } from '#cilium/identities/numbers'
 import { prefixLabels } from '#cilium/identities/prefix-identities'
-import type { Learned, NodeWorld } from '#cilium/maps/node-context'
-import type { FoundMap, FoundRow } from '#cilium/maps/parse/parsed-map'
+import type { AllocatedIds, NodeContext } from '#cilium/maps/node-context'
+import type { ParsedEntry, ParsedMap } from '#cilium/maps/parse/parsed-map'
 
 /** `world` is the node without any of them: whose labels are in question. */
-export function learnNumbers(world: NodeWorld, maps: readonly FoundMap[]): Learned {
-  const rows = (kind: FoundMap['kind']): readonly FoundRow[] =>
+export function readAllocatedIds(context: NodeContext, maps: readonly ParsedMap[]): AllocatedIds {
+  const rows = (kind: ParsedMap['kind']): readonly ParsedEntry[] =>
     maps.filter((map) => map.kind === kind).flatMap((map) => map.rows)
   const ofEndpoints = [...rows('lxc'), ...rows('endpoints')]
   const listed = rows('identities').flatMap(listedIdentity)
   return {
-    identities: [...listed, ...voted(world, [...ofEndpoints, ...rows('ipcache')], listed)],
+    identities: [...listed, ...voted(context, [...ofEndpoints, ...rows('ipcache')], listed)],
     endpointIds: new Map(
       ofEndpoints.flatMap(({ key, fields }) =>
         fields.id === undefined || fields.host === 'yes' ? [] : [[key, Number(fields.id)]],
@@ -24,7 +24,7 @@ export function learnNumbers(world: NodeWorld, maps: readonly FoundMap[]): Learn
   }
 }
 
-function listedIdentity({ key, fields }: FoundRow): readonly GivenIdentity[] {
+function listedIdentity({ key, fields }: ParsedEntry): readonly GivenIdentity[] {
   const number = Number(key)
   if (!isOfPods(number) || fields.labels === undefined) return []
   return [{ number, labels: labelSet(fields.labels.split(';').map((text) => parseLabel(text))) }]
@@ -36,13 +36,13 @@ function isOfPods(number: number): boolean {
 
 /** Pods of one set of labels share a number: the one that most of their addresses have on the node. */
 function voted(
-  world: NodeWorld,
-  rows: readonly FoundRow[],
+  context: NodeContext,
+  rows: readonly ParsedEntry[],
   listed: readonly GivenIdentity[],
 ): readonly GivenIdentity[] {
   const known = new Set(listed.map(({ labels }) => printLabelSet(labels)))
   const taken = new Set(listed.map(({ number }) => number))
-  const owners = new Map(world.pods.flatMap(({ labels, pod }) => pod.podIPs.map((ip) => [ip, labels] as const)))
+  const owners = new Map(context.pods.flatMap(({ labels, pod }) => pod.podIPs.map((ip) => [ip, labels] as const)))
   const votes = new Map<string, { readonly labels: LabelSet; readonly counts: Map<number, number> }>()
   for (const { key, fields } of rows) {
     const labels = owners.get(key.replace(/\/(?:32|128)$/, ''))
@@ -58,7 +58,7 @@ function voted(
   })
 }
 
-function prefixNumber({ key, fields }: FoundRow): readonly (readonly [string, number])[] {
+function prefixNumber({ key, fields }: ParsedEntry): readonly (readonly [string, number])[] {
   const number = Number(fields.identity)
   const prefix = parsePrefix(key)?.prefix
   if (prefix === undefined || number < firstLocalNumber || number >= firstRemoteNodeNumber - 1) return []

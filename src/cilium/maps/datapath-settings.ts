@@ -1,7 +1,7 @@
 /** How a node's datapath is set: the ConfigMap cilium-config, then the agent's defaults. Mirrors pkg/option and pkg/loadbalancer/config.go, Cilium 1.16 to 1.19. */
 import type { Finding } from '#base/finding'
 import { type Family, familyOf } from '#base/ip'
-import { badWords, readFlag } from '#cilium/policy/config-values'
+import { invalidValues, readFlag } from '#cilium/policy/config-values'
 import { type CiliumOptions, type CiliumSettings, settingsOf } from '#cilium/policy/options'
 import { supports } from '#model/cilium-version'
 import type { Cluster, ConfigMap } from '#model/cluster'
@@ -54,7 +54,7 @@ export type SettingsParse = { readonly settings: DatapathSettings; readonly find
 export function datapathSettings(cluster: Cluster, options: CiliumOptions = {}): SettingsParse {
   const config = [...cluster.configMaps.values()].find(({ meta }) => meta.name === 'cilium-config')
   const policy = settingsOf(cluster, options)
-  const findings: Finding[] = [...tellWords(config)]
+  const findings: Finding[] = [...reportWords(config)]
   const data = config?.data ?? {}
   const flag = (key: string, otherwise: boolean): boolean => readFlag(data[key]) ?? otherwise
   const mode = data['bpf-lb-mode'] || data['node-port-mode']
@@ -95,10 +95,10 @@ export function datapathSettings(cluster: Cluster, options: CiliumOptions = {}):
 }
 
 /** The agent knows `tunnel` no more (cilium/cilium#29053), and what it does not know it passes over. */
-function tellWords(config: ConfigMap | undefined): readonly Finding[] {
+function reportWords(config: ConfigMap | undefined): readonly Finding[] {
   if (config === undefined) return []
   const about = { object: refOf(config.meta), origin: config.meta.origin }
-  const bad = badWords(config.data).map(({ key, message }) =>
+  const bad = invalidValues(config.data).map(({ key, message }) =>
     mapsFinding('maps.bad-config', {
       message: `${message}; the agent does not start, and Portolan assumes the default`,
       path: `data["${key}"]`,

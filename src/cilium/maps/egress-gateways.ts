@@ -6,7 +6,7 @@ import { ciliumCapabilities, supports } from '#model/cilium-version'
 import { refOf } from '#model/meta'
 import { matchesSelector } from '#model/selector'
 import { mapsFinding } from './findings'
-import type { NodeWorld } from './node-context'
+import type { NodeContext } from './node-context'
 import { nodeAddresses } from './render-lxc'
 
 export type ChosenGateway = {
@@ -22,25 +22,25 @@ export type ChosenGateway = {
 
 /** By address; of several each pod has one, by a hash that the agent takes of its endpoint's uid. */
 export function gatewaysOf(
-  world: NodeWorld,
+  context: NodeContext,
   policy: CiliumEgressGatewayPolicy,
   family: Family,
 ): readonly ChosenGateway[] {
-  const several = listed(world, policy)
+  const several = listed(context, policy)
   // The agent ignores egressGateway if egressGateways has members.
   const all = several.length > 0 || policy.gateway === undefined ? several : [policy.gateway]
-  const chosen = all.map((gateway) => chooseGateway(world, policy, { gateway, family }))
+  const chosen = all.map((gateway) => chooseGateway(context, policy, { gateway, family }))
   if (chosen.length < 2) return chosen
   const found = chosen.filter(({ gatewayIp }) => gatewayIp !== undefined)
   const text = ({ gatewayIp }: ChosenGateway): string => (gatewayIp === undefined ? '' : printIp(gatewayIp))
   return found.length === 0 ? chosen.slice(0, 1) : found.sort((a, b) => compareText(text(a), text(b)))
 }
 
-function listed(world: NodeWorld, { gateways, meta }: CiliumEgressGatewayPolicy): readonly EgressGateway[] {
-  if (gateways.length === 0 || supports(world.settings.policy.version, 'multipleEgressGateways')) return gateways
-  world.findings.push(
+function listed(context: NodeContext, { gateways, meta }: CiliumEgressGatewayPolicy): readonly EgressGateway[] {
+  if (gateways.length === 0 || supports(context.settings.policy.version, 'multipleEgressGateways')) return gateways
+  context.findings.push(
     mapsFinding('maps.egress-invalid', {
-      message: `Cilium ${world.settings.policy.version} does not support egressGateways, which requires ${ciliumCapabilities.multipleEgressGateways}`,
+      message: `Cilium ${context.settings.policy.version} does not support egressGateways, which requires ${ciliumCapabilities.multipleEgressGateways}`,
       object: refOf(meta),
       origin: meta.origin,
       path: 'spec.egressGateways',
@@ -53,22 +53,22 @@ type Wanted = { readonly gateway: EgressGateway; readonly family: Family }
 
 /** The first node by name; its InternalIP of IPv4, for IPv6 as well. */
 function chooseGateway(
-  world: NodeWorld,
+  context: NodeContext,
   policy: CiliumEgressGatewayPolicy,
   { gateway, family }: Wanted,
 ): ChosenGateway {
   const { path } = gateway
-  const names = [...world.cluster.nodes.keys()].sort(compareText)
+  const names = [...context.cluster.nodes.keys()].sort(compareText)
   const node = names.find((name) =>
-    matchesSelector(gateway.nodeSelector, world.cluster.nodes.get(name)?.meta.labels ?? {}),
+    matchesSelector(gateway.nodeSelector, context.cluster.nodes.get(name)?.meta.labels ?? {}),
   )
-  const gatewayIp = node === undefined ? undefined : internalIp(world, node, 'ipv4')
+  const gatewayIp = node === undefined ? undefined : internalIp(context, node, 'ipv4')
   if (node === undefined || gatewayIp === undefined) {
-    tellNone(world, policy, { gateway, node })
+    reportNone(context, policy, { gateway, node })
     return { isUnknown: false, path }
   }
-  if (node !== world.node) return { gatewayIp, node, isUnknown: false, path }
-  const found = egressIpOf(world, policy, { gateway, family })
+  if (node !== context.node) return { gatewayIp, node, isUnknown: false, path }
+  const found = egressIpOf(context, policy, { gateway, family })
   return {
     gatewayIp,
     node,
@@ -81,7 +81,11 @@ function chooseGateway(
 type NoGateway = { readonly gateway: EgressGateway; readonly node: string | undefined }
 
 /** Rows of both families name the gateway by its IPv4 address. */
-function tellNone({ findings }: NodeWorld, { meta }: CiliumEgressGatewayPolicy, { gateway, node }: NoGateway): void {
+function reportNone(
+  { findings }: NodeContext,
+  { meta }: CiliumEgressGatewayPolicy,
+  { gateway, node }: NoGateway,
+): void {
   const why =
     node === undefined ? 'its nodeSelector selects no node' : `${node}, the selected gateway, has no IPv4 InternalIP`
   findings.push(
@@ -98,8 +102,8 @@ function tellNone({ findings }: NodeWorld, { meta }: CiliumEgressGatewayPolicy, 
   )
 }
 
-function internalIp(world: NodeWorld, name: string, family: Family): Ip | undefined {
-  return nodeAddresses(world, name).find(({ ip, type }) => type === 'InternalIP' && ip.family === family)?.ip
+function internalIp(context: NodeContext, name: string, family: Family): Ip | undefined {
+  return nodeAddresses(context, name).find(({ ip, type }) => type === 'InternalIP' && ip.family === family)?.ip
 }
 
 /**
@@ -107,7 +111,7 @@ function internalIp(world: NodeWorld, name: string, family: Family): Ip | undefi
  * route: of devices the input knows what the caller tells and what the Node object does.
  */
 function egressIpOf(
-  world: NodeWorld,
+  context: NodeContext,
   policy: CiliumEgressGatewayPolicy,
   { gateway, family }: Wanted,
 ): Ip | 'unknown' | undefined {
@@ -115,20 +119,20 @@ function egressIpOf(
   const tell = (message: string, at: string, hint?: string): void => {
     const { meta } = policy
     const told = { message, object: refOf(meta), origin: meta.origin, path: `${path}.${at}` }
-    world.findings.push(mapsFinding('maps.egress-address', hint === undefined ? told : { ...told, hint }))
+    context.findings.push(mapsFinding('maps.egress-address', hint === undefined ? told : { ...told, hint }))
   }
   if (egressIp !== undefined) {
     const ip = parseIp(egressIp)
     if (ip?.family !== family) return undefined
-    if (hasAddress(world, egressIp)) return ip
-    tell(`no device of ${world.node} has ${egressIp}, so the gateway drops the traffic with reason 204`, 'egressIP')
+    if (hasAddress(context, egressIp)) return ip
+    tell(`no device of ${context.node} has ${egressIp}, so the gateway drops the traffic with reason 204`, 'egressIP')
     return undefined
   }
   if (device !== undefined) {
-    const own = world.devices.get(device)
+    const own = context.devices.get(device)
     if (own === undefined) {
       tell(
-        `the input does not list the addresses of ${device} on ${world.node}`,
+        `the input does not list the addresses of ${device} on ${context.node}`,
         'interface',
         `add --device ${device}=ADDRESS`,
       )
@@ -136,12 +140,12 @@ function egressIpOf(
     }
     return own.flatMap((text) => parseIp(text) ?? []).find((ip) => ip.family === family)
   }
-  return internalIp(world, world.node, family)
+  return internalIp(context, context.node, family)
 }
 
 /** Where the caller names no device, an address is taken to be there, as the Node object tells few of them. */
-function hasAddress(world: NodeWorld, text: string): boolean {
-  if (world.devices.size === 0) return true
-  if ([...world.devices.values()].some((own) => own.includes(text))) return true
-  return nodeAddresses(world, world.node).some(({ ip }) => printIp(ip) === text)
+function hasAddress(context: NodeContext, text: string): boolean {
+  if (context.devices.size === 0) return true
+  if ([...context.devices.values()].some((own) => own.includes(text))) return true
+  return nodeAddresses(context, context.node).some(({ ip }) => printIp(ip) === text)
 }

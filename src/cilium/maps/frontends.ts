@@ -5,7 +5,7 @@ import { containsIp, type Prefix, parsePrefix } from '#base/prefix'
 import { supports } from '#model/cilium-version'
 import type { ServicePortPlan } from '#services/plan/service-plan'
 import type { DatapathSettings } from './datapath-settings'
-import type { NodeWorld } from './node-context'
+import type { NodeContext } from './node-context'
 import { nodeAddresses } from './render-lxc'
 import type { FrontendType } from './service-flags'
 
@@ -99,12 +99,12 @@ export function unspecified(family: Family): Ip {
 }
 
 /** Addresses of devices: the Node's InternalIPs and what the caller tells; an ExternalIP may be a router's. */
-export function nodePortIps(world: NodeWorld, family: Family): readonly Ip[] {
-  const ranges = world.settings.nodePortAddresses.flatMap((text) => parsePrefix(text)?.prefix ?? [])
-  const ofNode = nodeAddresses(world, world.node)
+export function nodePortIps(context: NodeContext, family: Family): readonly Ip[] {
+  const ranges = context.settings.nodePortAddresses.flatMap((text) => parsePrefix(text)?.prefix ?? [])
+  const ofNode = nodeAddresses(context, context.node)
     .filter(({ type }) => type === 'InternalIP')
     .map(({ ip }) => ip)
-  const ofDevices = [...world.devices.values()].flat().flatMap((text) => parseIp(text) ?? [])
+  const ofDevices = [...context.devices.values()].flat().flatMap((text) => parseIp(text) ?? [])
   const all = new Map([...ofNode, ...ofDevices].map((ip) => [printIp(ip), ip]))
   return [...all.values()].filter((ip) => ip.family === family && isWanted(ip, ranges))
 }

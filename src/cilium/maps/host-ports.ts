@@ -3,26 +3,26 @@ import { type Family, type Ip, isSameIp, parseIp } from '#base/ip'
 import { isInNodePortRange, isLoopback, nodePortIps, unspecified } from './frontends'
 import type { Lb, NewFrontend } from './lb-rows'
 import { sourceOf } from './map-source'
-import type { NodeWorld, PodEndpoint } from './node-context'
+import type { NodeContext, PodEndpoint } from './node-context'
 import { serviceFlags } from './service-flags'
 
 /** A pod on the host's network has its ports there already. The agent ignores a host port in the node port range. */
-export function hostPortFrontends(world: NodeWorld, lb: Lb): readonly NewFrontend[] {
-  if (!world.settings.replacesKubeProxy) return []
-  return world.pods.filter(({ pod }) => pod.nodeName === world.node).flatMap((one) => ofPod(world, lb, one))
+export function hostPortFrontends(context: NodeContext, lb: Lb): readonly NewFrontend[] {
+  if (!context.settings.replacesKubeProxy) return []
+  return context.pods.filter(({ pod }) => pod.nodeName === context.node).flatMap((one) => ofPod(context, lb, one))
 }
 
-function ofPod(world: NodeWorld, lb: Lb, { pod, ips }: PodEndpoint): readonly NewFrontend[] {
+function ofPod(context: NodeContext, lb: Lb, { pod, ips }: PodEndpoint): readonly NewFrontend[] {
   return pod.containers.flatMap(({ ports }, container) =>
     ports.flatMap(({ hostPort, hostIP = '', containerPort, protocol }, index) => {
-      if (hostPort === undefined || isInNodePortRange(world.settings, hostPort)) return []
+      if (hostPort === undefined || isInNodePortRange(context.settings, hostPort)) return []
       const path = `spec.containers[${container}].ports[${index}].hostPort`
       const source = sourceOf('services', pod.meta, { path })
       const bound = parseIp(hostIP)
       const loopback = bound !== undefined && isLoopback(bound) ? serviceFlags.loopback : 0
       return ips.flatMap(({ ip }) => {
         const backend = lb.addBackend({ ip, port: containerPort, protocol, state: 'active', source })
-        return hostAddresses(world, ip.family, bound).map((address): NewFrontend => {
+        return hostAddresses(context, ip.family, bound).map((address): NewFrontend => {
           const isSurrogate = isSameIp(address, unspecified(ip.family))
           const flags = serviceFlags.hostPort | loopback | (isSurrogate ? 0 : serviceFlags.routable)
           return {
@@ -44,9 +44,9 @@ function ofPod(world: NodeWorld, lb: Lb, { pod, ips }: PodEndpoint): readonly Ne
 }
 
 /** A loopback hostIP is stored at the unspecified address, where only sockets find it. */
-function hostAddresses(world: NodeWorld, family: Family, hostIp: Ip | undefined): readonly Ip[] {
+function hostAddresses(context: NodeContext, family: Family, hostIp: Ip | undefined): readonly Ip[] {
   if (hostIp === undefined || isSameIp(hostIp, unspecified(hostIp.family)))
-    return [unspecified(family), ...nodePortIps(world, family)]
+    return [unspecified(family), ...nodePortIps(context, family)]
   if (hostIp.family !== family) return []
   return [isLoopback(hostIp) ? unspecified(family) : hostIp]
 }

@@ -4,7 +4,7 @@ import type { Prefix } from '#base/prefix'
 import { protocolNumbers } from '#cilium/policy/map/policy-entry'
 import type { Protocol } from '#model/service'
 import type { RowSource } from './map-source'
-import type { NodeWorld } from './node-context'
+import type { NodeContext } from './node-context'
 import type { BackendState, PortBackend } from './service-backends'
 import type { FrontendType } from './service-flags'
 
@@ -57,7 +57,7 @@ export type Lb = {
 }
 
 /** One pool of numbers serves both families, for services as for backends. */
-export function startLb({ settings }: NodeWorld): Lb {
+export function startLb({ settings }: NodeContext): Lb {
   const services: ServiceRow[] = []
   const places = new Map<string, number>()
   const backends = new Map<string, BackendRow>()

@@ -8,7 +8,7 @@ import { namedPorts, type Pod } from '#model/pod'
 import { matchesSelector } from '#model/selector'
 import type { Protocol, Service } from '#model/service'
 import { mapsFinding } from './findings'
-import { addressesOf, type NodeWorld } from './node-context'
+import { addressesOf, type NodeContext } from './node-context'
 
 export type Redirect = {
   readonly policy: CiliumLocalRedirectPolicy
@@ -20,13 +20,13 @@ export type Redirect = {
 }
 
 /** A policy has no effect on a node where it selects no ready pod. */
-export function localRedirects(world: NodeWorld): readonly Redirect[] {
-  const policies = [...world.cluster.localRedirectPolicies.values()].sort((a, b) =>
+export function localRedirects(context: NodeContext): readonly Redirect[] {
+  const policies = [...context.cluster.localRedirectPolicies.values()].sort((a, b) =>
     compareText(keyOf(a.meta), keyOf(b.meta)),
   )
-  if (!world.settings.hasLocalRedirects) {
+  if (!context.settings.hasLocalRedirects) {
     for (const { meta } of policies) {
-      world.findings.push(
+      context.findings.push(
         mapsFinding('maps.feature-off', {
           message: 'enable-local-redirect-policy is not set, so the policy has no effect',
           object: refOf(meta),
@@ -36,21 +36,21 @@ export function localRedirects(world: NodeWorld): readonly Redirect[] {
     }
     return []
   }
-  return policies.flatMap((policy) => redirectsOf(world, policy))
+  return policies.flatMap((policy) => redirectsOf(context, policy))
 }
 
-function redirectsOf(world: NodeWorld, policy: CiliumLocalRedirectPolicy): readonly Redirect[] {
+function redirectsOf(context: NodeContext, policy: CiliumLocalRedirectPolicy): readonly Redirect[] {
   // Backends can be hostNetwork pods, which are not Cilium endpoints.
-  const pods = [...world.cluster.pods.values()]
+  const pods = [...context.cluster.pods.values()]
     .filter(
       (pod) =>
-        pod.nodeName === world.node &&
+        pod.nodeName === context.node &&
         pod.isReady &&
         pod.meta.namespace === policy.meta.namespace &&
         matchesSelector(policy.backends, pod.meta.labels),
     )
     .sort((a, b) => compareText(a.meta.name, b.meta.name))
-  return frontendsOf(world, policy).flatMap(({ ip, port, protocol, name }) => {
+  return frontendsOf(context, policy).flatMap(({ ip, port, protocol, name }) => {
     const backends = pods.flatMap((pod) => {
       const own = targetPort(policy, pod, { name, protocol })
       if (own === undefined) return []
@@ -65,15 +65,15 @@ function redirectsOf(world: NodeWorld, policy: CiliumLocalRedirectPolicy): reado
 
 type Frontend = { readonly ip: Ip; readonly port: number; readonly protocol: Protocol; readonly name: string }
 
-function frontendsOf(world: NodeWorld, { frontend, meta }: CiliumLocalRedirectPolicy): readonly Frontend[] {
+function frontendsOf(context: NodeContext, { frontend, meta }: CiliumLocalRedirectPolicy): readonly Frontend[] {
   if (frontend.kind === 'address') {
     const ip = parseIp(frontend.ip)
     if (ip === undefined) return []
     return frontend.ports.map(({ port, protocol, name = '' }) => ({ ip, port, protocol, name }))
   }
-  const service = world.cluster.services.get(`${frontend.namespace}/${frontend.name}`)
+  const service = context.cluster.services.get(`${frontend.namespace}/${frontend.name}`)
   if (service === undefined) {
-    world.findings.push(
+    context.findings.push(
       mapsFinding('maps.redirect-without-service', {
         message: `the input has no Service ${frontend.namespace}/${frontend.name}, so nothing is redirected`,
         object: refOf(meta),

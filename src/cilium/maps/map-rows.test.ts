@@ -49,7 +49,7 @@ test('M4: the type of ICMP stands where a port would', () => {
   }
   const { rows } = ingressOfB(spec)
   expect(rows.map(({ keyBytes }) => hex(keyBytes))).toEqual(
-    ['02', '09', '0a'].map((world) => `40000000${world}00000000010008`),
+    ['02', '09', '0a'].map((context) => `40000000${context}00000000010008`),
   )
 })
 

@@ -6,7 +6,7 @@ import type { GivenIdentity } from '#cilium/identities/identities'
 import { type LabelSet, printLabelSet } from '#cilium/identities/label'
 import { identityNumbers, lastClusterNumber } from '#cilium/identities/numbers'
 import { compileCilium } from '#cilium/policy/compile/compile-cilium'
-import { type PolicyMaker, policyMaker } from '#cilium/policy/map/endpoint-map'
+import { createPolicyMapBuilder, type PolicyMapBuilder } from '#cilium/policy/map/endpoint-map'
 import type { CiliumOptions } from '#cilium/policy/options'
 import { type CiliumIdentities, ciliumIdentities, labelsOfPod } from '#cilium/policy/peer-identities'
 import type { Cluster } from '#model/cluster'
@@ -17,7 +17,7 @@ import { type DatapathSettings, datapathSettings } from './datapath-settings'
 import { mapsFinding } from './findings'
 
 /** What a node told beside the objects: its numbers are its own, and no object holds them. */
-export type Learned = {
+export type AllocatedIds = {
   readonly identities: readonly GivenIdentity[]
   /** Endpoint IDs by address. The key of the host endpoint is `host`. */
   readonly endpointIds: ReadonlyMap<string, number>
@@ -25,13 +25,13 @@ export type Learned = {
   readonly prefixNumbers: ReadonlyMap<string, number>
 }
 
-export const nothingLearned: Learned = { identities: [], endpointIds: new Map(), prefixNumbers: new Map() }
+export const noAllocatedIds: AllocatedIds = { identities: [], endpointIds: new Map(), prefixNumbers: new Map() }
 
-export type WorldOptions = {
+export type NodeContextOptions = {
   readonly node: string
   readonly slices: readonly EndpointSlice[]
   readonly cilium?: CiliumOptions
-  readonly learned?: Learned
+  readonly learned?: AllocatedIds
   /** Addresses of the node's devices, first ones first, beyond what its Node object tells. */
   readonly devices?: ReadonlyMap<string, readonly string[]>
 }
@@ -57,22 +57,22 @@ export type LocalEndpoint = {
   readonly title: string
 }
 
-export type NodeWorld = {
+export type NodeContext = {
   readonly cluster: Cluster
   readonly settings: DatapathSettings
   readonly identities: CiliumIdentities
-  readonly maker: PolicyMaker
+  readonly maker: PolicyMapBuilder
   readonly node: string
   readonly slices: readonly EndpointSlice[]
   readonly pods: readonly PodEndpoint[]
   readonly endpoints: readonly LocalEndpoint[]
-  readonly learned: Learned
+  readonly learned: AllocatedIds
   readonly devices: ReadonlyMap<string, readonly string[]>
   readonly findings: Finding[]
 }
 
-export function nodeWorld(cluster: Cluster, options: WorldOptions): NodeWorld {
-  const { node, slices, learned = nothingLearned, devices = new Map() } = options
+export function createNodeContext(cluster: Cluster, options: NodeContextOptions): NodeContext {
+  const { node, slices, learned = noAllocatedIds, devices = new Map() } = options
   const { settings, findings } = datapathSettings(cluster, options.cilium)
   const compilation = compileCilium(cluster, settings.policy)
   const identities = ciliumIdentities(cluster, compilation, learned.identities)
@@ -83,7 +83,7 @@ export function nodeWorld(cluster: Cluster, options: WorldOptions): NodeWorld {
     cluster,
     settings,
     identities: { ...identities, prefixes: renumber(identities.prefixes, learned) },
-    maker: policyMaker(
+    maker: createPolicyMapBuilder(
       { ...identities, prefixes: renumber(identities.prefixes, learned) },
       compilation.policies,
       isApiServerHost,
@@ -99,7 +99,7 @@ export function nodeWorld(cluster: Cluster, options: WorldOptions): NodeWorld {
 }
 
 /** Numbers of prefixes are each node's own; where the node told them they count. */
-function renumber(table: CiliumIdentities['prefixes'], { prefixNumbers }: Learned): CiliumIdentities['prefixes'] {
+function renumber(table: CiliumIdentities['prefixes'], { prefixNumbers }: AllocatedIds): CiliumIdentities['prefixes'] {
   if (prefixNumbers.size === 0) return table
   const taken = new Set(prefixNumbers.values())
   const highest = Math.max(...taken, ...table.identities.map(({ number }) => number))
@@ -161,7 +161,7 @@ function unmanaged({ meta }: Pod, hasObject: boolean): Finding {
   })
 }
 
-type LocalFacts = Pick<NodeWorld, 'cluster' | 'node' | 'pods' | 'learned' | 'settings'>
+type LocalFacts = Pick<NodeContext, 'cluster' | 'node' | 'pods' | 'learned' | 'settings'>
 
 /** Those of CiliumEndpoint objects have their numbers, others the first that are free, in the order of their names. */
 function localEndpoints({ cluster, node, pods, learned, settings }: LocalFacts): readonly LocalEndpoint[] {
@@ -210,7 +210,7 @@ function localEndpoints({ cluster, node, pods, learned, settings }: LocalFacts):
   ]
 }
 
-function toldId(cluster: Cluster, { pod, ips }: PodEndpoint, { endpointIds }: Learned): number | undefined {
+function toldId(cluster: Cluster, { pod, ips }: PodEndpoint, { endpointIds }: AllocatedIds): number | undefined {
   const own = cluster.ciliumEndpoints.get(keyOf(pod.meta))?.id
   if (own !== undefined) return own
   return pod.podIPs.length === ips.length

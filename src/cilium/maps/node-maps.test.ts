@@ -51,7 +51,7 @@ test('I20: in a dual stack each family has its own world', () => {
 })
 
 test('a cluster of IPv6 alone has maps of IPv6 alone', () => {
-  const world: readonly Raw[] = [
+  const context: readonly Raw[] = [
     node('node-a', 'fd00:1::10'),
     node('node-b', 'fd00:1::11'),
     namespace('business'),
@@ -59,7 +59,7 @@ test('a cluster of IPv6 alone has maps of IPv6 alone', () => {
     service('business/server', { clusterIP: 'fd00:96::50', ipFamilies: ['IPv6'], clusterIPs: ['fd00:96::50'] }),
   ]
   const config = { 'routing-mode': 'tunnel', 'kube-proxy-replacement': 'true' }
-  const { dumped, texts, row } = askMaps([], { world, config })
+  const { dumped, texts, row } = askMaps([], { world: context, config })
   expect(dumped.filter(({ layout }) => /lb4|_v4$|ct4/.test(layout.name))).toEqual([])
   expect(texts('cilium_lb6_services_v2')).toEqual([
     '[fd00:96::50]:80/TCP (0) → [::]:0 (1) (0) [ClusterIP, non-routable]',
@@ -97,8 +97,8 @@ test('every row has bytes of its map’s sizes, in each version and family', () 
 
 test('the same objects in another order give the same maps', () => {
   const objects = [...ranges, egressPolicy(), service('business/server', {})]
-  const print = (world: readonly Raw[], more: readonly Raw[]) =>
-    askMaps(more, { world })
+  const print = (context: readonly Raw[], more: readonly Raw[]) =>
+    askMaps(more, { world: context })
       .dumped.flatMap(({ layout, rows }) => rows.map(({ key, value }) => `${layout.name} ${key} ${value}`))
       .sort()
   expect(print([...exampleWorld].reverse(), [...objects].reverse())).toEqual(print(exampleWorld, objects))

@@ -6,7 +6,7 @@ import type { Cluster } from '#model/cluster'
 import type { DatapathSettings } from './datapath-settings'
 import type { ServiceRow } from './lb-rows'
 import { maglevTable } from './maglev'
-import { type NodeWorld, nodeWorld, type WorldOptions } from './node-context'
+import { createNodeContext, type NodeContext, type NodeContextOptions } from './node-context'
 import { type EgressRow, renderEgress } from './render-egress'
 import { type IpcacheRow, renderIpcache } from './render-ipcache'
 import { type IpMasqRow, renderIpMasq } from './render-ipmasq'
@@ -17,8 +17,8 @@ import {
   renderNodeIds,
   renderRoutes,
   renderTunnels,
+  reportOverlaps,
   type TunnelRow,
-  tellOverlaps,
 } from './render-nodes'
 import { type EndpointPolicy, renderPolicyMaps } from './render-policy-maps'
 import { type LbMaps, renderServices } from './render-services'
@@ -30,7 +30,7 @@ export type MaglevRow = {
 }
 
 export type NodeMaps = {
-  readonly world: NodeWorld
+  readonly world: NodeContext
   readonly settings: DatapathSettings
   readonly lxc: readonly LxcRow[]
   readonly ipcache: readonly IpcacheRow[]
@@ -45,25 +45,25 @@ export type NodeMaps = {
   readonly findings: readonly Finding[]
 }
 
-export function nodeMaps(cluster: Cluster, options: WorldOptions): NodeMaps {
-  const world = nodeWorld(cluster, options)
-  tellOverlaps(world)
-  const lb = renderServices(world)
+export function nodeMaps(cluster: Cluster, options: NodeContextOptions): NodeMaps {
+  const context = createNodeContext(cluster, options)
+  reportOverlaps(context)
+  const lb = renderServices(context)
   const maps = {
-    world,
-    settings: world.settings,
-    lxc: renderLxc(world),
-    ipcache: renderIpcache(world),
-    policies: renderPolicyMaps(world),
+    world: context,
+    settings: context.settings,
+    lxc: renderLxc(context),
+    ipcache: renderIpcache(context),
+    policies: renderPolicyMaps(context),
     lb,
-    maglev: maglevRows(world.settings, lb.services),
-    egress: renderEgress(world),
-    tunnels: renderTunnels(world),
-    nodeIds: renderNodeIds(world),
-    ipMasq: renderIpMasq(world),
-    routes: renderRoutes(world),
+    maglev: maglevRows(context.settings, lb.services),
+    egress: renderEgress(context),
+    tunnels: renderTunnels(context),
+    nodeIds: renderNodeIds(context),
+    ipMasq: renderIpMasq(context),
+    routes: renderRoutes(context),
   }
-  return { ...maps, findings: world.findings }
+  return { ...maps, findings: context.findings }
 }
 
 /** Tables are for what is met from outside; services with the same backends share one. */

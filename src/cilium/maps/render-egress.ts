@@ -13,7 +13,7 @@ import { type ChosenGateway, gatewaysOf } from './egress-gateways'
 import { mapsFinding } from './findings'
 import { unspecified } from './frontends'
 import { type RowSource, sourceOf } from './map-source'
-import type { NodeWorld, PodEndpoint } from './node-context'
+import type { NodeContext, PodEndpoint } from './node-context'
 
 export type EgressRow = {
   readonly sourceIp: Ip
@@ -33,8 +33,8 @@ export const gatewayNotFound: Ip = { family: 'ipv4', words: [0] }
 export const excludedRange: Ip = { family: 'ipv4', words: [1] }
 
 /** Of two policies for one pod and range the later one by name stays, which upstream leaves to chance. */
-export function renderEgress(world: NodeWorld): readonly EgressRow[] {
-  const { cluster, settings, findings } = world
+export function renderEgress(context: NodeContext): readonly EgressRow[] {
+  const { cluster, settings, findings } = context
   const policies = [...cluster.egressGatewayPolicies.values()].sort((a, b) => compareText(a.meta.name, b.meta.name))
   if (policies.length > 0 && !settings.hasEgressGateway) {
     for (const { meta } of policies) {
@@ -45,18 +45,19 @@ export function renderEgress(world: NodeWorld): readonly EgressRow[] {
   }
   const rows = new Map<string, EgressRow>()
   for (const policy of policies) {
-    for (const row of rowsOf(world, policy)) {
+    for (const row of rowsOf(context, policy)) {
       const key = `${printIp(row.sourceIp)} ${printPrefix(row.destination)}`
       const earlier = rows.get(key)
-      if (earlier !== undefined && earlier.source.object?.name !== policy.meta.name) tellTwice(world, policy, earlier)
+      if (earlier !== undefined && earlier.source.object?.name !== policy.meta.name)
+        reportTwice(context, policy, earlier)
       rows.set(key, row)
     }
   }
   return [...rows.values()]
 }
 
-function tellTwice(
-  { findings }: NodeWorld,
+function reportTwice(
+  { findings }: NodeContext,
   { meta }: CiliumEgressGatewayPolicy,
   { source, sourceIp, destination }: EgressRow,
 ): void {
@@ -69,13 +70,13 @@ function tellTwice(
   )
 }
 
-function rowsOf(world: NodeWorld, policy: CiliumEgressGatewayPolicy): readonly EgressRow[] {
-  if (isInvalid(world, policy)) return []
-  const pods = selectedPods(world, policy)
-  return families(world).flatMap((family) => {
+function rowsOf(context: NodeContext, policy: CiliumEgressGatewayPolicy): readonly EgressRow[] {
+  if (isInvalid(context, policy)) return []
+  const pods = selectedPods(context, policy)
+  return families(context).flatMap((family) => {
     const ranges = rangesOf(policy, family)
     if (!ranges.some(({ isExcluded }) => !isExcluded)) return []
-    const gateways = gatewaysOf(world, policy, family)
+    const gateways = gatewaysOf(context, policy, family)
     return pods.flatMap((pod) =>
       pod.ips
         .filter(({ ip }) => ip.family === family)
@@ -85,13 +86,13 @@ function rowsOf(world: NodeWorld, policy: CiliumEgressGatewayPolicy): readonly E
 }
 
 /** Rows of IPv6 came with 1.18. */
-function families({ settings }: NodeWorld): readonly Family[] {
+function families({ settings }: NodeContext): readonly Family[] {
   const hasIpv6 = supports(settings.policy.version, 'ipv6EgressGateway')
   return settings.families.filter((family) => family === 'ipv4' || hasIpv6)
 }
 
 /** What the agent refuses of a policy that the API server took. */
-function isInvalid({ findings, settings }: NodeWorld, policy: CiliumEgressGatewayPolicy): boolean {
+function isInvalid({ findings, settings }: NodeContext, policy: CiliumEgressGatewayPolicy): boolean {
   const { gateway, selectors, meta } = policy
   const gateways = supports(settings.policy.version, 'multipleEgressGateways') ? policy.gateways : []
   const both = (gateways.length > 0 || gateway === undefined ? gateways : [gateway]).find(
@@ -120,10 +121,10 @@ function isInvalid({ findings, settings }: NodeWorld, policy: CiliumEgressGatewa
 }
 
 /** The agent pools the nodeSelectors of all entries: a pod must match any pod selector and any node selector. */
-function selectedPods(world: NodeWorld, policy: CiliumEgressGatewayPolicy): readonly PodEndpoint[] {
-  const { cluster, pods } = world
+function selectedPods(context: NodeContext, policy: CiliumEgressGatewayPolicy): readonly PodEndpoint[] {
+  const { cluster, pods } = context
   const podSelectors = policy.selectors.map(wantedLabels)
-  const nodeSelectors = entriesWithNodeSelector(world, policy).flatMap(({ nodes }) => nodes ?? [])
+  const nodeSelectors = entriesWithNodeSelector(context, policy).flatMap(({ nodes }) => nodes ?? [])
   const known = new Map<LabelSet, boolean>()
   return pods.filter(({ pod, labels }) => {
     const matches = known.get(labels) ?? podSelectors.some((one) => selectsLabels(one, labels))
@@ -136,7 +137,7 @@ function selectedPods(world: NodeWorld, policy: CiliumEgressGatewayPolicy): read
 
 /** The API server prunes the field if the release's CRD lacks it. */
 function entriesWithNodeSelector(
-  { settings, findings }: NodeWorld,
+  { settings, findings }: NodeContext,
   { selectors, meta }: CiliumEgressGatewayPolicy,
 ): readonly EgressSelector[] {
   const entries = selectors.filter(({ nodes }) => nodes !== undefined)

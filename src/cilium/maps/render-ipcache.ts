@@ -7,7 +7,7 @@ import { supports } from '#model/cilium-version'
 import { type Meta, refOf } from '#model/meta'
 import { mapsFinding } from './findings'
 import { type RowSource, sourceOf } from './map-source'
-import type { NodeWorld } from './node-context'
+import type { NodeContext } from './node-context'
 import { nodeAddresses } from './render-lxc'
 
 export type IpcacheRow = {
@@ -31,19 +31,19 @@ type Facts = {
 }
 
 /** The later of two counts: a prefix of a policy never takes the place of a node or a pod. */
-export function renderIpcache(world: NodeWorld): readonly IpcacheRow[] {
-  const { families } = world.settings
+export function renderIpcache(context: NodeContext): readonly IpcacheRow[] {
+  const { families } = context.settings
   const rows = new Map<string, IpcacheRow>()
   const facts = [
-    ...worldRows(world),
-    ...fallbackRows(world),
-    ...prefixRows(world),
-    ...nodeRows(world),
-    ...podRows(world),
+    ...worldRows(context),
+    ...fallbackRows(context),
+    ...prefixRows(context),
+    ...nodeRows(context),
+    ...podRows(context),
   ]
   for (const { prefix, identity, tunnel, key = 0, source } of facts) {
     if (!families.includes(prefix.ip.family)) continue
-    const flags = flagsOf(world, tunnel)
+    const flags = flagsOf(context, tunnel)
     const row =
       tunnel === undefined ? { prefix, identity, key, flags, source } : { prefix, identity, tunnel, key, flags, source }
     rows.set(printPrefix(prefix), row)
@@ -53,12 +53,12 @@ export function renderIpcache(world: NodeWorld): readonly IpcacheRow[] {
 }
 
 /** With native routing the node stands there all the same, and a datapath built without encapsulation passes it over. */
-function flagsOf({ settings }: NodeWorld, tunnel: Ip | undefined): number {
+function flagsOf({ settings }: NodeContext, tunnel: Ip | undefined): number {
   if (!supports(settings.policy.version, 'ipcacheV2') || tunnel === undefined) return 0
   return ipcacheFlags.hasTunnel | (tunnel.family === 'ipv6' ? ipcacheFlags.ipv6Tunnel : 0)
 }
 
-function worldRows({ settings }: NodeWorld): readonly Facts[] {
+function worldRows({ settings }: NodeContext): readonly Facts[] {
   return settings.families.flatMap((family) => {
     const prefix = parsePrefix(family === 'ipv4' ? '0.0.0.0/0' : '::/0')?.prefix
     if (prefix === undefined) return []
@@ -79,15 +79,15 @@ export function worldNumber(isDualStack: boolean, family: Family): number {
 }
 
 /** From 1.18 on: until a pod's own row is there, its packets find its node by the range. */
-function fallbackRows(world: NodeWorld): readonly Facts[] {
-  const { settings, node } = world
+function fallbackRows(context: NodeContext): readonly Facts[] {
+  const { settings, node } = context
   if (!settings.isTunnel || !supports(settings.policy.version, 'podCidrsInIpcache')) return []
-  return podRanges(world).flatMap(({ prefix, name, meta, path }) => {
-    const tunnel = tunnelAddress(world, name)
+  return podRanges(context).flatMap(({ prefix, name, meta, path }) => {
+    const tunnel = tunnelAddress(context, name)
     if (name === node || tunnel === undefined) return []
     const identity = worldNumber(settings.policy.isDualStack, prefix.ip.family)
     const source = sourceOf('nodes', meta, { path, note: 'fallback for pods without an entry' })
-    return [{ prefix, identity, tunnel, key: encryptionKey(world, name), source }]
+    return [{ prefix, identity, tunnel, key: encryptionKey(context, name), source }]
   })
 }
 
@@ -99,7 +99,7 @@ export type PodRange = {
 }
 
 /** A CiliumNode tells its ranges before the Node does. */
-export function podRanges({ cluster }: Pick<NodeWorld, 'cluster'>): readonly PodRange[] {
+export function podRanges({ cluster }: Pick<NodeContext, 'cluster'>): readonly PodRange[] {
   const names = [...new Set([...cluster.nodes.keys(), ...cluster.ciliumNodes.keys()])].sort(compareText)
   return names.flatMap((name) => {
     const object = cluster.ciliumNodes.get(name)
@@ -115,7 +115,7 @@ export function podRanges({ cluster }: Pick<NodeWorld, 'cluster'>): readonly Pod
   })
 }
 
-function prefixRows({ identities }: NodeWorld): readonly Facts[] {
+function prefixRows({ identities }: NodeContext): readonly Facts[] {
   const { apiServers } = identities
   return identities.prefixes.identities.map(({ prefix, number, names }) => {
     const isServer = prefix.length === hostPrefix(prefix.ip).length && apiServers.has(printIp(prefix.ip))
@@ -125,31 +125,31 @@ function prefixRows({ identities }: NodeWorld): readonly Facts[] {
   })
 }
 
-function nodeRows(world: NodeWorld): readonly Facts[] {
-  const { cluster, node } = world
+function nodeRows(context: NodeContext): readonly Facts[] {
+  const { cluster, node } = context
   const names = [...new Set([...cluster.nodes.keys(), ...cluster.ciliumNodes.keys()])].sort(compareText)
   return names.flatMap((name) => {
     const isOwn = name === node
-    const tunnel = tunnelAddress(world, name)
-    const addresses = nodeAddresses(world, name).map(({ ip, type, source }): Facts => {
-      const isReached = !isOwn && hasTunnel(world, type)
+    const tunnel = tunnelAddress(context, name)
+    const addresses = nodeAddresses(context, name).map(({ ip, type, source }): Facts => {
+      const isReached = !isOwn && hasTunnel(context, type)
       return {
         prefix: hostPrefix(ip),
-        identity: isOwn ? identityNumbers.host : remoteNumber(world, name, ip),
-        ...(isReached && { tunnel, key: encryptionKey(world, name) }),
+        identity: isOwn ? identityNumbers.host : remoteNumber(context, name, ip),
+        ...(isReached && { tunnel, key: encryptionKey(context, name) }),
         source,
       }
     })
-    return [...addresses, ...roleRows(world, name, isOwn ? undefined : tunnel)]
+    return [...addresses, ...roleRows(context, name, isOwn ? undefined : tunnel)]
   })
 }
 
 /** The router's address stands behind the tunnel; others do only where the nodes' own traffic is encrypted or filtered. */
-function hasTunnel({ settings }: NodeWorld, type: string): boolean {
+function hasTunnel({ settings }: NodeContext, type: string): boolean {
   return type === 'CiliumInternalIP' || settings.encryptsNodes || (settings.isTunnel && settings.policy.hasHostFirewall)
 }
 
-function remoteNumber({ identities, settings }: NodeWorld, name: string, ip: Ip): number {
+function remoteNumber({ identities, settings }: NodeContext, name: string, ip: Ip): number {
   const { apiServers, nodeNumbers } = identities
   const own = settings.policy.hasNodeLabels || settings.policy.cidrMatchesNodes ? nodeNumbers.get(name) : undefined
   if (own !== undefined) return own
@@ -157,8 +157,8 @@ function remoteNumber({ identities, settings }: NodeWorld, name: string, ip: Ip)
   return identityNumbers[isServer ? 'kube-apiserver' : 'remote-node']
 }
 
-function roleRows(world: NodeWorld, name: string, tunnel: Ip | undefined): readonly Facts[] {
-  const object = world.cluster.ciliumNodes.get(name)
+function roleRows(context: NodeContext, name: string, tunnel: Ip | undefined): readonly Facts[] {
+  const object = context.cluster.ciliumNodes.get(name)
   const roles = [
     { texts: object?.healthIps ?? [], path: 'spec.health', identity: identityNumbers.health },
     { texts: object?.ingressIps ?? [], path: 'spec.ingress', identity: identityNumbers.ingress },
@@ -172,21 +172,21 @@ function roleRows(world: NodeWorld, name: string, tunnel: Ip | undefined): reado
   )
 }
 
-function podRows(world: NodeWorld): readonly Facts[] {
-  const { cluster } = world
+function podRows(context: NodeContext): readonly Facts[] {
+  const { cluster } = context
   const nodes = new Map<string, { tunnel: Ip | undefined; key: number }>()
   const reached = (name: string): { tunnel: Ip | undefined; key: number } => {
     const known = nodes.get(name)
     if (known !== undefined) return known
-    const found = { tunnel: tunnelAddress(world, name), key: encryptionKey(world, name) }
+    const found = { tunnel: tunnelAddress(context, name), key: encryptionKey(context, name) }
     nodes.set(name, found)
     return found
   }
-  return world.pods.flatMap(({ pod, ips, identity }) => {
+  return context.pods.flatMap(({ pod, ips, identity }) => {
     const { nodeName } = pod
-    const isLocal = nodeName === world.node || nodeName === undefined
+    const isLocal = nodeName === context.node || nodeName === undefined
     const { tunnel, key } = isLocal ? { tunnel: undefined, key: 0 } : reached(nodeName)
-    if (!isLocal && tunnel === undefined) tellLost(world, pod.meta, nodeName)
+    if (!isLocal && tunnel === undefined) reportLost(context, pod.meta, nodeName)
     const object = cluster.ciliumEndpoints.get(`${pod.meta.namespace}/${pod.meta.name}`)
     return ips.map(({ ip, path }) => {
       const source =
@@ -198,7 +198,7 @@ function podRows(world: NodeWorld): readonly Facts[] {
   })
 }
 
-function tellLost({ findings }: NodeWorld, meta: Meta, nodeName: string): void {
+function reportLost({ findings }: NodeContext, meta: Meta, nodeName: string): void {
   const message = `its node ${nodeName} is not in the input or has no address, so its ipcache entry has no tunnel endpoint`
   findings.push(
     mapsFinding('maps.node-unknown', { message, object: refOf(meta), origin: meta.origin, path: 'spec.nodeName' }),
@@ -206,13 +206,13 @@ function tellLost({ findings }: NodeWorld, meta: Meta, nodeName: string): void {
 }
 
 /** The node's InternalIP, of IPv4 unless the node has none; before 1.18 there is no room for another. */
-export function tunnelAddress(world: Pick<NodeWorld, 'cluster' | 'settings'>, name: string): Ip | undefined {
-  const own = nodeAddresses(world, name).filter(({ type }) => type === 'InternalIP')
+export function tunnelAddress(context: Pick<NodeContext, 'cluster' | 'settings'>, name: string): Ip | undefined {
+  const own = nodeAddresses(context, name).filter(({ type }) => type === 'InternalIP')
   const ipv4 = own.find(({ ip }) => ip.family === 'ipv4')?.ip
-  if (ipv4 !== undefined || !supports(world.settings.policy.version, 'ipcacheV2')) return ipv4
+  if (ipv4 !== undefined || !supports(context.settings.policy.version, 'ipcacheV2')) return ipv4
   return own[0]?.ip
 }
 
-function encryptionKey({ cluster }: NodeWorld, name: string): number {
+function encryptionKey({ cluster }: NodeContext, name: string): number {
   return cluster.ciliumNodes.get(name)?.encryptionKey ?? 0
 }

@@ -5,7 +5,7 @@ import type { Cluster, ConfigMap } from '#model/cluster'
 import { refOf } from '#model/meta'
 import { mapsFinding } from './findings'
 import { type RowSource, sourceOf } from './map-source'
-import type { NodeWorld } from './node-context'
+import type { NodeContext } from './node-context'
 
 export type IpMasqRow = { readonly prefix: Prefix; readonly source: RowSource }
 
@@ -30,10 +30,10 @@ type Config = {
 }
 
 /** Link-local destinations are added unless the configuration masks them. */
-export function renderIpMasq(world: NodeWorld): readonly IpMasqRow[] {
-  if (!world.settings.hasIpMasqAgent) return []
-  const config = [...world.cluster.configMaps.values()].find(({ meta }) => meta.name === 'ip-masq-agent')
-  const { ranges, masksLinkLocal, masksLinkLocalIpv6 } = readConfig(world, config)
+export function renderIpMasq(context: NodeContext): readonly IpMasqRow[] {
+  if (!context.settings.hasIpMasqAgent) return []
+  const config = [...context.cluster.configMaps.values()].find(({ meta }) => meta.name === 'ip-masq-agent')
+  const { ranges, masksLinkLocal, masksLinkLocalIpv6 } = readConfig(context, config)
   const isDefault = ranges.length === 0
   const all = [
     ...(isDefault ? defaultRanges : ranges),
@@ -43,7 +43,7 @@ export function renderIpMasq(world: NodeWorld): readonly IpMasqRow[] {
   const rows = new Map<string, IpMasqRow>()
   for (const text of all) {
     const prefix = parsePrefix(text)?.prefix
-    if (prefix === undefined || !world.settings.families.includes(prefix.ip.family)) continue
+    if (prefix === undefined || !context.settings.families.includes(prefix.ip.family)) continue
     const isOwn = ranges.includes(text)
     const source = isOwn
       ? sourceOf('masquerade', config?.meta, { path: 'data.config nonMasqueradeCIDRs' })
@@ -61,7 +61,7 @@ export function rangesWithoutMasquerade({ configMaps }: Cluster): readonly Prefi
   return (ranges.length === 0 ? defaultRanges : ranges).flatMap((text) => parsePrefix(text)?.prefix ?? [])
 }
 
-function readConfig({ findings }: Pick<NodeWorld, 'findings'>, config: ConfigMap | undefined): Config {
+function readConfig({ findings }: Pick<NodeContext, 'findings'>, config: ConfigMap | undefined): Config {
   const nothing = { ranges: [], masksLinkLocal: false, masksLinkLocalIpv6: false }
   if (config === undefined) return nothing
   const parsed = parseYaml(config.data.config ?? Object.values(config.data)[0] ?? '')

@@ -1,7 +1,7 @@
 /** cilium_lxc: the endpoints of the node by address, and the node's own addresses. Mirrors pkg/maps/lxcmap, Cilium 1.16 to 1.19. */
 import { type Ip, parseIp, printIp } from '#base/ip'
 import { type RowSource, sourceOf } from './map-source'
-import type { NodeWorld } from './node-context'
+import type { NodeContext } from './node-context'
 
 export type LxcRow = {
   readonly ip: Ip
@@ -15,15 +15,15 @@ export type LxcRow = {
 export const hostFlag = 1
 const atHostFlag = 2
 
-export function renderLxc(world: NodeWorld): readonly LxcRow[] {
+export function renderLxc(context: NodeContext): readonly LxcRow[] {
   const rows = new Map<string, LxcRow>()
-  for (const { ip, source } of hostAddresses(world)) {
+  for (const { ip, source } of hostAddresses(context)) {
     rows.set(printIp(ip), { ip, endpointId: 0, identity: 0, flags: hostFlag, source })
   }
-  for (const endpoint of world.endpoints) {
+  for (const endpoint of context.endpoints) {
     const { id, identity, kind, meta } = endpoint
     for (const { ip, path } of endpoint.ips) {
-      if (!world.settings.families.includes(ip.family)) continue
+      if (!context.settings.families.includes(ip.family)) continue
       const source = sourceOf('endpoints', meta, { path, ...(kind !== 'pod' && { note: `the ${kind} endpoint` }) })
       rows.set(printIp(ip), { ip, endpointId: id, identity, flags: kind === 'ingress' ? atHostFlag : 0, source })
     }
@@ -33,12 +33,12 @@ export function renderLxc(world: NodeWorld): readonly LxcRow[] {
 
 export type NodeAddress = { readonly ip: Ip; readonly type: string; readonly source: RowSource }
 
-function hostAddresses(world: NodeWorld): readonly NodeAddress[] {
-  return nodeAddresses(world, world.node).filter(({ ip }) => world.settings.families.includes(ip.family))
+function hostAddresses(context: NodeContext): readonly NodeAddress[] {
+  return nodeAddresses(context, context.node).filter(({ ip }) => context.settings.families.includes(ip.family))
 }
 
 /** Those of the Node, then what its CiliumNode tells beyond: the router's. */
-export function nodeAddresses({ cluster }: Pick<NodeWorld, 'cluster'>, name: string): readonly NodeAddress[] {
+export function nodeAddresses({ cluster }: Pick<NodeContext, 'cluster'>, name: string): readonly NodeAddress[] {
   const node = cluster.nodes.get(name)
   const object = cluster.ciliumNodes.get(name)
   const seen = new Set<string>()

@@ -6,7 +6,7 @@ import { supports } from '#model/cilium-version'
 import { refOf } from '#model/meta'
 import { mapsFinding } from './findings'
 import { type RowSource, sourceOf } from './map-source'
-import type { NodeWorld } from './node-context'
+import type { NodeContext } from './node-context'
 import { podRanges, tunnelAddress } from './render-ipcache'
 import { nodeAddresses } from './render-lxc'
 
@@ -24,35 +24,35 @@ export type RouteRow = {
 }
 
 /** Up to 1.17; later the ipcache holds the ranges. */
-export function renderTunnels(world: NodeWorld): readonly TunnelRow[] {
-  const { settings, node } = world
+export function renderTunnels(context: NodeContext): readonly TunnelRow[] {
+  const { settings, node } = context
   if (!settings.isTunnel || supports(settings.policy.version, 'podCidrsInIpcache')) return []
   const rows = new Map<string, TunnelRow>()
-  for (const { prefix, name, meta, path } of podRanges(world)) {
-    const nodeIp = tunnelAddress(world, name)
+  for (const { prefix, name, meta, path } of podRanges(context)) {
+    const nodeIp = tunnelAddress(context, name)
     if (name === node || nodeIp === undefined || !settings.families.includes(prefix.ip.family)) continue
     rows.set(printIp(prefix.ip), { range: prefix, nodeIp, source: sourceOf('nodes', meta, { path }) })
   }
   return [...rows.values()]
 }
 
-export function renderNodeIds(world: NodeWorld): readonly NodeIdRow[] {
-  const { cluster, node, settings } = world
+export function renderNodeIds(context: NodeContext): readonly NodeIdRow[] {
+  const { cluster, node, settings } = context
   const names = [...new Set([...cluster.nodes.keys(), ...cluster.ciliumNodes.keys()])]
     .filter((name) => name !== node)
     .sort(compareText)
   const of = (name: string, nodeId: number): readonly NodeIdRow[] =>
-    nodeAddresses(world, name)
+    nodeAddresses(context, name)
       .filter(({ ip }) => settings.families.includes(ip.family))
       .map(({ ip, source }) => ({ ip, nodeId, spi: cluster.ciliumNodes.get(name)?.encryptionKey ?? 0, source }))
   return [...of(node, 0), ...names.flatMap((name, index) => of(name, index + 1))]
 }
 
 /** To pods of other nodes: through the tunnel's router, to the node itself with direct routes, or left to the network. */
-export function renderRoutes(world: NodeWorld): readonly RouteRow[] {
-  const { settings, node } = world
-  const routers = nodeAddresses(world, node).filter(({ type }) => type === 'CiliumInternalIP')
-  return podRanges(world).flatMap(({ prefix, name, meta, path }): readonly RouteRow[] => {
+export function renderRoutes(context: NodeContext): readonly RouteRow[] {
+  const { settings, node } = context
+  const routers = nodeAddresses(context, node).filter(({ type }) => type === 'CiliumInternalIP')
+  return podRanges(context).flatMap(({ prefix, name, meta, path }): readonly RouteRow[] => {
     const { family } = prefix.ip
     if (!settings.families.includes(family)) return []
     const router = routers.find(({ ip }) => ip.family === family)?.ip
@@ -64,18 +64,18 @@ export function renderRoutes(world: NodeWorld): readonly RouteRow[] {
       ...(router !== undefined && { via: router }),
     }
     if (name === node || settings.isTunnel) return [byRouter]
-    const via = nodeAddresses(world, name).find(({ ip, type }) => type === 'InternalIP' && ip.family === family)?.ip
+    const via = nodeAddresses(context, name).find(({ ip, type }) => type === 'InternalIP' && ip.family === family)?.ip
     return settings.hasDirectRoutes && via !== undefined ? [{ destination: prefix, via, source }] : []
   })
 }
 
 /** Two nodes that answer for one address: packets go to one of them alone. */
-export function tellOverlaps(world: NodeWorld): void {
-  const ranges = podRanges(world)
+export function reportOverlaps(context: NodeContext): void {
+  const ranges = podRanges(context)
   for (const [index, one] of ranges.entries()) {
     const other = ranges.slice(0, index).find(({ prefix, name }) => name !== one.name && overlaps(prefix, one.prefix))
     if (other === undefined) continue
-    world.findings.push(
+    context.findings.push(
       mapsFinding('maps.pod-ranges-overlap', {
         message: `its pod CIDR ${printPrefix(one.prefix)} overlaps ${printPrefix(other.prefix)} of ${other.name}; pods with their own ipcache entry are still reachable`,
         object: refOf(one.meta),

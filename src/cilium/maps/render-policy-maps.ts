@@ -3,7 +3,7 @@
 import { compareText } from '#base/text'
 import { type LabelSet, labelSet, printLabelSet, reservedLabel } from '#cilium/identities/label'
 import { aggregateNumbers, identityNumbers, reservedLabels } from '#cilium/identities/numbers'
-import { endpointPolicyMap, openRulesOf, type PolicyEndpoint } from '#cilium/policy/map/endpoint-map'
+import { endpointPolicyMap, type PolicyEndpoint, unresolvedRulesOf } from '#cilium/policy/map/endpoint-map'
 import type { PolicyEntry } from '#cilium/policy/map/policy-entry'
 import type { PolicyMap } from '#cilium/policy/map/policy-map'
 import { unmodeledPolicyFeature } from '#cilium/policy/options'
@@ -11,7 +11,7 @@ import { supports } from '#model/cilium-version'
 import { refOf } from '#model/meta'
 import { namedPorts } from '#model/pod'
 import { mapsFinding } from './findings'
-import type { LocalEndpoint, NodeWorld } from './node-context'
+import type { LocalEndpoint, NodeContext } from './node-context'
 
 export type PolicyMapRow = {
   readonly entry: PolicyEntry
@@ -31,24 +31,24 @@ export type EndpointPolicy = {
 
 const firstProxyPort = 10000
 
-export function renderPolicyMaps(world: NodeWorld): readonly EndpointPolicy[] {
-  const unmodeled = unmodeledPolicyFeature(world.cluster, world.settings.policy.version)
-  if (unmodeled !== undefined) world.findings.push(mapsFinding('maps.policy-open', { message: unmodeled }))
+export function renderPolicyMaps(context: NodeContext): readonly EndpointPolicy[] {
+  const unmodeled = unmodeledPolicyFeature(context.cluster, context.settings.policy.version)
+  if (unmodeled !== undefined) context.findings.push(mapsFinding('maps.policy-open', { message: unmodeled }))
   const built = new Map<string, readonly PolicyEntry[]>()
-  const maps = world.endpoints.map((endpoint) => {
-    const asked = policyEndpoint(world, endpoint)
+  const maps = context.endpoints.map((endpoint) => {
+    const asked = policyEndpoint(context, endpoint)
     const text = `${asked.kind} ${printLabelSet(asked.labels)} ${JSON.stringify(asked.ports)}`
-    if (!built.has(text)) tellOpen(world, asked)
-    const entries = built.get(text) ?? sortEntries(withAggregates(endpointPolicyMap(world.maker, asked)))
+    if (!built.has(text)) reportOpen(context, asked)
+    const entries = built.get(text) ?? sortEntries(withAggregates(endpointPolicyMap(context.maker, asked)))
     built.set(text, entries)
     return { endpoint, entries }
   })
   const ports = proxyPorts(maps.flatMap(({ entries }) => entries))
-  return maps.map(({ endpoint, entries }) => withNumbers(world, endpoint, { entries, ports }))
+  return maps.map(({ endpoint, entries }) => withNumbers(context, endpoint, { entries, ports }))
 }
 
 /** An endpoint as its policies see it. */
-export function policyEndpoint({ cluster, node }: NodeWorld, { kind, pod }: LocalEndpoint): PolicyEndpoint {
+export function policyEndpoint({ cluster, node }: NodeContext, { kind, pod }: LocalEndpoint): PolicyEndpoint {
   if (kind === 'host') {
     const own = Object.entries(cluster.nodes.get(node)?.meta.labels ?? {})
     const labels = own.map(([key, value]) => ({ source: 'k8s', key, value }))
@@ -94,10 +94,10 @@ function redirectName({ redirect, key }: PolicyEntry): string | undefined {
 
 type Numbering = { readonly entries: readonly PolicyEntry[]; readonly ports: ReadonlyMap<string, number> }
 
-function withNumbers(world: NodeWorld, endpoint: LocalEndpoint, { entries, ports }: Numbering): EndpointPolicy {
-  const { policyMapMax } = world.settings
+function withNumbers(context: NodeContext, endpoint: LocalEndpoint, { entries, ports }: Numbering): EndpointPolicy {
+  const { policyMapMax } = context.settings
   const lost = Math.max(0, entries.length - policyMapMax)
-  if (lost > 0) tellFull(world, endpoint, entries.length)
+  if (lost > 0) reportFull(context, endpoint, entries.length)
   const cookies = new Map<string, number>()
   const rows = (lost > 0 ? entries.slice(0, policyMapMax) : entries).map((entry) => {
     const text = entry.origins
@@ -111,10 +111,10 @@ function withNumbers(world: NodeWorld, endpoint: LocalEndpoint, { entries, ports
 }
 
 /** What is outside is what such rules are about. */
-function tellOpen({ maker, settings, findings }: NodeWorld, endpoint: PolicyEndpoint): void {
+function reportOpen({ maker, settings, findings }: NodeContext, endpoint: PolicyEndpoint): void {
   const identity = settings.policy.isDualStack ? identityNumbers['world-ipv4'] : identityNumbers.world
   for (const direction of ['ingress', 'egress'] as const) {
-    for (const { wanted, why } of openRulesOf(maker, endpoint, { direction, identity })) {
+    for (const { wanted, why } of unresolvedRulesOf(maker, endpoint, { direction, identity })) {
       const { object, origin } = wanted.policy.source
       const path = wanted.rule.path
       const isTold = findings.some(
@@ -127,7 +127,7 @@ function tellOpen({ maker, settings, findings }: NodeWorld, endpoint: PolicyEndp
   }
 }
 
-function tellFull({ settings, findings }: NodeWorld, { meta, title }: LocalEndpoint, count: number): void {
+function reportFull({ settings, findings }: NodeContext, { meta, title }: LocalEndpoint, count: number): void {
   findings.push(
     mapsFinding('maps.policy-map-full', {
       message: `the policies of ${title} need ${count} entries, but its map holds ${settings.policyMapMax}: the agent reports an error and cannot enforce the excess entries`,

@@ -13,7 +13,7 @@ import { hostPortFrontends } from './host-ports'
 import { type BackendRow, type Lb, type ServiceRow, startLb } from './lb-rows'
 import { localRedirects } from './local-redirects'
 import { type RowSource, sourceOf } from './map-source'
-import type { NodeWorld } from './node-context'
+import type { NodeContext } from './node-context'
 import { nodeAddresses } from './render-lxc'
 import {
   backendsOf,
@@ -36,25 +36,25 @@ export type LbMaps = {
   readonly sourceRanges: readonly SourceRangeRow[]
 }
 
-export function renderServices(world: NodeWorld): LbMaps {
-  const lb = startLb(world)
-  const redirected = addRedirects(world, lb)
-  const nodeIps = { ipv4: nodePortIps(world, 'ipv4'), ipv6: nodePortIps(world, 'ipv6') }
-  const slices = world.slices.map(splitAddresses)
-  const weights = weightsOf(slices, world.settings)
-  const plans = portPlans(world, slices).filter(({ service }) => isExposedOnNode(world, service))
-  for (const plan of plans) addPort(world, lb, { plan, redirected, nodeIps, weights })
-  for (const one of hostPortFrontends(world, lb)) lb.addFrontend(one)
-  if (world.settings.hasWildcardFrontends) addWildcards(world, lb, plans)
+export function renderServices(context: NodeContext): LbMaps {
+  const lb = startLb(context)
+  const redirected = addRedirects(context, lb)
+  const nodeIps = { ipv4: nodePortIps(context, 'ipv4'), ipv6: nodePortIps(context, 'ipv6') }
+  const slices = context.slices.map(splitAddresses)
+  const weights = weightsOf(slices, context.settings)
+  const plans = portPlans(context, slices).filter(({ service }) => isExposedOnNode(context, service))
+  for (const plan of plans) addPort(context, lb, { plan, redirected, nodeIps, weights })
+  for (const one of hostPortFrontends(context, lb)) lb.addFrontend(one)
+  if (context.settings.hasWildcardFrontends) addWildcards(context, lb, plans)
   return { services: lb.services, backends: [...lb.backends.values()], sourceRanges: lb.sourceRanges }
 }
 
 /** Both families of one Service stand together, as its numbers do. */
-function portPlans(world: NodeWorld, slices: readonly EndpointSlice[]): readonly ServicePortPlan[] {
-  const node = proxyNodeOf(world.cluster, world.node)
-  const plans = world.settings.families.map((family): ServicePlan => {
-    const { value, findings } = planServices(world.cluster, slices, { family, node })
-    world.findings.push(...findings.filter(({ code }) => /^services\.(?:slice-port|endpoint-of)/.test(code)))
+function portPlans(context: NodeContext, slices: readonly EndpointSlice[]): readonly ServicePortPlan[] {
+  const node = proxyNodeOf(context.cluster, context.node)
+  const plans = context.settings.families.map((family): ServicePlan => {
+    const { value, findings } = planServices(context.cluster, slices, { family, node })
+    context.findings.push(...findings.filter(({ code }) => /^services\.(?:slice-port|endpoint-of)/.test(code)))
     return value
   })
   const [first, second] = plans
@@ -75,18 +75,18 @@ type PortFacts = {
   readonly nodeIps: Readonly<Record<Family, readonly Ip[]>>
 }
 
-function addPort(world: NodeWorld, lb: Lb, { plan, redirected, nodeIps, weights }: PortFacts): void {
-  const { settings } = world
+function addPort(context: NodeContext, lb: Lb, { plan, redirected, nodeIps, weights }: PortFacts): void {
+  const { settings } = context
   const backends = backendsOf(plan, settings, weights)
-  const modeFlags = modeFlagsOf(world, plan)
+  const modeFlags = modeFlagsOf(context, plan)
   const family = plan.clusterIP.includes(':') ? 'ipv6' : 'ipv4'
-  if ((modeFlags & serviceFlags.l7) === 0) tellEmpty(world, plan, usableBackends(backends))
+  if ((modeFlags & serviceFlags.l7) === 0) reportEmpty(context, plan, usableBackends(backends))
   for (const backend of backends) lb.backendOf(backend, plan.servicePort.protocol)
   for (const frontend of frontendsOf(plan, nodeIps[family], settings)) {
     const protocol = lb.protocolOf(plan.servicePort.protocol)
     if (redirected.has(`${printIp(frontend.ip)} ${frontend.port} ${protocol}`)) continue
     for (const scope of scopesOf(plan, frontend))
-      addScope(world, lb, { plan, frontend, backends, scope, modeFlags, weights })
+      addScope(context, lb, { plan, frontend, backends, scope, modeFlags, weights })
   }
 }
 
@@ -107,15 +107,19 @@ type ScopeFacts = {
   readonly weights: Weights
 }
 
-function addScope(world: NodeWorld, lb: Lb, { plan, frontend, backends, scope, modeFlags, weights }: ScopeFacts): void {
-  const { settings } = world
+function addScope(
+  context: NodeContext,
+  lb: Lb,
+  { plan, frontend, backends, scope, modeFlags, weights }: ScopeFacts,
+): void {
+  const { settings } = context
   const { type, ip, port, isSurrogate, path } = frontend
   const { isExternalLocal, isInternalLocal } = plan
   const isLocalOnly = type === 'ClusterIP' || scope === 'internal' ? isInternalLocal : isExternalLocal
-  const ranges = rangesOf(world, plan, type)
+  const ranges = rangesOf(context, plan, type)
   const { meta } = plan.service
   const { protocol } = plan.servicePort
-  const eligible = isLocalOnly ? localBackends(backends) : nearestBackends(backends, plan, world)
+  const eligible = isLocalOnly ? localBackends(backends) : nearestBackends(backends, plan, context)
   const usable = usableBackends(eligible)
   const inactive = eligible.filter((one) => one.state === 'terminating' && !usable.includes(one))
   const row = lb.addFrontend({
@@ -134,10 +138,10 @@ function addScope(world: NodeWorld, lb: Lb, { plan, frontend, backends, scope, m
         hasAffinity: settings.hasAffinity && plan.affinitySeconds !== undefined,
         isRoutable: !isSurrogate && (type !== 'ClusterIP' || settings.hasExternalClusterIp),
         hasSourceRanges: ranges.length > 0,
-        deniesSources: deniesSourceRanges(world, plan.service),
+        deniesSources: deniesSourceRanges(context, plan.service),
       }),
     ...(settings.hasAffinity && plan.affinitySeconds !== undefined && { affinitySeconds: plan.affinitySeconds }),
-    algorithm: algorithmOf(world, plan.service),
+    algorithm: algorithmOf(context, plan.service),
     slots: usable.map((one) => lb.backendOf(one, protocol)),
     ...(weights.size > 0 && { weights: usable.map(({ endpoint }) => weights.get(endpoint.endpoint)) }),
     inactiveSlots: inactive.map((one) => lb.backendOf(one, protocol)),
@@ -151,7 +155,7 @@ function addScope(world: NodeWorld, lb: Lb, { plan, frontend, backends, scope, m
 }
 
 function rangesOf(
-  { settings }: NodeWorld,
+  { settings }: NodeContext,
   { service }: ServicePortPlan,
   type: FrontendType,
 ): readonly { readonly prefix: Prefix; readonly path: string }[] {
@@ -165,8 +169,8 @@ function rangesOf(
   })
 }
 
-function tellEmpty(
-  { findings }: NodeWorld,
+function reportEmpty(
+  { findings }: NodeContext,
   { service, servicePort }: ServicePortPlan,
   backends: readonly PortBackend[],
 ): void {
@@ -182,10 +186,10 @@ function tellEmpty(
 }
 
 /** Frontends that a policy redirects are taken from their Service. */
-function addRedirects(world: NodeWorld, lb: Lb): ReadonlySet<string> {
+function addRedirects(context: NodeContext, lb: Lb): ReadonlySet<string> {
   const taken = new Set<string>()
-  for (const { policy, ip, port, protocol, backends } of localRedirects(world)) {
-    if (!world.settings.families.includes(ip.family)) continue
+  for (const { policy, ip, port, protocol, backends } of localRedirects(context)) {
+    if (!context.settings.families.includes(ip.family)) continue
     const slots = backends.map((one) =>
       lb.addBackend({
         ip: one.ip,
@@ -219,11 +223,11 @@ function addRedirects(world: NodeWorld, lb: Lb): ReadonlySet<string> {
 }
 
 /** A wildcard frontend drops traffic to the unused ports of a Service IP. The node's own addresses never get one. */
-function addWildcards(world: NodeWorld, lb: Lb, plans: readonly ServicePortPlan[]): void {
-  const managed = plans.filter(({ service }) => allowsWildcard(world, service))
+function addWildcards(context: NodeContext, lb: Lb, plans: readonly ServicePortPlan[]): void {
+  const managed = plans.filter(({ service }) => allowsWildcard(context, service))
   const pending = new Set(managed.flatMap(({ clusterIP, loadBalancerVIPs }) => [clusterIP, ...loadBalancerVIPs]))
-  for (const { ip } of nodeAddresses(world, world.node)) pending.delete(printIp(ip))
-  for (const address of [...world.devices.values()].flat()) pending.delete(address)
+  for (const { ip } of nodeAddresses(context, context.node)) pending.delete(printIp(ip))
+  for (const address of [...context.devices.values()].flat()) pending.delete(address)
   for (const { type, ip, source } of [...lb.services]) {
     // A redirected ClusterIP keeps its wildcard frontend.
     const own = type === 'LocalRedirect' ? 'ClusterIP' : type

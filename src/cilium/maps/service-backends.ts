@@ -6,7 +6,7 @@ import { zoneLabel } from '#model/node'
 import type { Service } from '#model/service'
 import type { PlannedEndpoint, ServicePortPlan } from '#services/plan/service-plan'
 import type { DatapathSettings } from './datapath-settings'
-import type { NodeWorld } from './node-context'
+import type { NodeContext } from './node-context'
 
 export type BackendState = 'active' | 'terminating'
 
@@ -48,7 +48,7 @@ export function localBackends(backends: readonly PortBackend[]): readonly PortBa
 export function nearestBackends(
   backends: readonly PortBackend[],
   { service, isInternalLocal, isExternalLocal }: ServicePortPlan,
-  { settings, cluster, node }: NodeWorld,
+  { settings, cluster, node }: NodeContext,
 ): readonly PortBackend[] {
   if (!settings.hasServiceTopology || isInternalLocal) return backends
   const zone = cluster.nodes.get(node)?.meta.labels[zoneLabel] ?? ''

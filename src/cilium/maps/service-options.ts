@@ -4,13 +4,13 @@ import { supports } from '#model/cilium-version'
 import { parseLabelSelector } from '#model/label-selector'
 import type { Service } from '#model/service'
 import type { ServicePortPlan } from '#services/plan/service-plan'
-import type { NodeWorld } from './node-context'
+import type { NodeContext } from './node-context'
 import { serviceFlags } from './service-flags'
 
 const nodeKey = 'service.cilium.io/node'
 
 /** The agent ignores a node selector that does not parse. */
-export function isExposedOnNode({ cluster, node, settings }: NodeWorld, { meta }: Service): boolean {
+export function isExposedOnNode({ cluster, node, settings }: NodeContext, { meta }: Service): boolean {
   const { [nodeKey]: value, 'service.cilium.io/node-selector': selector } = meta.annotations
   const labels = cluster.nodes.get(node)?.meta.labels ?? {}
   const { version } = settings.policy
@@ -20,19 +20,19 @@ export function isExposedOnNode({ cluster, node, settings }: NodeWorld, { meta }
 }
 
 /** The flags that all frontends of a Service port share. */
-export function modeFlagsOf(world: NodeWorld, plan: ServicePortPlan): number {
+export function modeFlagsOf(context: NodeContext, plan: ServicePortPlan): number {
   const delegates =
     plan.service.meta.annotations['service.cilium.io/proxy-delegation']?.toLowerCase() === 'delegate-if-local' &&
-    supports(world.settings.policy.version, 'proxyDelegation')
+    supports(context.settings.policy.version, 'proxyDelegation')
   return (
-    (isProxied(world, plan) ? serviceFlags.l7 : 0) |
-    (hasDsrFlag(world, plan.servicePort.protocol, plan.service) ? serviceFlags.dsr : 0) |
+    (isProxied(context, plan) ? serviceFlags.l7 : 0) |
+    (hasDsrFlag(context, plan.servicePort.protocol, plan.service) ? serviceFlags.dsr : 0) |
     (delegates ? serviceFlags.loopback : 0)
   )
 }
 
 /** The labels identify Cilium's Ingress and Gateway Services when the input lacks their CiliumEnvoyConfig. */
-function isProxied({ cluster }: NodeWorld, { service: { meta }, port }: ServicePortPlan): boolean {
+function isProxied({ cluster }: NodeContext, { service: { meta }, port }: ServicePortPlan): boolean {
   if (meta.labels['cilium.io/ingress'] === 'true' || 'io.cilium.gateway/owning-gateway' in meta.labels) return true
   // Upstream deprecates owning-gateway for this label, which other Gateway implementations set too.
   if ('gateway.networking.k8s.io/gateway-name' in meta.labels && meta.name.startsWith('cilium-gateway-')) return true
@@ -45,7 +45,7 @@ function isProxied({ cluster }: NodeWorld, { service: { meta }, port }: ServiceP
   )
 }
 
-function hasDsrFlag({ settings }: NodeWorld, protocol: string, service: Service): boolean {
+function hasDsrFlag({ settings }: NodeContext, protocol: string, service: Service): boolean {
   const { lbMode, hasModeAnnotation, policy } = settings
   const own = hasModeAnnotation
     ? service.meta.annotations['service.cilium.io/forwarding-mode']?.toLowerCase()
@@ -55,13 +55,13 @@ function hasDsrFlag({ settings }: NodeWorld, protocol: string, service: Service)
   return lbMode === 'dsr' && supports(policy.version, 'dsrFlag')
 }
 
-export function deniesSourceRanges({ settings }: NodeWorld, { meta }: Service): boolean {
+export function deniesSourceRanges({ settings }: NodeContext, { meta }: Service): boolean {
   const value = meta.annotations['service.cilium.io/src-ranges-policy']
   return value?.toLowerCase() === 'deny' && supports(settings.policy.version, 'sourceRangesPolicy')
 }
 
 /** The algorithm's number in the Service map. 0 selects the agent's default. */
-export function algorithmOf({ settings }: NodeWorld, { meta }: Service): number {
+export function algorithmOf({ settings }: NodeContext, { meta }: Service): number {
   if (!settings.hasAlgorithmAnnotation) return 0
   const value = meta.annotations['service.cilium.io/lb-algorithm']
   const name = supports(settings.policy.version, 'caseSensitiveAlgorithm') ? value : value?.toLowerCase()
@@ -69,7 +69,7 @@ export function algorithmOf({ settings }: NodeWorld, { meta }: Service): number 
 }
 
 /** Only addresses that Cilium manages get a wildcard frontend. */
-export function allowsWildcard({ settings }: NodeWorld, { loadBalancerClass }: Service): boolean {
+export function allowsWildcard({ settings }: NodeContext, { loadBalancerClass }: Service): boolean {
   if (loadBalancerClass === undefined) return settings.isLbIpamDefault
   return loadBalancerClass === 'io.cilium/bgp-control-plane' || loadBalancerClass === 'io.cilium/l2-announcer'
 }

@@ -18,7 +18,7 @@ import { pathFinding } from './findings'
 import { type NodeTables, nodeTables } from './node-tables'
 import { type PathSettings, pathSettings } from './path-settings'
 
-export type CiliumNet = {
+export type CiliumNetwork = {
   readonly cluster: Cluster
   readonly settings: DatapathSettings
   readonly path: PathSettings
@@ -42,14 +42,17 @@ export type CiliumNet = {
   readonly findings: () => readonly Finding[]
 }
 
-export type NetOptions = {
+export type NetworkOptions = {
   readonly slices: readonly EndpointSlice[]
   readonly cilium?: CiliumOptions
   /** Addresses of devices by node and name. */
   readonly devices?: ReadonlyMap<string, ReadonlyMap<string, readonly string[]>>
 }
 
-export function prepareCilium(cluster: Cluster, { slices, cilium, devices = new Map() }: NetOptions): CiliumNet {
+export function prepareCilium(
+  cluster: Cluster,
+  { slices, cilium, devices = new Map() }: NetworkOptions,
+): CiliumNetwork {
   const { settings } = datapathSettings(cluster, cilium)
   const routers = assumeRouters(cluster)
   const nodeNames = [...new Set([...cluster.nodes.keys(), ...cluster.ciliumNodes.keys()])].sort(compareText)
@@ -137,7 +140,7 @@ function settingFindings(
   return findings
 }
 
-function podNodes(cluster: Cluster): CiliumNet['nodeOfPod'] {
+function podNodes(cluster: Cluster): CiliumNetwork['nodeOfPod'] {
   const ranges = podRanges({ cluster })
   const byIp = new Map<string, string>()
   for (const { podIPs, nodeName, hostNetwork, phase } of cluster.pods.values()) {
@@ -148,7 +151,7 @@ function podNodes(cluster: Cluster): CiliumNet['nodeOfPod'] {
 }
 
 /** An address of an egress policy is its gateway's. */
-function gatewayOf(cluster: Cluster, node: CiliumNet['node'], ip: Ip): string | undefined {
+function gatewayOf(cluster: Cluster, node: CiliumNetwork['node'], ip: Ip): string | undefined {
   const text = printIp(ip)
   const isLent = [...cluster.egressGatewayPolicies.values()].some(({ gateway, gateways }) =>
     [...(gateway === undefined ? [] : [gateway]), ...gateways].some(
@@ -161,7 +164,7 @@ function gatewayOf(cluster: Cluster, node: CiliumNet['node'], ip: Ip): string | 
     .find((name) => node(name)?.maps.egress.some(({ egressIp }) => printIp(egressIp) === text))
 }
 
-function identityNames(known: ReadonlyMap<string, NodeTables>): CiliumNet['identityName'] {
+function identityNames(known: ReadonlyMap<string, NodeTables>): CiliumNetwork['identityName'] {
   const names = new Map<number, string>(reservedNames.map((name) => [identityNumbers[name], name]))
   const seen = new Set<NodeTables>()
   return (number) => {
@@ -174,9 +177,9 @@ function identityNames(known: ReadonlyMap<string, NodeTables>): CiliumNet['ident
   }
 }
 
-function addNames(names: Map<number, string>, { maps: { world } }: NodeTables): void {
+function addNames(names: Map<number, string>, { maps: { world: context } }: NodeTables): void {
   const pods = new Map<number, string[]>()
-  for (const { identity, pod } of world.pods) {
+  for (const { identity, pod } of context.pods) {
     const there = pods.get(identity)
     if (there === undefined) pods.set(identity, [keyOf(pod.meta)])
     else there.push(keyOf(pod.meta))
@@ -184,13 +187,13 @@ function addNames(names: Map<number, string>, { maps: { world } }: NodeTables): 
   for (const [number, [first = '', ...others]] of pods) {
     names.set(number, others.length === 0 ? first : `${first} and ${others.length} more`)
   }
-  for (const { number, prefix } of world.identities.prefixes.identities) {
+  for (const { number, prefix } of context.identities.prefixes.identities) {
     names.set(number, `${printIp(prefix.ip)}/${prefix.length}`)
   }
 }
 
 /** Gathered anew when a packet has met another node. */
-function gatherFindings(known: ReadonlyMap<string, NodeTables>, told: readonly Finding[]): CiliumNet['findings'] {
+function gatherFindings(known: ReadonlyMap<string, NodeTables>, told: readonly Finding[]): CiliumNetwork['findings'] {
   let [count, gathered] = [-1, told]
   return () => {
     if (count === known.size) return gathered

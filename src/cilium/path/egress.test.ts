@@ -11,7 +11,7 @@ test.each(versions)(
   'E1: %s: the packet goes to the gateway in the tunnel, and is translated there alone',
   (version) => {
     const found = preparePath([egressPolicy()], { version }).walk('A', '8.8.8.8:443', { sourcePort: 34567 })
-    expect([found.fate, found.back]).toEqual(['allowed', 'allowed'])
+    expect([found.outcome, found.back]).toEqual(['allowed', 'allowed'])
     expect([found.end, found.backEnd]).toEqual(['203.0.113.10:34567 → 8.8.8.8:443', '8.8.8.8:443 → 10.244.1.10:34567'])
     const outer = found.walk.request.steps.find(({ did }) => did === 'encapsulated')
     expect(outer?.packet.wrappedIn).toBe('VXLAN 192.168.1.10 → 192.168.1.20:8472')
@@ -37,14 +37,14 @@ test('E2: an excluded destination leaves with the node’s address', () => {
 test('E3: what is inside the cluster never goes to the gateway', () => {
   const all = egressPolicy({ excludedCIDRs: [] })
   const found = preparePath([all]).walk('A', 'C:8080')
-  expect([found.fate, found.end]).toEqual(['allowed', '10.244.1.10:43210 → 10.244.2.30:8080'])
+  expect([found.outcome, found.end]).toEqual(['allowed', '10.244.1.10:43210 → 10.244.2.30:8080'])
   expect(found.walk.request.steps.some(({ at }) => at.node === 'node-gw')).toBe(false)
 })
 
 test('E4: without a gateway the traffic is dropped with 194, and the policy is named', () => {
   const none = egressPolicy({ egressGateway: { nodeSelector: { matchLabels: { egress: 'none' } } } })
   const found = preparePath([none]).walk('A', '8.8.8.8:443')
-  expect(found.fate).toBe('194')
+  expect(found.outcome).toBe('194')
   expect(found.walk.request.verdict.because[0].object).toMatchObject({
     kind: 'CiliumEgressGatewayPolicy',
     name: 'egress',
@@ -61,7 +61,7 @@ test('E6: of two nodes that match, the first by name is the gateway', () => {
 test('E7: an address that no device of the gateway has is 204 there', () => {
   const devices = new Map([['node-gw', new Map([['eth1', ['198.51.100.200']]])]])
   const found = preparePath([egressPolicy()], { devices }).walk('A', '8.8.8.8:443')
-  expect([found.fate, found.walk.request.steps.at(-1)?.at.node]).toEqual(['204', 'node-gw'])
+  expect([found.outcome, found.walk.request.steps.at(-1)?.at.node]).toEqual(['204', 'node-gw'])
 })
 
 test('E9: the gateway comes before the native range', () => {
@@ -77,8 +77,8 @@ test('E10: policy is asked before the gateway', () => {
     egress: [{ toEntities: ['world'], toPorts: [{ ports: [{ port: '80', protocol: 'TCP' }] }] }],
   })
   const { walk } = preparePath([egressPolicy(), only80])
-  expect(walk('A', '8.8.8.8:443').fate).toBe('133')
-  expect(walk('A', '8.8.8.8:80').fate).toBe('allowed')
+  expect(walk('A', '8.8.8.8:443').outcome).toBe('133')
+  expect(walk('A', '8.8.8.8:80').outcome).toBe('allowed')
 })
 
 function withKeys(key: number): readonly Raw[] {
@@ -90,7 +90,7 @@ function withKeys(key: number): readonly Raw[] {
 test('§6.6: WireGuard wraps the tunnel’s packet, and the other node unwraps both', () => {
   const config = { 'enable-wireguard': 'true' }
   const found = preparePath([], { config, world: withKeys(255) }).walk('A', 'C:8080')
-  expect([found.fate, found.back]).toEqual(['allowed', 'allowed'])
+  expect([found.outcome, found.back]).toEqual(['allowed', 'allowed'])
   expect(found.walk.request.steps.find(({ did }) => did.startsWith('encrypted'))?.packet.wrappedIn).toBe(
     'VXLAN 192.168.1.10 → 192.168.1.11:8472 in WireGuard 192.168.1.10 → 192.168.1.11:51871',
   )
@@ -98,7 +98,10 @@ test('§6.6: WireGuard wraps the tunnel’s packet, and the other node unwraps b
 
 test('§6.6: what has no key leaves unencrypted, and that is told', () => {
   const found = preparePath([], { config: { 'enable-wireguard': 'true' } }).walk('A', 'C:8080')
-  expect([found.fate, found.said('has no key')]).toEqual(['allowed', expect.stringContaining('CiliumNode of node-b')])
+  expect([found.outcome, found.said('has no key')]).toEqual([
+    'allowed',
+    expect.stringContaining('CiliumNode of node-b'),
+  ])
 })
 
 test('§6.6: in strict mode what has no key is dropped with 195', () => {
@@ -107,11 +110,11 @@ test('§6.6: in strict mode what has no key is dropped with 195', () => {
     'enable-encryption-strict-mode': 'true',
     'encryption-strict-mode-cidr': '10.244.0.0/16',
   }
-  expect(preparePath([], { config }).walk('A', 'C:8080').fate).toBe('195')
+  expect(preparePath([], { config }).walk('A', 'C:8080').outcome).toBe('195')
   const without = pathWorld.filter(({ kind }) => kind !== 'CiliumNode')
   const bare = without.map((one) => (one.kind === 'Node' ? withRange(one) : one))
-  expect(preparePath([], { config, world: bare }).walk('A', 'C:8080').fate).toBe('unknown')
-  expect(preparePath([], { config, world: withKeys(255) }).walk('A', 'C:8080').fate).toBe('allowed')
+  expect(preparePath([], { config, world: bare }).walk('A', 'C:8080').outcome).toBe('unknown')
+  expect(preparePath([], { config, world: withKeys(255) }).walk('A', 'C:8080').outcome).toBe('allowed')
 })
 
 function withRange(one: Raw): Raw {
@@ -126,7 +129,7 @@ test.each(['1.17', '1.18'] as const)(
     const config = { 'enable-ipsec': 'true' }
     const found = preparePath([], { config, version, world: withKeys(3) }).walk('A', 'C:8080')
     const wrapped = found.walk.request.steps.find(({ did }) => did.startsWith('encrypted'))?.packet.wrappedIn
-    expect(found.fate).toBe('allowed')
+    expect(found.outcome).toBe('allowed')
     expect(wrapped?.startsWith('ESP')).toBe(version === '1.17')
   },
 )
@@ -143,7 +146,7 @@ test('H3: a rule of HTTP sends the connection through the proxy, which policy th
   })
   const { walk } = preparePath([http])
   const found = walk('A', 'C:8080')
-  expect(found.fate).toBe('allowed')
+  expect(found.outcome).toBe('allowed')
   expect(found.points).toEqual([
     'from-endpoint',
     'to-overlay',
@@ -155,5 +158,5 @@ test('H3: a rule of HTTP sends the connection through the proxy, which policy th
     'to-endpoint',
   ])
   expect(found.walk.request.verdict.because.map(({ code }) => code)).toContain('cilium.redirected')
-  expect(walk('D', 'C:8080').fate).toBe('133')
+  expect(walk('D', 'C:8080').outcome).toBe('133')
 })

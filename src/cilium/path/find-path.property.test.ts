@@ -5,7 +5,7 @@ import type { Family } from '#base/ip'
 import { savedRuleset } from '#kube-proxy/iptables/render-iptables'
 import { parseCluster } from '#manifests/parse-cluster'
 import { ciliumVersions } from '#model/cilium-version'
-import type { WalkProtocol } from '#model/path'
+import type { PathProtocol } from '#model/path'
 import type { Target } from '#model/trace'
 import { parseSave } from '#netfilter/iptables/parse-save'
 import { printSave } from '#netfilter/iptables/print-save'
@@ -23,11 +23,11 @@ import { nodeAddresses, nodeName, places } from '../../../test/random/node-layou
 import { fuzzFactor, seedOfRun } from '../../../test/random/random'
 import { randomCluster } from '../../../test/random/random-cluster'
 import { prepareCilium } from './cilium-network'
-import { walkCilium } from './find-path'
+import { findCiliumPath } from './find-path'
 
 const senders = ['A', 'B', 'C', 'D', 'node-a', 'node-b', '203.0.113.9', '8.8.8.8']
 const receivers = ['A', 'B', 'C', 'D', 'node-a', 'node-b', '203.0.113.9', '8.8.8.8']
-const connections: readonly (readonly [WalkProtocol, number])[] = [
+const connections: readonly (readonly [PathProtocol, number])[] = [
   ['TCP', 80],
   ['TCP', 8080],
   ['UDP', 80],
@@ -65,7 +65,7 @@ test.each(ciliumVersions)('Cilium %s: a walk is allowed where policy at both end
           )
           const first = ends.find((one) => one !== 'allowed') ?? 'allowed'
           const found = walk(source, protocol === 'ICMP' ? target : `${target}:${port}`, { protocol })
-          expect(found.fate, `${source} to ${target} ${words}`).toBe(first)
+          expect(found.outcome, `${source} to ${target} ${words}`).toBe(first)
           expect(found.back, `${source} to ${target} ${words}, back`).toBe(first === 'allowed' ? 'allowed' : 'none')
         }
       }
@@ -151,7 +151,7 @@ test('a Service has the targets that the rules of iptables and nftables give it'
       const known = { packet, nodeIps: nodeAddresses[family], isBrief: true }
       const byIptables = textOf(traceRuleset({ ...known, rulesets }).value.targets)
       const byNftables = textOf(traceRuleset({ ...known, rulesets: [], nft }).value.targets)
-      const walk = walkCilium(net, {
+      const walk = findCiliumPath(net, {
         source: isInside && client !== undefined ? { ip: source, pod: client, node: nodeName } : { ip: source },
         destination: { ip: packet.destination },
         protocol: protocol === 'tcp' ? 'TCP' : 'UDP',

@@ -2,20 +2,20 @@
 import { parseEndpoint, printIp } from '#base/ip'
 import { countOf } from '#base/text'
 import { keyOf } from '#model/meta'
-import type { Leg, StateRow, Walk, WalkQuestion } from '#model/path'
+import type { PacketPath, PathLeg, PathQuery, StateRow } from '#model/path'
 import type { Reason, Target, Verdict } from '#model/trace'
 import { isBroadcast, isMulticast } from '#netfilter/trace/node-facts'
 import { printShare } from '#netfilter/trace/print/print-trace'
-import type { CiliumNet } from './cilium-network'
-import { type FlowPacket, isAnswered, isIcmp, reversePacket } from './packet'
-import { arrive, type Draft, type Ending, type Stop, tell, unknown } from './path-builder'
+import type { CiliumNetwork } from './cilium-network'
+import { expectsReply, type FlowPacket, isIcmp, reversePacket } from './packet'
+import { addStep, arrive, type FinalLocation, type LegOutcome, type PathBuilder, unknown } from './path-builder'
 import { deliver, toHost } from './programs/deliver'
 import { fromContainer } from './programs/from-container'
 import { fromHost, fromProcess } from './programs/from-host'
 import { fromNetdev, fromOverlay } from './programs/from-netdev'
 import { encapsulate, leave, wire } from './programs/leave-node'
-import { end, type Next } from './programs/next-program'
-import { keepInPod } from './programs/pod-loopback'
+import { end, type NextProgram } from './programs/next-program'
+import { podLoopback } from './programs/pod-loopback'
 import { atSocket } from './programs/socket-lb'
 import { withoutFrontend } from './programs/without-frontend'
 import { type CiliumState, newState } from './state-tables'
@@ -24,16 +24,16 @@ import { type CiliumState, newState } from './state-tables'
 const mostHops = 40
 
 /** `state` is written to: a second walk with the same one finds what the first left. */
-export function walkCilium(
-  net: CiliumNet,
-  question: WalkQuestion,
+export function findCiliumPath(
+  net: CiliumNetwork,
+  question: PathQuery,
   state: CiliumState = newState(net.settings.policy.version),
-): Walk {
+): PacketPath {
   const before = state.rows()
   const untouched = state.copy()
   const request = newDraft(net, question, state, packetOf(question))
   const went = withoutFrontend(request, run(request, start(request)))
-  const others = otherFates(net, question, { untouched, request, went })
+  const others = otherOutcomes(net, question, { untouched, request, went })
   const requestLeg = legOf(request, { ...went, verdict: withReasons(went.verdict, others) })
   const reply = question.isReplyWanted ? walkReply(request, went) : undefined
   const known = new Set(before.map(rowKey))
@@ -52,16 +52,20 @@ function rowKey({ node, table, row }: StateRow): string {
   return `${node} ${table} ${row}`
 }
 
-type Followed = { readonly untouched: CiliumState; readonly request: Draft; readonly went: Ending }
+type Followed = { readonly untouched: CiliumState; readonly request: PathBuilder; readonly went: LegOutcome }
 
 /** Backends that are followed beside the chosen one, and nodes whose maps are computed for them. */
 const most = { others: 32, nodes: 8 } as const
 
 /** Backends that chance may choose as well, and how they fare where that is another fate. */
-function otherFates(net: CiliumNet, question: WalkQuestion, { untouched, request, went }: Followed): readonly Reason[] {
+function otherOutcomes(
+  net: CiliumNetwork,
+  question: PathQuery,
+  { untouched, request, went }: Followed,
+): readonly Reason[] {
   const { targets } = request
   if (targets.length < 2) return []
-  const own = fateText(went)
+  const own = outcomeText(went)
   const passed = new Set(request.steps.map(({ packet }) => packet.destination))
   const others = targets.filter(({ address }) => !passed.has(address))
   const near = nearOnes(net, others)
@@ -69,9 +73,9 @@ function otherFates(net: CiliumNet, question: WalkQuestion, { untouched, request
     const asked = { ...question, backend: address }
     const draft = newDraft(net, asked, untouched.copy(), packetOf(asked))
     const ending = withoutFrontend(draft, run(draft, start(draft)))
-    const fate = fateText(ending)
-    if (fate === own) return []
-    const sentence = `${printShare(share)} go to ${address} instead and are ${fate}: ${ending.verdict.because[0].sentence}`
+    const outcome = outcomeText(ending)
+    if (outcome === own) return []
+    const sentence = `${printShare(share)} go to ${address} instead and are ${outcome}: ${ending.verdict.because[0].sentence}`
     return [{ ...ending.verdict.because[0], code: 'cilium.other-backend', sentence }]
   })
   if (near.length === others.length) return reasons
@@ -79,7 +83,7 @@ function otherFates(net: CiliumNet, question: WalkQuestion, { untouched, request
   return [...reasons, { code: 'cilium.other-backends', sentence }]
 }
 
-function nearOnes(net: CiliumNet, others: readonly Target[]): readonly Target[] {
+function nearOnes(net: CiliumNetwork, others: readonly Target[]): readonly Target[] {
   const nodes = new Set<string>()
   return others.slice(0, most.others).filter(({ address }) => {
     const ip = parseEndpoint(address)?.ip
@@ -91,7 +95,7 @@ function nearOnes(net: CiliumNet, others: readonly Target[]): readonly Target[] 
   })
 }
 
-function fateText({ verdict, drop }: Ending): string {
+function outcomeText({ verdict, drop }: LegOutcome): string {
   return drop === undefined ? verdict.kind : `${verdict.kind} with ${drop.number} (${drop.name})`
 }
 
@@ -99,12 +103,12 @@ function withReasons({ kind, because: [first, ...rest] }: Verdict, more: readonl
   return { kind, because: [first, ...rest, ...more] }
 }
 
-function newDraft(net: CiliumNet, question: WalkQuestion, state: CiliumState, packet: FlowPacket): Draft {
+function newDraft(net: CiliumNetwork, question: PathQuery, state: CiliumState, packet: FlowPacket): PathBuilder {
   return { net, question, state, packet, steps: [], targets: [], doubts: [], share: 1, hops: 0 }
 }
 
 /** Echoes alone have an identifier. */
-function packetOf({ source, destination, protocol, sourcePort, port, icmpCode, about }: WalkQuestion): FlowPacket {
+function packetOf({ source, destination, protocol, sourcePort, port, icmpCode, about }: PathQuery): FlowPacket {
   const ends = { source: source.ip, destination: destination.ip, wrappings: [] }
   const plain = { protocol, ...ends, ...(about !== undefined && { about }) }
   if (!isIcmp(protocol)) return { ...plain, sourcePort, port }
@@ -114,7 +118,7 @@ function packetOf({ source, destination, protocol, sourcePort, port, icmpCode, a
   return { ...plain, sourcePort: isAnswer ? 0 : id, port: isAnswer ? id : 0, ...told }
 }
 
-function legOf({ steps, targets }: Draft, { verdict, drop }: Ending): Leg {
+function legOf({ steps, targets }: PathBuilder, { verdict, drop }: LegOutcome): PathLeg {
   const isReached = verdict.kind === 'allowed'
   return {
     steps,
@@ -125,7 +129,7 @@ function legOf({ steps, targets }: Draft, { verdict, drop }: Ending): Leg {
 }
 
 /** From the pod, the node, or the world. */
-function start(draft: Draft): Next {
+function start(draft: PathBuilder): NextProgram {
   const { net, question } = draft
   const { source } = question
   const { destination } = draft.packet
@@ -153,14 +157,14 @@ function start(draft: Draft): Next {
   return refused === undefined ? { kind: 'from-pod', node, endpoint } : end(refused)
 }
 
-function noNode(draft: Draft, name: string | undefined): Next {
+function noNode(draft: PathBuilder, name: string | undefined): NextProgram {
   const sentence =
     name === undefined ? 'the pod has no node' : `node ${name} is not in the input, so its maps are unknown`
   return end(unknown(draft, { hook: 'node' }, 'cilium.no-node', sentence))
 }
 
 /** Where it comes in: as asked, at the node that holds the address, or at the first of all. */
-function enter(draft: Draft): Next {
+function enter(draft: PathBuilder): NextProgram {
   const { net, question } = draft
   const holder = net.nodeOfAddress(question.destination.ip) ?? net.nodeOfPod(question.destination.ip)
   const local = net.entryOf(question.destination.ip)
@@ -175,11 +179,11 @@ function enter(draft: Draft): Next {
         : local !== undefined
           ? 'this node has an endpoint: with externalTrafficPolicy Local, load balancer health checks exclude other nodes; select another with --node'
           : 'the first node by name, because the input does not show where the address is routed; select another with --node'
-  tell(draft, { hook: 'wire' }, [`entered at ${node.name}`, why])
+  addStep(draft, { hook: 'wire' }, [`entered at ${node.name}`, why])
   return { kind: 'from-netdev', node }
 }
 
-function run(draft: Draft, first: Next): Ending {
+function run(draft: PathBuilder, first: NextProgram): LegOutcome {
   let next = first
   while (next.kind !== 'end') {
     draft.hops++
@@ -191,10 +195,10 @@ function run(draft: Draft, first: Next): Ending {
   return next.ending
 }
 
-function runOne(draft: Draft, next: Exclude<Next, { readonly kind: 'end' }>): Next {
+function runOne(draft: PathBuilder, next: Exclude<NextProgram, { readonly kind: 'end' }>): NextProgram {
   switch (next.kind) {
     case 'from-pod':
-      return keepInPod(draft, next) ?? fromContainer(draft, next.node, next.endpoint)
+      return podLoopback(draft, next) ?? fromContainer(draft, next.node, next.endpoint)
     case 'deliver':
       return deliver(draft, next)
     case 'from-process':
@@ -219,26 +223,26 @@ function runOne(draft: Draft, next: Exclude<Next, { readonly kind: 'end' }>): Ne
 }
 
 /** From where the request ended, with the packet turned around. */
-function walkReply(request: Draft, { stop, verdict }: Ending): Leg | undefined {
-  if (verdict.kind !== 'allowed' || stop.kind === 'nowhere' || !isAnswered(request.packet)) return undefined
+function walkReply(request: PathBuilder, { stop, verdict }: LegOutcome): PathLeg | undefined {
+  if (verdict.kind !== 'allowed' || stop.kind === 'nowhere' || !expectsReply(request.packet)) return undefined
   const { net, question, state } = request
   const draft = newDraft(net, question, state, reversePacket(request.packet))
   return legOf(draft, run(draft, answerFrom(draft, stop)))
 }
 
-function answerFrom(draft: Draft, stop: Exclude<Stop, { readonly kind: 'nowhere' }>): Next {
+function answerFrom(draft: PathBuilder, stop: Exclude<FinalLocation, { readonly kind: 'nowhere' }>): NextProgram {
   const { net } = draft
   if (stop.kind === 'outside') {
     const name = net.nodeOfAddress(draft.packet.destination) ?? net.nodeOfPod(draft.packet.destination)
     const node = name === undefined ? undefined : net.node(name)
     if (node === undefined) {
       const at = { hook: 'wire' }
-      tell(draft, at, ['replied', 'from outside, to an address that no node in the input has'])
+      addStep(draft, at, ['replied', 'from outside, to an address that no node in the input has'])
       return end(
         arrive(draft, 'cilium.left', `the reply goes to ${printIp(draft.packet.destination)}`, { kind: 'outside' }),
       )
     }
-    tell(draft, { hook: 'wire' }, [`entered at ${node.name}`, `this node has ${printIp(draft.packet.destination)}`])
+    addStep(draft, { hook: 'wire' }, [`entered at ${node.name}`, `this node has ${printIp(draft.packet.destination)}`])
     return { kind: 'from-netdev', node }
   }
   const node = net.node(stop.node)

@@ -33,12 +33,12 @@ test.each([
   ['1.18', 11, 2, 'to-host'],
   ['1.19', 12, 0, 'to-host'],
 ] as const)('%s: type %i code %i about a translated connection ends %s', (version, icmpType, icmpCode, point) => {
-  const { fate, points, walk, said } = afterRequest(version)('203.0.113.1', '192.168.1.10', {
+  const { outcome, points, walk, said } = afterRequest(version)('203.0.113.1', '192.168.1.10', {
     icmpType,
     icmpCode,
     about: sent,
   })
-  expect([fate, points.at(-1)]).toEqual(['allowed', point])
+  expect([outcome, points.at(-1)]).toEqual(['allowed', point])
   const isTold = walk.request.verdict.because.some(({ code }) => code === 'cilium.error-untranslated')
   expect(isTold).toBe(point === 'to-host')
   expect(said('passed it on untranslated') !== undefined).toBe(point === 'to-host')
@@ -56,10 +56,10 @@ test.each([
   ['1.18', 13, 0, '168'],
 ] as const)(
   '%s: type %i code %i that a pod sends about its translated connection is %s',
-  (version, icmpType, icmpCode, fate) => {
+  (version, icmpType, icmpCode, outcome) => {
     const found = afterRequest(version)('A', '8.8.8.8', { icmpType, icmpCode, about: answered })
-    expect(found.fate).toBe(fate)
-    if (fate !== 'allowed') return
+    expect(found.outcome).toBe(outcome)
+    if (outcome !== 'allowed') return
     expect(found.walk.request.steps.at(-1)?.packet).toMatchObject({
       source: '192.168.1.10',
       about: 'TCP 8.8.8.8:443 → 192.168.1.10:34567',
@@ -90,8 +90,8 @@ test('an echo inside is found by its identifier, on both ways', () => {
 
 test('the node’s own errors are dropped by releases that cannot translate them', () => {
   const error = { protocol: 'ICMP', icmpType: 11, isReplyWanted: false } as const
-  expect(preparePath([], { version: '1.17' }).walk('node-a', '8.8.8.8', error).fate).toBe('168')
-  expect(preparePath([], { version: '1.18' }).walk('node-a', '8.8.8.8', error).fate).toBe('allowed')
+  expect(preparePath([], { version: '1.17' }).walk('node-a', '8.8.8.8', error).outcome).toBe('168')
+  expect(preparePath([], { version: '1.18' }).walk('node-a', '8.8.8.8', error).outcome).toBe('allowed')
 })
 
 test('port unreachable from a Service’s backend comes to the client from the Service', () => {
@@ -106,12 +106,12 @@ test('port unreachable from a Service’s backend comes to the client from the S
   const state = newState('1.18')
   const { walk } = preparePath(objects)
   const backend = '10.244.2.30:53'
-  expect(walk('A', '10.96.0.53:53', { protocol: 'UDP', backend, isReplyWanted: false }, state).fate).toBe('allowed')
+  expect(walk('A', '10.96.0.53:53', { protocol: 'UDP', backend, isReplyWanted: false }, state).outcome).toBe('allowed')
   const inside = { protocol: 'UDP', source: askedIp('10.244.1.10'), sourcePort: 43210 } as const
   const about = { ...inside, destination: askedIp('10.244.2.30'), port: 53 }
   const error = { protocol: 'ICMP', icmpType: 3, icmpCode: 3, about, isReplyWanted: false } as const
   const found = walk('C', 'A', error, state)
-  expect([found.fate, found.end, found.said('is an error about a known connection') !== undefined]).toEqual([
+  expect([found.outcome, found.end, found.said('is an error about a known connection') !== undefined]).toEqual([
     'allowed',
     '10.96.0.53 → 10.244.1.10',
     true,
@@ -128,7 +128,7 @@ test('what a backend of another node says of a translated node port goes back to
     { backend, entryNode: 'node-a', isReplyWanted: false },
     state,
   )
-  expect(request.fate).toBe('allowed')
+  expect(request.outcome).toBe('allowed')
   const [client = '', target = ''] = request.end.split(' → ')
   const [address = '', port = ''] = client.split(':')
   const inside = { protocol: 'TCP', source: askedIp(address), sourcePort: Number(port) } as const
@@ -155,12 +155,12 @@ test('to a client outside a pod’s error goes as the pod’s own, as its answer
   const state = newState('1.18')
   const { walk } = preparePath([nodePort])
   const backend = '10.244.1.20:8080'
-  expect(walk('198.51.100.7', '192.168.1.10:30080', { backend, isReplyWanted: false }, state).fate).toBe('allowed')
+  expect(walk('198.51.100.7', '192.168.1.10:30080', { backend, isReplyWanted: false }, state).outcome).toBe('allowed')
   const inside = { protocol: 'TCP', source: askedIp('198.51.100.7'), sourcePort: 43210 } as const
   const about = { ...inside, destination: askedIp('10.244.1.20'), port: 8080 }
   const error = { protocol: 'ICMP', icmpType: 3, icmpCode: 3, about, isReplyWanted: false } as const
   const found = walk('B', '198.51.100.7', error, state)
-  expect([found.fate, found.end]).toEqual(['allowed', '10.244.1.20 → 198.51.100.7'])
+  expect([found.outcome, found.end]).toEqual(['allowed', '10.244.1.20 → 198.51.100.7'])
   expect(found.said('it is a reply from an endpoint')).toBeDefined()
 })
 
@@ -176,9 +176,9 @@ test('fragmentation needed passes before any entry is looked up, and other codes
   }
   const { walk } = preparePath([deny])
   const error = { protocol: 'ICMP', icmpType: 3, isReplyWanted: false } as const
-  expect(walk('A', 'B', error).fate).toBe('allowed')
-  expect(walk('A', 'B', { ...error, icmpCode: 4 }).fate).toBe('allowed')
-  expect(walk('A', 'B', { ...error, icmpCode: 3 }).fate).toBe('181')
+  expect(walk('A', 'B', error).outcome).toBe('allowed')
+  expect(walk('A', 'B', { ...error, icmpCode: 4 }).outcome).toBe('allowed')
+  expect(walk('A', 'B', { ...error, icmpCode: 3 }).outcome).toBe('181')
 })
 
 test('where the kernel masquerades, it translates errors by the connection that they are about', () => {

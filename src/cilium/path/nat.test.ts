@@ -5,8 +5,8 @@ import { askedIp, nativeConfig, preparePath } from '../../../test/cilium/find-pa
 import { newState, putNat } from './state-tables'
 
 test('N1: to the internet the pod leaves as its node, and its port is kept', () => {
-  const { fate, back, end, backEnd, rows } = preparePath([]).walk('A', '8.8.8.8:443', { sourcePort: 34567 })
-  expect([fate, back]).toEqual(['allowed', 'allowed'])
+  const { outcome, back, end, backEnd, rows } = preparePath([]).walk('A', '8.8.8.8:443', { sourcePort: 34567 })
+  expect([outcome, back]).toEqual(['allowed', 'allowed'])
   expect([end, backEnd]).toEqual(['192.168.1.10:34567 → 8.8.8.8:443', '8.8.8.8:443 → 10.244.1.10:34567'])
   expect(rows('node-a').slice(1)).toEqual([
     'TCP OUT 10.244.1.10:34567 -> 8.8.8.8:443 XLATE_SRC 192.168.1.10:34567 NeedsCT=0',
@@ -101,20 +101,20 @@ test('N8: once all ports towards one server are taken, connections are dropped w
   }
   const { walk } = preparePath([])
   const full = walk('A', '8.8.8.8:443', {}, state)
-  expect(full.fate).toBe('167')
+  expect(full.outcome).toBe('167')
   expect(full.walk.request.verdict.because[0].sentence).toContain('share 32768 ports')
-  expect(walk('A', '8.8.8.8:80', {}, state).fate).toBe('allowed')
+  expect(walk('A', '8.8.8.8:80', {}, state).outcome).toBe('allowed')
 })
 
 test('N9: what answers no translated connection goes to the host, and is no drop', () => {
   const found = preparePath([]).walk('8.8.8.8', '192.168.1.10:40500', { sourcePort: 443 })
-  expect([found.fate, found.points.at(-1)]).toEqual(['allowed', 'to-host'])
+  expect([found.outcome, found.points.at(-1)]).toEqual(['allowed', 'to-host'])
   expect(found.said('no NAT entry: the packet is unchanged')).toBeDefined()
 })
 
 test('N10: below the range nothing is looked for', () => {
   const found = preparePath([]).walk('8.8.8.8', '192.168.1.10:22')
-  expect([found.fate, found.points.at(-1)]).toEqual(['allowed', 'to-host'])
+  expect([found.outcome, found.points.at(-1)]).toEqual(['allowed', 'to-host'])
   expect(found.said('skipped reverse NAT')).toBeDefined()
   const asked = found.walk.request.steps.flatMap(({ lookups = [] }) => lookups).map(({ map }) => map)
   expect(asked).not.toContain('cilium_snat_v4_external')
@@ -153,7 +153,11 @@ test.each(['1.16', '1.17', '1.18', '1.19'] as const)(
     walk('A', '8.8.8.8:443', { sourcePort: 34567 }, state)
     const error = { protocol: 'ICMP', icmpType: 3, about: aboutA, isReplyWanted: false } as const
     const found = walk('203.0.113.1', '192.168.1.10', error, state)
-    expect([found.fate, found.walk.request.steps.at(-1)?.did, found.walk.request.steps.at(-1)?.packet]).toMatchObject([
+    expect([
+      found.outcome,
+      found.walk.request.steps.at(-1)?.did,
+      found.walk.request.steps.at(-1)?.packet,
+    ]).toMatchObject([
       'allowed',
       'delivered',
       {
@@ -180,7 +184,7 @@ test('an error about the node’s own packets is the node’s', () => {
   walk('A', '8.8.8.8:443', { sourcePort: 34567 }, state)
   const error = { protocol: 'ICMP', icmpType: 3, isReplyWanted: false } as const
   const own = walk('203.0.113.1', '192.168.1.10', { ...error, about: { ...aboutA, sourcePort: 40000 } }, state)
-  expect([own.fate, own.points.at(-1), own.said('belongs to no NAT connection')]).toEqual([
+  expect([own.outcome, own.points.at(-1), own.said('belongs to no NAT connection')]).toEqual([
     'allowed',
     'to-host',
     expect.stringContaining('TCP 192.168.1.10:40000 → 8.8.8.8:443'),
@@ -196,6 +200,6 @@ test('through an egress gateway the error goes back to the pod’s node', () => 
   const about = { ...aboutA, source: askedIp('203.0.113.10') }
   const error = { protocol: 'ICMP', icmpType: 3, about, isReplyWanted: false } as const
   const found = walk('203.0.113.1', '203.0.113.10', error, state)
-  expect([found.fate, found.end]).toEqual(['allowed', '203.0.113.1 → 10.244.1.10'])
+  expect([found.outcome, found.end]).toEqual(['allowed', '203.0.113.1 → 10.244.1.10'])
   expect(new Set(found.walk.request.steps.flatMap(({ at }) => at.node ?? []))).toEqual(new Set(['node-gw', 'node-a']))
 })

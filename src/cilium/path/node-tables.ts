@@ -20,22 +20,22 @@ import type { PolicyMap } from '#cilium/policy/map/policy-map'
 import type { MapLookup } from '#model/path'
 
 /** What a look-up found, and how it is told. */
-export type Found<Row> = { readonly row: Row | undefined; readonly lookup: MapLookup }
+export type TableHit<Row> = { readonly row: Row | undefined; readonly lookup: MapLookup }
 
 export type NodeTables = {
   readonly name: string
   readonly maps: NodeMaps
-  readonly lxc: (ip: Ip) => Found<LxcRow>
-  readonly ipcache: (ip: Ip) => Found<IpcacheRow>
-  readonly service: (key: ServiceKey) => Found<ServiceRow>
+  readonly lxc: (ip: Ip) => TableHit<LxcRow>
+  readonly ipcache: (ip: Ip) => TableHit<IpcacheRow>
+  readonly service: (key: ServiceKey) => TableHit<ServiceRow>
   readonly slot: (service: ServiceRow, backend: BackendRow) => MapLookup
-  readonly backend: (id: number, like: Ip) => Found<BackendRow>
-  readonly reverseNat: (number: number, like: Ip) => Found<ServiceRow>
+  readonly backend: (id: number, like: Ip) => TableHit<BackendRow>
+  readonly reverseNat: (number: number, like: Ip) => TableHit<ServiceRow>
   readonly maglev: (service: ServiceRow) => MaglevRow | undefined
-  readonly sourceRange: (service: ServiceRow, ip: Ip) => Found<SourceRangeRow>
-  readonly egress: (source: Ip, destination: Ip) => Found<EgressRow>
-  readonly ipMasq: (ip: Ip) => Found<IpMasqRow>
-  readonly tunnel: (ip: Ip) => Found<TunnelRow>
+  readonly sourceRange: (service: ServiceRow, ip: Ip) => TableHit<SourceRangeRow>
+  readonly egress: (source: Ip, destination: Ip) => TableHit<EgressRow>
+  readonly ipMasq: (ip: Ip) => TableHit<IpMasqRow>
+  readonly tunnel: (ip: Ip) => TableHit<TunnelRow>
   readonly policy: (endpointId: number) => PolicyTable | undefined
 }
 
@@ -59,7 +59,7 @@ type PrefixIndex<Row> = {
 }
 
 export function nodeTables(maps: NodeMaps): NodeTables {
-  const { settings, world } = maps
+  const { settings, world: context } = maps
   const { version } = settings.policy
   const lxc = new Map(maps.lxc.map((row) => [printIp(row.ip), row]))
   const ipcache = prefixIndex(maps.ipcache)
@@ -69,7 +69,7 @@ export function nodeTables(maps: NodeMaps): NodeTables {
   const maglev = new Map(maps.maglev.map((row) => [row.service, row]))
   const masq = prefixIndex(maps.ipMasq)
   return {
-    name: world.node,
+    name: context.node,
     maps,
     lxc: (ip) => {
       const row = lxc.get(printIp(ip))
@@ -89,7 +89,7 @@ export function nodeTables(maps: NodeMaps): NodeTables {
       const { name } = lbLayout('services', service.ip.family, settings)
       const slot = service.slots.indexOf(backend) + 1
       const value = `${backendText(backend)} (${service.revNat}) (${slot})`
-      return { map: name, key: serviceText(maps, service, slot), value, ...placeOf(backend.source) }
+      return { map: name, key: serviceText(maps, service, slot), value, ...locationOf(backend.source) }
     },
     backend: (id, like) => {
       const { name } = lbLayout('backends', like.family, settings)
@@ -128,12 +128,12 @@ function found<Row extends { readonly source: RowSource }>(
   key: string,
   row: Row | undefined,
   text: (row: Row) => string,
-): Found<Row> {
+): TableHit<Row> {
   if (row === undefined) return { row, lookup: { map, key } }
-  return { row, lookup: { map, key, value: text(row).trim(), ...placeOf(row.source) } }
+  return { row, lookup: { map, key, value: text(row).trim(), ...locationOf(row.source) } }
 }
 
-export function placeOf({ object, path, origin }: RowSource): Pick<MapLookup, 'object' | 'path' | 'origin'> {
+export function locationOf({ object, path, origin }: RowSource): Pick<MapLookup, 'object' | 'path' | 'origin'> {
   return {
     ...(object !== undefined && { object }),
     ...(path !== undefined && { path }),
@@ -232,7 +232,7 @@ function policyTable(of: EndpointPolicy, { settings }: NodeMaps): PolicyTable {
 }
 
 /** What the datapath calls the world of a family. */
-export function worldOf({ maps }: Pick<NodeTables, 'maps'>, { family }: Ip): number {
+export function nodeContextOf({ maps }: Pick<NodeTables, 'maps'>, { family }: Ip): number {
   return worldNumber(maps.settings.policy.isDualStack, family)
 }
 

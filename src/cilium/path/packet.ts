@@ -1,9 +1,9 @@
 /** The packet on its way, and how programs rewrite it: addresses, ports and the checksums over them. */
 import { type Ip, printEndpoint, printIp } from '#base/ip'
-import type { HeaderChange, WalkInner, WalkPacket, WalkProtocol } from '#model/path'
+import type { HeaderChange, IcmpInnerPacket, PathPacket, PathProtocol } from '#model/path'
 
 /** What a packet is wrapped in; `identity` is what travels in a tunnel's header. */
-export type Wrapping = {
+export type TunnelHeader = {
   readonly kind: 'VXLAN' | 'Geneve' | 'IPIP' | 'WireGuard' | 'ESP'
   readonly source: Ip
   readonly destination: Ip
@@ -15,7 +15,7 @@ export type Wrapping = {
 export type DsrInfo = { readonly ip: Ip; readonly port: number; readonly carrier: 'option' | 'geneve' | 'ipip' }
 
 export type FlowPacket = {
-  readonly protocol: WalkProtocol
+  readonly protocol: PathProtocol
   readonly source: Ip
   readonly destination: Ip
   /** Of an echo's request the identifier, and of its answer 0. */
@@ -26,17 +26,17 @@ export type FlowPacket = {
   readonly icmpCode?: number
   readonly mark?: number
   /** Outermost last. */
-  readonly wrappings: readonly Wrapping[]
+  readonly wrappings: readonly TunnelHeader[]
   readonly dsr?: DsrInfo
   /** Of an error of ICMP. */
-  readonly about?: WalkInner
+  readonly about?: IcmpInnerPacket
 }
 
-export function isIcmp(protocol: WalkProtocol): boolean {
+export function isIcmp(protocol: PathProtocol): boolean {
   return protocol === 'ICMP' || protocol === 'ICMPv6'
 }
 
-export const numbers: Readonly<Record<WalkProtocol, number>> = { TCP: 6, UDP: 17, SCTP: 132, ICMP: 1, ICMPv6: 58 }
+export const numbers: Readonly<Record<PathProtocol, number>> = { TCP: 6, UDP: 17, SCTP: 132, ICMP: 1, ICMPv6: 58 }
 
 /** Errors of ICMP and ICMPv6 about another packet. */
 export function isError({ protocol, icmpType }: FlowPacket): boolean {
@@ -63,7 +63,7 @@ export function reversePacket({ source, destination, sourcePort, port, protocol,
 }
 
 /** Of ICMP echoes alone are. */
-export function isAnswered({ icmpType }: FlowPacket): boolean {
+export function expectsReply({ icmpType }: FlowPacket): boolean {
   return icmpType === undefined || [0, 8, 128, 129].includes(icmpType)
 }
 
@@ -84,7 +84,7 @@ export function destinationText(packet: FlowPacket): string {
   return addressText(packet, packet.destination, packet.port)
 }
 
-export function walkPacket(packet: FlowPacket): WalkPacket {
+export function toPathPacket(packet: FlowPacket): PathPacket {
   const { sourcePort, port, mark, wrappings, dsr } = packet
   const inner = wrappings[0]?.identity
   const outer = wrappings.map(({ kind, source, destination, port: outerPort }) => {
@@ -112,10 +112,10 @@ function icmpText(packet: FlowPacket, id: number): string {
   const { protocol, icmpType, icmpCode } = packet
   if (icmpType === undefined) return protocol
   const what = `${protocol} type ${icmpType}${icmpCode === undefined ? '' : ` code ${icmpCode}`}`
-  return isAnswered(packet) ? `${what} id ${id}` : what
+  return expectsReply(packet) ? `${what} id ${id}` : what
 }
 
-export function innerText({ protocol, source, sourcePort, destination, port }: WalkInner): string {
+export function innerText({ protocol, source, sourcePort, destination, port }: IcmpInnerPacket): string {
   const what = isIcmp(protocol) ? `${protocol} id ${sourcePort}` : protocol
   return `${what} ${addressText({ protocol }, source, sourcePort)} → ${addressText({ protocol }, destination, port)}`
 }
@@ -123,9 +123,9 @@ export function innerText({ protocol, source, sourcePort, destination, port }: W
 const dsrNames = { option: 'IP option', geneve: 'Geneve option', ipip: 'IPIP to' } as const
 
 /** Where a program runs decides which helpers rewrite. */
-export type RewritePlace = 'tc' | 'xdp' | 'cgroup'
+export type RewriteLocation = 'tc' | 'xdp' | 'cgroup'
 
-export function rewritePlace({ hook }: { readonly hook: string }): RewritePlace {
+export function rewriteLocation({ hook }: { readonly hook: string }): RewriteLocation {
   return hook === 'xdp' ? 'xdp' : 'tc'
 }
 
@@ -134,21 +134,21 @@ export type Rewrite = {
   readonly changes: readonly HeaderChange[]
 }
 
-export type NewEnd = { readonly ip: Ip; readonly port: number }
+export type NewAddress = { readonly ip: Ip; readonly port: number }
 
-export function rewriteDestination(packet: FlowPacket, to: NewEnd, place: RewritePlace): Rewrite {
+export function rewriteDestination(packet: FlowPacket, to: NewAddress, place: RewriteLocation): Rewrite {
   const next = { ...packet, destination: to.ip, port: to.port }
   return { packet: next, changes: changesBetween(packet, next, { end: 'destination', place }) }
 }
 
-export function rewriteSource(packet: FlowPacket, to: NewEnd, place: RewritePlace): Rewrite {
+export function rewriteSource(packet: FlowPacket, to: NewAddress, place: RewriteLocation): Rewrite {
   const next = { ...packet, source: to.ip, sourcePort: to.port }
   return { packet: next, changes: changesBetween(packet, next, { end: 'source', place }) }
 }
 
-type Edit = { readonly end: 'source' | 'destination'; readonly place: RewritePlace }
+type Edit = { readonly end: 'source' | 'destination'; readonly place: RewriteLocation }
 
-const helpers: Readonly<Record<RewritePlace, Readonly<Record<'store' | 'ip' | 'l4', string>>>> = {
+const helpers: Readonly<Record<RewriteLocation, Readonly<Record<'store' | 'ip' | 'l4', string>>>> = {
   tc: { store: 'bpf_skb_store_bytes', ip: 'bpf_l3_csum_replace', l4: 'bpf_l4_csum_replace' },
   xdp: { store: 'written to the frame', ip: 'bpf_csum_diff', l4: 'bpf_csum_diff' },
   cgroup: { store: 'written to the socket address', ip: '', l4: '' },

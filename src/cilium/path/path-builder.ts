@@ -4,28 +4,28 @@ import type { RowSource } from '#cilium/maps/map-source'
 import type { LocalEndpoint } from '#cilium/maps/node-context'
 import { type DropNumber, dropReason } from '#cilium/policy/drop-reasons'
 import { refOf } from '#model/meta'
-import type { HeaderChange, Leg, MapLookup, WalkPlace, WalkQuestion, WalkStep } from '#model/path'
+import type { HeaderChange, MapLookup, PathLeg, PathLocation, PathQuery, PathStep } from '#model/path'
 import type { Reason, Target, Verdict } from '#model/trace'
-import type { CiliumNet } from './cilium-network'
+import type { CiliumNetwork } from './cilium-network'
 import type { NodeTables } from './node-tables'
-import { placeOf } from './node-tables'
-import { type FlowPacket, type Rewrite, walkPacket } from './packet'
+import { locationOf } from './node-tables'
+import { type FlowPacket, type Rewrite, toPathPacket } from './packet'
 import type { CiliumState, NodeState } from './state-tables'
 
 /** Where a leg ended, from where its answer sets out. */
-export type Stop =
+export type FinalLocation =
   | { readonly kind: 'pod'; readonly node: string; readonly endpoint: LocalEndpoint }
   | { readonly kind: 'host'; readonly node: string }
   | { readonly kind: 'outside' }
   | { readonly kind: 'nowhere' }
 
-export type Ending = { readonly verdict: Verdict; readonly drop?: Leg['drop']; readonly stop: Stop }
+export type LegOutcome = { readonly verdict: Verdict; readonly drop?: PathLeg['drop']; readonly stop: FinalLocation }
 
-export type Draft = {
-  readonly net: CiliumNet
-  readonly question: WalkQuestion
+export type PathBuilder = {
+  readonly net: CiliumNetwork
+  readonly question: PathQuery
   readonly state: CiliumState
-  readonly steps: WalkStep[]
+  readonly steps: PathStep[]
   readonly targets: Target[]
   /** What no input tells and the outcome rests on. */
   readonly doubts: Reason[]
@@ -36,7 +36,7 @@ export type Draft = {
   hops: number
 }
 
-export type Told = Pick<WalkStep, 'point' | 'policy' | 'proxyPort'> & {
+export type StepDetails = Pick<PathStep, 'point' | 'policy' | 'proxyPort'> & {
   readonly lookups?: readonly MapLookup[]
   readonly changes?: readonly HeaderChange[]
   readonly source?: RowSource
@@ -44,14 +44,19 @@ export type Told = Pick<WalkStep, 'point' | 'policy' | 'proxyPort'> & {
   readonly origin?: Origin
 }
 
-export function tell(draft: Draft, at: WalkPlace, [did, because]: readonly [string, string], told: Told = {}): void {
+export function addStep(
+  draft: PathBuilder,
+  at: PathLocation,
+  [did, because]: readonly [string, string],
+  told: StepDetails = {},
+): void {
   const { lookups = [], changes = [], source, object, origin, point, policy, proxyPort } = told
-  const place = source === undefined ? {} : placeOf(source)
+  const place = source === undefined ? {} : locationOf(source)
   draft.steps.push({
     at,
     did,
     because: point === undefined ? because : `${because} (${point})`,
-    packet: walkPacket(draft.packet),
+    packet: toPathPacket(draft.packet),
     ...(point !== undefined && { point }),
     ...(policy !== undefined && { policy }),
     ...(proxyPort !== undefined && { proxyPort }),
@@ -66,21 +71,21 @@ export function tell(draft: Draft, at: WalkPlace, [did, because]: readonly [stri
 }
 
 /** Takes the rewritten packet on and tells of it. */
-export function tellRewrite(
-  draft: Draft,
-  at: WalkPlace,
+export function addRewriteStep(
+  draft: PathBuilder,
+  at: PathLocation,
   words: readonly [string, string],
-  { packet, changes, ...told }: Rewrite & Told,
+  { packet, changes, ...told }: Rewrite & StepDetails,
 ): void {
   draft.packet = packet
-  tell(draft, at, words, { ...told, changes })
+  addStep(draft, at, words, { ...told, changes })
 }
 
-export function stateOf(draft: Draft, { name }: Pick<NodeTables, 'name'>): NodeState {
+export function stateOf(draft: PathBuilder, { name }: Pick<NodeTables, 'name'>): NodeState {
   return draft.state.of(name)
 }
 
-export type Blame = {
+export type DropCause = {
   readonly sentence: string
   readonly object?: ObjectRef | undefined
   readonly origin?: Origin | undefined
@@ -89,18 +94,18 @@ export type Blame = {
 }
 
 export function drop(
-  draft: Draft,
-  at: WalkPlace,
+  draft: PathBuilder,
+  at: PathLocation,
   number: DropNumber,
-  { sentence, more = [], ...blame }: Blame,
-): Ending {
+  { sentence, more = [], ...blame }: DropCause,
+): LegOutcome {
   const reason = dropReason(number)
-  tell(draft, at, [`dropped: ${reason.number} ${reason.name}`, sentence], objectOf(blame))
+  addStep(draft, at, [`dropped: ${reason.number} ${reason.name}`, sentence], objectOf(blame))
   const first: Reason = { code: `cilium.drop-${number}`, sentence, ...objectOf(blame) }
   return { verdict: { kind: 'dropped', because: [first, ...more] }, drop: reason, stop: { kind: 'nowhere' } }
 }
 
-function objectOf({ object, origin, rule }: Omit<Blame, 'sentence' | 'more'>): Omit<Reason, 'code' | 'sentence'> {
+function objectOf({ object, origin, rule }: Omit<DropCause, 'sentence' | 'more'>): Omit<Reason, 'code' | 'sentence'> {
   return {
     ...(object !== undefined && { object }),
     ...(origin !== undefined && { origin }),
@@ -108,17 +113,17 @@ function objectOf({ object, origin, rule }: Omit<Blame, 'sentence' | 'more'>): O
   }
 }
 
-export function reject(draft: Draft, at: WalkPlace, number: DropNumber, blame: Blame): Ending {
+export function reject(draft: PathBuilder, at: PathLocation, number: DropNumber, blame: DropCause): LegOutcome {
   const ending = drop(draft, at, number, blame)
   return { ...ending, verdict: { ...ending.verdict, kind: 'rejected' } }
 }
 
-export function arrive(draft: Draft, code: string, sentence: string, stop: Stop): Ending {
+export function arrive(draft: PathBuilder, code: string, sentence: string, stop: FinalLocation): LegOutcome {
   return { verdict: { kind: 'allowed', because: [{ code, sentence }, ...draft.doubts] }, stop }
 }
 
-export function unknown(draft: Draft, at: WalkPlace, code: string, sentence: string): Ending {
-  tell(draft, at, ['cannot be followed further', sentence])
+export function unknown(draft: PathBuilder, at: PathLocation, code: string, sentence: string): LegOutcome {
+  addStep(draft, at, ['cannot be followed further', sentence])
   return { verdict: { kind: 'unknown', because: [{ code, sentence }, ...draft.doubts] }, stop: { kind: 'nowhere' } }
 }
 
@@ -127,19 +132,19 @@ export function endpointName({ kind, title }: LocalEndpoint): string {
   return kind === 'pod' ? title : `the ${kind} endpoint`
 }
 
-export function endpointObject({ meta }: LocalEndpoint): Pick<Blame, 'object' | 'origin'> {
+export function endpointObject({ meta }: LocalEndpoint): Pick<DropCause, 'object' | 'origin'> {
   return meta === undefined ? {} : { object: refOf(meta), origin: meta.origin }
 }
 
 /** Places of a node's programs. */
-export function podSide(node: string, { title, kind }: LocalEndpoint, program: string): WalkPlace {
+export function podSide(node: string, { title, kind }: LocalEndpoint, program: string): PathLocation {
   return { node, device: kind === 'pod' ? `veth of ${title}` : `veth of ${kind}`, hook: 'tc ingress', program }
 }
 
-export function policySide(node: string, { title, kind }: LocalEndpoint, program: string): WalkPlace {
+export function policySide(node: string, { title, kind }: LocalEndpoint, program: string): PathLocation {
   return { node, device: kind === 'pod' ? `veth of ${title}` : `veth of ${kind}`, hook: 'tail call', program }
 }
 
-export function onDevice(node: string, device: string, hook: string, program: string): WalkPlace {
+export function onDevice(node: string, device: string, hook: string, program: string): PathLocation {
   return { node, device, hook, program }
 }

@@ -5,7 +5,7 @@ import { type Ip, parseEndpoint, parseIp } from '#base/ip'
 import { countOf } from '#base/text'
 import type { RawRow } from '#cilium/maps/parse/decode-raw'
 import { parseRawJson, parseRawText } from '#cilium/maps/parse/raw-rows'
-import type { WalkProtocol } from '#model/path'
+import type { PathProtocol } from '#model/path'
 import { pathFinding } from './findings'
 import { readCtBytes, readNatBytes, stateMapOf } from './state-bytes'
 import type { CtRow, NatRow } from './state-rows'
@@ -98,7 +98,7 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-const protocols: Readonly<Record<string, WalkProtocol>> = {
+const protocols: Readonly<Record<string, PathProtocol>> = {
   TCP: 'TCP',
   UDP: 'UDP',
   SCTP: 'SCTP',
@@ -202,7 +202,7 @@ function readOther(state: NodeState, text: string): boolean {
   return true
 }
 
-const names: Readonly<Record<number, WalkProtocol>> = { 6: 'TCP', 17: 'UDP', 132: 'SCTP', 1: 'ICMP', 58: 'ICMPv6' }
+const names: Readonly<Record<number, PathProtocol>> = { 6: 'TCP', 17: 'UDP', 132: 'SCTP', 1: 'ICMP', 58: 'ICMPv6' }
 
 /** As JSON all is raw: ports and RevNAT in network order; of connections the addresses stand swapped (cilium/cilium#5848). */
 function readRecord(state: NodeState, row: unknown): boolean {

@@ -25,8 +25,8 @@ const fromWorld = serverPolicy({ fromEntities: ['world'], toPorts: ports })
 const fromCluster = serverPolicy({ fromEntities: ['cluster'], toPorts: ports })
 
 test('S1: a Service leaves a SERVICE row and a row with RevNAT, and the answer comes from the Service', () => {
-  const { fate, back, rows, end, backEnd, walk } = preparePath([server, fromClient]).walk('A', '10.96.0.50:80', toC)
-  expect([fate, back]).toEqual(['allowed', 'allowed'])
+  const { outcome, back, rows, end, backEnd, walk } = preparePath([server, fromClient]).walk('A', '10.96.0.50:80', toC)
+  expect([outcome, back]).toEqual(['allowed', 'allowed'])
   expect(rows('node-a')).toEqual([
     'TCP SVC 10.244.1.10:43210 -> 10.96.0.50:80 Flags=0x0000 [ ] RevNAT=1 SourceSecurityID=0 BackendID=2',
     'TCP OUT 10.244.1.10:43210 -> 10.244.2.30:8080 Flags=0x0000 [ ] RevNAT=1 SourceSecurityID=1001',
@@ -48,8 +48,9 @@ test('P34: through a Service policy sees the port of the backend, by packet and 
     })
   for (const hostOnly of ['true', 'false']) {
     const config = { 'bpf-lb-sock-hostns-only': hostOnly }
-    const fate = (port: string) => preparePath([server, to(port)], { config }).walk('A', '10.96.0.50:80', toB).fate
-    expect([hostOnly, fate('80'), fate('8080')]).toEqual([hostOnly, '133', 'allowed'])
+    const outcome = (port: string) =>
+      preparePath([server, to(port)], { config }).walk('A', '10.96.0.50:80', toB).outcome
+    expect([hostOnly, outcome('80'), outcome('8080')]).toEqual([hostOnly, '133', 'allowed'])
   }
 })
 
@@ -57,7 +58,7 @@ test('P37: the answer of a pod that may send nothing passes, as its connection i
   const silent = cnp('business/server', { endpointSelector: { matchLabels: { app: 'server' } }, egress: [{}] })
   const { walk } = preparePath([silent])
   const found = walk('A', 'B:8080')
-  expect([found.fate, found.back, walk('B', 'A:8080').fate]).toEqual(['allowed', 'allowed', '133'])
+  expect([found.outcome, found.back, walk('B', 'A:8080').outcome]).toEqual(['allowed', 'allowed', '133'])
 })
 
 test('S2: by sockets there is no SERVICE row, RevNAT is 0, and the packet goes to the backend from the start', () => {
@@ -87,23 +88,23 @@ test('S2: sockets translate UDP at sendmsg, and leave SCTP to the packet', () =>
   const { walk } = preparePath([both], { config })
   expect(walk('A', '10.96.0.50:53', { protocol: 'UDP' }).walk.request.steps[0]?.at.hook).toBe('cgroup/sendmsg4')
   const sctp = walk('A', '10.96.0.50:54', { protocol: 'SCTP' })
-  expect([sctp.fate, sctp.walk.request.steps[0]?.at.program]).toEqual(['allowed', 'cil_from_container'])
-  expect(walk('A', '10.96.0.50:55', { protocol: 'SCTP' }).fate).toBe('154')
+  expect([sctp.outcome, sctp.walk.request.steps[0]?.at.program]).toEqual(['allowed', 'cil_from_container'])
+  expect(walk('A', '10.96.0.50:55', { protocol: 'SCTP' }).outcome).toBe('154')
 })
 
 test('S3: a Service without endpoints is 158, rejected or dropped as the node is set', () => {
   const none = service('business/server', { selector: { app: 'nobody' } })
   const rejected = preparePath([none]).walk('A', '10.96.0.50:80')
-  expect([rejected.fate, rejected.walk.request.verdict.kind]).toEqual(['158', 'rejected'])
+  expect([rejected.outcome, rejected.walk.request.verdict.kind]).toEqual(['158', 'rejected'])
   const dropped = preparePath([none], { config: { 'service-no-backend-response': 'drop' } }).walk('A', '10.96.0.50:80')
-  expect([dropped.fate, dropped.walk.request.verdict.kind]).toEqual(['158', 'dropped'])
+  expect([dropped.outcome, dropped.walk.request.verdict.kind]).toEqual(['158', 'dropped'])
   const atSocket = preparePath([none], { config: { 'bpf-lb-sock-hostns-only': 'false' } }).walk('A', '10.96.0.50:80')
-  expect([atSocket.fate, atSocket.walk.request.drop]).toEqual(['rejected', undefined])
+  expect([atSocket.outcome, atSocket.walk.request.drop]).toEqual(['rejected', undefined])
 })
 
 test('S4: a port that the Service has not is no frontend for a pod: the packet goes on to the world', () => {
-  const { fate, said, end } = preparePath([server]).walk('A', '10.96.0.50:81')
-  expect(fate).toBe('allowed')
+  const { outcome, said, end } = preparePath([server]).walk('A', '10.96.0.50:81')
+  expect(outcome).toBe('allowed')
   expect(said('identity 2 (world)')).toBeDefined()
   expect(end).toBe('192.168.1.10:43210 → 10.96.0.50:81')
 })
@@ -117,14 +118,14 @@ const withAddress: Raw = { ...balancer, status: { loadBalancer: { ingress: [{ ip
 
 test('S5: a port that no Service has at a load balancer’s address is 158 from outside', () => {
   const at = { entryNode: 'node-a' }
-  expect(preparePath([withAddress], { version: '1.19' }).walk(client, '192.0.2.80:81', at).fate).toBe('158')
-  expect(preparePath([withAddress], { version: '1.18' }).walk(client, '192.0.2.80:81', at).fate).toBe('unknown')
+  expect(preparePath([withAddress], { version: '1.19' }).walk(client, '192.0.2.80:81', at).outcome).toBe('158')
+  expect(preparePath([withAddress], { version: '1.18' }).walk(client, '192.0.2.80:81', at).outcome).toBe('unknown')
 })
 
 test('S6: a ClusterIP is not for the outside: 174', () => {
-  expect(preparePath([server]).walk(client, '10.96.0.50:80', { entryNode: 'node-a' }).fate).toBe('174')
+  expect(preparePath([server]).walk(client, '10.96.0.50:80', { entryNode: 'node-a' }).outcome).toBe('174')
   const config = { 'bpf-lb-external-clusterip': 'true' }
-  expect(preparePath([server], { config }).walk(client, '10.96.0.50:80', { entryNode: 'node-a', ...toB }).fate).toBe(
+  expect(preparePath([server], { config }).walk(client, '10.96.0.50:80', { entryNode: 'node-a', ...toB }).outcome).toBe(
     'allowed',
   )
 })
@@ -132,15 +133,15 @@ test('S6: a ClusterIP is not for the outside: 174', () => {
 test('S7: from outside the source ranges 177, and from inside the cluster allowed', () => {
   const { walk } = preparePath([withAddress])
   const at = { entryNode: 'node-a', ...toB }
-  expect(walk(client, '192.0.2.80:80', at).fate).toBe('177')
-  expect(walk('203.0.113.9', '192.0.2.80:80', at).fate).toBe('allowed')
-  expect(walk('A', '192.0.2.80:80', toB).fate).toBe('allowed')
+  expect(walk(client, '192.0.2.80:80', at).outcome).toBe('177')
+  expect(walk('203.0.113.9', '192.0.2.80:80', at).outcome).toBe('allowed')
+  expect(walk('A', '192.0.2.80:80', toB).outcome).toBe('allowed')
   const deny: Raw = {
     ...withAddress,
     metadata: { namespace: 'business', name: 'server', annotations: { 'service.cilium.io/src-ranges-policy': 'deny' } },
   }
   const denied = preparePath([deny]).walk
-  expect([denied(client, '192.0.2.80:80', at).fate, denied('203.0.113.9', '192.0.2.80:80', at).fate]).toEqual([
+  expect([denied(client, '192.0.2.80:80', at).outcome, denied('203.0.113.9', '192.0.2.80:80', at).outcome]).toEqual([
     'allowed',
     '177',
   ])
@@ -148,15 +149,15 @@ test('S7: from outside the source ranges 177, and from inside the cluster allowe
 
 test('S8: a pod that reaches itself through a Service does so as 169.254.42.1, past policies that deny all', () => {
   const denyAll = serverPolicy({})
-  const { fate, back, walk, backEnd, rows } = preparePath([server, denyAll]).walk('B', '10.96.0.50:80', toB)
-  expect([fate, back]).toEqual(['allowed', 'allowed'])
+  const { outcome, back, walk, backEnd, rows } = preparePath([server, denyAll]).walk('B', '10.96.0.50:80', toB)
+  expect([outcome, back]).toEqual(['allowed', 'allowed'])
   expect(walk.request.steps.at(-1)?.packet).toMatchObject({
     source: '169.254.42.1:43210',
     destination: '10.244.1.20:8080',
   })
   expect(rows('node-a').filter((row) => row.includes('LBLoopback'))).toHaveLength(2)
   expect(backEnd).toBe('10.96.0.50:80 → 10.244.1.20:43210')
-  expect(preparePath([server, denyAll]).walk('B', '10.96.0.50:80', toC).fate).toBe('133')
+  expect(preparePath([server, denyAll]).walk('B', '10.96.0.50:80', toC).outcome).toBe('133')
 })
 
 /** B that ends, and still serves. */
@@ -189,10 +190,10 @@ test('S10: a connection whose backend is gone gets another one', () => {
 
 test('S11: through a node port to a pod of the node policy sees the world, and its rule for clients denies it', () => {
   const denied = preparePath([nodePort, fromClient]).walk(client, '192.168.1.10:30080', { sourcePort: 50000, ...toB })
-  expect(denied.fate).toBe('133')
+  expect(denied.outcome).toBe('133')
   expect(denied.walk.request.verdict.because[0].sentence).toContain('from world (identity 2)')
   const allowed = preparePath([nodePort, fromWorld]).walk(client, '192.168.1.10:30080', { sourcePort: 50000, ...toB })
-  expect([allowed.fate, allowed.back]).toEqual(['allowed', 'allowed'])
+  expect([allowed.outcome, allowed.back]).toEqual(['allowed', 'allowed'])
   expect([allowed.end, allowed.backEnd]).toEqual([
     '198.51.100.7:50000 → 10.244.1.20:8080',
     '192.168.1.10:30080 → 198.51.100.7:50000',
@@ -204,7 +205,7 @@ test('S12: by SNAT and native routing the backend’s node sees a remote node, w
     sourcePort: 50000,
     ...toC,
   })
-  expect([found.fate, found.back]).toEqual(['allowed', 'allowed'])
+  expect([found.outcome, found.back]).toEqual(['allowed', 'allowed'])
   expect(found.end).toBe('192.168.1.10:50000 → 10.244.2.30:8080')
   expect(found.backEnd).toBe('192.168.1.10:30080 → 198.51.100.7:50000')
   expect(found.said('from remote-node (identity 6)')).toBeDefined()
@@ -212,19 +213,19 @@ test('S12: by SNAT and native routing the backend’s node sees a remote node, w
 
 test('S13: by SNAT through the tunnel it sees the world, which `cluster` does not hold', () => {
   const found = preparePath([nodePort, fromCluster]).walk(client, '192.168.1.10:30080', { sourcePort: 50000, ...toC })
-  expect(found.fate).toBe('133')
+  expect(found.outcome).toBe('133')
   expect(found.walk.request.verdict.because[0].sentence).toContain('from world')
   const open = preparePath([nodePort, fromWorld]).walk(client, '192.168.1.10:30080', { sourcePort: 50000, ...toC })
-  expect([open.fate, open.back, open.end]).toEqual(['allowed', 'allowed', '10.244.1.1:50000 → 10.244.2.30:8080'])
+  expect([open.outcome, open.back, open.end]).toEqual(['allowed', 'allowed', '10.244.1.1:50000 → 10.244.2.30:8080'])
   expect(open.backEnd).toBe('192.168.1.10:30080 → 198.51.100.7:50000')
 })
 
 test('S14: by DSR the backend sees the client, and answers it itself', () => {
   const config = { ...nativeConfig, 'bpf-lb-mode': 'dsr' }
   const asked = { sourcePort: 50000, ...toC }
-  expect(preparePath([nodePort, fromCluster], { config }).walk(client, '192.168.1.10:30080', asked).fate).toBe('133')
+  expect(preparePath([nodePort, fromCluster], { config }).walk(client, '192.168.1.10:30080', asked).outcome).toBe('133')
   const open = preparePath([nodePort, fromWorld], { config }).walk(client, '192.168.1.10:30080', asked)
-  expect([open.fate, open.back]).toEqual(['allowed', 'allowed'])
+  expect([open.outcome, open.back]).toEqual(['allowed', 'allowed'])
   expect([open.end, open.backEnd]).toEqual([
     '198.51.100.7:50000 → 10.244.2.30:8080',
     '192.168.1.10:30080 → 198.51.100.7:50000',
@@ -237,14 +238,14 @@ test('S14: by Geneve the address travels in an option, with a tunnel of Geneve t
   const config = { 'bpf-lb-mode': 'dsr', 'bpf-lb-dsr-dispatch': 'geneve', 'tunnel-protocol': 'geneve' }
   const asked = { sourcePort: 50000, ...toC }
   const open = preparePath([nodePort, fromWorld], { config }).walk(client, '192.168.1.10:30080', asked)
-  expect([open.fate, open.back, open.backEnd]).toEqual([
+  expect([open.outcome, open.back, open.backEnd]).toEqual([
     'allowed',
     'allowed',
     '192.168.1.10:30080 → 198.51.100.7:50000',
   ])
   const wrong = { 'bpf-lb-mode': 'dsr', 'bpf-lb-dsr-dispatch': 'geneve' }
   const refused = preparePath([nodePort, fromWorld], { config: wrong }).walk(client, '192.168.1.10:30080', asked)
-  expect(refused.fate).toBe('unknown')
+  expect(refused.outcome).toBe('unknown')
 })
 
 test('S15: hybrid sends TCP by DSR and UDP by SNAT', () => {
@@ -295,7 +296,7 @@ test('traffic policies: from outside only this node’s backends, or 158 where i
   })
   const { walk } = preparePath([local])
   expect(walk(client, '192.168.1.10:30080').walk.request.targets).toEqual([{ address: '10.244.1.20:8080', share: 1 }])
-  expect(walk(client, '192.168.1.20:30080').fate).toBe('158')
+  expect(walk(client, '192.168.1.20:30080').outcome).toBe('158')
   expect(walk('A', '192.168.1.10:30080').walk.request.targets).toHaveLength(2)
 })
 

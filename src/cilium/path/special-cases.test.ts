@@ -44,9 +44,9 @@ const server6 = service('business/server', {
 test('IPv6 alone: pods, Services, node ports and the internet, each with its answer', () => {
   const { walk } = preparePath([server6], { world: world6, config: config6 })
   const near = walk('A', '[fd00:96::50]:80', { backend: '[fd00:244:1::b]:8080' })
-  expect([near.fate, near.backEnd]).toEqual(['allowed', '[fd00:96::50]:80 → [fd00:244:1::a]:43210'])
+  expect([near.outcome, near.backEnd]).toEqual(['allowed', '[fd00:96::50]:80 → [fd00:244:1::a]:43210'])
   const far = walk('A', '[fd00:96::50]:80', { backend: '[fd00:244:2::c]:8080' })
-  expect([far.fate, far.back]).toEqual(['allowed', 'allowed'])
+  expect([far.outcome, far.back]).toEqual(['allowed', 'allowed'])
   expect(far.walk.request.steps.find(({ did }) => did === 'encapsulated')?.packet.wrappedIn).toBe(
     'VXLAN fd00:1::10 → [fd00:1::11]:8472',
   )
@@ -59,7 +59,7 @@ test('IPv6 alone: pods, Services, node ports and the internet, each with its ans
     'TCP IN [2001:4860:4860::8888]:443 -> [fd00:1::10]:43210 XLATE_DST [fd00:244:1::a]:43210 NeedsCT=0',
   )
   const inward = walk('2001:db8::7', '[fd00:1::10]:30080', { backend: '[fd00:244:2::c]:8080' })
-  expect([inward.fate, inward.back, inward.backEnd]).toEqual([
+  expect([inward.outcome, inward.back, inward.backEnd]).toEqual([
     'allowed',
     'allowed',
     '[fd00:1::10]:30080 → [2001:db8::7]:43210',
@@ -72,7 +72,7 @@ test('IPv6: a pod reaches itself through a Service from 1.19 on, and before it a
   for (const version of ['1.16', '1.17', '1.18'] as const) {
     const { walk } = preparePath([server6], { world: world6, config: config6, version })
     const found = walk('B', '[fd00:96::50]:80', { backend: '[fd00:244:1::b]:8080' })
-    expect([found.fate, found.walk.request.verdict.because[0]]).toEqual([
+    expect([found.outcome, found.walk.request.verdict.because[0]]).toEqual([
       'dropped',
       {
         code: 'cilium.answers-itself',
@@ -88,7 +88,7 @@ test('IPv6: a pod reaches itself through a Service from 1.19 on, and before it a
       { backend: '[fd00:244:1::b]:8080' },
     )
   const found = newer({})
-  expect([found.fate, found.back, found.backEnd]).toEqual([
+  expect([found.outcome, found.back, found.backEnd]).toEqual([
     'allowed',
     'allowed',
     '[fd00:96::50]:80 → [fd00:244:1::b]:43210',
@@ -111,7 +111,7 @@ const server = service('business/server', {
 test('a process of the host is balanced at its socket, and reaches pods of other nodes from the router’s address', () => {
   const found = preparePath([server]).walk('node-a', '10.96.0.50:80', { backend: '10.244.2.30:8080' })
   expect(found.walk.request.steps[0]?.at.hook).toBe('cgroup/connect4')
-  expect([found.fate, found.back, found.end]).toEqual(['allowed', 'allowed', '10.244.1.1:43210 → 10.244.2.30:8080'])
+  expect([found.outcome, found.back, found.end]).toEqual(['allowed', 'allowed', '10.244.1.1:43210 → 10.244.2.30:8080'])
 })
 
 test('at a socket another node’s node port is translated here; per packet it goes to that node', () => {
@@ -123,7 +123,7 @@ test('at a socket another node’s node port is translated here; per packet it g
   ])
   const there = preparePath([server]).walk('A', '192.168.1.11:30080', { backend: '10.244.1.20:8080' })
   expect(there.walk.request.steps.map(({ at }) => at.node)).toContain('node-b')
-  expect([there.fate, there.back]).toEqual(['allowed', 'allowed'])
+  expect([there.outcome, there.back]).toEqual(['allowed', 'allowed'])
   expect(there.backEnd).toBe('192.168.1.11:30080 → 10.244.1.10:43210')
 })
 
@@ -136,17 +136,20 @@ test('an external address of another host is not taken over at a socket', () => 
 test('without kube-proxy replacement node ports are not Cilium’s', () => {
   const { walk } = preparePath([server], { config: { 'kube-proxy-replacement': 'false' } })
   const found = walk('198.51.100.7', '192.168.1.10:30080')
-  expect([found.fate, found.said('found the Service')]).toEqual(['unknown', undefined])
+  expect([found.outcome, found.said('found the Service')]).toEqual(['unknown', undefined])
   expect(found.points.at(-1)).toBe('to-host')
   expect(walk('A', '10.96.0.50:80').said('found the Service')).toBeDefined()
 })
 
 test('P36: an established connection is asked about policy all the same', () => {
   const state = newState('1.18')
-  expect(preparePath([]).walk('A', 'B:8080', {}, state).fate).toBe('allowed')
+  expect(preparePath([]).walk('A', 'B:8080', {}, state).outcome).toBe('allowed')
   const closed = cnp('business/server', { endpointSelector: { matchLabels: { app: 'server' } }, ingress: [{}] })
   const later = preparePath([closed]).walk('A', 'B:8080', {}, state)
-  expect([later.fate, later.said('the connection is known')]).toEqual(['133', expect.stringContaining('ESTABLISHED')])
+  expect([later.outcome, later.said('the connection is known')]).toEqual([
+    '133',
+    expect.stringContaining('ESTABLISHED'),
+  ])
 })
 
 test('a connection that closes begins anew', () => {
@@ -167,16 +170,19 @@ test('P19: an error of ICMP about a known connection passes as RELATED, and frag
   preparePath([]).walk('A', 'B:8080', {}, state)
   const { walk } = preparePath([closed])
   const related = walk('B', 'A', { protocol: 'ICMP', icmpType: 11 }, state)
-  expect([related.fate, related.said('RELATED')]).toEqual(['allowed', expect.stringContaining('RELATED')])
-  expect(walk('B', 'A', { protocol: 'ICMP', icmpType: 11 }).fate).toBe('133')
-  expect(walk('A', 'B', { protocol: 'ICMP', icmpType: 3 }).fate).toBe('allowed')
+  expect([related.outcome, related.said('RELATED')]).toEqual(['allowed', expect.stringContaining('RELATED')])
+  expect(walk('B', 'A', { protocol: 'ICMP', icmpType: 11 }).outcome).toBe('133')
+  expect(walk('A', 'B', { protocol: 'ICMP', icmpType: 3 }).outcome).toBe('allowed')
 })
 
 test('with the host firewall the node’s own policy judges what is for it', () => {
   const host = ccnp('host', { nodeSelector: {}, ingress: [{ fromEntities: ['remote-node'] }] })
   const { walk } = preparePath([host], { config: { 'enable-host-firewall': 'true' } })
-  expect([walk('198.51.100.7', '192.168.1.10:22').fate, walk('node-b', 'node-a:22').fate]).toEqual(['133', 'allowed'])
-  expect(preparePath([host]).walk('198.51.100.7', '192.168.1.10:22').fate).toBe('allowed')
+  expect([walk('198.51.100.7', '192.168.1.10:22').outcome, walk('node-b', 'node-a:22').outcome]).toEqual([
+    '133',
+    'allowed',
+  ])
+  expect(preparePath([host]).walk('198.51.100.7', '192.168.1.10:22').outcome).toBe('allowed')
 })
 
 test('P38: where peers must authenticate the answer is unknown until they have', () => {
@@ -185,7 +191,7 @@ test('P38: where peers must authenticate the answer is unknown until they have',
     ingress: [{ fromEndpoints: [{ matchLabels: { app: 'client' } }], authentication: { mode: 'required' } }],
   })
   const found = preparePath([auth]).walk('A', 'B:8080')
-  expect([found.fate, found.walk.request.verdict.because[0].code]).toEqual(['unknown', 'cilium.authenticates'])
+  expect([found.outcome, found.walk.request.verdict.because[0].code]).toEqual(['unknown', 'cilium.authenticates'])
 })
 
 test('what comes from an address that nobody can have is a martian to the kernel that gets it', () => {
@@ -193,7 +199,7 @@ test('what comes from an address that nobody can have is a martian to the kernel
   for (const source of ['0.0.0.0', '0.1.2.3', '127.0.0.1', '224.0.0.1', '255.255.255.255']) {
     for (const target of ['B:8080', 'node-a:22']) {
       const found = walk(source, target, { entryNode: 'node-a' })
-      expect([source, target, found.fate, found.walk.request.verdict.because[0].code]).toEqual([
+      expect([source, target, found.outcome, found.walk.request.verdict.because[0].code]).toEqual([
         source,
         target,
         'dropped',
@@ -201,12 +207,12 @@ test('what comes from an address that nobody can have is a martian to the kernel
       ])
     }
   }
-  expect(walk('1.2.3.4', 'B:8080').fate).toBe('allowed')
+  expect(walk('1.2.3.4', 'B:8080').outcome).toBe('allowed')
 })
 
 test('without CiliumNodes a router has its range’s first free address, by which nodes reach pods of others and are answered', () => {
   const ranges: Readonly<Record<string, string>> = { 'node-a': '10.244.1.0/24', 'node-b': '10.244.2.0/24' }
-  const world = pathWorld
+  const context = pathWorld
     .filter(({ kind }) => kind !== 'CiliumNode')
     .map((one) => {
       const range = ranges[String((one.metadata as Raw).name)]
@@ -218,16 +224,20 @@ test('without CiliumNodes a router has its range’s first free address, by whic
     ingress: [{ fromEntities: ['remote-node'] }],
   })
   for (const version of ['1.17', '1.18'] as const) {
-    const { walk } = preparePath([first, nodesOnly], { world, version })
+    const { walk } = preparePath([first, nodesOnly], { world: context, version })
     const found = walk('node-a', 'C:8080')
-    expect([found.fate, found.back, found.end]).toEqual(['allowed', 'allowed', '10.244.1.2:43210 → 10.244.2.30:8080'])
+    expect([found.outcome, found.back, found.end]).toEqual([
+      'allowed',
+      'allowed',
+      '10.244.1.2:43210 → 10.244.2.30:8080',
+    ])
     expect(found.said('no CiliumNode lists the router IP')).toBeDefined()
     const through = walk('198.51.100.7', '192.168.1.10:22')
-    expect(through.fate).toBe('allowed')
+    expect(through.outcome).toBe('allowed')
   }
-  const { walk } = preparePath([first, server], { world })
+  const { walk } = preparePath([first, server], { world: context })
   const found = walk('198.51.100.7', '192.168.1.10:30080', { backend: '10.244.2.30:8080' })
-  expect([found.fate, found.back, found.end]).toEqual(['allowed', 'allowed', '10.244.1.2:43210 → 10.244.2.30:8080'])
+  expect([found.outcome, found.back, found.end]).toEqual(['allowed', 'allowed', '10.244.1.2:43210 → 10.244.2.30:8080'])
 })
 
 test('a backend on the host’s network is reached with the node’s own address', () => {
@@ -236,10 +246,14 @@ test('a backend on the host’s network is reached with the node’s own address
     { app: 'server', ver: 'v2' },
     { ip: '192.168.1.11', nodeName: 'node-b', hostNetwork: true },
   )
-  const world = pathWorld.filter(({ kind, metadata }) => !(kind === 'Pod' && (metadata as Raw).name === 'c'))
-  const { walk } = preparePath([server, onHost], { world })
+  const context = pathWorld.filter(({ kind, metadata }) => !(kind === 'Pod' && (metadata as Raw).name === 'c'))
+  const { walk } = preparePath([server, onHost], { world: context })
   const found = walk('198.51.100.7', '192.168.1.10:30080', { backend: '192.168.1.11:8080' })
-  expect([found.fate, found.back, found.end]).toEqual(['allowed', 'allowed', '192.168.1.10:43210 → 192.168.1.11:8080'])
+  expect([found.outcome, found.back, found.end]).toEqual([
+    'allowed',
+    'allowed',
+    '192.168.1.10:43210 → 192.168.1.11:8080',
+  ])
 })
 
 test('settings with which the agent does not start are told', () => {
@@ -284,11 +298,11 @@ test('what a pod sends to itself stays in it, and no policy is asked: its own ad
   const { walk } = preparePath([server, denyAll], { config: { 'bpf-lb-sock-hostns-only': 'false' } })
   for (const target of ['10.244.1.20:8080', '127.0.0.1:8080', '0.0.0.0:8080']) {
     const found = walk('B', target)
-    expect([target, found.fate, found.back, found.points]).toEqual([target, 'allowed', 'allowed', []])
+    expect([target, found.outcome, found.back, found.points]).toEqual([target, 'allowed', 'allowed', []])
     expect(found.walk.request.verdict.because[0].code).toBe('cilium.kept-in-pod')
   }
   const itself = walk('B', '10.96.0.50:80', { backend: '10.244.1.20:8080' })
-  expect([itself.fate, itself.back, itself.points]).toEqual(['allowed', 'allowed', []])
+  expect([itself.outcome, itself.back, itself.points]).toEqual(['allowed', 'allowed', []])
   expect(itself.walk.reply?.steps.at(-1)?.did).toBe('reported the frontend')
   expect(itself.walk.request.verdict.because.map(({ code }) => code)).toContain('cilium.other-backend')
 })
@@ -296,7 +310,7 @@ test('what a pod sends to itself stays in it, and no policy is asked: its own ad
 test('a process of the host reaches its own loopback, and what is for many receivers is in no map', () => {
   const { walk } = preparePath([])
   const own = walk('node-a', '127.0.0.1:10248')
-  expect([own.fate, own.back, own.walk.request.steps.map(({ at }) => at.hook)]).toEqual([
+  expect([own.outcome, own.back, own.walk.request.steps.map(({ at }) => at.hook)]).toEqual([
     'allowed',
     'allowed',
     ['cgroup/connect4', 'loopback'],
@@ -304,7 +318,7 @@ test('a process of the host reaches its own loopback, and what is for many recei
   for (const target of ['224.0.0.251:5353', '255.255.255.255:67']) {
     for (const source of ['A', 'node-a', '198.51.100.7']) {
       const found = walk(source, target, { protocol: 'UDP' })
-      expect([found.fate, found.walk.request.verdict.because[0].code]).toEqual(['unknown', 'cilium.many-receivers'])
+      expect([found.outcome, found.walk.request.verdict.because[0].code]).toEqual(['unknown', 'cilium.many-receivers'])
     }
   }
 })
@@ -334,9 +348,9 @@ test.each(Object.entries(modes))('%s: every client is answered from where it sen
           const found = walk(source, target, { backend })
           const title = `${version} ${source} to ${target}, ${backend}`
           const isOwn = found.walk.request.verdict.because[0].code === 'cilium.martian'
-          if (source === '198.51.100.7' && target.startsWith('10.96')) expect(found.fate, title).toBe(refused)
+          if (source === '198.51.100.7' && target.startsWith('10.96')) expect(found.outcome, title).toBe(refused)
           else if (!isOwn) {
-            expect([found.fate, found.back], title).toEqual(['allowed', 'allowed'])
+            expect([found.outcome, found.back], title).toEqual(['allowed', 'allowed'])
             expect(found.backEnd.split(' ')[0], title).toBe(target)
             count++
           }
@@ -350,7 +364,7 @@ test.each(Object.entries(modes))('%s: every client is answered from where it sen
 test('P27: with policy-audit-mode what policy would drop goes on, and is told', () => {
   const closed = cnp('business/server', { endpointSelector: { matchLabels: { app: 'server' } }, ingress: [{}] })
   const found = preparePath([closed], { config: { 'policy-audit-mode': 'true' } }).walk('A', 'B:8080')
-  expect([found.fate, found.said('verdict AUDIT')]).toEqual(['allowed', expect.stringContaining('audit')])
+  expect([found.outcome, found.said('verdict AUDIT')]).toEqual(['allowed', expect.stringContaining('audit')])
 })
 
 test('what the proxy sends on at egress is judged at the other end, and the answer comes through the proxy', () => {
@@ -363,12 +377,12 @@ test('what the proxy sends on at egress is judged at the other end, and the answ
   const { walk } = preparePath([egress])
   for (const target of ['B:8080', 'C:8080']) {
     const found = walk('A', target)
-    expect([found.fate, found.back], target).toEqual(['allowed', 'allowed'])
+    expect([found.outcome, found.back], target).toEqual(['allowed', 'allowed'])
     expect(found.points.slice(0, 3), target).toEqual(['from-endpoint', 'to-proxy', 'from-proxy'])
     expect(
       found.walk.reply?.steps.some(({ did }) => did === 'forwarded the reply'),
       target,
     ).toBe(true)
   }
-  expect(preparePath([egress, denied]).walk('A', 'C:8080').fate).toBe('133')
+  expect(preparePath([egress, denied]).walk('A', 'C:8080').outcome).toBe('133')
 })

@@ -7,7 +7,7 @@ import { mapNameOf } from '#cilium/maps/parse/parse-dump'
 import { getBe16, getIp, getU16, getU32 } from '#cilium/maps/parse/read-bytes'
 import { putBe16, putIp } from '#cilium/maps/struct-bytes'
 import { protocolNumbers } from '#cilium/policy/map/policy-entry'
-import type { WalkProtocol } from '#model/path'
+import type { PathProtocol } from '#model/path'
 import { type CtRow, ctFlags, type NatRow } from './state-rows'
 
 const flagBits = { in: 1, related: 2, service: 4 } as const
@@ -91,7 +91,7 @@ export function readNatBytes({ key, value }: Bytes): NatRow | undefined {
   }
 }
 
-const protocols: ReadonlyMap<number, WalkProtocol> = new Map(
+const protocols: ReadonlyMap<number, PathProtocol> = new Map(
   (['TCP', 'UDP', 'SCTP', 'ICMP', 'ICMPv6'] as const).map((name) => [protocolNumbers[name], name]),
 )
 

@@ -1,13 +1,13 @@
 /** Rows that traffic leaves on a node, whichever way they are told. Mirrors bpf/lib/conntrack.h and bpf/lib/nat.h, Cilium 1.16 to 1.19. */
 import type { Family, Ip } from '#base/ip'
-import type { WalkProtocol } from '#model/path'
-import type { NewEnd } from './packet'
+import type { PathProtocol } from '#model/path'
+import type { NewAddress } from './packet'
 
 export type Direction = 'OUT' | 'IN'
 
 /** Addresses and ports as the dump prints them: of the connection's first packet. */
 export type StateTuple = {
-  readonly protocol: WalkProtocol
+  readonly protocol: PathProtocol
   readonly source: Ip
   readonly sourcePort: number
   readonly destination: Ip
@@ -36,12 +36,12 @@ export type CtRow = StateTuple & {
   /** Of services. */
   readonly backendId?: number
   /** What the client sent to, where the backend answers it directly. */
-  readonly nat?: NewEnd
+  readonly nat?: NewAddress
 }
 
 export type NatRow = StateTuple & {
   readonly direction: Direction
-  readonly to: NewEnd
+  readonly to: NewAddress
   readonly needsCt: boolean
 }
 

@@ -4,7 +4,7 @@ import { compareText } from '#base/text'
 import { printHex } from '#cilium/maps/struct-bytes'
 import { type CiliumVersion, supports } from '#model/cilium-version'
 import type { MapLookup, StateRow } from '#model/path'
-import { type FlowPacket, isError, isIcmp, type NewEnd } from './packet'
+import { type FlowPacket, isError, isIcmp, type NewAddress } from './packet'
 import { ctKeyBytes, natKeyBytes } from './state-bytes'
 import {
   type AffinityRow,
@@ -23,7 +23,7 @@ export type NodeState = {
   readonly affinity: Map<string, AffinityRow>
   readonly sockets: Map<string, SocketRow>
   /** What the kernel's own masquerading remembers: of an answer's addresses, where it goes back to. */
-  readonly kernel: Map<string, NewEnd>
+  readonly kernel: Map<string, NewAddress>
 }
 
 export type CiliumState = {
@@ -163,10 +163,10 @@ function socketText({ backend, frontend, revNat }: SocketRow): string {
 
 export type CtResult = 'NEW' | 'ESTABLISHED' | 'REPLY' | 'RELATED'
 
-export type CtAnswer = { readonly result: CtResult; readonly row?: CtRow; readonly lookups: readonly MapLookup[] }
+export type CtLookup = { readonly result: CtResult; readonly row?: CtRow; readonly lookups: readonly MapLookup[] }
 
 /** The reverse tuple first, then its own; a SYN on a row that closes begins anew. */
-export function lookUpCt({ ct }: NodeState, packet: FlowPacket, direction: 'egress' | 'ingress'): CtAnswer {
+export function lookUpCt({ ct }: NodeState, packet: FlowPacket, direction: 'egress' | 'ingress'): CtLookup {
   const isRelated = isError(packet)
   const own: Direction = direction === 'egress' ? 'OUT' : 'IN'
   const other: Direction = direction === 'egress' ? 'IN' : 'OUT'
@@ -234,7 +234,7 @@ export type NewCt = {
   readonly revNat?: number
   readonly sourceIdentity: number
   readonly backendId?: number
-  readonly nat?: NewEnd
+  readonly nat?: NewAddress
 }
 
 /** Its ICMP twin stands beside it, so that errors about the connection find it. */
@@ -286,7 +286,7 @@ export function nodePortRow({ ct }: NodeState, packet: FlowPacket): CtRow | unde
   return row !== undefined && (row.flags & (ctFlags.nodePort | ctFlags.dsr)) !== 0 ? row : undefined
 }
 
-export function ctSentence({ result }: CtAnswer): string {
+export function describeCt({ result }: CtLookup): string {
   switch (result) {
     case 'NEW':
       return 'no conntrack entry matches in either direction'

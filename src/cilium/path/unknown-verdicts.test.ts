@@ -16,7 +16,7 @@ const byName = (egress: readonly object[]) =>
 test('where the proxy sees answers of DNS, a packet to an address outside is unknown at the name’s port alone', () => {
   const { walk } = preparePath([byName([toApi, dnsRule])])
   const perhaps = walk('A', '93.184.216.34:443')
-  expect([perhaps.fate, perhaps.walk.request.verdict.because[0]]).toEqual([
+  expect([perhaps.outcome, perhaps.walk.request.verdict.because[0]]).toEqual([
     'unknown',
     {
       code: 'cilium.open-rule',
@@ -24,15 +24,15 @@ test('where the proxy sees answers of DNS, a packet to an address outside is unk
         'CiliumNetworkPolicy business/names spec.egress[0] decides here: resolving its DNS names requires the FQDN cache, which is not in the input',
     },
   ])
-  expect(walk('A', '93.184.216.34:80').fate).toBe('133')
-  expect(walk('A', '10.244.2.30:443').fate).toBe('133')
+  expect(walk('A', '93.184.216.34:80').outcome).toBe('133')
+  expect(walk('A', '10.244.2.30:443').outcome).toBe('133')
   expect(perhaps.walk.findings.map(({ code }) => code)).toContain('maps.policy-open')
 })
 
 test('without a rule for DNS no name is learned, and where all is allowed a name changes nothing', () => {
-  expect(preparePath([byName([toApi])]).walk('A', '93.184.216.34:443').fate).toBe('133')
+  expect(preparePath([byName([toApi])]).walk('A', '93.184.216.34:443').outcome).toBe('133')
   const open = preparePath([byName([toApi, dnsRule, { toEntities: ['world'] }])])
-  expect(open.walk('A', '93.184.216.34:443').fate).toBe('allowed')
+  expect(open.walk('A', '93.184.216.34:443').outcome).toBe('allowed')
 })
 
 const server = service('business/server', {
@@ -48,11 +48,11 @@ test('where kube-proxy is not replaced its rules decide, and what they do is unk
     ['node-a', '10.96.0.50:80'],
   ] as const
   for (const [source, target] of asked) {
-    const { fate, walk: found } = walk(source, target)
-    expect([fate, found.request.verdict.because[0].code], target).toEqual(['unknown', 'cilium.kube-proxy'])
+    const { outcome, walk: found } = walk(source, target)
+    expect([outcome, found.request.verdict.because[0].code], target).toEqual(['unknown', 'cilium.kube-proxy'])
   }
-  expect(walk('A', '10.96.0.50:80').fate).toBe('allowed')
-  expect(walk('A', '192.168.1.10:22').fate).toBe('allowed')
+  expect(walk('A', '10.96.0.50:80').outcome).toBe('allowed')
+  expect(walk('A', '192.168.1.10:22').outcome).toBe('allowed')
 })
 
 test('S4: to a port that the ClusterIP does not have a packet goes on, and nobody is known to answer', () => {
@@ -67,12 +67,12 @@ test('a hostPort leads to its pod, and without kube-proxy replacement to rules t
   const one = pod('business/h', { app: 'h' }, { ip: '10.244.1.40', nodeName: 'node-a' })
   const containers = [{ name: 'main', image: 'h', ports: [{ containerPort: 80, hostPort: 8088 }] }]
   const held = { ...one, spec: { ...(one.spec as object), containers } }
-  const fates = ['true', 'false'].map((word) => {
+  const outcomes = ['true', 'false'].map((word) => {
     const { walk } = preparePath([held], { config: { 'kube-proxy-replacement': word } })
-    const { fate, walk: found } = walk('198.51.100.7', '192.168.1.10:8088')
-    return [fate, found.request.verdict.because[0].code]
+    const { outcome, walk: found } = walk('198.51.100.7', '192.168.1.10:8088')
+    return [outcome, found.request.verdict.because[0].code]
   })
-  expect(fates).toEqual([
+  expect(outcomes).toEqual([
     ['allowed', 'cilium.delivered'],
     ['unknown', 'cilium.host-port'],
   ])

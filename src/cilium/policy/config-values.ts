@@ -56,12 +56,12 @@ const flags = [
   'policy-audit-mode',
 ]
 
-export type BadWord = { readonly key: string; readonly message: string }
+export type InvalidValue = { readonly key: string; readonly message: string }
 
 /** An empty value is as good as none. */
-export function badWords(data: Readonly<Record<string, string>>): readonly BadWord[] {
+export function invalidValues(data: Readonly<Record<string, string>>): readonly InvalidValue[] {
   const given = (key: string): string | undefined => (data[key] === '' ? undefined : data[key])
-  const bad: BadWord[] = []
+  const bad: InvalidValue[] = []
   for (const [key, words] of Object.entries(choices)) {
     const text = given(key)
     if (text !== undefined && !words.includes(text))

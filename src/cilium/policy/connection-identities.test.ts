@@ -11,7 +11,7 @@ const server = { endpointSelector: { matchLabels: { app: 'server' } } }
 
 function numberOf(objects: readonly Raw[], name: string, options = {}): number {
   const asked = askCilium(objects, options)
-  const of = classOf(asked.world, asked.party(name))
+  const of = classOf(asked.world, asked.endpoint(name))
   return identitiesOf(asked.semantics.identities, of, 'apart')[0]?.number ?? -1
 }
 
@@ -56,7 +56,7 @@ describe('numbers', () => {
     const labelsOf = (labels: Raw): readonly (readonly string[])[] => {
       const asked = askCilium([namespace('x', labels), pod('x/one', { app: 'web' }), pod('x/two', { app: 'db' })])
       return ['x/one', 'x/two'].map((name) => {
-        const [identity] = identitiesOf(asked.semantics.identities, classOf(asked.world, asked.party(name)), 'apart')
+        const [identity] = identitiesOf(asked.semantics.identities, classOf(asked.world, asked.endpoint(name)), 'apart')
         return (identity?.labels.labels ?? []).map(({ key, value }) => `${key}=${value}`)
       })
     }

@@ -9,12 +9,12 @@ import type { CiliumCompilation } from '#cilium/policy/compile/compile-cilium'
 import type { Cluster } from '#model/cluster'
 import { keyOf } from '#model/meta'
 import { type ClusterNode, nodeIps } from '#model/node'
-import type { Nearness, Party, PartyClass } from '#policy/evaluate/endpoint'
+import type { Endpoint, EndpointClass, Locality } from '#policy/evaluate/endpoint'
 import { type CiliumIdentities, ciliumIdentities, labelsOfPod, type PeerIdentity } from './peer-identities'
 
 export type IdentityContext = CiliumIdentities & {
   /** What was worked out before, by nearness. */
-  readonly memory: WeakMap<PartyClass, Map<Nearness, readonly PeerIdentity[]>>
+  readonly memory: WeakMap<EndpointClass, Map<Locality, readonly PeerIdentity[]>>
 }
 
 export function identityContext(cluster: Cluster, compilation: CiliumCompilation): IdentityContext {
@@ -22,38 +22,46 @@ export function identityContext(cluster: Cluster, compilation: CiliumCompilation
 }
 
 /** Several where the party stands for several, or where nobody can tell which one it is. */
-export function identitiesOf(context: IdentityContext, party: PartyClass, nearness: Nearness): readonly PeerIdentity[] {
-  const known = context.memory.get(party) ?? new Map<Nearness, readonly PeerIdentity[]>()
-  context.memory.set(party, known)
-  const found = known.get(nearness) ?? findIdentities(context, party, nearness)
-  known.set(nearness, found)
+export function identitiesOf(
+  context: IdentityContext,
+  endpoint: EndpointClass,
+  locality: Locality,
+): readonly PeerIdentity[] {
+  const known = context.memory.get(endpoint) ?? new Map<Locality, readonly PeerIdentity[]>()
+  context.memory.set(endpoint, known)
+  const found = known.get(locality) ?? findIdentities(context, endpoint, locality)
+  known.set(locality, found)
   return found
 }
 
-function findIdentities(context: IdentityContext, party: PartyClass, nearness: Nearness): readonly PeerIdentity[] {
-  switch (party.kind) {
+function findIdentities(
+  context: IdentityContext,
+  endpoint: EndpointClass,
+  locality: Locality,
+): readonly PeerIdentity[] {
+  switch (endpoint.kind) {
     case 'pod':
-      return party.party.kind === 'pod' ? [podIdentity(context, party.party)] : []
+      return endpoint.endpoint.kind === 'pod' ? [podIdentity(context, endpoint.endpoint)] : []
     case 'node':
-      return nodeIdentities(context, nodeOfParty(context, party.party), party.ip, nearness)
+      return nodeIdentities(context, nodeOfEndpoint(context, endpoint.endpoint), endpoint.ip, locality)
     case 'address':
-      return party.ip === undefined ? [] : addressIdentities(context, party.ip)
+      return endpoint.ip === undefined ? [] : addressIdentities(context, endpoint.ip)
     case 'entity':
-      return party.party.kind === 'entity' ? entityIdentities(context, party.party.name) : []
+      return endpoint.endpoint.kind === 'entity' ? entityIdentities(context, endpoint.endpoint.name) : []
     default:
-      return party.kind satisfies never
+      return endpoint.kind satisfies never
   }
 }
 
 /** A pod whose labels Cilium does not know yet has `init`; one that does not exist yet has a number of nobody. */
-function podIdentity(context: IdentityContext, party: Extract<Party, { kind: 'pod' }>): PeerIdentity {
+function podIdentity(context: IdentityContext, endpoint: Extract<Endpoint, { kind: 'pod' }>): PeerIdentity {
   const { cluster, table } = context
-  const given = cluster.ciliumEndpoints.get(keyOf(party.pod.meta))?.identity
+  const given = cluster.ciliumEndpoints.get(keyOf(endpoint.pod.meta))?.identity
   const reserved = reservedNames[given ?? -1]
   if (reserved !== undefined && reserved !== 'unknown') return reservedPeer(reserved)
-  const labels = labelsOfPod(context, party.pod, party.namespaceLabels)
+  const labels = labelsOfPod(context, endpoint.pod, endpoint.namespaceLabels)
   const number = table.get(printLabelSet(labels))?.number ?? lastClusterNumber
-  return { number, labels, names: [], title: `identity ${number} of ${keyOf(party.pod.meta)}` }
+  return { number, labels, names: [], title: `identity ${number} of ${keyOf(endpoint.pod.meta)}` }
 }
 
 function reservedPeer(name: ReservedName, added: readonly Label[] = []): PeerIdentity {
@@ -61,16 +69,18 @@ function reservedPeer(name: ReservedName, added: readonly Label[] = []): PeerIde
   return { number, labels: labelSet([...labels.labels, ...added]), names: [], title: `identity ${number} (${name})` }
 }
 
-function nodeOfParty({ cluster }: IdentityContext, party: Party): ClusterNode | undefined {
-  if (party.kind === 'node') return party.node
-  return party.kind === 'pod' && party.pod.nodeName !== undefined ? cluster.nodes.get(party.pod.nodeName) : undefined
+function nodeOfEndpoint({ cluster }: IdentityContext, endpoint: Endpoint): ClusterNode | undefined {
+  if (endpoint.kind === 'node') return endpoint.node
+  return endpoint.kind === 'pod' && endpoint.pod.nodeName !== undefined
+    ? cluster.nodes.get(endpoint.pod.nodeName)
+    : undefined
 }
 
 function nodeIdentities(
   context: IdentityContext,
   node: ClusterNode | undefined,
   ip: Ip | undefined,
-  nearness: Nearness,
+  locality: Locality,
 ): readonly PeerIdentity[] {
   const addresses = [...(node === undefined ? [] : nodeIps(node)), ...(ip === undefined ? [] : [printIp(ip)])]
   const isApiServer = addresses.some((address) => context.apiServers.has(address))
@@ -81,8 +91,8 @@ function nodeIdentities(
     ip,
     isApiServer: ip === undefined ? isApiServer : context.apiServers.has(printIp(ip)),
   })
-  if (nearness === 'same-node') return [host]
-  return nearness === 'perhaps-same-node' ? [host, remote] : [remote]
+  if (locality === 'same-node') return [host]
+  return locality === 'perhaps-same-node' ? [host, remote] : [remote]
 }
 
 type NodeFacts = { readonly node: ClusterNode | undefined; readonly ip: Ip | undefined; readonly isApiServer: boolean }

@@ -3,6 +3,6 @@
 export type CiliumTracking = 'NEW' | 'ESTABLISHED' | 'REPLY' | 'RELATED'
 
 /** Established ones are asked anew each time, so that a change of policy cuts them; replies never are. */
-export function asksPolicy(tracking: CiliumTracking): boolean {
+export function needsPolicyLookup(tracking: CiliumTracking): boolean {
   return tracking === 'NEW' || tracking === 'ESTABLISHED'
 }

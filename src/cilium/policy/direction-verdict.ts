@@ -1,20 +1,20 @@
 /** One direction between a subject and one identity: its policy map, and what the datapath makes of a packet there. */
 
-import { type SubjectRules, type WantedRule, wantedEntries, wantedRules } from '#cilium/policy/map/desired-entries'
+import { type DesiredRule, desiredEntries, desiredRules, type SubjectRules } from '#cilium/policy/map/desired-entries'
 import { protocolNumbers } from '#cilium/policy/map/policy-entry'
 import { lookUpPolicy, type PolicyLookup, packetKey } from '#cilium/policy/map/policy-lookup'
 import { buildPolicyMap, type PolicyMap } from '#cilium/policy/map/policy-map'
 import { hasPorts } from '#policy/evaluate/port-match'
 import type { Decision } from '#policy/evaluate/result'
-import type { LanePoint } from '#policy/evaluate/semantics'
+import type { ConnectionPoint } from '#policy/evaluate/semantics'
 import type { DropNumber } from './drop-reasons'
 import type { PeerIdentity } from './peer-identities'
 
 /** `open` counts every rule that may allow and no deny that may deny, `closed` the other way round; one map when they agree. */
-export type CiliumCase = {
+export type CiliumDirection = {
   readonly subject: SubjectRules
   readonly peer: PeerIdentity
-  readonly rules: readonly WantedRule[]
+  readonly rules: readonly DesiredRule[]
   /** Built when they are first asked for. */
   readonly maps: () => CaseMaps
 }
@@ -22,7 +22,7 @@ export type CiliumCase = {
 type CaseMaps = { readonly open: PolicyMap; readonly closed: PolicyMap }
 
 /** What happens to a packet by one map: `drop` is the reason's number. */
-export type CiliumFate =
+export type CiliumOutcome =
   | { readonly kind: 'allowed'; readonly lookup?: PolicyLookup; readonly why?: CiliumExemption }
   | { readonly kind: 'dropped'; readonly drop: DropNumber; readonly lookup?: PolicyLookup }
   /** Whether it passes depends on the code of ICMP, which is not told. */
@@ -33,8 +33,8 @@ export type CiliumFate =
 /** Why policy is not asked, or not obeyed. */
 export type CiliumExemption = 'fragmentation-needed' | 'audit'
 
-export function caseOf(subject: SubjectRules, peer: PeerIdentity): CiliumCase {
-  const rules = wantedRules(subject, peer)
+export function directionOf(subject: SubjectRules, peer: PeerIdentity): CiliumDirection {
+  const rules = desiredRules(subject, peer)
   let built: CaseMaps | undefined
   const maps = (): CaseMaps => {
     built ??= buildMaps(subject, rules)
@@ -43,45 +43,50 @@ export function caseOf(subject: SubjectRules, peer: PeerIdentity): CiliumCase {
   return { subject, peer, rules, maps }
 }
 
-function buildMaps(subject: SubjectRules, rules: readonly WantedRule[]): CaseMaps {
+function buildMaps(subject: SubjectRules, rules: readonly DesiredRule[]): CaseMaps {
   const { version } = subject.settings
   const mapOf = (isOpen: boolean): PolicyMap =>
     buildPolicyMap(
-      wantedEntries(subject, rules, ({ rule, match }) => match === 'yes' || (rule.action === 'allow') === isOpen),
+      desiredEntries(subject, rules, ({ rule, match }) => match === 'yes' || (rule.action === 'allow') === isOpen),
       version,
     )
   const open = mapOf(true)
   return { open, closed: rules.every(({ match }) => match === 'yes') ? open : mapOf(false) }
 }
 
-export function decideCase(one: CiliumCase, at: LanePoint): Decision {
+export function decideDirection(one: CiliumDirection, at: ConnectionPoint): Decision {
   const maps = one.maps()
-  const open = decisionOf(fateBy(maps.open, one, at))
+  const open = decisionOf(outcomeOfEntry(maps.open, one, at))
   if (maps.open === maps.closed) return open
-  return open === decisionOf(fateBy(maps.closed, one, at)) ? open : 'unknown'
+  return open === decisionOf(outcomeOfEntry(maps.closed, one, at)) ? open : 'unknown'
 }
 
-export function decisionOf(fate: CiliumFate): Decision {
-  if (fate.kind === 'allowed') return 'allowed'
-  return fate.kind === 'dropped' ? 'denied' : 'unknown'
+export function decisionOf(outcome: CiliumOutcome): Decision {
+  if (outcome.kind === 'allowed') return 'allowed'
+  return outcome.kind === 'dropped' ? 'denied' : 'unknown'
 }
 
-export function fateBy(map: PolicyMap, one: CiliumCase, at: LanePoint): CiliumFate {
+export function outcomeOfEntry(map: PolicyMap, one: CiliumDirection, at: ConnectionPoint): CiliumOutcome {
   const { settings, direction, isOnNode } = one.subject
   if (at.protocol === 'UDP' && direction === 'egress' && isOnNode && at.port === settings.tunnelPort) {
     return { kind: 'dropped', drop: 170 }
   }
-  const fate = fateByPolicy(map, one, at)
-  if (fate.kind === 'allowed') return fate
+  const outcome = outcomeByPolicy(map, one, at)
+  if (outcome.kind === 'allowed') return outcome
   if (settings.isAudit) return { kind: 'allowed', why: 'audit' }
-  if (fate.kind === 'authenticates' || !mayBeFragmentationNeeded(at) || !settings.allowsFragmentationNeeded) return fate
+  if (outcome.kind === 'authenticates' || !mayBeFragmentationNeeded(at) || !settings.allowsFragmentationNeeded)
+    return outcome
   if (at.icmpCode === 4) return { kind: 'allowed', why: 'fragmentation-needed' }
-  return { kind: 'depends-on-code', drop: fate.drop, ...(fate.lookup !== undefined && { lookup: fate.lookup }) }
+  return {
+    kind: 'depends-on-code',
+    drop: outcome.drop,
+    ...(outcome.lookup !== undefined && { lookup: outcome.lookup }),
+  }
 }
 
-type PolicyFate = Exclude<CiliumFate, { readonly kind: 'depends-on-code' }>
+type PolicyOutcome = Exclude<CiliumOutcome, { readonly kind: 'depends-on-code' }>
 
-function fateByPolicy(map: PolicyMap, { subject, peer }: CiliumCase, at: LanePoint): PolicyFate {
+function outcomeByPolicy(map: PolicyMap, { subject, peer }: CiliumDirection, at: ConnectionPoint): PolicyOutcome {
   const port = at.isLostFragment === true && hasPorts(at.protocol) ? 0 : at.port
   const { direction, settings } = subject
   const packet = packetKey({ direction, identity: peer.number, protocol: protocolNumbers[at.protocol], port })
@@ -95,6 +100,6 @@ function fateByPolicy(map: PolicyMap, { subject, peer }: CiliumCase, at: LanePoi
 }
 
 /** Of type 3 the datapath lets code 4 through and asks policy about the others. */
-function mayBeFragmentationNeeded({ protocol, port, icmpCode = 4 }: LanePoint): boolean {
+function mayBeFragmentationNeeded({ protocol, port, icmpCode = 4 }: ConnectionPoint): boolean {
   return protocol === 'ICMP' && port === 3 && icmpCode === 4
 }

@@ -2,23 +2,23 @@
 
 import { identityNumbers } from '#cilium/identities/numbers'
 import { detailOf } from '#cilium/policy/compile/rule'
-import { isEnforced, type SubjectRules, type WantedRule } from '#cilium/policy/map/desired-entries'
+import { type DesiredRule, isEnforced, type SubjectRules } from '#cilium/policy/map/desired-entries'
 import type { ProxyRedirect } from '#cilium/policy/map/policy-entry'
-import { holdsAt } from '#policy/evaluate/port-match'
-import type { LanePoint } from '#policy/evaluate/semantics'
+import { matchesPort } from '#policy/evaluate/port-match'
+import type { ConnectionPoint } from '#policy/evaluate/semantics'
 import type { PeerIdentity } from './peer-identities'
 
-export type PlainAnswer = { readonly isAllowed: boolean; readonly redirect?: ProxyRedirect }
+export type RuleLevelResult = { readonly isAllowed: boolean; readonly redirect?: ProxyRedirect }
 
 /** `rules` are those that match the peer; of several redirects the strongest counts. */
-export function readPlainly(
+export function evaluateRules(
   subject: SubjectRules,
-  rules: readonly WantedRule[],
+  rules: readonly DesiredRule[],
   peer: PeerIdentity,
-  at: LanePoint,
-): PlainAnswer {
+  at: ConnectionPoint,
+): RuleLevelResult {
   const here = rules.filter(
-    ({ rule: { ports } }) => ports === 'any' || ports.some((port) => holdsAt(port, at, subject.namedPorts)),
+    ({ rule: { ports } }) => ports === 'any' || ports.some((port) => matchesPort(port, at, subject.namedPorts)),
   )
   if (here.some(({ rule }) => rule.action === 'deny')) return { isAllowed: false }
   const redirects = here.flatMap(({ rule }) => detailOf(rule).redirect ?? [])

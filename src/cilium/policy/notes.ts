@@ -1,15 +1,15 @@
 /** What holds of a connection as a whole under Cilium: replies, live connections, and which port policies see. */
 
-import type { PartyClass } from '#policy/evaluate/endpoint'
-import type { LanePoint } from '#policy/evaluate/semantics'
-import { asksPolicy, type CiliumTracking } from './conntrack'
+import type { EndpointClass } from '#policy/evaluate/endpoint'
+import type { ConnectionPoint } from '#policy/evaluate/semantics'
+import { type CiliumTracking, needsPolicyLookup } from './conntrack'
 import type { CiliumSettings } from './options'
 
-type NoteContext = { readonly at: LanePoint; readonly settings: CiliumSettings }
+type NoteContext = { readonly at: ConnectionPoint; readonly settings: CiliumSettings }
 
-export function notesOf(source: PartyClass, target: PartyClass, { settings }: NoteContext): readonly string[] {
-  const judged: readonly CiliumTracking[] = ['NEW', 'ESTABLISHED', 'REPLY', 'RELATED']
-  const free = judged.filter((tracking) => !asksPolicy(tracking)).map((tracking) => tracking.toLowerCase())
+export function notesOf(source: EndpointClass, target: EndpointClass, { settings }: NoteContext): readonly string[] {
+  const evaluated: readonly CiliumTracking[] = ['NEW', 'ESTABLISHED', 'REPLY', 'RELATED']
+  const free = evaluated.filter((tracking) => !needsPolicyLookup(tracking)).map((tracking) => tracking.toLowerCase())
   const hasHost = source.kind === 'node' || target.kind === 'node'
   return [
     `${free.join(' and ')} packets bypass policy; all others are evaluated, so a policy change also affects open connections`,

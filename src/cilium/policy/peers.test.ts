@@ -1,7 +1,7 @@
 /** Whom Cilium's rules mean, and which policies are refused: cases P20 to P24 and P28 to P35. */
 import { describe, expect, test } from 'vitest'
 import { ciliumVersions } from '#model/cilium-version'
-import type { Party } from '#policy/evaluate/endpoint'
+import type { Endpoint } from '#policy/evaluate/endpoint'
 import { evaluate } from '#policy/evaluate/evaluate'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
@@ -232,14 +232,14 @@ describe.each(ciliumVersions)('NetworkPolicy and the tiers in %s', (version) => 
     expectAtB([policy], [['A', 'TCP 80', '133']])
     // Kubernetes' own meaning, which other plugins follow.
     const { cluster } = ask([policy])
-    const world = preparePolicies(cluster, { semantics: kubernetesSemantics })
-    const [source, target] = ['business/a', 'business/b'].map((name): Party => {
+    const policyIndex = preparePolicies(cluster, { semantics: kubernetesSemantics })
+    const [source, target] = ['business/a', 'business/b'].map((name): Endpoint => {
       const pod = cluster.pods.get(name)
       if (pod === undefined) throw new Error(name)
       return { kind: 'pod', pod }
     })
     if (source === undefined || target === undefined) throw new Error('no pods')
-    expect(evaluate(world, { source, target, protocol: 'TCP', port: 80 }).ingress.decision).toBe('allowed')
+    expect(evaluate(policyIndex, { source, target, protocol: 'TCP', port: 80 }).ingress.decision).toBe('allowed')
   })
 
   test('C11: rules count even where policyTypes does not list their direction', () => {

@@ -5,88 +5,95 @@ import { peerOf } from '#cilium/policy/compile/rule'
 import { isEnforced } from '#cilium/policy/map/desired-entries'
 import type { EntryOrigin, PolicyEntry } from '#cilium/policy/map/policy-entry'
 import type { PolicyLookup } from '#cilium/policy/map/policy-lookup'
-import { describeParty, describePoint, describePolicy, describeRule } from '#policy/evaluate/describe-policy'
+import { describeEndpoint, describePoint, describePolicy, describeRule } from '#policy/evaluate/describe-policy'
 import type { PolicyReason } from '#policy/evaluate/result'
-import type { Lane, LanePoint } from '#policy/evaluate/semantics'
+import type { ConnectionPoint, DirectionRules } from '#policy/evaluate/semantics'
 import type { CompiledPolicy } from '#policy/rules/policy-rule'
-import type { CiliumCase, CiliumFate } from './direction-verdict'
+import type { CiliumDirection, CiliumOutcome } from './direction-verdict'
 import { type DropNumber, dropReason } from './drop-reasons'
-import { readPlainly } from './evaluate-rules'
+import { evaluateRules } from './evaluate-rules'
 
-export type CaseView = {
-  readonly lane: Lane
-  readonly at: LanePoint
-  readonly one: CiliumCase
-  readonly fate: CiliumFate
+export type DirectionView = {
+  readonly directionRules: DirectionRules
+  readonly at: ConnectionPoint
+  readonly one: CiliumDirection
+  readonly outcome: CiliumOutcome
 }
 
-export function reasonsOfFate(view: CaseView): readonly PolicyReason[] {
+export function reasonsOfOutcome(view: DirectionView): readonly PolicyReason[] {
   return [mainReason(view), ...consequences(view), ...surprises(view)]
 }
 
-function mainReason(view: CaseView): PolicyReason {
-  const { fate, at, lane } = view
-  switch (fate.kind) {
+function mainReason(view: DirectionView): PolicyReason {
+  const { outcome, at, directionRules } = view
+  switch (outcome.kind) {
     case 'allowed':
-      return reasonOfPassing(view, fate)
+      return reasonOfPassing(view, outcome)
     case 'dropped':
-      return reasonOfDrop(view, fate.drop, fate.lookup)
+      return reasonOfDrop(view, outcome.drop, outcome.lookup)
     case 'depends-on-code':
       return {
         code: 'cilium.icmp-code',
-        sentence: `code 4 of ICMP type 3 (fragmentation needed) always passes, and other codes are dropped with ${printDrop(fate.drop)}`,
+        sentence: `code 4 of ICMP type 3 (fragmentation needed) always passes, and other codes are dropped with ${printDrop(outcome.drop)}`,
       }
     case 'authenticates':
       return {
         code: 'cilium.authentication',
-        sentence: `${describePoint(at)} ${sideOf(lane)} passes after mutual authentication, which the input does not show; until then it is dropped with ${printDrop(189)}`,
-        ...placeOf(fate.lookup.chosen.origins[0]),
+        sentence: `${describePoint(at)} ${sideOf(directionRules)} passes after mutual authentication, which the input does not show; until then it is dropped with ${printDrop(189)}`,
+        ...placeOf(outcome.lookup.chosen.origins[0]),
       }
     default:
-      return fate satisfies never
+      return outcome satisfies never
   }
 }
 
-function reasonOfPassing({ lane, at, one }: CaseView, fate: Extract<CiliumFate, { kind: 'allowed' }>): PolicyReason {
-  if (fate.why === 'audit') {
+function reasonOfPassing(
+  { directionRules, at, one }: DirectionView,
+  outcome: Extract<CiliumOutcome, { kind: 'allowed' }>,
+): PolicyReason {
+  if (outcome.why === 'audit') {
     return {
       code: 'cilium.audit',
       sentence: 'policy would drop it, but policy-audit-mode is on: it is forwarded, with the verdict AUDIT',
     }
   }
-  if (fate.why === 'fragmentation-needed') {
+  if (outcome.why === 'fragmentation-needed') {
     return {
       code: 'cilium.fragmentation-needed',
       sentence: 'ICMP fragmentation-needed errors bypass policy',
     }
   }
-  const chosen = fate.lookup?.chosen
+  const chosen = outcome.lookup?.chosen
   if (chosen?.note !== undefined && chosen.origins.length === 0) {
     const isOpen = chosen.key.identity === 0
     return {
       code: isOpen ? 'cilium.not-enforced' : 'cilium.own-host',
-      sentence: isOpen ? notEnforced(one, lane) : chosen.note,
+      sentence: isOpen ? notEnforced(one, directionRules) : chosen.note,
     }
   }
   const names =
     chosen === undefined
       ? ''
-      : `${namesOf(chosen)} ${verbOf(chosen, 'allow')} ${describePoint(at)} ${sideOf(lane)} (${one.peer.title})`
+      : `${namesOf(chosen)} ${verbOf(chosen, 'allow')} ${describePoint(at)} ${sideOf(directionRules)} (${one.peer.title})`
   return { code: 'cilium.rule-allows', sentence: names, ...placeOf(chosen?.origins[0]) }
 }
 
-function notEnforced({ subject }: CiliumCase, { subject: who, direction }: Lane): string {
-  const name = describeParty(who.party)
+function notEnforced({ subject }: CiliumDirection, { subject: who, direction }: DirectionRules): string {
+  const name = describeEndpoint(who.endpoint)
   if (subject.settings.enforcement === 'never') return 'enable-policy is never, so nothing is enforced'
   if (subject.policies.length === 0) return `no policy selects ${name} for ${direction}, so all traffic is allowed`
   return `the policies that select ${name} for ${direction} set enableDefaultDeny to false, so traffic is allowed unless a rule denies it`
 }
 
-function reasonOfDrop({ lane, at, one }: CaseView, drop: DropNumber, lookup: PolicyLookup | undefined): PolicyReason {
+function reasonOfDrop(
+  { directionRules, at, one }: DirectionView,
+  drop: DropNumber,
+  lookup: PolicyLookup | undefined,
+): PolicyReason {
   const code = `cilium.drop-${drop}`
   const end = `dropped with ${printDrop(drop)}`
   if (drop === 181 && lookup !== undefined) {
-    const sentence = `${namesOf(lookup.chosen)} ${verbOf(lookup.chosen, 'deny')} ${describePoint(at)} ${sideOf(lane)} (${one.peer.title}): ${end}`
+    const sentence = `${namesOf(lookup.chosen)} ${verbOf(lookup.chosen, 'deny')} ${describePoint(at)} ${sideOf(directionRules)} (${one.peer.title}): ${end}`
     return { code, sentence, ...placeOf(lookup.chosen.origins[0]) }
   }
   if (drop === 189 && lookup !== undefined) {
@@ -99,14 +106,14 @@ function reasonOfDrop({ lane, at, one }: CaseView, drop: DropNumber, lookup: Pol
   const why =
     one.subject.settings.enforcement === 'always' && closing.length === 0
       ? 'enable-policy is always'
-      : `${listOf([...new Set(closing.map(describePolicy))], 5)} ${closing.length === 1 ? 'isolates' : 'isolate'} ${describeParty(lane.subject.party)} for ${lane.direction}`
-  const sentence = `${why}, and no rule allows ${describePoint(at)} ${sideOf(lane)} (${one.peer.title}): ${end}`
+      : `${listOf([...new Set(closing.map(describePolicy))], 5)} ${closing.length === 1 ? 'isolates' : 'isolate'} ${describeEndpoint(directionRules.subject.endpoint)} for ${directionRules.direction}`
+  const sentence = `${why}, and no rule allows ${describePoint(at)} ${sideOf(directionRules)} (${one.peer.title}): ${end}`
   return { code, sentence, ...(closing[0] !== undefined && placeOfPolicy(closing[0])) }
 }
 
 /** What follows a match beside passing. */
-function consequences({ fate, one }: CaseView): readonly PolicyReason[] {
-  const chosen = fate.kind === 'allowed' || fate.kind === 'authenticates' ? fate.lookup?.chosen : undefined
+function consequences({ outcome, one }: DirectionView): readonly PolicyReason[] {
+  const chosen = outcome.kind === 'allowed' || outcome.kind === 'authenticates' ? outcome.lookup?.chosen : undefined
   const redirect = chosen?.redirect
   const learned = notLearned(one)
   if (redirect === undefined) return learned
@@ -123,7 +130,7 @@ function hasRedirect({ rule }: EntryOrigin): boolean {
 }
 
 /** Names stay unknown without a rule that sends DNS answers through the proxy. */
-function notLearned({ subject, peer, rules }: CiliumCase): readonly PolicyReason[] {
+function notLearned({ subject, peer, rules }: CiliumDirection): readonly PolicyReason[] {
   if (subject.settings.dnsCache !== undefined || peer.number === 0) return []
   const isOutside = peer.labels.labels.some(({ source, key }) => source === 'reserved' && key.startsWith('world'))
   if (!isOutside) return []
@@ -144,49 +151,51 @@ function isName(peer: Exclude<CompiledPolicy['rules'][number]['peers'], 'any'>[n
 }
 
 /** Where the version's lookup answers otherwise than its rules read. */
-function surprises({ one, at, fate, lane }: CaseView): readonly PolicyReason[] {
+function surprises({ one, at, outcome, directionRules }: DirectionView): readonly PolicyReason[] {
   const { open, closed } = one.maps()
-  if (open !== closed || fate.kind === 'depends-on-code' || fate.kind === 'authenticates') return []
+  if (open !== closed || outcome.kind === 'depends-on-code' || outcome.kind === 'authenticates') return []
   if (
-    (fate.kind === 'allowed' && fate.why !== undefined) ||
-    (fate.kind === 'dropped' && fate.drop !== 133 && fate.drop !== 181)
+    (outcome.kind === 'allowed' && outcome.why !== undefined) ||
+    (outcome.kind === 'dropped' && outcome.drop !== 133 && outcome.drop !== 181)
   ) {
     return []
   }
-  const plain = readPlainly(one.subject, one.rules, one.peer, at)
-  if (plain.isAllowed === (fate.kind === 'allowed')) return []
+  const plain = evaluateRules(one.subject, one.rules, one.peer, at)
+  if (plain.isAllowed === (outcome.kind === 'allowed')) return []
   const { version } = one.subject.settings
   const read = plain.isAllowed ? 'allow' : 'deny'
-  const sentence = `as written, the rules ${read} ${describePoint(at)} ${sideOf(lane)}; the map lookup in Cilium ${version} matches another entry first`
+  const sentence = `as written, the rules ${read} ${describePoint(at)} ${sideOf(directionRules)}; the map lookup in Cilium ${version} matches another entry first`
   return [{ code: 'cilium.lookup-surprise', sentence }]
 }
 
-export function changesOf({ lane, at, one, fate }: CaseView): readonly string[] {
-  const side = `${sideOf(lane)}, ${describePoint(at)}`
-  const who = describeParty(lane.subject.party)
-  if (fate.kind === 'authenticates') return ['set up mutual authentication, or remove authentication from the rule']
-  if (fate.kind === 'depends-on-code') return ['specify the ICMP code']
-  if (fate.kind === 'allowed') {
-    const deny = `a policy that selects ${who} with an ${lane.direction}Deny rule ${side} would drop it`
+export function changesOf({ directionRules, at, one, outcome }: DirectionView): readonly string[] {
+  const side = `${sideOf(directionRules)}, ${describePoint(at)}`
+  const who = describeEndpoint(directionRules.subject.endpoint)
+  if (outcome.kind === 'authenticates') return ['set up mutual authentication, or remove authentication from the rule']
+  if (outcome.kind === 'depends-on-code') return ['specify the ICMP code']
+  if (outcome.kind === 'allowed') {
+    const deny = `a policy that selects ${who} with an ${directionRules.direction}Deny rule ${side} would drop it`
     return isEnforced(one.subject)
       ? [deny]
-      : [deny, `and so would any policy that isolates ${who} for ${lane.direction} and does not allow it`]
+      : [deny, `and so would any policy that isolates ${who} for ${directionRules.direction} and does not allow it`]
   }
-  if (fate.drop === 133) {
-    const isolating = lane.policies.filter(({ isolates }) => isolates)
+  if (outcome.drop === 133) {
+    const isolating = directionRules.policies.filter(({ isolates }) => isolates)
     const hasOnlyDenyRules =
       isolating.length > 0 &&
       isolating.every(({ rules }) => rules.length > 0 && rules.every(({ action }) => action === 'deny'))
     return [
       ...(hasOnlyDenyRules
-        ? [`set enableDefaultDeny.${lane.direction} to false: a policy with only deny rules also turns on default deny`]
+        ? [
+            `set enableDefaultDeny.${directionRules.direction} to false: a policy with only deny rules also turns on default deny`,
+          ]
         : []),
-      `an ${lane.direction} rule ${side} in a policy that selects ${who} would allow it`,
+      `an ${directionRules.direction} rule ${side} in a policy that selects ${who} would allow it`,
     ]
   }
-  if (fate.drop === 181 && fate.lookup !== undefined)
-    return [`remove it from ${namesOf(fate.lookup.chosen)}: an allow rule cannot override a deny`]
-  if (fate.drop === 189) return ['set up mutual authentication, or remove authentication from the rule']
+  if (outcome.drop === 181 && outcome.lookup !== undefined)
+    return [`remove it from ${namesOf(outcome.lookup.chosen)}: an allow rule cannot override a deny`]
+  if (outcome.drop === 189) return ['set up mutual authentication, or remove authentication from the rule']
   return []
 }
 
@@ -207,8 +216,8 @@ function verbOf(entry: PolicyEntry, verb: 'allow' | 'deny'): string {
   return verb === 'allow' ? 'allows' : 'denies'
 }
 
-export function sideOf({ direction, peer }: Lane): string {
-  return `${direction === 'ingress' ? 'from' : 'to'} ${describeParty(peer.party)}`
+export function sideOf({ direction, peer }: DirectionRules): string {
+  return `${direction === 'ingress' ? 'from' : 'to'} ${describeEndpoint(peer.endpoint)}`
 }
 
 export function printDrop(drop: DropNumber): string {

@@ -7,7 +7,7 @@ import { askCilium, cnp, exampleWorld } from '../../../test/policy/evaluate-cili
 import type { Raw } from '../../../test/policy/policy-objects'
 import { ciliumElement, ciliumPolicies } from '../../../test/random/arbitrary-cilium-policies'
 
-const parties = ['A', 'B', 'C', 'D', 'node-a', 'node-b', '8.8.8.8', '203.0.113.9', 'health']
+const endpoints = ['A', 'B', 'C', 'D', 'node-a', 'node-b', '8.8.8.8', '203.0.113.9', 'health']
 const connections = ['TCP 80', 'TCP 8080', 'UDP 80', 'ICMP 8']
 
 function answers(objects: readonly Raw[], version: (typeof ciliumVersions)[number]): readonly string[] {
@@ -18,7 +18,7 @@ function answers(objects: readonly Raw[], version: (typeof ciliumVersions)[numbe
     const surprise = because.some(({ code }) => code === 'cilium.lookup-surprise')
     return `${direction} ${name} ${connection} ${decision}${surprise ? ' surprise' : ''}`
   }
-  return parties.flatMap((name) =>
+  return endpoints.flatMap((name) =>
     connections.flatMap((connection) => [ask('ingress', name, connection), ask('egress', name, connection)]),
   )
 }

@@ -15,7 +15,7 @@ import {
 } from '../../../test/policy/cilium-cases'
 import { ccnp, cnp } from '../../../test/policy/evaluate-cilium'
 import { pod } from '../../../test/policy/policy-objects'
-import { asksPolicy } from './conntrack'
+import { needsPolicyLookup } from './conntrack'
 
 describe.each(ciliumVersions)('enforcement in %s', (version) => {
   const ask = askIn(version)
@@ -324,12 +324,12 @@ describe.each(ciliumVersions)('connections, authentication and requirements in %
   const ask = askIn(version)
 
   test('P36: an established connection is judged anew, so that P3 cuts it', () => {
-    expect(asksPolicy('ESTABLISHED')).toBe(true)
+    expect(needsPolicyLookup('ESTABLISHED')).toBe(true)
     expect(ask([nothing]).at('ingress', 'A', 'B', 'TCP 8080')).toBe('133')
   })
 
   test('P37: a reply passes though its sender is closed for egress', () => {
-    expect(asksPolicy('REPLY')).toBe(false)
+    expect(needsPolicyLookup('REPLY')).toBe(false)
     const asked = ask([cnp('business/p', { ...server, egress: [{}] })])
     expect(asked.at('ingress', 'A', 'B', 'TCP 8080')).toBe('allowed')
     expect(asked.at('egress', 'A', 'B', 'TCP 8080')).toBe('allowed')
@@ -388,8 +388,8 @@ test.each(['1.16', '1.17', '1.18'] as const)(
       pod('business/prod', { app: 'client', env: 'prod' }),
       pod('business/test', { app: 'client', env: 'test' }),
     ])
-    const fates = ['prod', 'test'].map((name) => asked.at('ingress', `business/${name}`, 'B', 'TCP 80'))
-    expect(fates).toEqual(['allowed', '133'])
+    const outcomes = ['prod', 'test'].map((name) => asked.at('ingress', `business/${name}`, 'B', 'TCP 80'))
+    expect(outcomes).toEqual(['allowed', '133'])
   },
 )
 

@@ -11,14 +11,14 @@ import { compileCilium } from '#cilium/policy/compile/compile-cilium'
 import { peerOf, subjectOf } from '#cilium/policy/compile/rule'
 import { hasPrefix, matchesIdentity, type SubjectRules } from '#cilium/policy/map/desired-entries'
 import { type ClusterPortNames, clusterPortNames, isNamed, whyDisputed } from '#cilium/policy/map/named-ports'
-import { whyOpen } from '#cilium/policy/map/unresolved-rules'
+import { whyUnresolved } from '#cilium/policy/map/unresolved-rules'
 import { supports } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
 import type { NamedPort } from '#model/pod'
-import { describeParty, describePolicy } from '#policy/evaluate/describe-policy'
-import type { PartyClass } from '#policy/evaluate/endpoint'
+import { describeEndpoint, describePolicy } from '#policy/evaluate/describe-policy'
+import type { EndpointClass } from '#policy/evaluate/endpoint'
 import type { Decision, PolicyReason } from '#policy/evaluate/result'
-import type { Judgement, Lane, LanePoint, Semantics } from '#policy/evaluate/semantics'
+import type { ConnectionPoint, DirectionRules, ExplainedDecision, Semantics } from '#policy/evaluate/semantics'
 import type {
   CompiledPolicy,
   Direction,
@@ -29,11 +29,11 @@ import type {
   SubjectMatch,
 } from '#policy/rules/policy-rule'
 import { type IdentityContext, identitiesOf, identityContext } from './connection-identities'
-import { type CiliumCase, caseOf, decideCase, decisionOf, fateBy } from './direction-verdict'
+import { type CiliumDirection, decideDirection, decisionOf, directionOf, outcomeOfEntry } from './direction-verdict'
 import { notesOf } from './notes'
 import { type CiliumOptions, type CiliumSettings, settingsOf, unmodeledPolicyFeature } from './options'
 import type { PeerIdentity } from './peer-identities'
-import { type CaseView, changesOf, reasonsOfFate } from './reasons'
+import { changesOf, type DirectionView, reasonsOfOutcome } from './reasons'
 
 export type CiliumSemantics = Semantics & {
   readonly settings: CiliumSettings
@@ -50,24 +50,26 @@ export function ciliumSemantics(cluster: Cluster, options: CiliumOptions = {}): 
   const sharesNames = !supports(settings.version, 'namedPortsPerPeer')
   const unmodeled = unmodeledPolicyFeature(cluster, settings.version)
   const ruleNumbers = numberRules(compilation.policies)
-  const casesOf = rememberLast((lane: Lane) => casesIn(lane, identities))
+  const casesOf = rememberLast((directionRules: DirectionRules) => casesIn(directionRules, identities))
   return {
     name: 'cilium',
     settings,
     identities,
     findings: compilation.findings,
     compile: () => compilation.policies,
-    distinguish: (party, ip) => distinguish(identities, { party, ip }),
+    distinguish: (endpoint, ip) => distinguish(identities, { endpoint, ip }),
     seesAddressOf: (kind) => kind === 'address' || (kind === 'node' && settings.cidrMatchesNodes),
     matchSubject: (subject, of) => matchSubject(subject, of, identities),
     matchPeer: (peer, of) => matchPeer(peer, of, identities),
     rangesOf: () => compilation.prefixes.map(({ prefix }) => prefix),
-    laneText: (lane) => laneText(lane, casesOf(lane), ruleNumbers),
+    directionText: (directionRules) => directionText(directionRules, casesOf(directionRules), ruleNumbers),
     portNames: (direction, target) => (direction === 'egress' && sharesNames ? egressNames(names, target) : undefined),
     explainName: (name, direction) => (sharesNames ? explainName(names, name, direction) : undefined),
     ownPorts: (protocol) => ownPorts(protocol, settings),
-    decide: (lane, _rules, at) => exempt(lane, identities, unmodeled)?.decision ?? decideAll(casesOf(lane), at),
-    judge: (lane, _rules, at) => exempt(lane, identities, unmodeled) ?? judge(lane, casesOf(lane), at),
+    decide: (directionRules, _rules, at) =>
+      exempt(directionRules, identities, unmodeled)?.decision ?? decideAll(casesOf(directionRules), at),
+    evaluator: (directionRules, _rules, at) =>
+      exempt(directionRules, identities, unmodeled) ?? evaluator(directionRules, casesOf(directionRules), at),
     explainSubject: (policy, of) => explainSubject(policy, of, settings),
     explainPeer: (peer, of) => explainPeer(peer, of, identities),
     notes: (source, target, at) => notesOf(source, target, { at, settings }),
@@ -75,7 +77,7 @@ export function ciliumSemantics(cluster: Cluster, options: CiliumOptions = {}): 
 }
 
 /** A pod that is known from elsewhere than the cluster, as from a record, adds its own names. */
-function egressNames(names: ClusterPortNames, { kind, ports }: PartyClass): readonly NamedPort[] {
+function egressNames(names: ClusterPortNames, { kind, ports }: EndpointClass): readonly NamedPort[] {
   if (kind !== 'pod') return names.ports
   const own = ports.filter((port) => !isNamed(names, port))
   return own.length === 0 ? names.ports : [...names.ports, ...own]
@@ -104,50 +106,56 @@ function numberRules(policies: readonly CompiledPolicy[]): ReadonlyMap<PolicyRul
   return new Map(policies.flatMap(({ rules }) => rules).map((rule, number) => [rule, number]))
 }
 
-type PartyFacts = Pick<PartyClass, 'party' | 'ip'>
+type EndpointFacts = Pick<EndpointClass, 'endpoint' | 'ip'>
 
 /** Classes that have one identity are one: a pod's service account counts, an address's prefix, a node's part in the API. */
 function distinguish(
   context: IdentityContext,
-  { party, ip }: { party: PartyClass['party']; ip: PartyFacts['ip'] | undefined },
+  { endpoint, ip }: { endpoint: EndpointClass['endpoint']; ip: EndpointFacts['ip'] | undefined },
 ): string {
-  if (party.kind === 'entity') return party.name
-  if (party.kind === 'pod' && !party.pod.hostNetwork) {
-    const given = context.cluster.ciliumEndpoints.get(`${party.pod.meta.namespace}/${party.pod.meta.name}`)?.identity
-    return `${party.pod.serviceAccountName ?? 'default'} ${given !== undefined && given < 256 ? given : ''}`
+  if (endpoint.kind === 'entity') return endpoint.name
+  if (endpoint.kind === 'pod' && !endpoint.pod.hostNetwork) {
+    const given = context.cluster.ciliumEndpoints.get(
+      `${endpoint.pod.meta.namespace}/${endpoint.pod.meta.name}`,
+    )?.identity
+    return `${endpoint.pod.serviceAccountName ?? 'default'} ${given !== undefined && given < 256 ? given : ''}`
   }
   const one = {
     id: 0,
-    party,
+    endpoint,
     labels: {},
     namespaceLabels: {},
     ports: [],
     isNodeKnown: true,
     ...(ip !== undefined && { ip }),
   }
-  const kind = party.kind === 'address' ? 'address' : 'node'
+  const kind = endpoint.kind === 'address' ? 'address' : 'node'
   return identitiesOf(context, { ...one, kind }, 'perhaps-same-node')
     .map(({ number, labels }) => `${number} ${labels.labels.length}`)
     .join()
 }
 
-function casesIn(lane: Lane, context: IdentityContext): readonly CiliumCase[] {
+function casesIn(directionRules: DirectionRules, context: IdentityContext): readonly CiliumDirection[] {
   const subject: SubjectRules = {
-    direction: lane.direction,
-    policies: lane.policies,
-    candidates: lane.matched,
-    namedPorts: lane.portNames,
+    direction: directionRules.direction,
+    policies: directionRules.policies,
+    candidates: directionRules.matched,
+    namedPorts: directionRules.portNames,
     settings: context.settings,
-    isOnNode: lane.subject.kind !== 'node',
+    isOnNode: directionRules.subject.kind !== 'node',
   }
-  return identitiesOf(context, lane.peer, lane.nearness).map((peer) => caseOf(subject, peer))
+  return identitiesOf(context, directionRules.peer, directionRules.locality).map((peer) => directionOf(subject, peer))
 }
 
 /** What no policy of the subject can bear on. */
-function exempt(lane: Lane, { settings }: IdentityContext, unmodeled: string | undefined): Judgement | undefined {
-  const { subject, nearness, direction } = lane
-  const who = describeParty(subject.party)
-  if (nearness === 'same-pod') {
+function exempt(
+  directionRules: DirectionRules,
+  { settings }: IdentityContext,
+  unmodeled: string | undefined,
+): ExplainedDecision | undefined {
+  const { subject, locality, direction } = directionRules
+  const who = describeEndpoint(subject.endpoint)
+  if (locality === 'same-pod') {
     return told('allowed', 'cilium.same-pod', `traffic from ${who} to itself bypasses policy`)
   }
   if (subject.kind === 'address') {
@@ -158,7 +166,7 @@ function exempt(lane: Lane, { settings }: IdentityContext, unmodeled: string | u
     )
   }
   if (subject.kind === 'pod' && unmodeled !== undefined) return told('unknown', 'cilium.not-modeled', unmodeled)
-  const isHost = subject.kind === 'node' || isHostEntity(lane)
+  const isHost = subject.kind === 'node' || isHostEntity(directionRules)
   if (isHost && !settings.hasHostFirewall) {
     return told(
       'allowed',
@@ -187,66 +195,77 @@ function exempt(lane: Lane, { settings }: IdentityContext, unmodeled: string | u
 const endpointEntities: readonly string[] = ['health', 'ingress', 'init']
 const hostEntities: readonly string[] = ['host', 'remote-node', 'kube-apiserver']
 
-function entityOf({ party }: PartyClass): string {
-  return party.kind === 'entity' ? party.name : ''
+function entityOf({ endpoint }: EndpointClass): string {
+  return endpoint.kind === 'entity' ? endpoint.name : ''
 }
 
-function isHostEntity({ subject }: Lane): boolean {
+function isHostEntity({ subject }: DirectionRules): boolean {
   return hostEntities.includes(entityOf(subject))
 }
 
-function told(decision: Decision, code: string, sentence: string): Judgement {
+function told(decision: Decision, code: string, sentence: string): ExplainedDecision {
   return { decision, because: [{ code, sentence }], deciding: new Set(), tiers: `[Cilium] ${decision}`, changes: [] }
 }
 
-function decideAll(cases: readonly CiliumCase[], at: LanePoint): Decision {
+function decideAll(cases: readonly CiliumDirection[], at: ConnectionPoint): Decision {
   let decision: Decision | undefined
   for (const one of cases) {
-    const next = decideCase(one, at)
+    const next = decideDirection(one, at)
     if (decision !== undefined && decision !== next) return 'unknown'
     decision = next
   }
   return decision ?? 'unknown'
 }
 
-function judge(lane: Lane, cases: readonly CiliumCase[], at: LanePoint): Judgement {
+function evaluator(
+  directionRules: DirectionRules,
+  cases: readonly CiliumDirection[],
+  at: ConnectionPoint,
+): ExplainedDecision {
   const decision = decideAll(cases, at)
-  const views = cases.flatMap((one): readonly CaseView[] => {
+  const views = cases.flatMap((one): readonly DirectionView[] => {
     const { open, closed } = one.maps()
-    const opened = { lane, at, one, fate: fateBy(open, one, at) }
+    const opened = { directionRules, at, one, outcome: outcomeOfEntry(open, one, at) }
     if (open === closed) return [opened]
-    const shut = { lane, at, one, fate: fateBy(closed, one, at) }
+    const shut = { directionRules, at, one, outcome: outcomeOfEntry(closed, one, at) }
     // Where both decide alike, what is certain is told: allows without those that may be, and denies in spite of them.
-    if (decisionOf(opened.fate) !== decisionOf(shut.fate)) return [opened, shut]
-    return [decisionOf(shut.fate) === 'allowed' ? shut : opened]
+    if (decisionOf(opened.outcome) !== decisionOf(shut.outcome)) return [opened, shut]
+    return [decisionOf(shut.outcome) === 'allowed' ? shut : opened]
   })
-  const reasons = dedupe([...undecided(lane, cases, views), ...views.slice(0, 4).flatMap(reasonsOfFate)])
+  const reasons = dedupe([...undecided(directionRules, cases, views), ...views.slice(0, 4).flatMap(reasonsOfOutcome)])
   const [
-    first = { code: 'cilium.no-identity', sentence: `the identity of ${describeParty(lane.peer.party)} is not known` },
+    first = {
+      code: 'cilium.no-identity',
+      sentence: `the identity of ${describeEndpoint(directionRules.peer.endpoint)} is not known`,
+    },
     ...rest
   ] = reasons
-  const chosen = views.flatMap(({ fate }) => ('lookup' in fate ? (fate.lookup?.chosen.origins ?? []) : []))
+  const chosen = views.flatMap(({ outcome }) => ('lookup' in outcome ? (outcome.lookup?.chosen.origins ?? []) : []))
   return {
     decision,
     because: [first, ...rest],
     deciding: new Set(chosen.map(({ rule }) => rule)),
-    tiers: tiersOf(lane, decision, views),
+    tiers: tiersOf(directionRules, decision, views),
     changes: [...new Set(views.slice(0, 4).flatMap(changesOf))],
   }
 }
 
 /** Why there are several answers, before each of them. */
-function undecided(lane: Lane, cases: readonly CiliumCase[], views: readonly CaseView[]): readonly PolicyReason[] {
-  if (new Set(views.map(({ fate }) => decisionOf(fate))).size < 2) return []
+function undecided(
+  directionRules: DirectionRules,
+  cases: readonly CiliumDirection[],
+  views: readonly DirectionView[],
+): readonly PolicyReason[] {
+  if (new Set(views.map(({ outcome }) => decisionOf(outcome))).size < 2) return []
   const several =
     cases.length < 2
       ? []
       : [
-          `${describeParty(lane.peer.party)} may have any of ${cases.length} identities, which policies treat differently`,
+          `${describeEndpoint(directionRules.peer.endpoint)} may have any of ${cases.length} identities, which policies treat differently`,
         ]
   const open = cases.flatMap(({ rules }) => rules.filter(({ match }) => match === 'maybe'))
   const whys = open.flatMap(({ policy, rule }) =>
-    whyOpen(rule).map((why) => `${describePolicy(policy)} ${rule.path}: ${why}`),
+    whyUnresolved(rule).map((why) => `${describePolicy(policy)} ${rule.path}: ${why}`),
   )
   return [...several, ...new Set(whys)].map((sentence) => ({ code: 'cilium.undecidable', sentence }))
 }
@@ -255,15 +274,19 @@ function dedupe(reasons: readonly PolicyReason[]): readonly PolicyReason[] {
   return [...new Map(reasons.map((reason) => [`${reason.code} ${reason.sentence}`, reason])).values()]
 }
 
-function tiersOf({ policies }: Lane, decision: Decision, views: readonly CaseView[]): string {
-  const drops = views.flatMap(({ fate }) => (fate.kind === 'dropped' ? [fate.drop] : []))
+function tiersOf({ policies }: DirectionRules, decision: Decision, views: readonly DirectionView[]): string {
+  const drops = views.flatMap(({ outcome }) => (outcome.kind === 'dropped' ? [outcome.drop] : []))
   if (decision === 'unknown') return '[Cilium] unknown'
   if (decision === 'denied') return `[Cilium] Drop ${[...new Set(drops)].join(' or ')}`
   return policies.length === 0 ? '[Cilium] not enforced' : '[Cilium] Allow'
 }
 
 /** Everything that decisions rest on beside policies and named ports. */
-function laneText(lane: Lane, cases: readonly CiliumCase[], numbers: ReadonlyMap<PolicyRule, number>): string {
+function directionText(
+  directionRules: DirectionRules,
+  cases: readonly CiliumDirection[],
+  numbers: ReadonlyMap<PolicyRule, number>,
+): string {
   const texts = cases.map(({ rules, peer }) => {
     let text = peer.number === identityNumbers.host ? 'host' : 'other'
     for (const { rule, match, identity } of rules) {
@@ -271,11 +294,11 @@ function laneText(lane: Lane, cases: readonly CiliumCase[], numbers: ReadonlyMap
     }
     return text
   })
-  const { subject, nearness } = lane
-  return `${subject.kind} ${entityOf(subject)} ${nearness === 'same-pod'} ${[...new Set(texts)].sort().join(' / ')}`
+  const { subject, locality } = directionRules
+  return `${subject.kind} ${entityOf(subject)} ${locality === 'same-pod'} ${[...new Set(texts)].sort().join(' / ')}`
 }
 
-function matchSubject(match: SubjectMatch, of: PartyClass, context: IdentityContext): boolean {
+function matchSubject(match: SubjectMatch, of: EndpointClass, context: IdentityContext): boolean {
   const subject = subjectOf(match)
   if (subject === undefined) return false
   if (subject.kind === 'host') {
@@ -286,13 +309,13 @@ function matchSubject(match: SubjectMatch, of: PartyClass, context: IdentityCont
   return identitiesOf(context, of, 'apart').some(({ labels }) => selectsLabels(subject.selector, labels))
 }
 
-function hostLabels({ labels }: PartyClass): ReturnType<typeof labelSet> {
+function hostLabels({ labels }: EndpointClass): ReturnType<typeof labelSet> {
   const own = Object.entries(labels).map(([key, value]): Label => ({ source: 'k8s', key, value }))
   return labelSet([...own, reservedLabel('host')])
 }
 
 /** `maybe` where the node that judges, or what it has learned, makes the difference. */
-function matchPeer(match: PeerMatch, of: PartyClass, context: IdentityContext): Match {
+function matchPeer(match: PeerMatch, of: EndpointClass, context: IdentityContext): Match {
   if (match.kind === 'unknown') {
     const isMissed = match.isOutside === true && !identitiesOf(context, of, 'perhaps-same-node').some(hasPrefix)
     return isMissed ? 'no' : 'maybe'
@@ -306,8 +329,8 @@ function matchPeer(match: PeerMatch, of: PartyClass, context: IdentityContext): 
   return matching === identities.length ? 'yes' : 'maybe'
 }
 
-function explainSubject(policy: CompiledPolicy, of: PartyClass, settings: CiliumSettings): string {
-  const who = describeParty(of.party)
+function explainSubject(policy: CompiledPolicy, of: EndpointClass, settings: CiliumSettings): string {
+  const who = describeEndpoint(of.endpoint)
   const subject = subjectOf(policy.subject)
   if (subject?.kind === 'host' && of.kind === 'node') {
     return settings.hasHostFirewall
@@ -321,8 +344,8 @@ function explainSubject(policy: CompiledPolicy, of: PartyClass, settings: Cilium
     : `it does not select ${who}: ${policy.subject.kind === 'own' ? policy.subject.text : ''}`
 }
 
-function explainPeer(match: PeerMatch, of: PartyClass, context: IdentityContext): string {
-  const who = describeParty(of.party)
+function explainPeer(match: PeerMatch, of: EndpointClass, context: IdentityContext): string {
+  const who = describeEndpoint(of.endpoint)
   if (match.kind === 'nobody' || match.kind === 'unknown' || match.kind === 'everybody') return match.why
   if (match.kind !== 'own') return `it does not match ${who}`
   const titles = identitiesOf(context, of, 'perhaps-same-node').map(({ title }) => title)

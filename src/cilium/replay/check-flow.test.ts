@@ -1,7 +1,7 @@
 /** Flows of Hubble’s in and out: what a walk would be seen as, and recorded packets held to the walk. */
 import { describe, expect, test } from 'vitest'
 import { prepareCilium } from '#cilium/path/cilium-network'
-import { walkCilium } from '#cilium/path/find-path'
+import { findCiliumPath } from '#cilium/path/find-path'
 import { readHubbleFile } from '#flows/file/read-flows-file'
 import { hubbleRows, printHubbleRows } from '#flows/print-hubble'
 import { askMaps } from '../../../test/cilium/build-maps'
@@ -9,7 +9,7 @@ import { cnp } from '../../../test/policy/evaluate-cilium'
 import { node, type Raw } from '../../../test/policy/policy-objects'
 import { checkFlow } from './check-flow'
 import { ciliumNames, plainNames } from './endpoint-names'
-import { askOfFlow } from './flow-request'
+import { pathQueryOfFlow } from './flow-request'
 
 const nodes = [{ ...node('node-b', '192.168.1.11'), spec: { podCIDRs: ['10.244.2.0/24'] } }]
 const toServer = (rule: Raw): Raw =>
@@ -42,9 +42,9 @@ function recorded(text: string) {
 
 function seen(net: Net, text: string, isReplyWanted = false) {
   const [flow] = recorded(text).flows
-  const question = flow === undefined ? undefined : askOfFlow(net.cluster, flow)
+  const question = flow === undefined ? undefined : pathQueryOfFlow(net.cluster, flow)
   if (flow === undefined || question === undefined) throw new Error(`no packet in ${text}`)
-  const walk = walkCilium(net, { ...question, ...(isReplyWanted && { isReplyWanted }) })
+  const walk = findCiliumPath(net, { ...question, ...(isReplyWanted && { isReplyWanted }) })
   const rows = hubbleRows(walk, { describe: ciliumNames(net), time: '2026-01-01T00:00:00Z' })
   return { walk, rows, check: checkFlow(flow, { cluster: net.cluster, walk, rows, file: 'flows.json' }) }
 }

@@ -6,10 +6,10 @@ import { listOf } from '#base/text'
 import { identityNumbers } from '#cilium/identities/numbers'
 import { isRemoteNode } from '#cilium/path/programs/find-service'
 import type { HubbleRow } from '#flows/print-hubble'
-import type { RecordedEnd, RecordedFlow } from '#flows/recorded-flow-hubble'
+import type { RecordedEndpoint, RecordedFlow } from '#flows/recorded-flow-hubble'
 import type { Cluster } from '#model/cluster'
 import { nodeIps } from '#model/node'
-import type { Walk } from '#model/path'
+import type { PacketPath } from '#model/path'
 import { type FlowCheckCode, flowCheckFinding } from './findings'
 import { isError } from './flow-request'
 
@@ -21,12 +21,12 @@ export type FlowCheck = {
   readonly doubt?: string
   readonly findings: readonly Finding[]
   /** The findings that concern the source or destination, and so recur for each of its packets. */
-  readonly peers: ReadonlyMap<Finding, RecordedEnd>
+  readonly peers: ReadonlyMap<Finding, RecordedEndpoint>
 }
 
 type Replay = {
   readonly cluster: Cluster
-  readonly walk: Walk
+  readonly walk: PacketPath
   readonly rows: readonly HubbleRow[]
   readonly file: string
 }
@@ -44,7 +44,7 @@ export function checkFlow(flow: RecordedFlow, { cluster, walk, rows, file }: Rep
       : drop === undefined
         ? 'FORWARDED'
         : `DROPPED ${textOf(drop.drop_reason_desc)}`.trim()
-  const tell: Tell = (code, message, hint) => [
+  const tell: Reporter = (code, message, hint) => [
     flowCheckFinding(code, { message, origin: { file, line: flow.line }, ...(hint !== undefined && { hint }) }),
   ]
   const found = verdictFindings(flow, { own, drop, leg, computed }, tell)
@@ -73,22 +73,26 @@ function doubtOf(cluster: Cluster, flow: RecordedFlow, computed: string): string
 }
 
 /** Only a CiliumNode lists a node's router, health and ingress addresses. */
-function isUnlistedNodeAddress({ ciliumNodes, nodes }: Cluster, { identity, address }: RecordedEnd): boolean {
+function isUnlistedNodeAddress({ ciliumNodes, nodes }: Cluster, { identity, address }: RecordedEndpoint): boolean {
   const isOfNode = isNode(identity) || identity === identityNumbers.health || identity === identityNumbers.ingress
   return isOfNode && ciliumNodes.size === 0 && ![...nodes.values()].some((node) => nodeIps(node).includes(address))
 }
 
-type Tell = (code: FlowCheckCode, message: string, hint?: string) => readonly Finding[]
+type Reporter = (code: FlowCheckCode, message: string, hint?: string) => readonly Finding[]
 type Row = HubbleRow['flow']
 
 type Computed = {
   readonly own: readonly Row[]
   readonly drop: Row | undefined
-  readonly leg: Walk['request']
+  readonly leg: PacketPath['request']
   readonly computed: string
 }
 
-function verdictFindings(flow: RecordedFlow, { own, drop, leg, computed }: Computed, tell: Tell): readonly Finding[] {
+function verdictFindings(
+  flow: RecordedFlow,
+  { own, drop, leg, computed }: Computed,
+  tell: Reporter,
+): readonly Finding[] {
   const [{ sentence }] = leg.verdict.because
   if (leg.verdict.kind === 'unknown') return tell('flow-check.open', `${packetText(flow)}: ${sentence}`)
   const isDropped = flow.verdict === 'DROPPED' || flow.verdict === 'ERROR'
@@ -141,7 +145,7 @@ function endFindings(
   own: readonly Row[],
   facts: Pick<Side, 'cluster' | 'tell'>,
 ): FlowCheck['peers'] {
-  const peers = new Map<Finding, RecordedEnd>()
+  const peers = new Map<Finding, RecordedEndpoint>()
   for (const side of ['source', 'destination'] as const) {
     const recorded = flow[side]
     const end = own.find((one) => addressOf(one, side) === recorded.address)?.[side]
@@ -155,9 +159,9 @@ function addressOf({ IP: ip }: Row, side: 'source' | 'destination'): string | un
   return typeof ip === 'object' && ip !== null ? textOf((ip as Row)[side]) : undefined
 }
 
-type Side = { readonly cluster: Cluster; readonly flow: RecordedFlow; readonly side: string; readonly tell: Tell }
+type Side = { readonly cluster: Cluster; readonly flow: RecordedFlow; readonly side: string; readonly tell: Reporter }
 
-function endFinding(recorded: RecordedEnd, end: Row, { cluster, flow, side, tell }: Side): readonly Finding[] {
+function endFinding(recorded: RecordedEndpoint, end: Row, { cluster, flow, side, tell }: Side): readonly Finding[] {
   const [was, is] = [recorded.pod, textOf(end.pod_name)].map((name) => (name === '' ? undefined : name))
   if (was !== undefined && was !== is) {
     const holder = is === undefined ? 'no pod in the input' : `${textOf(end.namespace)}/${is}`
@@ -188,7 +192,11 @@ function endFinding(recorded: RecordedEnd, end: Row, { cluster, flow, side, tell
 }
 
 /** Namespace labels and the cluster name come from objects that the input may lack. */
-function isDetermined({ namespaces, configMaps }: Cluster, { namespace = '' }: RecordedEnd, label: string): boolean {
+function isDetermined(
+  { namespaces, configMaps }: Cluster,
+  { namespace = '' }: RecordedEndpoint,
+  label: string,
+): boolean {
   if (label.startsWith('k8s:io.cilium.k8s.namespace.labels.'))
     return namespaces.get(namespace)?.meta.assumed.includes('*') === false
   if (!label.startsWith('k8s:io.cilium.k8s.policy.cluster=')) return true

@@ -4,18 +4,18 @@ import { type Identity, reservedIdentities } from '#cilium/identities/identities
 import { printLabel } from '#cilium/identities/label'
 import { parseLabelFilter } from '#cilium/identities/label-filter'
 import { podLabelSet } from '#cilium/identities/pod-labels'
-import type { CiliumNet } from '#cilium/path/cilium-network'
+import type { CiliumNetwork } from '#cilium/path/cilium-network'
 import type { NodeTables } from '#cilium/path/node-tables'
 import type { HubbleEnd, HubbleNaming } from '#flows/print-hubble'
 import type { Cluster } from '#model/cluster'
 import type { Pod } from '#model/pod'
-import { hasEnded } from '#policy/evaluate/endpoint-facts'
+import { isTerminated } from '#policy/evaluate/endpoint-facts'
 import { ownerOf } from '#policy/evaluate/pod-owner'
 
-export type NameEnd = HubbleNaming['describe']
+export type EndpointNamer = HubbleNaming['describe']
 
 /** Identities as the node sees them; outside, as the first node does. */
-export function ciliumNames(net: CiliumNet): NameEnd {
+export function ciliumNames(net: CiliumNetwork): EndpointNamer {
   const pods = podsByIp(net.cluster)
   const known = new Map<NodeTables, ReadonlyMap<number, readonly string[]>>()
   return (address, name) => {
@@ -54,7 +54,7 @@ function labelsByNumber({ maps: { world } }: NodeTables): ReadonlyMap<number, re
 
 function podsByIp({ pods }: Cluster): ReadonlyMap<string, Pod> {
   return new Map(
-    [...pods.values()].filter((pod) => !hasEnded(pod)).flatMap((pod) => pod.podIPs.map((ip) => [ip, pod] as const)),
+    [...pods.values()].filter((pod) => !isTerminated(pod)).flatMap((pod) => pod.podIPs.map((ip) => [ip, pod] as const)),
   )
 }
 
@@ -70,7 +70,7 @@ function podEnd(cluster: Cluster, pod: Pod): HubbleEnd {
 }
 
 /** Without Cilium nobody numbers identities: pods have the labels that it would give them, and the rest is the world or a node. */
-export function plainNames(cluster: Cluster): NameEnd {
+export function plainNames(cluster: Cluster): EndpointNamer {
   const pods = podsByIp(cluster)
   const filter = parseLabelFilter('')
   const nodes = new Set([...cluster.nodes.values()].flatMap(({ addresses }) => addresses.map(({ address }) => address)))

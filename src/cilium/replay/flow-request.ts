@@ -2,16 +2,16 @@
 
 import { familyOf, type Ip, parseIp, printIp } from '#base/ip'
 import { podOfIdentity } from '#flows/identity-labels'
-import type { RecordedEnd, RecordedFlow } from '#flows/recorded-flow-hubble'
+import type { RecordedEndpoint, RecordedFlow } from '#flows/recorded-flow-hubble'
 import type { Cluster } from '#model/cluster'
 import { nodeIps } from '#model/node'
-import type { WalkEnd, WalkQuestion } from '#model/path'
+import type { PathEndpoint, PathQuery } from '#model/path'
 import type { Pod } from '#model/pod'
 import { matchesSelector } from '#model/selector'
-import { hasEnded } from '#policy/evaluate/endpoint-facts'
+import { isTerminated } from '#policy/evaluate/endpoint-facts'
 
 /** Undefined where an address cannot be read. */
-export function askOfFlow(cluster: Cluster, flow: RecordedFlow): WalkQuestion | undefined {
+export function pathQueryOfFlow(cluster: Cluster, flow: RecordedFlow): PathQuery | undefined {
   const source = endOf(cluster, flow.source)
   const destination = endOf(cluster, flow.destination)
   if (source === undefined || destination === undefined) return undefined
@@ -44,17 +44,20 @@ function requestType(type: number): number {
 }
 
 /** A pod by its name, where the input still has it: it is the policy for it that is asked, whatever address it has now. */
-function endOf({ pods, nodes }: Cluster, { address, namespace, pod: name, labels }: RecordedEnd): WalkEnd | undefined {
+function endOf(
+  { pods, nodes }: Cluster,
+  { address, namespace, pod: name, labels }: RecordedEndpoint,
+): PathEndpoint | undefined {
   const recorded = parseIp(address)
   if (recorded === undefined) return undefined
   const named = name === undefined ? podWithIdentity(pods, address, labels) : pods.get(`${namespace}/${name}`)
-  const own = named === undefined || hasEnded(named) ? undefined : addressOf(named.podIPs, recorded)
+  const own = named === undefined || isTerminated(named) ? undefined : addressOf(named.podIPs, recorded)
   if (named !== undefined && own !== undefined) {
     return { ip: own, pod: named, ...(named.nodeName !== undefined && { node: named.nodeName }) }
   }
   const node = [...nodes.values()].find((one) => nodeIps(one).includes(address))
   if (node !== undefined) return { ip: recorded, node: node.meta.name }
-  const holder = [...pods.values()].find((one) => one.podIPs.includes(address) && !hasEnded(one))
+  const holder = [...pods.values()].find((one) => one.podIPs.includes(address) && !isTerminated(one))
   if (holder === undefined) return { ip: recorded }
   return { ip: recorded, pod: holder, ...(holder.nodeName !== undefined && { node: holder.nodeName }) }
 }
@@ -63,7 +66,7 @@ function endOf({ pods, nodes }: Cluster, { address, namespace, pod: name, labels
 function podWithIdentity(pods: Cluster['pods'], address: string, identity: readonly string[]): Pod | undefined {
   const wanted = podOfIdentity(identity)
   if (wanted === undefined) return undefined
-  const running = [...pods.values()].filter((pod) => !hasEnded(pod) && !pod.hostNetwork && pod.podIPs.length > 0)
+  const running = [...pods.values()].filter((pod) => !isTerminated(pod) && !pod.hostNetwork && pod.podIPs.length > 0)
   if (running.some(({ podIPs }) => podIPs.includes(address))) return undefined
   const selector = { matchLabels: wanted.labels, matchExpressions: [] }
   // Extra labels can mean another identity, so the pod with the fewest is the best match.

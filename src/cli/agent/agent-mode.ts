@@ -28,11 +28,11 @@ export function addAgentMode(agent: Command, { io, end }: CommandContext): void 
 
 const codes: Readonly<Record<NodeMode['mode'], ExitCode>> = { off: 0, audit: 0, enforce: 0, unsupported: 1, unknown: 3 }
 
-async function runMode(io: Io, mode: Mode | undefined, { bpffs: folder, output }: ModeOptions): Promise<ExitCode> {
+async function runMode(io: Io, mode: Mode | undefined, { bpffs: directory, output }: ModeOptions): Promise<ExitCode> {
   const native = await openNative(io)
   const { readNodeMode, setNodeMode } = await import('#kernel/datapath/node-mode')
-  if (mode !== undefined) setNodeMode({ folder, native }, mode)
-  const found = readNodeMode({ folder, native })
+  if (mode !== undefined) setNodeMode({ folder: directory, native }, mode)
+  const found = readNodeMode({ folder: directory, native })
   io.out(output === 'json' ? `${JSON.stringify(found, undefined, 2)}\n` : `${found.mode}\n`)
   if (found.mode === 'unsupported')
     io.err(`${found.asked} was set, but this node cannot run the datapath: nothing is protected\n`)

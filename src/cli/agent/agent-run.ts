@@ -164,7 +164,7 @@ async function startPolicy(
   log: Log,
   client: ClusterClient | undefined,
 ): Promise<Agent> {
-  const { node, from = [], status, bpffs: folder, mode, pathMark, pathPrefixes } = flags
+  const { node, from = [], status, bpffs: directory, mode, pathMark, pathPrefixes } = flags
   await checkPaths(from, status)
   if (pathPrefixes !== undefined) await checkPrefixes(pathPrefixes)
   const { startAgent } = await import('#agent/start-agent')
@@ -175,7 +175,7 @@ async function startPolicy(
   const { nativeOf } = await import('#kernel/faults')
   const faults = process.env.PORTOLAN_FAULTS ?? ''
   if (faults !== '') log.warn({ faults }, 'faults are injected by PORTOLAN_FAULTS')
-  const place = { folder, native: () => nativeOf(faults) }
+  const place = { folder: directory, native: () => nativeOf(faults) }
   let opened: KernelDatapath | undefined
   const datapath = (): KernelDatapath | undefined => (opened?.isOpen() === true ? opened : undefined)
   const options = {
@@ -220,8 +220,8 @@ async function checkPaths(from: readonly string[], status: string | undefined): 
   const { kindOfPath } = await import('#sources/read-text')
   for (const path of from) {
     if (path === '-') continue
-    const isFolder = (await kindOfPath(path)) === 'folder'
-    if (!isFolder || status === undefined) continue
+    const isDirectory = (await kindOfPath(path)) === 'folder'
+    if (!isDirectory || status === undefined) continue
     if (`${resolve(status)}${sep}`.startsWith(`${resolve(path)}${sep}`)) {
       throw new Failure(
         'usage.bad-argument',
@@ -244,12 +244,16 @@ async function checkPrefixes(path: string): Promise<void> {
   )
 }
 
-async function serveMetrics(listen: Listen | undefined, { view, trouble }: Agent, capture: RunningCapture | undefined) {
+async function serveMetrics(
+  listen: Listen | undefined,
+  { view, trouble: problem }: Agent,
+  capture: RunningCapture | undefined,
+) {
   if (listen === 'none') return undefined
   const { startMetrics } = await import('#agent/metrics-server')
   return startMetrics({
     view,
-    trouble: () => trouble() ?? capture?.trouble(),
+    trouble: () => problem() ?? capture?.trouble(),
     version,
     ...(capture && { extra: capture.metrics }),
     ...(listen !== undefined && { listen }),

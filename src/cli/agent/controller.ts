@@ -106,7 +106,7 @@ async function runOnce(
   store: ObjectStore,
   { output = 'text', trafficPolicy }: ControllerFlags,
 ): Promise<ExitCode> {
-  const { surveyConditions } = await import('#enforce/compute-conditions')
+  const { computeConditions: surveyConditions } = await import('#enforce/compute-conditions')
   const { patchOf } = await import('#controller/start-controller')
   const { printConditionTables } = await import('./print-conditions')
   const { cluster, findings, isPartial } = await store.read()

@@ -1,19 +1,22 @@
 /** The kernel as a decider beside our own, where the machine lets it be asked. */
 import { Failure } from '#base/failure'
 import type { CompiledPolicy } from '#bpf/traffic-policy/compile-policy'
-import type { Decider } from '#bpf/traffic-policy/explain-packet'
+import type { PacketEvaluator } from '#bpf/traffic-policy/explain-packet'
 import type { Io } from '../io'
 
-export type OpenDeciders = { readonly deciders: readonly Decider[]; readonly close: () => void }
+export type OpenEvaluators = { readonly deciders: readonly PacketEvaluator[]; readonly close: () => void }
 
-const none: OpenDeciders = { deciders: [], close: () => {} }
+const none: OpenEvaluators = { deciders: [], close: () => {} }
 
 /** Only root may load programs; where the kernel refuses for another reason, the two others answer alone. */
-export async function openKernelDecider({ mayAskKernel = false }: Io, compiled: CompiledPolicy): Promise<OpenDeciders> {
+export async function openKernelEvaluators(
+  { mayAskKernel = false }: Io,
+  compiled: CompiledPolicy,
+): Promise<OpenEvaluators> {
   if (!mayAskKernel || process.platform !== 'linux' || process.geteuid?.() !== 0) return none
   try {
     // The native module is loaded by those alone who use it.
-    const { openPolicyDecider } = await import('#kernel/datapath/policy-evaluator')
+    const { openKernelEvaluator: openPolicyDecider } = await import('#kernel/datapath/policy-evaluator')
     const kernel = openPolicyDecider(compiled)
     return { deciders: [{ name: 'kernel', decide: kernel.decide }], close: kernel.close }
   } catch (error) {

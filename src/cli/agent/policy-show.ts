@@ -7,7 +7,7 @@ import { compiledDefaultDenyAll, defaultDenyAll } from '#bpf/traffic-policy/defa
 import { type Direction, pathClasses } from '#bpf/traffic-policy/entry'
 import { ruleNameHash } from '#bpf/traffic-policy/print-snapshot'
 import type { Snapshot } from '#bpf/traffic-policy/snapshot'
-import { type Wanted, type WantedInterface, wantedOfNode } from '#enforce/desired-state'
+import { type DesiredInterface, type DesiredPolicy, desiredStateOfNode } from '#enforce/desired-state'
 import { mergeStatuses } from '#enforce/merge-status'
 import { printPathPrefixes } from '#enforce/path-prefixes'
 import { findRow } from '#enforce/plan-node'
@@ -38,7 +38,7 @@ type ShowOptions = BpffsOption &
   }
 
 /** What the node says of itself; a test puts its own in the place of the kernel's. */
-export type OpenNode = (io: Io, folder: string) => Promise<OpenedNode>
+export type OpenNode = (io: Io, directory: string) => Promise<OpenedNode>
 export type OpenedNode = {
   readonly mode: NodeMode['mode']
   /** Or why there is none to read. */
@@ -72,7 +72,7 @@ async function runPolicyShow(io: Io, asked: Asked, open: OpenNode): Promise<Exit
     throw new Failure('usage.bad-argument', `"${name}" is not an attachment name; use NAMESPACE/NAME`)
   }
   const cluster = await readShown(io, asked)
-  const here = wantedOfNode(cluster, node).filter((one) => `${one.namespace}/${one.attachment}` === name)
+  const here = desiredStateOfNode(cluster, node).filter((one) => `${one.namespace}/${one.attachment}` === name)
   if (here.length === 0) {
     io.out(wrapProse(io, `${whereElse(cluster, name, node)}\n`))
     return 1
@@ -96,19 +96,19 @@ async function runPolicyShow(io: Io, asked: Asked, open: OpenNode): Promise<Exit
 async function readShown(io: Io, { status, ...flags }: Asked): Promise<Cluster> {
   const { cluster } = await readObjects(io, flags, { command: 'policy show' })
   if (status === undefined) return cluster
-  const { readStatusFolder } = await import('#sources/status-directory')
+  const { readStatusDirectory: readStatusFolder } = await import('#sources/status-directory')
   const said = readStatusFolder(status)
-  for (const trouble of said.troubles) io.err(`${trouble}\n`)
+  for (const problem of said.troubles) io.err(`${problem}\n`)
   return mergeStatuses(cluster, said)
 }
 
-async function openKernelNode(io: Io, folder: string): Promise<OpenedNode> {
+async function openKernelNode(io: Io, directory: string): Promise<OpenedNode> {
   try {
     const native = await openNative(io)
     const { readNodeMode } = await import('#kernel/datapath/node-mode')
     const { readDatapath } = await import('#kernel/datapath/read-datapath')
-    const mode = readNodeMode({ folder, native })
-    const datapath = attempt(() => readDatapath({ folder, native }))
+    const mode = readNodeMode({ folder: directory, native })
+    const datapath = attempt(() => readDatapath({ folder: directory, native }))
     const isAbsent = 'why' in datapath && mode.mode === 'unknown'
     return { mode: mode.mode, datapath: isAbsent ? { why: mode.reasons.join('; ') } : datapath }
   } catch (error) {
@@ -144,7 +144,7 @@ function whereElse({ vpcAttachments, edgeAttachments }: Cluster, name: string, n
 
 type Context = { readonly cluster: Cluster; readonly node: string } & OpenedNode
 
-function showAttachment(wanted: WantedInterface, context: Context): ShownAttachment {
+function showAttachment(wanted: DesiredInterface, context: Context): ShownAttachment {
   const { cluster, node, mode, datapath } = context
   const entry = entryOf(wanted, context)
   const row = 'why' in datapath ? 'unknown' : findHere(wanted, datapath)
@@ -177,7 +177,7 @@ function showAttachment(wanted: WantedInterface, context: Context): ShownAttachm
   }
 }
 
-function findHere({ interface: name, takenBy }: WantedInterface, datapath: DatapathReading) {
+function findHere({ interface: name, takenBy }: DesiredInterface, datapath: DatapathReading) {
   if (takenBy !== undefined)
     return `none: the interface belongs to ${takenBy}; show that attachment, or correct status.hostInterface of one of them`
   const rows = datapath.interfaces.map((held) => ({ ...held, isHere: datapath.isHere(held) }))
@@ -203,7 +203,7 @@ function whyNone(row: string | object, reading: DirectionReading | undefined): s
     : 'installed for an earlier instance of the interface; the agent will reinstall it'
 }
 
-function printWanted(wanted: Wanted): string {
+function printWanted(wanted: DesiredPolicy): string {
   switch (wanted.kind) {
     case 'policy': {
       const { namespace, name, compiled } = wanted
@@ -218,7 +218,7 @@ function printWanted(wanted: Wanted): string {
   return wanted satisfies never
 }
 
-function chooserOf({ kind, namespace, attachment, binding }: WantedInterface, { edgeAttachments }: Cluster): string {
+function chooserOf({ kind, namespace, attachment, binding }: DesiredInterface, { edgeAttachments }: Cluster): string {
   if (binding !== undefined) {
     return `TrafficPolicyBinding ${binding.namespace}/${binding.name}, generation ${binding.generation}`
   }
@@ -227,7 +227,7 @@ function chooserOf({ kind, namespace, attachment, binding }: WantedInterface, { 
   return service === undefined ? 'no service' : `EdgeService ${service.namespace}/${service.name}`
 }
 
-function entryOf({ binding }: WantedInterface, { cluster, node }: Context) {
+function entryOf({ binding }: DesiredInterface, { cluster, node }: Context) {
   if (binding === undefined) return undefined
   const status = cluster.trafficPolicyBindings.get(`${binding.namespace}/${binding.name}`)?.status
   return status?.nodes?.find((one) => one.node === node)

@@ -1,7 +1,7 @@
 /** What a controller judged, as `kubectl get` shows it: a table for each kind. */
 
 import { printTable, type TerminalStyle } from '#base/terminal'
-import type { JudgedObject } from '#enforce/compute-conditions'
+import type { ObjectConditions } from '#enforce/compute-conditions'
 import type { Condition } from '#enforce/condition'
 import type { Cluster } from '#model/cluster'
 import { keyOf } from '#model/meta'
@@ -10,13 +10,13 @@ type Objects = Pick<Cluster, 'trafficPolicyBindings' | 'edgeServices'>
 
 /** `isWide` adds what the reason is about. */
 export function printConditionTables(
-  judged: readonly JudgedObject[],
+  evaluated: readonly ObjectConditions[],
   { trafficPolicyBindings, edgeServices }: Objects,
   { isWide, ...style }: TerminalStyle & { readonly isWide: boolean },
 ): string {
   const wide = (...more: readonly string[]): readonly string[] => (isWide ? more : [])
-  const table = (kind: JudgedObject['kind'], header: readonly string[], cells: Cells): string => {
-    const rows = judged.filter((one) => one.kind === kind).map((one) => [...namesOf(one), ...cells(one)])
+  const table = (kind: ObjectConditions['kind'], header: readonly string[], cells: Cells): string => {
+    const rows = evaluated.filter((one) => one.kind === kind).map((one) => [...namesOf(one), ...cells(one)])
     return rows.length === 0
       ? ''
       : printTable(['NAMESPACE', 'NAME', ...header], rows, {
@@ -58,12 +58,12 @@ export function printConditionTables(
   return [bindings, services, policies].filter((text) => text !== '').join('\n')
 }
 
-type Cells = (one: JudgedObject) => readonly string[]
+type Cells = (one: ObjectConditions) => readonly string[]
 
-function namesOf({ meta }: JudgedObject): readonly string[] {
+function namesOf({ meta }: ObjectConditions): readonly string[] {
   return [meta.namespace, meta.name]
 }
 
-function conditionOf({ conditions }: JudgedObject, type: string): Condition | undefined {
+function conditionOf({ conditions }: ObjectConditions, type: string): Condition | undefined {
   return conditions.find((one) => one.type === type)
 }

@@ -4,8 +4,8 @@ import type { Static, TSchema } from 'typebox'
 import { Failure } from '#base/failure'
 import { isJsonObject } from '#wire/schema-parts'
 import { brokerToken, parseBrokerUrl } from './broker-address'
-import { brokenOff, swapped, troubleOf, unreachable } from './broker-errors'
-import { answerReader } from './broker-response'
+import { brokerErrorOf, interrupted, swapped, unreachable } from './broker-errors'
+import { responseReader } from './broker-response'
 
 export type BrokerFlags = { readonly broker: string; readonly tokenFile?: string }
 
@@ -41,7 +41,7 @@ export function openClient(flags: BrokerFlags): BrokerClient {
       if (!response.ok) throw await refusal({ base, hasToken }, response)
       return response
     } catch (error) {
-      throw error instanceof Failure ? error : unreachable(base, troubleOf(base, error, patienceMs), error)
+      throw error instanceof Failure ? error : unreachable(base, brokerErrorOf(base, error, patienceMs), error)
     } finally {
       clearTimeout(timer)
     }
@@ -53,7 +53,7 @@ export function openClient(flags: BrokerFlags): BrokerClient {
       let text = ''
       const decoder = new TextDecoder()
       if (body !== null) for await (const chunk of readBody(base, body)) text += decoder.decode(chunk, { stream: true })
-      return answerReader(`${base}${path}`, schema)(text)
+      return responseReader(`${base}${path}`, schema)(text)
     },
     getStream: async (path, accept) => {
       const { body } = await ask(path, accept)
@@ -68,7 +68,7 @@ async function* readBody(base: string, body: NonNullable<Response['body']>): Asy
   try {
     yield* body
   } catch (error) {
-    throw brokenOff(base, troubleOf(base, error, patienceMs), error)
+    throw interrupted(base, brokerErrorOf(base, error, patienceMs), error)
   }
 }
 

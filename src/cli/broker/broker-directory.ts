@@ -7,9 +7,9 @@ import { knownPod, knownService } from '#broker/directory-records'
 import { canonicalAddress } from '#flows/address'
 import type { Directory, KnownPod, KnownService } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { PodAnswer, ServiceAnswer } from '#wire/owner-record'
+import { PodOwnerRecord, ServiceOwnerRecord } from '#wire/owner-record'
 import type { BrokerClient } from './broker-client'
-import { answerReader } from './broker-response'
+import { responseReader } from './broker-response'
 
 /** The flows of one namespace. */
 export type DirectoryScope = { readonly namespace: string; readonly flows: readonly ObservedFlow[] }
@@ -22,7 +22,7 @@ const maxNamespaces = 25
 /** With a scope, the result can omit pods that have no effect on policies for those flows. */
 export async function readBrokerDirectory(client: BrokerClient, scope?: DirectoryScope): Promise<Directory> {
   const services: KnownService[] = []
-  for await (const one of readLines(client, '/api/v1/services?deleted=true', ServiceAnswer))
+  for await (const one of readLines(client, '/api/v1/services?deleted=true', ServiceOwnerRecord))
     services.push(knownService(one))
   const related =
     scope &&
@@ -71,7 +71,7 @@ function ipsOf(flows: readonly ObservedFlow[]): ReadonlySet<string> {
 async function readPods(client: BrokerClient, queries: readonly string[]): Promise<readonly KnownPod[]> {
   const pods: KnownPod[] = []
   for (const query of queries) {
-    for await (const pod of readLines(client, `/api/v1/pods${query}`, PodAnswer)) pods.push(knownPod(pod))
+    for await (const pod of readLines(client, `/api/v1/pods${query}`, PodOwnerRecord)) pods.push(knownPod(pod))
   }
   return pods
 }
@@ -81,7 +81,7 @@ async function* readLines<Schema extends TSchema>(
   path: string,
   schema: Schema,
 ): AsyncGenerator<Static<Schema>> {
-  const read = answerReader(`${client.url}${path}`, schema)
+  const read = responseReader(`${client.url}${path}`, schema)
   const decoder = new TextDecoder()
   let rest = ''
   for await (const chunk of await client.getStream(path, 'application/x-ndjson')) {

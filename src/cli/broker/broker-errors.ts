@@ -1,11 +1,11 @@
 /** Why no answer of a broker came, or not the whole of it: one sentence for whatever the transport may say. */
 import { Failure } from '#base/failure'
 
-export type Trouble = { readonly why: string; readonly remedy?: string }
+export type BrokerProblem = { readonly why: string; readonly remedy?: string }
 
 const others = 'check the address, or specify another broker with --broker'
 
-const troubles: Readonly<Record<string, Trouble>> = {
+const troubles: Readonly<Record<string, BrokerProblem>> = {
   ECONNREFUSED: { why: 'connection refused' },
   ENOTFOUND: { why: 'DNS name not found', remedy: others },
   EAI_AGAIN: { why: 'DNS lookup failed', remedy: 'check DNS, or use an IP address' },
@@ -26,29 +26,29 @@ const troubles: Readonly<Record<string, Trouble>> = {
   },
 }
 
-const untrusted: Trouble = {
+const untrusted: BrokerProblem = {
   why: 'its certificate is not signed by a trusted CA',
   remedy: 'set NODE_EXTRA_CA_CERTS to the CA certificate',
 }
 
 /** `patienceMs` is how long it was waited for an answer to begin. */
-export function troubleOf(base: string, error: unknown, patienceMs: number): Trouble {
+export function brokerErrorOf(base: string, error: unknown, patienceMs: number): BrokerProblem {
   if (!(error instanceof Error)) return { why: oneLine(String(error)) }
   if (error.name === 'AbortError') {
     return { why: `no response within ${patienceMs / 1000} s`, remedy: 'retry, or narrow the query' }
   }
   const { cause } = error
   // fetch keeps the reason in the cause, and of several addresses in the cause's list.
-  if (cause instanceof AggregateError) return troubleOf(base, cause.errors[0], patienceMs)
-  if (cause instanceof Error) return troubleOf(base, cause, patienceMs)
+  if (cause instanceof AggregateError) return brokerErrorOf(base, cause.errors[0], patienceMs)
+  if (cause instanceof Error) return brokerErrorOf(base, cause, patienceMs)
   // What fetch says of the ports that web pages may not ask, such as 9 and 6000.
   if (error.message === 'bad port') return { why: 'HTTP clients block this port' }
   // Node 24's fetch gives parser errors no code.
   const code = error.name === 'HTTPParserError' ? 'HPE_' : (error as NodeJS.ErrnoException).code
-  return troubleOfCode(base, code ?? '') ?? { why: oneLine(error.message) }
+  return errorOfCode(base, code ?? '') ?? { why: oneLine(error.message) }
 }
 
-function troubleOfCode(base: string, code: string): Trouble | undefined {
+function errorOfCode(base: string, code: string): BrokerProblem | undefined {
   const isTls = base.startsWith('https:')
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER' || code === 'EPROTO' || code === 'ERR_SSL_PACKET_LENGTH_TOO_LONG') {
     return { why: 'the server does not use TLS', remedy: `use ${swapped(base)}` }
@@ -73,11 +73,11 @@ function oneLine(text: string): string {
   return text.replaceAll(/\s+/g, ' ').trim()
 }
 
-export function unreachable(base: string, { why, remedy }: Trouble, error: unknown): Failure {
+export function unreachable(base: string, { why, remedy }: BrokerProblem, error: unknown): Failure {
   const advice = remedy ?? 'start one with portolan broker, or specify another with --broker'
   return new Failure('broker.unreachable', `cannot reach the broker at ${base}: ${why}; ${advice}`, error)
 }
 
-export function brokenOff(base: string, { why }: Trouble, error: unknown): Failure {
+export function interrupted(base: string, { why }: BrokerProblem, error: unknown): Failure {
   return new Failure('broker.unreachable', `${base} interrupted its response: ${why}; retry`, error)
 }

@@ -5,7 +5,7 @@ import { Failure } from '#base/failure'
 import { fieldErrors, type SchemaError } from '#wire/field-errors'
 
 /** Reads one JSON text; `url` is the one that was asked. What a later broker tells beside it is let through. */
-export function answerReader<Schema extends TSchema>(url: string, schema: Schema): (text: string) => Static<Schema> {
+export function responseReader<Schema extends TSchema>(url: string, schema: Schema): (text: string) => Static<Schema> {
   const validator = Compile(schema)
   return (text) => {
     const value = parseOr(text, (reason) => foreignAnswer(url, reason))

@@ -4,11 +4,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Failure } from '#base/failure'
-import { buildTokenBook, type GivenToken, type Scope, tokenFlags, tokensOfEnvironment } from '#broker/auth/tokens'
+import { buildTokenRegistry, type GivenToken, type Scope, tokenFlags, tokensOfEnvironment } from '#broker/auth/tokens'
 import { systemClock } from '#broker/clock'
 import { hidePasswords, type Logger, type LogLevel, openLog } from '#broker/log'
 import { type GivenFlags, numberSettings, readSettings, type SettingName } from '#broker/settings'
-import { type BrokerOptions, refuseOpenDoor, startBroker } from '#broker/start-broker'
+import { type BrokerOptions, requireAuthOffLoopback, startBroker } from '#broker/start-broker'
 import type { ObjectFeed } from '#sources/object-feed'
 import { openStore } from '#store/open-store'
 import type { Store } from '#store/store'
@@ -110,9 +110,9 @@ async function runBroker(
   const listen = parseListen(flags.listen)
   const log = openLog(io.err, flags.logLevel)
   const { settings, warnings } = readSettings(process.env, flagsOf(flags))
-  const tokens = buildTokenBook([...tokensOfEnvironment(process.env), ...tokensOfFlags(flags)])
+  const tokens = buildTokenRegistry([...tokensOfEnvironment(process.env), ...tokensOfFlags(flags)])
   for (const warning of [...warnings, ...tokens.warnings]) log.warn(warning)
-  refuseOpenDoor({ listen, tokens, authCluster, isInsecure: flags.insecure === true })
+  requireAuthOffLoopback({ listen, tokens, authCluster, isInsecure: flags.insecure === true })
   const certificate = certificateOf(flags)
   const place = chooseDatabase(flags, settings)
   // By default V8 lets the heap grow to four times its live size between collections.

@@ -4,7 +4,7 @@ import { Failure } from '#base/failure'
 import { hidePasswords } from '#broker/log'
 import { readSettings, type Settings } from '#broker/settings'
 import type { StoreOptions } from '#store/open-store'
-import { requireFolder } from '../input/require-directory'
+import { requireDirectory } from '../input/require-directory'
 
 export type DatabaseFlags = {
   readonly data?: string
@@ -31,7 +31,7 @@ export function chooseDatabase(
     if (distribute || readOnly)
       throw new Failure('usage.bad-argument', `${distribute ? '--distribute' : '--read-only'} requires --database URL`)
     const directory = data ?? defaultData
-    requireFolder(dirname(resolve(directory)), '--data')
+    requireDirectory(dirname(resolve(directory)), '--data')
     return {
       options: { data: directory, resetsUnreadable: resetUnreadableData === true },
       name: `embedded in ${directory}`,

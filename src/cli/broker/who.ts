@@ -7,7 +7,7 @@ import { printTable, wrap } from '#base/terminal'
 import { plainText } from '#base/text'
 import { canonicalAddress } from '#flows/address'
 import { parseTimeOrAge } from '#wire/flow-query'
-import { AddressAnswer, OwnershipRecord, ownerName, PodAnswer } from '#wire/owner-record'
+import { AddressRecord, OwnershipRecord, ownerName, PodOwnerRecord } from '#wire/owner-record'
 import { listPage } from '#wire/schema-parts'
 import type { CommandContext, ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
@@ -44,7 +44,7 @@ async function runWho(io: Io, ip: string, flags: WhoFlags): Promise<ExitCode> {
   const query = new URLSearchParams({ ...(flags.at !== undefined && { at: flags.at }), ...target })
   const answer = await client.getJson(
     `/api/v1/addresses/${encodeURIComponent(address)}${query.size === 0 ? '' : `?${query}`}`,
-    AddressAnswer,
+    AddressRecord,
   )
   const node = await nodeOf(client, answer)
   if (flags.output === 'json') io.out(`${JSON.stringify({ ...answer, node }, undefined, 2)}\n`)
@@ -54,13 +54,13 @@ async function runWho(io: Io, ip: string, flags: WhoFlags): Promise<ExitCode> {
 }
 
 /** All host-network pods of a node share its IP, so the pod that the broker returns only identifies the node. */
-async function nodeOf(client: BrokerClient, { answer, holder }: AddressAnswer): Promise<string | undefined> {
+async function nodeOf(client: BrokerClient, { answer, holder }: AddressRecord): Promise<string | undefined> {
   if (answer !== 'resolved' || holder?.kind !== 'node') return undefined
   const { namespace, name, uid } = holder
   if (namespace === '') return name
   const pods = await client.getJson(
     `/api/v1/pods?${new URLSearchParams({ namespace, name })}`,
-    listPage(PodAnswer, 'Pods.'),
+    listPage(PodOwnerRecord, 'Pods.'),
   )
   return pods.items.find((pod) => pod.uid === uid)?.node ?? undefined
 }
@@ -87,7 +87,7 @@ function readAsked(text: string): { readonly address: string; readonly target: T
 
 function printAnswer(
   io: Io,
-  { address, at, answer, because, holder }: AddressAnswer,
+  { address, at, answer, because, holder }: AddressRecord,
   node: string | undefined,
 ): string {
   const layOut = (text: string): string =>

@@ -12,7 +12,7 @@ import { type ContextFlags, contextOf, readQueryObjects } from '../input/read-co
 import { readNodeDumps } from '../input/read-inputs'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, asCidrs, asNamespace, asText, collect } from '../options'
-import { addPolicyWorldOptions } from '../policy/engine-options'
+import { addEngineOptions } from '../policy/engine-options'
 import { printReport } from '../print-report'
 import { printCheck, printCheckMarkdown } from './print-check'
 import { printSarif } from './print-sarif'
@@ -45,7 +45,7 @@ export function addCheck(program: Command, { io, end }: CommandContext): void {
       'Report what these manifests would change, without applying them; may repeat',
       collect(asText),
     )
-  addPolicyWorldOptions(addFlowSourceOptions(command))
+  addEngineOptions(addFlowSourceOptions(command))
     .option('--ignore <code[=ns/name]>', 'Suppress a finding; either part can end in *; may repeat', collect(asText))
     .addOption(
       new Option('--fail-on <severity>', 'Lowest severity that exits with status 1')

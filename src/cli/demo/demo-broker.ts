@@ -1,6 +1,6 @@
 /** The demo's broker: on the embedded database, with a clock that stands where the recorded day is, and then goes on. */
 import { Failure } from '#base/failure'
-import { buildTokenBook } from '#broker/auth/tokens'
+import { buildTokenRegistry } from '#broker/auth/tokens'
 import { type Clock, systemClock } from '#broker/clock'
 import { orFreePort } from '#broker/http/open-port'
 import { openLog } from '#broker/log'
@@ -73,7 +73,7 @@ export function startOn(
       ...parts,
       listen: { address: listen.address, port },
       settings,
-      tokens: buildTokenBook([]),
+      tokens: buildTokenRegistry([]),
       isInsecure: false,
       allowedOrigins: [],
       version,

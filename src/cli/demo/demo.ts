@@ -15,9 +15,9 @@ import { openClient } from '../broker/broker-client'
 import { interruption } from '../broker/serving'
 import { type Captured, capture } from '../capture'
 import type { CommandContext } from '../command'
-import { requireFolder } from '../input/require-directory'
+import { requireDirectory } from '../input/require-directory'
 import { type Io, terminalStyle } from '../io'
-import { sampleFolder } from '../sample-directory'
+import { sampleDirectory } from '../sample-directory'
 import { type DemoBroker, type DemoBrokerOptions, startDemoBroker } from './demo-broker'
 import { day, recordedDay } from './demo-day'
 import { edgeTable } from './demo-edges'
@@ -39,14 +39,14 @@ export function addDemo(program: Command, context: CommandContext): void {
     .option('--data <dir>', 'Keep the database in this directory (default: a temporary one)')
     .action(async (flags: DemoFlags) => {
       const listen = listenOf(flags)
-      if (flags.data !== undefined) requireFolder(dirname(resolve(flags.data)), '--data')
+      if (flags.data !== undefined) requireDirectory(dirname(resolve(flags.data)), '--data')
       const interrupted = flags.once === true ? undefined : interruption()
-      const folder = makeFolder()
-      const remove = (): void => rmSync(folder, { recursive: true, force: true })
+      const directory = makeFolder()
+      const remove = (): void => rmSync(directory, { recursive: true, force: true })
       // Who reads the output may have gone: then the program ends where it stands.
       process.once('exit', remove)
       try {
-        const demo = { ...listen, folder, data: flags.data ?? join(folder, 'data'), interrupted }
+        const demo = { ...listen, folder: directory, data: flags.data ?? join(directory, 'data'), interrupted }
         if (interrupted === undefined || flags.tour === true) await runDemo(context, demo)
         else await runLiveDemo(context.io, demo, interrupted)
       } finally {
@@ -94,11 +94,11 @@ type Demo = DemoBrokerOptions & {
 }
 
 async function runDemo({ io, runOn }: CommandContext, demo: Demo): Promise<void> {
-  const sample = sampleFolder('shop')
+  const sample = sampleDirectory('shop')
   const names: Names = {
     SAMPLE: sample,
     RULES: join(demo.folder, 'node-b.save'),
-    TIGHTER: join(sampleFolder('recorded-day'), 'tighter.yaml'),
+    TIGHTER: join(sampleDirectory('recorded-day'), 'tighter.yaml'),
   }
   const indented = { isTerminal: io.isTerminal, isMonochrome: true, columns: io.columns && io.columns - 4 }
   const run = (command: string, given: Names): Promise<Captured> =>

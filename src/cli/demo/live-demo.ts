@@ -6,7 +6,7 @@ import { openStore } from '#store/open-store'
 import type { Store } from '#store/store'
 import type { AgentState } from '#wire/agent-report'
 import type { Io } from '../io'
-import { sampleFolder } from '../sample-directory'
+import { sampleDirectory } from '../sample-directory'
 import { version } from '../version'
 import { type DemoBrokerOptions, startOn } from './demo-broker'
 import { playSample } from './play-sample'
@@ -14,7 +14,7 @@ import { playSample } from './play-sample'
 export async function runLiveDemo(io: Io, options: DemoBrokerOptions, interrupted: Promise<unknown>): Promise<void> {
   const cleanups: (() => unknown)[] = []
   try {
-    const objects = await feedFromFiles([sampleFolder('demo')])
+    const objects = await feedFromFiles([sampleDirectory('demo')])
     cleanups.push(objects.close)
     const store = await openStore({ data: options.data })
     cleanups.push(store.close)

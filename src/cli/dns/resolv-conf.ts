@@ -3,11 +3,11 @@
 import { type Command, Option } from 'commander'
 import { dump } from 'js-yaml'
 import { Failure } from '#base/failure'
-import { usualClusterDomain } from '#dns/cluster-domain'
+import { defaultClusterDomain } from '#dns/cluster-domain'
 import { printResolvConf } from '#dns/resolver/resolv-conf'
 import { emptyCluster } from '#model/cluster'
 import { canHide } from '#model/gap'
-import { formAsker, nodeResolvConfOf } from '#query/service/pod-resolver'
+import { dnsClientOf, nodeResolvConfOf } from '#query/service/pod-resolver'
 import type { CommandContext } from '../command'
 import { type ClusterInput, readClusterInput } from '../input/read-inputs'
 import { findCluster, meansCluster } from '../input/read-inputs-objects'
@@ -54,11 +54,11 @@ async function readInput(io: Io, options: ResolvConfOptions): Promise<ClusterInp
 async function runResolvConf(io: Io, options: ResolvConfOptions): Promise<void> {
   const input = await readInput(io, options)
   const request = await readResolverRequest(io, options)
-  const asker = formAsker(
+  const asker = dnsClientOf(
     { ...request, ...(input !== undefined && { namespace: options.namespace ?? input.namespace }) },
     {
       cluster: input?.cluster ?? emptyCluster,
-      clusterDomain: options.clusterDomain ?? options.zone ?? usualClusterDomain,
+      clusterDomain: options.clusterDomain ?? options.zone ?? defaultClusterDomain,
       node: nodeResolvConfOf(request),
       assumesDns: input?.context.gaps.some((gap) => canHide(gap, ['Service'], 'kube-system')) === true,
     },

@@ -3,19 +3,19 @@
 import { Failure } from '#base/failure'
 import { parseEndpoint, printEndpoint, printIp } from '#base/ip'
 import type { DnsServer } from '#dns/build-dns-server'
-import { describeHeard } from '#dns/cluster-responses'
-import { standIn } from '#dns/plugins/synthetic-answers'
+import { describeResponse } from '#dns/cluster-responses'
+import { syntheticAnswer } from '#dns/plugins/synthetic-answers'
 import { isServiceName } from '#dns/zone/suggest-names'
 import type { Cluster } from '#model/cluster'
 import type { Answered } from '#nameserver/answer-message'
 import { type ListenAddress, serveDns } from '#nameserver/serve-dns'
-import type { Asker } from '#query/service/pod-resolver'
+import type { DnsClient } from '#query/service/pod-resolver'
 import type { ExitCode } from '../command'
 import type { Io } from '../io'
 
 export type Served = {
   readonly server: DnsServer
-  readonly asker: Asker
+  readonly asker: DnsClient
   readonly cluster: Cluster
   /** Every question is the named pod's; else the sender's address tells whose it is. */
   readonly isPodGiven: boolean
@@ -27,7 +27,7 @@ export async function serveCluster(
   { server, asker, cluster, isPodGiven }: Served,
 ): Promise<ExitCode> {
   const searches = [...asker.formed.conf.searches, ...podSearches(cluster)]
-  const outside = standIn({
+  const outside = syntheticAnswer({
     clusterZones: server.clusterZones,
     searches,
     isService: (name) => isServiceName(name, cluster),
@@ -64,7 +64,7 @@ function podSearches({ pods }: Cluster): readonly string[] {
 
 function printAnswered({ from, transport, name, type, reply }: Answered): string {
   const { rcode, answers, because, unsure = [] } = reply
-  const result = describeHeard({ rcode, answers, because, isPositive: answers.length > 0 })
+  const result = describeResponse({ rcode, answers, because, isPositive: answers.length > 0 })
   const doubt = unsure.length === 0 ? '' : ` (unknown: ${unsure.join(', ')})`
   return `${from} ${transport} ${type} ${name} ${result}: ${because}${doubt}\n`
 }

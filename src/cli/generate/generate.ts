@@ -75,7 +75,7 @@ async function runGenerate(io: Io, kind: PolicyKind, { workload, flags }: Asked)
   const query = queryGenerate(await contextOf(io, flags, { objects }), request, source.directory)
   const { result, generated, findings, status } = query.finish(await source.read(query.add))
   printFindings(io, [...findings, ...result.findings])
-  if (generated.proof.faults.length > 0) return tellFaults(io, generated)
+  if (generated.proof.faults.length > 0) return reportFaults(io, generated)
   refuseNone(choice, generated)
   if (flags.outputDir === undefined) io.out(generated.policies.map(({ text }) => text).join('---\n'))
   else {
@@ -87,7 +87,7 @@ async function runGenerate(io: Io, kind: PolicyKind, { workload, flags }: Asked)
 }
 
 /** Nothing is written: a policy that would deny what it was made of is worse than none. */
-function tellFaults(io: Io, { proof }: Generated): ExitCode {
+function reportFaults(io: Io, { proof }: Generated): ExitCode {
   io.err(
     'portolan: internal error: the generated policies failed verification against their flows, so nothing was written\n',
   )

@@ -11,7 +11,7 @@ import type { Io } from '../io'
 import type { ProxyOptions } from '../options'
 import { settingsOf } from '../options'
 import { ciliumAgents, ciliumRoutes } from './read-inputs-kinds'
-import type { ObjectFlags, Objects, ObjectsWanted } from './read-inputs-objects'
+import type { ObjectFlags, ObjectSelection, Objects } from './read-inputs-objects'
 import { readObjects } from './read-inputs-objects'
 
 export type ContextFlags = ObjectFlags &
@@ -24,11 +24,11 @@ export type ContextFlags = ObjectFlags &
     readonly dnsCache?: string
   }
 
-export async function readContext(io: Io, flags: ContextFlags, wanted: ObjectsWanted): Promise<Context> {
+export async function readContext(io: Io, flags: ContextFlags, wanted: ObjectSelection): Promise<Context> {
   return contextOf(io, flags, { objects: await readQueryObjects(io, flags, wanted) })
 }
 
-export function readQueryObjects(io: Io, flags: ContextFlags, wanted: ObjectsWanted): Promise<Objects> {
+export function readQueryObjects(io: Io, flags: ContextFlags, wanted: ObjectSelection): Promise<Objects> {
   const unneeded = flags.semantics === 'k8s' ? [...ciliumAgents, ...ciliumRoutes, 'ConfigMap/cilium-config'] : []
   const targets = [...(wanted.targets ?? []), flags.namespace && `${flags.namespace}/`]
   return readObjects(io, flags, { ...wanted, targets, without: [...(wanted.without ?? []), ...unneeded] })

@@ -8,7 +8,7 @@ import type { Query } from '#wire/flow-query'
 import { FlowRecord } from '#wire/flow-record'
 import { listPage } from '#wire/schema-parts'
 import type { BrokerClient } from '../broker/broker-client'
-import { answerReader } from '../broker/broker-response'
+import { responseReader } from '../broker/broker-response'
 
 const pageRows = 500
 
@@ -104,7 +104,7 @@ async function* readStream(
   note: (text: string) => void,
 ): AsyncGenerator<FlowRecord> {
   const path = `/api/v1/flows/stream?${parametersOf(query)}`
-  const readFlow = answerReader(`${client.url}${path}`, FlowRecord)
+  const readFlow = responseReader(`${client.url}${path}`, FlowRecord)
   const arrived: FlowRecord[] = []
   const parser = createParser({
     onEvent: ({ event, data }) => {

@@ -14,7 +14,7 @@ import { type ClusterCommand, commandKinds } from './read-inputs-kinds'
 
 export type ObjectFlags = ClusterOptions & { readonly from?: readonly string[] | undefined }
 
-export type ObjectsWanted = {
+export type ObjectSelection = {
   readonly command: ClusterCommand
   /** Of a cluster: objects of one namespace alone, where no other matters. `usual` is where a bare NAME is. */
   readonly onlyNamespace?: (usual: string) => string | undefined
@@ -42,7 +42,7 @@ export function meansCluster({ kubeconfig, context }: ClusterOptions): boolean {
   return kubeconfig !== undefined || context !== undefined
 }
 
-export async function readObjects(io: Io, flags: ObjectFlags, wanted: ObjectsWanted): Promise<Objects> {
+export async function readObjects(io: Io, flags: ObjectFlags, wanted: ObjectSelection): Promise<Objects> {
   const { from } = flags
   refuseBoth(flags)
   if (from !== undefined) {
@@ -73,7 +73,7 @@ export function noObjects(): Failure {
   )
 }
 
-async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectsWanted): Promise<Objects> {
+async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectSelection): Promise<Objects> {
   const { needed, helpful } = commandKinds[wanted.command]
   const { targets, without = [], beside = [] } = wanted
   const say = (text: string): void => io.err(`${text}\n`)

@@ -7,8 +7,8 @@ import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
 
 test('a ruleset beyond the memory of the process is one sentence', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'portolan-large-'))
-  const file = join(folder, 'large.save')
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-large-'))
+  const file = join(directory, 'large.save')
   writeFileSync(file, `*filter\n:INPUT ACCEPT [0:0]\n${'-A INPUT -s 10.0.0.1/32 -j DROP\n'.repeat(1_600_000)}COMMIT\n`)
   const { status, stderr } = spawnSync(
     process.execPath,
@@ -19,7 +19,7 @@ test('a ruleset beyond the memory of the process is one sentence', () => {
       env: { ...process.env, NODE_OPTIONS: '--max-old-space-size=128' },
     },
   )
-  rmSync(folder, { recursive: true })
+  rmSync(directory, { recursive: true })
   expect(stderr).toMatch(/large\.save: 52 MB of rules need more memory .*; set NODE_OPTIONS=--max-old-space-size=\d+/)
   expect(status).toBe(2)
 })

@@ -13,12 +13,12 @@ import type { Io } from '../io'
 import { filesByNode } from './files-by-node'
 import type { ContextFlags } from './read-context'
 import { contextOf, readInputText } from './read-context'
-import { type Objects, type ObjectsWanted, readObjects } from './read-inputs-objects'
+import { type ObjectSelection, type Objects, readObjects } from './read-inputs-objects'
 
 export type ClusterInput = Objects & { readonly slices: readonly EndpointSlice[]; readonly context: Context }
 
 /** For commands that print rules or maps rather than a verdict. */
-export async function readClusterInput(io: Io, flags: ContextFlags, wanted: ObjectsWanted): Promise<ClusterInput> {
+export async function readClusterInput(io: Io, flags: ContextFlags, wanted: ObjectSelection): Promise<ClusterInput> {
   const objects = await readObjects(io, flags, wanted)
   const context = await contextOf(io, flags, { objects })
   const slices = slicesOf(context)

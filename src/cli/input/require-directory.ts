@@ -1,11 +1,11 @@
 /** A folder that an option names, made where it is missing. */
 import { Failure } from '#base/failure'
-import { makeFolders } from '#sources/make-directories'
+import { makeDirectories } from '#sources/make-directories'
 import { reasonOf } from '#sources/system-error'
 
-export function requireFolder(path: string, option: string): void {
+export function requireDirectory(path: string, option: string): void {
   try {
-    makeFolders(path)
+    makeDirectories(path)
   } catch (cause) {
     throw new Failure(
       'usage.bad-argument',

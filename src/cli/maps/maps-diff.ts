@@ -11,7 +11,7 @@ import { type DumpFile, parseDump } from '#cilium/maps/parse/parse-dump'
 import type { Cluster } from '#model/cluster'
 import { ciliumOptions } from '#query/environment/engine-settings'
 import { requireNode } from '#query/targets/require-node'
-import { listFolder } from '#sources/list-directory'
+import { listDirectory } from '#sources/list-directory'
 import { kindOfPath, readText } from '#sources/read-text'
 import type { CommandContext, ExitCode } from '../command'
 import { readClusterInput } from '../input/read-inputs'
@@ -93,12 +93,12 @@ async function readDumps(
 ): Promise<readonly DumpFile[]> {
   const files: DumpFile[] = []
   for (const path of dump) {
-    const isFolder = (await kindOfPath(path)) === 'folder'
-    const listed = isFolder ? await listFolder(path) : { files: [path], ignored: [] }
+    const isDirectory = (await kindOfPath(path)) === 'folder'
+    const listed = isDirectory ? await listDirectory(path) : { files: [path], ignored: [] }
     for (const file of [...listed.files, ...listed.ignored].sort()) {
-      if (isFolder && !isOfNode(file, node, cluster)) continue
-      const text = await readDump(io, file, isFolder)
-      if (text !== undefined) files.push({ file, text, isPart: isFolder })
+      if (isDirectory && !isOfNode(file, node, cluster)) continue
+      const text = await readDump(io, file, isDirectory)
+      if (text !== undefined) files.push({ file, text, isPart: isDirectory })
     }
   }
   return files
@@ -106,17 +106,17 @@ async function readDumps(
 
 /** A sysdump holds a folder for the agent of each node, named after its pod. */
 function isOfNode(file: string, node: string, { pods }: Cluster): boolean {
-  const folder = /cilium-bugtool-(cilium-[a-z0-9]+)/.exec(file)?.[1]
-  const pod = [...pods.values()].find(({ meta }) => meta.name === folder)
+  const directory = /cilium-bugtool-(cilium-[a-z0-9]+)/.exec(file)?.[1]
+  const pod = [...pods.values()].find(({ meta }) => meta.name === directory)
   return pod?.nodeName === undefined || pod.nodeName === node
 }
 
 /** A sysdump holds much that is no dump of a map, and some that is no text. */
-async function readDump(io: Io, file: string, isFolder: boolean): Promise<string | undefined> {
+async function readDump(io: Io, file: string, isDirectory: boolean): Promise<string | undefined> {
   try {
     return await readText(file, { stdin: io.stdin, say: (sentence) => io.err(`${sentence}\n`) })
   } catch (error) {
-    if (isFolder && error instanceof Failure) return undefined
+    if (isDirectory && error instanceof Failure) return undefined
     throw error
   }
 }

@@ -16,7 +16,7 @@ import { ciliumOptions } from '#query/environment/engine-settings'
 import { requireNode } from '#query/targets/require-node'
 import type { CommandContext } from '../command'
 import { readClusterInput } from '../input/read-inputs'
-import { requireFolder } from '../input/require-directory'
+import { requireDirectory } from '../input/require-directory'
 import { type Io, wrapProse } from '../io'
 import { printFindings } from '../print-findings'
 import { warnOfDetectedVersion } from './cilium-version-option'
@@ -69,7 +69,7 @@ async function runMaps(io: Io, name: string | undefined, options: MapsOptions): 
   }
   const chosen = chooseMaps(dumpMaps(maps), name)
   if (options.load !== undefined) {
-    requireFolder(options.load, '--load')
+    requireDirectory(options.load, '--load')
     io.out(printLoaded(loadMaps(options.load, chosen)))
   } else io.out(printMaps(io, chosen, { ...options, hasHeads: name === undefined || chosen.length > 1, maps }))
 }

@@ -5,9 +5,9 @@ import { printEndpoint } from '#base/ip'
 import { fitText, type TerminalStyle } from '#base/terminal'
 import { countOf, plainText } from '#base/text'
 import { printHubbleRows } from '#flows/print-hubble'
-import type { RecordedEnd, RecordedFlow } from '#flows/recorded-flow-hubble'
-import { drawWalk } from '#netfilter/trace/print/draw-path'
-import { printWalk, walkJson } from '#netfilter/trace/print/print-path'
+import type { RecordedEndpoint, RecordedFlow } from '#flows/recorded-flow-hubble'
+import { drawPath } from '#netfilter/trace/print/draw-path'
+import { pathJson, printPath } from '#netfilter/trace/print/print-path'
 import type { Context } from '#query/context'
 import type { Checked, ReplayRequest } from '#query/path/replay-flows'
 import { replayFlows } from '#query/path/replay-flows'
@@ -35,7 +35,7 @@ function print(io: Io, checked: readonly Checked[], output: Output): void {
   const walks = [...new Map(checked.map((one) => [one.walk, one])).values()]
   if (output === 'json') io.out(`${JSON.stringify(checked.map(jsonOf), undefined, 2)}\n`)
   else if (output === 'hubble') io.out(walks.map(({ rows }) => printHubbleRows(rows)).join(''))
-  else if (output === 'mermaid') io.out(walks.map(({ walk }) => drawWalk(walk)).join(''))
+  else if (output === 'mermaid') io.out(walks.map(({ walk }) => drawPath(walk)).join(''))
   else io.out(textOf(checked, { walks, isWide: output === 'wide', ...terminalStyle(io) }))
 }
 
@@ -49,7 +49,7 @@ function jsonOf({ flow, walk, check }: Checked): unknown {
     ...(isReply !== undefined && { isReply }),
   }
   const { agrees, computed, findings } = check
-  return { line, packet: packetText(flow), recorded, computed, agrees, findings, walk: walkJson(walk) }
+  return { line, packet: packetText(flow), recorded, computed, agrees, findings, walk: pathJson(walk) }
 }
 
 /** Of events that have no point. */
@@ -80,7 +80,7 @@ function textOf(checked: readonly Checked[], { walks, ...style }: Printing): str
   const whole =
     only === undefined || second !== undefined || only.check.doubt !== undefined
       ? ''
-      : `\n${printWalk(only.walk, { title: packetText(only.flow), notes: [], ...style })}`
+      : `\n${printPath(only.walk, { title: packetText(only.flow), notes: [], ...style })}`
   const unknown = checked.filter(({ check }) => check.computed === 'unknown').length
   const summary = `${countOf(checked.length, 'recorded packet')}: ${differing === 0 ? 'none differs from the expected result' : `${differing} ${differing === 1 ? 'differs' : 'differ'} from the expected result`}${unknown === 0 ? '' : `, ${unknown} unknown`}\n`
   return fitText(style, summary + plainLines(lines)) + whole
@@ -97,6 +97,6 @@ function packetText({ protocol, source, destination, sourcePort, port, isReply }
   return `${protocol} ${nameOf(source, from)} → ${nameOf(destination, to)}${isReply === true ? ', a reply' : ''}`
 }
 
-function nameOf({ namespace, pod }: RecordedEnd, address: string): string {
+function nameOf({ namespace, pod }: RecordedEndpoint, address: string): string {
   return pod === undefined ? address : plainText(`${namespace}/${pod} (${address})`)
 }

@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander'
 import { asCidrs, asText, collect } from '../options'
 
-export function addJourneyOptions(command: Command): Command {
+export function addKubeProxyPathOptions(command: Command): Command {
   return command
     .addOption(
       new Option(

@@ -5,14 +5,14 @@ import { Failure } from '#base/failure'
 import { parseEndpoint, printEndpoint, printIp } from '#base/ip'
 import { hubbleRows, printHubbleRows } from '#flows/print-hubble'
 import type { Cluster } from '#model/cluster'
-import type { WalkInner, WalkProtocol } from '#model/path'
-import { drawWalk } from '#netfilter/trace/print/draw-path'
-import { printWalk } from '#netfilter/trace/print/print-path'
+import type { IcmpInnerPacket, PathProtocol } from '#model/path'
+import { drawPath } from '#netfilter/trace/print/draw-path'
+import { printPath } from '#netfilter/trace/print/print-path'
 import { datapaths } from '#query/environment/detect-environment'
 import { unusedOptions } from '#query/environment/engine-settings'
 import type { GivenState } from '#query/path/kube-proxy-state'
 import { defaultSourcePort, queryPath } from '#query/path/path'
-import type { WalkerRequest } from '#query/path/path-finder'
+import type { PathFinderRequest } from '#query/path/path-finder'
 import { requireNode } from '#query/targets/require-node'
 import { readText } from '#sources/read-text'
 import type { CommandContext, ExitCode } from '../command'
@@ -22,22 +22,22 @@ import { readNodeDumps } from '../input/read-inputs'
 import { type Io, terminalStyle } from '../io'
 import { asDevices } from '../maps/maps-options'
 import { addObjectOptions, addSlicesOption, asNamespace, asNumber, asProtocol, asText, collect } from '../options'
-import { addPolicyWorldOptions } from '../policy/engine-options'
+import { addEngineOptions } from '../policy/engine-options'
 import { printFindings } from '../print-findings'
 import { printCoverage, printReport, withCoverage } from '../print-report'
-import { addJourneyOptions } from './path-kube-proxy'
+import { addKubeProxyPathOptions } from './path-kube-proxy'
 
 type PathOptions = ContextFlags & {
   readonly ruleset?: readonly string[]
   readonly port?: string
-  readonly proto: WalkProtocol
+  readonly proto: PathProtocol
   readonly sport: number
   readonly node?: string
   readonly backend?: string
 
-  readonly device?: WalkerRequest['devices']
+  readonly device?: PathFinderRequest['devices']
   readonly reply?: boolean
-  readonly about?: WalkInner
+  readonly about?: IcmpInnerPacket
   readonly state?: readonly string[]
   readonly flow?: string
   readonly namespace?: string
@@ -51,7 +51,7 @@ export function addPath(program: Command, { io, end }: CommandContext): void {
     .description('Trace a packet across the cluster, node by node')
     .argument('[SOURCE]', 'NS/POD, NS/KIND/NAME, node/NAME, an address, or internet')
     .argument('[TARGET[:PORT]]', 'Like SOURCE, or a Service as NS/svc/NAME')
-  addJourneyOptions(addSlicesOption(addPolicyWorldOptions(addObjectOptions(command))))
+  addKubeProxyPathOptions(addSlicesOption(addEngineOptions(addObjectOptions(command))))
     .addOption(
       new Option('--datapath <which>', 'The nodes’ datapath (default: detected, else cilium)').choices([...datapaths]),
     )
@@ -89,7 +89,7 @@ export function addPath(program: Command, { io, end }: CommandContext): void {
     })
 }
 
-function asNodeDevice(text: string, earlier: WalkerRequest['devices'] | undefined): WalkerRequest['devices'] {
+function asNodeDevice(text: string, earlier: PathFinderRequest['devices'] | undefined): PathFinderRequest['devices'] {
   const [, node, rest] = /^([a-z0-9.-]+):(.+)$/.exec(text) ?? []
   if (node === undefined || rest === undefined) {
     throw new InvalidArgumentError('expected NODE:NAME=ADDRESS[,ADDRESS], as in node-gw:eth1=192.0.2.5.')
@@ -105,7 +105,7 @@ function asBackend(text: string): string {
 }
 
 /** With commas, or as rows of connection tracking are written; of ICMP the identifier is a port, at either end. */
-function asInner(text: string): WalkInner {
+function asInner(text: string): IcmpInnerPacket {
   const shape = /^(\w+)(?:[ ,]+(?:IN|OUT))?[ ,]+([^\s,]+?) *(?:->|→|,) *(\S+)$/i
   const [, word = '', from = '', to = ''] = shape.exec(text.trim()) ?? []
   const [source, destination] = [parseEndpoint(from), parseEndpoint(to)]
@@ -177,9 +177,9 @@ async function runPath(io: Io, words: Words, options: PathOptions): Promise<Exit
   if (output === 'hubble' || output === 'mermaid') io.err(printCoverage(terminalStyle(io), result.coverage))
   return printReport(io, report, output, () => {
     if (output === 'hubble') return printHubbleRows(hubbleRows(walk, { describe: report.names(), time }))
-    if (output === 'mermaid') return drawWalk(walk)
+    if (output === 'mermaid') return drawPath(walk)
     const style = { title: `${source} → ${target}`, notes, isWide: output === 'wide', ...terminalStyle(io) }
-    return withCoverage(printWalk(walk, style), printCoverage(terminalStyle(io), result.coverage))
+    return withCoverage(printPath(walk, style), printCoverage(terminalStyle(io), result.coverage))
   })
 }
 

@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander'
 import { ciliumVersionOption } from '../maps/cilium-version-option'
 import { addCoverageOption } from '../options'
 
-export function addPolicyWorldOptions(command: Command): Command {
+export function addEngineOptions(command: Command): Command {
   return addCoverageOption(command)
     .addOption(
       new Option('--semantics <which>', 'Policy engine (default: detected, else k8s)').choices(['k8s', 'cilium']),

@@ -14,7 +14,7 @@ import { findCluster, meansCluster, refuseBoth } from '../input/read-inputs-obje
 import { type Io, terminalStyle, wrapProse } from '../io'
 import { addObjectOptions, asNamespace, asText, collect } from '../options'
 import { printCoverage, printReport, withCoverage } from '../print-report'
-import { addPolicyWorldOptions } from './engine-options'
+import { addEngineOptions } from './engine-options'
 import { printAudit } from './print-audit'
 
 type AuditFlags = FlowSourceFlags &
@@ -33,7 +33,7 @@ export function addPolicyAudit(policy: Command, { io, end }: CommandContext): vo
       ),
     )
     .option('-n, --namespace <name>', 'With --broker: only flows from or to this namespace', asNamespace)
-  addPolicyWorldOptions(command)
+  addEngineOptions(command)
     .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'json']).default('text'))
     .action(async (flags: AuditFlags) => {
       end(await runAudit(io, flags))

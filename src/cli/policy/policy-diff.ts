@@ -14,7 +14,7 @@ import { meansCluster } from '../input/read-inputs-objects'
 import { type Io, wrapProse } from '../io'
 import { printFindings } from '../print-findings'
 import { exitCodes } from '../print-report'
-import { addPolicyWorldOptions } from './engine-options'
+import { addEngineOptions } from './engine-options'
 
 type DiffOptions = ContextFlags & {
   readonly services?: boolean
@@ -28,7 +28,7 @@ export function addPolicyDiff(policy: Command, { io, end }: CommandContext): voi
     .description('List the connections that differ between two inputs')
     .argument('<F1>', 'Objects before the change: a file, a directory, - (stdin) or cluster[:CONTEXT]')
     .argument('<F2>', 'Objects after the change')
-  addPolicyWorldOptions(command)
+  addEngineOptions(command)
     .option('--kubeconfig <file>', 'Kubeconfig file for the cluster argument')
     .option('--context <name>', 'Kubeconfig context for the cluster argument')
     .option('--services', 'Include Services as targets')

@@ -10,8 +10,8 @@ import { readContext } from '../input/read-context'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, asNamespace, asProtocol } from '../options'
 import { printCoverage, printReport, withCoverage } from '../print-report'
-import { addPolicyWorldOptions } from './engine-options'
-import { printAnswers } from './print-policy-result'
+import { addEngineOptions } from './engine-options'
+import { printResults } from './print-policy-result'
 
 type EvalOptions = ContextFlags & {
   readonly source?: string
@@ -24,7 +24,7 @@ type EvalOptions = ContextFlags & {
 
 export function addPolicyEval(policy: Command, { io, end }: CommandContext): void {
   const command = policy.command('eval').description('Check whether network policies allow a connection')
-  addPolicyWorldOptions(addObjectOptions(command))
+  addEngineOptions(addObjectOptions(command))
     .option('--source <target>', 'NS/POD, NS/KIND/NAME, node/NAME, an IP address, internet, or a Cilium entity')
     .option('--to <target>', 'Like --source, or a Service as NS/svc/NAME; :PORT can follow')
     .option('--port <port>', 'Port number or name, or ICMP type', asPort)
@@ -59,6 +59,6 @@ async function runEval(io: Io, options: EvalOptions): Promise<ExitCode> {
   const report = queryEvaluate(context, { source, to, port, protocol })
   const style = { notes: report.notes, isWide: options.output === 'wide', ...terminalStyle(io) }
   return printReport(io, report, options.output, () =>
-    withCoverage(printAnswers(report.answers, style), printCoverage(terminalStyle(io), report.result.coverage)),
+    withCoverage(printResults(report.answers, style), printCoverage(terminalStyle(io), report.result.coverage)),
   )
 }

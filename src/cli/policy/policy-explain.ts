@@ -11,8 +11,8 @@ import { type Direction, type EntryProtocol, type PathClass, pathClasses } from 
 import { explainPacket, type PartialPacket } from '#bpf/traffic-policy/explain-packet'
 import { keyOf } from '#model/meta'
 import type { TrafficPolicy } from '#model/traffic-policy'
-import { pathWords } from '#model/traffic-policy-schema'
-import { type OpenDeciders, openKernelDecider } from '../agent/kernel-evaluator'
+import { pathClassNames } from '#model/traffic-policy-schema'
+import { type OpenEvaluators, openKernelEvaluators } from '../agent/kernel-evaluator'
 import type { CommandContext, ExitCode } from '../command'
 import { findCluster, meansCluster, type ObjectFlags, type Objects, readObjects } from '../input/read-inputs-objects'
 import { type Io, terminalStyle } from '../io'
@@ -23,7 +23,7 @@ import { type PolicyExplanation, printPolicyExplanation } from './print-policy-e
 type ExplainOptions = ObjectFlags & {
   readonly policy: string
   readonly namespace?: string
-  readonly path?: (typeof pathWords)[number]
+  readonly path?: (typeof pathClassNames)[number]
   readonly pathPrefixes?: string
   readonly vpc?: number
   readonly direction?: Direction
@@ -42,7 +42,7 @@ type ExplainOptions = ObjectFlags & {
 export type ExplainParts = {
   readonly compile?: (policy: TrafficPolicy) => ReturnType<typeof compilePolicy>
   /** Deciders that the machine offers beside ours; the kernel is one where it may be asked. */
-  readonly openDeciders?: (io: Io, compiled: CompiledPolicy) => Promise<OpenDeciders>
+  readonly openDeciders?: (io: Io, compiled: CompiledPolicy) => Promise<OpenEvaluators>
 }
 
 export function addPolicyExplain(policy: Command, context: CommandContext): void {
@@ -58,7 +58,7 @@ export function addPolicyExplainWith(policy: Command, { io, end }: CommandContex
     .option('-n, --namespace <name>', 'Namespace of a bare NAME (default: the context’s namespace)', asNamespace)
     .addOption(
       new Option('--path <class>', 'Path class of the packet (default: unclassified)')
-        .choices([...pathWords])
+        .choices([...pathClassNames])
         .conflicts('pathPrefixes'),
     )
     .option('--path-prefixes <file>', 'The agent’s file of CIDRs per VPC and path class')
@@ -115,7 +115,7 @@ async function runPolicyExplain(io: Io, options: ExplainOptions, parts: ExplainP
   }
   printFindings(io, findings)
   const { compiled } = compilation
-  const { deciders: others, close } = await (parts.openDeciders ?? openKernelDecider)(io, compiled)
+  const { deciders: others, close } = await (parts.openDeciders ?? openKernelEvaluators)(io, compiled)
   const outcome = explainPacket(packet, { spec, compiled, others })
   close()
   const explanation: PolicyExplanation = {

@@ -10,7 +10,7 @@ import { readContext } from '../input/read-context'
 import { wrapProse } from '../io'
 import { addObjectOptions } from '../options'
 import { printReport } from '../print-report'
-import { addPolicyWorldOptions } from './engine-options'
+import { addEngineOptions } from './engine-options'
 
 type LintOptions = ContextFlags & {
   readonly output: 'text' | 'json' | 'yaml'
@@ -18,7 +18,7 @@ type LintOptions = ContextFlags & {
 
 export function addPolicyLint(policy: Command, { io, end }: CommandContext): void {
   const command = policy.command('lint').description('Find mistakes in policies')
-  addPolicyWorldOptions(addObjectOptions(command))
+  addEngineOptions(addObjectOptions(command))
     .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'json', 'yaml']).default('text'))
     .action(async (options: LintOptions) => {
       const report = queryLint(await readContext(io, options, { command: 'policy lint' }))

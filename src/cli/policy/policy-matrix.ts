@@ -17,7 +17,7 @@ import { type Io, wrapProse } from '../io'
 import { addObjectOptions } from '../options'
 import { printFindings } from '../print-findings'
 import { exitCodes } from '../print-report'
-import { addPolicyWorldOptions } from './engine-options'
+import { addEngineOptions } from './engine-options'
 
 type MatrixCommandOptions = ContextFlags & {
   readonly services?: boolean
@@ -31,7 +31,7 @@ type MatrixCommandOptions = ContextFlags & {
 
 export function addPolicyMatrix(policy: Command, { io, end }: CommandContext): void {
   const command = policy.command('matrix').description('List every connection that network policies allow')
-  addPolicyWorldOptions(addObjectOptions(command))
+  addEngineOptions(addObjectOptions(command))
     .option('--services', 'Include Service ports that have reachable backends')
     .option('--ingress', 'Include Ingress and Gateway API routes as sources')
     .option('--ipv6', 'Include IPv6 ranges')

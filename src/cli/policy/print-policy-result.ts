@@ -2,10 +2,10 @@
 import { printOrigin, printRef } from '#base/finding'
 import { field, type TerminalStyle } from '#base/terminal'
 import { countOf, listOf } from '#base/text'
-import type { DirectionAnswer, PolicyReason, RuleReport } from '#policy/evaluate/result'
-import { type AnswerGroup, groupAnswers, type RouteAnswer, summaryOf } from '#query/policy/group-results'
+import type { DirectionResult, PolicyReason, RuleReport } from '#policy/evaluate/result'
+import { groupResults, type ResultGroup, type RouteResult, summaryOf } from '#query/policy/group-results'
 
-export type AnswerPrinting = TerminalStyle & {
+export type ResultPrintOptions = TerminalStyle & {
   /** What was found out on the way to the question. */
   readonly notes: readonly string[]
   /** Every policy that does not apply, and every pair of pods. */
@@ -17,8 +17,8 @@ const tones = { allowed: 'good', denied: 'bad', unknown: 'unsure' } as const
 
 type Verdict = keyof typeof tones
 
-export function printAnswers(answers: readonly RouteAnswer[], printing: AnswerPrinting): string {
-  const groups = groupAnswers(answers)
+export function printResults(answers: readonly RouteResult[], printing: ResultPrintOptions): string {
+  const groups = groupResults(answers)
   const parts = groups.map((group) => printGroup(group, printing))
   const whole = groups.length === 1 ? [] : [`${printSummary(answers, groups)}\n`]
   const general = printing.isWide ? answers.flatMap(({ answer }) => answer.notes) : []
@@ -29,7 +29,7 @@ export function printAnswers(answers: readonly RouteAnswer[], printing: AnswerPr
   return [...whole, ...parts, ...(footer.length === 0 ? [] : [`${footer.join('\n')}\n`])].join('\n')
 }
 
-function printSummary(answers: readonly RouteAnswer[], groups: readonly AnswerGroup[]): string {
+function printSummary(answers: readonly RouteResult[], groups: readonly ResultGroup[]): string {
   const counts = new Map<Verdict, number>()
   for (const answer of answers) counts.set(verdictOf(answer), (counts.get(verdictOf(answer)) ?? 0) + 1)
   const [[only] = []] = counts
@@ -39,11 +39,11 @@ function printSummary(answers: readonly RouteAnswer[], groups: readonly AnswerGr
   return `${pairs} of pods differ: ${shown}; together ${verdicts[`${summaryOf(answers).allowed}`]}`
 }
 
-function verdictOf({ answer }: RouteAnswer): Verdict {
+function verdictOf({ answer }: RouteResult): Verdict {
   return verdicts[`${answer.allowed}`]
 }
 
-function printGroup({ first, all }: AnswerGroup, printing: AnswerPrinting): string {
+function printGroup({ first, all }: ResultGroup, printing: ResultPrintOptions): string {
   const { route, answer } = first
   const verdict = verdictOf(first)
   const { protocol, port } = route.connection
@@ -65,7 +65,7 @@ function label(text: string): string {
   return text.padEnd(9)
 }
 
-function printDirection(title: string, answer: DirectionAnswer, printing: AnswerPrinting): readonly string[] {
+function printDirection(title: string, answer: DirectionResult, printing: ResultPrintOptions): readonly string[] {
   const { decision, because, rules, tiers, others, changes } = answer
   const reasons = because.map((reason, index) => `${index === 0 ? `${decision}: ` : ''}${printReason(reason)}`)
   const summary = [

@@ -10,7 +10,7 @@ import { contextOf, readInputText, readQueryObjects } from '../input/read-contex
 import { readNodeDumps } from '../input/read-inputs'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, addProxyOptions, asText, collect, type ProxyOptions } from '../options'
-import { addPolicyWorldOptions } from '../policy/engine-options'
+import { addEngineOptions } from '../policy/engine-options'
 import { printReport } from '../print-report'
 import { printExplanation } from './print-explanation'
 
@@ -29,7 +29,7 @@ export function addExplain(program: Command, { io, end }: CommandContext): void 
     .command('explain')
     .description('Diagnose one Service, from its DNS name to its pods')
     .argument('<NS/NAME>', 'Service, as NS/NAME, NS/svc/NAME or one of its IP addresses')
-  addProxyOptions(addPolicyWorldOptions(addObjectOptions(command)))
+  addProxyOptions(addEngineOptions(addObjectOptions(command)))
     .addOption(
       new Option('--slices <which>', 'EndpointSlices to use (default: the Service’s real ones, else computed)').choices(
         ['computed', 'input'],

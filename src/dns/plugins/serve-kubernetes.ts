@@ -14,7 +14,7 @@ import {
 } from '../record'
 import { endpointLabel, findTargets, type Target, type ZoneView } from '../zone/find-targets'
 import { serviceRecords } from '../zone/service-records'
-import { startRecord } from '../zone/start-record'
+import { soaRecord } from '../zone/start-record'
 import { fallsThrough } from './fallthrough'
 import { primaryZone } from './kubernetes-options'
 import type { Handler, Plugin } from './plugin'
@@ -44,7 +44,7 @@ export function serveKubernetes(deps: KubernetesDeps): Plugin {
         const reply = next(question)
         return { ...reply, ...owner, because: `${outcome.because}; it falls through: ${reply.because}` }
       }
-      const reply = { ...replyOf(outcome, startRecord(zone, ttl)), ...owner }
+      const reply = { ...replyOf(outcome, soaRecord(zone, ttl)), ...owner }
       return deps.options.multiclusterZones.includes(matched)
         ? withDoubt(reply, `${matched} is a zone of ServiceImports, which Portolan does not read`)
         : reply
@@ -102,7 +102,7 @@ function answerIn(question: Question, place: Place): Outcome {
       return answerService(question, place)
     case 'SOA':
       return isApex
-        ? there('the zone itself', [startRecord(place.zone, place.deps.options.ttl)])
+        ? there('the zone itself', [soaRecord(place.zone, place.deps.options.ttl)])
         : there('only the zone itself has a SOA record', [])
     case 'NS':
       return isApex ? answerNameservers(question, place) : withoutRecords(question, place)

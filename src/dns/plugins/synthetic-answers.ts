@@ -18,7 +18,11 @@ type Setting = {
  * Service without the zone. Every other name counts as answered, and its addresses stand in for those that a nameserver outside
  * would give.
  */
-export function standIn({ clusterZones, searches, isService }: Setting): (question: Question, reply: Reply) => Reply {
+export function syntheticAnswer({
+  clusterZones,
+  searches,
+  isService,
+}: Setting): (question: Question, reply: Reply) => Reply {
   const made = searches.map((domain) => foldName(fqdn(domain))).filter((domain) => domain !== '.')
   const outside = made.filter((domain) => matchZone(domain, clusterZones) === undefined)
   return (question, reply) => {

@@ -2,7 +2,7 @@
 import type { DnsRecord, Rcode } from '../record'
 
 /** What a nameserver says to one question; silence is an outcome too. */
-export type Heard = {
+export type DnsResponse = {
   readonly rcode: Rcode | 'TIMEOUT'
   readonly answers: readonly DnsRecord[]
   /** True when the resolver takes it for an answer with records. */
@@ -19,9 +19,9 @@ export type Heard = {
   readonly unsure?: readonly string[]
 }
 
-export type Attempt = Heard & { readonly name: string; readonly type: string; readonly sends: number }
+export type Attempt = DnsResponse & { readonly name: string; readonly type: string; readonly sends: number }
 
-export type Ask = (name: string, type: string) => Heard
+export type SendQuery = (name: string, type: string) => DnsResponse
 
 /**
  * How the questions for one name ended: `found` ends the search, `missing` and `empty` (no records of the type) differ in
@@ -42,11 +42,11 @@ export type Resolution = {
 }
 
 /** NOTIMP, REFUSED and SERVFAIL: the server could not or would not say. */
-export function isFailure({ rcode }: Heard): boolean {
+export function isFailure({ rcode }: DnsResponse): boolean {
   return rcode === 'SERVFAIL' || rcode === 'REFUSED' || rcode === 'NOTIMP'
 }
 
-export function isSilent({ rcode }: Heard): boolean {
+export function isSilent({ rcode }: DnsResponse): boolean {
   return rcode === 'TIMEOUT'
 }
 

@@ -1,11 +1,19 @@
 /** One name asked by glibc: A and AAAA together, retries, and what it makes of the replies (resolv/res_send.c, res_query.c, 2.36). */
-import { type Ask, type Attempt, type Exchange, type ExchangeEnd, type Heard, isFailure, isSilent } from './attempt'
+import {
+  type Attempt,
+  type DnsResponse,
+  type Exchange,
+  type ExchangeEnd,
+  isFailure,
+  isSilent,
+  type SendQuery,
+} from './attempt'
 import type { ResolverSettings } from './resolver-settings'
 
 /** After a reply that never came glibc asks one question at a time, then from a new socket, for the rest of its life. */
 export type GlibcState = { pace: 'together' | 'one-by-one' | 'reopened' }
 
-type Asked = { readonly name: string; readonly types: readonly string[]; readonly ask: Ask }
+type Asked = { readonly name: string; readonly types: readonly string[]; readonly ask: SendQuery }
 
 export function exchangeGlibc({ name, types, ask }: Asked, settings: ResolverSettings, state: GlibcState): Exchange {
   const heard = types.map((type) => ({ type, heard: ask(name, type) }))
@@ -20,11 +28,15 @@ export function exchangeGlibc({ name, types, ask }: Asked, settings: ResolverSet
 }
 
 /** How often each question is sent, how long it takes, and the replies that count in the end. */
-type Sending = { readonly sends: readonly [number, number]; readonly seconds: number; readonly seen: readonly Heard[] }
+type Sending = {
+  readonly sends: readonly [number, number]
+  readonly seconds: number
+  readonly seen: readonly DnsResponse[]
+}
 
 type Setting = { readonly settings: ResolverSettings; readonly state: GlibcState }
 
-function sendPair(a: Heard | undefined, b: Heard | undefined, { settings, state }: Setting): Sending {
+function sendPair(a: DnsResponse | undefined, b: DnsResponse | undefined, { settings, state }: Setting): Sending {
   const rounds = settings.attempts * settings.nameservers.length
   const patience = patienceOf(settings)
   if (a === undefined) return { sends: [0, 0], seconds: 0, seen: [] }
@@ -35,7 +47,7 @@ function sendPair(a: Heard | undefined, b: Heard | undefined, { settings, state 
     const fails = isFailure(a) || isSilent(a)
     return { sends: [fails ? rounds : 1, 0], seconds: isSilent(a) ? patience : 0, seen: [a] }
   }
-  const isOver = (heard: Heard): boolean => isFailure(heard) || isSilent(heard)
+  const isOver = (heard: DnsResponse): boolean => isFailure(heard) || isSilent(heard)
   if (isOver(a) && isOver(b))
     return { sends: [rounds, rounds], seconds: isSilent(a) || isSilent(b) ? patience : 0, seen: [a, b] }
   if (isSilent(b)) return waitForSecond(a, settings, state)
@@ -54,14 +66,14 @@ function patienceOf({ attempts, nameservers, timeoutSeconds }: ResolverSettings)
 }
 
 /** The pair is sent again one by one, then from a new socket; the first reply stands in the end. */
-function waitForSecond(a: Heard, { timeoutSeconds }: ResolverSettings, state: GlibcState): Sending {
+function waitForSecond(a: DnsResponse, { timeoutSeconds }: ResolverSettings, state: GlibcState): Sending {
   const times = { together: 3, 'one-by-one': 2, reopened: 1 }[state.pace]
   state.pace = 'reopened'
   return { sends: [times, times], seconds: times * timeoutSeconds, seen: [a] }
 }
 
 /** One by one the second question waits for the first reply, and so is never sent again. */
-function waitForFirst(a: Heard, { settings, state }: Setting): Sending {
+function waitForFirst(a: DnsResponse, { settings, state }: Setting): Sending {
   const rounds = settings.attempts * settings.nameservers.length
   const isTogether = state.pace === 'together'
   const sends = isTogether ? rounds + 1 : rounds
@@ -70,7 +82,7 @@ function waitForFirst(a: Heard, { settings, state }: Setting): Sending {
 }
 
 /** SERVFAIL lets the walk go on, other failures and silence end it. */
-function endOf(seen: readonly Heard[]): ExchangeEnd {
+function endOf(seen: readonly DnsResponse[]): ExchangeEnd {
   if (seen.some(({ isPositive }) => isPositive)) return 'found'
   const [first] = seen
   if (first === undefined) return 'stopped'

@@ -1,8 +1,16 @@
 /** One name asked by musl: all servers at once, and any NXDOMAIN counts (src/network/res_msend.c, lookup_name.c, 1.2). */
-import { type Ask, type Attempt, type Exchange, type ExchangeEnd, type Heard, isFailure, isSilent } from './attempt'
+import {
+  type Attempt,
+  type DnsResponse,
+  type Exchange,
+  type ExchangeEnd,
+  isFailure,
+  isSilent,
+  type SendQuery,
+} from './attempt'
 import type { ResolverSettings } from './resolver-settings'
 
-type Asked = { readonly name: string; readonly types: readonly string[]; readonly ask: Ask }
+type Asked = { readonly name: string; readonly types: readonly string[]; readonly ask: SendQuery }
 
 export function exchangeMusl({ name, types, ask }: Asked, settings: ResolverSettings): Exchange {
   const heard = types.map((type) => ({ type, reply: ask(name, type) }))
@@ -25,7 +33,7 @@ type Sending = { readonly settings: ResolverSettings; readonly refusals: number;
  * as twice the number of questions. That budget is one for all: which question takes more of it depends on whose replies come
  * first, so each is given an even part, and only the sum is certain.
  */
-function countSends(reply: Heard, { settings, refusals, types }: Sending): number {
+function countSends(reply: DnsResponse, { settings, refusals, types }: Sending): number {
   const { attempts, nameservers } = settings
   if (!isFailure(reply) && !isSilent(reply)) return nameservers.length
   const again = reply.rcode === 'SERVFAIL' ? (2 * types) / refusals : 0
@@ -33,7 +41,7 @@ function countSends(reply: Heard, { settings, refusals, types }: Sending): numbe
 }
 
 /** The replies are looked at in order, A first. */
-function endOf(replies: readonly Heard[]): ExchangeEnd {
+function endOf(replies: readonly DnsResponse[]): ExchangeEnd {
   for (const reply of replies) {
     if (isFailure(reply) || isSilent(reply)) return 'stopped'
     if (reply.rcode === 'NXDOMAIN') return 'missing'

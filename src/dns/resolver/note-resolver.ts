@@ -2,7 +2,7 @@
 import type { Finding } from '#base/finding'
 import { listOf } from '#base/text'
 import { dnsFinding } from '../findings'
-import type { Asks, ClusterResolution } from '../resolve-in-cluster'
+import type { ClusterResolution, QueryTarget } from '../resolve-in-cluster'
 import type { ResolverSettings } from './resolver-settings'
 
 export function noteResolver({ settings, asks, lookup }: ClusterResolution): readonly Finding[] {
@@ -26,13 +26,13 @@ export function noteResolver({ settings, asks, lookup }: ClusterResolution): rea
     )
   }
   if (asks === 'cluster-first' || asks === 'outside-first') {
-    const message = `not all nameservers are the cluster’s DNS (${listOf(settings.nameservers)}): ${tellOrder(settings, asks)}`
+    const message = `not all nameservers are the cluster’s DNS (${listOf(settings.nameservers)}): ${reportOrder(settings, asks)}`
     findings.push(dnsFinding('dns.mixed-nameservers', { message }))
   }
   return findings
 }
 
-function tellOrder({ libc, nameservers }: ResolverSettings, asks: Asks): string {
+function reportOrder({ libc, nameservers }: ResolverSettings, asks: QueryTarget): string {
   if (libc === 'musl') return 'musl queries all of them in parallel and uses the first response'
   return asks === 'cluster-first'
     ? 'glibc queries the next only when one fails; the responses shown are from cluster DNS'

@@ -5,16 +5,16 @@ export type HostsEntry = { readonly address: string; readonly names: readonly st
 
 /** A pod on the host's network has the node's file, which the input does not hold beyond these first lines. */
 export function podHosts(pod: Pod, clusterDomain: string): readonly HostsEntry[] {
-  if (pod.hostNetwork) return usualEntries
+  if (pod.hostNetwork) return defaultEntries
   // A hostname that is cut does not end in a dash or a dot (truncatePodHostnameIfNeeded).
   const hostname =
     pod.hostname ?? (pod.meta.name.length > 63 ? pod.meta.name.slice(0, 63).replace(/[-.]+$/, '') : pod.meta.name)
   const { namespace } = pod.meta
   const whole = pod.subdomain === undefined ? [] : [`${hostname}.${pod.subdomain}.${namespace}.svc.${clusterDomain}`]
-  return [...usualEntries, ...pod.podIPs.map((address) => ({ address, names: [...whole, hostname] }))]
+  return [...defaultEntries, ...pod.podIPs.map((address) => ({ address, names: [...whole, hostname] }))]
 }
 
-export const usualEntries: readonly HostsEntry[] = [
+export const defaultEntries: readonly HostsEntry[] = [
   { address: '127.0.0.1', names: ['localhost'] },
   { address: '::1', names: ['localhost', 'ip6-localhost', 'ip6-loopback'] },
   { address: 'fe00::', names: ['ip6-localnet', 'ip6-mcastprefix'] },

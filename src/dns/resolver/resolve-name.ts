@@ -1,14 +1,14 @@
 /** How a C library resolves a name: which names it asks in which order, and when it stops. */
 
 import { fqdn } from '../domain-name'
-import type { Ask, Exchange, ExchangeEnd, Resolution } from './attempt'
+import type { Exchange, ExchangeEnd, Resolution, SendQuery } from './attempt'
 import { exchangeGlibc, type GlibcState } from './exchange-glibc'
 import { exchangeMusl } from './exchange-musl'
 import type { ResolverSettings } from './resolver-settings'
 
 export type Lookup = { readonly name: string; readonly types: readonly string[] }
 
-export function resolveName(lookup: Lookup, settings: ResolverSettings, ask: Ask): Resolution {
+export function resolveName(lookup: Lookup, settings: ResolverSettings, ask: SendQuery): Resolution {
   const types = settings.isWithoutAaaa
     ? lookup.types.filter((type) => type !== 'AAAA' || lookup.types.length === 1)
     : lookup.types
@@ -55,7 +55,7 @@ function countDots(name: string): number {
 const longestName = 253
 
 /** glibc 2.36, resolv/res_query.c: as it is first when it has enough dots, else last, and once in any case. */
-function walkGlibc({ name, types }: Lookup, settings: ResolverSettings, ask: Ask): Resolution {
+function walkGlibc({ name, types }: Lookup, settings: ResolverSettings, ask: SendQuery): Resolution {
   const steps: Step[] = []
   const state: GlibcState = { pace: 'together' }
   const askFor = (candidate: string): ExchangeEnd => {
@@ -79,7 +79,7 @@ function walkGlibc({ name, types }: Lookup, settings: ResolverSettings, ask: Ask
 }
 
 /** musl 1.2, src/network/lookup_name.c: the search list is for names with too few dots, and other types have none. */
-function walkMusl({ name, types }: Lookup, settings: ResolverSettings, ask: Ask): Resolution {
+function walkMusl({ name, types }: Lookup, settings: ResolverSettings, ask: SendQuery): Resolution {
   const steps: Step[] = []
   const askFor = (candidate: string): ExchangeEnd => {
     const exchange = exchangeMusl({ name: candidate, types, ask }, settings)

@@ -1,10 +1,10 @@
 /** The SOA record that stands in every negative answer. */
-import type { StartRecord } from '../record'
+import type { SoaRecord } from '../record'
 
 /** CoreDNS's serial is the time of the last change, which the input does not hold. */
 const serial = 1
 
-export function startRecord(zone: string, ttl: number): StartRecord {
+export function soaRecord(zone: string, ttl: number): SoaRecord {
   const below = zone === '.' ? '' : zone
   return {
     type: 'SOA',

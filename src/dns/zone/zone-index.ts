@@ -5,7 +5,7 @@ import type { Pod } from '#model/pod'
 import { isHeadless, type Service } from '#model/service'
 import type { KubernetesOptions } from '../plugins/kubernetes-options'
 
-export type EndpointPlace = { readonly slice: EndpointSlice; readonly endpoint: Endpoint; readonly address: string }
+export type EndpointLocation = { readonly slice: EndpointSlice; readonly endpoint: Endpoint; readonly address: string }
 
 export type ZoneIndex = {
   /** True for a namespace that exists and that the options expose. */
@@ -15,7 +15,7 @@ export type ZoneIndex = {
   readonly service: (namespace: string, name: string) => Service | undefined
   readonly slicesOf: (namespace: string, name: string) => readonly EndpointSlice[]
   readonly serviceAt: (address: string) => Service | undefined
-  readonly endpointsAt: (address: string) => readonly EndpointPlace[]
+  readonly endpointsAt: (address: string) => readonly EndpointLocation[]
   readonly podsAt: (address: string) => readonly Pod[]
   readonly servicesIn: (namespace: string) => readonly Service[]
 }
@@ -31,7 +31,7 @@ export function indexZone({ cluster, slices }: Source, options: KubernetesOption
   const slicesByService = once(bySlice)
   const servicesByAddress = once(() => groupServices(cluster, isSelected))
   const placesByAddress = once(() =>
-    hasEndpoints ? groupEndpoints(slices, isSelected) : new Map<string, EndpointPlace[]>(),
+    hasEndpoints ? groupEndpoints(slices, isSelected) : new Map<string, EndpointLocation[]>(),
   )
   const servicesByNamespace = once(() => groupByNamespace(cluster, isSelected))
   const podsByAddress = once(() => groupPods(cluster, isSelected))
@@ -97,8 +97,8 @@ function groupByNamespace({ services }: Cluster, isSelected: IsSelected): Readon
 function groupEndpoints(
   slices: readonly EndpointSlice[],
   isSelected: IsSelected,
-): ReadonlyMap<string, EndpointPlace[]> {
-  const groups = new Map<string, EndpointPlace[]>()
+): ReadonlyMap<string, EndpointLocation[]> {
+  const groups = new Map<string, EndpointLocation[]>()
   for (const slice of slices) {
     if (slice.meta.labels[serviceNameLabel] === undefined || !isSelected(slice.meta)) continue
     for (const endpoint of slice.endpoints) {

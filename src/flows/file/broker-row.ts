@@ -10,8 +10,8 @@ import {
   protocolOf,
   type Row,
   type RowReading,
+  reportMissingPort,
   rowIn,
-  tellMissingPort,
   textIn,
   workloadOf,
 } from './row'
@@ -145,7 +145,7 @@ function decisionIn(row: Row, reading: RowReading): string {
 }
 
 function complete(flow: ObservedFlow, reading: RowReading): ObservedFlow {
-  tellMissingPort(flow.direction === 'INGRESS' ? flow.ownPort : flow.peerPort, flow.protocol, reading)
+  reportMissingPort(flow.direction === 'INGRESS' ? flow.ownPort : flow.peerPort, flow.protocol, reading)
   return flow
 }
 

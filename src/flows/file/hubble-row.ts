@@ -9,13 +9,13 @@ import {
   dnsDetail,
   instantIn,
   lacks,
-  passOver,
   portIn,
   protocolOf,
   type Row,
   type RowReading,
+  reportMissingPort,
   rowIn,
-  tellMissingPort,
+  skipRow,
   textIn,
 } from './row'
 
@@ -41,18 +41,18 @@ export function readHubbleRow(entry: Row, reading: RowReading): ObservedFlow | u
   const time = instantIn(flow, 'time') ?? instantIn(entry, 'time')
   const decision = decisions[textIn(flow, 'verdict') ?? '']
   const direction = directionOf(flow)
-  if (flow === entry && !('verdict' in flow)) return passOver(reading)
+  if (flow === entry && !('verdict' in flow)) return skipRow(reading)
   if (hasBadVerdict(flow)) return lacks(knownVerdict, reading)
   if (replyOf(flow).isReply === true || flow.Type === 'L7' || flow.Type === 'SOCK' || decision === undefined)
-    return passOver(reading)
+    return skipRow(reading)
   if (time === undefined) return lacks('its time', reading)
-  if (direction === undefined) return passOver(reading)
+  if (direction === undefined) return skipRow(reading)
   const [protocol, ports] = layer4(flow)
   const source = endOf(flow, { side: 'source', port: portIn(ports, 'source_port', reading) })
   const target = endOf(flow, { side: 'destination', port: portIn(ports, 'destination_port', reading) })
   const [own, peer] = direction === 'EGRESS' ? [source, target] : [target, source]
   // Policies hold for pods, and so does what is generated of flows.
-  if (own.name === null) return passOver(reading)
+  if (own.name === null) return skipRow(reading)
   const observed: ObservedFlow = {
     firstSeen: time,
     lastSeen: time,
@@ -74,7 +74,7 @@ export function readHubbleRow(entry: Row, reading: RowReading): ObservedFlow | u
     ...peerOf(peer),
     ...(direction === 'EGRESS' && Array.isArray(flow.destination_names) && dnsDetail(flow.destination_names[0])),
   }
-  tellMissingPort(direction === 'INGRESS' ? own.port : peer.port, observed.protocol, reading)
+  reportMissingPort(direction === 'INGRESS' ? own.port : peer.port, observed.protocol, reading)
   return observed
 }
 

@@ -94,7 +94,7 @@ function rowsFileReader<T>(file: string, read: ReadRow<T>): RowsFileReader<T> {
     backlog: () => scan.backlog,
     end: () => {
       endSkippedLine(scan, reading)
-      if (scan.depth > 0) tellCut(reading, scan.startLine)
+      if (scan.depth > 0) reportCut(reading, scan.startLine)
       return [...reading.findings, ...countMore(reading)]
     },
   }
@@ -154,7 +154,7 @@ function isBetween(code: number): boolean {
 }
 
 function abandon(scan: Scan, reading: Reading): void {
-  tellCut(reading, scan.startLine)
+  reportCut(reading, scan.startLine)
   scan.depth = 0
   scan.isInText = false
   scan.isEscaped = false
@@ -177,7 +177,7 @@ function endSkippedLine(scan: Scan, reading: Reading): void {
   })
 }
 
-function tellCut(reading: Reading, line: number): void {
+function reportCut(reading: Reading, line: number): void {
   tell(reading, 'flows.cut-short', { line, message: 'this record is truncated and is skipped' })
 }
 

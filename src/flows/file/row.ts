@@ -63,13 +63,13 @@ export function protocolOf(text: string, reading: RowReading): string {
   return protocol
 }
 
-export function tellMissingPort(port: number | null, protocol: string, reading: RowReading): void {
+export function reportMissingPort(port: number | null, protocol: string, reading: RowReading): void {
   if (protocol !== 'TCP' && protocol !== 'UDP' && protocol !== 'SCTP') return
   if (port === null || port === 0) reading.tell('flows.no-port', `the ${protocol} destination port is missing`)
 }
 
 /** An entry that is well and tells nothing that is asked for. */
-export function passOver(reading: RowReading): undefined {
+export function skipRow(reading: RowReading): undefined {
   reading.tell('flows.passed-over', '')
   return undefined
 }

@@ -36,10 +36,10 @@ export function decodePinName(encoded: string): string {
 }
 
 /** Mounts one at the folder unless it lies in one already. */
-export function mountBpffs(bpf: Bpf, folder: string): void {
-  mkdirSync(folder, { recursive: true })
-  if (isOnBpffs(folder)) return
-  succeed(bpf.native.mount('portolan', folder, 'bpf', 'mode=0700'), `mounting a bpffs at ${folder}`)
+export function mountBpffs(bpf: Bpf, directory: string): void {
+  mkdirSync(directory, { recursive: true })
+  if (isOnBpffs(directory)) return
+  succeed(bpf.native.mount('portolan', directory, 'bpf', 'mode=0700'), `mounting a bpffs at ${directory}`)
 }
 
 /** By the longest mount point that holds the path. */
@@ -108,19 +108,19 @@ export function unpin(path: string): void {
 }
 
 /** What goes while it is listed is none. */
-export function listPins(folder: string): readonly string[] {
-  if (!existsSync(folder)) return []
-  const isPin = (name: string): boolean => statSync(join(folder, name), { throwIfNoEntry: false })?.isFile() === true
-  return readdirSync(folder).filter(isPin)
+export function listPins(directory: string): readonly string[] {
+  if (!existsSync(directory)) return []
+  const isPin = (name: string): boolean => statSync(join(directory, name), { throwIfNoEntry: false })?.isFile() === true
+  return readdirSync(directory).filter(isPin)
 }
 
 /** The whole path must lie in a bpffs that this process may write to; says so before anything is made. */
-export function checkBpffs(folder: string): void {
-  const path = resolve(folder)
+export function checkBpffs(directory: string): void {
+  const path = resolve(directory)
   if (!isOnBpffs(path)) {
     throw new Failure(
       'kernel.refused',
-      `${folder} is not on a bpffs; mount one there (mkdir -p ${path} && mount -t bpf bpf ${path}), or in a pod, mount one on the node`,
+      `${directory} is not on a bpffs; mount one there (mkdir -p ${path} && mount -t bpf bpf ${path}), or in a pod, mount one on the node`,
     )
   }
   let ancestor = path
@@ -135,7 +135,7 @@ export function checkBpffs(folder: string): void {
 }
 
 /** With all above it, or nothing; only its owner may look into it. */
-export function makeFolder(path: string): void {
+export function makeDirectory(path: string): void {
   const missing: string[] = []
   for (let at = resolve(path); !existsSync(at); at = dirname(at)) missing.push(at)
   try {

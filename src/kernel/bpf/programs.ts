@@ -84,10 +84,10 @@ export type TestRun = {
   readonly context?: Uint8Array
 }
 
-export type TestAnswer = { readonly verdict: number; readonly nanoseconds: number; readonly context: Buffer }
+export type TestRunResult = { readonly verdict: number; readonly nanoseconds: number; readonly context: Buffer }
 
 /** With `repeat` the time is the mean of one run; the packet keeps what a run changed in it. */
-export function testRun(bpf: Bpf, fd: number, run: TestRun): TestAnswer {
+export function testRun(bpf: Bpf, fd: number, run: TestRun): TestRunResult {
   const context = Buffer.alloc(192)
   const result = bpf.call('testRun', 'test run', (attributes) => {
     attributes.u32(0, fd)

@@ -23,10 +23,10 @@ export type Attached = {
 }
 
 /** All that can be known to fail is asked before anything is made. */
-export function attachOnce({ folder, startMode, native = loadNative(), ...request }: AttachOnce): Attached {
+export function attachOnce({ folder: directory, startMode, native = loadNative(), ...request }: AttachOnce): Attached {
   const { isUp: wasUp } = findInterface(native, request)
-  const { hooks } = checkPreflight({ folder, native })
-  const attacher = openAttacher({ folder, native })
+  const { hooks } = checkPreflight({ folder: directory, native })
+  const attacher = openAttacher({ folder: directory, native })
   try {
     const before = new Set(attacher.interfaces().map(({ token }) => token))
     if (startMode !== undefined) attacher.startMode(startMode)

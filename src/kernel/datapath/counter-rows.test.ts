@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { datapathMaps, fallbackRow, usualSizes } from '#bpf/traffic-policy/datapath-maps'
+import { datapathMaps, defaultSizes, fallbackRow } from '#bpf/traffic-policy/datapath-maps'
 import { fallbackReasons } from '#bpf/traffic-policy/reasons'
 import type { Bpf } from '../bpf/bpf-sys'
 import { readCount, readFallbacks } from './counter-rows'
@@ -10,7 +10,7 @@ const noSuchRow = -2
 /** Each row that is there holds zeroes. */
 function kernelWithout(missing: number | undefined): { readonly bpf: Bpf; readonly tables: Tables } {
   const tables = Object.fromEntries(
-    Object.entries(datapathMaps(usualSizes)).map(([name, shape]) => [name, { fd: 3, shape }]),
+    Object.entries(datapathMaps(defaultSizes)).map(([name, shape]) => [name, { fd: 3, shape }]),
   ) as Tables
   const call: Bpf['call'] = (_command, _step, write) => {
     let row = -1

@@ -3,9 +3,9 @@ import { Failure } from '#base/failure'
 import {
   configLayout,
   type DatapathSizes,
+  defaultSizes,
   type EnforcedMode,
   eventBudgetLayout,
-  usualSizes,
 } from '#bpf/traffic-policy/datapath-maps'
 import type { Direction } from '#bpf/traffic-policy/entry'
 import { type Denial, parseEvent } from '#bpf/traffic-policy/parse-event'
@@ -26,14 +26,14 @@ import {
 import { setAsideLost } from './lost-tables'
 import { inheritMode, lockOlder, type OlderVersions } from './older-versions'
 import { type PrefixRow, setPathPrefixes } from './path-prefixes'
-import { openPinPlace, type PinPlace } from './pin-directory'
+import { openPinDirectory, type PinDirectory } from './pin-directory'
 import { presentInterfaces } from './present-interfaces'
 import { ensurePrograms, notePrograms } from './programs'
 import { type Publisher, publisherOf } from './publisher'
-import { hookAgain } from './reattach'
+import { reattach } from './reattach'
 import { type Restored, restorePins } from './restore-pins'
-import { isModeChosen, makeFolders, openTables, readMode, writeConfig, writeMode } from './tables'
-import { withTurn } from './writer-lock'
+import { isModeChosen, makePinDirectories, openTables, readMode, writeConfig, writeMode } from './tables'
+import { withWriterLock } from './writer-lock'
 
 export type DatapathOptions = {
   /** On a bpffs. */
@@ -98,7 +98,7 @@ export function openDatapath(options: DatapathOptions): Datapath {
   setAsideLost(native, options.folder)
   const older = lockOlder(native, options.folder)
   try {
-    const place = openPinPlace(native, options.folder)
+    const place = openPinDirectory(native, options.folder)
     try {
       return openLocked(options, { place, older })
     } catch (error) {
@@ -110,24 +110,24 @@ export function openDatapath(options: DatapathOptions): Datapath {
   }
 }
 
-type Locks = { readonly place: PinPlace; readonly older: OlderVersions }
+type Locks = { readonly place: PinDirectory; readonly older: OlderVersions }
 
 /** What fails on the way closes what was opened before. */
 function openTools(options: DatapathOptions, { place, older }: Locks) {
   const attachments = noAttachments()
   const parts = openParts(options, { place, attachments })
-  const { bpf, tables, folders, attacher } = parts
+  const { bpf, tables, folders: directories, attacher } = parts
   const closers = [attacher.close, () => closeAttachments(attachments)]
   const close = (): void => {
     for (const one of closers.splice(0).toReversed()) one()
   }
   const hold = (): void => {
     const slots = new Set(listHeld({ bpf, tables }).map(({ slot }) => slot))
-    holdAttachments({ bpf, folders }, attachments, slots)
+    holdAttachments({ bpf, folders: directories }, attachments, slots)
   }
   try {
     older.takeOver({ bpf, attach: attacher.attach })
-    const publisher = publisherOf({ bpf, tables, folders })
+    const publisher = publisherOf({ bpf, tables, folders: directories })
     closers.push(publisher.close)
     const ring = openRing(bpf.native, tables.events)
     closers.push(ring.close)
@@ -142,7 +142,19 @@ function openTools(options: DatapathOptions, { place, older }: Locks) {
 function openLocked(options: DatapathOptions, locks: Locks): Datapath {
   const { place } = locks
   const opened = openTools(options, locks)
-  const { bpf, tables, folders, attacher, detachGone, alone, attachments, publisher, ring, hold, close } = opened
+  const {
+    bpf,
+    tables,
+    folders: directories,
+    attacher,
+    detachGone,
+    alone,
+    attachments,
+    publisher,
+    ring,
+    hold,
+    close,
+  } = opened
   const detach = (held: HeldInterface): void => {
     for (const direction of directions) publisher.unbind({ slot: held.slot, direction })
     attacher.detach(held)
@@ -164,7 +176,7 @@ function openLocked(options: DatapathOptions, locks: Locks): Datapath {
       return dropped
     },
     hold,
-    interfaces: () => presentInterfaces({ bpf, folders }, listHeld({ bpf, tables }), attachments),
+    interfaces: () => presentInterfaces({ bpf, folders: directories }, listHeld({ bpf, tables }), attachments),
     publish(requests) {
       const why = place.whyLost()
       if (why !== undefined) throw new Failure('kernel.refused', why)
@@ -173,7 +185,7 @@ function openLocked(options: DatapathOptions, locks: Locks): Datapath {
     restorePins(isThorough) {
       if (!isThorough && place.isHere()) return { pins: 0, takenOver: 0 }
       const { attach } = attacher
-      const restored = restorePins({ bpf, folders, tables, place, attachments, publisher, attach })
+      const restored = restorePins({ bpf, folders: directories, tables, place, attachments, publisher, attach })
       if (restored.pins + restored.takenOver > 0) hold()
       return restored
     },
@@ -202,30 +214,30 @@ function openLocked(options: DatapathOptions, locks: Locks): Datapath {
 }
 
 /** What an agent has beside an attacher: its place and what it holds. */
-type Held = { readonly place: PinPlace; readonly attachments: HeldAttachments }
+type Held = { readonly place: PinDirectory; readonly attachments: HeldAttachments }
 
-function openParts({ folder, sizes = usualSizes, native = loadNative() }: DatapathOptions, agent?: Held) {
+function openParts({ folder: directory, sizes = defaultSizes, native = loadNative() }: DatapathOptions, agent?: Held) {
   const bpf = openBpf(native)
-  const folders = makeFolders(folder)
+  const directories = makePinDirectories(directory)
   // Nobody else is at work in a folder that is gone.
   const alone = <T>(work: () => T): T =>
-    agent?.place.isHere() === false ? work() : withTurn(native, folders.links, work)
+    agent?.place.isHere() === false ? work() : withWriterLock(native, directories.links, work)
   const tables = alone(() => {
     let isNew = false
-    const opened = openTables({ bpf, folders, sizes }, (made) => {
+    const opened = openTables({ bpf, folders: directories, sizes }, (made) => {
       isNew = ensurePrograms(bpf, made)
     })
     try {
       // Only now are the tables that the programs use the ones that everybody finds.
       if (isNew) notePrograms(bpf, opened)
-      inheritMode({ bpf, tables: opened }, folder)
+      inheritMode({ bpf, tables: opened }, directory)
     } catch (error) {
       for (const map of Object.values(opened)) closeMap(map)
       throw error
     }
     return opened
   })
-  const tools = { bpf, folders, tables }
+  const tools = { bpf, folders: directories, tables }
   const attacher: Attacher = {
     attach: (request) => alone(() => attachInterface(tools, request)),
     detach: (held) =>
@@ -249,12 +261,12 @@ function openParts({ folder, sizes = usualSizes, native = loadNative() }: Datapa
   const detachGone = (): Dropped =>
     alone(() => {
       const lost = listHeld(tools).filter((held) => !isAttached(tools, held, agent?.attachments))
-      const hookedAgain = lost.filter((held) => hookAgain(tools, held))
+      const hookedAgain = lost.filter((held) => reattach(tools, held))
       const gone = lost.filter((held) => !hookedAgain.includes(held))
       for (const held of gone) detachInterface(tools, held)
       return { gone, hookedAgain }
     })
-  return { bpf, tables, folders, attacher, detachGone, alone }
+  return { bpf, tables, folders: directories, attacher, detachGone, alone }
 }
 
 function readLost(bpf: ReturnType<typeof openBpf>, map: BpfMap): bigint {

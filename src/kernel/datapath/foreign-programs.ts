@@ -8,9 +8,9 @@ import { filterProgram } from '../bpf/clsact'
 import { type Hook, queryHook, readLink } from '../bpf/links'
 import { programNameById, readProgramInfo } from '../bpf/programs'
 import { listInterfaces, type NetworkInterface } from '../netlink/rtnetlink'
-import type { Folders } from './tables'
+import type { PinDirectories } from './tables'
 
-type Tools = { readonly bpf: Bpf; readonly folders: Folders }
+type Tools = { readonly bpf: Bpf; readonly folders: PinDirectories }
 
 const hooks: readonly Hook[] = ['ingress', 'egress']
 
@@ -18,7 +18,7 @@ const hooks: readonly Hook[] = ['ingress', 'egress']
 export const dispatchName = 'tp_dispatch'
 
 /** By the links on both hooks. The interface is one of the calling thread's network namespace. */
-export function hasStrangers(tools: Tools, { index }: Pick<NetworkInterface, 'index'>): boolean {
+export function hasForeignPrograms(tools: Tools, { index }: Pick<NetworkInterface, 'index'>): boolean {
   const ids = hooks.flatMap((hook) => queryHook(tools.bpf, hook, index))
   if (ids.length === 0) return false
   const known = knownPrograms(tools)
@@ -26,12 +26,12 @@ export function hasStrangers(tools: Tools, { index }: Pick<NetworkInterface, 'in
 }
 
 /** The same for a kernel without TCX: our place on the hook tells whose the filter is. */
-export function hasStrangeFilter(tools: Tools, name: string, hook: Hook): boolean {
+export function hasForeignFilter(tools: Tools, name: string, hook: Hook): boolean {
   const id = filterProgram(name, hook)
   return id !== undefined && !knownPrograms(tools).has(id)
 }
 
-export function refuseStrangers(name: string): Failure {
+export function rejectForeignPrograms(name: string): Failure {
   return new Failure('kernel.in-use', whyStrange(name))
 }
 
@@ -40,18 +40,18 @@ function whyStrange(name: string): string {
 }
 
 /** By its name in the calling thread's network namespace; undefined where it has none, or is not there. */
-export function findStrangers(tools: Tools, name: string, ways: 'tcx' | 'clsact'): string | undefined {
+export function findForeignPrograms(tools: Tools, name: string, ways: 'tcx' | 'clsact'): string | undefined {
   const link = listInterfaces(tools.bpf.native).find((one) => one.name === name)
   if (link === undefined) return undefined
   const isStrange =
-    ways === 'tcx' ? hasStrangers(tools, link) : hooks.some((hook) => hasStrangeFilter(tools, link.name, hook))
+    ways === 'tcx' ? hasForeignPrograms(tools, link) : hooks.some((hook) => hasForeignFilter(tools, link.name, hook))
   return isStrange ? whyStrange(name) : undefined
 }
 
 /** Of all versions of the folder, and of what stands aside in it. */
-function knownPrograms({ bpf, folders }: Tools): ReadonlySet<number> {
-  const folder = dirname(folders.root)
-  const roots = existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : []
+function knownPrograms({ bpf, folders: directories }: Tools): ReadonlySet<number> {
+  const directory = dirname(directories.root)
+  const roots = existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : []
   const known = new Set<number>()
   const each = (place: string, idOf: (fd: number) => number): void => {
     for (const name of listPins(place)) {

@@ -6,7 +6,7 @@ import type { Bpf } from '../bpf/bpf-sys'
 import { listPins, openPin, pin } from '../bpf/bpffs'
 import { readLink } from '../bpf/links'
 import { readProgramInfo } from '../bpf/programs'
-import type { Folders } from './tables'
+import type { PinDirectories } from './tables'
 
 type Attachment = { readonly fd: number; readonly id: number }
 
@@ -41,13 +41,17 @@ export function holdAttachments(tools: Tools, held: HeldAttachments, slots: Read
   for (const kind of kinds) holdKind(tools, held[kind.folder], { kind, slots })
 }
 
-type Tools = { readonly bpf: Bpf; readonly folders: Folders }
+type Tools = { readonly bpf: Bpf; readonly folders: PinDirectories }
 type Holding = { readonly kind: Kind; readonly slots: ReadonlySet<number> }
 
-function holdKind({ bpf, folders }: Tools, known: Map<string, Attachment>, { kind, slots }: Holding): void {
-  const pinned = listPins(folders[kind.folder])
+function holdKind(
+  { bpf, folders: directories }: Tools,
+  known: Map<string, Attachment>,
+  { kind, slots }: Holding,
+): void {
+  const pinned = listPins(directories[kind.folder])
   for (const name of pinned) {
-    const fd = openAny(bpf, join(folders[kind.folder], name))
+    const fd = openAny(bpf, join(directories[kind.folder], name))
     if (fd === undefined) continue
     const before = known.get(name)
     // Whatever this descriptor becomes, one of both is let go of.
@@ -80,13 +84,13 @@ function openAny(bpf: Bpf, path: string): number | undefined {
 }
 
 /** Tells how many pins were made. */
-export function repinAttachments({ bpf, folders }: Tools, held: HeldAttachments): number {
+export function repinAttachments({ bpf, folders: directories }: Tools, held: HeldAttachments): number {
   let made = 0
-  for (const { folder, isInUse } of kinds) {
-    const pinned = new Set(listPins(folders[folder]))
-    for (const [name, { fd }] of held[folder]) {
+  for (const { folder: directory, isInUse } of kinds) {
+    const pinned = new Set(listPins(directories[directory]))
+    for (const [name, { fd }] of held[directory]) {
       if (pinned.has(name) || !isInUse(bpf, fd)) continue
-      pin(bpf, fd, join(folders[folder], name))
+      pin(bpf, fd, join(directories[directory], name))
       made += 1
     }
   }

@@ -16,9 +16,9 @@ import type { Native } from '../native'
 import { findNamespace, insideNamespace, namespaceInode, ownNamespace } from '../netlink/network-namespace'
 import { listInterfaces, type NetworkInterface } from '../netlink/rtnetlink'
 import { clearFallbacks } from './counter-rows'
-import { dispatchName, hasStrangeFilter, hasStrangers, refuseStrangers } from './foreign-programs'
+import { dispatchName, hasForeignFilter, hasForeignPrograms, rejectForeignPrograms } from './foreign-programs'
 import type { HeldAttachments } from './held-attachments'
-import type { Folders, Tables } from './tables'
+import type { PinDirectories, Tables } from './tables'
 
 export type HeldInterface = {
   readonly slot: number
@@ -46,7 +46,7 @@ export type AttachRequest = {
   readonly vpc?: number
 }
 
-export type InterfaceTools = { readonly bpf: Bpf; readonly folders: Folders; readonly tables: Tables }
+export type InterfaceTools = { readonly bpf: Bpf; readonly folders: PinDirectories; readonly tables: Tables }
 
 const directions = ['ingress', 'egress'] as const
 
@@ -87,13 +87,13 @@ function findHeld(tools: InterfaceTools, link: NetworkInterface, namespace: bigi
 type LinkTools = Pick<InterfaceTools, 'bpf' | 'folders'>
 
 function linkOf(
-  { bpf, folders }: LinkTools,
+  { bpf, folders: directories }: LinkTools,
   slot: number,
   hook: Hook,
   byDescriptor?: HeldAttachments,
 ): LinkInfo | undefined {
   const name = pinName(slot, hook)
-  return readHeld(bpf, join(folders.links, name), byDescriptor?.links.get(name), (fd) => readLink(bpf, fd))
+  return readHeld(bpf, join(directories.links, name), byDescriptor?.links.get(name), (fd) => readLink(bpf, fd))
 }
 
 /** What is held by descriptor counts where its pin is gone, or cannot be opened as on a bpffs that is read-only now. */
@@ -160,7 +160,7 @@ function findHere(native: Native, { name, namespacePath }: Sought): NetworkInter
 type Found = { readonly link: NetworkInterface; readonly namespace: bigint }
 
 function attachNew(tools: InterfaceTools, request: AttachRequest, { link, namespace }: Found): HeldInterface {
-  if (hasStrangers(tools, link)) throw refuseStrangers(link.name)
+  if (hasForeignPrograms(tools, link)) throw rejectForeignPrograms(link.name)
   readLinkLayer(link)
   const slot = freeSlot(tools)
   const { side, vpc = 0 } = request
@@ -186,7 +186,7 @@ export type DirectionToAttach = {
 
 export function attachDirection(tools: InterfaceTools, held: HeldInterface, wanted: DirectionToAttach): void {
   const { request, link, direction } = wanted
-  const { bpf, folders } = tools
+  const { bpf, folders: directories } = tools
   const hook = hookOf(direction, request.side)
   const number = programNumbers[readLinkLayer(link)][direction]
   const program = loadDispatch(tools, held.slot, number)
@@ -195,15 +195,15 @@ export function attachDirection(tools: InterfaceTools, held: HeldInterface, want
     if (hasTcx(bpf, program.fd)) {
       const linkFd = createLink(bpf, hook, program.fd, link.index)
       try {
-        unpin(join(folders.links, name))
-        pin(bpf, linkFd, join(folders.links, name))
+        unpin(join(directories.links, name))
+        pin(bpf, linkFd, join(directories.links, name))
       } finally {
         closeSync(linkFd)
       }
       return
     }
-    const path = join(folders.programs, name)
-    if (hasStrangeFilter(tools, link.name, hook)) throw refuseStrangers(link.name)
+    const path = join(directories.programs, name)
+    if (hasForeignFilter(tools, link.name, hook)) throw rejectForeignPrograms(link.name)
     unpin(path)
     pin(bpf, program.fd, path)
     attachByClsact(link.name, hook, path)
@@ -231,14 +231,14 @@ function loadDispatch({ bpf, tables }: InterfaceTools, slot: number, programNumb
 }
 
 /** Its programs, what was bound to it and its row go; without programs nothing is decided any more. */
-export function detachInterface({ bpf, folders, tables }: InterfaceTools, held: HeldInterface): void {
+export function detachInterface({ bpf, folders: directories, tables }: InterfaceTools, held: HeldInterface): void {
   for (const hook of directions) {
     const name = pinName(held.slot, hook)
-    withPin(bpf, join(folders.links, name), (fd) => detachLink(bpf, fd))
-    unpin(join(folders.links, name))
-    if (listPins(folders.programs).includes(name)) {
+    withPin(bpf, join(directories.links, name), (fd) => detachLink(bpf, fd))
+    unpin(join(directories.links, name))
+    if (listPins(directories.programs).includes(name)) {
       detachFilter(bpf.native, held, hook)
-      unpin(join(folders.programs, name))
+      unpin(join(directories.programs, name))
     }
   }
   for (const direction of directions) remove(bpf, tables.bound, numberKey(boundRow(held.slot, direction)))
@@ -272,13 +272,13 @@ export function isAttached(tools: InterfaceTools, held: HeldInterface, byDescrip
 }
 
 export function isHooked(tools: InterfaceTools, held: HeldInterface, hook: Hook, byDescriptor?: HeldAttachments) {
-  const { bpf, folders } = tools
+  const { bpf, folders: directories } = tools
   const link = linkOf(tools, held.slot, hook, byDescriptor)
   // Another index than the row's is that of another namespace, which the interface was moved to.
   if (link !== undefined) return isLive(link)
   const name = pinName(held.slot, hook)
   const heldProgram = byDescriptor?.programs.get(name)
-  const id = readHeld(bpf, join(folders.programs, name), heldProgram, (fd) => readProgramInfo(bpf, fd).id)
+  const id = readHeld(bpf, join(directories.programs, name), heldProgram, (fd) => readProgramInfo(bpf, fd).id)
   return id !== undefined && whereItLives(bpf.native, held, (now) => hasFilter(now, hook, id)) === true
 }
 

@@ -5,13 +5,17 @@ import { findNamespace, insideNamespace, knownNamespaces } from '../netlink/netw
 import { listInterfaces } from '../netlink/rtnetlink'
 import type { HeldInterface } from './interfaces'
 
-export type Place = { readonly name: string; readonly namespacePath: string }
+export type InterfaceLocation = { readonly name: string; readonly namespacePath: string }
 
 /**
  * By the program on its hook, as it may have been renamed or moved; a filter of clsact would not have moved along.
  * Undefined where it is gone, or is in a namespace that has no name.
  */
-export function findPlace(bpf: Bpf, held: HeldInterface, link: LinkInfo | undefined): Place | undefined {
+export function locateInterface(
+  bpf: Bpf,
+  held: HeldInterface,
+  link: LinkInfo | undefined,
+): InterfaceLocation | undefined {
   const home = findNamespace(held.namespace)
   const paths = [home, ...(link === undefined ? [] : knownNamespaces())]
   for (const namespacePath of paths) {

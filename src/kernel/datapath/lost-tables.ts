@@ -3,70 +3,71 @@ import { existsSync, readdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { Failure } from '#base/failure'
 import { listOf } from '#base/text'
-import { datapathMaps, datapathVersion, usualSizes } from '#bpf/traffic-policy/datapath-maps'
+import { datapathMaps, datapathVersion, defaultSizes } from '#bpf/traffic-policy/datapath-maps'
 import { listPins, unpin } from '../bpf/bpffs'
 import type { Native } from '../native'
-import { type Folders, foldersOf, makeFolders } from './tables'
-import { takeWriterLock, withTurn } from './writer-lock'
+import { directoriesOf, makePinDirectories, type PinDirectories } from './tables'
+import { takeWriterLock, withWriterLock } from './writer-lock'
 
-const shapes = datapathMaps(usualSizes)
+const shapes = datapathMaps(defaultSizes)
 
 /** What tells which interfaces there are, and whether denied packets are dropped. */
 const needed: readonly string[] = [shapes.interfaces.name, shapes.config.name]
 
 /** Where a datapath was set aside, the latest first. */
-export function findLost(folder: string): readonly Folders[] {
-  if (!existsSync(folder)) return []
+export function findLost(directory: string): readonly PinDirectories[] {
+  if (!existsSync(directory)) return []
   const pattern = new RegExp(`^v${datapathVersion}-lost-(\\d+)$`)
-  return readdirSync(folder)
+  return readdirSync(directory)
     .flatMap((name) => pattern.exec(name)?.[1] ?? [])
     .toSorted((one, other) => Number(other) - Number(one))
-    .map((number) => foldersOf(folder, `${datapathVersion}-lost-${number}`))
+    .map((number) => directoriesOf(directory, `${datapathVersion}-lost-${number}`))
 }
 
 /**
  * Tables made anew would not be those that the programs use. So what is left is set aside, for the agent to take its
  * interfaces over as an earlier version's; where nothing is attached, it is only half made, and all but its mode goes.
  */
-export function setAsideLost(native: Native, folder: string): void {
-  const folders = foldersOf(folder)
-  if (lostTables(folders).length === 0) return
-  const lock = lockAlone(native, folders)
+export function setAsideLost(native: Native, directory: string): void {
+  const directories = directoriesOf(directory)
+  if (lostTables(directories).length === 0) return
+  const lock = lockAlone(native, directories)
   try {
     // Who makes the first tables pins one after the other.
-    withTurn(native, makeFolders(folder).links, () => setAside(folder, folders))
+    withWriterLock(native, makePinDirectories(directory).links, () => setAside(directory, directories))
   } finally {
     lock.release()
   }
 }
 
-function setAside(folder: string, folders: Folders): void {
-  const lost = lostTables(folders)
+function setAside(directory: string, directories: PinDirectories): void {
+  const lost = lostTables(directories)
   if (lost.length === 0) return
-  if (!isAttachedTo(folders)) {
-    for (const name of listPins(folders.tables)) if (name !== shapes.config.name) unpin(join(folders.tables, name))
+  if (!isAttachedTo(directories)) {
+    for (const name of listPins(directories.tables))
+      if (name !== shapes.config.name) unpin(join(directories.tables, name))
     return
   }
-  if (lost.some((name) => needed.includes(name))) throw unreachable(folders, lost)
-  const number = findLost(folder).length + 1
-  renameSync(folders.root, foldersOf(folder, `${datapathVersion}-lost-${number}`).root)
+  if (lost.some((name) => needed.includes(name))) throw unreachable(directories, lost)
+  const number = findLost(directory).length + 1
+  renameSync(directories.root, directoriesOf(directory, `${datapathVersion}-lost-${number}`).root)
 }
 
-function lockAlone(native: Native, folders: Folders): ReturnType<typeof takeWriterLock> {
+function lockAlone(native: Native, directories: PinDirectories): ReturnType<typeof takeWriterLock> {
   try {
-    return takeWriterLock(native, folders.root)
+    return takeWriterLock(native, directories.root)
   } catch (cause) {
     if (!(cause instanceof Failure) || cause.code !== 'kernel.in-use') throw cause
-    const lost = listOf(lostTables(folders))
+    const lost = listOf(lostTables(directories))
     throw new Failure(
       'kernel.in-use',
-      `${folders.root} has lost ${lost}, and another agent writes to it, which pins them again within five minutes; retry then, or stop it`,
+      `${directories.root} has lost ${lost}, and another agent writes to it, which pins them again within five minutes; retry then, or stop it`,
       cause,
     )
   }
 }
 
-function unreachable({ root }: Folders, lost: readonly string[]): Failure {
+function unreachable({ root }: PinDirectories, lost: readonly string[]): Failure {
   return new Failure(
     'kernel.refused',
     `${root} has lost ${listOf(lost)}, which the programs of its interfaces use: they keep running but cannot be updated; recreate the interfaces, remove the directory, then attach them again`,
@@ -74,13 +75,13 @@ function unreachable({ root }: Folders, lost: readonly string[]): Failure {
 }
 
 /** None where all are gone: then there is no datapath yet. */
-function lostTables({ tables }: Folders): readonly string[] {
+function lostTables({ tables }: PinDirectories): readonly string[] {
   const pinned = listPins(tables)
   const names = Object.values(shapes).map(({ name }) => name)
   const missing = names.filter((name) => !pinned.includes(name))
   return missing.length === names.length ? [] : missing
 }
 
-function isAttachedTo({ links, programs }: Folders): boolean {
+function isAttachedTo({ links, programs }: PinDirectories): boolean {
   return listPins(links).length > 0 || listPins(programs).length > 0
 }

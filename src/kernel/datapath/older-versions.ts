@@ -1,16 +1,24 @@
 /** What an earlier version of Portolan left pinned: its interfaces and its mode are taken over, then its pins go. */
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { type DatapathMap, datapathMaps, datapathVersion, usualSizes } from '#bpf/traffic-policy/datapath-maps'
+import { type DatapathMap, datapathMaps, datapathVersion, defaultSizes } from '#bpf/traffic-policy/datapath-maps'
 import type { Bpf } from '../bpf/bpf-sys'
 import { listPins, unpin, withPin } from '../bpf/bpffs'
 import { detachLink, type LinkInfo, readLink } from '../bpf/links'
 import { type BpfMap, closeMap } from '../bpf/maps'
 import type { Native } from '../native'
 import { type AttachRequest, clearInterface, type HeldInterface, listHeld, pinName } from './interfaces'
-import { findPlace } from './locate-interface'
+import { locateInterface } from './locate-interface'
 import { findLost } from './lost-tables'
-import { type Folders, foldersOf, isModeChosen, openTable, readConfig, type Tables, writeConfig } from './tables'
+import {
+  directoriesOf,
+  isModeChosen,
+  openTable,
+  type PinDirectories,
+  readConfig,
+  type Tables,
+  writeConfig,
+} from './tables'
 import { takeWriterLock } from './writer-lock'
 
 type Taker = { readonly bpf: Bpf; readonly attach: (request: AttachRequest) => unknown }
@@ -22,10 +30,10 @@ export type OlderVersions = {
 }
 
 /** The latest first. */
-function findOlder(folder: string): readonly Folders[] {
+function findOlder(directory: string): readonly PinDirectories[] {
   const versions = Array.from({ length: datapathVersion - 1 }, (_, index) => datapathVersion - 1 - index)
-  const older = versions.map((version) => foldersOf(folder, version)).filter(({ root }) => existsSync(root))
-  return [...findLost(folder), ...older]
+  const older = versions.map((version) => directoriesOf(directory, version)).filter(({ root }) => existsSync(root))
+  return [...findLost(directory), ...older]
 }
 
 /**
@@ -34,9 +42,9 @@ function findOlder(folder: string): readonly Folders[] {
  */
 export function inheritMode(
   { bpf, tables }: { readonly bpf: Bpf; readonly tables: Pick<Tables, 'config'> },
-  folder: string,
+  directory: string,
 ): void {
-  for (const older of findOlder(folder)) {
+  for (const older of findOlder(directory)) {
     if (isModeChosen(bpf, tables)) return
     const config = openOlder(bpf, older, 'config')
     if (config === undefined) continue
@@ -47,8 +55,8 @@ export function inheritMode(
 }
 
 /** Their agents must be gone: one that still runs is told before anything is made. */
-export function lockOlder(native: Native, folder: string): OlderVersions {
-  const found = findOlder(folder)
+export function lockOlder(native: Native, directory: string): OlderVersions {
+  const found = findOlder(directory)
   const locks: { readonly release: () => void }[] = []
   const release = (): void => {
     for (const lock of locks.splice(0)) lock.release()
@@ -61,14 +69,14 @@ export function lockOlder(native: Native, folder: string): OlderVersions {
   }
   return {
     takeOver(tools) {
-      for (const folders of found) takeOver(tools, folders)
+      for (const directories of found) takeOver(tools, directories)
     },
     release,
   }
 }
 
 /** The rows of the mode and of interfaces are alike in all versions so far; others are refused as another layout. */
-export function takeOver(tools: Taker, older: Folders): void {
+export function takeOver(tools: Taker, older: PinDirectories): void {
   const interfaces = openOlder(tools.bpf, older, 'interfaces')
   try {
     const isTaken = interfaces === undefined || takeInterfaces(tools, older, interfaces)
@@ -79,17 +87,17 @@ export function takeOver(tools: Taker, older: Folders): void {
   }
 }
 
-function openOlder(bpf: Bpf, { tables }: Folders, name: DatapathMap): BpfMap | undefined {
-  const shape = datapathMaps(usualSizes)[name]
+function openOlder(bpf: Bpf, { tables }: PinDirectories, name: DatapathMap): BpfMap | undefined {
+  const shape = datapathMaps(defaultSizes)[name]
   return openTable(bpf, join(tables, shape.name), shape)
 }
 
 /** Whether none is left. */
-function takeInterfaces({ bpf, attach }: Taker, older: Folders, interfaces: BpfMap): boolean {
+function takeInterfaces({ bpf, attach }: Taker, older: PinDirectories, interfaces: BpfMap): boolean {
   let isAll = true
   for (const held of listHeld({ bpf, tables: { interfaces } })) {
     const links = readLinks(bpf, older, held)
-    const place = findPlace(bpf, held, links[0])
+    const place = locateInterface(bpf, held, links[0])
     if (place === undefined && links.length > 0) {
       isAll = false
       continue
@@ -104,7 +112,7 @@ function takeInterfaces({ bpf, attach }: Taker, older: Folders, interfaces: BpfM
 const hooks = ['ingress', 'egress'] as const
 
 /** Of an interface that is still there. */
-function readLinks(bpf: Bpf, older: Folders, { slot }: HeldInterface): readonly LinkInfo[] {
+function readLinks(bpf: Bpf, older: PinDirectories, { slot }: HeldInterface): readonly LinkInfo[] {
   return hooks.flatMap((hook) => {
     const link = withPin(bpf, join(older.links, pinName(slot, hook)), (fd) => readLink(bpf, fd))
     return link === undefined || link.interfaceIndex === 0 ? [] : [link]
@@ -112,7 +120,7 @@ function readLinks(bpf: Bpf, older: Folders, { slot }: HeldInterface): readonly 
 }
 
 /** A filter of clsact has this version's program by now: there is one place for it on a hook. */
-function dropPrograms(bpf: Bpf, older: Folders, { slot }: HeldInterface): void {
+function dropPrograms(bpf: Bpf, older: PinDirectories, { slot }: HeldInterface): void {
   for (const hook of hooks) {
     const name = pinName(slot, hook)
     withPin(bpf, join(older.links, name), (fd) => detachLink(bpf, fd))

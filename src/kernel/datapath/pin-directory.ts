@@ -4,10 +4,10 @@ import { resolve } from 'node:path'
 import { Failure } from '#base/failure'
 import { isOnBpffs } from '../bpf/bpffs'
 import type { Native } from '../native'
-import { foldersOf, makeFolders } from './tables'
+import { directoriesOf, makePinDirectories } from './tables'
 import { takeWriterLock } from './writer-lock'
 
-export type PinPlace = {
+export type PinDirectory = {
   /** Whether what is found by the path is what was locked. */
   readonly isHere: () => boolean
   /** Why nothing can be pinned there now; undefined where it is here. */
@@ -17,20 +17,20 @@ export type PinPlace = {
   readonly release: () => void
 }
 
-export function openPinPlace(native: Native, folder: string): PinPlace {
-  const { root } = makeFolders(folder)
+export function openPinDirectory(native: Native, directory: string): PinDirectory {
+  const { root } = makePinDirectories(directory)
   let lock = takeWriterLock(native, root)
   const isHere = (): boolean => isSameFile(root, lock.fd)
   return {
     isHere,
-    whyLost: () => (isHere() ? undefined : explainLoss(folder)),
+    whyLost: () => (isHere() ? undefined : explainLoss(directory)),
     settle() {
       if (isHere()) {
-        makeFolders(folder)
+        makePinDirectories(directory)
         return
       }
-      if (!isOnBpffs(resolve(folder))) throw new Failure('kernel.refused', explainLoss(folder))
-      makeFolders(folder)
+      if (!isOnBpffs(resolve(directory))) throw new Failure('kernel.refused', explainLoss(directory))
+      makePinDirectories(directory)
       const anew = takeWriterLock(native, root)
       lock.release()
       lock = anew
@@ -48,11 +48,11 @@ function isSameFile(path: string, fd: number): boolean {
   }
 }
 
-function explainLoss(folder: string): string {
-  const path = resolve(folder)
+function explainLoss(directory: string): string {
+  const path = resolve(directory)
   const stays = 'installed policies remain in effect while this agent runs, but cannot be updated'
   if (isOnBpffs(path)) {
-    return `${foldersOf(folder).root} was removed, and the pins of the datapath with it: ${stays}; everything is pinned again within 5 s`
+    return `${directoriesOf(directory).root} was removed, and the pins of the datapath with it: ${stays}; everything is pinned again within 5 s`
   }
-  return `${folder} is no longer a bpffs, and the datapath pins are lost: ${stays}; mount it again (mkdir -p ${path} && mount -t bpf bpf ${path}), and everything is pinned again within 5 s`
+  return `${directory} is no longer a bpffs, and the datapath pins are lost: ${stays}; mount it again (mkdir -p ${path} && mount -t bpf bpf ${path}), and everything is pinned again within 5 s`
 }

@@ -23,7 +23,7 @@ import { type Bpf, openBpf } from '../bpf/bpf-sys'
 import { type BpfMap, closeMap, createMap, nextKey, numberKey, remove, update } from '../bpf/maps'
 import { closeProgram, loadProgram, testRun } from '../bpf/programs'
 
-export type PolicyDecider = {
+export type KernelEvaluator = {
   /** Undefined for a packet that the question's few fields do not make. */
   readonly decide: (packet: PolicyPacket) => Decision | undefined
   readonly close: () => void
@@ -36,7 +36,7 @@ const markShift = 8
 const sizes = { slots: 2, counterRows: 64, connections: 1024, prefixes: 1, events: 4096 }
 
 /** Nothing is pinned, and no interface is touched: all of it is gone when it is closed. */
-export function openPolicyDecider(compiled: CompiledPolicy): PolicyDecider {
+export function openKernelEvaluator(compiled: CompiledPolicy): KernelEvaluator {
   const bpf = openBpf()
   const opened: BpfMap[] = []
   const close = (): void => {
@@ -52,7 +52,7 @@ export function openPolicyDecider(compiled: CompiledPolicy): PolicyDecider {
 
 type Opened = { readonly opened: BpfMap[]; readonly close: () => void }
 
-function openWith(bpf: Bpf, compiled: CompiledPolicy, { opened, close }: Opened): PolicyDecider {
+function openWith(bpf: Bpf, compiled: CompiledPolicy, { opened, close }: Opened): KernelEvaluator {
   const make = (...of: Parameters<typeof createMap>): BpfMap => {
     const map = createMap(...of)
     opened.push(map)

@@ -30,7 +30,7 @@ const shapes: readonly MapShape[] = [
 
 /** `folder` is where the bpffs is to be; it is left as it is found. */
 export function runPreflight({
-  folder,
+  folder: directory,
   native,
 }: {
   readonly folder?: string
@@ -54,7 +54,7 @@ export function runPreflight({
   for (const shape of shapes) attempt(() => closeMap(createMap(bpf, shape)))
   attempt(() => probeMapInMap(bpf))
   const hooks = attempt(() => probeProgram(bpf))
-  if (folder !== undefined) attempt(() => checkBpffs(folder))
+  if (directory !== undefined) attempt(() => checkBpffs(directory))
   return sentences.length === 0 && hooks !== undefined
     ? { ok: true, hooks }
     : { ok: false, reasons: joinByReason(sentences), isOnlyThisProcess }

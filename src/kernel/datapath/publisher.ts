@@ -12,12 +12,12 @@ import {
   bindPrepared,
   boundMapId,
   dropPrepared,
-  type Place,
   type Prepared,
   pinNameOf,
   prepareSnapshot,
   readPins,
   rebind,
+  type SnapshotSlot,
   type SnapshotTools,
   sweepPins,
   unbind,
@@ -32,7 +32,7 @@ export type PolicyContent = {
   readonly entries: readonly Entry[]
 }
 
-export type PublishRequest = Place & {
+export type PublishRequest = SnapshotSlot & {
   readonly token: bigint
   readonly policy: PolicyContent
   /** Takes new counter rows also for rules that had some: another compiler's counts are not continued. */
@@ -40,13 +40,13 @@ export type PublishRequest = Place & {
 }
 
 /** What is bound; the content is unknown when its pin was lost, until it is published anew. */
-export type Published = Place & { readonly mapId: number; readonly snapshot?: Snapshot }
+export type Published = SnapshotSlot & { readonly mapId: number; readonly snapshot?: Snapshot }
 
 export type Publisher = {
   /** All of them with one swap. A Failure leaves every one of them as it was. */
   readonly publish: (requests: readonly PublishRequest[]) => readonly Published[]
-  readonly unbind: (place: Place) => void
-  readonly published: (place: Place) => Published | undefined
+  readonly unbind: (place: SnapshotSlot) => void
+  readonly published: (place: SnapshotSlot) => Published | undefined
   /** Pins what is bound and has lost its pin, so that the next process can read it; tells how many. */
   readonly repin: () => number
   /** Removes pins of what is bound nowhere; tells how many. */
@@ -121,7 +121,7 @@ function adopt(tools: SnapshotTools, { rows, descriptors }: Omit<State, 'bound'>
 }
 
 /** The kernel's table is asked: what another process unbound or bound there is not what was published. */
-function lookAgain(tools: SnapshotTools, state: State, place: Place): Published | undefined {
+function lookAgain(tools: SnapshotTools, state: State, place: SnapshotSlot): Published | undefined {
   const known = state.bound.get(nameOf(place))
   const mapId = boundMapId(tools, place)
   if (known?.mapId === mapId) return known
@@ -213,13 +213,13 @@ function replace(tools: SnapshotTools, { rows, bound, descriptors }: State, one:
 }
 
 /** By name alone: a pin in another's place is told at the next start. */
-function repin({ bpf, folders }: SnapshotTools, { bound, descriptors }: State): number {
-  const pinned = new Set(listPins(folders.snapshots))
+function repin({ bpf, folders: directories }: SnapshotTools, { bound, descriptors }: State): number {
+  const pinned = new Set(listPins(directories.snapshots))
   let made = 0
   for (const { mapId, snapshot } of bound.values()) {
     const fd = descriptors.get(mapId)
     if (snapshot === undefined || fd === undefined || pinned.has(pinNameOf(snapshot))) continue
-    pin(bpf, fd, join(folders.snapshots, pinNameOf(snapshot)))
+    pin(bpf, fd, join(directories.snapshots, pinNameOf(snapshot)))
     made += 1
   }
   return made
@@ -231,7 +231,7 @@ function letGo(descriptors: State['descriptors'], { mapId }: Published): void {
   descriptors.delete(mapId)
 }
 
-function forget(tools: SnapshotTools, { rows, bound, descriptors }: State, place: Place): void {
+function forget(tools: SnapshotTools, { rows, bound, descriptors }: State, place: SnapshotSlot): void {
   const known = bound.get(nameOf(place))
   const before = known?.snapshot
   if (known !== undefined) letGo(descriptors, known)
@@ -241,6 +241,6 @@ function forget(tools: SnapshotTools, { rows, bound, descriptors }: State, place
   rows.release(before.rules.map(({ counterRow }) => counterRow))
 }
 
-function nameOf({ slot, direction }: Place): string {
+function nameOf({ slot, direction }: SnapshotSlot): string {
   return `${slot} ${direction}`
 }

@@ -2,7 +2,7 @@
 import { closeSync } from 'node:fs'
 import { join } from 'node:path'
 import { Failure } from '#base/failure'
-import { type DatapathMap, datapathMaps, snapshotShape, usualSizes } from '#bpf/traffic-policy/datapath-maps'
+import { type DatapathMap, datapathMaps, defaultSizes, snapshotShape } from '#bpf/traffic-policy/datapath-maps'
 import type { Direction } from '#bpf/traffic-policy/entry'
 import { parseSnapshot } from '#bpf/traffic-policy/parse-snapshot'
 import type { Snapshot } from '#bpf/traffic-policy/snapshot'
@@ -16,7 +16,7 @@ import { type HeldInterface, listHeld } from './interfaces'
 import { type PrefixRow, readPathPrefixes } from './path-prefixes'
 import { presentInterfaces } from './present-interfaces'
 import { boundMapId } from './snapshots'
-import { type Folders, foldersOf, type Tables } from './tables'
+import { directoriesOf, type PinDirectories, type Tables } from './tables'
 
 export type DatapathReading = {
   readonly interfaces: readonly HeldInterface[]
@@ -37,15 +37,21 @@ export type DirectionReading = {
 }
 
 /** Throws a Failure where there is no datapath, or where this process may not read it. */
-export function readDatapath({ folder, native = loadNative() }: { folder: string; native?: Native }): DatapathReading {
+export function readDatapath({
+  folder: directory,
+  native = loadNative(),
+}: {
+  folder: string
+  native?: Native
+}): DatapathReading {
   const bpf = openBpf(native)
-  const folders = foldersOf(folder)
-  const tables = openReadOnly(bpf, folders)
+  const directories = directoriesOf(directory)
+  const tables = openReadOnly(bpf, directories)
   const own = namespaceInode(ownNamespace)
   return {
-    interfaces: presentInterfaces({ bpf, folders }, listHeld({ bpf, tables })),
+    interfaces: presentInterfaces({ bpf, folders: directories }, listHeld({ bpf, tables })),
     isHere: ({ namespace }) => namespace === own,
-    direction: (slot, direction) => readDirection({ bpf, folders, tables }, slot, direction),
+    direction: (slot, direction) => readDirection({ bpf, folders: directories, tables }, slot, direction),
     pathPrefixes: () => readPathPrefixes(bpf, tables.prefixes),
     close() {
       for (const map of Object.values(tables)) closeMap(map)
@@ -53,10 +59,10 @@ export function readDatapath({ folder, native = loadNative() }: { folder: string
   }
 }
 
-function openReadOnly(bpf: Bpf, { tables }: Folders): Tables {
+function openReadOnly(bpf: Bpf, { tables }: PinDirectories): Tables {
   const opened: [DatapathMap, BpfMap][] = []
   try {
-    for (const [name, shape] of Object.entries(datapathMaps(usualSizes))) {
+    for (const [name, shape] of Object.entries(datapathMaps(defaultSizes))) {
       const fd = openPin(bpf, join(tables, shape.name), 'read')
       if (fd === undefined) {
         throw new Failure(
@@ -74,7 +80,7 @@ function openReadOnly(bpf: Bpf, { tables }: Folders): Tables {
   }
 }
 
-type Tools = { readonly bpf: Bpf; readonly folders: Folders; readonly tables: Tables }
+type Tools = { readonly bpf: Bpf; readonly folders: PinDirectories; readonly tables: Tables }
 
 function readDirection(tools: Tools, slot: number, direction: Direction): DirectionReading {
   const { bpf, tables } = tools
@@ -102,10 +108,10 @@ function readBound(tools: Tools, slot: number, direction: Direction): DirectionR
 }
 
 /** By the id of its map: a pin's name alone proves nothing. */
-function findSnapshot({ bpf, folders }: Tools, mapId: number): Snapshot | undefined {
-  for (const name of listPins(folders.snapshots)) {
+function findSnapshot({ bpf, folders: directories }: Tools, mapId: number): Snapshot | undefined {
+  for (const name of listPins(directories.snapshots)) {
     // It may have been unpinned since the folder was listed.
-    const fd = orUndefined(() => openPin(bpf, join(folders.snapshots, name), 'read'))
+    const fd = orUndefined(() => openPin(bpf, join(directories.snapshots, name), 'read'))
     if (fd === undefined) continue
     try {
       const { id } = readMapShape(bpf, fd)

@@ -14,7 +14,7 @@ import {
   liveLink,
   pinName,
 } from './interfaces'
-import { findPlace } from './locate-interface'
+import { locateInterface } from './locate-interface'
 
 const directions: readonly Direction[] = ['ingress', 'egress']
 
@@ -23,9 +23,9 @@ const directions: readonly Direction[] = ['ingress', 'egress']
  * it is the same lifetime and goes on as it was. Without filters of `clsact` it may be another one of that name and index:
  * it is attached anew, and denies until something is published for it. False where there is nothing to put back, or no way.
  */
-export function hookAgain(tools: InterfaceTools, held: HeldInterface): boolean {
+export function reattach(tools: InterfaceTools, held: HeldInterface): boolean {
   const { native } = tools.bpf
-  const place = findPlace(tools.bpf, held, liveLink(tools, held.slot))
+  const place = locateInterface(tools.bpf, held, liveLink(tools, held.slot))
   if (place === undefined) return false
   try {
     return insideNamespace(native, place.namespacePath, () => {
@@ -51,7 +51,7 @@ function hookHere(tools: InterfaceTools, held: HeldInterface, link: NetworkInter
   return true
 }
 
-function hasFilterPins({ folders }: InterfaceTools, { slot }: HeldInterface): boolean {
-  const pinned = listPins(folders.programs)
+function hasFilterPins({ folders: directories }: InterfaceTools, { slot }: HeldInterface): boolean {
+  const pinned = listPins(directories.programs)
   return directions.every((hook) => pinned.includes(pinName(slot, hook)))
 }

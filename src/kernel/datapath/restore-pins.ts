@@ -8,20 +8,20 @@ import { closeMap, readMapShape } from '../bpf/maps'
 import { type HeldAttachments, repinAttachments } from './held-attachments'
 import type { AttachRequest } from './interfaces'
 import { takeOver } from './older-versions'
-import type { PinPlace } from './pin-directory'
+import type { PinDirectory } from './pin-directory'
 import type { Publisher } from './publisher'
-import { type Folders, foldersAt, type Tables } from './tables'
-import { withTurn } from './writer-lock'
+import { directoriesAt, type PinDirectories, type Tables } from './tables'
+import { withWriterLock } from './writer-lock'
 
 export type Restored = {
   /** How many pins were made. */
   readonly pins: number
   /** How many datapaths that others had made in the place were taken over; their modes are not. */
   readonly takenOver: number
-  readonly trouble?: PinTrouble
+  readonly trouble?: PinError
 }
 
-export type PinTrouble = {
+export type PinError = {
   /** Why they cannot all be made now, and what to do. */
   readonly why: string
   /** Links are held by this process alone: they go with it. */
@@ -30,9 +30,9 @@ export type PinTrouble = {
 
 export type RestoreTools = {
   readonly bpf: Bpf
-  readonly folders: Folders
+  readonly folders: PinDirectories
   readonly tables: Tables
-  readonly place: PinPlace
+  readonly place: PinDirectory
   readonly attachments: HeldAttachments
   readonly publisher: Pick<Publisher, 'repin'>
   readonly attach: (request: AttachRequest) => unknown
@@ -46,10 +46,10 @@ export function restorePins(tools: RestoreTools): Restored {
   try {
     putAside(tools)
     tools.place.settle()
-    const pins = withTurn(tools.bpf.native, tools.folders.links, () => pinAgain(tools))
+    const pins = withWriterLock(tools.bpf.native, tools.folders.links, () => pinAgain(tools))
     // Also what a process that ended in the middle has left aside.
     const asides = listAsides(tools.folders)
-    for (const aside of asides) takeOver({ bpf: tools.bpf, attach: tools.attach }, foldersAt(aside))
+    for (const aside of asides) takeOver({ bpf: tools.bpf, attach: tools.attach }, directoriesAt(aside))
     return { pins, takenOver: asides.length }
   } catch (error) {
     if (!(error instanceof Failure)) throw error
@@ -58,9 +58,9 @@ export function restorePins(tools: RestoreTools): Restored {
 }
 
 /** A bpffs that is read-only takes no new pins, and has those that there are. */
-function isHeldAlone({ place, folders, attachments }: RestoreTools): boolean {
+function isHeldAlone({ place, folders: directories, attachments }: RestoreTools): boolean {
   if (!place.isHere()) return true
-  const pinned = listPins(folders.links)
+  const pinned = listPins(directories.links)
   return [...attachments.links.keys()].some((name) => !pinned.includes(name))
 }
 
@@ -78,16 +78,16 @@ function putAside({ bpf, folders: { root, tables: place }, tables }: RestoreTool
 
 const asideMark = '-aside-'
 
-function listAsides({ root }: Folders): readonly string[] {
-  const folder = dirname(root)
-  return readdirSync(folder)
+function listAsides({ root }: PinDirectories): readonly string[] {
+  const directory = dirname(root)
+  return readdirSync(directory)
     .filter((name) => name.startsWith(`${basename(root)}${asideMark}`))
-    .map((name) => join(folder, name))
+    .map((name) => join(directory, name))
 }
 
-function pinAgain({ bpf, folders, tables, attachments, publisher }: RestoreTools): number {
-  const pinned = new Set(listPins(folders.tables))
+function pinAgain({ bpf, folders: directories, tables, attachments, publisher }: RestoreTools): number {
+  const pinned = new Set(listPins(directories.tables))
   const lost = Object.values(tables).filter(({ shape }) => !pinned.has(shape.name))
-  for (const { fd, shape } of lost) pin(bpf, fd, join(folders.tables, shape.name))
-  return lost.length + repinAttachments({ bpf, folders }, attachments) + publisher.repin()
+  for (const { fd, shape } of lost) pin(bpf, fd, join(directories.tables, shape.name))
+  return lost.length + repinAttachments({ bpf, folders: directories }, attachments) + publisher.repin()
 }

@@ -9,11 +9,11 @@ import type { Bpf } from '../bpf/bpf-sys'
 import { listPins, pin, unpin, withPin } from '../bpf/bpffs'
 import { updateBatch } from '../bpf/map-batch'
 import { type BpfMap, closeMap, createMap, lookUp, numberKey, readMapShape, remove, update } from '../bpf/maps'
-import type { Folders, Tables } from './tables'
+import type { PinDirectories, Tables } from './tables'
 
-export type SnapshotTools = { readonly bpf: Bpf; readonly folders: Folders; readonly tables: Tables }
+export type SnapshotTools = { readonly bpf: Bpf; readonly folders: PinDirectories; readonly tables: Tables }
 
-export type Place = { readonly slot: number; readonly direction: Direction }
+export type SnapshotSlot = { readonly slot: number; readonly direction: Direction }
 
 const zeroKey = numberKey(0)
 
@@ -21,16 +21,20 @@ export function pinNameOf(snapshot: Snapshot): string {
   return `${snapshot.token.toString(16).padStart(16, '0')}-${snapshot.direction}-${snapshot.publication}`
 }
 
-export type Prepared = Place & { readonly snapshot: Snapshot; readonly map: BpfMap; readonly mapId: number }
+export type Prepared = SnapshotSlot & { readonly snapshot: Snapshot; readonly map: BpfMap; readonly mapId: number }
 
 /** Created, filled and pinned: no packet meets it yet. What was made is removed again when a step fails. */
-export function prepareSnapshot({ bpf, folders }: SnapshotTools, place: Place, snapshot: Snapshot): Prepared {
+export function prepareSnapshot(
+  { bpf, folders: directories }: SnapshotTools,
+  place: SnapshotSlot,
+  snapshot: Snapshot,
+): Prepared {
   const map = createMap(bpf, snapshotShape())
   try {
     update(bpf, map, zeroKey, printSnapshot(snapshot), 'fill snapshot')
     const { id } = readMapShape(bpf, map.fd)
     // Each attempt has a name of its own, and a refusal that is the same is to be told once.
-    pin(bpf, map.fd, join(folders.snapshots, pinNameOf(snapshot)), `a snapshot in ${folders.snapshots}`)
+    pin(bpf, map.fd, join(directories.snapshots, pinNameOf(snapshot)), `a snapshot in ${directories.snapshots}`)
     return { ...place, snapshot, map, mapId: id }
   } catch (error) {
     closeMap(map)
@@ -51,16 +55,20 @@ export function bindPrepared({ bpf, tables }: SnapshotTools, all: readonly Prepa
 }
 
 /** One that is not bound: nothing of it is to stay. */
-export function dropPrepared({ folders }: SnapshotTools, one: Prepared): void {
+export function dropPrepared({ folders: directories }: SnapshotTools, one: Prepared): void {
   closeMap(one.map)
-  unpin(join(folders.snapshots, pinNameOf(one.snapshot)))
+  unpin(join(directories.snapshots, pinNameOf(one.snapshot)))
 }
 
 type Bound = { readonly mapId: number; readonly snapshot: Snapshot }
 
 /** What was bound before is bound again, by its pin; false where that is lost or another's. */
-export function rebind({ bpf, folders, tables }: SnapshotTools, place: Place, before: Bound): boolean {
-  const isBack = withPin(bpf, join(folders.snapshots, pinNameOf(before.snapshot)), (fd) => {
+export function rebind(
+  { bpf, folders: directories, tables }: SnapshotTools,
+  place: SnapshotSlot,
+  before: Bound,
+): boolean {
+  const isBack = withPin(bpf, join(directories.snapshots, pinNameOf(before.snapshot)), (fd) => {
     if (readMapShape(bpf, fd).id !== before.mapId) return false
     update(bpf, tables.bound, numberKey(boundRow(place.slot, place.direction)), numberKey(fd), 'swap back')
     return true
@@ -69,21 +77,21 @@ export function rebind({ bpf, folders, tables }: SnapshotTools, place: Place, be
 }
 
 /** Packets are denied as policy_unavailable from now on. */
-export function unbind({ bpf, tables }: SnapshotTools, place: Place): boolean {
+export function unbind({ bpf, tables }: SnapshotTools, place: SnapshotSlot): boolean {
   return remove(bpf, tables.bound, numberKey(boundRow(place.slot, place.direction)))
 }
 
-export function boundMapId({ bpf, tables }: SnapshotTools, place: Place): number | undefined {
+export function boundMapId({ bpf, tables }: SnapshotTools, place: SnapshotSlot): number | undefined {
   const id = lookUp(bpf, tables.bound, numberKey(boundRow(place.slot, place.direction)))?.readUInt32LE(0)
   return id === 0 ? undefined : id
 }
 
 /** Every pin with the id of its map and its content; what is no snapshot of this version has none. */
 export function readPins(tools: SnapshotTools): ReadonlyMap<number, { pinName: string; snapshot?: Snapshot }> {
-  const { bpf, folders } = tools
+  const { bpf, folders: directories } = tools
   const found = new Map<number, { pinName: string; snapshot?: Snapshot }>()
-  for (const pinName of listPins(folders.snapshots)) {
-    withPin(bpf, join(folders.snapshots, pinName), (fd) => {
+  for (const pinName of listPins(directories.snapshots)) {
+    withPin(bpf, join(directories.snapshots, pinName), (fd) => {
       const shape = readMapShape(bpf, fd)
       const isSnapshot = shape.type === 'array' && shape.valueSize === snapshotShape().valueSize
       const bytes = isSnapshot ? lookUp(bpf, { fd, shape }, zeroKey) : undefined

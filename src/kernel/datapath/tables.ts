@@ -14,10 +14,10 @@ import {
   snapshotShape,
 } from '#bpf/traffic-policy/datapath-maps'
 import type { Bpf } from '../bpf/bpf-sys'
-import { checkBpffs, makeFolder, openPin, pin, unpin } from '../bpf/bpffs'
+import { checkBpffs, makeDirectory, openPin, pin, unpin } from '../bpf/bpffs'
 import { type BpfMap, closeMap, createMap, lookUp, numberKey, readMapShape, update } from '../bpf/maps'
 
-export type Folders = {
+export type PinDirectories = {
   readonly root: string
   readonly tables: string
   readonly links: string
@@ -27,11 +27,11 @@ export type Folders = {
 
 export type Tables = Readonly<Record<DatapathMap, BpfMap>>
 
-export function foldersOf(folder: string, version: number | string = datapathVersion): Folders {
-  return foldersAt(join(folder, `v${version}`))
+export function directoriesOf(directory: string, version: number | string = datapathVersion): PinDirectories {
+  return directoriesAt(join(directory, `v${version}`))
 }
 
-export function foldersAt(root: string): Folders {
+export function directoriesAt(root: string): PinDirectories {
   return {
     root,
     tables: join(root, 'tp_tables'),
@@ -41,11 +41,11 @@ export function foldersAt(root: string): Folders {
   }
 }
 
-export function makeFolders(folder: string): Folders {
-  checkBpffs(folder)
-  const folders = foldersOf(folder)
-  for (const path of Object.values(folders)) makeFolder(path)
-  return folders
+export function makePinDirectories(directory: string): PinDirectories {
+  checkBpffs(directory)
+  const directories = directoriesOf(directory)
+  for (const path of Object.values(directories)) makeDirectory(path)
+  return directories
 }
 
 /**
@@ -53,7 +53,11 @@ export function makeFolders(folder: string): Folders {
  * descriptors are the caller's to close, but for a failure.
  */
 export function openTables(
-  { bpf, folders, sizes }: { readonly bpf: Bpf; readonly folders: Folders; readonly sizes: DatapathSizes },
+  {
+    bpf,
+    folders: directories,
+    sizes,
+  }: { readonly bpf: Bpf; readonly folders: PinDirectories; readonly sizes: DatapathSizes },
   prepare: (tables: Tables) => void = () => {},
 ): Tables {
   const opened: BpfMap[] = []
@@ -61,7 +65,7 @@ export function openTables(
   const pattern = createMap(bpf, snapshotShape())
   try {
     const entries = Object.entries(datapathMaps(sizes)).map(([name, shape]) => {
-      const found = openTable(bpf, pathOf(folders, shape), shape)
+      const found = openTable(bpf, pathOf(directories, shape), shape)
       const map = found ?? createMap(bpf, shape, name === 'bound' ? pattern : undefined)
       opened.push(map)
       if (found === undefined) made.push(map)
@@ -69,7 +73,7 @@ export function openTables(
     })
     const tables = Object.fromEntries(entries) as Tables
     prepare(tables)
-    pinAll(bpf, folders, made)
+    pinAll(bpf, directories, made)
     return tables
   } catch (error) {
     for (const map of opened) closeMap(map)
@@ -79,16 +83,16 @@ export function openTables(
   }
 }
 
-function pathOf({ tables }: Folders, { name }: MapShape): string {
+function pathOf({ tables }: PinDirectories, { name }: MapShape): string {
   return join(tables, name)
 }
 
-function pinAll(bpf: Bpf, folders: Folders, made: readonly BpfMap[]): void {
+function pinAll(bpf: Bpf, directories: PinDirectories, made: readonly BpfMap[]): void {
   const pinned: string[] = []
   try {
     for (const { fd, shape } of made) {
-      pin(bpf, fd, pathOf(folders, shape))
-      pinned.push(pathOf(folders, shape))
+      pin(bpf, fd, pathOf(directories, shape))
+      pinned.push(pathOf(directories, shape))
     }
   } catch (error) {
     for (const path of pinned) unpin(path)

@@ -9,25 +9,28 @@ const eagain = 11
 /** `fd` is of the folder that is locked. */
 export type WriterLock = { readonly fd: number; readonly release: () => void }
 
-export function takeWriterLock(native: Native, folder: string): WriterLock {
-  const fd = openSync(folder, 'r')
+export function takeWriterLock(native: Native, directory: string): WriterLock {
+  const fd = openSync(directory, 'r')
   const result = native.flock(fd)
   if (result >= 0) return { fd, release: () => closeSync(fd) }
   closeSync(fd)
   if (result === -eagain) {
-    throw new Failure('kernel.in-use', `another agent writes to ${folder}; stop it, or use another directory`)
+    throw new Failure('kernel.in-use', `another agent writes to ${directory}; stop it, or use another directory`)
   }
-  throw kernelFailure(-result, `locking ${folder}`)
+  throw kernelFailure(-result, `locking ${directory}`)
 }
 
 /** Waits for the lock, a few seconds at most. */
-export function withTurn<T>(native: Native, folder: string, work: () => T): T {
-  const fd = openSync(folder, 'r')
+export function withWriterLock<T>(native: Native, directory: string, work: () => T): T {
+  const fd = openSync(directory, 'r')
   const end = Date.now() + 10_000
   try {
     while (native.flock(fd) < 0) {
       if (Date.now() > end) {
-        throw new Failure('kernel.in-use', `another process has been attaching interfaces in ${folder} for 10 s; retry`)
+        throw new Failure(
+          'kernel.in-use',
+          `another process has been attaching interfaces in ${directory} for 10 s; retry`,
+        )
       }
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20)
     }

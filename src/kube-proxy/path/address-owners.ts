@@ -5,9 +5,9 @@ import type { Cluster } from '#model/cluster'
 import { type ClusterNode, nodeIps } from '#model/node'
 import type { Pod } from '#model/pod'
 import type { Service } from '#model/service'
-import { hasEnded } from '#policy/evaluate/endpoint-facts'
+import { isTerminated } from '#policy/evaluate/endpoint-facts'
 
-export type Place =
+export type AddressOwner =
   /** `node` is absent where the input does not tell it. */
   | { readonly kind: 'pod'; readonly pod: Pod; readonly node?: string }
   | { readonly kind: 'node'; readonly node: string }
@@ -17,21 +17,21 @@ export type Place =
   | { readonly kind: 'service'; readonly service: Service; readonly isProxied: boolean; readonly isClusterIp: boolean }
   | { readonly kind: 'outside' }
 
-export type Places = {
-  readonly holders: ReadonlyMap<string, Place>
+export type AddressOwners = {
+  readonly holders: ReadonlyMap<string, AddressOwner>
   readonly ranges: readonly { readonly prefix: Prefix; readonly node: string; readonly text: string }[]
 }
 
-export function indexPlaces(cluster: Cluster): Places {
-  const holders = new Map<string, Place>()
-  const put = (ip: string, place: Place): void => {
+export function indexAddressOwners(cluster: Cluster): AddressOwners {
+  const holders = new Map<string, AddressOwner>()
+  const put = (ip: string, place: AddressOwner): void => {
     if (!holders.has(ip)) holders.set(ip, place)
   }
   for (const node of cluster.nodes.values())
     for (const ip of nodeIps(node)) put(ip, { kind: 'node', node: node.meta.name })
   for (const pod of cluster.pods.values()) {
-    if (hasEnded(pod)) continue
-    for (const ip of pod.podIPs) put(ip, placeOfPod(pod))
+    if (isTerminated(pod)) continue
+    for (const ip of pod.podIPs) put(ip, ownerOfPod(pod))
   }
   for (const service of cluster.services.values()) {
     for (const ip of service.clusterIPs)
@@ -52,12 +52,12 @@ export function indexPlaces(cluster: Cluster): Places {
 }
 
 /** A host-networked pod is found where its node is. */
-export function placeOfPod(pod: Pod): Place {
+export function ownerOfPod(pod: Pod): AddressOwner {
   if (pod.hostNetwork && pod.nodeName !== undefined) return { kind: 'node', node: pod.nodeName }
   return { kind: 'pod', pod, ...(pod.nodeName !== undefined && { node: pod.nodeName }) }
 }
 
-export function placeOf({ holders, ranges }: Places, ip: Ip): Place {
+export function ownerOfAddress({ holders, ranges }: AddressOwners, ip: Ip): AddressOwner {
   const held = holders.get(printIp(ip))
   if (held !== undefined) return held
   const range = ranges.find(({ prefix }) => containsIp(prefix, ip))

@@ -2,15 +2,15 @@
 import { parseIp, printIp } from '#base/ip'
 import type { StateRow } from '#model/path'
 import type { Hop } from '#model/trace'
-import type { Question } from '#netfilter/trace/condition'
-import type { Flight } from './packet'
+import type { Condition } from '#netfilter/trace/condition'
+import type { TransitPacket } from './packet'
 
-export type Memory = { readonly answer: (node: string, question: Question) => boolean | undefined }
+export type AffinityState = { readonly answer: (node: string, question: Condition) => boolean | undefined }
 
 /** Of a question about `client`; what is no question about a memory keeps its usual answer. */
-export function memoryOf(rows: readonly StateRow[], client: Flight): Memory {
+export function affinityOf(rows: readonly StateRow[], client: TransitPacket): AffinityState {
   const ip = printIp(client.source)
-  const held = new Set(rows.filter(({ row }) => holderOf(row) === ip).map(({ node, table }) => `${node} ${table}`))
+  const held = new Set(rows.filter(({ row }) => ipOwnerOf(row) === ip).map(({ node, table }) => `${node} ${table}`))
   return {
     answer: (node, { key }) => {
       const table = tableAsked(key)
@@ -26,14 +26,14 @@ function tableAsked(key: string): string | undefined {
   return set === undefined ? undefined : `set ${set}`
 }
 
-function holderOf(row: string): string | undefined {
+function ipOwnerOf(row: string): string | undefined {
   const text = /src=(\S+)/.exec(row)?.[1] ?? row.split(' ')[0] ?? ''
   const ip = parseIp(text)
   return ip === undefined ? undefined : printIp(ip)
 }
 
 /** What the rules noted of the client on its way: /proc/net/xt_recent's row, or the set's element. */
-export function notedRows(node: string, hops: readonly Hop[], { source }: Flight): readonly StateRow[] {
+export function affinityRows(node: string, hops: readonly Hop[], { source }: TransitPacket): readonly StateRow[] {
   const ip = printIp(source)
   return hops.flatMap(({ rule = '' }) => {
     const list = /-m recent .*--name (\S+)/.exec(rule)?.[1]

@@ -1,13 +1,13 @@
 /** The source port that a translated connection gets: its own, or one that stands for the kernel's draw. */
 
 import { findTracked, type NodeState } from './node-state'
-import { answerOf, type Flight, packetProtocol, sourceText } from './packet'
-import type { JourneyWorld } from './path-context'
+import { packetProtocol, replyOf, sourceText, type TransitPacket } from './packet'
+import type { PathContext } from './path-context'
 
-export type DrawInput = {
-  readonly world: JourneyWorld
+export type SourcePortInput = {
+  readonly world: PathContext
   readonly node: string
-  readonly flight: Flight
+  readonly packet: TransitPacket
   readonly state: NodeState
 }
 
@@ -17,14 +17,14 @@ const tries = 128
  * A port stays unless another connection holds it or the rule asks for a random one; then it is one of its class: below
  * 512, below 1024, or above (nf_nat_core.c nf_nat_l4proto_unique_tuple).
  */
-export function drawPort(
-  input: DrawInput,
-  after: Flight,
+export function chooseSourcePort(
+  input: SourcePortInput,
+  after: TransitPacket,
   isRandom: boolean,
 ): { readonly port: number; readonly note: string } {
   if (!isRandom && isFree(input, after)) return { port: after.sourcePort, note: 'the port is unchanged' }
   const [least, count] = after.sourcePort < 512 ? [1, 511] : after.sourcePort < 1024 ? [600, 424] : [1024, 64_512]
-  const start = hashOf(`${input.world.setting.seed} ${input.node} ${packetProtocol(after)} ${sourceText(input.flight)}`)
+  const start = hashOf(`${input.world.setting.seed} ${input.node} ${packetProtocol(after)} ${sourceText(input.packet)}`)
   for (let attempt = 0; attempt < tries; attempt++) {
     const port = least + ((start + attempt) % count)
     if (isFree(input, { ...after, sourcePort: port })) {
@@ -35,8 +35,8 @@ export function drawPort(
   return { port: after.sourcePort, note: 'no port is free' }
 }
 
-function isFree({ state, node }: DrawInput, after: Flight): boolean {
-  return findTracked(state, node, answerOf(after)) === undefined
+function isFree({ state, node }: SourcePortInput, after: TransitPacket): boolean {
+  return findTracked(state, node, replyOf(after)) === undefined
 }
 
 /** FNV-1a over UTF-16 units. */

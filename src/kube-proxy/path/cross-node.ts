@@ -2,20 +2,20 @@
 import { type Ip, parseIp } from '#base/ip'
 import type { ConnectionState } from '#model/packet'
 import type { Hop, Reason, Verdict } from '#model/trace'
-import type { Question } from '#netfilter/trace/condition'
+import type { Condition } from '#netfilter/trace/condition'
 import { commentOf, describeRule, isIptablesRule, textOfRule } from '#netfilter/trace/hooks/hop-rule'
 import { parseNatRange } from '#netfilter/trace/hooks/nat-range'
 import type { Outcome } from '#netfilter/trace/hooks/trace-hooks'
 import { nearestAllow } from '#netfilter/trace/nearest-allow'
 import { flattenHops } from '#netfilter/trace/outcomes/flatten-hops'
-import type { Translation, Way } from '#netfilter/trace/trace-branch'
-import { walkUsual } from '#netfilter/trace/trace-ruleset'
+import type { PacketOrigin, Translation } from '#netfilter/trace/trace-branch'
+import { traceDefault } from '#netfilter/trace/trace-ruleset'
 import { nodeAddress } from './address-owners'
-import type { Memory } from './affinity'
-import { drawPort } from './choose-source-port'
+import type { AffinityState } from './affinity'
+import { chooseSourcePort } from './choose-source-port'
 import { findTracked, type NodeState, type Tracked } from './node-state'
-import { type Flight, icmpCodeOf, isIcmp, maybeFirst, packetProtocol } from './packet'
-import type { JourneyWorld, StandingRules } from './path-context'
+import { icmpCodeOf, isIcmp, maybeFirst, packetProtocol, type TransitPacket } from './packet'
+import type { LoadedRules, PathContext } from './path-context'
 
 export type Crossing = {
   readonly kind: Outcome['kind']
@@ -24,7 +24,7 @@ export type Crossing = {
   readonly share: number
   readonly hops: readonly Hop[]
   /** As it leaves the node, or reaches a process of it. */
-  readonly after: Flight
+  readonly after: TransitPacket
   /** Where the source was replaced: why it is that one. */
   readonly sourceNote?: string
   readonly verdict: () => Verdict
@@ -34,23 +34,25 @@ export type Crossing = {
 }
 
 export type CrossInput = {
-  readonly world: JourneyWorld
+  readonly world: PathContext
   readonly node: string
-  readonly way: Way
-  readonly flight: Flight
+  readonly way: PacketOrigin
+  readonly packet: TransitPacket
   readonly state: NodeState
-  readonly memory: Memory
+  readonly memory: AffinityState
 }
 
 export function crossNode(input: CrossInput): readonly Crossing[] {
-  const { world, node, way, flight, state, memory } = input
-  const rules = world.rulesOf(node, flight)
-  const tracked = findTracked(state, node, flight)
+  const { world: context, node, way, packet, state, memory } = input
+  const rules = context.rulesOf(node, packet)
+  const tracked = findTracked(state, node, packet)
   const traceInput = {
-    ...traced(rules, tracked?.translated.destination ?? flight.destination, input),
+    ...traced(rules, tracked?.translated.destination ?? packet.destination, input),
     isLocalSource: way === 'process',
   }
-  const { outcomes, isUnknown, verdict } = walkUsual(traceInput, (question: Question) => memory.answer(node, question))
+  const { outcomes, isUnknown, verdict } = traceDefault(traceInput, (question: Condition) =>
+    memory.answer(node, question),
+  )
   return outcomes.map((outcome) => {
     const { path } = outcome
     const hops = flattenHops([{ ...path, share: 1 }])
@@ -73,45 +75,45 @@ export function crossNode(input: CrossInput): readonly Crossing[] {
  * Of a tracked connection the rules see the destination that it was given before, and the source that it still has
  * (nf_nat_core.c: destinations change on the way in, sources on the way out).
  */
-function traced(rules: StandingRules, destination: Ip, { flight, state, node }: CrossInput) {
-  const tracked = findTracked(state, node, flight)
-  const port = tracked?.translated.port ?? flight.port
+function traced(rules: LoadedRules, destination: Ip, { packet: transit, state, node }: CrossInput) {
+  const tracked = findTracked(state, node, transit)
+  const port = tracked?.translated.port ?? transit.port
   const packet = {
     destination,
-    protocol: packetProtocol(flight),
-    source: flight.source,
-    state: stateOf(flight, tracked),
-    ...(isIcmp(flight)
-      ? { icmp: { type: flight.port, code: icmpCodeOf(flight) } }
-      : { destinationPort: port, sourcePort: flight.sourcePort }),
+    protocol: packetProtocol(transit),
+    source: transit.source,
+    state: stateOf(transit, tracked),
+    ...(isIcmp(transit)
+      ? { icmp: { type: transit.port, code: icmpCodeOf(transit) } }
+      : { destinationPort: port, sourcePort: transit.sourcePort }),
   }
   const { rulesets, nft, sets, nodeIps, routes } = rules
   return { packet, rulesets, nodeIps, routes, ...(nft !== undefined && { nft }), ...(sets !== undefined && { sets }) }
 }
 
-function stateOf(flight: Flight, tracked: Tracked | undefined): ConnectionState {
-  if (tracked === undefined) return maybeFirst(flight) ? 'NEW' : 'INVALID'
+function stateOf(packet: TransitPacket, tracked: Tracked | undefined): ConnectionState {
+  if (tracked === undefined) return maybeFirst(packet) ? 'NEW' : 'INVALID'
   return tracked.isRelated === true ? 'RELATED' : 'ESTABLISHED'
 }
 
 type End = Pick<Crossing, 'after' | 'sourceNote'>
 
 function endOf(input: CrossInput, { path, delivered }: Outcome, tracked: Tracked | undefined): End {
-  const { flight } = input
+  const { packet } = input
   if (tracked !== undefined) return { after: tracked.translated }
   const { fields, sourceNat } = path
   const sent = {
-    ...flight,
+    ...packet,
     destination: fields.destination,
-    port: isIcmp(flight) ? flight.port : (fields.destinationPort ?? flight.port),
+    port: isIcmp(packet) ? packet.port : (fields.destinationPort ?? packet.port),
   }
   if (!fields.isSnat || sourceNat === undefined) return { after: sent }
   const { source, note } = newSource(input, { sent, sourceNat, given: fields.source, delivered })
   const isRandom = isRandomTail(path)
   const after = { ...sent, source }
   const why = `${whyMasked(sourceNat)}: ${note}`
-  if (isIcmp(flight)) return { after, sourceNote: why }
-  const { port, note: portNote } = drawPort(input, after, isRandom)
+  if (isIcmp(packet)) return { after, sourceNote: why }
+  const { port, note: portNote } = chooseSourcePort(input, after, isRandom)
   return { after: { ...after, sourcePort: port }, sourceNote: `${why}; ${portNote}` }
 }
 
@@ -131,21 +133,21 @@ function isRandomTail(path: Outcome['path']): boolean {
 }
 
 type NewSource = {
-  readonly sent: Flight
+  readonly sent: TransitPacket
   readonly sourceNat: Translation
   readonly given: Ip | undefined
   readonly delivered: Outcome['delivered']
 }
 
 function newSource(
-  { world, node }: CrossInput,
+  { world: context, node }: CrossInput,
   { sent, sourceNat, given }: NewSource,
 ): { readonly source: Ip; readonly note: string } {
   if (given !== undefined) return { source: given, note: 'the rule specifies it' }
   const range = sourceNat.to === undefined ? undefined : parseNatRange(sourceNat.to)
   const first = range?.from ?? (sourceNat.to === undefined ? undefined : parseIp(sourceNat.to))
   if (first !== undefined) return { source: first, note: `the first address of ${sourceNat.to}` }
-  const own = nodeAddress(world.setting.cluster.nodes.get(node), sent.source.family)
+  const own = nodeAddress(context.setting.cluster.nodes.get(node), sent.source.family)
   if (own === undefined) return { source: sent.source, note: 'the node’s own address is not in the input' }
   return { source: own, note: 'the output interface is assumed to have the node’s IP' }
 }

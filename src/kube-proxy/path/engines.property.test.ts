@@ -3,10 +3,10 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseIp } from '#base/ip'
 import { evaluate } from '#policy/evaluate/evaluate'
-import { partyOfIp } from '#policy/evaluate/prepare-policies'
+import { endpointOfIp } from '#policy/evaluate/prepare-policies'
 import { networkPolicy, pod } from '../../../test/policy/policy-objects'
 import { seedOfRun } from '../../../test/random/random'
-import { walk, web, world } from '../../../test/support/kube-proxy-path'
+import { context, walk, web } from '../../../test/support/kube-proxy-path'
 
 const traffic = fc.constantFrom('Cluster', 'Local')
 const cluster = fc.record({
@@ -58,7 +58,7 @@ function worldOf(
   ]
   const detectLocal = { kind: 'ClusterCIDR', cidrs: ['10.244.0.0/16'] } as const
   const settings = { detectLocal, masqueradeAll: one.masqueradeAll }
-  return world({ datapath, objects, setting: { settings, ...(isEach && { remembered: [elsewhere] }) } })
+  return context({ datapath, objects, setting: { settings, ...(isEach && { remembered: [elsewhere] }) } })
 }
 
 /** Where nodes remember a client each endpoint is walked for itself, also those that nothing tells apart. */
@@ -86,7 +86,7 @@ test('iptables and nftables mode agree, and so does the policy evaluator', () =>
         expect([a.request, a.reply]).toEqual([full.request, full.reply])
         for (const { address } of a.request.targets) {
           const ip = parseIp(address.slice(0, address.lastIndexOf(':')))
-          const end = ip === undefined ? undefined : partyOfIp(first.policies, ip)
+          const end = ip === undefined ? undefined : endpointOfIp(first.policies, ip)
           const own = first.setting.cluster.pods.get(source)
           if (end?.kind !== 'pod' || own === undefined) continue
           const port = Number(address.slice(address.lastIndexOf(':') + 1))

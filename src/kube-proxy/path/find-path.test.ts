@@ -3,12 +3,12 @@ import { describe, expect, test } from 'vitest'
 import type { Pod } from '#model/pod'
 import { parseConntrackLines } from '#netfilter/trace/hooks/conntrack-entry'
 import { networkPolicy, node, pod } from '../../../test/policy/policy-objects'
-import { rows, steps, walk, web, world } from '../../../test/support/kube-proxy-path'
+import { context, rows, steps, walk, web } from '../../../test/support/kube-proxy-path'
 
 const sentence = (of: ReturnType<typeof walk>) => of.request.verdict.because[0].sentence
 
 describe.each(['iptables', 'nftables'] as const)('%s mode', (datapath) => {
-  const plain = world({ datapath })
+  const plain = context({ datapath })
 
   test('a pod of the same node is reached by its interface, and its answer comes back', () => {
     const walked = walk(plain, 'shop/a', '10.244.1.20:8080')
@@ -50,7 +50,7 @@ describe.each(['iptables', 'nftables'] as const)('%s mode', (datapath) => {
   })
 
   test('a pod that its own Service sends to itself sees the node as the client, whatever policies say', () => {
-    const closed = world({ datapath, objects: [web(), networkPolicy('shop/deny', { podSelector: {}, ingress: [] })] })
+    const closed = context({ datapath, objects: [web(), networkPolicy('shop/deny', { podSelector: {}, ingress: [] })] })
     const walked = walk(closed, 'shop/b', '10.96.0.50:80', { backend: '10.244.1.20:8080' })
     const source = walked.request.steps.find(({ at }) => at.hook === 'POSTROUTING')?.packet.source
     expect(source).toMatch(/^192\.168\.1\.1:\d+$/)
@@ -75,7 +75,7 @@ describe.each(['iptables', 'nftables'] as const)('%s mode', (datapath) => {
     const config = 'nonMasqueradeCIDRs: [8.8.8.0/24]'
     const meta = { namespace: 'kube-system', name: 'ip-masq-agent' }
     const agent = { apiVersion: 'v1', kind: 'ConfigMap', metadata: meta, data: { config } }
-    const own = world({ datapath, objects: [agent] })
+    const own = context({ datapath, objects: [agent] })
     expect(walk(own, 'shop/a', '8.8.8.8:443').request.steps.at(-1)?.packet.source).toBe('10.244.1.10:40000')
     expect(walk(own, 'shop/a', '8.8.4.4:443').request.steps.at(-1)?.packet.source).toBe('192.168.1.1:40000')
     expect(walk(own, 'shop/a', '8.8.4.4:443').findings).toEqual([])
@@ -92,7 +92,7 @@ describe.each(['iptables', 'nftables'] as const)('%s mode', (datapath) => {
   })
 
   test('with externalTrafficPolicy Local the client keeps its address, and the wrong node drops', () => {
-    const local = world({ datapath, objects: [web({ externalTrafficPolicy: 'Local' })] })
+    const local = context({ datapath, objects: [web({ externalTrafficPolicy: 'Local' })] })
     const right = walk(local, '198.51.100.7', '192.168.1.1:30080')
     expect(right.request.steps.at(-1)?.packet).toMatchObject({
       source: '198.51.100.7:40000',
@@ -112,7 +112,7 @@ describe.each(['iptables', 'nftables'] as const)('%s mode', (datapath) => {
       ...web({ type: 'LoadBalancer', externalTrafficPolicy: 'Local', selector: { app: 'web' } }),
       status,
     }
-    const one = world({ datapath, objects: [balanced, pod('shop/b', { app: 'other' }, { ip: '10.244.1.20' })] })
+    const one = context({ datapath, objects: [balanced, pod('shop/b', { app: 'other' }, { ip: '10.244.1.20' })] })
     const walked = walk(one, '198.51.100.7', '203.0.113.9:80')
     expect(steps(walked.request)[0]).toBe('world wire: to node n2')
     expect(walked.request.targets).toEqual([{ address: '10.244.2.30:8080', share: 1 }])
@@ -122,19 +122,19 @@ describe.each(['iptables', 'nftables'] as const)('%s mode', (datapath) => {
 
   test('a client that a node remembers goes where it went before', () => {
     const service = web({ sessionAffinity: 'ClientIP' })
-    const first = walk(world({ datapath, objects: [service] }), 'shop/a', '10.96.0.50:80', {
+    const first = walk(context({ datapath, objects: [service] }), 'shop/a', '10.96.0.50:80', {
       backend: '10.244.2.30:8080',
     })
     const remembered = first.after.filter(({ table }) => table !== 'conntrack')
     expect(remembered).toHaveLength(1)
-    const again = walk(world({ datapath, objects: [service], setting: { remembered } }), 'shop/a', '10.96.0.50:80')
+    const again = walk(context({ datapath, objects: [service], setting: { remembered } }), 'shop/a', '10.96.0.50:80')
     expect(again.request.targets).toEqual([{ address: '10.244.2.30:8080', share: 1 }])
-    const other = walk(world({ datapath, objects: [service], setting: { remembered } }), 'shop/b', '10.96.0.50:80')
+    const other = walk(context({ datapath, objects: [service], setting: { remembered } }), 'shop/b', '10.96.0.50:80')
     expect(other.request.targets).toHaveLength(2)
   })
 
   test('a Service without endpoints is rejected, and nothing is remembered of it', () => {
-    const walked = walk(world({ datapath, objects: [web({ selector: { app: 'none' } })] }), 'shop/a', '10.96.0.50:80')
+    const walked = walk(context({ datapath, objects: [web({ selector: { app: 'none' } })] }), 'shop/a', '10.96.0.50:80')
     expect(walked.request.verdict.kind).toBe('rejected')
     expect(steps(walked.request).at(-1)).toBe('n1 FORWARD: rejected')
     expect(walked.after).toEqual([])
@@ -152,18 +152,18 @@ describe.each(['iptables', 'nftables'] as const)('%s mode', (datapath) => {
       podSelector: { matchLabels: { app: 'web' } },
       ingress: [{ from: [{ podSelector: { matchLabels: { app: 'web' } } }] }],
     })
-    const denied = walk(world({ datapath, objects: [web(), only] }), 'shop/a', '10.96.0.50:80')
+    const denied = walk(context({ datapath, objects: [web(), only] }), 'shop/a', '10.96.0.50:80')
     expect(denied.request.verdict.kind).toBe('denied')
     expect(denied.request.verdict.because[0]).toMatchObject({
       code: 'path.policy-denied',
       object: { kind: 'NetworkPolicy', name: 'web' },
     })
     const shut = networkPolicy('shop/out', { podSelector: { matchLabels: { app: 'client' } }, egress: [] })
-    const policyTypes = walk(world({ datapath, objects: [web(), shut] }), 'shop/a', '10.244.2.30:8080')
+    const policyTypes = walk(context({ datapath, objects: [web(), shut] }), 'shop/a', '10.244.2.30:8080')
     expect(policyTypes.request.verdict.kind).toBe('allowed')
     const closed = pod('shop/c', { app: 'web', closed: 'yes' }, { ip: '10.244.2.30', nodeName: 'n2' })
     const some = networkPolicy('shop/some', { podSelector: { matchLabels: { closed: 'yes' } }, ingress: [] })
-    const half = walk(world({ datapath, objects: [web(), closed, some] }), 'shop/a', '10.96.0.50:80')
+    const half = walk(context({ datapath, objects: [web(), closed, some] }), 'shop/a', '10.96.0.50:80')
     expect(half.request.verdict.kind).toBe('denied')
     expect(half.request.verdict.because.map((one) => one.sentence.split(':')[0])).toEqual([
       '50 % of connections',
@@ -176,7 +176,7 @@ describe.each(['iptables', 'nftables'] as const)('%s mode', (datapath) => {
     const text =
       'tcp 6 431999 ESTABLISHED src=10.244.1.10 dst=10.96.0.50 sport=40000 dport=80 src=10.244.2.99 dst=10.244.1.10 sport=8080 dport=40000 [ASSURED] mark=0 use=1'
     const conntrack = new Map([['n1', parseConntrackLines(text).entries]])
-    const walked = walk(world({ datapath, setting: { conntrack } }), 'shop/a', '10.96.0.50:80')
+    const walked = walk(context({ datapath, setting: { conntrack } }), 'shop/a', '10.96.0.50:80')
     expect(walked.request.verdict.because[0].code).toBe('path.no-holder')
     expect(walked.before.map(({ isNew }) => isNew)).toEqual([false])
     expect(sentence(walked)).toContain('10.244.2.99')
@@ -206,7 +206,7 @@ describe.each(['iptables', 'nftables'] as const)('IPv6, %s mode', (datapath) => 
     web({ clusterIP: 'fd00:96::50', ipFamilies: ['IPv6'] }),
   ]
   const settings = { detectLocal: { kind: 'ClusterCIDR', cidrs: ['fd00:10::/32'] } } as const
-  const one = world({ datapath, objects, setting: { settings } })
+  const one = context({ datapath, objects, setting: { settings } })
 
   test('a ClusterIP and a node port, there and back', () => {
     const inside = walk(one, 'shop/a', '[fd00:96::50]:80')
@@ -222,15 +222,16 @@ describe.each(['iptables', 'nftables'] as const)('IPv6, %s mode', (datapath) => 
 })
 
 test('a port of a ClusterIP that no Service has is lost in iptables mode and rejected in nftables mode', () => {
-  const of = (datapath: 'iptables' | 'nftables') => walk(world({ datapath }), 'shop/a', '10.96.0.50:81').request.verdict
+  const of = (datapath: 'iptables' | 'nftables') =>
+    walk(context({ datapath }), 'shop/a', '10.96.0.50:81').request.verdict
   expect(of('iptables')).toMatchObject({ kind: 'dropped', because: [{ code: 'path.no-rule' }] })
   expect(of('nftables').kind).toBe('rejected')
 })
 
 test('a pod whose node the input does not tell is an open question', () => {
-  const { cluster } = world().setting
+  const { cluster } = context().setting
   const { nodeName: _, ...lost } = cluster.pods.get('shop/c') as Pod
-  const one = world({ setting: { cluster: { ...cluster, pods: new Map(cluster.pods).set('shop/c', lost) } } })
+  const one = context({ setting: { cluster: { ...cluster, pods: new Map(cluster.pods).set('shop/c', lost) } } })
   expect(walk(one, 'shop/a', '10.244.2.30:80').request.verdict).toMatchObject({
     kind: 'unknown',
     because: [{ code: 'path.unknown-node' }],
@@ -239,13 +240,13 @@ test('a pod whose node the input does not tell is an open question', () => {
 })
 
 test('an address in a pod range that no pod has ends at that node', () => {
-  const { verdict } = walk(world(), 'shop/a', '10.244.2.99:80').request
+  const { verdict } = walk(context(), 'shop/a', '10.244.2.99:80').request
   expect(verdict).toMatchObject({ kind: 'dropped', because: [{ code: 'path.no-holder' }] })
 })
 
 test('what a pod sends to itself stays in it; through its Service it goes out and back', () => {
   const denyAll = networkPolicy('shop/deny', { podSelector: {}, policyTypes: ['Ingress', 'Egress'] })
-  const one = world({ objects: [web(), denyAll] })
+  const one = context({ objects: [web(), denyAll] })
   for (const target of ['10.244.1.20:8080', '127.0.0.1:8080']) {
     const walked = walk(one, 'shop/b', target)
     expect(walked.request.verdict).toMatchObject({ kind: 'allowed', because: [{ code: 'path.kept-in-pod' }] })
@@ -260,7 +261,7 @@ test('what a pod sends to itself stays in it; through its Service it goes out an
 })
 
 test('what is for many receivers is an open question', () => {
-  const { verdict } = walk(world(), 'shop/a', '224.0.0.251:5353', { protocol: 'UDP' }).request
+  const { verdict } = walk(context(), 'shop/a', '224.0.0.251:5353', { protocol: 'UDP' }).request
   expect(verdict).toMatchObject({ kind: 'unknown', because: [{ code: 'path.many-receivers' }] })
 })
 
@@ -271,7 +272,7 @@ test('policies of Cilium’s are not asked between kube-proxy nodes, and that is
     metadata: { namespace: 'shop', name: 'deny' },
     spec: { endpointSelector: {}, ingress: [{}] },
   }
-  const { request, findings } = walk(world({ objects: [web(), policy] }), 'shop/a', '10.244.1.20:8080')
+  const { request, findings } = walk(context({ objects: [web(), policy] }), 'shop/a', '10.244.1.20:8080')
   expect([request.verdict.kind, findings.map(({ code }) => code)]).toEqual(['allowed', ['path.cilium-policies']])
 })
 
@@ -279,7 +280,7 @@ test('a hostPort is the network plugin’s, whose rules the input lacks', () => 
   const one = pod('shop/h', { app: 'h' }, { ip: '10.244.1.40' })
   const containers = [{ name: 'main', image: 'h', ports: [{ containerPort: 80, hostPort: 8088 }] }]
   const held = { ...one, spec: { ...(one.spec as object), containers } }
-  const asked = world({ objects: [web(), held] })
+  const asked = context({ objects: [web(), held] })
   expect(walk(asked, '198.51.100.7', '192.168.1.1:8088').request.verdict).toMatchObject({
     kind: 'unknown',
     because: [{ code: 'path.host-port' }],

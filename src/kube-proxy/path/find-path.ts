@@ -3,75 +3,75 @@ import type { Finding } from '#base/finding'
 import { isSameIp, parseIp, printIp } from '#base/ip'
 import { compareText, countOf } from '#base/text'
 import { keyOf } from '#model/meta'
-import type { Leg, StateRow, Walk, WalkInner, WalkQuestion, WalkStep } from '#model/path'
+import type { IcmpInnerPacket, PacketPath, PathLeg, PathQuery, PathStep, StateRow } from '#model/path'
 import type { Pod } from '#model/pod'
 import { localEntry } from '#netfilter/trace/hooks/local-entry'
 import { staysWithSender } from '#netfilter/trace/hooks/own-address'
 import { isBroadcast, isMulticast } from '#netfilter/trace/node-facts'
-import { type Place, placeOf } from './address-owners'
-import { journeyFinding } from './findings'
-import { type FlightWalk, type Standing, walkFlight } from './follow-packet'
-import { joinFates } from './merge-outcomes'
-import { answeredEntry, type NodeEntry, nodeState, stateRow } from './node-state'
-import { answerOf, destinationText, type Flight, hasAnswer, sourceText, walkPacket } from './packet'
-import type { JourneyWorld } from './path-context'
-import { type Arrival, type Fate, judged } from './path-outcome'
+import { type AddressOwner, ownerOfAddress } from './address-owners'
+import { kubeProxyPathFinding } from './findings'
+import { followPacket, type PathPosition, type PathProgress } from './follow-packet'
+import { mergeOutcomes } from './merge-outcomes'
+import { type NodeEntry, nodeState, repliedEntry, stateRow } from './node-state'
+import { destinationText, hasReply, replyOf, sourceText, type TransitPacket, toPathPacket } from './packet'
+import type { PathContext } from './path-context'
+import { type Arrival, createVerdict, type PathOutcome } from './path-outcome'
 
-export function walkJourney(world: JourneyWorld, question: WalkQuestion): Walk {
-  const given = [...(world.setting.conntrack ?? [])].flatMap(([node, entries]) =>
+export function findKubeProxyPath(context: PathContext, question: PathQuery): PacketPath {
+  const given = [...(context.setting.conntrack ?? [])].flatMap(([node, entries]) =>
     entries.map((entry): NodeEntry => ({ node, entry, isNew: false })),
   )
-  const walk: FlightWalk = {
-    world,
+  const walk: PathProgress = {
+    world: context,
     state: nodeState(given),
-    remembered: world.setting.remembered ?? [],
+    remembered: context.setting.remembered ?? [],
     ...(question.backend !== undefined && { backend: question.backend }),
   }
-  const flight = flightOf(question)
-  const start = startOf(world, question, flight)
-  const fates = start.kind === 'stands' ? walkFlight(walk, start.standing) : [start.fate]
-  const { leg, followed } = joinFates(fates, question.backend)
+  const packet = packetOf(question)
+  const start = startOf(context, question, packet)
+  const outcomes = start.kind === 'stands' ? followPacket(walk, start.position) : [start.outcome]
+  const { leg, followed } = mergeOutcomes(outcomes, question.backend)
   const reply =
     question.isReplyWanted && followed?.arrival !== undefined
-      ? walkAnswer(walk, { flight, start, followed, given })
+      ? walkAnswer(walk, { packet, start, followed, given })
       : undefined
-  const fresh = reply === undefined ? (followed?.entries ?? []) : (followed?.entries ?? []).map(answeredEntry)
+  const fresh = reply === undefined ? (followed?.entries ?? []) : (followed?.entries ?? []).map(repliedEntry)
   return {
-    datapath: world.setting.datapath,
+    datapath: context.setting.datapath,
     request: leg,
     ...(reply !== undefined && { reply: reply.leg }),
     before: [...given.map(stateRow), ...walk.remembered].filter(({ node }) => isCrossed(followed, node)),
     after: afterRows(walk, { given, fresh, followed }),
-    findings: findingsOf(world, followed),
+    findings: findingsOf(context, followed),
   }
 }
 
-function flightOf({ source, destination, protocol, sourcePort, port, icmpCode, about }: WalkQuestion): Flight {
+function packetOf({ source, destination, protocol, sourcePort, port, icmpCode, about }: PathQuery): TransitPacket {
   return {
     ...{ protocol, source: source.ip, sourcePort, destination: destination.ip, port },
     ...(icmpCode !== undefined && { icmpCode }),
-    ...(about !== undefined && { about: innerFlight(about) }),
+    ...(about !== undefined && { about: innerPacket(about) }),
   }
 }
 
 /** Of an echo its request. */
-function innerFlight(about: WalkInner): Flight {
+function innerPacket(about: IcmpInnerPacket): TransitPacket {
   const request = { ICMP: 8, ICMPv6: 128 }[about.protocol as string]
   return request === undefined ? about : { ...about, port: request }
 }
 
 type Start =
-  | { readonly kind: 'stands'; readonly standing: Standing; readonly arrival: Arrival['kind'] }
+  | { readonly kind: 'stands'; readonly position: PathPosition; readonly arrival: Arrival['kind'] }
   /** The pod is the receiver itself. */
-  | { readonly kind: 'stays'; readonly fate: Fate; readonly pod: Pod; readonly node: string }
-  | { readonly kind: 'stuck'; readonly fate: Fate }
+  | { readonly kind: 'stays'; readonly outcome: PathOutcome; readonly pod: Pod; readonly node: string }
+  | { readonly kind: 'stuck'; readonly outcome: PathOutcome }
 
 const nothing = { share: 1, entries: [], noted: [], crossed: 0 }
 
-function startOf(world: JourneyWorld, question: WalkQuestion, flight: Flight): Start {
+function startOf(context: PathContext, question: PathQuery, packet: TransitPacket): Start {
   const { pod, node } = question.source
-  const ip = printIp(flight.destination)
-  if (isMulticast(flight.destination) || isBroadcast(flight.destination))
+  const ip = printIp(packet.destination)
+  if (isMulticast(packet.destination) || isBroadcast(packet.destination))
     return stuck(
       `${ip} is a multicast or broadcast address: Portolan does not model its delivery`,
       'path.many-receivers',
@@ -80,140 +80,140 @@ function startOf(world: JourneyWorld, question: WalkQuestion, flight: Flight): S
     if (pod.nodeName === undefined) return stuck(`the input does not show the node of ${keyOf(pod.meta)}`)
     const device = keyOf(pod.meta)
     const own = pod.podIPs.flatMap((text) => parseIp(text) ?? [])
-    if (staysWithSender(flight.destination, own)) {
-      return { kind: 'stays', pod, node: pod.nodeName, fate: keptInPod(pod, pod.nodeName, flight) }
+    if (staysWithSender(packet.destination, own)) {
+      return { kind: 'stays', pod, node: pod.nodeName, outcome: keptInPod(pod, pod.nodeName, packet) }
     }
-    const step: WalkStep = {
+    const step: PathStep = {
       at: { node: pod.nodeName, device, hook: 'pod' },
       point: 'from-endpoint',
       did: 'sent',
-      because: `${device} has ${printIp(flight.source)}`,
-      packet: walkPacket(flight),
+      because: `${device} has ${printIp(packet.source)}`,
+      packet: toPathPacket(packet),
       object: { kind: 'Pod', namespace: pod.meta.namespace, name: pod.meta.name },
       origin: pod.meta.origin,
     }
     return {
       kind: 'stands',
       arrival: 'pod',
-      standing: { ...nothing, node: pod.nodeName, way: 'wire', flight, sender: pod, steps: [step] },
+      position: { ...nothing, node: pod.nodeName, way: 'wire', packet, sender: pod, steps: [step] },
     }
   }
   const host = node ?? pod?.nodeName
   if (host !== undefined) {
-    const step: WalkStep = {
+    const step: PathStep = {
       at: { node: host, hook: 'process', ...(pod !== undefined && { device: keyOf(pod.meta) }) },
       did: 'sent',
       because: `a process on node ${host} sends it`,
-      packet: walkPacket(flight),
+      packet: toPathPacket(packet),
     }
     return {
       kind: 'stands',
       arrival: 'process',
-      standing: { ...nothing, node: host, way: 'process', flight, steps: [step] },
+      position: { ...nothing, node: host, way: 'process', packet, steps: [step] },
     }
   }
   if (pod !== undefined) return stuck(`the input does not show the node of ${keyOf(pod.meta)}`)
-  return fromOutside(world, question, flight)
+  return fromOutside(context, question, packet)
 }
 
 function stuck(sentence: string, code = 'path.unknown-node'): Start {
   return {
     kind: 'stuck',
-    fate: { share: 1, steps: [], entries: [], noted: [], verdict: judged('unknown', code, sentence) },
+    outcome: { share: 1, steps: [], entries: [], noted: [], verdict: createVerdict('unknown', code, sentence) },
   }
 }
 
 /** Over the loopback interface of the pod: neither the node's rules nor policies see it. */
-function keptInPod(pod: Pod, node: string, flight: Flight): Fate {
+function keptInPod(pod: Pod, node: string, packet: TransitPacket): PathOutcome {
   const device = keyOf(pod.meta)
-  const step: WalkStep = {
+  const step: PathStep = {
     at: { node, device, hook: 'loopback' },
     did: 'stayed in the pod',
-    because: `${printIp(flight.destination)} is the pod’s own address: the packet stays in the pod, and no rule or policy applies`,
-    packet: walkPacket(flight),
+    because: `${printIp(packet.destination)} is the pod’s own address: the packet stays in the pod, and no rule or policy applies`,
+    packet: toPathPacket(packet),
     object: { kind: 'Pod', namespace: pod.meta.namespace, name: pod.meta.name },
     origin: pod.meta.origin,
   }
-  const sentence = `it reaches ${device} as ${destinationText(flight)} without leaving the pod`
+  const sentence = `it reaches ${device} as ${destinationText(packet)} without leaving the pod`
   return {
     ...nothing,
     steps: [step],
-    verdict: judged('allowed', 'path.kept-in-pod', sentence),
-    target: destinationText(flight),
-    arrival: { kind: 'pod', node, flight },
+    verdict: createVerdict('allowed', 'path.kept-in-pod', sentence),
+    target: destinationText(packet),
+    arrival: { kind: 'pod', node, packet },
   }
 }
 
-function fromOutside(world: JourneyWorld, { entryNode }: WalkQuestion, flight: Flight): Start {
-  const place = placeOf(world.places, flight.destination)
+function fromOutside(context: PathContext, { entryNode }: PathQuery, packet: TransitPacket): Start {
+  const place = ownerOfAddress(context.places, packet.destination)
   const held = nodeOfPlace(place)
-  const node = entryNode ?? held ?? firstFor(world, place)
+  const node = entryNode ?? held ?? firstFor(context, place)
   if (node === undefined) return stuck('the input has no node where an external packet can enter')
   const chosen =
     entryNode !== undefined
       ? `the packet enters at node ${node}`
       : held !== undefined
-        ? `${printIp(flight.destination)} is reached at node ${node}`
+        ? `${printIp(packet.destination)} is reached at node ${node}`
         : `any node can receive it; followed at ${node} (another: --node NAME)`
-  const step: WalkStep = {
+  const step: PathStep = {
     at: { hook: 'wire' },
     did: `to node ${node}`,
-    because: `${printIp(flight.source)} is outside of the cluster; ${chosen}`,
-    packet: walkPacket(flight),
+    because: `${printIp(packet.source)} is outside of the cluster; ${chosen}`,
+    packet: toPathPacket(packet),
   }
-  return { kind: 'stands', arrival: 'outside', standing: { ...nothing, node, way: 'wire', flight, steps: [step] } }
+  return { kind: 'stands', arrival: 'outside', position: { ...nothing, node, way: 'wire', packet, steps: [step] } }
 }
 
-function nodeOfPlace(place: Place): string | undefined {
+function nodeOfPlace(place: AddressOwner): string | undefined {
   return place.kind === 'service' || place.kind === 'outside' ? undefined : place.node
 }
 
-function firstFor({ setting: { cluster, slices } }: JourneyWorld, place: Place): string | undefined {
+function firstFor({ setting: { cluster, slices } }: PathContext, place: AddressOwner): string | undefined {
   const nodes = [...cluster.nodes.keys()].sort(compareText)
   return (place.kind === 'service' ? localEntry(place.service, slices, nodes) : undefined) ?? nodes[0]
 }
 
 type Answering = {
-  readonly flight: Flight
+  readonly packet: TransitPacket
   readonly start: Start
-  readonly followed: Fate
+  readonly followed: PathOutcome
   readonly given: readonly NodeEntry[]
 }
 
-type Answered = { readonly leg: Leg }
+type Answered = { readonly leg: PathLeg }
 
-function walkAnswer(walk: FlightWalk, { flight, start, followed, given }: Answering): Answered | undefined {
+function walkAnswer(walk: PathProgress, { packet, start, followed, given }: Answering): Answered | undefined {
   const { arrival } = followed
-  if (arrival === undefined || start.kind === 'stuck' || !hasAnswer(arrival.flight)) return undefined
-  const answer = answerOf(arrival.flight)
-  if (start.kind === 'stays') return { leg: joinFates([keptInPod(start.pod, start.node, answer)], undefined).leg }
+  if (arrival === undefined || start.kind === 'stuck' || !hasReply(arrival.packet)) return undefined
+  const answer = replyOf(arrival.packet)
+  if (start.kind === 'stays') return { leg: mergeOutcomes([keptInPod(start.pod, start.node, answer)], undefined).leg }
   const state = nodeState([...followed.entries, ...given])
-  const standing = answerStart(walk.world, arrival, answer)
-  if (standing === undefined) return undefined
-  const fates = walkFlight({ ...walk, state }, standing).map((fate) => checkAnswer(fate, { flight, start }))
-  return { leg: joinFates(fates, undefined).leg }
+  const position = answerStart(walk.world, arrival, answer)
+  if (position === undefined) return undefined
+  const outcomes = followPacket({ ...walk, state }, position).map((outcome) => checkAnswer(outcome, { packet, start }))
+  return { leg: mergeOutcomes(outcomes, undefined).leg }
 }
 
-function answerStart(world: JourneyWorld, { kind, node }: Arrival, answer: Flight): Standing | undefined {
-  const packet = walkPacket(answer)
+function answerStart(context: PathContext, { kind, node }: Arrival, answer: TransitPacket): PathPosition | undefined {
+  const packet = toPathPacket(answer)
   const because = `it replies to ${packet.destination}`
   if (kind === 'outside') {
-    const target = placeOf(world.places, answer.destination)
+    const target = ownerOfAddress(context.places, answer.destination)
     const entry = nodeOfPlace(target)
     if (entry === undefined) return undefined
-    const step: WalkStep = {
+    const step: PathStep = {
       at: { hook: 'wire' },
       did: `replied via node ${entry}`,
       because: `${because}, which is routed to that node`,
       packet,
     }
-    return { ...nothing, node: entry, way: 'wire', flight: answer, steps: [step] }
+    return { ...nothing, node: entry, way: 'wire', packet: answer, steps: [step] }
   }
   if (node === undefined) return undefined
-  const place = placeOf(world.places, answer.source)
+  const place = ownerOfAddress(context.places, answer.source)
   const pod = kind === 'pod' && place.kind === 'pod' ? place.pod : undefined
   const device = pod === undefined ? {} : { device: keyOf(pod.meta) }
-  const step: WalkStep = {
+  const step: PathStep = {
     at: { node, ...device, hook: kind === 'pod' ? 'pod' : 'process' },
     did: 'replied',
     because,
@@ -223,38 +223,38 @@ function answerStart(world: JourneyWorld, { kind, node }: Arrival, answer: Fligh
     ...nothing,
     node,
     way: kind === 'pod' ? 'wire' : 'process',
-    flight: answer,
+    packet: answer,
     steps: [step],
     ...(pod !== undefined && { sender: pod }),
   }
 }
 
 /** A client takes an answer only from the address that it asked, at the port that it asked from. */
-function checkAnswer(fate: Fate, { flight, start }: Pick<Answering, 'flight' | 'start'>): Fate {
-  const { arrival } = fate
-  if (arrival === undefined || start.kind !== 'stands') return fate
-  const wanted = answerOf(flight)
-  const got = arrival.flight
+function checkAnswer(outcome: PathOutcome, { packet, start }: Pick<Answering, 'packet' | 'start'>): PathOutcome {
+  const { arrival } = outcome
+  if (arrival === undefined || start.kind !== 'stands') return outcome
+  const wanted = replyOf(packet)
+  const got = arrival.packet
   const isSame = isSameIp(got.source, wanted.source) && isSameIp(got.destination, wanted.destination)
   if (isSame && got.sourcePort === wanted.sourcePort && got.port === wanted.port) {
     const sentence = `the reply arrives as ${sourceText(got)} to ${destinationText(got)}, as the client expects`
-    return { ...fate, verdict: judged('allowed', 'path.answered', sentence) }
+    return { ...outcome, verdict: createVerdict('allowed', 'path.answered', sentence) }
   }
   const sentence = `the reply arrives as ${sourceText(got)} to ${destinationText(got)}, but the client expects ${sourceText(wanted)} to ${destinationText(wanted)}, so the client discards it`
-  return { ...fate, verdict: judged('dropped', 'path.answer-not-recognised', sentence) }
+  return { ...outcome, verdict: createVerdict('dropped', 'path.answer-not-recognised', sentence) }
 }
 
-function isCrossed(followed: Fate | undefined, node: string): boolean {
+function isCrossed(followed: PathOutcome | undefined, node: string): boolean {
   return followed?.steps.some(({ at }) => at.node === node) ?? false
 }
 
 type After = {
   readonly given: readonly NodeEntry[]
   readonly fresh: readonly NodeEntry[]
-  readonly followed: Fate | undefined
+  readonly followed: PathOutcome | undefined
 }
 
-function afterRows({ remembered }: FlightWalk, { given, fresh, followed }: After): readonly StateRow[] {
+function afterRows({ remembered }: PathProgress, { given, fresh, followed }: After): readonly StateRow[] {
   const noted = followed?.noted ?? []
   const isNoted = (row: StateRow): boolean =>
     noted.some(
@@ -268,13 +268,16 @@ function afterRows({ remembered }: FlightWalk, { given, fresh, followed }: After
   ]
 }
 
-function findingsOf({ setting: { cluster }, policies }: JourneyWorld, followed: Fate | undefined): readonly Finding[] {
+function findingsOf(
+  { setting: { cluster }, policies }: PathContext,
+  followed: PathOutcome | undefined,
+): readonly Finding[] {
   const nodes = new Set((followed?.steps ?? []).flatMap(({ at }) => at.node ?? []))
   const unknown = [...nodes].filter((node) => !cluster.nodes.has(node))
   return [
     ...(followed?.isMasqueradeAssumed === true
       ? [
-          journeyFinding(
+          kubeProxyPathFinding(
             'path.assumed-masquerade',
             'the network plugin is assumed to masquerade the pod’s address',
             'add the node’s rules with --ruleset NODE=FILE',
@@ -283,7 +286,7 @@ function findingsOf({ setting: { cluster }, policies }: JourneyWorld, followed: 
       : []),
     ...(cluster.ciliumPolicies.size > 0 && policies.semantics.name !== 'cilium'
       ? [
-          journeyFinding(
+          kubeProxyPathFinding(
             'path.cilium-policies',
             `${countOf(cluster.ciliumPolicies.size, 'Cilium policy', 'Cilium policies')} in the input ${cluster.ciliumPolicies.size === 1 ? 'is' : 'are'} ignored under Kubernetes semantics`,
             'if the cluster runs Cilium, remove --semantics k8s',
@@ -291,7 +294,7 @@ function findingsOf({ setting: { cluster }, policies }: JourneyWorld, followed: 
         ]
       : []),
     ...unknown.map((node) =>
-      journeyFinding(
+      kubeProxyPathFinding(
         'path.node-without-object',
         `the packet passes node ${node}, which has no Node object in the input: its addresses are not known`,
         'add the Node objects: kubectl get nodes -o json',

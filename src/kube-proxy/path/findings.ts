@@ -1,7 +1,7 @@
 /** What a journey rests on that the input did not tell, and where flows that were recorded say otherwise. */
 import type { Finding, FindingTable } from '#base/finding'
 
-export const journeyFindings = {
+export const kubeProxyPathFindings = {
   'path.assumed-masquerade': {
     severity: 'info',
     meaning:
@@ -25,6 +25,6 @@ export const journeyFindings = {
   },
 } as const satisfies FindingTable
 
-export function journeyFinding(code: keyof typeof journeyFindings, message: string, hint: string): Finding {
-  return { code, severity: journeyFindings[code].severity, message, hint }
+export function kubeProxyPathFinding(code: keyof typeof kubeProxyPathFindings, message: string, hint: string): Finding {
+  return { code, severity: kubeProxyPathFindings[code].severity, message, hint }
 }

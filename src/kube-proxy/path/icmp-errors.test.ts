@@ -1,11 +1,11 @@
 /** Errors of ICMP between kube-proxy nodes; test/kernel/path-errors.test.ts holds the same to the kernel. */
 import { expect, test } from 'vitest'
 import { parseEndpoint } from '#base/ip'
-import type { WalkInner } from '#model/path'
+import type { IcmpInnerPacket } from '#model/path'
 import { parseConntrackLines } from '#netfilter/trace/hooks/conntrack-entry'
-import { type AskWalk, walk, world } from '../../../test/support/kube-proxy-path'
+import { type AskWalk, context, walk } from '../../../test/support/kube-proxy-path'
 
-function inner(text: string, protocol: WalkInner['protocol'] = 'TCP'): WalkInner {
+function inner(text: string, protocol: IcmpInnerPacket['protocol'] = 'TCP'): IcmpInnerPacket {
   const [source, destination] = text.split(' ').map((end) => parseEndpoint(end))
   if (source?.port === undefined || destination?.port === undefined) throw new Error(`${text} is no packet`)
   const { ip, port } = destination
@@ -21,10 +21,10 @@ const error: AskWalk = { protocol: 'ICMP', icmpType: 3, icmpCode: 3, isReplyWant
 function ask(
   source: string,
   target: string,
-  about: WalkInner | undefined,
+  about: IcmpInnerPacket | undefined,
   datapath: 'iptables' | 'nftables' = 'iptables',
 ) {
-  const one = world({ datapath, setting: { conntrack } })
+  const one = context({ datapath, setting: { conntrack } })
   return walk(one, source, target, { ...error, ...(about !== undefined && { about }) })
 }
 
@@ -89,7 +89,7 @@ test('an error of a pod that nobody tracks leaves under the pod’s address', ()
 })
 
 test('a ping to a node is answered by its kernel, where no process listens', () => {
-  const one = world()
+  const one = context()
   const ping = walk(one, 'shop/a', '192.168.1.2', { protocol: 'ICMP' })
   expect(ping.request.verdict.because[0].sentence).toBe('delivered to node n2, whose kernel replies')
   expect(ping.reply?.verdict.kind).toBe('allowed')

@@ -1,34 +1,34 @@
 /** What one node's hooks did to a packet, a step for each hook that it passed. */
 
-import type { HeaderChange, WalkStep } from '#model/path'
+import type { HeaderChange, PathStep } from '#model/path'
 import type { Hop } from '#model/trace'
-import { placeOf } from './address-owners'
+import { ownerOfAddress } from './address-owners'
 import type { Crossing } from './cross-node'
 import {
   destinationText,
-  type Flight,
   isError,
   isSameDestination,
   isSameSource,
   sourceText,
-  walkPacket,
+  type TransitPacket,
+  toPathPacket,
 } from './packet'
-import type { JourneyWorld } from './path-context'
+import type { PathContext } from './path-context'
 
-export type HookSteps = { readonly before: readonly WalkStep[]; readonly after: readonly WalkStep[] }
+export type HookSteps = { readonly before: readonly PathStep[]; readonly after: readonly PathStep[] }
 
 /** Destinations change on the way in, sources on the way out; `routing` stands between the two. */
 export function netfilterSteps(
-  world: JourneyWorld,
+  context: PathContext,
   node: string,
-  { before, crossing }: { readonly before: Flight; readonly crossing: Crossing },
+  { before, crossing }: { readonly before: TransitPacket; readonly crossing: Crossing },
 ): HookSteps {
   const groups = groupByHook(crossing.hops)
   const split = groups.findIndex(([hook]) => hook === 'FORWARD' || hook === 'INPUT' || hook === 'POSTROUTING')
   const at = split < 0 ? groups.length : split
-  const middle = onTheWayIn(before, crossing.after)
-  const step = (flights: readonly [Flight, Flight], isLast: boolean) => (group: HookGroup) =>
-    hookStep({ world, node, crossing, flights, isLast }, group)
+  const middle = isInboundHook(before, crossing.after)
+  const step = (packets: readonly [TransitPacket, TransitPacket], isLast: boolean) => (group: HookGroup) =>
+    hookStep({ world: context, node, crossing, packets, isLast }, group)
   const into = groups.slice(0, at).map((group, index) => {
     const isLast = split < 0 && index === at - 1
     return step(changesDestination(group[0]) ? [before, middle] : [before, before], isLast)(group)
@@ -41,7 +41,7 @@ export function netfilterSteps(
 }
 
 /** Its destination is the new one, its source still the old; of the packet that an error carries it is the other way round. */
-export function onTheWayIn(before: Flight, after: Flight): Flight {
+export function isInboundHook(before: TransitPacket, after: TransitPacket): TransitPacket {
   const { destination, port } = after
   if (before.about === undefined || after.about === undefined) return { ...before, destination, port }
   const { source, sourcePort } = after.about
@@ -66,26 +66,26 @@ function groupByHook(hops: readonly Hop[]): readonly HookGroup[] {
   return groups
 }
 
-type Told = {
-  readonly world: JourneyWorld
+type Reported = {
+  readonly world: PathContext
   readonly node: string
   readonly crossing: Crossing
-  readonly flights: readonly [before: Flight, after: Flight]
+  readonly packets: readonly [before: TransitPacket, after: TransitPacket]
   readonly isLast: boolean
 }
 
-function hookStep(told: Told, [hook, hops]: HookGroup): WalkStep {
-  const { world, node, crossing, flights, isLast } = told
-  const [before, after] = flights
+function hookStep(told: Reported, [hook, hops]: HookGroup): PathStep {
+  const { world: context, node, crossing, packets, isLast } = told
+  const [before, after] = packets
   const changes = changesOf(before, after)
   const isStopped = isLast && crossing.kind !== 'delivered'
   const { did, because } = isStopped ? stopped(crossing) : passed(told, changes, hops)
-  const service = placeOf(world.places, before.destination)
+  const service = ownerOfAddress(context.places, before.destination)
   return {
     at: { node, hook },
     did,
     because,
-    packet: walkPacket(after),
+    packet: toPathPacket(after),
     ...(changes.length > 0 && { changes }),
     ...(service.kind === 'service' &&
       (changes.length > 0 || isStopped) && {
@@ -100,7 +100,7 @@ function hookStep(told: Told, [hook, hops]: HookGroup): WalkStep {
   }
 }
 
-function changesOf(before: Flight, after: Flight): readonly HeaderChange[] {
+function changesOf(before: TransitPacket, after: TransitPacket): readonly HeaderChange[] {
   return [
     ...(isSameSource(before, after)
       ? []
@@ -120,12 +120,12 @@ function stopped({ kind, verdict }: Crossing): { readonly did: string; readonly 
 }
 
 function passed(
-  told: Told,
+  told: Reported,
   changes: readonly HeaderChange[],
   hops: readonly Hop[],
 ): { readonly did: string; readonly because: string } {
-  const { crossing, flights } = told
-  const [before] = flights
+  const { crossing, packets } = told
+  const [before] = packets
   const [change] = changes
   const { tracked } = crossing
   if (change === undefined && tracked === undefined && changesDestination(hops[0]?.at.hook ?? '') && isError(before)) {
@@ -148,7 +148,7 @@ function passed(
   return { did: `${word} ${change.after}`, because }
 }
 
-function whyDestination({ crossing, flights: [before] }: Told, hops: readonly Hop[]): string {
+function whyDestination({ crossing, packets: [before] }: Reported, hops: readonly Hop[]): string {
   const service = hops.map(serviceNamed).find((name) => name !== undefined)
   const owner = service === undefined ? 'a DNAT rule' : `Service ${service}`
   const choice = crossing.share < 1 - 1e-9 ? ', which picks an endpoint at random' : ''

@@ -2,7 +2,7 @@
 import { isSameIp, parseIp, printIp } from '#base/ip'
 import type { StateRow } from '#model/path'
 import { type ConntrackEntry, type ConntrackTuple, printConntrackEntry } from '#netfilter/trace/hooks/conntrack-entry'
-import { answerOf, type Flight, isError, isIcmp, isSameSource, packetProtocol } from './packet'
+import { isError, isIcmp, isSameSource, packetProtocol, replyOf, type TransitPacket } from './packet'
 
 export type NodeEntry = {
   readonly node: string
@@ -13,7 +13,7 @@ export type NodeEntry = {
 /** A tracked packet goes on as its connection's first one did, or back the way that one came. */
 export type Tracked = NodeEntry & {
   readonly isReply: boolean
-  readonly translated: Flight
+  readonly translated: TransitPacket
   /** An error about the connection. */
   readonly isRelated?: boolean
 }
@@ -39,14 +39,14 @@ function keyOf({ source, destination, sourcePort, destinationPort, icmp }: Connt
   return `${source} ${destination} ${ports}`
 }
 
-export function tupleOf(flight: Flight): ConntrackTuple {
-  const { sourcePort, port } = flight
-  const ends = { source: printIp(flight.source), destination: printIp(flight.destination) }
-  if (isIcmp(flight)) return { ...ends, icmp: { type: port, code: 0, id: sourcePort } }
+export function tupleOf(packet: TransitPacket): ConntrackTuple {
+  const { sourcePort, port } = packet
+  const ends = { source: printIp(packet.source), destination: printIp(packet.destination) }
+  if (isIcmp(packet)) return { ...ends, icmp: { type: port, code: 0, id: sourcePort } }
   return { ...ends, sourcePort, destinationPort: port }
 }
 
-function flightOf(tuple: ConntrackTuple, like: Flight): Flight | undefined {
+function packetOf(tuple: ConntrackTuple, like: TransitPacket): TransitPacket | undefined {
   const [source, destination] = [parseIp(tuple.source), parseIp(tuple.destination)]
   if (source === undefined || destination === undefined) return undefined
   const { icmp, sourcePort = like.sourcePort, destinationPort = like.port } = tuple
@@ -56,47 +56,47 @@ function flightOf(tuple: ConntrackTuple, like: Flight): Flight | undefined {
     : { ...ends, sourcePort: icmp.id, port: icmp.type }
 }
 
-export function findTracked(state: NodeState, node: string, flight: Flight): Tracked | undefined {
+export function findTracked(state: NodeState, node: string, packet: TransitPacket): Tracked | undefined {
   if (state.size === 0) return undefined
-  if (isError(flight)) return findRelated(state, node, flight)
-  const found = state.get(`${node} ${packetProtocol(flight)} ${keyOf(tupleOf(flight))}`)
+  if (isError(packet)) return findRelated(state, node, packet)
+  const found = state.get(`${node} ${packetProtocol(packet)} ${keyOf(tupleOf(packet))}`)
   if (found === undefined) return undefined
   const { held, isReply } = found
-  const other = flightOf(isReply ? held.entry.original : held.entry.reply, flight)
-  return other === undefined ? undefined : { ...held, isReply, translated: answerOf(other) }
+  const other = packetOf(isReply ? held.entry.original : held.entry.reply, packet)
+  return other === undefined ? undefined : { ...held, isReply, translated: replyOf(other) }
 }
 
 /**
  * An error goes the way of what would answer the packet inside, and is translated as that would be; it goes to whoever sent that
  * packet, or is nobody's (nf_conntrack_inet_error, nf_nat_icmp_reply_translation).
  */
-function findRelated(state: NodeState, node: string, { about, ...flight }: Flight): Tracked | undefined {
-  if (about === undefined || !isSameIp(about.source, flight.destination)) return undefined
-  const like = answerOf(about)
+function findRelated(state: NodeState, node: string, { about, ...packet }: TransitPacket): Tracked | undefined {
+  if (about === undefined || !isSameIp(about.source, packet.destination)) return undefined
+  const like = replyOf(about)
   const found = findTracked(state, node, like)
   if (found === undefined) return undefined
   const { translated } = found
-  const source = isSameSource(translated, like) ? flight.source : translated.source
-  const after = { ...flight, source, destination: translated.destination, about: answerOf(translated) }
+  const source = isSameSource(translated, like) ? packet.source : translated.source
+  const after = { ...packet, source, destination: translated.destination, about: replyOf(translated) }
   return { ...found, isRelated: true, translated: after }
 }
 
 /** After a connection's first packet. */
-export function firstEntry(node: string, before: Flight, after: Flight): NodeEntry {
+export function firstEntry(node: string, before: TransitPacket, after: TransitPacket): NodeEntry {
   const protocol = packetProtocol(before)
   const state = { tcp: 'SYN_SENT', sctp: 'COOKIE_WAIT' }[protocol as string]
   const entry = {
     protocol,
     ...(state !== undefined && { state }),
     original: tupleOf(before),
-    reply: tupleOf(answerOf(after)),
+    reply: tupleOf(replyOf(after)),
     isUnreplied: true,
   }
   return { node, entry, isNew: true }
 }
 
 /** After its first answer: a TCP connection is not assured until the client has answered in turn. */
-export function answeredEntry(held: NodeEntry): NodeEntry {
+export function repliedEntry(held: NodeEntry): NodeEntry {
   const { protocol, state } = held.entry
   const later = state === 'SYN_SENT' ? 'SYN_RECV' : protocol === 'sctp' ? 'COOKIE_ECHOED' : state
   return { ...held, entry: { ...held.entry, ...(later !== undefined && { state: later }), isUnreplied: false } }

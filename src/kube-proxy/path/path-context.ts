@@ -15,15 +15,15 @@ import type { Service } from '#model/service'
 import type { ConntrackEntry } from '#netfilter/trace/hooks/conntrack-entry'
 import type { RulesetTraceInput } from '#netfilter/trace/trace-ruleset'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
-import type { PolicyWorld } from '#policy/evaluate/policy-index'
+import type { PolicyIndex } from '#policy/evaluate/policy-index'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
 import type { ProxySettings } from '#services/plan/proxy-settings'
-import { indexPlaces, type Places } from './address-owners'
+import { type AddressOwners, indexAddressOwners } from './address-owners'
 
 /** Rules as they were read from a node. */
 export type GivenRules = Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'routes'>
 
-export type JourneySetting = {
+export type PathSettings = {
   readonly cluster: Cluster
   readonly slices: readonly EndpointSlice[]
   readonly datapath: 'iptables' | 'nftables'
@@ -41,34 +41,34 @@ export type JourneySetting = {
   /** For what the kernel draws at random: translated ports. */
   readonly seed: number
   /** Defaults to the policies of the cluster under Kubernetes semantics. */
-  readonly policies?: PolicyWorld
+  readonly policies?: PolicyIndex
 }
 
-export type StandingRules = GivenRules & {
+export type LoadedRules = GivenRules & {
   readonly nodeIps: readonly string[]
   /** They are kube-proxy's alone, so that what the network plugin adds is not in them. */
   readonly isComputed: boolean
   readonly findings: readonly Finding[]
 }
 
-export type RulesAsked = { readonly destination: Ip; readonly port: number }
+export type RulesRequest = { readonly destination: Ip; readonly port: number }
 
-export type JourneyWorld = {
-  readonly setting: JourneySetting
-  readonly places: Places
-  readonly policies: PolicyWorld
+export type PathContext = {
+  readonly setting: PathSettings
+  readonly places: AddressOwners
+  readonly policies: PolicyIndex
   /** Destinations that the masquerade agent leaves alone; absent where the input has none. */
   readonly unmasked: readonly Prefix[] | undefined
   /** Computed rules are those that a packet to the destination can meet: kube-proxy's for other Services ask for other addresses. */
-  readonly rulesOf: (node: string, to: RulesAsked) => StandingRules
+  readonly rulesOf: (node: string, to: RulesRequest) => LoadedRules
   /** The node's rules are computed, and none of them asks for the destination. */
-  readonly isPlain: (node: string, to: RulesAsked) => boolean
+  readonly isPlain: (node: string, to: RulesRequest) => boolean
 }
 
-export function journeyWorld(setting: JourneySetting): JourneyWorld {
+export function createPathContext(setting: PathSettings): PathContext {
   const { cluster } = setting
-  const known = new Map<string, StandingRules>()
-  const places = indexPlaces(cluster)
+  const known = new Map<string, LoadedRules>()
+  const places = indexAddressOwners(cluster)
   const focus = focusOf(setting, places)
   return {
     setting,
@@ -80,17 +80,17 @@ export function journeyWorld(setting: JourneySetting): JourneyWorld {
       const { family } = to.destination
       const { text, ...focused } = focus(to)
       const key = `${family} ${node} ${setting.rulesets?.has(node) === true ? '' : text}`
-      const rules = known.get(key) ?? standingRules({ ...setting, ...focused }, node, family)
+      const rules = known.get(key) ?? loadedRules({ ...setting, ...focused }, node, family)
       known.set(key, rules)
       return rules
     },
   }
 }
 
-type Focus = Pick<JourneySetting, 'cluster' | 'slices'> & { readonly text: string }
+type Focus = Pick<PathSettings, 'cluster' | 'slices'> & { readonly text: string }
 
 /** The Services that have the address, or the node port where it is a node's; and those that share addresses with pods or nodes. */
-function focusOf({ cluster, slices }: JourneySetting, places: Places): (to: RulesAsked) => Focus {
+function focusOf({ cluster, slices }: PathSettings, places: AddressOwners): (to: RulesRequest) => Focus {
   const byAddress = new Map<string, Service[]>()
   const byNodePort = new Map<number, Service[]>()
   for (const service of cluster.services.values()) {
@@ -126,7 +126,7 @@ function put<K, V>(map: Map<K, V[]>, key: K, value: V): void {
   else there.push(value)
 }
 
-function standingRules(setting: JourneySetting, node: string, family: Family): StandingRules {
+function loadedRules(setting: PathSettings, node: string, family: Family): LoadedRules {
   const { cluster, slices, datapath, layout = '1.34', settings, serviceCidrs } = setting
   const own = cluster.nodes.get(node)
   const ips = own === undefined ? [] : nodeIps(own)

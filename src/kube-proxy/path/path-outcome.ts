@@ -1,21 +1,21 @@
 /** How a packet fares, or a part of the connections where a node chooses at random. */
 import type { ObjectRef } from '#base/finding'
-import type { StateRow, WalkStep } from '#model/path'
+import type { PathStep, StateRow } from '#model/path'
 import type { Reason, Verdict, VerdictKind } from '#model/trace'
 import type { NodeEntry } from './node-state'
-import type { Flight } from './packet'
+import type { TransitPacket } from './packet'
 
 /** Where it came to: a pod, a process of a node, or out of the cluster. */
 export type Arrival = {
-  readonly flight: Flight
+  readonly packet: TransitPacket
   readonly node?: string
   /** `process` is also a host-networked pod’s. */
   readonly kind: 'pod' | 'process' | 'outside'
 }
 
-export type Fate = {
+export type PathOutcome = {
   readonly share: number
-  readonly steps: readonly WalkStep[]
+  readonly steps: readonly PathStep[]
   readonly verdict: Verdict
   /** `ip:port` where it is delivered or leaves the cluster. */
   readonly target?: string
@@ -26,7 +26,7 @@ export type Fate = {
   readonly isMasqueradeAssumed?: boolean
 }
 
-export function judged(
+export function createVerdict(
   kind: VerdictKind,
   code: string,
   sentence: string,

@@ -1,15 +1,15 @@
 /** A backend that was asked for and that no way leads to. */
 import type { Finding } from '#base/finding'
 import { listOf } from '#base/text'
-import type { Walk } from '#model/path'
-import { journeyFinding } from './findings'
+import type { PacketPath } from '#model/path'
+import { kubeProxyPathFinding } from './findings'
 
 /** Of either datapath's walk: whether the backend that was asked for stood among those that it could go to. */
-export function tellUnmetBackend({ request }: Walk, asked: string | undefined): readonly Finding[] {
+export function reportUnreachedBackend({ request }: PacketPath, asked: string | undefined): readonly Finding[] {
   const met = request.targets.map(({ address }) => address)
   const isMet = met.includes(asked ?? '') || request.steps.some(({ packet }) => packet.destination === asked)
   if (asked === undefined || isMet) return []
   const instead = met.length === 0 ? 'no backend is chosen on this path' : `it leads to ${listOf(met)}`
   const hint = met.length === 0 ? 'remove --backend' : 'choose one of these'
-  return [journeyFinding('path.backend-unmet', `the packet never reaches ${asked}: ${instead}`, hint)]
+  return [kubeProxyPathFinding('path.backend-unmet', `the packet never reaches ${asked}: ${instead}`, hint)]
 }

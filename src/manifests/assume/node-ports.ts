@@ -8,14 +8,14 @@ import { keyOf, refOf } from '#model/meta'
 import type { ServicePort } from '#model/service'
 
 /** Holders by `port/protocol`; a health check port is TCP. */
-type Holders = Map<string, string>
+type IpOwners = Map<string, string>
 
 /** The default range of the API server; people choose by hand from its first ports, so those come last. */
 const range = { first: 30000, size: 2768, byHand: 86 }
 
 /** Every node port with the Service that holds it; a second holder is told. */
-export function gatherNodePorts(draft: Draft): Holders {
-  const holders: Holders = new Map()
+export function gatherNodePorts(draft: Draft): IpOwners {
+  const holders: IpOwners = new Map()
   for (const [key, service] of draft.services) {
     for (const { nodePort, protocol } of service.ports) hold(draft, holders, { key, place: `${nodePort}/${protocol}` })
     hold(draft, holders, { key, place: `${service.healthCheckNodePort}/TCP` })
@@ -24,7 +24,7 @@ export function gatherNodePorts(draft: Draft): Holders {
 }
 
 /** True when a port was assumed. */
-export function fillNodePorts(draft: Draft, { service, allocatesNodePorts }: ServiceText, holders: Holders): boolean {
+export function fillNodePorts(draft: Draft, { service, allocatesNodePorts }: ServiceText, holders: IpOwners): boolean {
   const before = service.meta
   if (allocatesNodePorts && service.ports.some(({ nodePort }) => nodePort === 0)) {
     const ports: ServicePort[] = [...service.ports]
@@ -46,7 +46,7 @@ export function fillNodePorts(draft: Draft, { service, allocatesNodePorts }: Ser
   return service.meta !== before
 }
 
-function fillHealthCheck(draft: Draft, service: ServiceText['service'], holders: Holders): void {
+function fillHealthCheck(draft: Draft, service: ServiceText['service'], holders: IpOwners): void {
   const port = choosePort(`${keyOf(service.meta)} health check`, 'TCP', holders)
   if (port === undefined) {
     reportFull(draft, service.meta)
@@ -64,7 +64,7 @@ function siblingPort(port: ServicePort, ports: readonly ServicePort[]): number |
   return ports.find(isSibling)?.nodePort
 }
 
-function choosePort(key: string, protocol: string, holders: Holders): number | undefined {
+function choosePort(key: string, protocol: string, holders: IpOwners): number | undefined {
   const start = range.byHand + (hashText(key) % (range.size - range.byHand))
   for (let step = 0; step < range.size; step++) {
     const port = range.first + ((start + step) % range.size)
@@ -73,7 +73,7 @@ function choosePort(key: string, protocol: string, holders: Holders): number | u
   return undefined
 }
 
-function hold(draft: Draft, holders: Holders, { key, place }: { readonly key: string; readonly place: string }): void {
+function hold(draft: Draft, holders: IpOwners, { key, place }: { readonly key: string; readonly place: string }): void {
   if (place.startsWith('0/')) return
   const holder = holders.get(place)
   holders.set(place, holder ?? key)

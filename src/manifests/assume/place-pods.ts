@@ -11,7 +11,7 @@ import { type ClusterNode, nodeIps } from '#model/node'
 import type { Pod } from '#model/pod'
 import { gatherPodRanges, type PodRanges, rangeOfNode, takeBlock } from './pod-ranges'
 import { addressIn, knownPrefix, sizeOf } from './range'
-import { asksNothing, mayRunOn, parsePlacement } from './scheduling'
+import { hasNoConstraints, mayRunOn, parsePlacement } from './scheduling'
 
 /** A range that is being counted through; `next` is the offset of the next address to try. */
 type Cursor = { range: Prefix; next: number }
@@ -91,7 +91,7 @@ function candidatesFor({ placement }: OpenPod, placing: Placing): readonly Writa
   const { nodes, plain, draft } = placing
   const fits = (node: ClusterNode): boolean =>
     node.meta.assumed[0] === '*' || mayRunOn(rules, node, draft.nodeRules.get(node.meta.name))
-  const candidates = asksNothing(rules) ? plain : nodes.filter(fits)
+  const candidates = hasNoConstraints(rules) ? plain : nodes.filter(fits)
   placing.candidates.set(placement, candidates)
   return candidates
 }
@@ -152,8 +152,8 @@ function cursorAt(range: Prefix | undefined): Cursor | undefined {
   return range === undefined ? undefined : { range, next: 2 }
 }
 
-type Told = { readonly code: ManifestFindingCode; readonly message: string }
+type Reported = { readonly code: ManifestFindingCode; readonly message: string }
 
-function tell({ draft }: Placing, { meta }: Pod, { code, message }: Told): void {
+function tell({ draft }: Placing, { meta }: Pod, { code, message }: Reported): void {
   draft.findings.push(manifestFinding(code, { message, object: refOf(meta), origin: meta.origin }))
 }

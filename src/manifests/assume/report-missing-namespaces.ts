@@ -12,7 +12,7 @@ import type { LabelSelector } from '#model/selector'
 import type { TierPolicy } from '#model/tier-policy'
 
 /** After the missing namespaces are assumed. */
-export function tellMissingNamespaces(draft: Draft): void {
+export function reportMissingNamespaces(draft: Draft): void {
   const missing = [...draft.namespaces.values()].filter(({ meta }) => meta.assumed[0] === '*')
   const [first] = missing
   if (first === undefined) return

@@ -46,7 +46,7 @@ export function parsePlacement(podSpec: Fields): PlacementRules {
 }
 
 /** True when the rules ask nothing of a node. */
-export function asksNothing({ nodeSelector, terms, tolerations }: PlacementRules): boolean {
+export function hasNoConstraints({ nodeSelector, terms, tolerations }: PlacementRules): boolean {
   return terms === undefined && tolerations.length === 0 && Object.keys(nodeSelector).length === 0
 }
 

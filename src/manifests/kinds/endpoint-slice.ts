@@ -5,6 +5,7 @@ import type { Meta } from '#model/meta'
 import { zoneLabel } from '#model/node'
 import { addressesAt } from './addresses'
 import {
+  enumAt,
   type Fields,
   flagAt,
   has,
@@ -17,7 +18,6 @@ import {
   portBounds,
   report,
   textsAt,
-  wordAt,
 } from './fields'
 import { portNameAt, protocolAt } from './pod'
 import type { Writable } from './writable'
@@ -69,7 +69,7 @@ export function parseTargetRef(entry: Fields): TargetRef | undefined {
 
 function parseAddressType(root: Fields): AddressType | undefined {
   const isAbsent = !has(root, 'addressType') || root.values.addressType === ''
-  return isAbsent ? guessType(root) : wordAt(root, 'addressType', addressTypes, 'the slice is skipped')
+  return isAbsent ? guessType(root) : enumAt(root, 'addressType', addressTypes, 'the slice is skipped')
 }
 
 /** The API server demands `addressType`; without it the first address tells. */

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import type { RawRecord } from '../text/raw-object'
 import { addressAt, addressesAt, addressesIn, cidrAt, cidrsAt } from './addresses'
 import {
+  enumAt,
   type Fields,
   flagAt,
   hasStatus,
@@ -15,7 +16,6 @@ import {
   rootFields,
   textAt,
   textsAt,
-  wordAt,
 } from './fields'
 
 /** Reads the field `a` of an object, and tells what was said about it. */
@@ -37,7 +37,7 @@ describe('a field that is absent, or null, is no mistake', () => {
       addressAt,
       cidrAt,
       (fields: Fields) => numberAt(fields, 'a', portBounds),
-      (fields: Fields) => wordAt(fields, 'a', ['x']),
+      (fields: Fields) => enumAt(fields, 'a', ['x']),
     ]
     for (const reader of readers) expect(read<unknown>(a, reader)).toMatchObject({ value: undefined, said: [] })
     for (const reader of [itemsAt, mapsAt, textsAt, addressesAt, cidrsAt])
@@ -105,7 +105,7 @@ describe('numbers', () => {
 })
 
 describe('words', () => {
-  const word = (fields: Fields) => wordAt(fields, 'a', ['Cluster', 'Local'])
+  const word = (fields: Fields) => enumAt(fields, 'a', ['Cluster', 'Local'])
 
   test.each([
     ['Local', 'Local', []],

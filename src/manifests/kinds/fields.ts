@@ -168,7 +168,7 @@ export function portOrZeroAt(fields: Fields, key: string): number {
 }
 
 /** One of a few words; another spelling of one is told and read as it, anything else is told with what `otherwise` says. */
-export function wordAt<T extends string>(
+export function enumAt<T extends string>(
   fields: Fields,
   key: string,
   words: readonly T[],
@@ -199,7 +199,7 @@ export function conditionAt(status: Fields, type: string): boolean | undefined {
 function isTrue(condition: Fields): boolean {
   const { status } = condition.values
   if (typeof status !== 'boolean')
-    return wordAt(condition, 'status', conditionWords, 'it is treated as False') === 'True'
+    return enumAt(condition, 'status', conditionWords, 'it is treated as False') === 'True'
   const word = status ? 'True' : 'False'
   const message = `${status} is not a string; it is read as "${word}"`
   report(condition, 'status', { message, hint: `put it in quotes: "${word}"` })

@@ -1,6 +1,6 @@
 /** Reading label selectors: matchLabels and matchExpressions. */
 import { type Expression, type LabelSelector, selectorOperators } from '#model/selector'
-import { type Fields, has, mapAt, mapsAt, nameAt, textsAt, wordAt } from './fields'
+import { enumAt, type Fields, has, mapAt, mapsAt, nameAt, textsAt } from './fields'
 import { labelsAt } from './meta'
 
 /** Absent when the object has none: what that means differs from kind to kind. */
@@ -17,7 +17,7 @@ export function selectorAt(fields: Fields, key: string): LabelSelector | undefin
 export function expressionsAt(fields: Fields, key: string): readonly Expression[] {
   return mapsAt(fields, key).flatMap((entry) => {
     const label = nameAt(entry, 'key')
-    const operator = wordAt(entry, 'operator', selectorOperators)
+    const operator = enumAt(entry, 'operator', selectorOperators)
     if (label === undefined || operator === undefined) return []
     return [{ key: label, operator, values: textsAt(entry, 'values') }]
   })

@@ -7,6 +7,7 @@ import { addressAt, addressesAt, addressesIn } from './addresses'
 import { parseComponent } from './component'
 import {
   conditionAt,
+  enumAt,
   type Fields,
   flagAt,
   has,
@@ -21,7 +22,6 @@ import {
   reportImpossible,
   textAt,
   textsAt,
-  wordAt,
 } from './fields'
 import { explainBadPortName, isImpossibleName } from './names'
 import type { Writable } from './writable'
@@ -70,7 +70,7 @@ export function parsePod(root: Fields, meta: Meta): Writable<Pod> {
     initContainers: parseContainers(spec, 'initContainers'),
     hostNetwork: flagAt(spec, 'hostNetwork', 'it is treated as false') ?? false,
     dnsPolicy: nameAt(spec, 'dnsPolicy') ?? 'ClusterFirst',
-    phase: wordAt(status, 'phase', phases, `it is treated as ${phase}`) ?? phase,
+    phase: enumAt(status, 'phase', phases, `it is treated as ${phase}`) ?? phase,
     podIPs,
     hostIPs: addressesOf(status, 'hostIPs', 'hostIP'),
     isReady: parseReady(status, podIPs.length > 0),
@@ -149,7 +149,7 @@ function parseContainerPorts(container: Fields): readonly ContainerPort[] {
 /** TCP when absent; undefined when it cannot be read, and then the port should be left out with it. */
 export function protocolAt(entry: Fields): Protocol | undefined {
   const value = entry.values.protocol ?? ''
-  return value === 'TCP' || value === '' ? 'TCP' : wordAt(entry, 'protocol', protocols, 'this port is skipped')
+  return value === 'TCP' || value === '' ? 'TCP' : enumAt(entry, 'protocol', protocols, 'this port is skipped')
 }
 
 /** Empty when absent; undefined for one that no port can have, and then the port is left out with it. */

@@ -1,29 +1,47 @@
 /** A value held to its schema: a clean copy of what the schema knows, and each thing that the API server would refuse. */
 import { describeValue, isRecord, type RawRecord } from '#manifests/text/raw-object'
-import type { Fault, ListSchema, MapSchema, NumberSchema, Schema, TextSchema, ValidationRule } from '#model/api-schema'
+import type {
+  ListSchema,
+  MapSchema,
+  NumberSchema,
+  Schema,
+  SchemaViolation,
+  TextSchema,
+  ValidationRule,
+} from '#model/api-schema'
 import type { Problem } from '#model/traffic-policy'
 
 /** `told` gathers problems; `isStrict` makes one of each field that the schema does not know. */
-export type Hold = { readonly told: Problem[]; readonly isStrict: boolean }
+export type ValueCheck = { readonly told: Problem[]; readonly isStrict: boolean }
 
 /** Undefined when the value is of the wrong kind; parts that are refused are left out of the copy, and told. */
-export function readValue(schema: Schema, value: unknown, path: string, hold: Hold): unknown {
+export function readValue(schema: Schema, value: unknown, path: string, hold: ValueCheck): unknown {
   if (schema.kind === 'optional') return readValue(schema.of, value, path, hold)
   const start = hold.told.length
   const read = readPlain(schema, value, path, hold)
   // The API server asks the rules of values that fit their schema only.
-  if (read !== undefined && hold.told.length === start) askRules(schema.rules ?? [], read, path, hold)
+  if (read !== undefined && hold.told.length === start) applyValidationRules(schema.rules ?? [], read, path, hold)
   return read
 }
 
-export function askRules(rules: readonly ValidationRule[], value: unknown, path: string, { told }: Hold): void {
+export function applyValidationRules(
+  rules: readonly ValidationRule[],
+  value: unknown,
+  path: string,
+  { told }: ValueCheck,
+): void {
   for (const rule of rules) {
-    const fault: Fault | undefined = rule.fault(value as never)
+    const fault: SchemaViolation | undefined = rule.fault(value as never)
     if (fault !== undefined) told.push({ path: join(path, fault.at ?? ''), message: fault.message, hint: rule.hint })
   }
 }
 
-function readPlain(schema: Exclude<Schema, { kind: 'optional' }>, value: unknown, path: string, hold: Hold): unknown {
+function readPlain(
+  schema: Exclude<Schema, { kind: 'optional' }>,
+  value: unknown,
+  path: string,
+  hold: ValueCheck,
+): unknown {
   switch (schema.kind) {
     case 'text':
       return readText(schema, value, path, hold)
@@ -42,12 +60,12 @@ function readPlain(schema: Exclude<Schema, { kind: 'optional' }>, value: unknown
 
 type Wrong = { readonly value: unknown; readonly wanted: string; readonly hint: string }
 
-function refuse({ told }: Hold, path: string, { value, wanted, hint }: Wrong): undefined {
+function refuse({ told }: ValueCheck, path: string, { value, wanted, hint }: Wrong): undefined {
   told.push({ path, message: `expected ${wanted}, got ${describeValue(value)}`, hint })
   return undefined
 }
 
-function readText(schema: TextSchema, value: unknown, path: string, hold: Hold): string | undefined {
+function readText(schema: TextSchema, value: unknown, path: string, hold: ValueCheck): string | undefined {
   const { words, pattern, noun, minLength = 0, maxLength = Number.POSITIVE_INFINITY } = schema
   if (words !== undefined) {
     if (words.some((word) => word === value)) return String(value)
@@ -77,7 +95,7 @@ function readText(schema: TextSchema, value: unknown, path: string, hold: Hold):
   return value
 }
 
-function readNumber({ from, to }: NumberSchema, value: unknown, path: string, hold: Hold): number | undefined {
+function readNumber({ from, to }: NumberSchema, value: unknown, path: string, hold: ValueCheck): number | undefined {
   const wanted = `a whole number from ${from} to ${to}`
   if (typeof value !== 'number') {
     return refuse(hold, path, { value, wanted, hint: 'write the number without quotes' })
@@ -87,7 +105,7 @@ function readNumber({ from, to }: NumberSchema, value: unknown, path: string, ho
   return undefined
 }
 
-function readList(schema: ListSchema, value: unknown, path: string, hold: Hold): readonly unknown[] | undefined {
+function readList(schema: ListSchema, value: unknown, path: string, hold: ValueCheck): readonly unknown[] | undefined {
   if (!Array.isArray(value)) return refuse(hold, path, { value, wanted: 'a list', hint: 'write each item after "- "' })
   if (value.length > schema.maxItems) {
     const message = `it has ${value.length} items, but the maximum is ${schema.maxItems}`
@@ -97,11 +115,11 @@ function readList(schema: ListSchema, value: unknown, path: string, hold: Hold):
   }
   if (value.length < (schema.minItems ?? 0)) hold.told.push({ path, message: 'it is empty', hint: 'add an item' })
   const items = value.map((item, index) => readValue(schema.item, item, `${path}[${index}]`, hold))
-  if (schema.merge !== 'atomic') tellTwice(items, schema, path, hold)
+  if (schema.merge !== 'atomic') reportTwice(items, schema, path, hold)
   return items.filter((item) => item !== undefined)
 }
 
-function tellTwice(items: readonly unknown[], { merge }: ListSchema, path: string, hold: Hold): void {
+function reportTwice(items: readonly unknown[], { merge }: ListSchema, path: string, hold: ValueCheck): void {
   const seen = new Set<string>()
   for (const [index, item] of items.entries()) {
     const key =
@@ -117,7 +135,7 @@ function tellTwice(items: readonly unknown[], { merge }: ListSchema, path: strin
   }
 }
 
-function readMap(schema: MapSchema, value: unknown, path: string, hold: Hold): RawRecord | undefined {
+function readMap(schema: MapSchema, value: unknown, path: string, hold: ValueCheck): RawRecord | undefined {
   if (!isRecord(value)) return refuse(hold, path, { value, wanted: 'a map', hint: 'write its fields as "name: value"' })
   const copy: Record<string, unknown> = {}
   for (const [name, field] of Object.entries(schema.fields)) {
@@ -133,7 +151,7 @@ function readMap(schema: MapSchema, value: unknown, path: string, hold: Hold): R
     const read = readValue(field, given, at, hold)
     if (read !== undefined) copy[name] = read
   }
-  if (hold.isStrict && schema.isOpen !== true) tellUnknown(schema, value, path, hold)
+  if (hold.isStrict && schema.isOpen !== true) reportUnknown(schema, value, path, hold)
   return copy
 }
 
@@ -143,7 +161,7 @@ function defaultOf(schema: Schema): boolean | undefined {
 }
 
 /** The API server drops such a field from most clients' objects, and a rule without it would match more than was meant. */
-function tellUnknown({ fields }: MapSchema, value: RawRecord, path: string, { told }: Hold): void {
+function reportUnknown({ fields }: MapSchema, value: RawRecord, path: string, { told }: ValueCheck): void {
   const known = Object.keys(fields)
   for (const name of Object.keys(value)) {
     if (known.includes(name)) continue

@@ -7,6 +7,7 @@ import type { LoadBalancerIngress, Service, ServiceType, TrafficPolicy } from '#
 import { addressAt, addressesAt, cidrsAt, withoutLeadingZeros } from './addresses'
 import {
   type Bounds,
+  enumAt,
   type Fields,
   flagAt,
   has,
@@ -17,7 +18,6 @@ import {
   numberAt,
   portOrZeroAt,
   report,
-  wordAt,
 } from './fields'
 import { labelsAt } from './meta'
 import { parseServicePorts } from './service-ports'
@@ -42,7 +42,7 @@ const affinityBounds: Bounds = { from: 1, to: 86400, noun: 'a number of seconds 
 
 export function parseService(root: Fields, meta: Meta): ServiceText {
   const spec = mapAt(root, 'spec')
-  const type = wordAt(spec, 'type', types, 'the Service is treated as ClusterIP') ?? 'ClusterIP'
+  const type = enumAt(spec, 'type', types, 'the Service is treated as ClusterIP') ?? 'ClusterIP'
   const clusterIPs = type === 'ExternalName' ? [] : parseClusterIps(spec)
   const service: Writable<Service> = {
     meta,
@@ -54,16 +54,16 @@ export function parseService(root: Fields, meta: Meta): ServiceText {
     loadBalancerIngress: parseIngress(root),
     loadBalancerSourceRanges: cidrsAt(spec, 'loadBalancerSourceRanges'),
     externalTrafficPolicy:
-      wordAt(spec, 'externalTrafficPolicy', trafficPolicies, 'it is treated as Cluster') ?? 'Cluster',
+      enumAt(spec, 'externalTrafficPolicy', trafficPolicies, 'it is treated as Cluster') ?? 'Cluster',
     internalTrafficPolicy:
-      wordAt(spec, 'internalTrafficPolicy', trafficPolicies, 'it is treated as Cluster') ?? 'Cluster',
+      enumAt(spec, 'internalTrafficPolicy', trafficPolicies, 'it is treated as Cluster') ?? 'Cluster',
     healthCheckNodePort: portOrZeroAt(spec, 'healthCheckNodePort'),
     publishNotReadyAddresses: flagAt(spec, 'publishNotReadyAddresses', 'it is treated as false') ?? false,
   }
   fillOptional(spec, service)
   return {
     service,
-    familyPolicy: wordAt(spec, 'ipFamilyPolicy', familyPolicies),
+    familyPolicy: enumAt(spec, 'ipFamilyPolicy', familyPolicies),
     lacksClusterIp: type !== 'ExternalName' && !hasClusterIp(spec),
     allocatesNodePorts:
       type === 'NodePort' ||
@@ -132,7 +132,7 @@ function parseFamilies(spec: Fields, clusterIPs: readonly string[]): readonly Fa
 }
 
 function parseAffinity(spec: Fields): number | undefined {
-  if (wordAt(spec, 'sessionAffinity', affinities, 'it is treated as None') !== 'ClientIP') return undefined
+  if (enumAt(spec, 'sessionAffinity', affinities, 'it is treated as None') !== 'ClientIP') return undefined
   const clientIp = mapAt(mapAt(spec, 'sessionAffinityConfig'), 'clientIP')
   return numberAt(clientIp, 'timeoutSeconds', affinityBounds, 'it is treated as 10800') ?? 10800
 }
@@ -141,7 +141,7 @@ function parseIngress(root: Fields): readonly LoadBalancerIngress[] {
   if (!has(root, 'status')) return []
   return mapsAt(mapAt(mapAt(root, 'status'), 'loadBalancer'), 'ingress').map((entry) => {
     const ingress: Writable<LoadBalancerIngress> = {
-      ipMode: wordAt(entry, 'ipMode', ingressModes, 'it is treated as VIP') ?? 'VIP',
+      ipMode: enumAt(entry, 'ipMode', ingressModes, 'it is treated as VIP') ?? 'VIP',
     }
     const ip = addressAt(entry, 'ip')
     const hostname = nameAt(entry, 'hostname')

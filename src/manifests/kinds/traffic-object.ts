@@ -15,7 +15,7 @@ import { trafficGroup, trafficGroupAlias, trafficVersion } from '#model/traffic-
 import { trafficPolicyBindingKind } from '#model/traffic-policy-binding-schema'
 import { trafficPolicyKind } from '#model/traffic-policy-schema'
 import { type Fields, report } from './fields'
-import { askRules, type Hold, readValue } from './read-value'
+import { applyValidationRules, readValue, type ValueCheck } from './read-value'
 
 export const parseTrafficPolicy = parserOf<TrafficPolicy>(trafficPolicyKind)
 export const parseTrafficPolicyBinding = parserOf<TrafficPolicyBinding>(trafficPolicyBindingKind)
@@ -38,11 +38,11 @@ function parserOf<T extends AnyObject>(kind: ApiKind): (root: Fields, meta: Meta
 }
 
 function parseObject(kind: ApiKind, root: Fields, meta: Meta): AnyObject {
-  const hold: Hold = { told: [], isStrict: true }
+  const hold: ValueCheck = { told: [], isStrict: true }
   checkRoot(root, hold)
   const { spec } = root.values
   const read = readValue(kind.spec, spec ?? {}, 'spec', hold)
-  if (hold.told.length === 0) askRules(kind.rules, { metadata: { name: meta.name }, spec: read }, '', hold)
+  if (hold.told.length === 0) applyValidationRules(kind.rules, { metadata: { name: meta.name }, spec: read }, '', hold)
   const problems = hold.told.map((problem) => nameRule(problem, spec))
   for (const problem of problems) tell(root, problem)
   const { status, unread } = parseStatus(kind, root)
@@ -60,7 +60,7 @@ function parseObject(kind: ApiKind, root: Fields, meta: Meta): AnyObject {
 /** The largest generation that a snapshot can name. */
 const mostGeneration = 2 ** 32 - 1
 
-function checkRoot(root: Fields, { told }: Hold): void {
+function checkRoot(root: Fields, { told }: ValueCheck): void {
   const { apiVersion, metadata } = root.values
   const versions = [trafficGroup, trafficGroupAlias].map((group) => `${group}/${trafficVersion}`)
   if (typeof apiVersion === 'string' && apiVersion !== '' && !versions.includes(apiVersion)) {
@@ -99,7 +99,7 @@ type StatusReading = { readonly status?: unknown; readonly unread: readonly Prob
 /** A status is written by programs: one that cannot be read is told and left out, and the spec counts all the same. */
 function parseStatus(kind: ApiKind, root: Fields): StatusReading {
   if (!isGiven(root.values.status)) return { unread: [] }
-  const hold: Hold = { told: [], isStrict: false }
+  const hold: ValueCheck = { told: [], isStrict: false }
   const status = readValue(kind.status, root.values.status, 'status', hold)
   for (const problem of hold.told) tell(root, problem)
   return hold.told.length === 0 ? { status, unread: [] } : { unread: hold.told }

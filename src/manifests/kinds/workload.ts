@@ -127,9 +127,9 @@ function isSeen(status: Fields): boolean {
 }
 
 /** `jobSpec` is the spec that holds the template. */
-type Told = { readonly spec: Fields; readonly status: Fields; readonly jobSpec: Fields }
+type Reported = { readonly spec: Fields; readonly status: Fields; readonly jobSpec: Fields }
 
-function countPods({ spec, status, jobSpec }: Told, kind: WorkloadKind): number | 'each-node' {
+function countPods({ spec, status, jobSpec }: Reported, kind: WorkloadKind): number | 'each-node' {
   if (kind === 'Job') return countJob(spec, status)
   if (kind === 'CronJob') return countCronJob({ spec, status, jobSpec })
   if (kind === 'DaemonSet') {
@@ -157,7 +157,7 @@ function countJobSpec(spec: Fields): number {
 }
 
 /** One that has never run is taken to run one job; one that has run tells which of its jobs are active. */
-function countCronJob({ spec, status, jobSpec }: Told): number {
+function countCronJob({ spec, status, jobSpec }: Reported): number {
   if (flagAt(spec, 'suspend', 'it is treated as false') === true) return 0
   const hasRun = has(status, 'lastScheduleTime') || has(status, 'active')
   if (hasRun && itemsAt(status, 'active').length === 0) return 0

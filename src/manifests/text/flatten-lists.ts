@@ -62,7 +62,7 @@ function gatherRecord(value: RawRecord, place: Place, into: Gathered): void {
   const apiVersion = typeof value.apiVersion === 'string' ? value.apiVersion : (place.list?.apiVersion ?? '')
   if (kind === undefined) reportNoKind(value, place, into)
   else if (isList(kind, value)) {
-    if (value.items === undefined) tellOtherCase(kind, value, place, into)
+    if (value.items === undefined) reportOtherCase(kind, value, place, into)
     gatherList({ kind, apiVersion, items: value.items ?? [] }, place, into)
   } else if (kind === 'Status' && value.status === 'Failure') reportStatus(value, place, into)
   else into.objects.push({ kind, apiVersion, value, origin: place.origin })
@@ -83,7 +83,7 @@ function isList(kind: string, value: RawRecord): boolean {
 }
 
 /** Field names are held to their case, so that `Items` would be lost without a word. */
-function tellOtherCase(kind: string, value: RawRecord, { origin }: Place, into: Gathered): void {
+function reportOtherCase(kind: string, value: RawRecord, { origin }: Place, into: Gathered): void {
   const key = Object.keys(value).find((name) => name.toLowerCase() === 'items')
   if (key === undefined) return
   into.gaps.push(unparsableGap('', origin))

@@ -5,9 +5,9 @@ import { type JsonProblem, lineAndColumn, scanJson, skipBlanks } from './scan-js
 export type JsonText = { readonly value: unknown; readonly line?: number }
 
 /** `place` is `line 3, column 7`. */
-export type JsonRefusal = { readonly place: string; readonly reason: string; readonly isCut: boolean }
+export type JsonError = { readonly place: string; readonly reason: string; readonly isCut: boolean }
 
-export function parseJson(text: string): readonly JsonText[] | JsonRefusal {
+export function parseJson(text: string): readonly JsonText[] | JsonError {
   const whole = tryJson(text)
   return whole === undefined ? parseSeveral(text) : [whole]
 }
@@ -21,7 +21,7 @@ export function tryJson(text: string): { readonly value: unknown } | undefined {
   }
 }
 
-function parseSeveral(text: string): readonly JsonText[] | JsonRefusal {
+function parseSeveral(text: string): readonly JsonText[] | JsonError {
   const texts: JsonText[] = []
   let line = 1
   let counted = 0
@@ -57,7 +57,7 @@ function endlessLog(text: string): JsonProblem {
   return { at: text.length, reason: 'a container log has no end marker', isCut: true }
 }
 
-function refuse(text: string, problem: JsonProblem): JsonRefusal {
+function refuse(text: string, problem: JsonProblem): JsonError {
   const { line, column } = lineAndColumn(text, problem.at)
   return { place: `line ${line}, column ${column}`, reason: problem.reason, isCut: problem.isCut }
 }

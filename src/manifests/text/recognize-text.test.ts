@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { recogniseText } from './recognize-text'
+import { recognizeText } from './recognize-text'
 
 test.each([
   ['Error from server (Forbidden): pods is forbidden: User "dev" cannot list resource', 'as a user who may read them'],
@@ -9,7 +9,7 @@ test.each([
   ['Error from server (NotFound): pods "web" not found', 'check the names'],
   ['error: the server doesn\'t have a resource type "pod5"', 'run the command again'],
 ])('%s is an error of kubectl, with a remedy', (text, remedy) => {
-  const found = recogniseText(`\n${text}\nmore\n`)
+  const found = recognizeText(`\n${text}\nmore\n`)
   expect(found).toMatchObject({ isError: true, message: expect.stringContaining(remedy) })
   expect(found?.message).toContain('not the objects')
 })
@@ -23,12 +23,12 @@ test.each([
   ['<html lang="en">', 'a web page'],
   ['<?xml version="1.0"?>', 'a web page (HTML) or XML'],
 ])('%j is told for what it is', (text, what) => {
-  expect(recogniseText(text)).toMatchObject({ isError: false, message: expect.stringContaining(what) })
+  expect(recognizeText(text)).toMatchObject({ isError: false, message: expect.stringContaining(what) })
 })
 
 test.each(['kind: Pod', '{"kind": "Pod"}', 'NAME: web', 'Name: web', 'Error: x'.toLowerCase().slice(0, 4), '# <html>'])(
   '%j is none of them',
   (text) => {
-    expect(recogniseText(text)).toBeUndefined()
+    expect(recognizeText(text)).toBeUndefined()
   },
 )

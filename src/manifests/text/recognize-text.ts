@@ -1,7 +1,7 @@
 /** Texts that are no objects but stand where objects should: what a command said in their place. */
 
 /** `isError` when a command failed, so that the objects are missing. */
-export type Recognised = { readonly message: string; readonly isError: boolean }
+export type RecognizedText = { readonly message: string; readonly isError: boolean }
 
 /** Characters of an error that are repeated. */
 const mostShown = 200
@@ -18,7 +18,7 @@ const remedies = [
 ]
 
 /** Undefined for what looks like none of them. Only the first line counts. */
-export function recogniseText(text: string): Recognised | undefined {
+export function recognizeText(text: string): RecognizedText | undefined {
   const [line = ''] = text
     .slice(0, 4000)
     .trimStart()

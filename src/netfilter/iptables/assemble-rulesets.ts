@@ -3,11 +3,11 @@ import type { Finding, Parsed } from '#base/finding'
 import type { Family } from '#base/ip'
 import { rulesetFinding } from './findings'
 import { builtinChains, type Chain, type Ruleset, type Table, type Variant } from './rule'
-import type { DraftChain, Group } from './table-draft'
+import type { DraftChain, TableDraft } from './table-draft'
 
-type Draft = { family: Family; variant: Variant | undefined; tables: Map<string, Group> }
+type Draft = { family: Family; variant: Variant | undefined; tables: Map<string, TableDraft> }
 
-export function assembleRulesets(groups: readonly Group[], file: string): Parsed<readonly Ruleset[]> {
+export function assembleRulesets(groups: readonly TableDraft[], file: string): Parsed<readonly Ruleset[]> {
   const findings: Finding[] = []
   const drafts: Draft[] = []
   const told = groups.map((group) => group.family ?? familyOfRules(group))
@@ -30,7 +30,7 @@ function soleFamily(families: readonly (Family | undefined)[]): Family | undefin
   return known.size === 1 ? [...known][0] : undefined
 }
 
-function addGroup(drafts: Draft[], group: Group & { table: string; family: Family }, told: Told): void {
+function addGroup(drafts: Draft[], group: TableDraft & { table: string; family: Family }, told: Reported): void {
   const draft = drafts.find((candidate) => candidate.family === group.family && isSameVariant(candidate, group))
   if (draft === undefined) {
     drafts.push({ family: group.family, variant: group.variant, tables: new Map([[group.table, group]]) })
@@ -45,14 +45,14 @@ function addGroup(drafts: Draft[], group: Group & { table: string; family: Famil
   draft.tables.set(group.table, group)
 }
 
-type Told = { readonly file: string; readonly findings: Finding[] }
+type Reported = { readonly file: string; readonly findings: Finding[] }
 
-function isSameVariant(draft: Draft, group: Group): boolean {
+function isSameVariant(draft: Draft, group: TableDraft): boolean {
   return draft.variant === undefined || group.variant === undefined || draft.variant === group.variant
 }
 
 /** `iptables -S` names no table: its built-in chains tell which one it listed. */
-function guessTable(group: Group, file: string, findings: Finding[]): string {
+function guessTable(group: TableDraft, file: string, findings: Finding[]): string {
   const builtins = [...group.chains.values()].filter((chain) => chain.policy !== undefined).map((chain) => chain.name)
   const has = (name: string): boolean => builtins.includes(name) || group.chains.has(name)
   let table = 'filter'
@@ -65,7 +65,7 @@ function guessTable(group: Group, file: string, findings: Finding[]): string {
   return table
 }
 
-function familyOfRules(group: Group): Family | undefined {
+function familyOfRules(group: TableDraft): Family | undefined {
   for (const chain of group.chains.values()) {
     for (const rule of chain.rules) {
       for (const clause of rule.clauses) {
@@ -100,7 +100,7 @@ function emptyChain(name: string): DraftChain {
 }
 
 /** Jumps to names that are neither a chain of the table nor a target of iptables: the first of each. */
-function danglingJumps(group: Group, file: string): Finding[] {
+function danglingJumps(group: TableDraft, file: string): Finding[] {
   const findings: Finding[] = []
   const told = new Set<string>()
   for (const chain of group.chains.values()) {
@@ -115,12 +115,12 @@ function danglingJumps(group: Group, file: string): Finding[] {
   return findings
 }
 
-function hasChain(group: Group, name: string): boolean {
+function hasChain(group: TableDraft, name: string): boolean {
   return group.chains.has(name) || (builtinChains[group.table ?? '']?.includes(name) ?? false)
 }
 
 /** Chains from which a walk comes back to itself; the kernel refuses such a ruleset. */
-function loops(group: Group, file: string): Finding[] {
+function loops(group: TableDraft, file: string): Finding[] {
   const findings: Finding[] = []
   const state = new Map<string, 'open' | 'closed'>()
   for (const root of group.chains.keys()) {
@@ -136,7 +136,7 @@ function loops(group: Group, file: string): Finding[] {
 type Loop = { readonly chain: string; readonly target: string; readonly line: number }
 
 /** Depth first without recursion: rulesets may nest deeper than the stack. */
-function findLoop(group: Group, root: string, state: Map<string, 'open' | 'closed'>): Loop | undefined {
+function findLoop(group: TableDraft, root: string, state: Map<string, 'open' | 'closed'>): Loop | undefined {
   const stack = [{ name: root, next: 0 }]
   state.set(root, 'open')
   let found: Loop | undefined

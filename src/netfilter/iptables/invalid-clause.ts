@@ -5,7 +5,7 @@ import { parsePrefix } from '#base/prefix'
 import type { Clause, Option } from './rule'
 
 /** The words in doubt, and why. */
-export type Doubt = { readonly words: readonly string[]; readonly why: string }
+export type ClauseProblem = { readonly words: readonly string[]; readonly why: string }
 
 const ports = ['--sport', '--dport']
 
@@ -46,7 +46,7 @@ const protocols = new Set(
 )
 
 /** Of the first clause in doubt. */
-export function doubtOf(clauses: readonly Clause[]): Doubt | undefined {
+export function clauseProblem(clauses: readonly Clause[]): ClauseProblem | undefined {
   for (const clause of clauses) {
     const doubt = clause.kind === 'match' ? doubtOfMatch(clause.name, clause.options) : doubtOfHeader(clause)
     if (doubt !== undefined) return doubt
@@ -54,7 +54,7 @@ export function doubtOf(clauses: readonly Clause[]): Doubt | undefined {
   return undefined
 }
 
-function doubtOfHeader({ kind, value }: Exclude<Clause, { readonly kind: 'match' }>): Doubt | undefined {
+function doubtOfHeader({ kind, value }: Exclude<Clause, { readonly kind: 'match' }>): ClauseProblem | undefined {
   if (kind === 'protocol') {
     const isNumber = /^\d{1,3}$/.test(value) && Number(value) <= 255
     if (isNumber || protocols.has(value.toLowerCase())) return undefined
@@ -73,7 +73,7 @@ function isAddress(text: string): boolean {
   return /[.:]/.test(length) ? parseIp(length) !== undefined : parsePrefix(text) !== undefined
 }
 
-function doubtOfMatch(name: string, options: readonly Option[]): Doubt | undefined {
+function doubtOfMatch(name: string, options: readonly Option[]): ClauseProblem | undefined {
   const known = optionsOf.get(name)
   if (known === undefined) return undefined
   for (const { flag, values } of options) {

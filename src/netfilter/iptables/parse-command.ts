@@ -1,10 +1,10 @@
 /** Lines of a ruleset that begin with a command: `-A`, and what `iptables -S` and scripts for iptables-restore use beside it. */
 
 import { normalizeRule } from './normalize-rule'
-import { appendRule, chainOf, excerpt, ignoreLine, openGroup, passOver, type Reader, tell } from './parse-reader'
+import { addFinding, appendRule, chainOf, excerpt, ignoreLine, openGroup, type Reader, skipLine } from './parse-reader'
 import type { Rule } from './rule'
 import { parseRuleLine } from './saved-rule'
-import type { DraftChain, Group } from './table-draft'
+import type { DraftChain, TableDraft } from './table-draft'
 
 export function applyCommand(reader: Reader, text: string, line: number): void {
   if (text.startsWith('-A ')) {
@@ -20,7 +20,7 @@ export function applyCommand(reader: Reader, text: string, line: number): void {
   else if (command === '-I') insert(reader, text, line)
   else if (command === '-D') deleteRule(reader, text, line)
   else if (command === '-R') replace(reader, text, line)
-  else passOver(reader, text, line)
+  else skipLine(reader, text, line)
 }
 
 /** `iptables -S` names no table: a policy that is there already, or comes after rules, is another table's. */
@@ -43,7 +43,7 @@ function addChain(reader: Reader, name: string, line: number): void {
   chainOf(reader, name, line)
 }
 
-function hasRules(group: Group): boolean {
+function hasRules(group: TableDraft): boolean {
   for (const chain of group.chains.values()) if (chain.rules.length > 0) return true
   return false
 }
@@ -60,15 +60,15 @@ function deleteChains(reader: Reader, name: string | undefined, place: Place): v
     return
   }
   const chain = chains?.get(name)
-  if (chain === undefined) tellUnapplied(reader, place, 'there is no such chain')
-  else if (chain.rules.length > 0) tellUnapplied(reader, place, 'the chain has rules')
+  if (chain === undefined) reportUnapplied(reader, place, 'there is no such chain')
+  else if (chain.rules.length > 0) reportUnapplied(reader, place, 'the chain has rules')
   else chains?.delete(name)
 }
 
 function flush(reader: Reader, name: string | undefined, place: Place): void {
   const chains = reader.group?.chains
   const chain = name === undefined ? undefined : chains?.get(name)
-  if (name !== undefined && chain === undefined) tellUnapplied(reader, place, 'there is no such chain')
+  if (name !== undefined && chain === undefined) reportUnapplied(reader, place, 'there is no such chain')
   for (const one of name === undefined ? (chains?.values() ?? []) : chain === undefined ? [] : [chain]) {
     one.rules.splice(0)
     one.jumps.splice(0)
@@ -79,13 +79,13 @@ function flush(reader: Reader, name: string | undefined, place: Place): void {
 function insert(reader: Reader, text: string, line: number): void {
   const match = /^-I (\S+) (?:(\d+) )?(.*)$/.exec(text)
   if (match === null) {
-    tellUnapplied(reader, { text, line }, 'it cannot be read')
+    reportUnapplied(reader, { text, line }, 'it cannot be read')
     return
   }
   const chain = chainOf(reader, match[1] ?? '', line)
   const at = Number(match[2] ?? 1)
   if (at < 1 || at > chain.rules.length + 1) {
-    tellUnapplied(reader, { text, line }, `the chain has ${chain.rules.length} rules`)
+    reportUnapplied(reader, { text, line }, `the chain has ${chain.rules.length} rules`)
     return
   }
   const added = takeAppended(reader, chain, { text: `-A ${match[1]} ${match[3]}`, line })
@@ -105,7 +105,7 @@ function replace(reader: Reader, text: string, line: number): void {
   const at = Number(match?.[2] ?? 0)
   const old = chain?.rules[at - 1]
   if (match === null || chain === undefined || old === undefined) {
-    tellUnapplied(reader, { text, line }, 'there is no such rule')
+    reportUnapplied(reader, { text, line }, 'there is no such rule')
     return
   }
   const added = takeAppended(reader, chain, { text: `-A ${match[1]} ${match[3]}`, line })
@@ -122,7 +122,7 @@ function deleteRule(reader: Reader, text: string, line: number): void {
   const at = number === undefined ? indexOfSame(reader, rules, text) : Number(number) - 1
   const old = rules[at]
   if (chain === undefined || old === undefined) {
-    tellUnapplied(reader, { text, line }, 'there is no such rule')
+    reportUnapplied(reader, { text, line }, 'there is no such rule')
     return
   }
   forget(chain, old)
@@ -146,7 +146,7 @@ function indexOfSame(reader: Reader, rules: readonly Rule[], text: string): numb
   return rules.findIndex((rule) => keyOf(rule) === wanted)
 }
 
-function tellUnapplied(reader: Reader, { text, line }: Place, why: string): void {
+function reportUnapplied(reader: Reader, { text, line }: Place, why: string): void {
   const hint = 'iptables-restore would reject the whole table'
-  tell(reader, 'ruleset.not-applied', { line, hint, message: `not applied, because ${why}: ${excerpt(text)}` })
+  addFinding(reader, 'ruleset.not-applied', { line, hint, message: `not applied, because ${why}: ${excerpt(text)}` })
 }

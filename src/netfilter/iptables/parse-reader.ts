@@ -4,7 +4,7 @@ import type { Family } from '#base/ip'
 import { type FindingCode, rulesetFinding } from './findings'
 import type { Counters, Variant } from './rule'
 import { parseRuleLine, SavedRule } from './saved-rule'
-import type { DraftChain, Group } from './table-draft'
+import type { DraftChain, TableDraft } from './table-draft'
 import { isKnownTarget } from './targets'
 import { unreadRule } from './unread-rule'
 
@@ -12,8 +12,8 @@ export type Sign = 'list-output' | 'nft-text' | 'legacy-present' | 'nft-present'
 
 export type Reader = {
   readonly file: string
-  readonly groups: Group[]
-  group: Group | undefined
+  readonly groups: TableDraft[]
+  group: TableDraft | undefined
   /** The chain of the rule before: a damaged line behind it may be one of its rules. */
   latest: DraftChain | undefined
   header: { family?: Family; variant?: Variant }
@@ -37,7 +37,7 @@ export function createReader(file: string): Reader {
   }
 }
 
-export function tell(
+export function addFinding(
   reader: Reader,
   code: FindingCode,
   told: { readonly line: number; readonly message: string; readonly hint?: string },
@@ -45,8 +45,8 @@ export function tell(
   reader.findings.push(rulesetFinding(code, { ...told, file: reader.file }))
 }
 
-export function openGroup(reader: Reader, table: string | undefined, line: number): Group {
-  const group: Group = {
+export function openGroup(reader: Reader, table: string | undefined, line: number): TableDraft {
+  const group: TableDraft = {
     table,
     family: reader.header.family,
     variant: reader.header.variant,
@@ -77,19 +77,23 @@ export function appendRule(reader: Reader, place: { text: string; line: number; 
   const { text, line } = place
   const { chain: name, parse } = parseRuleLine(text)
   if (name === undefined || name === '') {
-    passOver(reader, text, line)
+    skipLine(reader, text, line)
     return
   }
   const chain = chainOf(reader, name, line)
   reader.latest = chain
   if (parse.kind === 'bad') {
-    tell(reader, 'ruleset.bad-rule', { line, hint, message: `rule not read, because ${parse.why}: ${excerpt(text)}` })
+    addFinding(reader, 'ruleset.bad-rule', {
+      line,
+      hint,
+      message: `rule not read, because ${parse.why}: ${excerpt(text)}`,
+    })
     chain.rules.push(unreadRule(line, text))
     return
   }
   if (parse.doubt !== undefined) {
     const message = `rule has an unknown effect, because ${parse.doubt}: ${excerpt(text)}`
-    tell(reader, 'ruleset.bad-rule', { line, hint, message })
+    addFinding(reader, 'ruleset.bad-rule', { line, hint, message })
   }
   const rule = new SavedRule({ chain: name, parse, text, line, counters: place.counters ?? parse.counters })
   // The part that cannot be parsed may be the target, or the rest of a port number.
@@ -102,13 +106,13 @@ export function appendRule(reader: Reader, place: { text: string; line: number; 
 }
 
 /** Inside a table, a line with a target is what is left of a rule: of the chain of the rule before, as far as can be told. */
-export function passOver(reader: Reader, text: string, line: number): void {
+export function skipLine(reader: Reader, text: string, line: number): void {
   const { group, latest } = reader
   if (group?.table === undefined || !/(^|\s)-[jg] \S|:[A-Z]+ (?:ACCEPT|DROP)/.test(text)) {
     ignoreLine(reader, text, line)
     return
   }
-  tell(reader, 'ruleset.bad-rule', {
+  addFinding(reader, 'ruleset.bad-rule', {
     line,
     hint,
     message: `incomplete rule: ${excerpt(text)}`,

@@ -1,5 +1,5 @@
 /** One rule line (`-A CHAIN …`), as `iptables-save`, `iptables -S` and kube-proxy's restore input write it, into a Rule. */
-import { doubtOf } from './invalid-clause'
+import { clauseProblem } from './invalid-clause'
 import type { Action, Clause, Counters, HeaderKind, Option } from './rule'
 
 /** `doubt` says why the rule may not do what its clauses say; a clause that nothing can decide is then among them. */
@@ -79,7 +79,7 @@ export function parseRuleWords(words: readonly string[], { from, literal }: Word
 }
 
 function finish({ clauses, action, counters }: Draft): RuleParse {
-  const doubt = doubtOf(clauses)
+  const doubt = clauseProblem(clauses)
   if (doubt !== undefined) {
     const [flag = '', ...values] = doubt.words
     clauses.push({ kind: 'match', name: 'unreadable', options: [{ flag, not: false, values }] })

@@ -4,15 +4,15 @@ import { countOf } from '#base/text'
 import { assembleRulesets } from './assemble-rulesets'
 import { applyCommand } from './parse-command'
 import {
+  addFinding,
   appendRule,
   chainOf,
   createReader,
   excerpt,
   ignoreLine,
   openGroup,
-  passOver,
   type Reader,
-  tell,
+  skipLine,
 } from './parse-reader'
 import type { Ruleset } from './rule'
 import { markCut, markUnreadPolicies } from './unread-rule'
@@ -35,7 +35,7 @@ export function parseSave(text: string, file: string): RulesetParse {
     markUnreadPolicies(group)
     reader.findings.push(...markCut(group, file, end))
   }
-  if (reader.ignoredCount > 0 && reader.groups.length > 0) tellIgnored(reader)
+  if (reader.ignoredCount > 0 && reader.groups.length > 0) reportIgnored(reader)
   const assembled = assembleRulesets(reader.groups, file)
   return { rulesets: assembled.value, findings: [...reader.findings, ...assembled.findings], signs: reader.signs }
 }
@@ -93,7 +93,7 @@ const policies: ReadonlySet<string> = new Set(['-', 'ACCEPT', 'DROP', 'QUEUE', '
 function readChainLine(reader: Reader, text: string, line: number): void {
   const match = /^:(\S+)\s+(\S+)(?:\s+\[(\d+):(\d+)\])?$/.exec(text)
   if (match === null || !policies.has(match[2] ?? '')) {
-    tell(reader, 'ruleset.bad-line', { line, message: `this chain line cannot be read: ${excerpt(text)}` })
+    addFinding(reader, 'ruleset.bad-line', { line, message: `this chain line cannot be read: ${excerpt(text)}` })
     const name = /^:(\S+)/.exec(text)?.[1] ?? '(unreadable)'
     chainOf(reader, name, line).unreadLine = line
     return
@@ -120,11 +120,11 @@ function readCounted(reader: Reader, text: string, line: number): void {
 function readOther(reader: Reader, text: string, line: number): void {
   if (/^Chain \S+ \((policy|\d+ references)/.test(text)) reader.signs.add('list-output')
   else if (/^table (ip|ip6|inet|bridge|arp|netdev) \S+ \{/.test(text)) reader.signs.add('nft-text')
-  passOver(reader, text, line)
+  skipLine(reader, text, line)
 }
 
-function tellIgnored(reader: Reader): void {
+function reportIgnored(reader: Reader): void {
   const first = reader.ignored[0]
   const message = `${countOf(reader.ignoredCount, 'line')} that ${reader.ignoredCount === 1 ? 'is' : 'are'} not part of a ruleset skipped; the first is ${excerpt(first?.text ?? '')}`
-  tell(reader, 'ruleset.foreign-lines', { line: first?.line ?? 1, message })
+  addFinding(reader, 'ruleset.foreign-lines', { line: first?.line ?? 1, message })
 }

@@ -3,7 +3,7 @@ import type { Family } from '#base/ip'
 import type { Counters, Rule, Variant } from './rule'
 
 /** One `*table … COMMIT` group as read, before groups are joined into rulesets. */
-export type Group = {
+export type TableDraft = {
   table: string | undefined
   family: Family | undefined
   variant: Variant | undefined

@@ -2,7 +2,7 @@
 import type { Finding } from '#base/finding'
 import { rulesetFinding } from './findings'
 import { builtinChains, type Rule } from './rule'
-import type { DraftChain, Group } from './table-draft'
+import type { DraftChain, TableDraft } from './table-draft'
 
 /** Whether it matches is open, and so is what it does. */
 export function unreadRule(line: number, text: string): Rule {
@@ -15,7 +15,7 @@ export function unreadRule(line: number, text: string): Rule {
 }
 
 /** A chain whose policy cannot be read ends in a rule of unknown effect. */
-export function markUnreadPolicies(group: Group): void {
+export function markUnreadPolicies(group: TableDraft): void {
   for (const chain of group.chains.values()) {
     if (chain.unreadLine !== undefined) chain.rules.push(unreadRule(chain.unreadLine, `:${chain.name}`))
   }
@@ -25,7 +25,7 @@ export function markUnreadPolicies(group: Group): void {
 type End = { readonly lastLine: number; readonly isHalf: boolean }
 
 /** A saved table ends in COMMIT; one that does not was cut, and the last line of a text may be half a rule. */
-export function markCut(group: Group, file: string, end: End | undefined): readonly Finding[] {
+export function markCut(group: TableDraft, file: string, end: End | undefined): readonly Finding[] {
   if (group.isCommitted || group.table === undefined) return []
   const last = lastRule(group)
   const isHalf = end?.isHalf === true && last?.rule.line === end.lastLine
@@ -39,7 +39,7 @@ export function markCut(group: Group, file: string, end: End | undefined): reado
 }
 
 /** Chains are saved in the order they are declared: the last that has rules may lack some, those behind it all. */
-function chainsAfter(group: Group, last: DraftChain | undefined): readonly DraftChain[] {
+function chainsAfter(group: TableDraft, last: DraftChain | undefined): readonly DraftChain[] {
   for (const name of builtinChains[group.table ?? ''] ?? []) {
     if (!group.chains.has(name)) group.chains.set(name, { name, line: group.line, rules: [], jumps: [] })
   }
@@ -48,7 +48,7 @@ function chainsAfter(group: Group, last: DraftChain | undefined): readonly Draft
   return chains.filter((chain, index) => index >= from && (chain === last || chain.rules.length === 0))
 }
 
-function lastRule(group: Group): { readonly chain: DraftChain; readonly rule: Rule } | undefined {
+function lastRule(group: TableDraft): { readonly chain: DraftChain; readonly rule: Rule } | undefined {
   let best: { chain: DraftChain; rule: Rule } | undefined
   for (const chain of group.chains.values()) {
     const rule = chain.rules.at(-1)

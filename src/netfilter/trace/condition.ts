@@ -6,7 +6,7 @@ import type { Prefix } from '#base/prefix'
  * What a question is about. `packet`: something of the packet or its history that the user left open, so both answers
  * are true of some packets. `fact`: one thing that is so or not so on this node, and that the input does not tell.
  */
-export type Subject =
+export type ConditionSubject =
   | { readonly kind: 'source-in'; readonly prefix: Prefix }
   | { readonly kind: 'source-port'; readonly range: PortRange }
   | { readonly kind: 'in-interface'; readonly pattern: string }
@@ -15,9 +15,9 @@ export type Subject =
   | { readonly kind: 'fact' }
 
 /** Two questions with one `key` are the same question. `usual` is the answer of the main walk. */
-export type Question = {
+export type Condition = {
   readonly key: string
-  readonly subject: Subject
+  readonly subject: ConditionSubject
   readonly yes: string
   readonly no: string
   readonly usual: boolean
@@ -26,13 +26,13 @@ export type Question = {
 }
 
 /** A question with the answer a path assumes. */
-export type Answered = { readonly question: Question; readonly answer: boolean }
+export type AssumedCondition = { readonly question: Condition; readonly answer: boolean }
 
 /** One test of a rule. `assumed` tells which earlier answer on the same path settled it. */
 export type Test =
-  | { readonly kind: 'known'; readonly holds: boolean; readonly assumed?: Answered }
+  | { readonly kind: 'known'; readonly holds: boolean; readonly assumed?: AssumedCondition }
   | { readonly kind: 'chance'; readonly share: number }
-  | { readonly kind: 'ask'; readonly question: Question; readonly holdsWhen: boolean }
+  | { readonly kind: 'ask'; readonly question: Condition; readonly holdsWhen: boolean }
 
 const yes: Test = { kind: 'known', holds: true }
 const no: Test = { kind: 'known', holds: false }
@@ -41,7 +41,7 @@ export function known(holds: boolean): Test {
   return holds ? yes : no
 }
 
-export function ask(question: Question): Test {
+export function dependsOn(question: Condition): Test {
   return { kind: 'ask', question, holdsWhen: true }
 }
 
@@ -59,7 +59,7 @@ export function negateIf(not: boolean, test: Test): Test {
 
 /** A question that Portolan cannot answer from any input: the outcome is unknown where it decides. */
 export function undecidable(what: string): Test {
-  return ask({
+  return dependsOn({
     key: `fact:${what}`,
     subject: { kind: 'fact' },
     yes: `${what} matches`,
@@ -69,6 +69,6 @@ export function undecidable(what: string): Test {
 }
 
 /** What an answered question says of the packet. */
-export function textOf({ question, answer }: Answered): string {
+export function conditionText({ question, answer }: AssumedCondition): string {
   return answer ? question.yes : question.no
 }

@@ -5,7 +5,7 @@ import type { Packet } from '#model/packet'
 import { parseIpset } from '#netfilter/iptables/parse-ipset'
 import { parseSave } from '#netfilter/iptables/parse-save'
 import type { Outcome } from './hooks/trace-hooks'
-import { type RulesetTraceInput, walkEveryPath } from './trace-ruleset'
+import { type RulesetTraceInput, traceAllBranches } from './trace-ruleset'
 
 type Sent = Partial<Omit<Packet, 'source' | 'destination'>> & Partial<Pick<RulesetTraceInput, 'nodeIps' | 'sets'>>
 
@@ -30,7 +30,7 @@ function walk(save: string, ends: string, sent: Sent = {}) {
   const packet = { protocol, sourcePort, destinationPort, ...rest, source: ipOf(from), destination: ipOf(to) }
   const isLocalSource = rest.inInterface === undefined
   const input = { packet, nodeIps, isLocalSource, rulesets: parseSave(save, 'save').rulesets }
-  return walkEveryPath(sets === undefined ? input : { ...input, sets })
+  return traceAllBranches(sets === undefined ? input : { ...input, sets })
 }
 
 /** The texts of the rules met on each path, without the `-A`. */

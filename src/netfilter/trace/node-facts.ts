@@ -6,7 +6,7 @@ import type { IpSet } from '#netfilter/iptables/parse-ipset'
 /** An address range and the interface it lies behind, with the rule that says so. */
 export type Route = { readonly prefix: Prefix; readonly interface: string | undefined; readonly because: string }
 
-export type World = {
+export type NodeFacts = {
   /** The node's own addresses in canonical text; absent when they are not known. */
   readonly nodeIps?: ReadonlySet<string>
   /** The address asked for is the node's own, whatever `nodeIps` says. */
@@ -18,13 +18,13 @@ export type World = {
 }
 
 /** Whether an address is one of the node's own; undefined when that cannot be told. */
-export function isLocal(world: World, ip: Ip): boolean | undefined {
+export function isLocal(facts: NodeFacts, ip: Ip): boolean | undefined {
   if (ip.family === 'ipv4' ? (ip.words[0] ?? 0) >>> 24 === 127 : printIp(ip) === '::1') return true
   const text = printIp(ip)
-  if (world.localDestination === text) return true
-  if (world.nodeIps === undefined || world.nodeIps.has(text)) return world.nodeIps?.has(text)
+  if (facts.localDestination === text) return true
+  if (facts.nodeIps === undefined || facts.nodeIps.has(text)) return facts.nodeIps?.has(text)
   // Addresses of the other family say nothing of this one.
-  const isSameFamily = [...world.nodeIps].some((own) => familyOf(own) === ip.family)
+  const isSameFamily = [...facts.nodeIps].some((own) => familyOf(own) === ip.family)
   return isSameFamily ? false : undefined
 }
 

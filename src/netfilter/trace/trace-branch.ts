@@ -4,14 +4,14 @@ import type { Ip } from '#base/ip'
 import { containsPrefix, overlaps, type Prefix } from '#base/prefix'
 import type { ConnectionState, PacketProtocol } from '#model/packet'
 import type { HopAction } from '#model/trace'
-import type { Answered, Question } from './condition'
+import type { AssumedCondition, Condition } from './condition'
 import type { HopRule } from './hooks/hop-rule'
 
 /** How the packet came: from the wire (PREROUTING) or from a process of the node (OUTPUT). */
-export type Way = 'wire' | 'process'
+export type PacketOrigin = 'wire' | 'process'
 
-export type Fields = {
-  readonly way: Way
+export type PacketFields = {
+  readonly way: PacketOrigin
   readonly family: Ip['family']
   readonly protocol: PacketProtocol
   readonly destination: Ip
@@ -41,7 +41,7 @@ export type Fields = {
 }
 
 /** Which rule set the mark's bits, and on what conditions: the reason of a later masquerade. */
-export type MarkCause = { readonly rule: HopRule | undefined; readonly conditions: readonly Answered[] }
+export type MarkCause = { readonly rule: HopRule | undefined; readonly conditions: readonly AssumedCondition[] }
 
 export type HopEvent = {
   readonly hook: string
@@ -52,49 +52,49 @@ export type HopEvent = {
   readonly action?: HopAction
   readonly did: string
   readonly because?: string
-  readonly when?: readonly Answered[]
+  readonly when?: readonly AssumedCondition[]
   readonly before?: string
   readonly after?: string
 }
 
 /** Hops as a list from the newest to the oldest, shared between paths that split later. */
-export type Log = { readonly hop: HopEvent; readonly earlier: Log | undefined }
+export type HopLog = { readonly hop: HopEvent; readonly earlier: HopLog | undefined }
 
-export type Answers = Answered & { readonly earlier: Answers | undefined }
+export type AssumptionList = AssumedCondition & { readonly earlier: AssumptionList | undefined }
 
 /** How a table's walk, or the whole one, ended for a path. */
-export type End =
+export type BranchEnd =
   | { readonly kind: 'accept' | 'drop' | 'reject'; readonly rule?: HopRule; readonly place: HopEvent }
   | { readonly kind: 'unknown'; readonly why: string; readonly place: HopEvent }
 
 export type Translation = {
-  readonly conditions: readonly Answered[]
+  readonly conditions: readonly AssumedCondition[]
   readonly rule: HopRule
   readonly to: string | undefined
 }
 
-export type Path = {
-  readonly fields: Fields
+export type TraceBranch = {
+  readonly fields: PacketFields
   readonly share: number
-  readonly answers: Answers | undefined
+  readonly answers: AssumptionList | undefined
   readonly sourceInside: Prefix | undefined
   readonly sourceOutside: Outside | undefined
-  readonly log: Log | undefined
+  readonly log: HopLog | undefined
   readonly markCause: MarkCause | undefined
   readonly sourceNat: Translation | undefined
   /** Describes the verdict map element that drops or rejects the packet. */
   readonly refusedBy?: string
-  readonly end: End | undefined
+  readonly end: BranchEnd | undefined
 }
 
 type Outside = { readonly prefix: Prefix; readonly earlier: Outside | undefined }
 
-export function withHop(path: Path, hop: HopEvent): Path {
+export function withHop(path: TraceBranch, hop: HopEvent): TraceBranch {
   return { ...path, log: { hop, earlier: path.log } }
 }
 
 /** What earlier answers on the path say to a question; undefined when they leave it open. */
-export function answerOf(path: Path, question: Question): boolean | undefined {
+export function assumedValue(path: TraceBranch, question: Condition): boolean | undefined {
   const { subject } = question
   if (subject.kind === 'source-in') return sourceAnswer(path, subject.prefix)
   for (let entry = path.answers; entry !== undefined; entry = entry.earlier) {
@@ -105,7 +105,7 @@ export function answerOf(path: Path, question: Question): boolean | undefined {
   return undefined
 }
 
-export function assume(path: Path, question: Question, answer: boolean): Path {
+export function assume(path: TraceBranch, question: Condition, answer: boolean): TraceBranch {
   const answers = { question, answer, earlier: path.answers }
   const { subject } = question
   if (subject.kind !== 'source-in') return { ...path, answers }
@@ -113,7 +113,7 @@ export function assume(path: Path, question: Question, answer: boolean): Path {
   return { ...path, answers, sourceOutside: { prefix: subject.prefix, earlier: path.sourceOutside } }
 }
 
-function sourceAnswer(path: Path, prefix: Prefix): boolean | undefined {
+function sourceAnswer(path: TraceBranch, prefix: Prefix): boolean | undefined {
   const inside = path.sourceInside
   if (inside !== undefined) {
     if (containsPrefix(prefix, inside)) return true
@@ -126,7 +126,7 @@ function sourceAnswer(path: Path, prefix: Prefix): boolean | undefined {
 }
 
 /** An interface that is `eth0` is no other one; one that does not match `cali+` is not `cali12` either. */
-function impliedAnswer(entry: Answers, question: Question): boolean | undefined {
+function impliedAnswer(entry: AssumptionList, question: Condition): boolean | undefined {
   const earlier = entry.question.subject
   const { subject } = question
   if (earlier.kind === 'source-port' && subject.kind === 'source-port' && entry.answer) {
@@ -152,13 +152,13 @@ export function coversPattern(outer: string, inner: string): boolean {
 }
 
 /** A packet that came back on `lo` keeps the connection it has (nft_notrack_eval, xt_CT). */
-export function untrack(path: Path): Path {
+export function untrack(path: TraceBranch): TraceBranch {
   const hasConnection = path.fields.way === 'process' && path.fields.inInterface === 'lo'
   return hasConnection ? path : { ...path, fields: { ...path.fields, state: 'UNTRACKED' } }
 }
 
 /** A path that nothing is known of but what is added to it. */
-export const emptyPath: Path = {
+export const emptyBranch: TraceBranch = {
   fields: {
     way: 'wire',
     family: 'ipv4',

@@ -8,20 +8,20 @@ import type { IpSet } from '#netfilter/iptables/parse-ipset'
 import { virtualServerKey } from '#netfilter/iptables/parse-ipvs'
 import type { Ruleset } from '#netfilter/iptables/rule'
 import type { Ruleset as NftRuleset } from '#netfilter/nftables/ruleset'
-import type { Answered, Question } from './condition'
+import type { AssumedCondition, Condition } from './condition'
 import { findRoutes } from './find-routes'
 import { traceFinding } from './findings'
 import { iptablesEntries, nftEntries, sortEntries } from './hooks/hook-entries'
-import { type HookWalk, type Outcome, routeFor, walkHooks } from './hooks/trace-hooks'
-import { isLocal, type Route, type World } from './node-facts'
-import { buildAnswerTree } from './outcomes/condition-tree'
+import { type HookTrace, type Outcome, routeFor, traceHooks } from './hooks/trace-hooks'
+import { isLocal, type NodeFacts, type Route } from './node-facts'
+import { buildConditionTree } from './outcomes/condition-tree'
 import { flattenHops } from './outcomes/flatten-hops'
 import { type Group, type Grouped, groupOutcomes, type Leaf, signature } from './outcomes/group-outcomes'
-import { judge, type Notes, sourceTranslations } from './outcomes/group-verdict'
-import { drawConnections } from './outcomes/sample-connections'
+import { groupVerdict, type Notes, sourceTranslations } from './outcomes/group-verdict'
+import { sampleConnections } from './outcomes/sample-connections'
 import { serviceNotes } from './outcomes/service-notes'
 import { printConditions } from './print/print-conditions'
-import { emptyPath, type Path, type Way } from './trace-branch'
+import { emptyBranch, type PacketOrigin, type TraceBranch } from './trace-branch'
 
 export type RulesetTraceInput = {
   readonly packet: Packet
@@ -48,17 +48,17 @@ const mostSplits = 50_000
 
 export function traceRuleset(input: RulesetTraceInput): Parsed<Trace> {
   const rulesets = input.rulesets.filter((ruleset) => ruleset.family === input.packet.destination.family)
-  const world = worldOf(input, rulesets)
+  const facts = worldOf(input, rulesets)
   const notes = { untouched: () => serviceNotes(rulesets, input.packet) }
-  const [first, second] = waysIn(input, world)
-  const main = groupOutcomes(walkWay({ input, rulesets, world }, first))
+  const [first, second] = waysIn(input, facts)
+  const main = groupOutcomes(walkWay({ input, rulesets, world: facts }, first))
   const branches = [...branchesOf(main, notes, first === 'process' ? '' : undefined)]
   if (second !== undefined)
-    branches.push(...otherWay(main, groupOutcomes(walkWay({ input, rulesets, world }, second)), notes))
-  const judged = judgeMain(main, notes)
+    branches.push(...otherWay(main, groupOutcomes(walkWay({ input, rulesets, world: facts }, second)), notes))
+  const evaluated = evaluateMain(main, notes)
   const trace: Trace = {
-    verdict: judged.verdict,
-    targets: judged.targets,
+    verdict: evaluated.verdict,
+    targets: evaluated.targets,
     masquerade: sourceTranslations(main.main.own),
     hops: input.isBrief === true ? [] : flattenHops(main.main.leaves.map((leaf) => leaf.outcome.path)),
     ...(branches.length === 0 ? {} : { branches }),
@@ -66,23 +66,23 @@ export function traceRuleset(input: RulesetTraceInput): Parsed<Trace> {
   const findings = findingsOf(input, rulesets, main)
   if (input.simulate === undefined) return { value: trace, findings }
   return {
-    value: { ...trace, simulated: drawConnections(trace.targets, trace.verdict.kind, input.simulate) },
+    value: { ...trace, simulated: sampleConnections(trace.targets, trace.verdict.kind, input.simulate) },
     findings,
   }
 }
 
 /** Every way of a packet, apart: what a kernel's own trace is compared with. */
-export function walkEveryPath(input: RulesetTraceInput): readonly Outcome[] {
+export function traceAllBranches(input: RulesetTraceInput): readonly Outcome[] {
   const rulesets = input.rulesets.filter((ruleset) => ruleset.family === input.packet.destination.family)
-  const world = worldOf(input, rulesets)
-  const [way] = waysIn(input, world)
-  return walkHooks({ ...hookWalk({ input, rulesets, world }), mayMerge: false }, startOf(input, way, world))
+  const facts = worldOf(input, rulesets)
+  const [way] = waysIn(input, facts)
+  return traceHooks({ ...hookWalk({ input, rulesets, world: facts }), mayMerge: false }, startOf(input, way, facts))
 }
 
 /** What the node remembers of packets before this one; undefined: the usual answer. */
-export type Memory = (question: Question) => boolean | undefined
+export type TraceCache = (question: Condition) => boolean | undefined
 
-export type UsualWalk = {
+export type DefaultTrace = {
   readonly outcomes: readonly Outcome[]
   /** A fact of the node decides that the input does not tell, or a rule that cannot be decided. */
   readonly isUnknown: boolean
@@ -91,12 +91,12 @@ export type UsualWalk = {
 }
 
 /** The ways of one packet of which all is known: several only where the kernel chooses at random. */
-export function walkUsual(input: RulesetTraceInput, memory: Memory): UsualWalk {
+export function traceDefault(input: RulesetTraceInput, memory: TraceCache): DefaultTrace {
   const rulesets = input.rulesets.filter((ruleset) => ruleset.family === input.packet.destination.family)
-  const world = worldOf(input, rulesets)
-  const [way] = waysIn(input, world)
-  const all = walkWay({ input, rulesets, world }, way)
-  const leaves = buildAnswerTree(all).leaves.filter(({ answers }) =>
+  const facts = worldOf(input, rulesets)
+  const [way] = waysIn(input, facts)
+  const all = walkWay({ input, rulesets, world: facts }, way)
+  const leaves = buildConditionTree(all).leaves.filter(({ answers }) =>
     answers.every(({ question, answer }) => answer === (memory(question) ?? question.usual)),
   )
   const notes = { untouched: () => serviceNotes(rulesets, input.packet) }
@@ -106,11 +106,11 @@ export function walkUsual(input: RulesetTraceInput, memory: Memory): UsualWalk {
   return {
     outcomes,
     isUnknown: isUndecided || outcomes.some(({ kind }) => kind === 'unknown'),
-    verdict: () => (isUndecided ? judgeMain(groupOutcomes(all), notes) : judge(leaves, notes)).verdict,
+    verdict: () => (isUndecided ? evaluateMain(groupOutcomes(all), notes) : groupVerdict(leaves, notes)).verdict,
   }
 }
 
-function worldOf(input: RulesetTraceInput, rulesets: readonly Ruleset[]): World {
+function worldOf(input: RulesetTraceInput, rulesets: readonly Ruleset[]): NodeFacts {
   return {
     ...(input.nodeIps === undefined ? {} : { nodeIps: new Set(input.nodeIps) }),
     // kube-proxy binds the address of each virtual server to kube-ipvs0.
@@ -134,25 +134,32 @@ function ipvsFor({ protocol, destination, destinationPort }: Packet, rulesets: r
 }
 
 /** With nothing said of the source, the wire comes first and the node's own processes second. */
-function waysIn(input: RulesetTraceInput, world: World): readonly [Way, Way?] {
+function waysIn(input: RulesetTraceInput, facts: NodeFacts): readonly [PacketOrigin, PacketOrigin?] {
   const { source, inInterface } = input.packet
   if (input.isLocalSource === true) return ['process']
   if (inInterface !== undefined) return ['wire']
-  if (source !== undefined) return isLocal(world, source) === true ? ['process'] : ['wire']
+  if (source !== undefined) return isLocal(facts, source) === true ? ['process'] : ['wire']
   const isLoopback =
     input.packet.destination.family === 'ipv4' && (input.packet.destination.words[0] ?? 0) >>> 24 === 127
   return isLoopback || printIp(input.packet.destination) === '::1' ? ['process'] : ['wire', 'process']
 }
 
-type WalkInput = { readonly input: RulesetTraceInput; readonly rulesets: readonly Ruleset[]; readonly world: World }
+type WalkInput = { readonly input: RulesetTraceInput; readonly rulesets: readonly Ruleset[]; readonly world: NodeFacts }
 
-function hookWalk({ input, rulesets, world }: WalkInput): HookWalk {
+function hookWalk({ input, rulesets, world: facts }: WalkInput): HookTrace {
   const { family } = input.packet.destination
   const saved = rulesets.filter(({ virtualServers }) => virtualServers === undefined)
   const nft = input.nft === undefined ? [] : nftEntries(withoutTwins(input.nft, saved), family)
   const entries = sortEntries([...iptablesEntries(saved), ...nft])
   const ipvs = sortEntries(iptablesEntries(ipvsFor(input.packet, rulesets)))
-  return { world, entries, ipvs, outInterface: input.packet.outInterface, budget: { left: mostSplits }, mayMerge: true }
+  return {
+    world: facts,
+    entries,
+    ipvs,
+    outInterface: input.packet.outInterface,
+    budget: { left: mostSplits },
+    mayMerge: true,
+  }
 }
 
 /** `nft list ruleset` shows iptables-nft's tables too: what iptables-save told of them is the better text. */
@@ -165,17 +172,17 @@ function withoutTwins(nft: NftRuleset, rulesets: readonly Ruleset[]): NftRuleset
   return { tables: new Map([...nft.tables].filter(([key]) => !known.has(key))) }
 }
 
-function walkWay(walk: WalkInput, way: Way): readonly Outcome[] {
-  return walkHooks(hookWalk(walk), startOf(walk.input, way, walk.world))
+function walkWay(walk: WalkInput, way: PacketOrigin): readonly Outcome[] {
+  return traceHooks(hookWalk(walk), startOf(walk.input, way, walk.world))
 }
 
 /** The kernel sends to an address of the node from that same address. */
-function startOf({ packet, routes }: RulesetTraceInput, way: Way, world: World): Path {
-  const isLoop = way === 'process' && isLocal(world, packet.destination) === true
+function startOf({ packet, routes }: RulesetTraceInput, way: PacketOrigin, facts: NodeFacts): TraceBranch {
+  const isLoop = way === 'process' && isLocal(facts, packet.destination) === true
   const source = packet.source ?? (isLoop ? packet.destination : undefined)
   const isLater = packet.state === 'ESTABLISHED' || packet.state === 'RELATED'
   const fields = {
-    ...emptyPath.fields,
+    ...emptyBranch.fields,
     way,
     family: packet.destination.family,
     protocol: packet.protocol,
@@ -184,7 +191,7 @@ function startOf({ packet, routes }: RulesetTraceInput, way: Way, world: World):
     source,
     sourcePort: packet.sourcePort,
     // A packet is assumed to arrive on the interface of the route back to its source.
-    inInterface: way === 'process' ? '' : (packet.inInterface ?? (routes && source && routeFor(world, source))),
+    inInterface: way === 'process' ? '' : (packet.inInterface ?? (routes && source && routeFor(facts, source))),
     mark: packet.mark ?? 0,
     connmark: isLater ? undefined : 0,
     state: packet.state ?? 'NEW',
@@ -193,10 +200,10 @@ function startOf({ packet, routes }: RulesetTraceInput, way: Way, world: World):
     originalDestination: packet.destination,
     originalPort: packet.destinationPort,
   }
-  return { ...emptyPath, fields }
+  return { ...emptyBranch, fields }
 }
 
-function isFact(one: Answered): boolean {
+function isFact(one: AssumedCondition): boolean {
   return one.question.subject.kind === 'fact' || one.question.subject.kind === 'out-interface'
 }
 
@@ -205,19 +212,19 @@ function undecidedGroups(grouped: Grouped): readonly Group[] {
   return grouped.others.filter((group) => group.whens.some((when) => when.length > 0 && when.every(isFact)))
 }
 
-function judgeMain(grouped: Grouped, notes: Notes): ReturnType<typeof judge> {
-  const judged = judge(grouped.main.leaves, notes)
+function evaluateMain(grouped: Grouped, notes: Notes): ReturnType<typeof groupVerdict> {
+  const evaluated = groupVerdict(grouped.main.leaves, notes)
   const undecided = undecidedGroups(grouped)
   const [first] = undecided
-  if (first === undefined) return judged
+  if (first === undefined) return evaluated
   const questions = undecided.flatMap((group) => group.whens.filter((when) => when.every(isFact)).map(printConditions))
   const facts = [...new Set(questions)].slice(0, 3).join('; or ')
   const sentence = `the verdict depends on information that is not in the input: whether ${facts}${remedyFor(undecided)}`
   const verdict: Verdict = {
     kind: 'unknown',
-    because: [{ code: 'trace.undecided', sentence }, ...judged.verdict.because],
+    because: [{ code: 'trace.undecided', sentence }, ...evaluated.verdict.because],
   }
-  return { verdict, targets: judged.targets }
+  return { verdict, targets: evaluated.targets }
 }
 
 function remedyFor(groups: readonly Group[]): string {
@@ -236,7 +243,7 @@ function branchesOf(grouped: Grouped, notes: Notes, prefix: string | undefined):
   return [branchOf(grouped.main, notes, printConditions(usual.flat())), ...branches]
 }
 
-function opposite(when: readonly Answered[]): readonly Answered[] {
+function opposite(when: readonly AssumedCondition[]): readonly AssumedCondition[] {
   return when.map(({ question, answer }) => ({ question, answer: !answer }))
 }
 
@@ -250,7 +257,7 @@ function branchOf(group: Group, notes: Notes, when: string): Branch {
   return {
     when,
     ...(affinity && { affinity }),
-    ...judge(group.leaves, notes),
+    ...groupVerdict(group.leaves, notes),
     masquerade: sourceTranslations(group.own, given),
   }
 }

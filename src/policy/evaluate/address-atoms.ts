@@ -10,7 +10,7 @@ export type AddressAtom = AddressRange & { readonly id: number }
 export type AddressAtoms = { readonly starts: readonly bigint[]; readonly atoms: readonly AddressAtom[] }
 
 /** Ranges either hold one another or are apart, so that one walk over them in order cuts the whole space. */
-export function cutAddresses(prefixes: readonly Prefix[], family: Family): AddressAtoms {
+export function partitionAddresses(prefixes: readonly Prefix[], family: Family): AddressAtoms {
   const ranges = sortRanges(prefixes, family)
   const cuts: { readonly start: bigint; readonly id: number }[] = [{ start: 0n, id: -1 }]
   const open: { readonly end: bigint; readonly id: number }[] = []

@@ -1,30 +1,30 @@
 /** Label indexes that skip policies and rules which cannot match a pod. They apply under Kubernetes semantics only. */
 import { groupBy } from '#base/group-by'
 import type { CompiledPolicy } from '#policy/rules/policy-rule'
-import type { PartyClass } from './endpoint'
-import type { NumberedRule, PolicyWorld } from './policy-index'
+import type { EndpointClass } from './endpoint'
+import type { NumberedRule, PolicyIndex } from './policy-index'
 
 type NumberedPolicy = readonly [number, CompiledPolicy]
 
-const numberedPolicies = new WeakMap<PolicyWorld, readonly NumberedPolicy[]>()
-const policyIndexes = new WeakMap<PolicyWorld, ReadonlyMap<string, readonly NumberedPolicy[]>>()
+const numberedPolicies = new WeakMap<PolicyIndex, readonly NumberedPolicy[]>()
+const policyIndexes = new WeakMap<PolicyIndex, ReadonlyMap<string, readonly NumberedPolicy[]>>()
 
 /** A superset of the policies that select the subject, in order. Each is indexed by its namespace and one required label. */
 export function candidatePolicies(
-  world: PolicyWorld,
-  { kind, namespace, labels }: PartyClass,
+  policyIndex: PolicyIndex,
+  { kind, namespace, labels }: EndpointClass,
 ): readonly NumberedPolicy[] {
-  const all = numberedPolicies.get(world) ?? [...world.policies.entries()]
-  numberedPolicies.set(world, all)
-  if (world.semantics.name !== 'k8s' || kind !== 'pod') return all
+  const all = numberedPolicies.get(policyIndex) ?? [...policyIndex.policies.entries()]
+  numberedPolicies.set(policyIndex, all)
+  if (policyIndex.semantics.name !== 'k8s' || kind !== 'pod') return all
   const index =
-    policyIndexes.get(world) ??
+    policyIndexes.get(policyIndex) ??
     groupBy(all, ([, { subject }]) =>
       subject.kind === 'pods' && 'name' in subject.namespaces
         ? `${subject.namespaces.name} ${Object.entries(subject.pods.matchLabels)[0] ?? ''}`
         : '',
     )
-  policyIndexes.set(world, index)
+  policyIndexes.set(policyIndex, index)
   const keys = ['', `${namespace} `, ...Object.entries(labels).map((label) => `${namespace} ${label}`)]
   return keys.flatMap((key) => index.get(key) ?? []).sort(([a], [b]) => a - b)
 }
@@ -35,11 +35,11 @@ const ruleIndexes = new WeakMap<readonly NumberedRule[], ReadonlyMap<string, rea
 
 /** A superset of the rules that match the peer, in order. A rule with one peer is indexed by one required pod label. */
 export function candidateRules(
-  world: PolicyWorld,
+  policyIndex: PolicyIndex,
   rules: readonly NumberedRule[],
-  { kind, labels }: PartyClass,
+  { kind, labels }: EndpointClass,
 ): readonly NumberedRule[] {
-  if (rules.length < minIndexedRules || world.semantics.name !== 'k8s' || kind !== 'pod') return rules
+  if (rules.length < minIndexedRules || policyIndex.semantics.name !== 'k8s' || kind !== 'pod') return rules
   const index =
     ruleIndexes.get(rules) ??
     groupBy(rules.entries(), ([, { peers }]) => {

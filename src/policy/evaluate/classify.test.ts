@@ -5,8 +5,8 @@ import { ipFromBigint, parseIp, printIp } from '#base/ip'
 import { containsIp, type Prefix, prefixOf } from '#base/prefix'
 import { askPolicies } from '../../../test/policy/evaluate-policies'
 import { namespace, networkPolicy, node, pod, type Raw } from '../../../test/policy/policy-objects'
-import { cutAddresses, findAtom } from './address-atoms'
-import { classOf, partyOfIp } from './prepare-policies'
+import { findAtom, partitionAddresses } from './address-atoms'
+import { classOf, endpointOfIp } from './prepare-policies'
 
 const seed = Number(process.env.PORTOLAN_SEED ?? 20261201)
 
@@ -15,9 +15,9 @@ function manyPods(count: number): readonly Raw[] {
 }
 
 function classCount(...objects: readonly Raw[]): number {
-  const { world, cluster } = askPolicies([namespace('x'), ...objects])
-  for (const one of cluster.pods.values()) classOf(world, { kind: 'pod', pod: one })
-  return world.classes.length
+  const { world: policyIndex, cluster } = askPolicies([namespace('x'), ...objects])
+  for (const one of cluster.pods.values()) classOf(policyIndex, { kind: 'pod', pod: one })
+  return policyIndex.classes.length
 }
 
 describe('classes', () => {
@@ -40,7 +40,7 @@ describe('classes', () => {
 })
 
 test('an address is that of its node before that of a host-networked pod, and of a pod that has not ended', () => {
-  const { world } = askPolicies([
+  const { world: policyIndex } = askPolicies([
     node('n1', '192.168.1.1'),
     pod('x/host', {}, { hostNetwork: true, ip: '192.168.1.1' }),
     pod('x/done', {}, { phase: 'Failed', ip: '10.244.0.9' }),
@@ -49,8 +49,12 @@ test('an address is that of its node before that of a host-networked pod, and of
   const holder = (text: string): string => {
     const ip = parseIp(text)
     if (ip === undefined) throw new Error(text)
-    const party = partyOfIp(world, ip)
-    return party.kind === 'pod' ? party.pod.meta.name : party.kind === 'node' ? party.node.meta.name : party.kind
+    const endpoint = endpointOfIp(policyIndex, ip)
+    return endpoint.kind === 'pod'
+      ? endpoint.pod.meta.name
+      : endpoint.kind === 'node'
+        ? endpoint.node.meta.name
+        : endpoint.kind
   }
   expect([holder('192.168.1.1'), holder('10.244.0.9'), holder('8.8.8.8')]).toEqual(['n1', 'runs', 'address'])
 })
@@ -69,7 +73,7 @@ describe.each([
         fc.array(range, { maxLength: 12 }),
         fc.array(address, { minLength: 1, maxLength: 12 }),
         (ranges, ips) => {
-          const cut = cutAddresses(ranges, family)
+          const cut = partitionAddresses(ranges, family)
           expect(printIp(cut.atoms[0]?.from ?? ipFromBigint(family, 1n))).toBe(printIp(ipFromBigint(family, 0n)))
           expect(printIp(cut.atoms.at(-1)?.to ?? ipFromBigint(family, 0n))).toBe(
             printIp(ipFromBigint(family, 2n ** BigInt(bits) - 1n)),

@@ -4,45 +4,45 @@ import { compareText } from '#base/text'
 import type { Labels } from '#model/meta'
 import { type NamedPort, namedPorts } from '#model/pod'
 import { findAtom } from './address-atoms'
-import type { Party, PartyClass } from './endpoint'
-import { addressesOf, addressOf, hasEnded, isOnHost, namespaceLabelsOf, nodeOf } from './endpoint-facts'
-import type { PolicyWorld } from './policy-index'
+import type { Endpoint, EndpointClass } from './endpoint'
+import { addressesOf, addressOf, isOnHost, isTerminated, namespaceLabelsOf, nodeOf } from './endpoint-facts'
+import type { PolicyIndex } from './policy-index'
 
 /** `family` tells which address of a party with two counts; without it the first does. */
-export function classOf(world: PolicyWorld, party: Party, family?: Family): PartyClass {
-  if (party.kind === 'address') return classOfAddress(world, party)
-  const known = world.memory.partyIds[family ?? 'any']
+export function classOf(policyIndex: PolicyIndex, endpoint: Endpoint, family?: Family): EndpointClass {
+  if (endpoint.kind === 'address') return classOfAddress(policyIndex, endpoint)
+  const known = policyIndex.memory.endpointIds[family ?? 'any']
   const holder =
-    party.kind === 'pod' && party.namespaceLabels === undefined
-      ? party.pod
-      : party.kind === 'node'
-        ? party.node
+    endpoint.kind === 'pod' && endpoint.namespaceLabels === undefined
+      ? endpoint.pod
+      : endpoint.kind === 'node'
+        ? endpoint.node
         : undefined
   const knownId = holder === undefined ? undefined : known.get(holder)
-  const knownClass = knownId === undefined ? undefined : world.classes[knownId]
+  const knownClass = knownId === undefined ? undefined : policyIndex.classes[knownId]
   if (knownClass !== undefined) return knownClass
-  const first = party.kind === 'pod' && !isOnHost(party) ? party.pod.podIPs[0] : undefined
+  const first = endpoint.kind === 'pod' && !isOnHost(endpoint) ? endpoint.pod.podIPs[0] : undefined
   const isFirstFamily = first !== undefined && familyOf(first) === family
-  const found = isFirstFamily ? classOf(world, party) : findClass(world, party, family)
+  const found = isFirstFamily ? classOf(policyIndex, endpoint) : findClass(policyIndex, endpoint, family)
   if (holder !== undefined) known.set(holder, found.id)
   return found
 }
 
 /** Matrices ask for the same few addresses again and again, for each workload. */
-function classOfAddress(world: PolicyWorld, party: Extract<Party, { kind: 'address' }>): PartyClass {
-  const { addressIds } = world.memory
-  const key = printIp(party.ip)
-  const known = world.classes[addressIds.get(key) ?? -1]
+function classOfAddress(policyIndex: PolicyIndex, endpoint: Extract<Endpoint, { kind: 'address' }>): EndpointClass {
+  const { addressIds } = policyIndex.memory
+  const key = printIp(endpoint.ip)
+  const known = policyIndex.classes[addressIds.get(key) ?? -1]
   if (known !== undefined) return known
-  const found = findClass(world, party, undefined)
+  const found = findClass(policyIndex, endpoint, undefined)
   addressIds.set(key, found.id)
   return found
 }
 
-function findClass(world: PolicyWorld, party: Party, family: Family | undefined): PartyClass {
-  const { cluster, semantics, classes, memory } = world
-  const described = describe(world, party, addressOf(cluster, party, family))
-  const key = `${fixedKeyOf(described)}${atomOf(world, described)}\n${semantics.distinguish(party, described.ip)}`
+function findClass(policyIndex: PolicyIndex, endpoint: Endpoint, family: Family | undefined): EndpointClass {
+  const { cluster, semantics, classes, memory } = policyIndex
+  const described = describe(policyIndex, endpoint, addressOf(cluster, endpoint, family))
+  const key = `${fixedKeyOf(described)}${atomOf(policyIndex, described)}\n${semantics.distinguish(endpoint, described.ip)}`
   const id = memory.classIds.get(key)
   const known = id === undefined ? undefined : classes[id]
   if (known !== undefined) return known
@@ -53,15 +53,15 @@ function findClass(world: PolicyWorld, party: Party, family: Family | undefined)
 }
 
 /** A host-networked pod is described as its node. */
-function describe(world: PolicyWorld, party: Party, ip: Ip | undefined): Omit<PartyClass, 'id'> {
-  const { cluster } = world
+function describe(policyIndex: PolicyIndex, endpoint: Endpoint, ip: Ip | undefined): Omit<EndpointClass, 'id'> {
+  const { cluster } = policyIndex
   const address = ip === undefined ? {} : { ip }
-  if (party.kind === 'pod' && !isOnHost(party)) {
-    const { meta } = party.pod
-    const namespaceLabels = namespaceLabelsOf(cluster, party)
-    const ports = namedPorts(party.pod)
+  if (endpoint.kind === 'pod' && !isOnHost(endpoint)) {
+    const { meta } = endpoint.pod
+    const namespaceLabels = namespaceLabelsOf(cluster, endpoint)
+    const ports = namedPorts(endpoint.pod)
     return {
-      party,
+      endpoint,
       kind: 'pod',
       namespace: meta.namespace,
       labels: meta.labels,
@@ -71,14 +71,14 @@ function describe(world: PolicyWorld, party: Party, ip: Ip | undefined): Omit<Pa
       ...address,
     }
   }
-  const plain = { party, labels: {}, namespaceLabels: {}, ports: [], isNodeKnown: true, ...address }
-  if (party.kind !== 'pod' && party.kind !== 'node') return { ...plain, kind: party.kind }
-  const node = party.kind === 'node' ? party.node : nodeOf(cluster, party.pod)
+  const plain = { endpoint, labels: {}, namespaceLabels: {}, ports: [], isNodeKnown: true, ...address }
+  if (endpoint.kind !== 'pod' && endpoint.kind !== 'node') return { ...plain, kind: endpoint.kind }
+  const node = endpoint.kind === 'node' ? endpoint.node : nodeOf(cluster, endpoint.pod)
   return { ...plain, kind: 'node', labels: node?.meta.labels ?? {}, isNodeKnown: node !== undefined }
 }
 
 /** The piece of address space that a party stands in, where ranges can match it; a party without address has none. */
-function atomOf({ atoms, semantics }: PolicyWorld, { kind, ip }: Omit<PartyClass, 'id'>): string {
+function atomOf({ atoms, semantics }: PolicyIndex, { kind, ip }: Omit<EndpointClass, 'id'>): string {
   if (!semantics.seesAddressOf(kind)) return ''
   if (ip === undefined) return 'none'
   return `${ip.family} ${findAtom(atoms[ip.family], ip)?.id}`
@@ -99,22 +99,31 @@ function textOfLabels(labels: Labels): string {
   return text
 }
 
-function fixedKeyOf({ kind, isNodeKnown, namespace, labels, namespaceLabels, ports }: Omit<PartyClass, 'id'>): string {
+function fixedKeyOf({
+  kind,
+  isNodeKnown,
+  namespace,
+  labels,
+  namespaceLabels,
+  ports,
+}: Omit<EndpointClass, 'id'>): string {
   const portText = ports.length === 0 ? '' : JSON.stringify(ports.map(textOfPort).sort(compareText))
   return `${kind} ${isNodeKnown} ${namespace} ${textOfLabels(labels)}${textOfLabels(namespaceLabels)}${portText}`
 }
 
 /** Who has an address in the cluster: a node before a pod, as host-networked pods share its address, or nobody known. */
-export function partyOfIp(world: PolicyWorld, ip: Ip): Party {
-  const { holders } = world.memory
-  if (holders.size === 0) indexHolders(world)
+export function endpointOfIp(policyIndex: PolicyIndex, ip: Ip): Endpoint {
+  const { holders } = policyIndex.memory
+  if (holders.size === 0) indexHolders(policyIndex)
   return holders.get(printIp(ip)) ?? { kind: 'address', ip }
 }
 
-function indexHolders({ cluster, memory: { holders } }: PolicyWorld): void {
-  const nodes = [...cluster.nodes.values()].map((node): Party => ({ kind: 'node', node }))
-  const pods = [...cluster.pods.values()].filter((pod) => !hasEnded(pod)).map((pod): Party => ({ kind: 'pod', pod }))
-  for (const party of [...nodes, ...pods]) {
-    for (const address of addressesOf(cluster, party)) if (!holders.has(address)) holders.set(address, party)
+function indexHolders({ cluster, memory: { holders } }: PolicyIndex): void {
+  const nodes = [...cluster.nodes.values()].map((node): Endpoint => ({ kind: 'node', node }))
+  const pods = [...cluster.pods.values()]
+    .filter((pod) => !isTerminated(pod))
+    .map((pod): Endpoint => ({ kind: 'pod', pod }))
+  for (const endpoint of [...nodes, ...pods]) {
+    for (const address of addressesOf(cluster, endpoint)) if (!holders.has(address)) holders.set(address, endpoint)
   }
 }

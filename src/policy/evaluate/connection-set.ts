@@ -1,7 +1,7 @@
 /** The connections that two lanes leave together: ranges of ports by protocol, those allowed and those that are unknown. */
 import type { PortRange } from '#base/port-range'
 import type { PolicyProtocol } from '#policy/rules/policy-rule'
-import type { PortPieces, PortTable } from './port-segments'
+import type { PortSegments, PortTable } from './port-segments'
 import type { Decision } from './result'
 
 /** Sorted ranges that neither overlap nor touch, by protocol; protocols without any are left out. */
@@ -31,8 +31,8 @@ export function joinDecisions(a: Decision, b: Decision): Decision {
 }
 
 function* joinPieces(
-  a: PortPieces,
-  b: PortPieces,
+  a: PortSegments,
+  b: PortSegments,
 ): Generator<{ readonly decision: Decision; readonly range: PortRange }> {
   let from = 1
   for (let [i, j] = [0, 0]; from <= 65535; ) {

@@ -1,60 +1,68 @@
 /** The fast path: decisions between classes without reasons, for one port or for all of them. */
 import { invariant } from '#base/invariant'
 import { type ConnectionSet, joinDecisions, joinTables, type PortRanges } from './connection-set'
-import type { ClassConnection, Nearness, PartyClass } from './endpoint'
-import type { PolicyWorld } from './policy-index'
+import type { ClassConnection, EndpointClass, Locality } from './endpoint'
+import type { PolicyIndex } from './policy-index'
 import { decisionAt } from './port-segments'
 import { tableOf } from './port-table'
 import type { Decision } from './result'
 
 export type { ConnectionSet, PortRanges }
 
-export function decide(world: PolicyWorld, connection: ClassConnection): Decision {
-  const { source, target, protocol, port, nearness = 'apart' } = connection
-  const ingress = known(world, 'ingress', connection) ?? ingressTable(world, { source, target, nearness })
+export function decide(policyIndex: PolicyIndex, connection: ClassConnection): Decision {
+  const { source, target, protocol, port, locality = 'apart' } = connection
+  const ingress = known(policyIndex, 'ingress', connection) ?? ingressTable(policyIndex, { source, target, locality })
   const atTarget = decisionAt(ingress.protocols[protocol], port)
   if (atTarget === 'denied') return atTarget
-  const egress = known(world, 'egress', connection) ?? egressTable(world, { source, target, nearness })
+  const egress = known(policyIndex, 'egress', connection) ?? egressTable(policyIndex, { source, target, locality })
   return joinDecisions(atTarget, decisionAt(egress.protocols[protocol], port))
 }
 
 /** Both directions together, over every port of TCP, UDP and SCTP; alike connections share one value. */
 export function portsBetween(
-  world: PolicyWorld,
+  policyIndex: PolicyIndex,
   source: number,
   target: number,
-  nearness: Nearness = 'apart',
+  locality: Locality = 'apart',
 ): ConnectionSet {
-  const ingress = ingressTable(world, { source, target, nearness })
-  const egress = egressTable(world, { source, target, nearness })
+  const ingress = ingressTable(policyIndex, { source, target, locality })
+  const egress = egressTable(policyIndex, { source, target, locality })
   const key = ingress.id * 0x4000000 + egress.id
-  const known = world.memory.sets.get(key)
+  const known = policyIndex.memory.sets.get(key)
   if (known !== undefined) return known
   const set = joinTables(ingress, egress)
-  world.memory.sets.set(key, set)
+  policyIndex.memory.sets.set(key, set)
   return set
 }
 
-type Ends = { readonly source: number; readonly target: number; readonly nearness: Nearness }
+type Ends = { readonly source: number; readonly target: number; readonly locality: Locality }
 
 function known(
-  { memory }: PolicyWorld,
+  { memory }: PolicyIndex,
   direction: 'ingress' | 'egress',
-  { source, target, nearness }: ClassConnection,
+  { source, target, locality }: ClassConnection,
 ): ReturnType<typeof tableOf> | undefined {
-  if (nearness !== undefined && nearness !== 'apart') return undefined
+  if (locality !== undefined && locality !== 'apart') return undefined
   return direction === 'ingress' ? memory.tables.ingress[target]?.[source] : memory.tables.egress[source]?.[target]
 }
 
-function ingressTable(world: PolicyWorld, { source, target, nearness }: Ends): ReturnType<typeof tableOf> {
-  return tableOf(world, 'ingress', { subject: classAt(world, target), peer: classAt(world, source), nearness })
+function ingressTable(policyIndex: PolicyIndex, { source, target, locality }: Ends): ReturnType<typeof tableOf> {
+  return tableOf(policyIndex, 'ingress', {
+    subject: classAt(policyIndex, target),
+    peer: classAt(policyIndex, source),
+    locality,
+  })
 }
 
-function egressTable(world: PolicyWorld, { source, target, nearness }: Ends): ReturnType<typeof tableOf> {
-  return tableOf(world, 'egress', { subject: classAt(world, source), peer: classAt(world, target), nearness })
+function egressTable(policyIndex: PolicyIndex, { source, target, locality }: Ends): ReturnType<typeof tableOf> {
+  return tableOf(policyIndex, 'egress', {
+    subject: classAt(policyIndex, source),
+    peer: classAt(policyIndex, target),
+    locality,
+  })
 }
 
-function classAt({ classes }: PolicyWorld, id: number): PartyClass {
+function classAt({ classes }: PolicyIndex, id: number): EndpointClass {
   const found = classes[id]
   invariant(found !== undefined, `there is no class of parties ${id}`)
   return found

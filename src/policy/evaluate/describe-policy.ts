@@ -14,22 +14,22 @@ import type {
   PolicyRule,
   PortMatch,
 } from '#policy/rules/policy-rule'
-import type { Party } from './endpoint'
+import type { Endpoint } from './endpoint'
 import { hasPorts } from './port-match'
-import type { LanePoint } from './semantics'
+import type { ConnectionPoint } from './semantics'
 
-export function describeParty(party: Party): string {
-  switch (party.kind) {
+export function describeEndpoint(endpoint: Endpoint): string {
+  switch (endpoint.kind) {
     case 'pod':
-      return `${party.pod.hostNetwork ? 'host-networked pod' : 'pod'} ${keyOf(party.pod.meta)}`
+      return `${endpoint.pod.hostNetwork ? 'host-networked pod' : 'pod'} ${keyOf(endpoint.pod.meta)}`
     case 'node':
-      return `node ${party.node.meta.name}`
+      return `node ${endpoint.node.meta.name}`
     case 'address':
-      return `address ${printIp(party.ip)}`
+      return `address ${printIp(endpoint.ip)}`
     case 'entity':
-      return party.name
+      return endpoint.name
     default:
-      return party satisfies never
+      return endpoint satisfies never
   }
 }
 
@@ -45,7 +45,7 @@ export function describeRule({ path, name }: PolicyRule): string {
 }
 
 /** `TCP 80`, `ICMP type 8`. */
-export function describePoint({ protocol, port, isStretch }: LanePoint): string {
+export function describePoint({ protocol, port, isStretch }: ConnectionPoint): string {
   if (isStretch === true) return 'these ports'
   if (protocol === 'ICMP' || protocol === 'ICMPv6') return `${protocol} type ${port}`
   return hasPorts(protocol) ? `${protocol} ${port}` : protocol

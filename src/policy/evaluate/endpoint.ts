@@ -5,7 +5,7 @@ import type { ClusterNode } from '#model/node'
 import type { NamedPort, Pod } from '#model/pod'
 import type { PolicyProtocol } from '#policy/rules/policy-rule'
 
-export type Party =
+export type Endpoint =
   /** `namespaceLabels` stands for a namespace that the cluster does not hold, as of a pod that does not exist yet. */
   | { readonly kind: 'pod'; readonly pod: Pod; readonly namespaceLabels?: Labels }
   | { readonly kind: 'node'; readonly node: ClusterNode }
@@ -14,9 +14,9 @@ export type Party =
   | { readonly kind: 'entity'; readonly name: string }
 
 /** A connection between two parties; of ICMP the port is the type. `family` matters where both have addresses of both. */
-export type PartyConnection = {
-  readonly source: Party
-  readonly target: Party
+export type EndpointConnection = {
+  readonly source: Endpoint
+  readonly target: Endpoint
   readonly protocol: PolicyProtocol
   readonly port?: number
   readonly family?: Family
@@ -27,10 +27,10 @@ export type PartyConnection = {
  * Parties that every policy of a world matches alike; `party` is one of them. A host-networked pod is of the kind `node`,
  * as its packets carry the node's address.
  */
-export type PartyClass = {
+export type EndpointClass = {
   readonly id: number
   readonly kind: 'pod' | 'node' | 'address' | 'entity'
-  readonly party: Party
+  readonly endpoint: Endpoint
   readonly namespace?: string
   /** Of the pod or the node. */
   readonly labels: Labels
@@ -43,7 +43,7 @@ export type PartyClass = {
 }
 
 /** Where two parties stand to each other: what runs on a node reaches the pods of that node whatever policies say. */
-export type Nearness = 'apart' | 'same-node' | 'perhaps-same-node' | 'same-pod'
+export type Locality = 'apart' | 'same-node' | 'perhaps-same-node' | 'same-pod'
 
 /** A connection between two classes, by their ids. */
 export type ClassConnection = {
@@ -52,5 +52,5 @@ export type ClassConnection = {
   readonly protocol: PolicyProtocol
   readonly port: number
   /** Absent for `apart`. */
-  readonly nearness?: Nearness
+  readonly locality?: Locality
 }

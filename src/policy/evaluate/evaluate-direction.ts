@@ -1,18 +1,22 @@
 /** One direction of one connection judged, without what other policies have to say. */
 import type { Direction } from '#policy/rules/policy-rule'
-import type { PolicyWorld } from './policy-index'
+import type { PolicyIndex } from './policy-index'
 import { rulesAt } from './port-match'
-import { type LaneEnds, layLane } from './select-rules'
-import type { Judgement, Lane, LanePoint, RuleAtPort } from './semantics'
+import { type DirectionEndpoints, selectRules } from './select-rules'
+import type { ConnectionPoint, DirectionRules, ExplainedDecision, RuleAtPort } from './semantics'
 
-export type JudgedLane = { readonly lane: Lane; readonly rules: readonly RuleAtPort[]; readonly judgement: Judgement }
+export type EvaluatedDirection = {
+  readonly directionRules: DirectionRules
+  readonly rules: readonly RuleAtPort[]
+  readonly explained: ExplainedDecision
+}
 
-export function judgeDirection(
-  world: PolicyWorld,
+export function evaluateDirection(
+  policyIndex: PolicyIndex,
   direction: Direction,
-  { ends, at }: { readonly ends: LaneEnds; readonly at: LanePoint },
-): JudgedLane {
-  const lane = layLane(world, direction, ends)
-  const rules = rulesAt(lane, at)
-  return { lane, rules, judgement: world.semantics.judge(lane, rules, at) }
+  { ends, at }: { readonly ends: DirectionEndpoints; readonly at: ConnectionPoint },
+): EvaluatedDirection {
+  const directionRules = selectRules(policyIndex, direction, ends)
+  const rules = rulesAt(directionRules, at)
+  return { directionRules, rules, explained: policyIndex.semantics.evaluator(directionRules, rules, at) }
 }

@@ -6,7 +6,7 @@ import type { CompiledPolicy, RuleAction, RuleTier } from '#policy/rules/policy-
 import { textOfPeer } from './peer-text'
 import { hasPorts } from './port-match'
 import type { Decision } from './result'
-import type { Lane, LanePoint, RuleAtPort } from './semantics'
+import type { ConnectionPoint, DirectionRules, RuleAtPort } from './semantics'
 
 /** What a cluster-wide tier may do; `none` when no rule of it matches. */
 export type TierRun = {
@@ -26,7 +26,7 @@ export type NormalRun = {
   readonly isUndefined: boolean
 }
 
-export type TierWalk = {
+export type TierEvaluation = {
   readonly decision: Decision
   /** Traffic that no policy may stop. */
   readonly bypass?: 'same-pod' | 'same-node' | 'perhaps-same-node'
@@ -40,12 +40,16 @@ export type TierWalk = {
   readonly isEitherWay?: true
 }
 
-export function walkTiers(lane: Lane, rules: readonly RuleAtPort[], at: LanePoint): TierWalk {
-  const walk = walkOnce(lane, rules, at)
+export function evaluateTiers(
+  directionRules: DirectionRules,
+  rules: readonly RuleAtPort[],
+  at: ConnectionPoint,
+): TierEvaluation {
+  const walk = walkOnce(directionRules, rules, at)
   if (walk.decision !== 'unknown') return walk
   const meanings = meaningsOf(rules)
   if (meanings === undefined) return walk
-  const decisions = new Set(meanings.map((meaning) => walkOnce(lane, meaning, at).decision))
+  const decisions = new Set(meanings.map((meaning) => walkOnce(directionRules, meaning, at).decision))
   const [only] = decisions
   return decisions.size === 1 && only !== undefined && only !== 'unknown'
     ? { ...walk, decision: only, isEitherWay: true }
@@ -70,33 +74,33 @@ function meaningsOf(rules: readonly RuleAtPort[]): readonly (readonly RuleAtPort
   })
 }
 
-function walkOnce(lane: Lane, rules: readonly RuleAtPort[], at: LanePoint): TierWalk {
-  const { nearness } = lane
-  if (nearness === 'same-pod' || nearness === 'same-node') {
-    return { decision: 'allowed', bypass: nearness, isDefault: false }
+function walkOnce(directionRules: DirectionRules, rules: readonly RuleAtPort[], at: ConnectionPoint): TierEvaluation {
+  const { locality } = directionRules
+  if (locality === 'same-pod' || locality === 'same-node') {
+    return { decision: 'allowed', bypass: locality, isDefault: false }
   }
   const outcomes = new Set<Decision>()
-  const admin = runTier('admin', lane, rules)
+  const admin = runTier('admin', directionRules, rules)
   addOutcomes(outcomes, admin)
   const goesOn = admin === undefined || admin.actions.has('pass') || admin.actions.has('none')
-  const below = goesOn ? walkBelow(lane, rules, at) : { outcomes: [], isDefault: false }
+  const below = goesOn ? walkBelow(directionRules, rules, at) : { outcomes: [], isDefault: false }
   for (const outcome of below.outcomes) outcomes.add(outcome)
   const { outcomes: _, ...told } = below
-  const isNear = nearness === 'perhaps-same-node' && outcomes.has('denied')
+  const isNear = locality === 'perhaps-same-node' && outcomes.has('denied')
   if (isNear) outcomes.add('allowed')
   return {
     decision: decisionOf(outcomes),
-    ...(isNear && { bypass: nearness }),
+    ...(isNear && { bypass: locality }),
     ...(admin !== undefined && { admin }),
     ...told,
   }
 }
 
-type Below = Pick<TierWalk, 'normal' | 'baseline' | 'isDefault'> & { readonly outcomes: readonly Decision[] }
+type Below = Pick<TierEvaluation, 'normal' | 'baseline' | 'isDefault'> & { readonly outcomes: readonly Decision[] }
 
 /** A NetworkPolicy that selects the pod in this direction is final; the baseline is for pods without one. */
-function walkBelow(lane: Lane, rules: readonly RuleAtPort[], at: LanePoint): Below {
-  const policies = lane.policies.filter(({ tier }) => tier === 'normal')
+function walkBelow(directionRules: DirectionRules, rules: readonly RuleAtPort[], at: ConnectionPoint): Below {
+  const policies = directionRules.policies.filter(({ tier }) => tier === 'normal')
   if (policies.length > 0) {
     const normal = {
       policies,
@@ -105,7 +109,7 @@ function walkBelow(lane: Lane, rules: readonly RuleAtPort[], at: LanePoint): Bel
     }
     return { normal, outcomes: normalOutcomes(normal), isDefault: false }
   }
-  const baseline = runTier('baseline', lane, rules)
+  const baseline = runTier('baseline', directionRules, rules)
   const outcomes = new Set<Decision>()
   addOutcomes(outcomes, baseline)
   const isDefault = baseline === undefined || baseline.actions.has('none') || baseline.actions.has('pass')
@@ -130,8 +134,8 @@ function decisionOf(outcomes: ReadonlySet<Decision>): Decision {
 }
 
 /** Undefined when the tier has no policy for the subject. Priorities are met in order, the lowest first. */
-function runTier(tier: RuleTier, lane: Lane, rules: readonly RuleAtPort[]): TierRun | undefined {
-  const policies = lane.policies.filter((policy) => policy.tier === tier)
+function runTier(tier: RuleTier, directionRules: DirectionRules, rules: readonly RuleAtPort[]): TierRun | undefined {
+  const policies = directionRules.policies.filter((policy) => policy.tier === tier)
   if (policies.length === 0) return undefined
   const actions = new Set<RuleAction | 'none'>()
   const deciding: RuleAtPort[] = []

@@ -12,11 +12,11 @@ import { randomOf } from '../../../test/random/random'
 import { nodeIp, nodeName, outsideIps, portPool, randomPolicies } from '../../../test/random/random-policies'
 import { randomTiers } from '../../../test/random/random-tiers'
 import { decide, portsBetween } from './decide'
-import type { Party } from './endpoint'
-import { commonFamily, nearnessOf } from './endpoint-facts'
+import type { Endpoint } from './endpoint'
+import { commonFamily, localityOf } from './endpoint-facts'
 import { evaluate } from './evaluate'
 import { kubernetesSemantics } from './kubernetes-semantics'
-import { classOf, type PolicyWorld, preparePolicies } from './prepare-policies'
+import { classOf, type PolicyIndex, preparePolicies } from './prepare-policies'
 
 const seed = Number(process.env.PORTOLAN_SEED ?? 20261201)
 const otherNode = { name: 'node-b', ip: '192.168.9.9', labels: { zone: 'b', 'kubernetes.io/hostname': 'node-b' } }
@@ -51,40 +51,41 @@ function build(objects: readonly RawRecord[]): Cluster {
   return buildCluster(raw).value
 }
 
-function worldOf(objects: readonly RawRecord[]): PolicyWorld {
+function worldOf(objects: readonly RawRecord[]): PolicyIndex {
   return preparePolicies(build(objects), { semantics: kubernetesSemantics })
 }
 
-type End = { readonly naive: NaiveEnd; readonly party: Party }
+type End = { readonly naive: NaiveEnd; readonly endpoint: Endpoint }
 
-function endsOf({ naive }: Case, { cluster }: PolicyWorld): readonly End[] {
+function endsOf({ naive }: Case, { cluster }: PolicyIndex): readonly End[] {
   const pods = naive.sketch.pods.flatMap((pod): End[] => {
     const found = cluster.pods.get(`${pod.namespace}/${pod.name}`)
-    return found === undefined ? [] : [{ naive: { kind: 'pod', pod }, party: { kind: 'pod', pod: found } }]
+    return found === undefined ? [] : [{ naive: { kind: 'pod', pod }, endpoint: { kind: 'pod', pod: found } }]
   })
   const nodes = [{ name: nodeName, ip: nodeIp, labels: nodeLabels }, otherNode].flatMap((node): End[] => {
     const found = cluster.nodes.get(node.name)
-    return found === undefined ? [] : [{ naive: { kind: 'node', ...node }, party: { kind: 'node', node: found } }]
+    return found === undefined ? [] : [{ naive: { kind: 'node', ...node }, endpoint: { kind: 'node', node: found } }]
   })
   const addresses = outsideIps.flatMap((text): End[] => {
     const ip = parseIp(text)
-    return ip === undefined ? [] : [{ naive: { kind: 'address', ip: text }, party: { kind: 'address', ip } }]
+    return ip === undefined ? [] : [{ naive: { kind: 'address', ip: text }, endpoint: { kind: 'address', ip } }]
   })
   return [...pods, ...nodes, ...addresses]
 }
 
 function* pairsOf(ends: readonly End[]): Generator<readonly [End, End]> {
   for (const source of ends) {
-    for (const target of ends) if (source.party.kind === 'pod' || target.party.kind === 'pod') yield [source, target]
+    for (const target of ends)
+      if (source.endpoint.kind === 'pod' || target.endpoint.kind === 'pod') yield [source, target]
   }
 }
 
 type Point = { readonly protocol: PolicyProtocol; readonly port: number }
 
-function decideParties(world: PolicyWorld, source: Party, target: Party, at: Point): string {
-  const family = commonFamily(world.cluster, source, target)
-  const [from, to] = [source, target].map((party) => classOf(world, party, family).id)
-  return decide(world, { source: from ?? -1, target: to ?? -1, ...at, nearness: nearnessOf(source, target) })
+function decideParties(policyIndex: PolicyIndex, source: Endpoint, target: Endpoint, at: Point): string {
+  const family = commonFamily(policyIndex.cluster, source, target)
+  const [from, to] = [source, target].map((endpoint) => classOf(policyIndex, endpoint, family).id)
+  return decide(policyIndex, { source: from ?? -1, target: to ?? -1, ...at, locality: localityOf(source, target) })
 }
 
 const points: readonly Point[] = [
@@ -98,11 +99,11 @@ test(`classes decide as asking every rule of every connection does (seed ${seed}
   fc.assert(
     fc.property(numbers, (number) => {
       const one = caseOf(number)
-      const world = worldOf(one.objects)
-      for (const [source, target] of pairsOf(endsOf(one, world))) {
+      const policyIndex = worldOf(one.objects)
+      for (const [source, target] of pairsOf(endsOf(one, policyIndex))) {
         for (const at of points) {
           const expected = decideNaively(one.naive, { source: source.naive, target: target.naive, ...at })
-          const found = decideParties(world, source.party, target.party, at)
+          const found = decideParties(policyIndex, source.endpoint, target.endpoint, at)
           seen.add(expected)
           if (found !== expected)
             expect({ number, source, target, at, found }).toEqual({ number, source, target, at, found: expected })
@@ -118,11 +119,11 @@ test(`what is decided fast is what is evaluated with reasons, which are never mi
   fc.assert(
     fc.property(numbers, fc.constantFrom(...points), (number, at) => {
       const one = caseOf(number)
-      const world = worldOf(one.objects)
-      for (const [{ party: source }, { party: target }] of pairsOf(endsOf(one, world))) {
-        const { allowed, ingress, egress } = evaluate(world, { source, target, ...at })
+      const policyIndex = worldOf(one.objects)
+      for (const [{ endpoint: source }, { endpoint: target }] of pairsOf(endsOf(one, policyIndex))) {
+        const { allowed, ingress, egress } = evaluate(policyIndex, { source, target, ...at })
         const told = allowed === null ? 'unknown' : allowed ? 'allowed' : 'denied'
-        expect(told).toBe(decideParties(world, source, target, at))
+        expect(told).toBe(decideParties(policyIndex, source, target, at))
         for (const { because, tiers, decision, changes } of [ingress, egress]) {
           expect(because[0].sentence.length).toBeGreaterThan(10)
           expect(tiers).not.toBe('')
@@ -138,16 +139,16 @@ test(`the order of the input does not matter (seed ${seed})`, () => {
   fc.assert(
     fc.property(numbers, fc.constantFrom(...points), (number, at) => {
       const one = caseOf(number)
-      const world = worldOf(one.objects)
+      const policyIndex = worldOf(one.objects)
       const turned = worldOf([...one.objects].reverse())
       const others = endsOf(one, turned)
-      const ends = endsOf(one, world)
+      const ends = endsOf(one, policyIndex)
       for (const [i, source] of ends.entries()) {
         for (const [j, target] of ends.entries()) {
           const [from, to] = [others[i], others[j]]
           if (from === undefined || to === undefined) throw new Error('a party is lost')
-          expect(evaluate(turned, { source: from.party, target: to.party, ...at }).allowed).toBe(
-            evaluate(world, { source: source.party, target: target.party, ...at }).allowed,
+          expect(evaluate(turned, { source: from.endpoint, target: to.endpoint, ...at }).allowed).toBe(
+            evaluate(policyIndex, { source: source.endpoint, target: target.endpoint, ...at }).allowed,
           )
         }
       }
@@ -179,10 +180,10 @@ test(`a rule more in a NetworkPolicy takes no connection away (seed ${seed})`, (
       for (const [i, source] of ends.entries()) {
         for (const [j, target] of ends.entries()) {
           for (const at of points.slice(0, 6)) {
-            if (decideParties(before, source.party, target.party, at) !== 'allowed') continue
+            if (decideParties(before, source.endpoint, target.endpoint, at) !== 'allowed') continue
             const [from, to] = [others[i], others[j]]
             if (from === undefined || to === undefined) throw new Error('a party is lost')
-            expect(decideParties(after, from.party, to.party, at)).toBe('allowed')
+            expect(decideParties(after, from.endpoint, to.endpoint, at)).toBe('allowed')
           }
         }
       }
@@ -199,17 +200,17 @@ test(`the ports between two classes are those that are decided one by one (seed 
   fc.assert(
     fc.property(numbers, fc.array(port, { minLength: 4, maxLength: 12 }), (number, ports) => {
       const one = caseOf(number)
-      const world = worldOf(one.objects)
-      for (const [{ party: source }, { party: target }] of pairsOf(endsOf(one, world))) {
-        const nearness = nearnessOf(source, target)
-        const [from, to] = [classOf(world, source, 'ipv4').id, classOf(world, target, 'ipv4').id]
-        const { allowed, unknown } = portsBetween(world, from, to, nearness)
+      const policyIndex = worldOf(one.objects)
+      for (const [{ endpoint: source }, { endpoint: target }] of pairsOf(endsOf(one, policyIndex))) {
+        const locality = localityOf(source, target)
+        const [from, to] = [classOf(policyIndex, source, 'ipv4').id, classOf(policyIndex, target, 'ipv4').id]
+        const { allowed, unknown } = portsBetween(policyIndex, from, to, locality)
         for (const protocol of policyProtocols.slice(0, 3)) {
           for (const number of ports) {
             const isIn = (ranges: typeof allowed): boolean =>
               (ranges.get(protocol) ?? []).some((range) => number >= range.from && number <= range.to)
             const told = isIn(allowed) ? 'allowed' : isIn(unknown) ? 'unknown' : 'denied'
-            expect(told).toBe(decide(world, { source: from, target: to, protocol, port: number, nearness }))
+            expect(told).toBe(decide(policyIndex, { source: from, target: to, protocol, port: number, locality }))
           }
         }
       }

@@ -3,40 +3,40 @@ import type { Family } from '#base/ip'
 import type { Direction } from '#policy/rules/policy-rule'
 import { classOf } from './classify'
 import { joinDecisions } from './connection-set'
-import { describeParty } from './describe-policy'
-import type { Party, PartyClass, PartyConnection } from './endpoint'
-import { commonFamily, familiesOf, hasEnded, nearnessOf, shareNoFamily } from './endpoint-facts'
-import { judgeDirection } from './evaluate-direction'
-import { explainOthers } from './explain-unmatched'
-import type { PolicyWorld } from './policy-index'
+import { describeEndpoint } from './describe-policy'
+import type { Endpoint, EndpointClass, EndpointConnection } from './endpoint'
+import { commonFamily, familiesOf, isTerminated, localityOf, shareNoFamily } from './endpoint-facts'
+import { evaluateDirection } from './evaluate-direction'
+import { explainUnmatched } from './explain-unmatched'
+import type { PolicyIndex } from './policy-index'
 import { reportRule } from './report-rule'
-import type { Decision, DirectionAnswer, PolicyAnswer, PolicyReason } from './result'
-import type { LaneEnds } from './select-rules'
-import type { LanePoint } from './semantics'
+import type { Decision, DirectionResult, PolicyReason, PolicyResult } from './result'
+import type { DirectionEndpoints } from './select-rules'
+import type { ConnectionPoint } from './semantics'
 
 /** A protocol without ports, or a port that is not told, counts as port 0, which no rule for ports names; ICMP is asked for echo. */
-export function evaluate(world: PolicyWorld, connection: PartyConnection): PolicyAnswer {
+export function evaluate(policyIndex: PolicyIndex, connection: EndpointConnection): PolicyResult {
   const { source, target, protocol } = connection
-  const ended = [source, target].find((party) => party.kind === 'pod' && hasEnded(party.pod))
+  const ended = [source, target].find((endpoint) => endpoint.kind === 'pod' && isTerminated(endpoint.pod))
   if (ended !== undefined) return answerEnded(ended)
-  const families = [source, target].map((party) => familiesOf(world.cluster, party))
+  const families = [source, target].map((endpoint) => familiesOf(policyIndex.cluster, endpoint))
   const haveBoth = (one: Family): boolean => families.every((own) => own.length === 0 || own.includes(one))
   const isApart =
-    connection.family === undefined ? shareNoFamily(world.cluster, source, target) : !haveBoth(connection.family)
+    connection.family === undefined ? shareNoFamily(policyIndex.cluster, source, target) : !haveBoth(connection.family)
   if (isApart) return answerApart(source, target)
   const icmp = protocol === 'ICMP' ? 'ipv4' : protocol === 'ICMPv6' ? 'ipv6' : undefined
-  const common = icmp !== undefined && haveBoth(icmp) ? icmp : commonFamily(world.cluster, source, target)
+  const common = icmp !== undefined && haveBoth(icmp) ? icmp : commonFamily(policyIndex.cluster, source, target)
   const family = connection.family ?? common
   const echo = protocol === 'ICMP' ? 8 : protocol === 'ICMPv6' ? 128 : 0
   const { icmpCode } = connection
   const at = { protocol, port: connection.port ?? echo, ...(icmpCode !== undefined && { icmpCode }) }
-  const nearness = nearnessOf(source, target)
-  const from: PartyClass = { ...classOf(world, source, family), party: source }
-  const to: PartyClass = { ...classOf(world, target, family), party: target }
-  const ingress = answerDirection(world, 'ingress', { ends: { subject: to, peer: from, nearness }, at })
-  const egress = answerDirection(world, 'egress', { ends: { subject: from, peer: to, nearness }, at })
+  const locality = localityOf(source, target)
+  const from: EndpointClass = { ...classOf(policyIndex, source, family), endpoint: source }
+  const to: EndpointClass = { ...classOf(policyIndex, target, family), endpoint: target }
+  const ingress = answerDirection(policyIndex, 'ingress', { ends: { subject: to, peer: from, locality }, at })
+  const egress = answerDirection(policyIndex, 'egress', { ends: { subject: from, peer: to, locality }, at })
   const both = joinDecisions(ingress.decision, egress.decision)
-  return { allowed: allowedOf(both), ingress, egress, notes: world.semantics.notes(from, to, at) }
+  return { allowed: allowedOf(both), ingress, egress, notes: policyIndex.semantics.notes(from, to, at) }
 }
 
 function allowedOf(decision: Decision): boolean | null {
@@ -44,33 +44,33 @@ function allowedOf(decision: Decision): boolean | null {
 }
 
 function answerDirection(
-  world: PolicyWorld,
+  policyIndex: PolicyIndex,
   direction: Direction,
-  { ends, at }: { readonly ends: LaneEnds; readonly at: LanePoint },
-): DirectionAnswer {
-  const { lane, rules, judgement } = judgeDirection(world, direction, { ends, at })
-  const { deciding, ...judged } = judgement
+  { ends, at }: { readonly ends: DirectionEndpoints; readonly at: ConnectionPoint },
+): DirectionResult {
+  const { directionRules, rules, explained } = evaluateDirection(policyIndex, direction, { ends, at })
+  const { deciding, ...evaluated } = explained
   return {
-    ...judged,
+    ...evaluated,
     rules: rules.map((rule) => reportRule(rule, deciding.has(rule.rule), direction)),
-    others: explainOthers(world, lane, { at, rules }),
+    others: explainUnmatched(policyIndex, directionRules, { at, rules }),
   }
 }
 
-function answerEnded(party: Party): PolicyAnswer {
-  const phase = party.kind === 'pod' ? party.pod.phase : ''
-  const sentence = `${describeParty(party)} has terminated (${phase}) and has no IP address`
+function answerEnded(endpoint: Endpoint): PolicyResult {
+  const phase = endpoint.kind === 'pod' ? endpoint.pod.phase : ''
+  const sentence = `${describeEndpoint(endpoint)} has terminated (${phase}) and has no IP address`
   return answerImpossible({ code: 'policy.pod-ended', sentence }, 'choose a running pod')
 }
 
-function answerApart(source: Party, target: Party): PolicyAnswer {
-  const sentence = `${describeParty(source)} and ${describeParty(target)} have no IP family in common`
+function answerApart(source: Endpoint, target: Endpoint): PolicyResult {
+  const sentence = `${describeEndpoint(source)} and ${describeEndpoint(target)} have no IP family in common`
   return answerImpossible({ code: 'policy.no-common-family', sentence }, 'give both an address of the same family')
 }
 
 /** No packet of it can be, whatever policies say. */
-function answerImpossible(reason: PolicyReason, change: string): PolicyAnswer {
+function answerImpossible(reason: PolicyReason, change: string): PolicyResult {
   const because = [reason] as const
-  const answer: DirectionAnswer = { decision: 'denied', because, rules: [], tiers: '', others: [], changes: [change] }
+  const answer: DirectionResult = { decision: 'denied', because, rules: [], tiers: '', others: [], changes: [change] }
   return { allowed: false, ingress: answer, egress: answer, notes: [] }
 }

@@ -2,81 +2,90 @@
 import { listOf } from '#base/text'
 import type { CompiledPolicy, PeerMatch, PolicyRule, PortMatch } from '#policy/rules/policy-rule'
 import { describePoint, describePorts, describeRule } from './describe-policy'
-import type { PolicyWorld } from './policy-index'
+import type { PolicyIndex } from './policy-index'
 import type { OtherPolicy } from './result'
 import { matchPeer } from './select-rules'
-import type { Lane, LanePoint, RuleAtPort } from './semantics'
+import type { ConnectionPoint, DirectionRules, RuleAtPort } from './semantics'
 
-export function explainOthers(
-  world: PolicyWorld,
-  lane: Lane,
-  { at, rules }: { readonly at: LanePoint; readonly rules: readonly RuleAtPort[] },
+export function explainUnmatched(
+  policyIndex: PolicyIndex,
+  directionRules: DirectionRules,
+  { at, rules }: { readonly at: ConnectionPoint; readonly rules: readonly RuleAtPort[] },
 ): readonly OtherPolicy[] {
   const speaking = new Set(rules.map(({ policy }) => policy))
   const spoken = new Set<string>()
-  const others = world.policies
-    .filter(({ direction }) => direction === lane.direction)
+  const others = policyIndex.policies
+    .filter(({ direction }) => direction === directionRules.direction)
     .flatMap((policy): OtherPolicy[] => {
       spoken.add(nameOf(policy))
       if (speaking.has(policy)) return []
       const { object, origin } = policy.source
-      return [{ object, origin, ...explainPolicy(world, policy, { lane, at }) }]
+      return [{ object, origin, ...explainPolicy(policyIndex, policy, { directionRules, at }) }]
     })
-  return [...others, ...silentOnes(world, spoken, lane)]
+  return [...others, ...silentOnes(policyIndex, spoken, directionRules)]
 }
 
-type Context = { readonly lane: Lane; readonly at: LanePoint }
+type Context = { readonly directionRules: DirectionRules; readonly at: ConnectionPoint }
 
 function explainPolicy(
-  world: PolicyWorld,
+  policyIndex: PolicyIndex,
   policy: CompiledPolicy,
-  { lane, at }: Context,
+  { directionRules, at }: Context,
 ): Pick<OtherPolicy, 'why' | 'path'> {
-  if (!lane.policies.includes(policy)) {
-    return { path: policy.subject.path, why: world.semantics.explainSubject(policy, lane.subject) }
+  if (!directionRules.policies.includes(policy)) {
+    return { path: policy.subject.path, why: policyIndex.semantics.explainSubject(policy, directionRules.subject) }
   }
-  const isolates = policy.isolates ? `it isolates for ${lane.direction}, but ` : ''
-  if (policy.rules.length === 0) return { path: policy.source.path, why: `${isolates}it has no ${lane.direction} rule` }
-  const whys = policy.rules.map((rule) => `${describeRule(rule)}: ${explainRule(world, rule, { lane, at })}`)
+  const isolates = policy.isolates ? `it isolates for ${directionRules.direction}, but ` : ''
+  if (policy.rules.length === 0)
+    return { path: policy.source.path, why: `${isolates}it has no ${directionRules.direction} rule` }
+  const whys = policy.rules.map(
+    (rule) => `${describeRule(rule)}: ${explainRule(policyIndex, rule, { directionRules, at })}`,
+  )
   return { path: policy.rules[0]?.path ?? policy.source.path, why: `${isolates}no rule matches: ${whys.join('; ')}` }
 }
 
-function explainRule(world: PolicyWorld, { peers, ports }: PolicyRule, { lane, at }: Context): string {
-  if (peers !== 'any' && peers.every((peer) => matchPeer(world, peer, lane.peer) === 'no')) {
-    return explainPeers(world, peers, lane)
+function explainRule(policyIndex: PolicyIndex, { peers, ports }: PolicyRule, { directionRules, at }: Context): string {
+  if (peers !== 'any' && peers.every((peer) => matchPeer(policyIndex, peer, directionRules.peer) === 'no')) {
+    return explainPeers(policyIndex, peers, directionRules)
   }
-  return explainPorts(world, ports === 'any' ? [] : ports, { lane, at })
+  return explainPorts(policyIndex, ports === 'any' ? [] : ports, { directionRules, at })
 }
 
 /** Every one of them misses; the nearest miss is told. */
-function explainPorts(world: PolicyWorld, ports: readonly PortMatch[], { lane, at }: Context): string {
-  const named = lane.portNames
+function explainPorts(policyIndex: PolicyIndex, ports: readonly PortMatch[], { directionRules, at }: Context): string {
+  const named = directionRules.portNames
   const wanted = `it is for ${describePorts(ports)}`
   const lost = ports.find((port) => port.kind === 'named' && !named.some(({ name }) => name === port.name))
   if (lost?.kind === 'named') {
-    const why = world.semantics.explainName?.(lost.name, lane.direction) ?? 'the destination has no port of that name'
+    const why =
+      policyIndex.semantics.explainName?.(lost.name, directionRules.direction) ??
+      'the destination has no port of that name'
     return `${wanted}, and ${why}`
   }
   const isOther = ports.every(({ protocol }) => protocol !== undefined && protocol !== at.protocol)
   if (isOther) return `${wanted}, and this is ${at.protocol}`
   const numbers = named.filter(({ name }) => ports.some((port) => port.kind === 'named' && port.name === name))
-  const isOwn = lane.direction === 'ingress' || world.semantics.portNames === undefined
+  const isOwn = directionRules.direction === 'ingress' || policyIndex.semantics.portNames === undefined
   const whose = isOwn ? ' of the destination' : ''
   const meant =
     numbers.length === 0 ? '' : ` (${listOf(numbers.map(({ protocol, port }) => `${protocol} ${port}`))}${whose})`
   return `${wanted}${meant}, and this is ${describePoint(at)}`
 }
 
-function explainPeers(world: PolicyWorld, peers: readonly PeerMatch[], { peer }: Lane): string {
+function explainPeers(policyIndex: PolicyIndex, peers: readonly PeerMatch[], { peer }: DirectionRules): string {
   if (peers.length === 0) return 'it has no peer that could match'
-  const whys = peers.map((one) => world.semantics.explainPeer(one, peer))
+  const whys = peers.map((one) => policyIndex.semantics.explainPeer(one, peer))
   return [...new Set(whys)].join(', and ')
 }
 
 /** Policies that hold for the subject and leave this direction alone. */
-function silentOnes(world: PolicyWorld, spoken: ReadonlySet<string>, lane: Lane): readonly OtherPolicy[] {
-  return world.policies
-    .filter((policy) => !spoken.has(nameOf(policy)) && policy.direction !== lane.direction)
+function silentOnes(
+  policyIndex: PolicyIndex,
+  spoken: ReadonlySet<string>,
+  directionRules: DirectionRules,
+): readonly OtherPolicy[] {
+  return policyIndex.policies
+    .filter((policy) => !spoken.has(nameOf(policy)) && policy.direction !== directionRules.direction)
     .map(({ source }) => {
       const { object, origin, path } = source
       const hasTypes = object.kind === 'NetworkPolicy'
@@ -84,7 +93,9 @@ function silentOnes(world: PolicyWorld, spoken: ReadonlySet<string>, lane: Lane)
         object,
         origin,
         path: hasTypes ? 'spec.policyTypes' : path,
-        why: hasTypes ? `its policyTypes do not include ${lane.direction}` : `it has no ${lane.direction} rules`,
+        why: hasTypes
+          ? `its policyTypes do not include ${directionRules.direction}`
+          : `it has no ${directionRules.direction} rules`,
       }
     })
 }

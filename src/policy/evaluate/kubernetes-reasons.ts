@@ -1,31 +1,39 @@
 /** The reasons of a decision as Kubernetes makes it: which tier, which rule, what is undefined, and what would change it. */
 import { listOf } from '#base/text'
 import type { CompiledPolicy, PolicyRule } from '#policy/rules/policy-rule'
-import { describeParty, describePeer, describePoint, describePolicy, describeRule } from './describe-policy'
-import { type NormalRun, type TierRun, type TierWalk, walkTiers } from './evaluate-tiers'
-import { nameTiers } from './print-tiers'
+import { describeEndpoint, describePeer, describePoint, describePolicy, describeRule } from './describe-policy'
+import { evaluateTiers, type NormalRun, type TierEvaluation, type TierRun } from './evaluate-tiers'
+import { printTiers } from './print-tiers'
 import type { PolicyReason } from './result'
-import type { Judgement, Lane, LanePoint, RuleAtPort } from './semantics'
-import { adviseChanges } from './suggest-changes'
+import type { ConnectionPoint, DirectionRules, ExplainedDecision, RuleAtPort } from './semantics'
+import { suggestChanges } from './suggest-changes'
 
-export function judgeKubernetes(lane: Lane, rules: readonly RuleAtPort[], at: LanePoint): Judgement {
-  const walk = walkTiers(lane, rules, at)
-  const because = reasonsOf(walk, lane, at)
+export function explainKubernetesDecision(
+  directionRules: DirectionRules,
+  rules: readonly RuleAtPort[],
+  at: ConnectionPoint,
+): ExplainedDecision {
+  const walk = evaluateTiers(directionRules, rules, at)
+  const because = reasonsOf(walk, directionRules, at)
   return {
     decision: walk.decision,
     because,
     deciding: new Set(
       [walk.admin, walk.normal, walk.baseline].flatMap((run) => run?.rules.map(({ rule }) => rule) ?? []),
     ),
-    tiers: nameTiers(walk),
-    changes: adviseChanges(walk, lane, at),
+    tiers: printTiers(walk),
+    changes: suggestChanges(walk, directionRules, at),
   }
 }
 
-type Context = { readonly lane: Lane; readonly at: LanePoint; readonly walk: TierWalk }
+type Context = { readonly directionRules: DirectionRules; readonly at: ConnectionPoint; readonly walk: TierEvaluation }
 
-function reasonsOf(walk: TierWalk, lane: Lane, at: LanePoint): Judgement['because'] {
-  const context = { lane, at, walk }
+function reasonsOf(
+  walk: TierEvaluation,
+  directionRules: DirectionRules,
+  at: ConnectionPoint,
+): ExplainedDecision['because'] {
+  const context = { directionRules, at, walk }
   const reasons = [
     ...reasonsOfBypass(context),
     ...(walk.admin === undefined ? [] : reasonsOfTier(walk.admin, context)),
@@ -40,8 +48,11 @@ function reasonsOf(walk: TierWalk, lane: Lane, at: LanePoint): Judgement['becaus
   return [first, ...rest]
 }
 
-function reasonsOfBypass({ lane, walk }: Context): readonly PolicyReason[] {
-  const [one, other] = [describeParty(lane.subject.party), describeParty(lane.peer.party)]
+function reasonsOfBypass({ directionRules, walk }: Context): readonly PolicyReason[] {
+  const [one, other] = [
+    describeEndpoint(directionRules.subject.endpoint),
+    describeEndpoint(directionRules.peer.endpoint),
+  ]
   switch (walk.bypass) {
     case undefined:
       return []
@@ -74,9 +85,9 @@ function reasonsOfBypass({ lane, walk }: Context): readonly PolicyReason[] {
 const verbs = { allow: 'allows', deny: 'denies', pass: 'passes' } as const
 const codes = { allow: 'policy.rule-allows', deny: 'policy.rule-denies', pass: 'policy.rule-passes' } as const
 
-function reasonsOfTier(run: TierRun, { lane, at }: Context): readonly PolicyReason[] {
+function reasonsOfTier(run: TierRun, { directionRules, at }: Context): readonly PolicyReason[] {
   const reasons = run.rules.map((found) =>
-    reasonOfRule(found, `${verbs[found.rule.action]} ${describePoint(at)}`, lane),
+    reasonOfRule(found, `${verbs[found.rule.action]} ${describePoint(at)}`, directionRules),
   )
   if (!run.isTied) return reasons
   const policies = listOf([...new Set(run.rules.map(({ policy }) => describePolicy(policy)))])
@@ -85,14 +96,17 @@ function reasonsOfTier(run: TierRun, { lane, at }: Context): readonly PolicyReas
   return [...reasons, { code: 'policy.undefined-order', sentence }]
 }
 
-function reasonsOfNormal({ policies, rules, isUndefined }: NormalRun, { lane, at }: Context): readonly PolicyReason[] {
-  const isolation = reasonOfIsolation(policies, lane)
+function reasonsOfNormal(
+  { policies, rules, isUndefined }: NormalRun,
+  { directionRules, at }: Context,
+): readonly PolicyReason[] {
+  const isolation = reasonOfIsolation(policies, directionRules)
   if (isUndefined) {
     const sentence = `upstream does not define what NetworkPolicies do to ${at.protocol}: they are for TCP, UDP and SCTP`
     return [{ code: 'policy.undefined-protocol', sentence }, isolation]
   }
-  if (rules.length > 0) return rules.map((found) => reasonOfRule(found, `allows ${describePoint(at)}`, lane))
-  const sentence = `${isolation.sentence}, and no rule allows ${describePoint(at)} ${sideOf(lane)}`
+  if (rules.length > 0) return rules.map((found) => reasonOfRule(found, `allows ${describePoint(at)}`, directionRules))
+  const sentence = `${isolation.sentence}, and no rule allows ${describePoint(at)} ${sideOf(directionRules)}`
   return [
     {
       ...isolation,
@@ -102,48 +116,52 @@ function reasonsOfNormal({ policies, rules, isUndefined }: NormalRun, { lane, at
   ]
 }
 
-function reasonOfIsolation(policies: readonly CompiledPolicy[], { direction, subject }: Lane): PolicyReason {
+function reasonOfIsolation(policies: readonly CompiledPolicy[], { direction, subject }: DirectionRules): PolicyReason {
   const names = listOf(policies.map(describePolicy), 5)
   const verb = policies.length === 1 ? 'isolates' : 'isolate'
-  const sentence = `${names} ${verb} ${describeParty(subject.party)} for ${direction}`
+  const sentence = `${names} ${verb} ${describeEndpoint(subject.endpoint)} for ${direction}`
   const [first] = policies
   return { code: 'policy.isolates', sentence, ...(first !== undefined && placeOf(first)) }
 }
 
-export function sideOf({ direction, peer }: Lane): string {
-  return `${direction === 'ingress' ? 'from' : 'to'} ${describeParty(peer.party)}`
+export function sideOf({ direction, peer }: DirectionRules): string {
+  return `${direction === 'ingress' ? 'from' : 'to'} ${describeEndpoint(peer.endpoint)}`
 }
 
-function reasonOfRule({ policy, rule, peers, isCertain }: RuleAtPort, did: string, lane: Lane): PolicyReason {
+function reasonOfRule(
+  { policy, rule, peers, isCertain }: RuleAtPort,
+  did: string,
+  directionRules: DirectionRules,
+): PolicyReason {
   const { kind } = policy.source.object
   const priority =
     policy.tier === 'normal' || kind === 'BaselineAdminNetworkPolicy' ? '' : ` (priority ${policy.priority})`
   const whom = peers.length === 0 ? (rule.peers === 'any' ? 'anybody' : 'nobody') : peers.map(describePeer).join(' or ')
-  const side = lane.direction === 'ingress' ? 'from' : 'to'
+  const side = directionRules.direction === 'ingress' ? 'from' : 'to'
   const may = isCertain ? '' : ', if the peer matches, which the input does not show'
   return {
     code: isCertain ? codes[rule.action] : 'policy.undecidable-peer',
-    sentence: `${describePolicy(policy)}${priority} ${describeRule(rule)} ${did} ${side} ${whom}${may}${translationNote(peers, lane)}`,
+    sentence: `${describePolicy(policy)}${priority} ${describeRule(rule)} ${did} ${side} ${whom}${may}${translationNote(peers, directionRules)}`,
     ...placeOf(policy, rule),
   }
 }
 
 /** Upstream leaves open whether an ipBlock sees addresses before or after translation. */
-function translationNote(peers: RuleAtPort['peers'], { peer }: Lane): string {
+function translationNote(peers: RuleAtPort['peers'], { peer }: DirectionRules): string {
   const isByAddress = peers.every(({ kind }) => kind === 'addresses') && peers.length > 0
   if (!isByAddress || peer.kind === 'address') return ''
-  const own = peer.party.kind === 'pod' ? peer.party.pod.meta.assumed : []
+  const own = peer.endpoint.kind === 'pod' ? peer.endpoint.pod.meta.assumed : []
   const isAssumed = own.includes('*') || own.includes('status.podIPs')
   const assumed = isAssumed ? '; the address is assumed' : ''
   return ` (by its address: upstream does not define whether a range matches addresses inside the cluster before or after translation; here it matches them as they are${assumed})`
 }
 
-function reasonOfDefault({ lane, walk }: Context): PolicyReason {
-  const { subject, direction } = lane
-  const who = describeParty(subject.party)
+function reasonOfDefault({ directionRules, walk }: Context): PolicyReason {
+  const { subject, direction } = directionRules
+  const who = describeEndpoint(subject.endpoint)
   if (subject.kind !== 'pod') {
     const sentence =
-      subject.party.kind === 'pod'
+      subject.endpoint.kind === 'pod'
         ? `${who} is treated as its node: NetworkPolicy behavior is undefined for host-network pods, and cluster-wide policies exclude them`
         : `policies apply only to pods, so nothing restricts the ${direction} of ${who}`
     return { code: 'policy.no-subject', sentence }

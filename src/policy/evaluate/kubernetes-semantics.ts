@@ -2,25 +2,25 @@
 import type { Prefix } from '#base/prefix'
 import { compileKubernetesPolicies } from '#policy/rules/compile-kubernetes-policies'
 import type { CompiledPolicy } from '#policy/rules/policy-rule'
-import { noteConnection } from './connection-notes'
-import { walkTiers } from './evaluate-tiers'
-import { judgeKubernetes } from './kubernetes-reasons'
+import { connectionNotes } from './connection-notes'
+import { evaluateTiers } from './evaluate-tiers'
+import { explainKubernetesDecision } from './kubernetes-reasons'
 import { explainPeer, explainSubject, matchPeer, matchSubject } from './match-kubernetes'
 import type { Semantics } from './semantics'
 
 export const kubernetesSemantics: Semantics = {
   name: 'k8s',
   compile: compileKubernetesPolicies,
-  distinguish: (party) => (party.kind === 'entity' ? party.name : ''),
+  distinguish: (endpoint) => (endpoint.kind === 'entity' ? endpoint.name : ''),
   seesAddressOf: (kind) => kind !== 'entity',
   matchSubject,
   matchPeer,
   rangesOf,
-  decide: (lane, rules, at) => walkTiers(lane, rules, at).decision,
-  judge: judgeKubernetes,
+  decide: (directionRules, rules, at) => evaluateTiers(directionRules, rules, at).decision,
+  evaluator: explainKubernetesDecision,
   explainSubject,
   explainPeer,
-  notes: noteConnection,
+  notes: connectionNotes,
 }
 
 /** Exceptions cut as well as the ranges they are made in. */

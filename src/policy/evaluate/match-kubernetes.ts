@@ -11,20 +11,20 @@ import type {
   PeerMatch,
   SubjectMatch,
 } from '#policy/rules/policy-rule'
-import { describeParty, explainMismatch, selectsAll } from './describe-policy'
-import type { PartyClass } from './endpoint'
+import { describeEndpoint, explainMismatch, selectsAll } from './describe-policy'
+import type { EndpointClass } from './endpoint'
 
 /** Policies hold for pods alone. Host-networked pods are of the kind node: undefined of NetworkPolicy, excluded of the tiers. */
-export function matchSubject(subject: SubjectMatch, of: PartyClass): boolean {
+export function matchSubject(subject: SubjectMatch, of: EndpointClass): boolean {
   if (subject.kind !== 'pods' || of.kind !== 'pod') return false
   return isInNamespaces(subject.namespaces, of) && matchesSelector(subject.pods, of.labels)
 }
 
-function isInNamespaces(namespaces: NamespaceMatch, { namespace, namespaceLabels }: PartyClass): boolean {
+function isInNamespaces(namespaces: NamespaceMatch, { namespace, namespaceLabels }: EndpointClass): boolean {
   return 'name' in namespaces ? namespaces.name === namespace : matchesSelector(namespaces.selector, namespaceLabels)
 }
 
-export function matchPeer(peer: PeerMatch, of: PartyClass): Match {
+export function matchPeer(peer: PeerMatch, of: EndpointClass): Match {
   switch (peer.kind) {
     case 'pods':
       return matchSubject(peer, of) ? 'yes' : of.kind === 'entity' ? 'maybe' : 'no'
@@ -46,7 +46,7 @@ export function matchPeer(peer: PeerMatch, of: PartyClass): Match {
   }
 }
 
-function matchNodes({ selector }: NodesMatch, { kind, labels, isNodeKnown }: PartyClass): Match {
+function matchNodes({ selector }: NodesMatch, { kind, labels, isNodeKnown }: EndpointClass): Match {
   if (kind === 'entity') return 'maybe'
   if (kind !== 'node') return 'no'
   if (!isNodeKnown && !selectsAll(selector)) return 'maybe'
@@ -54,29 +54,32 @@ function matchNodes({ selector }: NodesMatch, { kind, labels, isNodeKnown }: Par
 }
 
 /** A pod without an address yet will get one: only a range that holds them all surely has it. */
-function matchAddress({ cidr, except }: AddressesMatch, { ip }: PartyClass): Match {
+function matchAddress({ cidr, except }: AddressesMatch, { ip }: EndpointClass): Match {
   if (ip === undefined) return cidr.length === 0 && except.length === 0 ? 'yes' : 'maybe'
   return containsIp(cidr, ip) && !except.some((range) => containsIp(range, ip)) ? 'yes' : 'no'
 }
 
 /** Names lead outside unless they lie in the zone of the cluster; what they resolve to the input does not tell. */
-function matchNames(names: readonly string[], { kind }: PartyClass): Match {
+function matchNames(names: readonly string[], { kind }: EndpointClass): Match {
   if (kind === 'address' || kind === 'entity') return 'maybe'
   return names.some((name) => /(^|\.)cluster\.local\.?$/i.test(name)) ? 'maybe' : 'no'
 }
 
-export function explainSubject({ subject, source }: CompiledPolicy, of: PartyClass): string {
+export function explainSubject({ subject, source }: CompiledPolicy, of: EndpointClass): string {
   if (subject.kind !== 'pods') return 'it applies to nodes'
   if (of.kind !== 'pod')
-    return of.party.kind === 'pod' ? explainHost({ subject, source }, of) : 'it applies only to pods'
+    return of.endpoint.kind === 'pod' ? explainHost({ subject, source }, of) : 'it applies only to pods'
   return explainPods(subject.namespaces, of) ?? `pod label ${explainMismatch(subject.pods, of.labels) ?? 'nothing'}`
 }
 
 /** A host-networked pod is described as its node: its own names and labels are looked at here alone. */
-function explainHost({ subject, source }: Pick<CompiledPolicy, 'subject' | 'source'>, { party }: PartyClass): string {
+function explainHost(
+  { subject, source }: Pick<CompiledPolicy, 'subject' | 'source'>,
+  { endpoint }: EndpointClass,
+): string {
   if (source.object.kind !== 'NetworkPolicy') return 'it excludes host-network pods'
-  if (subject.kind === 'pods' && party.kind === 'pod') {
-    const { namespace, labels } = party.pod.meta
+  if (subject.kind === 'pods' && endpoint.kind === 'pod') {
+    const { namespace, labels } = endpoint.pod.meta
     if ('name' in subject.namespaces && subject.namespaces.name !== namespace) {
       return `it is for namespace ${subject.namespaces.name}, not ${namespace}`
     }
@@ -87,7 +90,7 @@ function explainHost({ subject, source }: Pick<CompiledPolicy, 'subject' | 'sour
 }
 
 /** What is wrong with the namespace, if it is that. */
-function explainPods(namespaces: NamespaceMatch, of: PartyClass): string | undefined {
+function explainPods(namespaces: NamespaceMatch, of: EndpointClass): string | undefined {
   if ('name' in namespaces) {
     return namespaces.name === of.namespace ? undefined : `it is for namespace ${namespaces.name}, not ${of.namespace}`
   }
@@ -95,12 +98,12 @@ function explainPods(namespaces: NamespaceMatch, of: PartyClass): string | undef
   return mismatch === undefined ? undefined : `namespace ${of.namespace}: label ${mismatch}`
 }
 
-export function explainPeer(peer: PeerMatch, of: PartyClass): string {
+export function explainPeer(peer: PeerMatch, of: EndpointClass): string {
   switch (peer.kind) {
     case 'pods':
       return explainNoPod(peer.namespaces, peer, of)
     case 'nodes':
-      if (of.kind !== 'node') return `it matches nodes, not ${describeParty(of.party)}`
+      if (of.kind !== 'node') return `it matches nodes, not ${describeEndpoint(of.endpoint)}`
       return `node selector: ${explainMismatch(peer.selector, of.labels) ?? 'the labels are unknown'}`
     case 'addresses':
       return explainNoAddress(peer, of)
@@ -122,18 +125,18 @@ export function explainPeer(peer: PeerMatch, of: PartyClass): string {
 function explainNoPod(
   namespaces: NamespaceMatch,
   { pods }: { readonly pods: Parameters<typeof explainMismatch>[0] },
-  of: PartyClass,
+  of: EndpointClass,
 ): string {
   if (of.kind === 'node')
-    return `it is for pods, and ${describeParty(of.party)} ${of.party.kind === 'pod' ? 'counts as its node' : 'is not a pod'}`
-  if (of.kind !== 'pod') return `it matches pods, not ${describeParty(of.party)}`
+    return `it is for pods, and ${describeEndpoint(of.endpoint)} ${of.endpoint.kind === 'pod' ? 'counts as its node' : 'is not a pod'}`
+  if (of.kind !== 'pod') return `it matches pods, not ${describeEndpoint(of.endpoint)}`
   const place = 'name' in namespaces && namespaces.name !== of.namespace
   if (place) return `it is for pods of namespace ${namespaces.name}, not ${of.namespace}`
   return explainPods(namespaces, of) ?? `pod label ${explainMismatch(pods, of.labels) ?? 'nothing'}`
 }
 
-function explainNoAddress({ cidr, except }: AddressesMatch, { ip, party }: PartyClass): string {
-  if (ip === undefined) return `${describeParty(party)} has no address yet that could be in ${printPrefix(cidr)}`
+function explainNoAddress({ cidr, except }: AddressesMatch, { ip, endpoint }: EndpointClass): string {
+  if (ip === undefined) return `${describeEndpoint(endpoint)} has no address yet that could be in ${printPrefix(cidr)}`
   if (!containsIp(cidr, ip)) return `${printIp(ip)} is not in ${printPrefix(cidr)}`
   const hole = except.find((range) => containsIp(range, ip))
   return `${printIp(ip)} is in the exception ${hole === undefined ? '' : printPrefix(hole)}`

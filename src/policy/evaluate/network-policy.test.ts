@@ -5,7 +5,7 @@ import { namespace, networkPolicy, node, pod, type Raw } from '../../../test/pol
 import { evaluate } from './evaluate'
 
 const web = { app: 'web' }
-const world: readonly Raw[] = [
+const policyIndex: readonly Raw[] = [
   node('n1', '192.168.1.1'),
   node('n2', '192.168.1.2'),
   namespace('x', { team: 'red' }),
@@ -23,7 +23,7 @@ const world: readonly Raw[] = [
 ]
 
 function ask(...policies: readonly Raw[]) {
-  return askPolicies([...world, ...policies])
+  return askPolicies([...policyIndex, ...policies])
 }
 
 const forWeb = (spec: Raw): Raw => networkPolicy('x/p', { podSelector: { matchLabels: web }, ...spec })
@@ -241,8 +241,8 @@ describe('9: ipBlock', () => {
 
   test('a pod without address yet is in a range that holds all, and perhaps in another', () => {
     const pending = pod('y/new', {}, { ip: null, phase: 'Pending' })
-    expect(askPolicies([...world, pending, from('0.0.0.0/0')]).may('y/new', 'x/web', 'TCP 80')).toBe('yes')
-    expect(askPolicies([...world, pending, from('10.0.0.0/8')]).may('y/new', 'x/web', 'TCP 80')).toBe('unknown')
+    expect(askPolicies([...policyIndex, pending, from('0.0.0.0/0')]).may('y/new', 'x/web', 'TCP 80')).toBe('yes')
+    expect(askPolicies([...policyIndex, pending, from('10.0.0.0/8')]).may('y/new', 'x/web', 'TCP 80')).toBe('unknown')
   })
 
   test('of two families each connection has its own', () => {
@@ -251,12 +251,17 @@ describe('9: ipBlock', () => {
       return { ...plain, status: { phase: 'Running', podIPs: [{ ip: v4 }, { ip: v6 }] } }
     }
     const asked = askPolicies([
-      ...world,
+      ...policyIndex,
       dual('y/dual', '10.244.5.1', 'fd00::1'),
       dual('x/dual', '10.244.5.2', 'fd00::2'),
       from('fd00::/64'),
     ])
-    const ends = { source: asked.party('y/dual'), target: asked.party('x/dual'), protocol: 'TCP', port: 80 } as const
+    const ends = {
+      source: asked.endpoint('y/dual'),
+      target: asked.endpoint('x/dual'),
+      protocol: 'TCP',
+      port: 80,
+    } as const
     expect(asked.may('y/dual', 'x/dual', 'TCP 80')).toBe('no')
     expect(evaluate(asked.world, { ...ends, family: 'ipv4' }).allowed).toBe(false)
     expect(evaluate(asked.world, { ...ends, family: 'ipv6' }).allowed).toBe(true)
@@ -279,7 +284,7 @@ describe('10–18: what policies never do, and what surrounds them', () => {
 
   test('10: of a pod without a node it is unknown', () => {
     const asked = askPolicies([
-      ...world,
+      ...policyIndex,
       pod('x/loose', {}, { nodeName: undefined, ip: null, phase: 'Pending' }),
       closed,
     ])
@@ -312,14 +317,14 @@ describe('10–18: what policies never do, and what surrounds them', () => {
 
   test('13: a host-networked pod counts as its node, and the answer says that this is undefined', () => {
     const host = pod('x/host', web, { hostNetwork: true, nodeName: 'n2', ip: '192.168.1.2' })
-    const asked = askPolicies([...world, host, closed])
+    const asked = askPolicies([...policyIndex, host, closed])
     expect(asked.may('y/client', 'x/host', 'TCP 80')).toBe('yes')
     expect(asked.may('x/host', 'x/web', 'TCP 80')).toBe('no')
     const { ingress, notes } = asked.answer('y/client', 'x/host', 'TCP 80')
     expect(sentencesOf(ingress)).toContain('undefined for host-network pods')
     expect(notes.join()).toContain('host-networked pod x/host')
     expect(ingress.others[0]?.why).toContain('upstream does not define')
-    const elsewhere = askPolicies([...world, host, networkPolicy('y/deny', { podSelector: {} })])
+    const elsewhere = askPolicies([...policyIndex, host, networkPolicy('y/deny', { podSelector: {} })])
     expect(elsewhere.answer('y/client', 'x/host', 'TCP 80').ingress.others[0]?.why).toBe('it is for namespace y, not x')
   })
 
@@ -327,12 +332,12 @@ describe('10–18: what policies never do, and what surrounds them', () => {
     const host = pod('x/host', { app: 'client' }, { hostNetwork: true, nodeName: 'n2', ip: '192.168.1.2' })
     const byLabel = forWeb({ ingress: [{ from: [{ podSelector: {} }] }] })
     const byRange = forWeb({ ingress: [{ from: [{ ipBlock: { cidr: '192.168.1.0/24' } }] }] })
-    expect(askPolicies([...world, host, byLabel]).may('x/host', 'x/web', 'TCP 80')).toBe('no')
-    expect(askPolicies([...world, host, byRange]).may('x/host', 'x/web', 'TCP 80')).toBe('yes')
+    expect(askPolicies([...policyIndex, host, byLabel]).may('x/host', 'x/web', 'TCP 80')).toBe('no')
+    expect(askPolicies([...policyIndex, host, byRange]).may('x/host', 'x/web', 'TCP 80')).toBe('yes')
   })
 
   test('15: a pod that has ended holds no address', () => {
-    const asked = askPolicies([...world, pod('x/done', {}, { phase: 'Succeeded' })])
+    const asked = askPolicies([...policyIndex, pod('x/done', {}, { phase: 'Succeeded' })])
     expect(asked.answer('y/client', 'x/done', 'TCP 80').allowed).toBe(false)
     expect(sentencesOf(asked.answer('x/done', 'x/web', 'TCP 80').egress)).toContain('has no IP address')
   })

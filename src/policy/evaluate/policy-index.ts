@@ -4,7 +4,7 @@ import type { Cluster } from '#model/cluster'
 import type { CompiledPolicy, Direction, PeerMatch, PolicyRule } from '#policy/rules/policy-rule'
 import type { AddressAtoms } from './address-atoms'
 import type { ConnectionSet } from './connection-set'
-import type { Party, PartyClass } from './endpoint'
+import type { Endpoint, EndpointClass } from './endpoint'
 import type { PortTable } from './port-segments'
 import type { Semantics } from './semantics'
 
@@ -27,13 +27,13 @@ export type SubjectPolicies = {
 }
 
 /** What is worked out once and kept; answers never depend on what is kept already. */
-export type WorldMemory = {
+export type PolicyCache = {
   readonly classIds: Map<string, number>
   /** Of pods and nodes, by family. */
-  readonly partyIds: Readonly<Record<Family | 'any', WeakMap<object, number>>>
+  readonly endpointIds: Readonly<Record<Family | 'any', WeakMap<object, number>>>
   readonly addressIds: Map<string, number>
   /** Who holds an address; built when it is first asked for. */
-  readonly holders: Map<string, Party>
+  readonly holders: Map<string, Endpoint>
   /** By class. */
   readonly subjects: Readonly<Record<Direction, (SubjectPolicies | undefined)[]>>
   /** Numbers of sets of policies, by the places of these among all. */
@@ -51,16 +51,16 @@ export type WorldMemory = {
   readonly sets: Map<number, ConnectionSet>
 }
 
-export type PolicyWorld = {
+export type PolicyIndex = {
   readonly cluster: Cluster
   readonly semantics: Semantics
   readonly policies: readonly CompiledPolicy[]
   /** By id; grows as parties are met. */
-  readonly classes: PartyClass[]
+  readonly classes: EndpointClass[]
   readonly atoms: Readonly<Record<Family, AddressAtoms>>
   /** Numbers of peers: those that match alike share one. */
   readonly peerIds: ReadonlyMap<PeerMatch, number>
   readonly peerCount: number
   readonly ruleIds: ReadonlyMap<PolicyRule, number>
-  readonly memory: WorldMemory
+  readonly memory: PolicyCache
 }

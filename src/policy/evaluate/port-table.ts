@@ -2,22 +2,22 @@
 
 import { type Direction, type PolicyProtocol, policyProtocols } from '#policy/rules/policy-rule'
 import { kubernetesSemantics } from './kubernetes-semantics'
-import type { PolicyWorld } from './policy-index'
-import { cutPorts, rulesAt } from './port-match'
-import type { PortPieces, PortTable } from './port-segments'
+import type { PolicyIndex } from './policy-index'
+import { partitionPorts, rulesAt } from './port-match'
+import type { PortSegments, PortTable } from './port-segments'
 import type { Decision } from './result'
-import { signLane } from './rules-signature'
-import { type LaneEnds, layLane } from './select-rules'
-import type { Lane } from './semantics'
+import { rulesSignature } from './rules-signature'
+import { type DirectionEndpoints, selectRules } from './select-rules'
+import type { DirectionRules } from './semantics'
 
-export function tableOf(world: PolicyWorld, direction: Direction, ends: LaneEnds): PortTable {
-  const { tables, nearTables } = world.memory
-  const { subject, peer, nearness } = ends
-  if (nearness !== 'apart') {
-    const key = `${direction} ${subject.id} ${peer.id} ${nearness}`
+export function tableOf(policyIndex: PolicyIndex, direction: Direction, ends: DirectionEndpoints): PortTable {
+  const { tables, nearTables } = policyIndex.memory
+  const { subject, peer, locality } = ends
+  if (locality !== 'apart') {
+    const key = `${direction} ${subject.id} ${peer.id} ${locality}`
     const known = nearTables.get(key)
     if (known !== undefined) return known
-    const table = findTable(world, direction, ends)
+    const table = findTable(policyIndex, direction, ends)
     nearTables.set(key, table)
     return table
   }
@@ -25,39 +25,42 @@ export function tableOf(world: PolicyWorld, direction: Direction, ends: LaneEnds
   const row = tables[direction][subject.id] ?? []
   const known = row[peer.id]
   if (known !== undefined) return known
-  const table = findTable(world, direction, ends)
+  const table = findTable(policyIndex, direction, ends)
   row[peer.id] = table
   return table
 }
 
-function findTable(world: PolicyWorld, direction: Direction, ends: LaneEnds): PortTable {
-  const { laneText } = world.semantics
-  const signature = signLane(world, direction, ends)
-  const lane = laneText === undefined ? undefined : layLane(world, direction, ends)
-  const text = lane === undefined ? signature : `${signature} | ${laneText?.(lane)}`
-  const { tablesByText } = world.memory
+function findTable(policyIndex: PolicyIndex, direction: Direction, ends: DirectionEndpoints): PortTable {
+  const { directionText } = policyIndex.semantics
+  const signature = rulesSignature(policyIndex, direction, ends)
+  const directionRules = directionText === undefined ? undefined : selectRules(policyIndex, direction, ends)
+  const text = directionRules === undefined ? signature : `${signature} | ${directionText?.(directionRules)}`
+  const { tablesByText } = policyIndex.memory
   const known = tablesByText.get(text)
   if (known !== undefined) return known
-  const laid = lane ?? layLane(world, direction, ends)
-  const shared = portsKey(world, laid) ?? text
-  const table = tablesByText.get(shared) ?? shareTable(world, buildTable(world, laid))
+  const laid = directionRules ?? selectRules(policyIndex, direction, ends)
+  const shared = portsKey(policyIndex, laid) ?? text
+  const table = tablesByText.get(shared) ?? shareTable(policyIndex, buildTable(policyIndex, laid))
   tablesByText.set(text, table).set(shared, table)
   return table
 }
 
 /** Under plain NetworkPolicy, a table depends only on the ports of the matching rules, so different policies share it. */
-function portsKey({ semantics }: PolicyWorld, { policies, matched, nearness, portNames }: Lane): string | undefined {
+function portsKey(
+  { semantics }: PolicyIndex,
+  { policies, matched, locality, portNames }: DirectionRules,
+): string | undefined {
   const isPlain =
     semantics === kubernetesSemantics &&
     policies.length > 0 &&
     policies.every(({ tier }) => tier === 'normal') &&
     matched.every(({ isCertain }) => isCertain)
   if (!isPlain) return undefined
-  return matched.length === 0 ? nearness : JSON.stringify([nearness, matched.map(({ rule }) => rule.ports), portNames])
+  return matched.length === 0 ? locality : JSON.stringify([locality, matched.map(({ rule }) => rule.ports), portNames])
 }
 
 /** Tables that say the same are one, whatever rules made them. */
-function shareTable({ memory: { tablesByContent } }: PolicyWorld, protocols: PortTable['protocols']): PortTable {
+function shareTable({ memory: { tablesByContent } }: PolicyIndex, protocols: PortTable['protocols']): PortTable {
   const content = policyProtocols
     .map((protocol) => `${protocols[protocol].ends.join()} ${protocols[protocol].decisions.join()}`)
     .join(';')
@@ -68,14 +71,14 @@ function shareTable({ memory: { tablesByContent } }: PolicyWorld, protocols: Por
   return table
 }
 
-function buildTable({ semantics }: PolicyWorld, lane: Lane): PortTable['protocols'] {
-  const piecesOf = (protocol: PolicyProtocol): PortPieces => {
-    const starts = cutPorts(lane, protocol, semantics.ownPorts?.(protocol))
+function buildTable({ semantics }: PolicyIndex, directionRules: DirectionRules): PortTable['protocols'] {
+  const piecesOf = (protocol: PolicyProtocol): PortSegments => {
+    const starts = partitionPorts(directionRules, protocol, semantics.ownPorts?.(protocol))
     const ends: number[] = []
     const decisions: Decision[] = []
     for (const [index, port] of starts.entries()) {
       const at = { protocol, port }
-      const decision = semantics.decide(lane, rulesAt(lane, at), at)
+      const decision = semantics.decide(directionRules, rulesAt(directionRules, at), at)
       const end = (starts[index + 1] ?? 65536) - 1
       if (decisions.at(-1) === decision) ends[ends.length - 1] = end
       else {

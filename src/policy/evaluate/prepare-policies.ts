@@ -2,17 +2,17 @@
 
 import type { Cluster } from '#model/cluster'
 import type { PeerMatch, PolicyRule } from '#policy/rules/policy-rule'
-import { cutAddresses } from './address-atoms'
+import { partitionAddresses } from './address-atoms'
 import { textOfPeer } from './peer-text'
-import type { PolicyWorld, WorldMemory } from './policy-index'
+import type { PolicyCache, PolicyIndex } from './policy-index'
 import type { Semantics } from './semantics'
 
-export { classOf, partyOfIp } from './classify'
-export type { PolicyWorld } from './policy-index'
+export { classOf, endpointOfIp } from './classify'
+export type { PolicyIndex } from './policy-index'
 
 export type PolicyOptions = { readonly semantics: Semantics }
 
-export function preparePolicies(cluster: Cluster, { semantics }: PolicyOptions): PolicyWorld {
+export function preparePolicies(cluster: Cluster, { semantics }: PolicyOptions): PolicyIndex {
   const policies = semantics.compile(cluster)
   const prefixes = semantics.rangesOf(policies)
   const rules = policies.flatMap((policy) => policy.rules)
@@ -22,7 +22,7 @@ export function preparePolicies(cluster: Cluster, { semantics }: PolicyOptions):
     semantics,
     policies,
     classes: [],
-    atoms: { ipv4: cutAddresses(prefixes, 'ipv4'), ipv6: cutAddresses(prefixes, 'ipv6') },
+    atoms: { ipv4: partitionAddresses(prefixes, 'ipv4'), ipv6: partitionAddresses(prefixes, 'ipv6') },
     peerIds,
     peerCount,
     ruleIds: new Map(rules.map((rule, id) => [rule, id])),
@@ -30,10 +30,10 @@ export function preparePolicies(cluster: Cluster, { semantics }: PolicyOptions):
   }
 }
 
-function newMemory(): WorldMemory {
+function newMemory(): PolicyCache {
   return {
     classIds: new Map(),
-    partyIds: { ipv4: new WeakMap(), ipv6: new WeakMap(), any: new WeakMap() },
+    endpointIds: { ipv4: new WeakMap(), ipv6: new WeakMap(), any: new WeakMap() },
     addressIds: new Map(),
     holders: new Map(),
     subjects: { ingress: [], egress: [] },
@@ -48,7 +48,7 @@ function newMemory(): WorldMemory {
   }
 }
 
-function numberPeers(rules: readonly PolicyRule[]): Pick<PolicyWorld, 'peerIds' | 'peerCount'> {
+function numberPeers(rules: readonly PolicyRule[]): Pick<PolicyIndex, 'peerIds' | 'peerCount'> {
   const ids = new Map<string, number>()
   const peerIds = new Map<PeerMatch, number>()
   for (const { peers } of rules) {

@@ -1,10 +1,10 @@
 /** The tiers that a connection passed, in one line: `[ANP] Pass -> [NPv1] Dropped`. */
 import type { TierAction } from '#model/tier-policy'
-import type { NormalRun, TierRun, TierWalk } from './evaluate-tiers'
+import type { NormalRun, TierEvaluation, TierRun } from './evaluate-tiers'
 import type { RuleAtPort } from './semantics'
 
 /** A tier without a policy for the subject is not named. */
-export function nameTiers(walk: TierWalk): string {
+export function printTiers(walk: TierEvaluation): string {
   if (walk.bypass === 'same-pod' || walk.bypass === 'same-node') return '[None] Allow'
   const steps = [
     ...(walk.admin === undefined ? [] : [nameRun(walk.admin)]),

@@ -29,7 +29,7 @@ export type OtherPolicy = {
   readonly why: string
 }
 
-export type DirectionAnswer = {
+export type DirectionResult = {
   readonly decision: Decision
   readonly because: readonly [PolicyReason, ...PolicyReason[]]
   readonly rules: readonly RuleReport[]
@@ -41,10 +41,10 @@ export type DirectionAnswer = {
 }
 
 /** `allowed` is null where it is unknown: both directions must allow. */
-export type PolicyAnswer = {
+export type PolicyResult = {
   readonly allowed: boolean | null
-  readonly ingress: DirectionAnswer
-  readonly egress: DirectionAnswer
+  readonly ingress: DirectionResult
+  readonly egress: DirectionResult
   /** What holds of the connection as a whole: replies, and what both sides rest on. */
   readonly notes: readonly string[]
 }

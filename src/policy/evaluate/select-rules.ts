@@ -1,37 +1,41 @@
 /** One direction between two classes: which policies hold for the subject, and which of their rules match the peer. */
 import type { CompiledPolicy, Direction, Match, PeerMatch, PolicyRule } from '#policy/rules/policy-rule'
 import { candidatePolicies, candidateRules } from './candidates'
-import type { Nearness, PartyClass } from './endpoint'
-import type { NumberedRule, PolicyWorld, SubjectPolicies } from './policy-index'
-import type { Lane, MatchedRule } from './semantics'
+import type { EndpointClass, Locality } from './endpoint'
+import type { NumberedRule, PolicyIndex, SubjectPolicies } from './policy-index'
+import type { DirectionRules, MatchedRule } from './semantics'
 
-export type LaneEnds = { readonly subject: PartyClass; readonly peer: PartyClass; readonly nearness: Nearness }
+export type DirectionEndpoints = {
+  readonly subject: EndpointClass
+  readonly peer: EndpointClass
+  readonly locality: Locality
+}
 
-export function layLane(world: PolicyWorld, direction: Direction, ends: LaneEnds): Lane {
-  const { policies, rules } = policiesFor(world, direction, ends.subject)
+export function selectRules(policyIndex: PolicyIndex, direction: Direction, ends: DirectionEndpoints): DirectionRules {
+  const { policies, rules } = policiesFor(policyIndex, direction, ends.subject)
   const matched: MatchedRule[] = []
-  for (const one of candidateRules(world, rules, ends.peer)) {
-    const found = matchRule(world, one, ends.peer)
+  for (const one of candidateRules(policyIndex, rules, ends.peer)) {
+    const found = matchRule(policyIndex, one, ends.peer)
     if (found !== undefined) matched.push({ policy: one.policy, rule: one.rule, ...found })
   }
   const target = direction === 'ingress' ? ends.subject : ends.peer
-  const portNames = world.semantics.portNames?.(direction, target) ?? target.ports
+  const portNames = policyIndex.semantics.portNames?.(direction, target) ?? target.ports
   return { direction, ...ends, policies, matched, portNames }
 }
 
 /** Computed once for each class. */
-export function policiesFor(world: PolicyWorld, direction: Direction, subject: PartyClass): SubjectPolicies {
-  const known = world.memory.subjects[direction]
+export function policiesFor(policyIndex: PolicyIndex, direction: Direction, subject: EndpointClass): SubjectPolicies {
+  const known = policyIndex.memory.subjects[direction]
   const found = known[subject.id]
   if (found !== undefined) return found
-  const selecting = candidatePolicies(world, subject).filter(
-    ([, policy]) => policy.direction === direction && world.semantics.matchSubject(policy.subject, subject),
+  const selecting = candidatePolicies(policyIndex, subject).filter(
+    ([, policy]) => policy.direction === direction && policyIndex.semantics.matchSubject(policy.subject, subject),
   )
   const policies = selecting.map(([, policy]) => policy)
-  const rules = policies.flatMap((policy) => policy.rules.map((rule) => numberRule(world, policy, rule)))
+  const rules = policies.flatMap((policy) => policy.rules.map((rule) => numberRule(policyIndex, policy, rule)))
   const text = selecting.map(([place]) => place).join()
-  const number = world.memory.policySets.get(text) ?? world.memory.policySets.size
-  world.memory.policySets.set(text, number)
+  const number = policyIndex.memory.policySets.get(text) ?? policyIndex.memory.policySets.size
+  policyIndex.memory.policySets.set(text, number)
   const added = { policies, rules, number }
   // Filling the gap keeps the array dense; writes to a sparse array are far slower.
   while (known.length < subject.id) known.push(undefined)
@@ -39,7 +43,7 @@ export function policiesFor(world: PolicyWorld, direction: Direction, subject: P
   return added
 }
 
-function numberRule({ peerIds, ruleIds }: PolicyWorld, policy: CompiledPolicy, rule: PolicyRule): NumberedRule {
+function numberRule({ peerIds, ruleIds }: PolicyIndex, policy: CompiledPolicy, rule: PolicyRule): NumberedRule {
   const { peers, ports } = rule
   const numbers = peers === 'any' ? [] : peers.map((peer) => peerIds.get(peer))
   const usesNames = ports !== 'any' && ports.some(({ kind }) => kind === 'named')
@@ -49,12 +53,12 @@ function numberRule({ peerIds, ruleIds }: PolicyWorld, policy: CompiledPolicy, r
 const anyPeer: Pick<MatchedRule, 'peers' | 'isCertain'> = { peers: [], isCertain: true }
 
 function matchRule(
-  world: PolicyWorld,
+  policyIndex: PolicyIndex,
   { peers, numbers }: NumberedRule,
-  of: PartyClass,
+  of: EndpointClass,
 ): Pick<MatchedRule, 'peers' | 'isCertain'> | undefined {
   if (peers === 'any') return anyPeer
-  const known = world.memory.peerMatches[of.id]
+  const known = policyIndex.memory.peerMatches[of.id]
   if (known !== undefined && missesAll(numbers, known)) return undefined
   const sure: PeerMatch[] = []
   const open: PeerMatch[] = []
@@ -62,7 +66,7 @@ function matchRule(
     const peer = peers[at]
     const code = known?.[numbers[at] ?? -1]
     if (code === noMatch || peer === undefined) continue
-    const match = matchPeer(world, peer, of)
+    const match = matchPeer(policyIndex, peer, of)
     if (match === 'yes') sure.push(peer)
     else if (match === 'maybe') open.push(peer)
   }
@@ -79,14 +83,14 @@ function missesAll(numbers: NumberedRule['numbers'], known: Uint8Array): boolean
 const answers: readonly (Match | undefined)[] = [undefined, 'no', 'yes', 'maybe']
 const noMatch = 1
 
-export function matchPeer(world: PolicyWorld, peer: PeerMatch, of: PartyClass): Match {
-  const number = world.peerIds.get(peer)
-  if (number === undefined) return world.semantics.matchPeer(peer, of)
-  world.memory.peerMatches[of.id] ??= new Uint8Array(world.peerCount)
-  const row = world.memory.peerMatches[of.id]
+export function matchPeer(policyIndex: PolicyIndex, peer: PeerMatch, of: EndpointClass): Match {
+  const number = policyIndex.peerIds.get(peer)
+  if (number === undefined) return policyIndex.semantics.matchPeer(peer, of)
+  policyIndex.memory.peerMatches[of.id] ??= new Uint8Array(policyIndex.peerCount)
+  const row = policyIndex.memory.peerMatches[of.id]
   const known = answers[row?.[number] ?? 0]
   if (known !== undefined) return known
-  const match = world.semantics.matchPeer(peer, of)
+  const match = policyIndex.semantics.matchPeer(peer, of)
   if (row !== undefined) row[number] = answers.indexOf(match)
   return match
 }

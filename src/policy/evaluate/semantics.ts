@@ -13,7 +13,7 @@ import type {
   PortMatch,
   SubjectMatch,
 } from '#policy/rules/policy-rule'
-import type { Nearness, Party, PartyClass } from './endpoint'
+import type { Endpoint, EndpointClass, Locality } from './endpoint'
 import type { Decision, PolicyReason } from './result'
 
 /** A rule of a policy that holds for the subject, and whose peers match the peer. */
@@ -26,11 +26,11 @@ export type MatchedRule = {
 }
 
 /** One direction between two classes: everything about it but protocol and port. */
-export type Lane = {
+export type DirectionRules = {
   readonly direction: Direction
-  readonly subject: PartyClass
-  readonly peer: PartyClass
-  readonly nearness: Nearness
+  readonly subject: EndpointClass
+  readonly peer: EndpointClass
+  readonly locality: Locality
   /** Those that hold for the subject in this direction, in the order that the semantics gave them. */
   readonly policies: readonly CompiledPolicy[]
   /** In the order of policies and of rules in them. */
@@ -42,7 +42,7 @@ export type Lane = {
 /** A matched rule whose ports match as well, and which of them do; `ports` is empty for a rule of any port. */
 export type RuleAtPort = MatchedRule & { readonly ports: readonly PortMatch[] }
 
-export type LanePoint = {
+export type ConnectionPoint = {
   readonly protocol: PolicyProtocol
   readonly port: number
   /** Absent when it is not known. */
@@ -54,7 +54,7 @@ export type LanePoint = {
 }
 
 /** The decision with its reasons, as far as it is the semantics' own. */
-export type Judgement = {
+export type ExplainedDecision = {
   readonly decision: Decision
   readonly because: readonly [PolicyReason, ...PolicyReason[]]
   /** Those among the rules at the port that decide. */
@@ -68,31 +68,35 @@ export type Semantics = {
   /** Every policy that counts, in the order in which it is met. */
   readonly compile: (cluster: Cluster) => readonly CompiledPolicy[]
   /** What tells parties apart beside namespace, labels and named ports: the class of two parties with one key is one. */
-  readonly distinguish: (party: Party, ip: Ip | undefined) => string
+  readonly distinguish: (endpoint: Endpoint, ip: Ip | undefined) => string
   /** Whether ranges of addresses can match pods and nodes, so that classes must tell them apart by address. */
-  readonly seesAddressOf: (kind: PartyClass['kind']) => boolean
-  readonly matchSubject: (subject: SubjectMatch, of: PartyClass) => boolean
+  readonly seesAddressOf: (kind: EndpointClass['kind']) => boolean
+  readonly matchSubject: (subject: SubjectMatch, of: EndpointClass) => boolean
   /** Asked once for each class. */
-  readonly matchPeer: (peer: PeerMatch, of: PartyClass) => Match
+  readonly matchPeer: (peer: PeerMatch, of: EndpointClass) => Match
   /** Every range of addresses that a match may ask for: addresses are cut by them. */
   readonly rangesOf: (policies: readonly CompiledPolicy[]) => readonly Prefix[]
   /**
    * What `decide` reads of a lane beside policies, rules, their open peers, nearness and the target's named ports: lanes
    * that agree in all decide alike. Absent when it reads nothing else.
    */
-  readonly laneText?: (lane: Lane) => string
+  readonly directionText?: (directionRules: DirectionRules) => string
   /** What names of ports stand for; the target's own without it, or where it is undefined. */
-  readonly portNames?: (direction: Direction, target: PartyClass) => readonly NamedPort[] | undefined
+  readonly portNames?: (direction: Direction, target: EndpointClass) => readonly NamedPort[] | undefined
   /** Why a name stands for no port of that lane. */
   readonly explainName?: (name: string, direction: Direction) => string | undefined
   /** Ports that it treats apart from what rules say of them. */
   readonly ownPorts?: (protocol: PolicyProtocol) => readonly number[]
   /** The decision alone; `rules` are those of the lane that match the port as well. Must agree with `judge`. */
-  readonly decide: (lane: Lane, rules: readonly RuleAtPort[], at: LanePoint) => Decision
-  readonly judge: (lane: Lane, rules: readonly RuleAtPort[], at: LanePoint) => Judgement
+  readonly decide: (directionRules: DirectionRules, rules: readonly RuleAtPort[], at: ConnectionPoint) => Decision
+  readonly evaluator: (
+    directionRules: DirectionRules,
+    rules: readonly RuleAtPort[],
+    at: ConnectionPoint,
+  ) => ExplainedDecision
   /** Why a policy does not hold for a subject. */
-  readonly explainSubject: (policy: CompiledPolicy, of: PartyClass) => string
+  readonly explainSubject: (policy: CompiledPolicy, of: EndpointClass) => string
   /** Why a peer of a rule does not match. */
-  readonly explainPeer: (peer: PeerMatch, of: PartyClass) => string
-  readonly notes: (source: PartyClass, target: PartyClass, at: LanePoint) => readonly string[]
+  readonly explainPeer: (peer: PeerMatch, of: EndpointClass) => string
+  readonly notes: (source: EndpointClass, target: EndpointClass, at: ConnectionPoint) => readonly string[]
 }

@@ -1,15 +1,19 @@
 /** What would have to change for another decision, in the words of the policies that made this one. */
 import { listOf } from '#base/text'
-import { describeParty, describePoint, describePolicy, describeRule } from './describe-policy'
-import type { TierRun, TierWalk } from './evaluate-tiers'
-import type { Lane, LanePoint, RuleAtPort } from './semantics'
+import { describeEndpoint, describePoint, describePolicy, describeRule } from './describe-policy'
+import type { TierEvaluation, TierRun } from './evaluate-tiers'
+import type { ConnectionPoint, DirectionRules, RuleAtPort } from './semantics'
 
-export function adviseChanges(walk: TierWalk, lane: Lane, at: LanePoint): readonly string[] {
+export function suggestChanges(
+  walk: TierEvaluation,
+  directionRules: DirectionRules,
+  at: ConnectionPoint,
+): readonly string[] {
   switch (walk.decision) {
     case 'allowed':
-      return adviseDeny(walk, lane, at)
+      return adviseDeny(walk, directionRules, at)
     case 'denied':
-      return adviseAllow(walk, lane, at)
+      return adviseAllow(walk, directionRules, at)
     case 'unknown':
       return adviseCertainty(walk, at)
     default:
@@ -17,10 +21,10 @@ export function adviseChanges(walk: TierWalk, lane: Lane, at: LanePoint): readon
   }
 }
 
-function adviseAllow(walk: TierWalk, lane: Lane, at: LanePoint): readonly string[] {
-  const { direction, peer } = lane
+function adviseAllow(walk: TierEvaluation, directionRules: DirectionRules, at: ConnectionPoint): readonly string[] {
+  const { direction, peer } = directionRules
   const side = direction === 'ingress' ? 'from' : 'to'
-  const wish = `${side} ${describeParty(peer.party)}, ${describePoint(at)}`
+  const wish = `${side} ${describeEndpoint(peer.endpoint)}, ${describePoint(at)}`
   const denying = walk.normal === undefined ? (walk.baseline ?? walk.admin) : undefined
   if (walk.normal !== undefined) {
     const names = walk.normal.policies.slice(0, 5).map(describePolicy).join(', ')
@@ -34,31 +38,33 @@ function adviseAllow(walk: TierWalk, lane: Lane, at: LanePoint): readonly string
     ? [before]
     : [
         before,
-        `or have a NetworkPolicy select ${describeParty(lane.subject.party)} for ${direction} and allow it, which overrides the baseline`,
+        `or have a NetworkPolicy select ${describeEndpoint(directionRules.subject.endpoint)} for ${direction} and allow it, which overrides the baseline`,
       ]
 }
 
-function adviseDeny(walk: TierWalk, lane: Lane, at: LanePoint): readonly string[] {
-  const { direction, subject } = lane
+function adviseDeny(walk: TierEvaluation, directionRules: DirectionRules, at: ConnectionPoint): readonly string[] {
+  const { direction, subject } = directionRules
   if (walk.bypass !== undefined) return ['no Kubernetes policy can block this traffic']
   if (subject.kind !== 'pod')
-    return [`restrict it at the other pod, because no Kubernetes policy applies to ${describeParty(subject.party)}`]
+    return [
+      `restrict it at the other pod, because no Kubernetes policy applies to ${describeEndpoint(subject.endpoint)}`,
+    ]
   if (walk.admin?.actions.has('allow'))
     return [`change ${nameOf(walk.admin)}, or put a rule that denies ${describePoint(at)} before it`]
   if (walk.normal !== undefined) {
     const names = walk.normal.rules.map(({ policy, rule }) => `${describePolicy(policy)} ${describeRule(rule)}`)
     return [
-      `remove ${names.length === 1 ? '' : 'all of '}${listOf(names, 5)}: ${describeParty(subject.party)} is already isolated for ${direction}`,
+      `remove ${names.length === 1 ? '' : 'all of '}${listOf(names, 5)}: ${describeEndpoint(subject.endpoint)} is already isolated for ${direction}`,
     ]
   }
   if (walk.baseline?.actions.has('allow'))
     return [`change ${nameOf(walk.baseline)}, or isolate the pod by a NetworkPolicy`]
   return [
-    `have a NetworkPolicy with policyType ${direction === 'ingress' ? 'Ingress' : 'Egress'} select ${describeParty(subject.party)}, which turns on default deny`,
+    `have a NetworkPolicy with policyType ${direction === 'ingress' ? 'Ingress' : 'Egress'} select ${describeEndpoint(subject.endpoint)}, which turns on default deny`,
   ]
 }
 
-function adviseCertainty(walk: TierWalk, at: LanePoint): readonly string[] {
+function adviseCertainty(walk: TierEvaluation, at: ConnectionPoint): readonly string[] {
   const tied = [walk.admin, walk.baseline].find((run) => run?.isTied)
   const open = [walk.admin, walk.normal, walk.baseline].flatMap(
     (run) => run?.rules.filter(({ isCertain }) => !isCertain) ?? [],

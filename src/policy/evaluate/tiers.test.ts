@@ -13,7 +13,7 @@ import {
   type Raw,
 } from '../../../test/policy/policy-objects'
 
-const world: readonly Raw[] = [
+const policyIndex: readonly Raw[] = [
   node('n1', '192.168.1.1', { zone: 'a' }),
   node('n2', '192.168.1.2', { zone: 'b' }),
   namespace('x', { team: 'red' }),
@@ -23,7 +23,7 @@ const world: readonly Raw[] = [
 ]
 
 function ask(...policies: readonly Raw[]) {
-  return askPolicies([...world, ...policies])
+  return askPolicies([...policyIndex, ...policies])
 }
 
 const from = (action: string, rest: Raw = {}): Raw => ({ action, from: [everyPod], ...rest })
@@ -169,7 +169,7 @@ describe('subjects, peers and ports', () => {
 
   test('host-networked pods are neither subjects nor peers', () => {
     const host = pod('x/host', { app: 'a' }, { hostNetwork: true, nodeName: 'n2', ip: '192.168.1.2' })
-    const asked = askPolicies([...world, host, adminPolicy('a', 5, { ingress: [from('Deny')] })])
+    const asked = askPolicies([...policyIndex, host, adminPolicy('a', 5, { ingress: [from('Deny')] })])
     expect(asked.may('y/b', 'x/host', 'TCP 80')).toBe('yes')
     expect(asked.may('x/host', 'x/a', 'TCP 80')).toBe('yes')
     expect(asked.answer('y/b', 'x/host', 'TCP 80').ingress.others[0]?.why).toBe('it excludes host-network pods')

@@ -2,7 +2,7 @@
 
 import { workloadKeyOf } from '#analysis/generate/choose-targets'
 import type { PolicyKind } from '#analysis/generate/generate-policies'
-import { newJudge, pairsOf } from '#analysis/policy/audit/evaluate-flow'
+import { createFlowEvaluator, pairsOf } from '#analysis/policy/audit/evaluate-flow'
 import type { Finding } from '#base/finding'
 import type { DirectoryIndex } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
@@ -63,7 +63,7 @@ function currentPolicies({ context, directory, manifests, flows }: Inputs, workl
   const flow = classes.length === 0 ? flows.find(({ pod }) => isMember(pod)) : undefined
   if (flow !== undefined)
     classes.push(
-      ...pairsOf(newJudge(base, directory), flow).map(
+      ...pairsOf(createFlowEvaluator(base, directory), flow).map(
         (pair) => pair[flow.direction === 'EGRESS' ? 'source' : 'target'].of,
       ),
     )

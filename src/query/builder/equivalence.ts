@@ -1,16 +1,16 @@
 /** Finds the flows that a policy cannot tell apart, so that they share one evaluation. */
 
 import type { Pair } from '#analysis/policy/audit/denials'
-import type { AuditParty } from '#analysis/policy/audit/flow-endpoints'
+import type { AuditEndpoint } from '#analysis/policy/audit/flow-endpoints'
 import type { Ip } from '#base/ip'
 import type { Cluster } from '#model/cluster'
 import { findAtom } from '#policy/evaluate/address-atoms'
-import type { Party } from '#policy/evaluate/endpoint'
+import type { Endpoint } from '#policy/evaluate/endpoint'
 import { addressOf } from '#policy/evaluate/endpoint-facts'
-import type { PolicyWorld } from '#policy/evaluate/prepare-policies'
+import type { PolicyIndex } from '#policy/evaluate/prepare-policies'
 
 type PodEnd = {
-  readonly party: Party
+  readonly endpoint: Endpoint
   readonly ip: Ip | undefined
   /** Equal for pods that differ at most in address, service account and `labelValues`. */
   readonly shape: number
@@ -22,10 +22,10 @@ export type PodPair = { readonly source: PodEnd; readonly target: PodEnd; readon
 /** The work that no edit changes. Returns undefined unless the flow is between pods of two workloads. */
 export function podPairs(cluster: Cluster): (pairs: readonly Pair[]) => PodPair | undefined {
   const shapeOf = numbering()
-  const endOf = cached(({ party, of, namespace, hasAllLabels, hasPorts }: AuditParty): PodEnd => {
+  const endOf = cached(({ endpoint, of, namespace, hasAllLabels, hasPorts }: AuditEndpoint): PodEnd => {
     const labels = Object.entries(of.labels).map(([key, value]) => (/^[\w.-]+$/.test(value) ? key : [key, value]))
     const shape = shapeOf(JSON.stringify([namespace, hasAllLabels, hasPorts, of.ports, labels]))
-    return { party, ip: addressOf(cluster, party, undefined), shape, labelValues: Object.values(of.labels) }
+    return { endpoint, ip: addressOf(cluster, endpoint, undefined), shape, labelValues: Object.values(of.labels) }
   })
   return ([pair, other]) => {
     if (pair === undefined || other !== undefined || pair.isPortUnknown) return undefined
@@ -37,7 +37,7 @@ export function podPairs(cluster: Cluster): (pairs: readonly Pair[]) => PodPair 
 
 /** A selector treats all label values that the policy does not mention alike. Pairs with the same key get the same verdict. */
 export function equivalenceKey(
-  { atoms, semantics, cluster }: PolicyWorld,
+  { atoms, semantics, cluster }: PolicyIndex,
   manifest: unknown,
 ): (pair: PodPair) => string {
   const text = JSON.stringify(manifest)
@@ -45,10 +45,10 @@ export function equivalenceKey(
   const selectors = text.includes('"toServices"') ? [...cluster.services.values()].map(({ selector }) => selector) : []
   const mentioned = new Set(`${text}${JSON.stringify(selectors)}`.match(/[\w.-]+/g))
   const classOf = numbering()
-  const idOf = cached(({ party, ip, shape, labelValues }: PodEnd): number => {
+  const idOf = cached(({ endpoint, ip, shape, labelValues }: PodEnd): number => {
     const values = labelValues.map((value) => (mentioned.has(value) ? value : ''))
     const range = ip && `${ip.family} ${findAtom(atoms[ip.family], ip)?.id}`
-    return classOf(`${shape} ${values.join()} ${range} ${semantics.distinguish(party, ip)}`)
+    return classOf(`${shape} ${values.join()} ${range} ${semantics.distinguish(endpoint, ip)}`)
   })
   return ({ source, target, port }) => `${idOf(source)} ${idOf(target)} ${port}`
 }

@@ -1,9 +1,9 @@
 /** Flows prepared once for many policy edits. */
 
 import type { Pair } from '#analysis/policy/audit/denials'
-import { newJudge, pairsOf } from '#analysis/policy/audit/evaluate-flow'
+import { createFlowEvaluator, pairsOf } from '#analysis/policy/audit/evaluate-flow'
 import type { DirectoryIndex } from '#flows/directory'
-import type { Ends } from '#flows/intern-endpoints'
+import type { EndpointPool } from '#flows/intern-endpoints'
 import type { ObservedFlow } from '#flows/observed-flow'
 import type { Context } from '#query/context'
 import { policiesOf } from '#query/policy/policies'
@@ -31,7 +31,7 @@ export type RecordedFlows = {
   /** Busiest first. */
   readonly groups: readonly FlowGroup[]
   readonly directory: DirectoryIndex
-  readonly ends: Ends
+  readonly ends: EndpointPool
 }
 
 type Names = Omit<FlowSummary, 'connections'>
@@ -41,11 +41,11 @@ export function prepareFlows(
   flows: readonly ObservedFlow[],
   directory: DirectoryIndex,
 ): RecordedFlows {
-  const judge = newJudge(policiesOf(context).base, directory)
+  const evaluator = createFlowEvaluator(policiesOf(context).base, directory)
   const podPairOf = podPairs(context.cluster)
   const byNames = new Map<string, { readonly names: Names; readonly all: Member[] }>()
   for (const flow of flows) {
-    const pairs = pairsOf(judge, flow)
+    const pairs = pairsOf(evaluator, flow)
     const names = namesOf(flow, pairs)
     const key = `${names.source} ${names.destination} ${names.port}`
     const group = byNames.get(key) ?? { names, all: [] }
@@ -56,7 +56,7 @@ export function prepareFlows(
   return {
     flows,
     directory,
-    ends: judge.ends,
+    ends: evaluator.ends,
     groups: groups.sort((a, b) => b.summary.connections - a.summary.connections),
   }
 }

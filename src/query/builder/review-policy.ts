@@ -1,14 +1,14 @@
 /** Reviews an edited policy on its own: lint, the recorded flows that it would deny, and the flows behind each rule. */
 
 import type { AuditVerdict, Pair } from '#analysis/policy/audit/denials'
-import { judgeFlow, nearnessBetween, newJudge, pairsOf } from '#analysis/policy/audit/evaluate-flow'
+import { createFlowEvaluator, evaluateFlow, localityBetween, pairsOf } from '#analysis/policy/audit/evaluate-flow'
 import type { Finding, ObjectRef } from '#base/finding'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { buildCluster } from '#manifests/build-cluster'
 import { parseManifestText } from '#manifests/parse-text'
 import { rulesAt } from '#policy/evaluate/port-match'
-import type { PolicyWorld } from '#policy/evaluate/prepare-policies'
-import { layLane, policiesFor } from '#policy/evaluate/select-rules'
+import type { PolicyIndex } from '#policy/evaluate/prepare-policies'
+import { policiesFor, selectRules } from '#policy/evaluate/select-rules'
 import { type Context, createContext } from '#query/context'
 import { queryLint } from '#query/policy/lint'
 import { policiesOf } from '#query/policy/policies'
@@ -59,12 +59,12 @@ export function reviewPolicy(context: Context, recorded: RecordedFlows, yaml: st
     { cluster, findings: parseFindings },
     { semantics: kind === 'NetworkPolicy' ? context.environment.policyEngine.value : 'cilium' },
   )
-  const { world, findings: compiled } = policiesOf(alone)
+  const { world: policyIndex, findings: compiled } = policiesOf(alone)
   if (compiled.some(isError)) return invalid([...compiled])
   // Without the cluster's pods, lint would report that every selector matches nothing.
   const linted = context.hasObjects ? queryLint(alone).result : [...parseFindings, ...compiled]
   const findings = linted.filter(({ object }) => object?.kind === kind && object.name === name)
-  const result = evaluateFlows(world, recorded, text.value[0]?.value)
+  const result = evaluateFlows(policyIndex, recorded, text.value[0]?.value)
   if (!context.hasObjects)
     result.notes.push(
       'Lint checks only the syntax. Start the broker with --watch-cluster to check selectors and ports.',
@@ -80,11 +80,11 @@ function invalid(findings: Finding[]): Review {
 }
 
 function evaluateFlows(
-  world: PolicyWorld,
+  policyIndex: PolicyIndex,
   recorded: RecordedFlows,
   manifest: unknown,
 ): Omit<Review, 'policy' | 'findings'> {
-  const evaluate = evaluator(world, recorded, manifest)
+  const evaluate = evaluator(policyIndex, recorded, manifest)
   const sets = { allowed: noFlows(), denied: noFlows(), unknown: noFlows(), unblocked: noFlows() }
   const byRule = new Map<string, FlowSet>()
   const doubts = new Set<string>()
@@ -122,19 +122,19 @@ function outcomeOf(results: readonly Evaluation[], wasDropped: boolean): Outcome
 }
 
 function evaluator(
-  world: PolicyWorld,
+  policyIndex: PolicyIndex,
   { directory, ends }: RecordedFlows,
   manifest: unknown,
 ): (member: Member) => Evaluation {
-  const judge = newJudge(world, directory, ends)
-  const keyOf = equivalenceKey(world, manifest)
+  const evaluateOne = createFlowEvaluator(policyIndex, directory, ends)
+  const keyOf = equivalenceKey(policyIndex, manifest)
   const known = new Map<string, Evaluation>()
   const evaluate = (flow: ObservedFlow): Evaluation => {
-    const selected = pairsOf(judge, flow).filter((pair) => isSelected(world, pair))
+    const selected = pairsOf(evaluateOne, flow).filter((pair) => isSelected(policyIndex, pair))
     return {
-      verdict: judgeFlow(judge, flow),
+      verdict: evaluateFlow(evaluateOne, flow),
       isSelected: selected.length > 0,
-      rules: selected.flatMap((pair) => matchingRules(world, pair)),
+      rules: selected.flatMap((pair) => matchingRules(policyIndex, pair)),
     }
   }
   return ({ flow, pair }) => {
@@ -146,17 +146,17 @@ function evaluator(
   }
 }
 
-function isSelected(world: PolicyWorld, { source, target }: Pair): boolean {
+function isSelected(policyIndex: PolicyIndex, { source, target }: Pair): boolean {
   return (
-    policiesFor(world, 'ingress', target.of).policies.length > 0 ||
-    policiesFor(world, 'egress', source.of).policies.length > 0
+    policiesFor(policyIndex, 'ingress', target.of).policies.length > 0 ||
+    policiesFor(policyIndex, 'egress', source.of).policies.length > 0
   )
 }
 
-function matchingRules(world: PolicyWorld, pair: Pair): readonly string[] {
-  const nearness = nearnessBetween(pair.source, pair.target)
+function matchingRules(policyIndex: PolicyIndex, pair: Pair): readonly string[] {
+  const locality = localityBetween(pair.source, pair.target)
   return [
-    ...rulesAt(layLane(world, 'ingress', { subject: pair.target.of, peer: pair.source.of, nearness }), pair),
-    ...rulesAt(layLane(world, 'egress', { subject: pair.source.of, peer: pair.target.of, nearness }), pair),
+    ...rulesAt(selectRules(policyIndex, 'ingress', { subject: pair.target.of, peer: pair.source.of, locality }), pair),
+    ...rulesAt(selectRules(policyIndex, 'egress', { subject: pair.source.of, peer: pair.target.of, locality }), pair),
   ].map(({ rule }) => rule.path)
 }

@@ -2,7 +2,7 @@
 
 import { buildMatrix } from '#analysis/policy/matrix/build-matrix'
 import { diffMatrices, type MatrixChange } from '#analysis/policy/matrix/diff-matrices'
-import type { Matrix, WorkloadEnd } from '#analysis/policy/matrix/matrix'
+import type { Matrix, WorkloadEndpoint } from '#analysis/policy/matrix/matrix'
 import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { countOf, listOf } from '#base/text'
@@ -25,8 +25,8 @@ export function changedConnections(
   recorded?: Recorded,
 ): { readonly connections: readonly MatrixChange[]; readonly closed: readonly Finding[] } {
   const affected = affectedPods(before, after)
-  const involving = ({ members }: WorkloadEnd): boolean =>
-    members.some((party) => party.kind === 'pod' && affected.has(keyOf(party.pod.meta)))
+  const involving = ({ members }: WorkloadEndpoint): boolean =>
+    members.some((endpoint) => endpoint.kind === 'pod' && affected.has(keyOf(endpoint.pod.meta)))
   const sideOf = (context: Context): Side & { readonly matrix: Matrix } => {
     const matrix = buildMatrix(policiesOf(context).world, { involving })
     return { context, matrix, workloads: new Map(matrix.workloads.map((end) => [end.name, end])) }
@@ -48,10 +48,10 @@ export function changedConnections(
 /** Flows show whether a connection is in use only if that workload was recorded. They never clear a loss of DNS. */
 function isCovered({ kind, src, dst, direction }: Loss, { context, workloads }: Side, recorded: Recorded): boolean {
   const isIn = (names: ReadonlySet<string>, workload: string): boolean =>
-    workloads.get(workload)?.members.some((party) => {
-      if (party.kind !== 'pod') return false
-      const owner = ownerOf(context.cluster, party.pod)
-      return names.has(keyOf(party.pod.meta)) || names.has(`${owner.namespace}/${owner.kind}/${owner.name}`)
+    workloads.get(workload)?.members.some((endpoint) => {
+      if (endpoint.kind !== 'pod') return false
+      const owner = ownerOf(context.cluster, endpoint.pod)
+      return names.has(keyOf(endpoint.pod.meta)) || names.has(`${owner.namespace}/${owner.kind}/${owner.name}`)
     }) === true
   return kind !== 'dns' && (isIn(recorded.ingress, dst) || (direction === 'egress' && isIn(recorded.egress, src)))
 }

@@ -1,7 +1,7 @@
 /** `check --apply`: the findings, connections and recorded traffic that a set of manifests would change. */
 
 import { startAudit } from '#analysis/policy/audit/audit'
-import { type AuditJudge, judgeFlow, pairsOf } from '#analysis/policy/audit/evaluate-flow'
+import { evaluateFlow, type FlowEvaluator, pairsOf } from '#analysis/policy/audit/evaluate-flow'
 import type { Problem } from '#analysis/service/group-by-cause'
 import { type Finding, printRef } from '#base/finding'
 import { countOf, listOf } from '#base/text'
@@ -52,17 +52,17 @@ export type Replay = { readonly audit: AuditResult; readonly undecided: number; 
 
 /** Audits the flows that the current policies do not already deny. */
 export function replayFlows({ before, after }: Change, directory: Directory = emptyDirectory): FlowQuery<Replay> {
-  const judgeOf = (context: Context): AuditJudge =>
-    startAudit(policiesOf(context).world, joinDirectories(directoryOfCluster(context.cluster), directory)).judge
-  const [old, next] = [judgeOf(before), judgeOf(after)]
+  const evaluatorOf = (context: Context): FlowEvaluator =>
+    startAudit(policiesOf(context).world, joinDirectories(directoryOfCluster(context.cluster), directory)).evaluator
+  const [old, next] = [evaluatorOf(before), evaluatorOf(after)]
   const audit = queryAudit(after, directory)
   let undecided = 0
   const recorded = { ingress: new Set<string>(), egress: new Set<string>() }
   return {
     add: (flows) => {
       const open = flows.filter((flow) => {
-        const { kind } = judgeFlow(old, flow)
-        if (kind === 'allowed' && judgeFlow(next, flow).kind === 'unknown') undecided++
+        const { kind } = evaluateFlow(old, flow)
+        if (kind === 'allowed' && evaluateFlow(next, flow).kind === 'unknown') undecided++
         for (const { source, target } of kind === 'allowed' && flow.decision !== 'DROP' ? pairsOf(old, flow) : []) {
           recorded.ingress.add(target.name)
           if (flow.direction === 'EGRESS') recorded.egress.add(source.name)

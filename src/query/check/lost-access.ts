@@ -1,25 +1,25 @@
 /** Decides which of the connections that a change closes are likely to be in use. */
 
 import { matrixProtocols, portsOf } from '#analysis/policy/connection-text'
-import type { WorkloadEnd } from '#analysis/policy/matrix/matrix'
+import type { WorkloadEndpoint } from '#analysis/policy/matrix/matrix'
 import { outsideRanges } from '#analysis/policy/matrix/outside-ranges'
 import { selectedPods } from '#analysis/service/cluster-index'
 import type { ObjectRef } from '#base/finding'
 import type { Family } from '#base/ip'
 import type { ContainerPort, Pod } from '#model/pod'
 import { type ConnectionSet, type PortRanges, portsBetween } from '#policy/evaluate/decide'
-import type { Party, PartyClass } from '#policy/evaluate/endpoint'
+import type { Endpoint, EndpointClass } from '#policy/evaluate/endpoint'
 import { commonFamily, isOnHost } from '#policy/evaluate/endpoint-facts'
-import { judgeDirection } from '#policy/evaluate/evaluate-direction'
+import { evaluateDirection } from '#policy/evaluate/evaluate-direction'
 import { ownerOf } from '#policy/evaluate/pod-owner'
-import { classOf, type PolicyWorld } from '#policy/evaluate/prepare-policies'
+import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { policiesFor } from '#policy/evaluate/select-rules'
 import type { Direction } from '#policy/rules/policy-rule'
 import { type Context, perContext } from '../context'
 import { policiesOf } from '../policy/policies'
 
 /** The cluster before or after a change. */
-export type Side = { readonly context: Context; readonly workloads: ReadonlyMap<string, WorkloadEnd> }
+export type Side = { readonly context: Context; readonly workloads: ReadonlyMap<string, WorkloadEndpoint> }
 
 export type Loss = {
   readonly src: string
@@ -47,8 +47,8 @@ export function lostAccess({ src, dst }: Pick<Loss, 'src' | 'dst'>, old: Side, n
 
 /** External addresses matter on the ports that a NodePort, a load balancer or an external IP exposes. */
 export function lostExternalAccess(dst: string, old: Side, next: Side): Loss | undefined {
-  const exposures = (next.workloads.get(dst)?.members ?? []).flatMap((party) =>
-    party.kind === 'pod' ? (exposedPods(next.context).get(party.pod) ?? []) : [],
+  const exposures = (next.workloads.get(dst)?.members ?? []).flatMap((endpoint) =>
+    endpoint.kind === 'pod' ? (exposedPods(next.context).get(endpoint.pod) ?? []) : [],
   )
   for (const { service, family, ports } of exposures) {
     for (const client of [old, next].flatMap((side) => externalClients(side, dst, family))) {
@@ -83,7 +83,7 @@ const exposedPods = perContext(({ cluster }) => {
 const externalRanges = perContext((context) => outsideRanges(policiesOf(context).world))
 
 /** One address from each range that the policies of the workload distinguish. */
-function externalClients({ context, workloads }: Side, dst: string, family: Family): readonly Party[] {
+function externalClients({ context, workloads }: Side, dst: string, family: Family): readonly Endpoint[] {
   const target = workloads.get(dst)?.members[0]
   if (target === undefined) return []
   return externalRanges(context)
@@ -92,49 +92,56 @@ function externalClients({ context, workloads }: Side, dst: string, family: Fami
 }
 
 type Link = ConnectionSet & {
-  readonly world: PolicyWorld
-  readonly client: Party
+  readonly world: PolicyIndex
+  readonly client: Endpoint
   readonly pod: Pod
-  readonly source: PartyClass
-  readonly target: PartyClass
+  readonly source: EndpointClass
+  readonly target: EndpointClass
 }
 
 /** Both ends are evaluated as if on different nodes, so the result does not depend on pod placement. */
-function linkOf({ context, workloads }: Side, client: Party | undefined, dst: string): Link | undefined {
+function linkOf({ context, workloads }: Side, client: Endpoint | undefined, dst: string): Link | undefined {
   const server = workloads.get(dst)?.members[0]
   if (client === undefined || server?.kind !== 'pod') return undefined
-  const { world } = policiesOf(context)
-  const family = commonFamily(world.cluster, client, server)
-  const [source, target] = [classOf(world, client, family), classOf(world, server, family)]
-  return { world, client, pod: server.pod, source, target, ...portsBetween(world, source.id, target.id, 'apart') }
+  const { world: policyIndex } = policiesOf(context)
+  const family = commonFamily(policyIndex.cluster, client, server)
+  const [source, target] = [classOf(policyIndex, client, family), classOf(policyIndex, server, family)]
+  return {
+    world: policyIndex,
+    client,
+    pod: server.pod,
+    source,
+    target,
+    ...portsBetween(policyIndex, source.id, target.id, 'apart'),
+  }
 }
 
 /** Most host-network pods, such as kube-proxy, are not clients. The exceptions are HTTP proxies and those that a rule allows. */
-function isNodeAgent({ world, client, target }: Link): boolean {
+function isNodeAgent({ world: policyIndex, client, target }: Link): boolean {
   return (
     client.kind === 'pod' &&
     isOnHost(client) &&
     !declaredPorts(client.pod).some(({ containerPort }) => containerPort === 80 || containerPort === 443) &&
-    !policiesFor(world, 'ingress', target).policies.some(({ isolates }) => isolates)
+    !policiesFor(policyIndex, 'ingress', target).policies.some(({ isolates }) => isolates)
   )
 }
 
 const anyPort: ContainerPort = { protocol: 'TCP', containerPort: 80 }
 
 function denialOf(
-  { world, pod, source, target }: Link,
+  { world: policyIndex, pod, source, target }: Link,
   { protocol, containerPort: port }: ContainerPort,
 ): Pick<Loss, 'cause' | 'direction'> {
   for (const [direction, subject, peer] of [
     ['egress', source, target],
     ['ingress', target, source],
   ] as const) {
-    const ends = { subject, peer, nearness: 'apart' } as const
-    const { decision, because } = judgeDirection(world, direction, { ends, at: { protocol, port } }).judgement
+    const ends = { subject, peer, locality: 'apart' } as const
+    const { decision, because } = evaluateDirection(policyIndex, direction, { ends, at: { protocol, port } }).explained
     const cause = because.findLast(({ object }) => object !== undefined)?.object
     if (decision === 'denied' && cause !== undefined) return { cause, direction }
   }
-  return { cause: ownerOf(world.cluster, pod), direction: 'ingress' }
+  return { cause: ownerOf(policyIndex.cluster, pod), direction: 'ingress' }
 }
 
 function declaredPorts({ containers, initContainers }: Pod): readonly ContainerPort[] {

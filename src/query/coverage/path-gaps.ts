@@ -4,9 +4,9 @@ import type { Ip } from '#base/ip'
 import { isSameIp, parseEndpoint, printIp } from '#base/ip'
 import type { Gap } from '#model/gap'
 import { canHide } from '#model/gap'
-import type { Leg, Walk, WalkEnd, WalkQuestion } from '#model/path'
-import { partyOfIp } from '#policy/evaluate/classify'
-import type { Party } from '#policy/evaluate/endpoint'
+import type { PacketPath, PathEndpoint, PathLeg, PathQuery } from '#model/path'
+import { endpointOfIp } from '#policy/evaluate/classify'
+import type { Endpoint } from '#policy/evaluate/endpoint'
 import type { Context } from '../context'
 import { evaluateConnection, policiesOf } from '../policy/policies'
 import { statusOf } from '../report'
@@ -14,11 +14,11 @@ import { withGaps } from './coverage'
 import { destinationGaps, isBrokenConfig, isGapOfPod, ownerGaps } from './object-gaps'
 import { decisiveRuleGaps } from './rule-gaps'
 
-export function coverWalk(
+export function coverPath(
   context: Context,
-  question: WalkQuestion,
-  walk: Walk,
-): { readonly walk: Walk; readonly gaps: readonly Gap[] } {
+  question: PathQuery,
+  walk: PacketPath,
+): { readonly walk: PacketPath; readonly gaps: readonly Gap[] } {
   const { request, reply, ...rest } = walk
   const gaps = [
     ...destinationGaps(context, question.destination.ip, question.port),
@@ -36,11 +36,11 @@ export function coverWalk(
   }
 }
 
-function unknownLeg({ drop, ...leg }: Leg, gaps: readonly Gap[]): Leg {
+function unknownLeg({ drop, ...leg }: PathLeg, gaps: readonly Gap[]): PathLeg {
   return { ...leg, verdict: withGaps(leg.verdict, gaps) }
 }
 
-function ciliumGaps({ gaps }: Context, { destination }: WalkQuestion): readonly Gap[] {
+function ciliumGaps({ gaps }: Context, { destination }: PathQuery): readonly Gap[] {
   const kinds =
     destination.pod === undefined && destination.node === undefined
       ? ['CiliumEgressGatewayPolicy', 'CiliumLocalRedirectPolicy']
@@ -49,7 +49,7 @@ function ciliumGaps({ gaps }: Context, { destination }: WalkQuestion): readonly 
 }
 
 /** Broken objects of the nodes and pods that the packet travels between. */
-function nodeGaps({ gaps, cluster }: Context, { source, destination }: WalkQuestion, { steps }: Leg): readonly Gap[] {
+function nodeGaps({ gaps, cluster }: Context, { source, destination }: PathQuery, { steps }: PathLeg): readonly Gap[] {
   const broken = gaps.filter(({ reason }) => reason === 'unparsable' || reason === 'invalid')
   if (broken.length === 0) return []
   const addresses = new Set(steps.flatMap(({ packet }) => parseEndpoint(packet.destination)?.ip ?? []).map(printIp))
@@ -69,7 +69,7 @@ function nodeGaps({ gaps, cluster }: Context, { source, destination }: WalkQuest
   )
 }
 
-function ruleGaps({ rules, options }: Context, leg: Leg): readonly Gap[] {
+function ruleGaps({ rules, options }: Context, leg: PathLeg): readonly Gap[] {
   if (options.ignoreUnsupported === true) return []
   return rules
     .filter(({ node }) => leg.steps.some(({ at }) => at.node === node))
@@ -77,22 +77,22 @@ function ruleGaps({ rules, options }: Context, leg: Leg): readonly Gap[] {
 }
 
 /** Evaluates the connection as each policy check saw it. A drop that no policy caused stays a drop. */
-function policyGaps(context: Context, question: WalkQuestion, { steps, verdict, targets }: Leg): readonly Gap[] {
+function policyGaps(context: Context, question: PathQuery, { steps, verdict, targets }: PathLeg): readonly Gap[] {
   if (context.gaps.length === 0) return []
   const checks = steps.filter(({ policy }) => policy !== undefined)
   const denial = checks.find(({ policy }) => policy?.decision === 'denied')
   if (statusOf([verdict]) === 'failed' && denial === undefined) return []
-  const { world } = policiesOf(context)
-  const partyAt = (ip: Ip, end: WalkEnd): Party =>
-    end.pod !== undefined && isSameIp(ip, end.ip) ? { kind: 'pod', pod: end.pod } : partyOfIp(world, ip)
+  const { world: policyIndex } = policiesOf(context)
+  const endpointAt = (ip: Ip, end: PathEndpoint): Endpoint =>
+    end.pod !== undefined && isSameIp(ip, end.ip) ? { kind: 'pod', pod: end.pod } : endpointOfIp(policyIndex, ip)
   const backends = denial === undefined ? targets.map(({ address }) => address) : []
   return (denial === undefined ? checks : [denial]).flatMap(({ packet }) =>
     [...new Set([packet.destination, ...backends])].flatMap((destination) => {
       const [from, to] = [parseEndpoint(packet.source), parseEndpoint(destination)]
       if (from === undefined || to === undefined) return []
       return evaluateConnection(context, {
-        source: partyAt(from.ip, question.source),
-        target: partyAt(to.ip, question.destination),
+        source: endpointAt(from.ip, question.source),
+        target: endpointAt(to.ip, question.destination),
         protocol: question.protocol,
         port: to.port ?? question.port,
         family: to.ip.family,

@@ -7,10 +7,10 @@ import type { Gap } from '#model/gap'
 import { canHide, coversNamespace } from '#model/gap'
 import type { LabelSelector } from '#model/selector'
 import { matchesSelector } from '#model/selector'
-import type { Party, PartyClass } from '#policy/evaluate/endpoint'
-import { walkTiers } from '#policy/evaluate/evaluate-tiers'
+import type { Endpoint, EndpointClass } from '#policy/evaluate/endpoint'
+import { evaluateTiers } from '#policy/evaluate/evaluate-tiers'
 import type { Decision } from '#policy/evaluate/result'
-import type { Lane, LanePoint, RuleAtPort, Semantics } from '#policy/evaluate/semantics'
+import type { ConnectionPoint, DirectionRules, RuleAtPort, Semantics } from '#policy/evaluate/semantics'
 import type { Context } from '../context'
 import { gapReason } from './coverage'
 import { isBrokenConfig, isGapOfPod, ownerGaps } from './object-gaps'
@@ -28,25 +28,32 @@ export function hidesPolicy({ environment: { policyEngine } }: Context, gap: Gap
 /** `onGap` receives each gap that makes an explained decision unknown. */
 export function coverSemantics(context: Context, base: Semantics, onGap: (gap: Gap) => void): Semantics {
   const { gaps } = context
-  const gapsOf = laneGaps(context)
+  const gapsOf = directionGaps(context)
   const ids = new Map(gaps.map((gap, id) => [gap, id]))
-  const decisive = (lane: Lane, rules: readonly RuleAtPort[], at: LanePoint, decision: Decision): readonly Gap[] =>
-    gapsOf(lane).filter((gap) => canChange(gap, { lane, rules, at, decision }, base))
+  const decisive = (
+    directionRules: DirectionRules,
+    rules: readonly RuleAtPort[],
+    at: ConnectionPoint,
+    decision: Decision,
+  ): readonly Gap[] =>
+    gapsOf(directionRules).filter((gap) => canChange(gap, { directionRules, rules, at, decision }, base))
   return {
     ...base,
-    distinguish: (party, ip) => `${base.distinguish(party, ip)} ${partyGaps(gaps, party).map((gap) => ids.get(gap))}`,
-    laneText: (lane) => `${base.laneText?.(lane)} ${gapsOf(lane).map((gap) => ids.get(gap))}`,
-    decide: (lane, rules, at) => {
-      const decision = base.decide(lane, rules, at)
-      return decisive(lane, rules, at, decision).length > 0 ? 'unknown' : decision
+    distinguish: (endpoint, ip) =>
+      `${base.distinguish(endpoint, ip)} ${endpointGaps(gaps, endpoint).map((gap) => ids.get(gap))}`,
+    directionText: (directionRules) =>
+      `${base.directionText?.(directionRules)} ${gapsOf(directionRules).map((gap) => ids.get(gap))}`,
+    decide: (directionRules, rules, at) => {
+      const decision = base.decide(directionRules, rules, at)
+      return decisive(directionRules, rules, at, decision).length > 0 ? 'unknown' : decision
     },
-    judge: (lane, rules, at) => {
-      const judgement = base.judge(lane, rules, at)
-      const [first, ...rest] = decisive(lane, rules, at, judgement.decision)
-      if (first === undefined) return judgement
+    evaluator: (directionRules, rules, at) => {
+      const explained = base.evaluator(directionRules, rules, at)
+      const [first, ...rest] = decisive(directionRules, rules, at, explained.decision)
+      if (first === undefined) return explained
       for (const gap of [first, ...rest]) onGap(gap)
       return {
-        ...judgement,
+        ...explained,
         decision: 'unknown',
         because: [gapReason(first), ...rest.map(gapReason)],
         tiers: '',
@@ -56,12 +63,12 @@ export function coverSemantics(context: Context, base: Semantics, onGap: (gap: G
   }
 }
 
-function partyGaps(gaps: readonly Gap[], party: Party): readonly Gap[] {
-  if (party.kind === 'address') return ownerGaps(gaps, party.ip)
-  return party.kind === 'pod' ? gaps.filter((gap) => isGapOfPod(gap, party.pod)) : []
+function endpointGaps(gaps: readonly Gap[], endpoint: Endpoint): readonly Gap[] {
+  if (endpoint.kind === 'address') return ownerGaps(gaps, endpoint.ip)
+  return endpoint.kind === 'pod' ? gaps.filter((gap) => isGapOfPod(gap, endpoint.pod)) : []
 }
 
-function laneGaps(context: Context): (lane: Lane) => readonly Gap[] {
+function directionGaps(context: Context): (directionRules: DirectionRules) => readonly Gap[] {
   const { cluster, gaps, environment } = context
   const isCilium = environment.policyEngine.value === 'cilium'
   const hasHostPolicies = isCilium && settingsOf(cluster).hasHostFirewall
@@ -69,9 +76,9 @@ function laneGaps(context: Context): (lane: Lane) => readonly Gap[] {
   const labelUsers = policiesUsingNamespaceLabels(cluster)
   const hasPolicies =
     cluster.networkPolicies.size + cluster.tierPolicies.size + cluster.ciliumPolicies.size + policyGaps.length > 0
-  const find = ({ subject, peer, policies, direction, nearness }: Lane): readonly Gap[] => {
-    if (nearness === 'same-pod') return []
-    const found = hasPolicies ? [...partyGaps(gaps, subject.party)] : []
+  const find = ({ subject, peer, policies, direction, locality }: DirectionRules): readonly Gap[] => {
+    if (locality === 'same-pod') return []
+    const found = hasPolicies ? [...endpointGaps(gaps, subject.endpoint)] : []
     if (subject.kind !== 'pod' && !(subject.kind === 'node' && hasHostPolicies)) return found
     found.push(
       ...policyGaps.filter(
@@ -81,7 +88,7 @@ function laneGaps(context: Context): (lane: Lane) => readonly Gap[] {
     if (labelUsers.some(({ namespace }) => namespace === '')) found.push(...namespaceGaps(context, subject))
     if (isCilium) found.push(...gaps.filter((gap) => isBrokenConfig(gap, 'cilium-config')))
     if (policies.length === 0) return found
-    found.push(...partyGaps(gaps, peer.party))
+    found.push(...endpointGaps(gaps, peer.endpoint))
     const usesLabels = policies.some(({ source: { object } }) =>
       labelUsers.some(({ name, namespace }) => name === object.name && namespace === (object.namespace ?? '')),
     )
@@ -89,10 +96,10 @@ function laneGaps(context: Context): (lane: Lane) => readonly Gap[] {
     if (isCilium && peer.kind === 'address') found.push(...gaps.filter((gap) => canHide(gap, ['CiliumCIDRGroup'])))
     return found
   }
-  const cache = new WeakMap<Lane, readonly Gap[]>()
-  return (lane) => {
-    const found = cache.get(lane) ?? [...new Set(find(lane))]
-    cache.set(lane, found)
+  const cache = new WeakMap<DirectionRules, readonly Gap[]>()
+  return (directionRules) => {
+    const found = cache.get(directionRules) ?? [...new Set(find(directionRules))]
+    cache.set(directionRules, found)
     return found
   }
 }
@@ -101,7 +108,7 @@ function hasKnownLabels({ namespaces }: Cluster, namespace: string): boolean {
   return namespaces.get(namespace)?.meta.assumed.includes('*') === false
 }
 
-function namespaceGaps({ gaps, cluster }: Context, { namespace }: PartyClass): readonly Gap[] {
+function namespaceGaps({ gaps, cluster }: Context, { namespace }: EndpointClass): readonly Gap[] {
   if (namespace === undefined) return []
   return gaps.filter(
     (gap) =>
@@ -110,7 +117,7 @@ function namespaceGaps({ gaps, cluster }: Context, { namespace }: PartyClass): r
   )
 }
 
-function selectsSubject(cluster: Cluster, gap: Gap, { namespace, labels, namespaceLabels }: PartyClass): boolean {
+function selectsSubject(cluster: Cluster, gap: Gap, { namespace, labels, namespaceLabels }: EndpointClass): boolean {
   if (namespace === undefined) return canHide(gap, ['CiliumClusterwideNetworkPolicy'])
   const isClusterWide =
     gap.policy?.isClusterWide === true || canHide(gap, [...tierKinds, 'CiliumClusterwideNetworkPolicy'])
@@ -128,28 +135,28 @@ function selectsSubject(cluster: Cluster, gap: Gap, { namespace, labels, namespa
 }
 
 type Decided = {
-  readonly lane: Lane
+  readonly directionRules: DirectionRules
   readonly rules: readonly RuleAtPort[]
-  readonly at: LanePoint
+  readonly at: ConnectionPoint
   readonly decision: Decision
 }
 
 /** NetworkPolicies are additive: one more cannot revoke an explicit allow or override a higher tier. */
-function canChange(gap: Gap, { lane, rules, at, decision }: Decided, { name }: Semantics): boolean {
+function canChange(gap: Gap, { directionRules, rules, at, decision }: Decided, { name }: Semantics): boolean {
   if (gap.policy?.isTcpOnly === true && at.protocol !== 'TCP') return false
   if (gap.policy?.isDenyOnly === true) return decision !== 'denied'
   // A policy with an unknown field is still evaluated, so the rule that decided can be its own.
-  const isEvaluated = lane.policies.some(
+  const isEvaluated = directionRules.policies.some(
     ({ source: { object } }) => object.kind === gap.kind && object.name === gap.name,
   )
   if (isEvaluated || decision === 'unknown') return true
   if (name === 'cilium') {
     if (gap.kind !== 'NetworkPolicy' && !ciliumKinds.includes(gap.kind ?? '')) return true
     if (decision === 'denied') return !rules.some(({ rule, isCertain }) => isCertain && rule.action === 'deny')
-    return gap.kind !== 'NetworkPolicy' || !lane.policies.some(({ isolates }) => isolates)
+    return gap.kind !== 'NetworkPolicy' || !directionRules.policies.some(({ isolates }) => isolates)
   }
   if (gap.kind !== 'NetworkPolicy' && gap.kind !== 'BaselineAdminNetworkPolicy') return true
-  const { normal, baseline, isDefault } = walkTiers(lane, rules, at)
+  const { normal, baseline, isDefault } = evaluateTiers(directionRules, rules, at)
   if (normal !== undefined) return gap.kind === 'NetworkPolicy' && decision === 'denied'
   return baseline !== undefined || isDefault
 }

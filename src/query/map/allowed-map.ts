@@ -1,7 +1,7 @@
 /** The map of what policies allow, and of the part that no recorded flow has used. */
 
 import { allConnections } from '#analysis/policy/connection-text'
-import type { MatrixEnd, OutsideEnd } from '#analysis/policy/matrix/matrix'
+import type { ExternalEndpoint, MatrixEndpoint } from '#analysis/policy/matrix/matrix'
 import { ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
 import { listOf } from '#base/text'
 import { ownerOf } from '#flows/pod-workload'
@@ -34,7 +34,7 @@ export function allowedMap(context: Context, namespaces: readonly string[], obse
   const { scoped, notes } = limitScope(context, namespaces)
   const { matrix, findings } = matrixOf(scoped)
   const isWanted = ({ namespace }: MapNode): boolean => namespaces.length === 0 || namespaces.includes(namespace ?? '')
-  const workloads = new Map<MatrixEnd, MapNode>(matrix.workloads.map((end) => [end, nodeOf(end, 'clients')]))
+  const workloads = new Map<MatrixEndpoint, MapNode>(matrix.workloads.map((end) => [end, nodeOf(end, 'clients')]))
   const nodes = new Map(
     [...workloads.values()].filter((node) => observed === undefined && isWanted(node)).map((node) => [node.id, node]),
   )
@@ -96,14 +96,15 @@ function podNode({ meta }: Pod): MapNode {
   return objectNode(meta.namespace, ownerOf({ owners, labels: meta.labels }) ?? { kind: 'Pod', name: meta.name })
 }
 
-function nodeOf(end: MatrixEnd, role: 'clients' | 'servers'): MapNode {
+function nodeOf(end: MatrixEndpoint, role: 'clients' | 'servers'): MapNode {
   if (end.kind === 'outside') return rangeNode(end, role)
-  const pods = end.kind === 'workload' ? end.members.flatMap((party) => (party.kind === 'pod' ? [party.pod] : [])) : []
+  const pods =
+    end.kind === 'workload' ? end.members.flatMap((endpoint) => (endpoint.kind === 'pod' ? [endpoint.pod] : [])) : []
   const addresses = pods.flatMap(({ meta, podIPs }) => (meta.assumed.length === 0 ? podIPs : [])).slice(0, maxAddresses)
   return pods[0] === undefined ? outsideNode('external', end.name, '') : { ...podNode(pods[0]), addresses }
 }
 
-function rangeNode({ family, from, to }: OutsideEnd, role: string): MapNode {
+function rangeNode({ family, from, to }: ExternalEndpoint, role: string): MapNode {
   const first = printIp(ipFromBigint(family, from))
   const size = to - from + 1n
   const isCidr = (size & (size - 1n)) === 0n && from % size === 0n
@@ -140,8 +141,8 @@ function parseConnections(conn: string): readonly Ports[] {
 }
 
 type Allowed = {
-  readonly src: MatrixEnd
-  readonly dst: MatrixEnd
+  readonly src: MatrixEndpoint
+  readonly dst: MatrixEndpoint
   readonly from: MapNode
   readonly to: MapNode
   readonly ports: Ports
@@ -152,7 +153,7 @@ function usageIn(observed: NetworkMap): (allowed: Allowed) => 'used' | 'unused' 
   const byEnd = new Map(observed.nodes.map(({ id }): [string, MapEdge[]] => [id, []]))
   for (const edge of observed.edges)
     if (edge.verdict !== 'dropped') for (const id of [edge.from, edge.to]) byEnd.get(id)?.push(edge)
-  const matches = (id: string, end: MatrixEnd, node: MapNode): boolean => {
+  const matches = (id: string, end: MatrixEndpoint, node: MapNode): boolean => {
     if (end.kind !== 'outside') return id === node.id
     const seen = nodes.get(id)
     if (seen?.namespace !== null) return false
@@ -175,7 +176,7 @@ function usageIn(observed: NetworkMap): (allowed: Allowed) => 'used' | 'unused' 
   }
 }
 
-function inRange(address: string, { family, from, to }: OutsideEnd): boolean {
+function inRange(address: string, { family, from, to }: ExternalEndpoint): boolean {
   const ip = parseIp(address)
   return ip?.family === family && ipToBigint(ip) >= from && ipToBigint(ip) <= to
 }

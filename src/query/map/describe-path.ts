@@ -2,7 +2,7 @@
 
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { RawObject } from '#manifests/text/raw-object'
-import type { WalkProtocol, WalkStep } from '#model/path'
+import type { PathProtocol, PathStep } from '#model/path'
 import type { Hop, Reason } from '#model/trace'
 import type { Context } from '#query/context'
 import type { Coverage } from '#query/coverage/coverage'
@@ -16,7 +16,7 @@ export type PathRequest = {
   readonly source: string
   readonly to: string
   readonly port?: string
-  readonly protocol?: WalkProtocol
+  readonly protocol?: PathProtocol
 }
 
 type Step = {
@@ -125,7 +125,7 @@ function causeOf(manifests: readonly RawObject[], reason: Reason): Cause {
   return { text: reason.sentence, evidence: [...rule, ...excerptOf(manifests, reason)] }
 }
 
-function stepOf(manifests: readonly RawObject[], step: WalkStep): Step {
+function stepOf(manifests: readonly RawObject[], step: PathStep): Step {
   const { at, packet, lookups = [], changes = [], hops = [] } = step
   return {
     node: at.node ?? '',

@@ -2,13 +2,13 @@
 
 import { workloadKeyOf } from '#analysis/generate/choose-targets'
 import type { Pair } from '#analysis/policy/audit/denials'
-import { judgeFlow, nearnessBetween, newJudge, pairsOf } from '#analysis/policy/audit/evaluate-flow'
+import { createFlowEvaluator, evaluateFlow, localityBetween, pairsOf } from '#analysis/policy/audit/evaluate-flow'
 import { printRef } from '#base/finding'
 import type { DirectoryIndex } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
 import type { RawObject } from '#manifests/text/raw-object'
-import { judgeDirection } from '#policy/evaluate/evaluate-direction'
-import type { PolicyWorld } from '#policy/evaluate/prepare-policies'
+import { evaluateDirection } from '#policy/evaluate/evaluate-direction'
+import type { PolicyIndex } from '#policy/evaluate/prepare-policies'
 import type { Direction } from '#policy/rules/policy-rule'
 import type { Context } from '#query/context'
 import { policiesOf } from '#query/policy/policies'
@@ -31,9 +31,9 @@ export function explainFlow(
   })
   if (!context.hasObjects)
     return only('unknown', 'The broker has no policies. Start it with --watch-cluster or --from.')
-  const { world } = policiesOf(context)
-  const judge = newJudge(world, directory)
-  const verdict = judgeFlow(judge, flow)
+  const { world: policyIndex } = policiesOf(context)
+  const evaluator = createFlowEvaluator(policyIndex, directory)
+  const verdict = evaluateFlow(evaluator, flow)
   if (verdict.kind === 'unknown') return only('unknown', verdict.sentence)
   if (flow.outcome?.kind === 'rejected' && verdict.kind === 'denied') {
     return only(
@@ -41,8 +41,8 @@ export function explainFlow(
       'No rule allows this IP by address. A pod selector could match, but the pod that had the IP is unknown.',
     )
   }
-  const reasons = pairsOf(judge, flow).flatMap((pair) =>
-    (['egress', 'ingress'] as const).flatMap((direction) => explainDirection(world, manifests, pair, direction)),
+  const reasons = pairsOf(evaluator, flow).flatMap((pair) =>
+    (['egress', 'ingress'] as const).flatMap((direction) => explainDirection(policyIndex, manifests, pair, direction)),
   )
   reasons.sort((a, b) => Number(a.verdict === 'allowed') - Number(b.verdict === 'allowed'))
   if (reasons.length === 0) return only(verdict.kind, 'Network policies do not apply to this flow.')
@@ -50,35 +50,35 @@ export function explainFlow(
 }
 
 function explainDirection(
-  world: PolicyWorld,
+  policyIndex: PolicyIndex,
   manifests: readonly RawObject[],
   pair: Pair,
   direction: Direction,
 ): Reason[] {
   const [subject, peer] = direction === 'egress' ? [pair.source, pair.target] : [pair.target, pair.source]
-  if (subject.party.kind === 'address') return []
+  if (subject.endpoint.kind === 'address') return []
   const ends = {
-    subject: { ...subject.of, party: subject.party },
-    peer: { ...peer.of, party: peer.party },
-    nearness: nearnessBetween(pair.source, pair.target),
+    subject: { ...subject.of, endpoint: subject.endpoint },
+    peer: { ...peer.of, endpoint: peer.endpoint },
+    locality: localityBetween(pair.source, pair.target),
   }
-  const { lane, rules, judgement } = judgeDirection(world, direction, { ends, at: pair })
-  const { decision: verdict, because } = judgement
+  const { directionRules, rules, explained } = evaluateDirection(policyIndex, direction, { ends, at: pair })
+  const { decision: verdict, because } = explained
   const side = `${direction === 'egress' ? 'Egress from' : 'Ingress to'} ${subject.name}`
   const deciding = rules.filter(
-    ({ rule }) => judgement.deciding.has(rule) && rule.action === (verdict === 'allowed' ? 'allow' : 'deny'),
+    ({ rule }) => explained.deciding.has(rule) && rule.action === (verdict === 'allowed' ? 'allow' : 'deny'),
   )
   if (verdict !== 'unknown' && deciding.length > 0) {
     const evidence = deciding.flatMap(({ policy, rule }) => excerptOf(manifests, { ...policy.source, path: rule.path }))
     return [{ verdict, text: `${side} matches ${verdict === 'allowed' ? 'an allow' : 'a deny'} rule.`, evidence }]
   }
-  const isolating = lane.policies.filter(({ isolates }) => isolates).map(({ source }) => source)
+  const isolating = directionRules.policies.filter(({ isolates }) => isolates).map(({ source }) => source)
   if (verdict === 'denied' && isolating.length > 0) {
     const names = [...new Set(isolating.map(({ object }) => printRef(object)))].join(', ')
     const text = `${side} is restricted by ${names}. No rule allows ${peer.name} on ${pair.port}/${pair.protocol}.`
     return [{ verdict, text, evidence: isolating.flatMap((source) => excerptOf(manifests, source)) }]
   }
-  const isOpen = verdict === 'allowed' && lane.policies.length === 0
+  const isOpen = verdict === 'allowed' && directionRules.policies.length === 0
   return [
     {
       verdict,
@@ -89,7 +89,7 @@ function explainDirection(
 }
 
 /** The flow's ends in target syntax. A terminated pod is replaced by its workload, never by the new owner of its IP. */
-export function pathEndsOf(
+export function pathEndpointsOf(
   { cluster }: Context,
   { pod, peer, peerAddress, direction }: ObservedFlow,
 ): { readonly source: string; readonly target: string } {

@@ -5,7 +5,7 @@ import type { Workload } from '#flows/ip-owner'
 import { backendsOf, portNumbersAt, targetPortOf } from '#flows/service-backends'
 import { type MapEdge, type MapNode, maxAddresses, type NetworkMap, objectNode, outsideNode } from './network-map'
 
-export type TrafficEnd = {
+export type TrafficEndpoint = {
   readonly kind: 'pod' | 'node' | 'service' | 'internet' | 'private-network' | 'unattributed'
   readonly namespace: string | null
   readonly workload: Workload | null
@@ -13,8 +13,8 @@ export type TrafficEnd = {
 }
 
 export type TrafficSum = {
-  readonly own: TrafficEnd
-  readonly peer: TrafficEnd
+  readonly own: TrafficEndpoint
+  readonly peer: TrafficEndpoint
   readonly ownAddresses: readonly string[]
   readonly peerAddresses: readonly string[]
   readonly isIngress: boolean
@@ -111,7 +111,7 @@ function edgeOf({
   }
 }
 
-function podNode({ namespace, workload, name }: Omit<TrafficEnd, 'kind'>): MapNode {
+function podNode({ namespace, workload, name }: Omit<TrafficEndpoint, 'kind'>): MapNode {
   return objectNode(namespace ?? '(unknown)', workload ?? { kind: 'Pod', name: name ?? '' })
 }
 

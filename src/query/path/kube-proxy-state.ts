@@ -2,7 +2,7 @@
 
 import type { Finding } from '#base/finding'
 import { countOf } from '#base/text'
-import { journeyFinding } from '#kube-proxy/path/findings'
+import { kubeProxyPathFinding } from '#kube-proxy/path/findings'
 import type { Cluster } from '#model/cluster'
 import type { StateRow } from '#model/path'
 import { type ConntrackEntry, parseConntrackLines } from '#netfilter/trace/hooks/conntrack-entry'
@@ -33,7 +33,9 @@ export function parseKubeProxyState(cluster: Cluster, state: readonly GivenState
     conntrack.set(node, [...(conntrack.get(node) ?? []), ...entries])
     if (badLines.length > 0) {
       const message = `${given.file}: skipped ${countOf(badLines.length, 'line')} not in conntrack format, starting at line ${badLines[0]}`
-      findings.push(journeyFinding('path.state-bad-line', message, 'dump the table with conntrack -L, without -o xml'))
+      findings.push(
+        kubeProxyPathFinding('path.state-bad-line', message, 'dump the table with conntrack -L, without -o xml'),
+      )
     }
   }
   return { conntrack, remembered, findings }

@@ -1,16 +1,16 @@
 /** Prepares the detected datapath to follow packets. */
 
 import type { Finding } from '#base/finding'
-import type { CiliumNet } from '#cilium/path/cilium-network'
+import type { CiliumNetwork } from '#cilium/path/cilium-network'
 import { prepareCilium } from '#cilium/path/cilium-network'
-import { walkCilium } from '#cilium/path/find-path'
+import { findCiliumPath } from '#cilium/path/find-path'
 import { readState } from '#cilium/path/read-state'
 import { newState } from '#cilium/path/state-tables'
-import type { NameEnd } from '#cilium/replay/endpoint-names'
+import type { EndpointNamer } from '#cilium/replay/endpoint-names'
 import { ciliumNames, plainNames } from '#cilium/replay/endpoint-names'
-import { walkJourney } from '#kube-proxy/path/find-path'
-import { journeyWorld } from '#kube-proxy/path/path-context'
-import type { Walk, WalkQuestion } from '#model/path'
+import { findKubeProxyPath } from '#kube-proxy/path/find-path'
+import { createPathContext } from '#kube-proxy/path/path-context'
+import type { PacketPath, PathQuery } from '#model/path'
 import type { Context } from '../context'
 import { perContext } from '../context'
 import { slicesOf } from '../environment/endpoint-slices'
@@ -21,22 +21,22 @@ import { requireNode } from '../targets/require-node'
 import type { GivenState } from './kube-proxy-state'
 import { parseKubeProxyState } from './kube-proxy-state'
 
-export type WalkerRequest = {
+export type PathFinderRequest = {
   /** Connection tracking and NAT tables of nodes. */
   readonly state?: readonly GivenState[] | undefined
   /** Cilium: extra device addresses, by node and device name. */
   readonly devices?: ReadonlyMap<string, ReadonlyMap<string, readonly string[]>> | undefined
 }
 
-export type Walker = {
+export type PathFinder = {
   /** Every packet starts from the given state. */
-  readonly walk: (question: WalkQuestion) => Walk
+  readonly walk: (question: PathQuery) => PacketPath
   /** Names addresses as Hubble does. */
-  readonly names: () => NameEnd
+  readonly names: () => EndpointNamer
   readonly findings: readonly Finding[]
 }
 
-export function createWalker(context: Context, request: WalkerRequest): Walker {
+export function createPathFinder(context: Context, request: PathFinderRequest): PathFinder {
   const { cluster, rules, environment } = context
   for (const node of request.devices?.keys() ?? []) requireNode(cluster, node, '--device')
   for (const { node } of request.state ?? []) requireNode(cluster, node, '--state')
@@ -45,11 +45,12 @@ export function createWalker(context: Context, request: WalkerRequest): Walker {
     requireNode(cluster, node, '--ruleset')
   }
   const { value: datapath } = environment.datapath
-  const walker = datapath === 'cilium' ? ciliumWalker(context, request) : kubeProxyWalker(context, request, datapath)
-  return { ...walker, findings: [...context.findings, ...slicesOf(context).findings, ...walker.findings] }
+  const pathFinder =
+    datapath === 'cilium' ? ciliumPathFinder(context, request) : kubeProxyPathFinder(context, request, datapath)
+  return { ...pathFinder, findings: [...context.findings, ...slicesOf(context).findings, ...pathFinder.findings] }
 }
 
-function prepareNet(context: Context, devices?: WalkerRequest['devices']): CiliumNet {
+function prepareNet(context: Context, devices?: PathFinderRequest['devices']): CiliumNetwork {
   return prepareCilium(context.cluster, {
     slices: slicesOf(context).value,
     cilium: ciliumOptions(context),
@@ -59,7 +60,7 @@ function prepareNet(context: Context, devices?: WalkerRequest['devices']): Ciliu
 
 const sharedNet = perContext(prepareNet)
 
-function ciliumWalker(context: Context, { state: given = [], devices }: WalkerRequest): Walker {
+function ciliumPathFinder(context: Context, { state: given = [], devices }: PathFinderRequest): PathFinder {
   const { environment, options, rules } = context
   if (rules.length > 0) {
     throw badRequest(
@@ -74,7 +75,7 @@ function ciliumWalker(context: Context, { state: given = [], devices }: WalkerRe
       const state = newState(environment.ciliumVersion.value)
       const node = question.source.node ?? question.entryNode ?? question.destination.node ?? net.nodeNames[0] ?? ''
       const findings = readState(state, given, node)
-      const walk = walkCilium(net, question, state)
+      const walk = findCiliumPath(net, question, state)
       return { ...walk, findings: [...findings, ...walk.findings] }
     },
     names: () => ciliumNames(net),
@@ -90,14 +91,14 @@ function ciliumWalker(context: Context, { state: given = [], devices }: WalkerRe
   }
 }
 
-export function kubeProxyWalker(
+export function kubeProxyPathFinder(
   context: Context,
-  { state = [], devices }: WalkerRequest,
+  { state = [], devices }: PathFinderRequest,
   datapath: 'iptables' | 'nftables',
-): Walker {
+): PathFinder {
   const { cluster, environment, options, rules } = context
   const { findings, ...tables } = parseKubeProxyState(cluster, state)
-  const world = journeyWorld({
+  const world = createPathContext({
     cluster,
     slices: slicesOf(context).value,
     datapath,
@@ -115,7 +116,7 @@ export function kubeProxyWalker(
     ...(datapath === 'iptables' && { '--service-cidr': options.serviceCidrs, '--layout': options.layout }),
   }
   return {
-    walk: (question) => walkJourney(world, question),
+    walk: (question) => findKubeProxyPath(world, question),
     names: () => plainNames(cluster),
     findings: [
       ...rules.flatMap((dump) => dump.findings),

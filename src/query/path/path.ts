@@ -1,24 +1,24 @@
 /** The `path` query: one packet across the cluster, node by node, and optionally its reply. */
 
-import { tellUnmetBackend } from '#kube-proxy/path/unreached-backend'
-import type { Walk, WalkInner, WalkQuestion } from '#model/path'
-import { walkJson } from '#netfilter/trace/print/print-path'
+import { reportUnreachedBackend } from '#kube-proxy/path/unreached-backend'
+import type { IcmpInnerPacket, PacketPath, PathQuery } from '#model/path'
+import { pathJson } from '#netfilter/trace/print/print-path'
 import type { Context } from '../context'
 import type { Coverage } from '../coverage/coverage'
 import { coverageOf } from '../coverage/coverage'
 import { lookUp } from '../coverage/object-gaps'
-import { coverWalk } from '../coverage/path-gaps'
+import { coverPath } from '../coverage/path-gaps'
 import type { Report } from '../report'
 import { statusOf } from '../report'
-import { readEnds } from '../targets/packet-endpoints'
+import { readEndpoints } from '../targets/packet-endpoints'
 import { relatedFindings } from '../targets/related-findings'
 import { requireNode } from '../targets/require-node'
 import type { ProtocolName } from '../targets/target-syntax'
 import { parseProtocol } from '../targets/target-syntax'
-import type { Walker, WalkerRequest } from './path-finder'
-import { createWalker, kubeProxyWalker } from './path-finder'
+import type { PathFinder, PathFinderRequest } from './path-finder'
+import { createPathFinder, kubeProxyPathFinder } from './path-finder'
 
-export type PathRequest = WalkerRequest & {
+export type PathRequest = PathFinderRequest & {
   readonly source: string
   readonly to: string
   /** A number or a port name. For ICMP, the type or `type/code`. */
@@ -31,22 +31,22 @@ export type PathRequest = WalkerRequest & {
   readonly backend?: string | undefined
   readonly reply?: boolean | undefined
   /** The packet that an ICMP error quotes. */
-  readonly about?: WalkInner | undefined
+  readonly about?: IcmpInnerPacket | undefined
 }
 
-export type PathResult = Omit<Walk, 'findings'> & { readonly coverage: Coverage }
+export type PathResult = Omit<PacketPath, 'findings'> & { readonly coverage: Coverage }
 
 export type PathReport = Report<PathResult> &
-  Pick<Walker, 'names'> & { readonly walk: Walk; readonly notes: readonly string[] }
+  Pick<PathFinder, 'names'> & { readonly walk: PacketPath; readonly notes: readonly string[] }
 
 export const defaultSourcePort = 43210
 
 export function queryPath(context: Context, request: PathRequest): PathReport {
   const { source, to, port, node, backend, about } = request
   requireNode(context.cluster, node)
-  const walker = createWalker(context, request)
+  const pathFinder = createPathFinder(context, request)
   const { question, notes } = lookUp(context, [source, to], () =>
-    readEnds(context.cluster, {
+    readEndpoints(context.cluster, {
       source,
       target: to,
       protocol: parseProtocol(request.protocol),
@@ -59,27 +59,27 @@ export function queryPath(context: Context, request: PathRequest): PathReport {
       ...(about !== undefined && { about }),
     }),
   )
-  const walked = walker.walk(question)
-  const { walk, gaps } = coverWalk(context, question, walked)
-  const findings = [...walker.findings, ...walk.findings, ...tellUnmetBackend(walk, backend)]
+  const walked = pathFinder.walk(question)
+  const { walk, gaps } = coverPath(context, question, walked)
+  const findings = [...pathFinder.findings, ...walk.findings, ...reportUnreachedBackend(walk, backend)]
   return {
-    result: { ...walkJson(walk), coverage: coverageOf(context, gaps, noteDatapath(context, question, walked)) },
+    result: { ...pathJson(walk), coverage: coverageOf(context, gaps, noteDatapath(context, question, walked)) },
     status: statusOf([walk.request, walk.reply].flatMap((leg) => leg?.verdict ?? [])),
     findings: relatedFindings(context.cluster, findings, { ip: question.destination.ip, port: question.port }),
     walk,
     notes,
-    names: walker.names,
+    names: pathFinder.names,
   }
 }
 
-function noteDatapath(context: Context, question: WalkQuestion, { request }: Walk): readonly string[] {
+function noteDatapath(context: Context, question: PathQuery, { request }: PacketPath): readonly string[] {
   const { datapath, kubeProxyMode } = context.environment
   if (datapath.value !== 'cilium' && kubeProxyMode.value === 'ipvs') {
     return [`kube-proxy in IPVS mode (${kubeProxyMode.evidence}) routes as in iptables mode. IPVS is not modeled`]
   }
   if (datapath.source !== 'default') return []
   const assumption = 'the Cilium datapath, because the input shows neither Cilium nor kube-proxy'
-  const { verdict } = kubeProxyWalker(context, {}, 'iptables').walk({ ...question, isReplyWanted: false }).request
+  const { verdict } = kubeProxyPathFinder(context, {}, 'iptables').walk({ ...question, isReplyWanted: false }).request
   if (statusOf([verdict]) === statusOf([request.verdict])) return [`${assumption} (see --datapath)`]
   return [`${assumption}. With --datapath iptables the verdict is ${verdict.kind}`]
 }

@@ -4,20 +4,20 @@ import type { Finding } from '#base/finding'
 import { printIp } from '#base/ip'
 import type { FlowCheck } from '#cilium/replay/check-flow'
 import { checkFlow } from '#cilium/replay/check-flow'
-import { askOfFlow } from '#cilium/replay/flow-request'
+import { pathQueryOfFlow } from '#cilium/replay/flow-request'
 import { readHubbleFile } from '#flows/file/read-flows-file'
 import type { HubbleRow } from '#flows/print-hubble'
 import { hubbleRows } from '#flows/print-hubble'
 import type { RecordedFlow } from '#flows/recorded-flow-hubble'
-import type { Walk, WalkQuestion } from '#model/path'
+import type { PacketPath, PathQuery } from '#model/path'
 import type { Context, TextInput } from '../context'
-import { coverWalk } from '../coverage/path-gaps'
+import { coverPath } from '../coverage/path-gaps'
 import { QueryError } from '../query-error'
 import type { Report, Status } from '../report'
-import type { WalkerRequest } from './path-finder'
-import { createWalker } from './path-finder'
+import type { PathFinderRequest } from './path-finder'
+import { createPathFinder } from './path-finder'
 
-export type ReplayRequest = WalkerRequest & { readonly flows: TextInput; readonly time: string }
+export type ReplayRequest = PathFinderRequest & { readonly flows: TextInput; readonly time: string }
 
 export function replayFlows(context: Context, request: ReplayRequest): Report<readonly Checked[]> {
   const {
@@ -31,15 +31,15 @@ export function replayFlows(context: Context, request: ReplayRequest): Report<re
       `${file} contains no Hubble packet flows; expected the output of hubble observe -o json`,
     )
   }
-  const walker = createWalker(context, request)
-  const describe = walker.names()
-  const follow = (question: WalkQuestion): Pick<Checked, 'walk' | 'rows'> => {
-    const { walk } = coverWalk(context, question, walker.walk(question))
+  const pathFinder = createPathFinder(context, request)
+  const describe = pathFinder.names()
+  const follow = (question: PathQuery): Pick<Checked, 'walk' | 'rows'> => {
+    const { walk } = coverPath(context, question, pathFinder.walk(question))
     return { walk, rows: hubbleRows(walk, { describe, time }) }
   }
   const walks = new Map<string, Pick<Checked, 'walk' | 'rows'>>()
   const result = read.value.flatMap((flow) => {
-    const question = askOfFlow(context.cluster, flow)
+    const question = pathQueryOfFlow(context.cluster, flow)
     if (question === undefined) return []
     const key = keyOf(question)
     const known = walks.get(key) ?? follow(question)
@@ -49,13 +49,13 @@ export function replayFlows(context: Context, request: ReplayRequest): Report<re
   return {
     result,
     status: statusOfChecks(result),
-    findings: [...walker.findings, ...read.findings, ...oncePerCause(result)],
+    findings: [...pathFinder.findings, ...read.findings, ...oncePerCause(result)],
   }
 }
 
 export type Checked = {
   readonly flow: RecordedFlow
-  readonly walk: Walk
+  readonly walk: PacketPath
   readonly rows: readonly HubbleRow[]
   readonly check: FlowCheck
 }
@@ -78,7 +78,7 @@ function oncePerCause(checked: readonly Checked[]): readonly Finding[] {
   )
 }
 
-function keyOf({ source, destination, protocol, port, entryNode, isReplyWanted }: WalkQuestion): string {
+function keyOf({ source, destination, protocol, port, entryNode, isReplyWanted }: PathQuery): string {
   const ends = [source, destination].map(({ ip, pod }) => `${printIp(ip)} ${pod?.meta.namespace}/${pod?.meta.name}`)
   return [...ends, protocol, port, entryNode, isReplyWanted].join(' ')
 }

@@ -33,8 +33,8 @@ export function queryAudit(
 ): FlowQuery<Report<AuditResult> & { readonly audit: AuditReport }> {
   // Flows name their own pods, so implied pods are irrelevant.
   const findings = policyFindings(context).filter(({ code }) => code !== 'workload.implied-pods')
-  const { world, track } = policiesOf(context)
-  const state = startAudit(world, joinDirectories(directoryOfCluster(context.cluster), directory))
+  const { world: policyIndex, track } = policiesOf(context)
+  const state = startAudit(policyIndex, joinDirectories(directoryOfCluster(context.cluster), directory))
   const gaps = new Set<Gap>()
   return {
     add: (flows) => {

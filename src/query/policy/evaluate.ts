@@ -10,7 +10,7 @@ import { canHide } from '#model/gap'
 import { keyOf } from '#model/meta'
 import { evaluate } from '#policy/evaluate/evaluate'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
-import type { PolicyAnswer } from '#policy/evaluate/result'
+import type { PolicyResult } from '#policy/evaluate/result'
 import type { Context } from '../context'
 import type { Coverage } from '../coverage/coverage'
 import { coverageOf, gapReason } from '../coverage/coverage'
@@ -21,12 +21,12 @@ import { QueryError } from '../query-error'
 import type { Report } from '../report'
 import type { RouteRequest, Routes } from '../targets/connections'
 import { routesBetween } from '../targets/connections'
-import type { PolicyEnd } from '../targets/resolve-target'
-import { inFamilyOf, namespaceOfEnd, parseEnd } from '../targets/resolve-target'
+import type { PolicyTarget } from '../targets/resolve-target'
+import { inFamilyOf, namespaceOfTarget, parseTarget } from '../targets/resolve-target'
 import type { ProtocolName } from '../targets/target-syntax'
 import { parseProtocol, targetAndPort } from '../targets/target-syntax'
-import type { RouteAnswer } from './group-results'
-import { answersJson, groupAnswers, summaryOf } from './group-results'
+import type { RouteResult } from './group-results'
+import { groupResults, resultsJson, summaryOf } from './group-results'
 import { evaluateConnection, policyFindings } from './policies'
 
 export type EvaluateRequest = {
@@ -37,10 +37,10 @@ export type EvaluateRequest = {
   readonly protocol?: ProtocolName | undefined
 }
 
-export type EvaluateResult = ReturnType<typeof answersJson> & { readonly coverage: Coverage }
+export type EvaluateResult = ReturnType<typeof resultsJson> & { readonly coverage: Coverage }
 
 export type EvaluateReport = Report<EvaluateResult> & {
-  readonly answers: readonly RouteAnswer[]
+  readonly answers: readonly RouteResult[]
   readonly notes: readonly string[]
 }
 
@@ -65,7 +65,7 @@ export function queryEvaluate(context: Context, request: EvaluateRequest): Evalu
     ...noteSourceNat(asked),
     ...noteOtherEngine(context, answers),
   ]
-  const result = { ...answersJson(answers), coverage: coverageOf(context, gaps, assumptions) }
+  const result = { ...resultsJson(answers), coverage: coverageOf(context, gaps, assumptions) }
   return {
     result,
     status: result.allowed === null ? 'unknown' : result.allowed ? 'ok' : 'failed',
@@ -79,9 +79,9 @@ function resolveRequest(context: Context, request: EvaluateRequest): RouteReques
   const { cluster, namespace, environment } = context
   const setting = { cluster, namespace, semantics: environment.policyEngine.value }
   const { text, port } = targetAndPort(request.to, request.port)
-  const source = parseEnd(request.source, { ...setting, flag: '--source', isTarget: false })
-  const home = namespaceOfEnd(source)
-  const target = parseEnd(text, { ...setting, flag: '--to', isTarget: true, ...(home !== undefined && { home }) })
+  const source = parseTarget(request.source, { ...setting, flag: '--source', isTarget: false })
+  const home = namespaceOfTarget(source)
+  const target = parseTarget(text, { ...setting, flag: '--to', isTarget: true, ...(home !== undefined && { home }) })
   const protocol = parseProtocol(request.protocol)
   const viaNodePort = nodePortOf(cluster, target, { protocol, port })
   if (viaNodePort !== undefined) return { source: inFamilyOf(cluster, source, target), protocol, ...viaNodePort }
@@ -97,7 +97,7 @@ function resolveRequest(context: Context, request: EvaluateRequest): RouteReques
   const note = `NodeLocal DNSCache answers ${name} on the node, so an ipBlock matches it and a pod selector does not`
   return {
     source,
-    target: { kind: 'parties', name, parties: [{ name, party: { kind: 'address', ip } }], note },
+    target: { kind: 'parties', name, endpoints: [{ name, endpoint: { kind: 'address', ip } }], note },
     protocol,
     port: '53',
   }
@@ -106,11 +106,11 @@ function resolveRequest(context: Context, request: EvaluateRequest): RouteReques
 /** A node translates its node ports before policies apply. */
 function nodePortOf(
   { services }: Cluster,
-  end: PolicyEnd,
+  end: PolicyTarget,
   { protocol, port }: Pick<RouteRequest, 'protocol' | 'port'>,
 ): Pick<RouteRequest, 'target' | 'port'> | undefined {
-  if (end.kind === 'service' || end.parties[0].party.kind !== 'node') return undefined
-  const { family } = end.parties[0]
+  if (end.kind === 'service' || end.endpoints[0].endpoint.kind !== 'node') return undefined
+  const { family } = end.endpoints[0]
   for (const service of services.values()) {
     const own = service.ports.find(
       (one) => one.nodePort !== 0 && String(one.nodePort) === port && one.protocol === protocol,
@@ -140,16 +140,16 @@ function connectionsOf(context: Context, request: RouteRequest, [gap]: readonly 
   }
 }
 
-function memberGaps(context: Context, end: PolicyEnd): readonly Gap[] {
+function memberGaps(context: Context, end: PolicyTarget): readonly Gap[] {
   if (end.kind === 'service') return backendGaps(context, end.service)
   const { workload } = end
   if (workload === undefined) return []
   return context.gaps.filter(
-    (gap) => canHide(gap, ['Pod'], namespaceOfEnd(end)) && (gap.name ?? workload).startsWith(workload),
+    (gap) => canHide(gap, ['Pod'], namespaceOfTarget(end)) && (gap.name ?? workload).startsWith(workload),
   )
 }
 
-function withHiddenPods(answer: PolicyAnswer, gaps: readonly Gap[]): PolicyAnswer {
+function withHiddenPods(answer: PolicyResult, gaps: readonly Gap[]): PolicyResult {
   const [first, ...rest] = [...new Set(gaps)].map(gapReason)
   if (first === undefined || answer.allowed === null) return answer
   return {
@@ -159,12 +159,12 @@ function withHiddenPods(answer: PolicyAnswer, gaps: readonly Gap[]): PolicyAnswe
   }
 }
 
-function addressOfEnd(end: PolicyEnd): Ip | undefined {
-  const party = end.kind === 'parties' ? end.parties[0].party : undefined
-  return party?.kind === 'address' ? party.ip : undefined
+function addressOfEnd(end: PolicyTarget): Ip | undefined {
+  const endpoint = end.kind === 'parties' ? end.endpoints[0].endpoint : undefined
+  return endpoint?.kind === 'address' ? endpoint.ip : undefined
 }
 
-function noteOverlayAddress({ cluster }: Context, source: PolicyEnd): readonly string[] {
+function noteOverlayAddress({ cluster }: Context, source: PolicyTarget): readonly string[] {
   const ip = addressOfEnd(source)
   if (ip === undefined) return []
   for (const { meta, podCIDRs } of cluster.nodes.values()) {
@@ -188,7 +188,7 @@ function noteSourceNat({ source, target }: RouteRequest): readonly string[] {
       ]
 }
 
-function noteProxy({ cluster }: Context, target: PolicyEnd): readonly string[] {
+function noteProxy({ cluster }: Context, target: PolicyTarget): readonly string[] {
   const ip = addressOfEnd(target)
   const address = ip && printIp(ip)
   const service =
@@ -201,20 +201,22 @@ function noteProxy({ cluster }: Context, target: PolicyEnd): readonly string[] {
 }
 
 /** The engines agree on a connection that no policy applies to, so only the policies of its namespaces are compiled. */
-function noteOtherEngine({ cluster, environment }: Context, answers: readonly RouteAnswer[]): readonly string[] {
+function noteOtherEngine({ cluster, environment }: Context, answers: readonly RouteResult[]): readonly string[] {
   const { allowed } = summaryOf(answers)
   if (environment.policyEngine.source !== 'default' || allowed === null) return []
-  const parties = answers.flatMap(({ route }) => [route.source.party, route.target.party])
+  const endpoints = answers.flatMap(({ route }) => [route.source.endpoint, route.target.endpoint])
   const pods = new Map(
-    parties.flatMap((party) => (party.kind === 'pod' ? [[keyOf(party.pod.meta), party.pod] as const] : [])),
+    endpoints.flatMap((endpoint) =>
+      endpoint.kind === 'pod' ? [[keyOf(endpoint.pod.meta), endpoint.pod] as const] : [],
+    ),
   )
   const namespaces = new Set([...pods.values()].map(({ meta }) => meta.namespace))
   const networkPolicies = new Map([...cluster.networkPolicies].filter(([, { meta }]) => namespaces.has(meta.namespace)))
   if (networkPolicies.size === 0) return []
   const part = { ...cluster, pods, networkPolicies }
-  const world = preparePolicies(part, { semantics: ciliumSemantics(part) })
+  const policyIndex = preparePolicies(part, { semantics: ciliumSemantics(part) })
   const other = summaryOf(
-    groupAnswers(answers).map(({ first: { route } }) => ({ route, answer: evaluate(world, route.connection) })),
+    groupResults(answers).map(({ first: { route } }) => ({ route, answer: evaluate(policyIndex, route.connection) })),
   )
   if (other.allowed !== !allowed) return []
   return [

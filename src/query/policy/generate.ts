@@ -1,13 +1,13 @@
 /** The `generate` query: least-privilege policies from recorded flows, checked against those flows. */
 
 import type { TargetChoice } from '#analysis/generate/choose-targets'
-import type { Gathering } from '#analysis/generate/gather-flows'
-import { gatherFlows, observedIndex, startGathering } from '#analysis/generate/gather-flows'
+import type { FlowCollector } from '#analysis/generate/gather-flows'
+import { createFlowCollector, gatherFlows, observedIndex } from '#analysis/generate/gather-flows'
 import type { Generated, GeneratedPolicy } from '#analysis/generate/generate-policies'
 import { generatePolicies } from '#analysis/generate/generate-policies'
 import type { PolicyKind } from '#analysis/generate/policy-name'
-import { factsToProve, type Proof } from '#analysis/generate/verify-policies'
-import { judgeEnds, newJudge } from '#analysis/policy/audit/evaluate-flow'
+import { connectionsToVerify, type Verification } from '#analysis/generate/verify-policies'
+import { createFlowEvaluator, evaluateFlowEndpoints } from '#analysis/policy/audit/evaluate-flow'
 import type { Finding } from '#base/finding'
 import { countOf, listOf } from '#base/text'
 import { ciliumSemantics } from '#cilium/policy/semantics'
@@ -43,7 +43,7 @@ export type GenerateRequest = {
 export type GenerateResult = {
   /** Empty if the proof has faults. */
   readonly policies: readonly GeneratedPolicy[]
-  readonly proof: Omit<Proof, 'held'> & { readonly denied: number }
+  readonly proof: Omit<Verification, 'held'> & { readonly denied: number }
   readonly findings: readonly Finding[]
   readonly coverage: Coverage
 }
@@ -58,7 +58,7 @@ export function queryGenerate(
     throw badRequest('a NetworkPolicy cannot match DNS names; generate a ciliumnetworkpolicy instead')
   }
   const known = joinDirectories(directoryOfCluster(context.cluster), directory)
-  const gathering = startGathering(known)
+  const gathering = createFlowCollector(known)
   return {
     add: (flows) => {
       gatherFlows(gathering, flows)
@@ -104,13 +104,17 @@ export function queryGenerate(
 }
 
 /** The generator proves NetworkPolicies under Kubernetes semantics. `evaluate` uses Cilium's for this cluster. */
-function proveUnderCilium(context: Context, gathering: Gathering, { policies }: Generated): Record<Decision, number> {
+function proveUnderCilium(
+  context: Context,
+  gathering: FlowCollector,
+  { policies }: Generated,
+): Record<Decision, number> {
   const { networkPolicies } = parseCluster(policies.map(({ text }) => text).join('---\n')).value
   const cluster = { ...context.cluster, networkPolicies, ciliumPolicies: new Map() }
-  const world = preparePolicies(cluster, { semantics: ciliumSemantics(cluster, ciliumOptions(context)) })
-  const judge = newJudge(world, observedIndex(gathering), gathering.ends)
+  const policyIndex = preparePolicies(cluster, { semantics: ciliumSemantics(cluster, ciliumOptions(context)) })
+  const evaluator = createFlowEvaluator(policyIndex, observedIndex(gathering), gathering.ends)
   const counts = { allowed: 0, denied: 0, unknown: 0 }
-  for (const fact of factsToProve(judge, gathering)) counts[judgeEnds(judge, fact).kind]++
+  for (const fact of connectionsToVerify(evaluator, gathering)) counts[evaluateFlowEndpoints(evaluator, fact).kind]++
   return counts
 }
 

@@ -1,14 +1,14 @@
 /** Answers about several pods at once: which are alike, and what they come to together. */
-import type { DirectionAnswer, PolicyAnswer } from '#policy/evaluate/result'
+import type { DirectionResult, PolicyResult } from '#policy/evaluate/result'
 import type { Route } from '../targets/connections'
 
-export type RouteAnswer = { readonly route: Route; readonly answer: PolicyAnswer }
+export type RouteResult = { readonly route: Route; readonly answer: PolicyResult }
 
 /** Answers with the same decisions for the same reasons, but for names. */
-export type AnswerGroup = { readonly first: RouteAnswer; readonly all: readonly RouteAnswer[] }
+export type ResultGroup = { readonly first: RouteResult; readonly all: readonly RouteResult[] }
 
-export function groupAnswers(answers: readonly RouteAnswer[]): readonly AnswerGroup[] {
-  const groups = new Map<string, RouteAnswer[]>()
+export function groupResults(answers: readonly RouteResult[]): readonly ResultGroup[] {
+  const groups = new Map<string, RouteResult[]>()
   for (const one of answers) {
     const { answer, route } = one
     const key = JSON.stringify([keyOf(answer.egress), keyOf(answer.ingress), route.connection.port])
@@ -19,33 +19,33 @@ export function groupAnswers(answers: readonly RouteAnswer[]): readonly AnswerGr
   return [...groups.values()].flatMap((all) => (all[0] === undefined ? [] : [{ first: all[0], all }]))
 }
 
-function keyOf({ decision, because, rules, tiers }: DirectionAnswer): unknown {
+function keyOf({ decision, because, rules, tiers }: DirectionResult): unknown {
   const reasons = because.map(({ code, object, path }) => [code, object, path])
   return [decision, reasons, rules.map(({ object, path, decides }) => [object, path, decides]), tiers]
 }
 
 /** One that is denied makes all of them denied: some connection fails. Then what is unknown counts. */
-export function summaryOf(answers: readonly RouteAnswer[]): PolicyAnswer {
+export function summaryOf(answers: readonly RouteResult[]): PolicyResult {
   const all = answers.map(({ answer }) => answer)
   const worst = all.find(({ allowed }) => allowed === false) ?? all.find(({ allowed }) => allowed === null) ?? all[0]
   if (worst === undefined) throw new TypeError('there is no answer')
   return worst
 }
 
-type DirectionJson = Pick<DirectionAnswer, 'decision' | 'because'>
+type DirectionJson = Pick<DirectionResult, 'decision' | 'because'>
 
-export type AnswerJson = {
+export type ResultJson = {
   readonly allowed: boolean | null
   readonly ingress: DirectionJson
   readonly egress: DirectionJson
 }
 
 /** `pairs` is there where several pods differ. */
-export function answersJson(
-  answers: readonly RouteAnswer[],
-): AnswerJson & { readonly pairs?: readonly (AnswerJson & { readonly source: string; readonly target: string })[] } {
+export function resultsJson(
+  answers: readonly RouteResult[],
+): ResultJson & { readonly pairs?: readonly (ResultJson & { readonly source: string; readonly target: string })[] } {
   const whole = jsonOf(summaryOf(answers))
-  if (groupAnswers(answers).length === 1) return whole
+  if (groupResults(answers).length === 1) return whole
   const pairs = answers.map(({ route, answer }) => ({
     source: route.source.name,
     target: route.target.name,
@@ -54,10 +54,10 @@ export function answersJson(
   return { ...whole, pairs }
 }
 
-function jsonOf({ allowed, ingress, egress }: PolicyAnswer): AnswerJson {
+function jsonOf({ allowed, ingress, egress }: PolicyResult): ResultJson {
   return { allowed, ingress: directionJson(ingress), egress: directionJson(egress) }
 }
 
-function directionJson({ decision, because }: DirectionAnswer): DirectionJson {
+function directionJson({ decision, because }: DirectionResult): DirectionJson {
   return { decision, because }
 }

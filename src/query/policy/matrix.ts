@@ -2,8 +2,8 @@
 
 import { hasUnknownPorts } from '#analysis/policy/connection-text'
 import { type MatrixOptions, type MatrixStream, streamMatrix } from '#analysis/policy/matrix/build-matrix'
-import { betweenParties } from '#analysis/policy/matrix/class-connections'
-import type { Matrix, MatrixEnd, MatrixRow } from '#analysis/policy/matrix/matrix'
+import { betweenEndpoints } from '#analysis/policy/matrix/class-connections'
+import type { Matrix, MatrixEndpoint, MatrixRow } from '#analysis/policy/matrix/matrix'
 import type { PlainRow } from '#analysis/policy/matrix/print-matrix'
 import { noteAssumedAddresses } from '#analysis/policy/note-assumed-addresses'
 import { parseIp } from '#base/ip'
@@ -12,7 +12,7 @@ import type { Gap } from '#model/gap'
 import { canHide } from '#model/gap'
 import { keyOf, selects } from '#model/meta'
 import { routingKinds } from '#model/route'
-import type { Party } from '#policy/evaluate/endpoint'
+import type { Endpoint } from '#policy/evaluate/endpoint'
 import { ownerOf } from '#policy/evaluate/pod-owner'
 import type { Context } from '../context'
 import type { ReportedGap } from '../coverage/coverage'
@@ -22,7 +22,7 @@ import { slicesOf } from '../environment/endpoint-slices'
 import { QueryError } from '../query-error'
 import type { Report } from '../report'
 import { kindOf } from '../targets/kind-aliases'
-import { parseEnd } from '../targets/resolve-target'
+import { parseTarget } from '../targets/resolve-target'
 import { evaluateConnection, policiesOf, policyFindings } from './policies'
 
 export type MatrixRequest = {
@@ -61,7 +61,7 @@ type OpenMatrix = Pick<Matrix, 'workloads'> & {
 
 export function openMatrix(context: Context, request: MatrixRequest): OpenMatrix {
   const findings = policyFindings(context)
-  const { world, base } = policiesOf(context)
+  const { world: policyIndex, base } = policiesOf(context)
   const { focus } = request
   const wanted = focus === undefined ? undefined : lookUp(context, [focus], () => rowName(context, focus))
   const options: MatrixOptions = {
@@ -71,7 +71,7 @@ export function openMatrix(context: Context, request: MatrixRequest): OpenMatrix
     ...(request.ingress === true && { routeSlices: slicesOf(context).value }),
     ...(wanted !== undefined && { involving: (end) => isNamed(end, wanted) }),
   }
-  const { workloads, batches } = streamMatrix(world, options)
+  const { workloads, batches } = streamMatrix(policyIndex, options)
   const kinds = [
     ...(request.services === true ? ['Service'] : []),
     ...(request.ingress === true ? ['Service', ...routingKinds] : []),
@@ -85,7 +85,7 @@ export function openMatrix(context: Context, request: MatrixRequest): OpenMatrix
   const selected =
     wanted === undefined ? batches : [lookUp(context, [focus ?? ''], () => focusOn({ workloads, batches }, wanted))]
   function* covered(): Generator<readonly CoveredRow[]> {
-    for (const rows of selected) yield world === base ? rows : rows.map(cover)
+    for (const rows of selected) yield policyIndex === base ? rows : rows.map(cover)
   }
   return {
     workloads,
@@ -99,17 +99,17 @@ export function openMatrix(context: Context, request: MatrixRequest): OpenMatrix
 
 /** Explains one port of each unknown range. */
 function rowGaps(context: Context, { src, dst }: MatrixRow): readonly Gap[] {
-  const { world } = policiesOf(context)
-  return partiesOf(context, src).flatMap((source) =>
-    partiesOf(context, dst).flatMap((target) =>
-      [...betweenParties(world, source, target).unknown].flatMap(([protocol, ranges]) =>
+  const { world: policyIndex } = policiesOf(context)
+  return endpointsOf(context, src).flatMap((source) =>
+    endpointsOf(context, dst).flatMap((target) =>
+      [...betweenEndpoints(policyIndex, source, target).unknown].flatMap(([protocol, ranges]) =>
         ranges.flatMap(({ to: port }) => evaluateConnection(context, { source, target, protocol, port }).gaps),
       ),
     ),
   )
 }
 
-function partiesOf({ cluster }: Context, end: MatrixEnd): readonly Party[] {
+function endpointsOf({ cluster }: Context, end: MatrixEndpoint): readonly Endpoint[] {
   if (end.kind === 'workload') return [end.members[0]]
   if (end.kind === 'route') return []
   if (end.kind !== 'service') return [end.example]
@@ -123,16 +123,16 @@ function partiesOf({ cluster }: Context, end: MatrixEnd): readonly Party[] {
 function rowName({ cluster, namespace }: Context, focus: string): string {
   const [first = '', , third] = focus.split('/')
   if (third === undefined && kindOf(first) === undefined && parseIp(focus) === undefined) return focus
-  const end = parseEnd(focus, { cluster, namespace, semantics: 'k8s', flag: '--focus', isTarget: true })
+  const end = parseTarget(focus, { cluster, namespace, semantics: 'k8s', flag: '--focus', isTarget: true })
   if (end.kind === 'service') return `${keyOf(end.service.meta)}[Service]`
-  const [{ party }] = end.parties
-  if (party.kind !== 'pod') return focus
-  const owner = ownerOf(cluster, party.pod)
+  const [{ endpoint }] = end.endpoints
+  if (endpoint.kind !== 'pod') return focus
+  const owner = ownerOf(cluster, endpoint.pod)
   return `${owner.namespace}/${owner.name}[${owner.kind}]`
 }
 
 /** `NS/NAME`, or the name with its kind: `NS/NAME[Deployment]`. */
-function isNamed({ name, kind }: MatrixEnd, wanted: string): boolean {
+function isNamed({ name, kind }: MatrixEndpoint, wanted: string): boolean {
   return kind !== 'outside' && kind !== 'imagined' && (name === wanted || name.startsWith(`${wanted}[`))
 }
 

@@ -4,12 +4,12 @@ import { noteSemantics } from '#analysis/policy/note-semantics'
 import type { Finding } from '#base/finding'
 import { ciliumSemantics } from '#cilium/policy/semantics'
 import type { Gap } from '#model/gap'
-import type { PartyConnection } from '#policy/evaluate/endpoint'
+import type { EndpointConnection } from '#policy/evaluate/endpoint'
 import { evaluate } from '#policy/evaluate/evaluate'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
-import type { PolicyWorld } from '#policy/evaluate/policy-index'
+import type { PolicyIndex } from '#policy/evaluate/policy-index'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
-import type { PolicyAnswer } from '#policy/evaluate/result'
+import type { PolicyResult } from '#policy/evaluate/result'
 import type { Context } from '../context'
 import { perContext } from '../context'
 import { coverSemantics } from '../coverage/policy-gaps'
@@ -18,9 +18,9 @@ import { badRequest } from '../query-error'
 
 export type Policies = {
   /** Decides as if there were no gaps. */
-  readonly base: PolicyWorld
+  readonly base: PolicyIndex
   /** Decides unknown where a gap could change the decision. */
-  readonly world: PolicyWorld
+  readonly world: PolicyIndex
   /** Findings of the policy compiler. */
   readonly findings: readonly Finding[]
   /** Runs an evaluation on `world` and also returns the gaps that made a decision unknown. */
@@ -66,9 +66,9 @@ export function policyFindings(context: Context): readonly Finding[] {
 /** A certain denial in one direction makes the gaps of the other irrelevant. */
 export function evaluateConnection(
   context: Context,
-  connection: PartyConnection,
-): { readonly answer: PolicyAnswer; readonly gaps: readonly Gap[] } {
-  const { world, track } = policiesOf(context)
-  const { value: answer, gaps } = track(() => evaluate(world, connection))
+  connection: EndpointConnection,
+): { readonly answer: PolicyResult; readonly gaps: readonly Gap[] } {
+  const { world: policyIndex, track } = policiesOf(context)
+  const { value: answer, gaps } = track(() => evaluate(policyIndex, connection))
   return { answer, gaps: answer.allowed === null ? gaps : [] }
 }

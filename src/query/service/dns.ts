@@ -5,7 +5,7 @@ import { canonicalIp, explainBadIp } from '#base/ip'
 import { listOf } from '#base/text'
 import type { DnsServer } from '#dns/build-dns-server'
 import { buildDnsServer } from '#dns/build-dns-server'
-import { chooseClusterDomain, usualClusterDomain } from '#dns/cluster-domain'
+import { chooseClusterDomain, defaultClusterDomain } from '#dns/cluster-domain'
 import { explainBadName, reverseName } from '#dns/domain-name'
 import { dnsFinding } from '#dns/findings'
 import { resolutionJson } from '#dns/print-resolution-json'
@@ -25,8 +25,8 @@ import { slicesOf } from '../environment/endpoint-slices'
 import { badRequest } from '../query-error'
 import type { Report, Status } from '../report'
 import { dnsAccess } from './dns-access'
-import type { Asker, ResolverRequest } from './pod-resolver'
-import { formAsker, nodeResolvConfOf } from './pod-resolver'
+import type { DnsClient, ResolverRequest } from './pod-resolver'
+import { dnsClientOf, nodeResolvConfOf } from './pod-resolver'
 
 export type DnsRequest = ResolverRequest & {
   readonly name: string
@@ -39,7 +39,7 @@ export type DnsResult = ReturnType<typeof resolutionJson> & { readonly coverage:
 
 export type DnsReport = Report<DnsResult> & {
   readonly resolution: ClusterResolution
-  readonly asker: Asker
+  readonly asker: DnsClient
   readonly hints: readonly string[]
 }
 
@@ -117,7 +117,7 @@ function wildcardRisk({ attempts, lookup }: ClusterResolution): readonly Finding
 
 export type PreparedDns = {
   readonly server: DnsServer
-  readonly asker: Asker
+  readonly asker: DnsClient
   readonly clusterDomain: string
   readonly findings: readonly Finding[]
 }
@@ -129,12 +129,12 @@ export function prepareDns(context: Context, request: ResolverRequest): Prepared
   const server = buildDnsServer({
     cluster,
     slices: slices.value,
-    clusterDomain: request.clusterDomain ?? usualClusterDomain,
+    clusterDomain: request.clusterDomain ?? defaultClusterDomain,
     nodeSearch: node.conf.searches,
   })
   const domain = chooseClusterDomain(request.clusterDomain, server.value.clusterZones)
   const asker = lookUp(context, [request.pod ?? ''], () =>
-    formAsker(
+    dnsClientOf(
       { ...request, namespace: request.namespace ?? context.namespace },
       { cluster, clusterDomain: domain.value, node, assumesDns: true },
     ),

@@ -4,7 +4,7 @@ import { explainService } from '#analysis/service/explain-service'
 import type { Explanation, Layer, LayerName } from '#analysis/service/explanation'
 import type { ConntrackTable } from '#analysis/service/parse-conntrack'
 import { parseConntrack } from '#analysis/service/parse-conntrack'
-import { writeSentence } from '#analysis/service/summarize'
+import { summarizeLayers } from '#analysis/service/summarize'
 import type { Family } from '#base/ip'
 import { canonicalIp } from '#base/ip'
 import { listOf } from '#base/text'
@@ -60,7 +60,7 @@ export function diagnoseService(
   const skipped = Object.fromEntries(
     context.rules.filter((dump) => !rules.includes(dump)).map((dump) => [`--ruleset ${dump.files[0]}`, dump]),
   )
-  const { world, track, findings: compiled } = policiesOf(context)
+  const { world: policyIndex, track, findings: compiled } = policiesOf(context)
   const { value: explanation, gaps: policyGaps } = track(() =>
     explainService({
       cluster,
@@ -69,7 +69,11 @@ export function diagnoseService(
       problemsOnly,
       settings: settingsOf(context),
       nodeRulesets: rules,
-      policies: { world, findings: compiled, hasGaps: context.gaps.some((gap) => hidesPolicy(context, gap)) },
+      policies: {
+        world: policyIndex,
+        findings: compiled,
+        hasGaps: context.gaps.some((gap) => hidesPolicy(context, gap)),
+      },
       ...(environment.kubeProxyMode.value === 'nftables' &&
         rules.length === 0 && { layout: environment.nftablesLayout.value }),
       ...(options.slices !== undefined && { slices: options.slices }),
@@ -103,7 +107,7 @@ export function diagnoseService(
   const doubt =
     gap?.message ?? (explanation.isUndecided ? 'the given rules or policies do not determine the result' : undefined)
   const sentence =
-    doubt === undefined || isBroken ? writeSentence({ key }, layers) : `${key}: unknown, because ${doubt}.`
+    doubt === undefined || isBroken ? summarizeLayers({ key }, layers) : `${key}: unknown, because ${doubt}.`
   const repeated = new Set(findings.map(({ code, message }) => `${code} ${message}`))
   return {
     result: { service: key, sentence, layers, findings, coverage },

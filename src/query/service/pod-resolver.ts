@@ -7,14 +7,14 @@ import type { Client } from '#dns/record'
 import type { FormedResolvConf, PodDns } from '#dns/resolver/form-resolv-conf'
 import { formResolvConf } from '#dns/resolver/form-resolv-conf'
 import type { HostsEntry } from '#dns/resolver/pod-hosts'
-import { podHosts, usualEntries } from '#dns/resolver/pod-hosts'
+import { defaultEntries, podHosts } from '#dns/resolver/pod-hosts'
 import type { ResolvConf } from '#dns/resolver/resolv-conf'
 import { emptyResolvConf, mergeOptions, parseNodeResolvConf } from '#dns/resolver/resolv-conf'
 import type { Cluster } from '#model/cluster'
 import type { Pod } from '#model/pod'
 import type { TextInput } from '../context'
 import { badRequest } from '../query-error'
-import { parseEnd } from '../targets/resolve-target'
+import { parseTarget } from '../targets/resolve-target'
 
 export type ResolverRequest = {
   /** The client: a pod, a workload or a pod IP. Defaults to any pod of `namespace`. */
@@ -28,7 +28,7 @@ export type ResolverRequest = {
   readonly clusterDomain?: string | undefined
 }
 
-export type Asker = {
+export type DnsClient = {
   readonly who: string
   readonly policy: string
   readonly client: Client
@@ -50,7 +50,7 @@ export type NodeResolvConf = { readonly conf: ResolvConf; readonly findings: rea
 
 const usualDns = '10.96.0.10'
 
-export function formAsker(options: ResolverRequest, { cluster, clusterDomain, node, assumesDns }: Input): Asker {
+export function dnsClientOf(options: ResolverRequest, { cluster, clusterDomain, node, assumesDns }: Input): DnsClient {
   const pod = options.pod === undefined ? undefined : requirePod(cluster, options.pod, options.namespace)
   const dns = dnsOf(pod, options.namespace)
   const told = options.nameservers ?? clusterNameservers(cluster).service?.addresses ?? []
@@ -65,7 +65,7 @@ export function formAsker(options: ResolverRequest, { cluster, clusterDomain, no
     who: pod === undefined ? `a pod in namespace ${dns.namespace}` : `pod ${dns.namespace}/${pod.meta.name}`,
     policy: `dnsPolicy ${dns.dnsPolicy}${dns.hostNetwork ? ', on the host network' : ''}`,
     client: { namespace: dns.namespace, ...(address !== undefined && { address }) },
-    hosts: pod === undefined ? usualEntries : podHosts(pod, clusterDomain),
+    hosts: pod === undefined ? defaultEntries : podHosts(pod, clusterDomain),
     formed: { ...value, conf },
     clusterDns,
     findings: [...node.findings, ...findings, ...(isAssumed ? [assumedDns] : [])],
@@ -93,8 +93,8 @@ function requirePod(cluster: Cluster, text: string, namespace = 'default'): Pod 
   // A terminated pod is not a valid packet source, but it still has a resolv.conf.
   const exact = cluster.pods.get(text) ?? cluster.pods.get(`${namespace}/${text}`)
   if (exact !== undefined) return exact
-  const end = parseEnd(text, { cluster, namespace, semantics: 'k8s', flag: '--pod', isTarget: false })
-  const party = end.kind === 'parties' ? end.parties[0].party : undefined
-  if (party?.kind === 'pod') return party.pod
+  const end = parseTarget(text, { cluster, namespace, semantics: 'k8s', flag: '--pod', isTarget: false })
+  const endpoint = end.kind === 'parties' ? end.endpoints[0].endpoint : undefined
+  if (endpoint?.kind === 'pod') return endpoint.pod
   throw badRequest(`--pod ${text} is not a pod or a workload; use NS/POD or NS/KIND/NAME`)
 }

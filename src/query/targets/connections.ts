@@ -7,23 +7,23 @@ import type { Cluster } from '#model/cluster'
 import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
 import { keyOf } from '#model/meta'
 import { isHeadless, type Service } from '#model/service'
-import type { Party, PartyConnection } from '#policy/evaluate/endpoint'
+import type { Endpoint, EndpointConnection } from '#policy/evaluate/endpoint'
 import { commonFamilies, familiesOf, namedPorts } from '#policy/evaluate/endpoint-facts'
 import type { PolicyProtocol } from '#policy/rules/policy-rule'
 import { badRequest, QueryError } from '../query-error'
-import type { NamedParty, PolicyEnd } from './resolve-target'
+import type { NamedEndpoint, PolicyTarget } from './resolve-target'
 
 /** `TCP 8080` is what is asked of the target, after translation. */
 export type Route = {
-  readonly source: NamedParty
-  readonly target: NamedParty
-  readonly connection: PartyConnection
+  readonly source: NamedEndpoint
+  readonly target: NamedEndpoint
+  readonly connection: EndpointConnection
   readonly isSamePod: boolean
 }
 
 export type RouteRequest = {
-  readonly source: PolicyEnd
-  readonly target: PolicyEnd
+  readonly source: PolicyTarget
+  readonly target: PolicyTarget
   readonly protocol: PolicyProtocol
   /** A number, or the name of a port. */
   readonly port: string | undefined
@@ -39,22 +39,22 @@ export function routesBetween(input: Input, request: RouteRequest): Routes {
     throw badRequest(`--source: ${source.name} cannot be a source; specify one of its pods`)
   const notes = [source.note, target.note].filter((note) => note !== undefined)
   const reached =
-    target.kind === 'service' ? throughService(input, target.service, request) : directly(target.parties, request)
-  const pairs = source.parties.flatMap((from) =>
+    target.kind === 'service' ? throughService(input, target.service, request) : directly(target.endpoints, request)
+  const pairs = source.endpoints.flatMap((from) =>
     reached.ends.flatMap(({ target: to, port }) =>
       familiesOfPair(input.cluster, { from, to, request }).map(({ target, family }): Route => {
         const connection = {
-          source: from.party,
-          target: to.party,
+          source: from.endpoint,
+          target: to.endpoint,
           protocol: request.protocol,
           ...(port !== undefined && { port }),
           ...(family !== undefined && { family }),
         }
-        return { source: from, target, connection, isSamePod: isSame(from.party, to.party) }
+        return { source: from, target, connection, isSamePod: isSame(from.endpoint, to.endpoint) }
       }),
     ),
   )
-  checkFamilies(source.parties, reached.ends)
+  checkFamilies(source.endpoints, reached.ends)
   // A pod of a workload that talks to its own workload means the others, where there are any, and no client an address of a
   // family that it has not, where there is another.
   const others = preferring(pairs, ({ isSamePod }) => !isSamePod)
@@ -63,14 +63,14 @@ export function routesBetween(input: Input, request: RouteRequest): Routes {
   return { routes: [first, ...rest], notes: [...notes, ...reached.notes] }
 }
 
-type Pair = { readonly from: NamedParty; readonly to: NamedParty; readonly request: RouteRequest }
-type OverFamily = { readonly target: NamedParty; readonly family: Family | undefined }
+type Pair = { readonly from: NamedEndpoint; readonly to: NamedEndpoint; readonly request: RouteRequest }
+type OverFamily = { readonly target: NamedEndpoint; readonly family: Family | undefined }
 
 /** Ranges may tell the families of two pods apart; of ICMP each version is of one family. */
 function familiesOfPair(cluster: Cluster, { from, to, request }: Pair): readonly OverFamily[] {
   const told = to.family ?? from.family
   if (told !== undefined) return [{ target: to, family: told }]
-  const common = commonFamilies(cluster, from.party, to.party)
+  const common = commonFamilies(cluster, from.endpoint, to.endpoint)
   const isIcmp = request.protocol === 'ICMP' || request.protocol === 'ICMPv6'
   if (common.length < 2 || isIcmp) return [{ target: to, family: undefined }]
   return common.map((family) => ({ target: { ...to, name: `${to.name} (${familyNames[family]})` }, family }))
@@ -82,36 +82,36 @@ function preferring(routes: readonly Route[], isFine: (route: Route) => boolean)
 }
 
 function canBe(cluster: Cluster, { source, connection: { family } }: Route): boolean {
-  const own = source.family === undefined ? familiesOf(cluster, source.party) : [source.family]
+  const own = source.family === undefined ? familiesOf(cluster, source.endpoint) : [source.family]
   return family === undefined || own.length === 0 || own.includes(family)
 }
 
 /** Addresses of one pod may be of both families: what is asked is the one that is named. */
-function checkFamilies([source]: readonly NamedParty[], ends: Reached['ends']): void {
+function checkFamilies([source]: readonly NamedEndpoint[], ends: Reached['ends']): void {
   const told = ends.flatMap(({ target }) => target.family ?? [])
   if (source?.family === undefined || told.length === 0 || told.includes(source.family)) return
   throw badRequest('--source and --to must use the same IP family')
 }
 
-function isSame(a: Party, b: Party): boolean {
+function isSame(a: Endpoint, b: Endpoint): boolean {
   return a.kind === 'pod' && b.kind === 'pod' && keyOf(a.pod.meta) === keyOf(b.pod.meta)
 }
 
 type Reached = {
-  readonly ends: readonly { readonly target: NamedParty; readonly port: number | undefined }[]
+  readonly ends: readonly { readonly target: NamedEndpoint; readonly port: number | undefined }[]
   readonly notes: readonly string[]
 }
 
-function directly(parties: readonly NamedParty[], { protocol, port }: RouteRequest): Reached {
+function directly(endpoints: readonly NamedEndpoint[], { protocol, port }: RouteRequest): Reached {
   if (protocol === 'ICMP' || protocol === 'ICMPv6') {
     const usual = protocol === 'ICMP' ? 8 : 128
     const type = port === undefined ? usual : numberOf(port)
     if (type === undefined || type > 255) throw badRequest(`--port ${port}: for ICMP, specify the type, 0 to 255`)
-    return { ends: parties.map((target) => ({ target, port: type })), notes: [] }
+    return { ends: endpoints.map((target) => ({ target, port: type })), notes: [] }
   }
   if (port === undefined) throw badRequest('a port is required; add --port with the container port')
   const number = numberOf(port)
-  return { ends: parties.map((target) => ({ target, port: number ?? portNamed(target, port, protocol) })), notes: [] }
+  return { ends: endpoints.map((target) => ({ target, port: number ?? portNamed(target, port, protocol) })), notes: [] }
 }
 
 function numberOf(port: string): number | undefined {
@@ -119,8 +119,8 @@ function numberOf(port: string): number | undefined {
 }
 
 /** Each pod may have another number under a name. */
-function portNamed({ name, party }: NamedParty, wanted: string, protocol: PolicyProtocol): number {
-  const own = party.kind === 'pod' ? namedPorts(party.pod) : []
+function portNamed({ name, endpoint }: NamedEndpoint, wanted: string, protocol: PolicyProtocol): number {
+  const own = endpoint.kind === 'pod' ? namedPorts(endpoint.pod) : []
   const found = own.find((one) => one.name === wanted && one.protocol === protocol)
   if (found !== undefined) return found.port
   const known =
@@ -159,10 +159,10 @@ function throughService({ cluster, slices }: Input, service: Service, request: R
 }
 
 /** Of two families each pod is two backends. */
-function nameOf({ party, family }: Backend, isDual: boolean): NamedParty {
-  if (party.kind === 'address') return { name: printIp(party.ip), party, family }
-  const name = party.kind === 'pod' ? keyOf(party.pod.meta) : 'backend'
-  return { name: isDual ? `${name} (${familyNames[family]})` : name, party, family }
+function nameOf({ endpoint, family }: Backend, isDual: boolean): NamedEndpoint {
+  if (endpoint.kind === 'address') return { name: printIp(endpoint.ip), endpoint, family }
+  const name = endpoint.kind === 'pod' ? keyOf(endpoint.pod.meta) : 'backend'
+  return { name: isDual ? `${name} (${familyNames[family]})` : name, endpoint, family }
 }
 
 const familyNames: Readonly<Record<Family, string>> = { ipv4: 'IPv4', ipv6: 'IPv6' }
@@ -191,7 +191,7 @@ function noteOf(service: Service, { port, protocol, backends }: ServiceRoute): s
 
 /** What a node forwards for clients outside mostly carries the node's address. */
 function noteOutside({ externalTrafficPolicy, type }: Service, { source }: RouteRequest): readonly string[] {
-  const isOutside = source.kind === 'parties' && source.parties.every(({ party }) => party.kind === 'address')
+  const isOutside = source.kind === 'parties' && source.endpoints.every(({ endpoint }) => endpoint.kind === 'address')
   if (!isOutside) return []
   if (type === 'ClusterIP') return ['external clients usually have no route to a ClusterIP']
   return externalTrafficPolicy === 'Local'

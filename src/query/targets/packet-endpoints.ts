@@ -5,29 +5,29 @@ import { compareText, listOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
 import { keyOf } from '#model/meta'
 import { nodeIps } from '#model/node'
-import type { WalkEnd, WalkInner, WalkProtocol, WalkQuestion } from '#model/path'
+import type { IcmpInnerPacket, PathEndpoint, PathProtocol, PathQuery } from '#model/path'
 import { namedPorts, type Pod } from '#model/pod'
 import { isHeadless, type Service } from '#model/service'
-import { hasEnded } from '#policy/evaluate/endpoint-facts'
+import { isTerminated } from '#policy/evaluate/endpoint-facts'
 import { badRequest } from '../query-error'
-import { parseEnd } from './resolve-target'
+import { parseTarget } from './resolve-target'
 import { internetAddresses, isInternet, splitPort } from './target-syntax'
 
-export type PathWords = {
+export type PathArguments = {
   readonly source: string
   readonly target: string
-  readonly protocol: WalkProtocol
+  readonly protocol: PathProtocol
   readonly port?: string
   readonly sourcePort: number
   readonly namespace: string
   readonly entryNode?: string
   readonly backend?: string
   readonly isReplyWanted: boolean
-  readonly about?: WalkInner
+  readonly about?: IcmpInnerPacket
 }
 
 /** `notes` tell what was chosen where the words leave a choice. */
-export type PathEnds = { readonly question: WalkQuestion; readonly notes: readonly string[] }
+export type PathEndpoints = { readonly question: PathQuery; readonly notes: readonly string[] }
 
 /** Ends with all their addresses, before one family is chosen. */
 type Named = {
@@ -39,7 +39,7 @@ type Named = {
   readonly isByName: boolean
 }
 
-export function readEnds(cluster: Cluster, words: PathWords): PathEnds {
+export function readEndpoints(cluster: Cluster, words: PathArguments): PathEndpoints {
   const notes: string[] = []
   const { text, port } = splitPort(words.target)
   const source = endOf(cluster, words.source, { words, isTarget: false, notes })
@@ -47,7 +47,7 @@ export function readEnds(cluster: Cluster, words: PathWords): PathEnds {
   const target = endOf(cluster, text, { words, isTarget: true, notes, ...(home !== undefined && { home }) })
   const family = familyBetween(source, target, words)
   const { port: numberOfPort, code } = portOf(target, words, port)
-  const question: WalkQuestion = {
+  const question: PathQuery = {
     source: atFamily(source, family),
     destination: atFamily(target, family),
     protocol: words.protocol,
@@ -66,14 +66,14 @@ export function readEnds(cluster: Cluster, words: PathWords): PathEnds {
   return { question, notes }
 }
 
-function noteUnanswered({ protocol, port, isReplyWanted }: WalkQuestion): readonly string[] {
+function noteUnanswered({ protocol, port, isReplyWanted }: PathQuery): readonly string[] {
   const isEcho =
     protocol === 'ICMP' ? [0, 8, 13, 14].includes(port) : protocol !== 'ICMPv6' || port === 128 || port === 129
   return isReplyWanted && !isEcho ? [`there is no reply to ${protocol} type ${port}; omit --reply`] : []
 }
 
 /** The packet inside is of the family of the error that carries it, and was sent by whoever the error goes to. */
-function checkAbout({ about, protocol, port, destination: { ip } }: WalkQuestion): readonly string[] {
+function checkAbout({ about, protocol, port, destination: { ip } }: PathQuery): readonly string[] {
   if (about === undefined) return []
   const isError = protocol === 'ICMP' ? [3, 11, 12].includes(port) : protocol === 'ICMPv6' && port < 128
   if (!isError) {
@@ -89,7 +89,7 @@ function checkAbout({ about, protocol, port, destination: { ip } }: WalkQuestion
 }
 
 type EndSetting = {
-  readonly words: PathWords
+  readonly words: PathArguments
   readonly isTarget: boolean
   readonly notes: string[]
   /** The namespace of SOURCE. */
@@ -102,18 +102,18 @@ function endOf(cluster: Cluster, text: string, { words, isTarget, notes, home }:
   const endpoint = isTarget ? undefined : parseEndpoint(text)
   if (endpoint?.port !== undefined) throw badRequest(`SOURCE ${text} has a port; name it with --sport ${endpoint.port}`)
   const ip = parseIp(text)
-  if (ip !== undefined) return holderOf(cluster, ip)
+  if (ip !== undefined) return ipOwnerOf(cluster, ip)
   if (/^[\d.]+$/.test(text) || text.includes(':')) throw badRequest(`${flag}: ${explainEnd(text, isTarget)}`)
   const setting = { cluster, semantics: 'k8s', namespace: words.namespace, flag, isTarget } as const
-  const end = parseEnd(text, { ...setting, ...(home !== undefined && { home }) })
+  const end = parseTarget(text, { ...setting, ...(home !== undefined && { home }) })
   if (end.kind === 'service') return serviceEnd(end.service)
-  const [first, ...others] = end.parties
+  const [first, ...others] = end.endpoints
   if (others.length > 0) notes.push(`${end.name} has ${others.length + 1} pods; using ${first.name}`)
-  const { party } = first
-  if (party.kind === 'pod') return podEnd(cluster, party.pod)
-  if (party.kind === 'node') {
-    const name = party.node.meta.name
-    return { name: `node ${name}`, ips: ipsOf(nodeIps(party.node)), node: name, isByName: true }
+  const { endpoint: member } = first
+  if (member.kind === 'pod') return podEnd(cluster, member.pod)
+  if (member.kind === 'node') {
+    const name = member.node.meta.name
+    return { name: `node ${name}`, ips: ipsOf(nodeIps(member.node)), node: name, isByName: true }
   }
   throw badRequest(`${flag} ${text} is not a pod, workload, Service, node or address`)
 }
@@ -149,11 +149,11 @@ function podEnd(cluster: Cluster, pod: Pod): Named {
   return { name, ips: ipsOf(own), pod, isByName: true, ...(pod.nodeName !== undefined && { node: pod.nodeName }) }
 }
 
-function holderOf(cluster: Cluster, ip: Ip): Named {
+function ipOwnerOf(cluster: Cluster, ip: Ip): Named {
   const text = printIp(ip)
   const node = [...cluster.nodes.values()].find((one) => nodeIps(one).includes(text))
   if (node !== undefined) return { name: text, ips: [ip], node: node.meta.name, isByName: false }
-  const pod = [...cluster.pods.values()].find((one) => one.podIPs.includes(text) && !hasEnded(one))
+  const pod = [...cluster.pods.values()].find((one) => one.podIPs.includes(text) && !isTerminated(one))
   const router = [...cluster.ciliumNodes.values()].find(({ addresses }) =>
     addresses.some(({ address }) => address === text),
   )
@@ -172,7 +172,7 @@ function serviceEnd(service: Service): Named {
 }
 
 /** The source's first family that the target has too. */
-function familyBetween(source: Named, target: Named, words: PathWords): Family {
+function familyBetween(source: Named, target: Named, words: PathArguments): Family {
   const { protocol } = words
   const asked = protocol === 'ICMP' ? 'ipv4' : protocol === 'ICMPv6' ? 'ipv6' : undefined
   const theirs = target.ips.map(({ family }) => family)
@@ -194,7 +194,7 @@ function hintBrackets(target: string): string {
   return isMeant ? `; put an IPv6 address in brackets: [${address}]:${port}` : ''
 }
 
-function atFamily({ ips, pod, node, isByName }: Named, family: Family): WalkEnd {
+function atFamily({ ips, pod, node, isByName }: Named, family: Family): PathEndpoint {
   const ip = ips.find((one) => one.family === family) ?? ips[0]
   if (ip === undefined) throw badRequest('the source or the target has no address')
   return {
@@ -208,7 +208,7 @@ function atFamily({ ips, pod, node, isByName }: Named, family: Family): WalkEnd 
 /** Of ICMP the type, and the code where it is told. */
 type Asked = { readonly port: number; readonly code?: number }
 
-function portOf(target: Named, words: PathWords, behind: string | undefined): Asked {
+function portOf(target: Named, words: PathArguments, behind: string | undefined): Asked {
   const { protocol, port: flag } = words
   if (behind !== undefined && flag !== undefined && behind !== flag) {
     throw badRequest(`TARGET names port ${behind} and --port ${flag}; remove one of them`)
@@ -232,7 +232,7 @@ function portOf(target: Named, words: PathWords, behind: string | undefined): As
   )
 }
 
-function icmpType(text: string | undefined, protocol: WalkProtocol): Asked {
+function icmpType(text: string | undefined, protocol: PathProtocol): Asked {
   if (text === undefined) return { port: protocol === 'ICMP' ? 8 : 128 }
   const [type, code] = text.split('/')
   const isCode = (part: string | undefined): part is string => /^\d+$/.test(part ?? '') && Number(part) <= 255
@@ -250,7 +250,7 @@ function namedPortsOf({ service, pod }: Named): readonly KnownPort[] {
 }
 
 /** A Service's single port need not be named. */
-function onlyPort({ name, service }: Named, { protocol, target }: PathWords): number {
+function onlyPort({ name, service }: Named, { protocol, target }: PathArguments): number {
   const [first, second] = (service?.ports ?? []).filter((one) => one.protocol === protocol)
   if (first !== undefined && second === undefined) return first.port
   const ports = (service?.ports ?? []).map(({ port, protocol: own }) => `${port}/${own}`)

@@ -11,22 +11,22 @@ import { matchesSelector } from '#model/selector'
 import type { Service } from '#model/service'
 import { serviceAddresses } from '#model/service'
 import { workloadKey } from '#model/workload'
-import type { Party } from '#policy/evaluate/endpoint'
-import { familiesOf, hasEnded } from '#policy/evaluate/endpoint-facts'
+import type { Endpoint } from '#policy/evaluate/endpoint'
+import { familiesOf, isTerminated } from '#policy/evaluate/endpoint-facts'
 import { ownerOf } from '#policy/evaluate/pod-owner'
 import { badRequest, QueryError } from '../query-error'
 import { kindOf } from './kind-aliases'
 import { internetAddresses, isInternet } from './target-syntax'
 
 /** `family` is that of the address by which it is named, if it is. */
-export type NamedParty = { readonly name: string; readonly party: Party; readonly family?: Family }
+export type NamedEndpoint = { readonly name: string; readonly endpoint: Endpoint; readonly family?: Family }
 
 /** A Service stands for its backends, which depend on the port. */
-export type PolicyEnd =
+export type PolicyTarget =
   | {
       readonly kind: 'parties'
       readonly name: string
-      readonly parties: readonly [NamedParty, ...NamedParty[]]
+      readonly endpoints: readonly [NamedEndpoint, ...NamedEndpoint[]]
       /** The name of the workload, if the target is one. */
       readonly workload?: string
       readonly note?: string
@@ -39,7 +39,7 @@ export type PolicyEnd =
       readonly note?: string
     }
 
-export type EndSetting = {
+export type TargetOptions = {
   readonly cluster: Cluster
   readonly semantics: 'k8s' | 'cilium'
   readonly namespace: string
@@ -52,7 +52,7 @@ export type EndSetting = {
 
 const forms = 'NS/POD, NS/KIND/NAME, NS/svc/NAME, node/NAME, an IP address or internet'
 
-export function parseEnd(text: string, setting: EndSetting): PolicyEnd {
+export function parseTarget(text: string, setting: TargetOptions): PolicyTarget {
   const parts = text.split('/')
   if (parts.some((part) => part === '') || parts.length > 3) {
     throw badRequest(`${setting.flag} ${text === '' ? 'is empty; write one' : `${text} is not one`} of ${forms}`)
@@ -69,13 +69,13 @@ export function parseEnd(text: string, setting: EndSetting): PolicyEnd {
 }
 
 /** Of an end that is a pod or its workload. */
-export function namespaceOfEnd(end: PolicyEnd): string | undefined {
-  const party = end.kind === 'parties' ? end.parties[0].party : undefined
-  return party?.kind === 'pod' ? party.pod.meta.namespace : undefined
+export function namespaceOfTarget(end: PolicyTarget): string | undefined {
+  const endpoint = end.kind === 'parties' ? end.endpoints[0].endpoint : undefined
+  return endpoint?.kind === 'pod' ? endpoint.pod.meta.namespace : undefined
 }
 
 /** With the other end first; where neither has the name, the refusal is about the likelier one. */
-function namespaceFor({ cluster, namespace, home = namespace }: EndSetting, name: string): string {
+function namespaceFor({ cluster, namespace, home = namespace }: TargetOptions, name: string): string {
   const holds = (where: string): boolean =>
     cluster.pods.has(`${where}/${name}`) ||
     cluster.services.has(`${where}/${name}`) ||
@@ -87,7 +87,7 @@ function isNodeWord(word: string): boolean {
   return /^(?:node|nodes|no)$/i.test(word)
 }
 
-function parseWord(text: string, setting: EndSetting): PolicyEnd {
+function parseWord(text: string, setting: TargetOptions): PolicyTarget {
   const looksLikeIp = /^[\d.]+$|:/.test(text)
   const ip = canonicalIp(text)
   if (ip !== undefined) return addressEnd(setting, ip)
@@ -98,18 +98,18 @@ function parseWord(text: string, setting: EndSetting): PolicyEnd {
   throw badRequest(`${setting.flag} ${text} is a Cilium entity; add --semantics cilium, or name ${forms}`)
 }
 
-function single(name: string, party: Party): PolicyEnd {
-  return { kind: 'parties', name, parties: [{ name, party }] }
+function single(name: string, endpoint: Endpoint): PolicyTarget {
+  return { kind: 'parties', name, endpoints: [{ name, endpoint }] }
 }
 
-function byAddress(name: string, party: Party, ip: Ip): PolicyEnd {
-  const noun = party.kind === 'node' ? '' : 'pod '
+function byAddress(name: string, endpoint: Endpoint, ip: Ip): PolicyTarget {
+  const noun = endpoint.kind === 'node' ? '' : 'pod '
   const note = `${printIp(ip)} is the address of ${noun}${name.replace('node/', 'node ')}`
-  return { kind: 'parties', name, parties: [{ name, party, family: ip.family }], note }
+  return { kind: 'parties', name, endpoints: [{ name, endpoint, family: ip.family }], note }
 }
 
 /** An address that the input knows is its holder's. */
-function addressEnd(setting: EndSetting, text: string): PolicyEnd {
+function addressEnd(setting: TargetOptions, text: string): PolicyTarget {
   const { cluster, flag, isTarget } = setting
   const ip = parseIp(text)
   if (ip === undefined) throw badRequest(explainBadIp(text))
@@ -117,7 +117,7 @@ function addressEnd(setting: EndSetting, text: string): PolicyEnd {
   if (node !== undefined) {
     return byAddress(`node/${node.meta.name}`, { kind: 'node', node }, ip)
   }
-  const pod = [...cluster.pods.values()].find((one) => one.podIPs.includes(text) && !hasEnded(one))
+  const pod = [...cluster.pods.values()].find((one) => one.podIPs.includes(text) && !isTerminated(one))
   if (pod !== undefined) {
     return byAddress(nameOf(pod), { kind: 'pod', pod }, ip)
   }
@@ -129,7 +129,7 @@ function addressEnd(setting: EndSetting, text: string): PolicyEnd {
   return { ...end, family: ip.family, note: `${text} is an address of ${end.name}` }
 }
 
-function nodeEnd({ cluster, flag }: EndSetting, name: string): PolicyEnd {
+function nodeEnd({ cluster, flag }: TargetOptions, name: string): PolicyTarget {
   const node = cluster.nodes.get(name)
   if (node !== undefined) return single(`node/${name}`, { kind: 'node', node })
   throw notFound(`${flag} node/${name}: no Node has that name`, [...cluster.nodes.keys()], { noun: 'Node', name })
@@ -162,7 +162,7 @@ function nameOf({ meta }: Pod): string {
   return `${meta.namespace}/${meta.name}`
 }
 
-function podEnd(setting: EndSetting, key: string): PolicyEnd {
+function podEnd(setting: TargetOptions, key: string): PolicyTarget {
   const { cluster, flag, isTarget } = setting
   const pod = cluster.pods.get(key)
   const [namespace = '', name = ''] = key.split('/')
@@ -184,13 +184,13 @@ function podEnd(setting: EndSetting, key: string): PolicyEnd {
     const sentence = `${flag} ${key}: no Pod has that name${otherMeaning(cluster, name)}`
     throw notFound(sentence, near.length > 0 ? near : [...cluster.pods.keys()], { noun: 'Pod', name: key })
   }
-  if (hasEnded(pod)) throw badRequest(`${flag} ${key}: the pod has terminated (${pod.phase}) and has no IP address`)
+  if (isTerminated(pod)) throw badRequest(`${flag} ${key}: the pod has terminated (${pod.phase}) and has no IP address`)
   return single(key, { kind: 'pod', pod })
 }
 
 type Named = { readonly namespace: string; readonly kind: string; readonly name: string }
 
-function endOfKind(setting: EndSetting, { namespace, kind: word, name }: Named): PolicyEnd {
+function endOfKind(setting: TargetOptions, { namespace, kind: word, name }: Named): PolicyTarget {
   const kind = kindOf(word)
   if (kind === 'Pod') return podEnd(setting, `${namespace}/${name}`)
   if (kind === 'Service') {
@@ -203,25 +203,26 @@ function endOfKind(setting: EndSetting, { namespace, kind: word, name }: Named):
   return workloadEnd(setting, { namespace, kind: kind ?? word, name })
 }
 
-function serviceEnd({ cluster, flag }: EndSetting, key: string): Extract<PolicyEnd, { kind: 'service' }> {
+function serviceEnd({ cluster, flag }: TargetOptions, key: string): Extract<PolicyTarget, { kind: 'service' }> {
   const service = cluster.services.get(key)
   if (service !== undefined) return { kind: 'service', name: `Service ${key}`, service }
   throw notFound(`${flag}: no Service is named ${key}`, [...cluster.services.keys()], { noun: 'Service', name: key })
 }
 
-function workloadEnd({ cluster, flag }: EndSetting, { namespace, kind, name }: Named): PolicyEnd {
+function workloadEnd({ cluster, flag }: TargetOptions, { namespace, kind, name }: Named): PolicyTarget {
   const pods = [...cluster.pods.values()].filter(
-    (pod) => pod.meta.namespace === namespace && !hasEnded(pod) && belongsTo(cluster, pod, { namespace, kind, name }),
+    (pod) =>
+      pod.meta.namespace === namespace && !isTerminated(pod) && belongsTo(cluster, pod, { namespace, kind, name }),
   )
-  const parties = pods
+  const endpoints = pods
     .sort((a, b) => compareText(a.meta.name, b.meta.name))
     .map((pod) => ({
       name: nameOf(pod),
-      party: { kind: 'pod', pod } as const,
+      endpoint: { kind: 'pod', pod } as const,
     }))
-  const [first, ...rest] = parties
+  const [first, ...rest] = endpoints
   const shown = `${kind} ${namespace}/${name}`
-  if (first !== undefined) return { kind: 'parties', name: shown, workload: name, parties: [first, ...rest] }
+  if (first !== undefined) return { kind: 'parties', name: shown, workload: name, endpoints: [first, ...rest] }
   if (cluster.workloads.has(workloadKey(kind, { namespace, name }))) {
     throw new QueryError('usage.not-found', `${flag}: ${shown} has no pods, in the input or implied`)
   }
@@ -244,25 +245,26 @@ function belongsTo(cluster: Cluster, pod: Pod, { namespace, kind, name }: Named)
   return pod.meta.name.startsWith(`${name}-`) && matchesSelector(workload.selector, pod.meta.labels)
 }
 
-function internetEnd({ isTarget }: EndSetting): PolicyEnd {
+function internetEnd({ isTarget }: TargetOptions): PolicyTarget {
   const [first, ...rest] = internetAddresses[isTarget ? 'server' : 'client']
     .flatMap((text) => parseIp(text) ?? [])
-    .map((ip): NamedParty => ({ name: `internet (${printIp(ip)})`, party: { kind: 'address', ip } }))
+    .map((ip): NamedEndpoint => ({ name: `internet (${printIp(ip)})`, endpoint: { kind: 'address', ip } }))
   invariant(first !== undefined, 'the internet has an example address')
-  return { kind: 'parties', name: 'internet', parties: [first, ...rest] }
+  return { kind: 'parties', name: 'internet', endpoints: [first, ...rest] }
 }
 
 /** Narrows `internet` to its address in the first IP family of the other target. */
-export function inFamilyOf(cluster: Cluster, end: PolicyEnd, other: PolicyEnd): PolicyEnd {
-  if (end.kind === 'service' || end.parties[0].party.kind !== 'address') return end
+export function inFamilyOf(cluster: Cluster, end: PolicyTarget, other: PolicyTarget): PolicyTarget {
+  if (end.kind === 'service' || end.endpoints[0].endpoint.kind !== 'address') return end
   const family =
     other.kind === 'service'
       ? (other.family ?? other.service.ipFamilies[0])
-      : (other.parties[0].family ?? familiesOf(cluster, other.parties[0].party)[0])
+      : (other.endpoints[0].family ?? familiesOf(cluster, other.endpoints[0].endpoint)[0])
   return {
     ...end,
-    parties: [
-      end.parties.find(({ party }) => party.kind === 'address' && party.ip.family === family) ?? end.parties[0],
+    endpoints: [
+      end.endpoints.find(({ endpoint }) => endpoint.kind === 'address' && endpoint.ip.family === family) ??
+        end.endpoints[0],
     ],
   }
 }

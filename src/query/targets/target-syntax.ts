@@ -1,13 +1,13 @@
 /** The parts of the target syntax that need no cluster: ports, protocols and `internet`. */
 import { parseIp } from '#base/ip'
-import type { WalkProtocol } from '#model/path'
+import type { PathProtocol } from '#model/path'
 import { badRequest } from '../query-error'
 
-export type ProtocolName = WalkProtocol | Lowercase<WalkProtocol>
+export type ProtocolName = PathProtocol | Lowercase<PathProtocol>
 
 const protocols = ['TCP', 'UDP', 'SCTP', 'ICMP', 'ICMPv6'] as const
 
-export function parseProtocol(text = 'TCP'): WalkProtocol {
+export function parseProtocol(text = 'TCP'): PathProtocol {
   const protocol = protocols.find((one) => one.toLowerCase() === String(text).toLowerCase())
   if (protocol !== undefined) return protocol
   throw badRequest(`"${text}" is not a protocol; use tcp, udp, sctp, icmp or icmpv6`)

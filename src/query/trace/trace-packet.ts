@@ -4,7 +4,7 @@ import type { Family, Ip } from '#base/ip'
 import { explainBadIp, familyOf, parseEndpoint, printEndpoint, printIp } from '#base/ip'
 import { listOf } from '#base/text'
 import type { ConnectionState, Packet, PacketProtocol } from '#model/packet'
-import type { WalkProtocol } from '#model/path'
+import type { PathProtocol } from '#model/path'
 import { namedPorts } from '#model/pod'
 import type { Service, ServicePort } from '#model/service'
 import { isHeadless } from '#model/service'
@@ -12,7 +12,7 @@ import { addressOf as partyAddress } from '#policy/evaluate/endpoint-facts'
 import type { Context } from '../context'
 import { lookUp } from '../coverage/object-gaps'
 import { badRequest } from '../query-error'
-import { parseEnd } from '../targets/resolve-target'
+import { parseTarget } from '../targets/resolve-target'
 import type { ProtocolName } from '../targets/target-syntax'
 import { isInternet, parseProtocol, splitPort, targetAndPort } from '../targets/target-syntax'
 
@@ -30,7 +30,7 @@ export type PacketRequest = {
   readonly mark?: number | undefined
 }
 
-type Resolved = PacketRequest & { readonly proto: Lowercase<WalkProtocol> }
+type Resolved = PacketRequest & { readonly proto: Lowercase<PathProtocol> }
 
 export function tracePacket(context: Context, request: PacketRequest): Packet {
   const proto = parseProtocol(request.protocol).toLowerCase() as Resolved['proto']
@@ -59,7 +59,7 @@ function addressOf(context: Context, target: string, { flag, proto, family }: Ro
   }
   const isTarget = flag === '--to'
   const name = isTarget && cluster.services.has(text) ? text.replace('/', '/svc/') : text
-  const end = lookUp(context, [text], () => parseEnd(name, { cluster, namespace, semantics: 'k8s', flag, isTarget }))
+  const end = lookUp(context, [text], () => parseTarget(name, { cluster, namespace, semantics: 'k8s', flag, isTarget }))
   if (end.kind === 'service') {
     const { service } = end
     const address = service.clusterIPs.find((ip) => !isHeadless(service) && familyOf(ip) === family)
@@ -69,11 +69,11 @@ function addressOf(context: Context, target: string, { flag, proto, family }: Ro
       ? address
       : printEndpoint(address, portOf(service, { to: target, port, protocol: proto }))
   }
-  for (const { party } of end.parties) {
-    const ip = partyAddress(cluster, party, family)
+  for (const { endpoint } of end.endpoints) {
+    const ip = partyAddress(cluster, endpoint, family)
     if (ip?.family !== family) continue
     if (port === undefined) return printIp(ip)
-    const named = party.kind === 'pod' ? namedPorts(party.pod) : []
+    const named = endpoint.kind === 'pod' ? namedPorts(endpoint.pod) : []
     const number = /^\d+$/.test(port)
       ? Number(port)
       : named.find((one) => one.name === port && one.protocol.toLowerCase() === proto)?.port

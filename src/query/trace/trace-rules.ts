@@ -2,7 +2,7 @@
 
 import { findStaleEndpoints } from '#analysis/drift/find-stale-endpoints'
 import { verifyFinding } from '#analysis/drift/findings'
-import { recogniseNode } from '#analysis/drift/recognize-node'
+import { recognizeNode } from '#analysis/drift/recognize-node'
 import type { Finding } from '#base/finding'
 import type { Family } from '#base/ip'
 import { familyOf } from '#base/ip'
@@ -62,7 +62,7 @@ export function traceRules(context: Context, request: NodeRequest, families: rea
     return {
       input: { rulesets, sets, routes, ...(nft && { nft }), ...own },
       dump,
-      findings: [...findings, ...dump.findings, ...stale, ...recogniseNode(dump)],
+      findings: [...findings, ...dump.findings, ...stale, ...recognizeNode(dump)],
       assumed: [],
     }
   }
@@ -72,7 +72,7 @@ export function traceRules(context: Context, request: NodeRequest, families: rea
   )
   const rulesets = parts.flatMap((part) => part.rulesets)
   const tables = new Map(parts.flatMap((part) => [...(part.nft?.tables ?? [])]))
-  const all = [...findings, ...parts.flatMap((part) => part.findings), ...recogniseNode({ rulesets, signs: new Set() })]
+  const all = [...findings, ...parts.flatMap((part) => part.findings), ...recognizeNode({ rulesets, signs: new Set() })]
   return {
     input: { rulesets, sets: new Map(), ...(tables.size > 0 && { nft: { tables } }), ...own },
     findings: [...new Map(all.map((finding) => [JSON.stringify(finding), finding])).values()],

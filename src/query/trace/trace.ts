@@ -3,7 +3,7 @@
 import type { HiddenRule } from '#analysis/drift/survey-entry'
 import type { SurveyRow } from '#analysis/drift/survey-services'
 import { surveyRules } from '#analysis/drift/survey-services'
-import type { Ground } from '#analysis/drift/withhold-verdict'
+import type { VerdictBasis } from '#analysis/drift/withhold-verdict'
 import { reasonToDoubt, withholdVerdict } from '#analysis/drift/withhold-verdict'
 import type { Family } from '#base/ip'
 import { parseEndpoint } from '#base/ip'
@@ -137,7 +137,7 @@ export function queryTraceAll(context: Context, request: TraceAllRequest = {}): 
   }
 }
 
-function groundOf({ options }: Context, { input, findings }: TraceRules, family: Family): Ground {
+function groundOf({ options }: Context, { input, findings }: TraceRules, family: Family): VerdictBasis {
   return {
     ...input,
     family,
@@ -145,7 +145,7 @@ function groundOf({ options }: Context, { input, findings }: TraceRules, family:
   }
 }
 
-type Traced = { readonly trace: Trace; readonly ground: Ground; readonly objectGaps: readonly Gap[] }
+type Traced = { readonly trace: Trace; readonly ground: VerdictBasis; readonly objectGaps: readonly Gap[] }
 
 function coverTrace(
   context: Context,

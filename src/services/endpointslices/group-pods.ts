@@ -47,7 +47,7 @@ export function groupPods(
       if (isAssumed) noteAssumed(assumptions, endpoint, { pod, node })
     }
   }
-  if (pods.length > troubles.withoutNode.length) tellFamilies(service, troubles, options)
+  if (pods.length > troubles.withoutNode.length) reportFamilies(service, troubles, options)
   tell(service, troubles, controller.findings)
   const groupsOf = (family: Family): readonly Group[] =>
     Array.from(groups.values(), ({ numbers, endpoints }) => ({
@@ -123,7 +123,7 @@ function tell(service: Service, troubles: Troubles, findings: Finding[]): void {
   }
 }
 
-function tellFamilies(service: Service, troubles: Troubles, { families, controller }: GroupOptions): void {
+function reportFamilies(service: Service, troubles: Troubles, { families, controller }: GroupOptions): void {
   for (const family of families) {
     if (troubles.addressed.has(family)) continue
     const message = `none of its pods has an ${family === 'ipv4' ? 'IPv4' : 'IPv6'} address`

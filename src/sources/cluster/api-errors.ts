@@ -4,7 +4,7 @@ import { listOf, plainText } from '#base/text'
 import { isRecord } from '#manifests/text/raw-object'
 import { codeOf, reasonOf } from '../system-error'
 
-export type Trouble = {
+export type ApiProblem = {
   readonly kind: 'unreachable' | 'tls' | 'timeout' | 'cut' | 'too-large' | 'foreign' | 'status'
   readonly status?: number
   /** A clause: `the server forbids it`. */
@@ -22,7 +22,7 @@ export type Trouble = {
 }
 
 /** What is known of who asked. */
-export type Asker = {
+export type RequestIdentity = {
   /** HOST:PORT; empty for none. */
   readonly proxy: string
   readonly secrets: readonly string[]
@@ -36,8 +36,8 @@ type Answered = { readonly status: number; readonly retryAfter: string; readonly
 export function explainStatus(
   { status, retryAfter, type }: Answered,
   value: unknown,
-  { secrets, outdated }: Asker,
-): Trouble {
+  { secrets, outdated }: RequestIdentity,
+): ApiProblem {
   const isStatus = isRecord(value) && value.kind === 'Status'
   const told = isStatus && typeof value.message === 'string' ? `: ${shorten(value.message, secrets)}` : ''
   if (status >= 300 && status < 400) {
@@ -62,7 +62,7 @@ function because(outdated: string): string {
 }
 
 /** Who sends nothing that lets anybody in is `system:anonymous` to API servers. */
-function remedyOf(status: number, told: string): Pick<Trouble, 'remedy'> {
+function remedyOf(status: number, told: string): Pick<ApiProblem, 'remedy'> {
   if (status === 401) return { remedy: 'log in again, or choose another context with --context' }
   if (status !== 403 || !told.includes('"system:anonymous"')) return {}
   return { remedy: 'the kubeconfig has no usable credentials for this user: log in, or add them' }
@@ -107,17 +107,17 @@ const tlsFacts: Readonly<Record<string, string>> = {
   ERR_TLS_CERT_ALTNAME_INVALID: 'its certificate does not match the host name',
 }
 
-export function explainNetwork(error: unknown, server: URL, { proxy, outdated }: Asker): Trouble {
-  const trouble = explainConnection(error, server, outdated)
-  if (proxy === '') return trouble
+export function explainNetwork(error: unknown, server: URL, { proxy, outdated }: RequestIdentity): ApiProblem {
+  const problem = explainConnection(error, server, outdated)
+  if (proxy === '') return problem
   const [, status] = /^Bad response: (\d+)$/.exec(reasonOf(error)) ?? []
   if (status !== undefined) {
     return { kind: 'unreachable', fact: `the proxy ${proxy} returned ${status}`, isPassing: false }
   }
-  return { ...trouble, fact: `${trouble.fact}, through the proxy ${proxy}` }
+  return { ...problem, fact: `${problem.fact}, through the proxy ${proxy}` }
 }
 
-function explainConnection(error: unknown, server: URL, outdated: string): Trouble {
+function explainConnection(error: unknown, server: URL, outdated: string): ApiProblem {
   const code = codeOf(error)
   const tls = tlsFacts[code]
   if (tls !== undefined) return { kind: 'tls', fact: `${tls} (${code})`, isPassing: false, ...tlsRemedyOf(code, error) }
@@ -145,7 +145,7 @@ function explainConnection(error: unknown, server: URL, outdated: string): Troub
 }
 
 /** Of a time, the clock here may be what is wrong; of a name, tls-server-name may be what is missing. */
-function tlsRemedyOf(code: string, error: unknown): Pick<Trouble, 'remedy'> {
+function tlsRemedyOf(code: string, error: unknown): Pick<ApiProblem, 'remedy'> {
   if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID') {
     const now = new Date().toISOString()
     return { remedy: `check the clock of this machine, which says ${now}, or have the server's certificate renewed` }
@@ -176,7 +176,7 @@ const writeHttps = 'write https:// before server in the kubeconfig'
 type Whose = { readonly context: string; readonly server: URL }
 
 /** Of the first question: nothing can be read. */
-export function failureOf({ kind, status, fact, remedy }: Trouble, { context, server }: Whose): Failure {
+export function failureOf({ kind, status, fact, remedy }: ApiProblem, { context, server }: Whose): Failure {
   const place = `the API server of context ${context} at ${server.origin}`
   const refuse = (said: string, usual: string): Failure =>
     new Failure('cluster.refused', `${place} ${said}: ${fact}; ${remedy ?? usual}`)

@@ -17,19 +17,19 @@ const usualFiles = [
  * As PEM: SSL_CERT_FILE or the first of the usual files, SSL_CERT_DIR, and NODE_EXTRA_CA_CERTS. Empty where there is
  * nothing of the kind: Node's own list counts then.
  */
-export function systemAuthorities(environment: Environment): string {
-  const { SSL_CERT_FILE: file = '', SSL_CERT_DIR: folders = '', NODE_EXTRA_CA_CERTS: extra = '' } = environment
+export function systemCaCertificates(environment: Environment): string {
+  const { SSL_CERT_FILE: file = '', SSL_CERT_DIR: directories = '', NODE_EXTRA_CA_CERTS: extra = '' } = environment
   const first = (file === '' ? usualFiles : [file]).map(readQuietly).find((text) => text !== '') ?? ''
-  const listed = folders.split(':').flatMap(listQuietly).map(readQuietly)
+  const listed = directories.split(':').flatMap(listQuietly).map(readQuietly)
   const own = [first, ...listed].filter((text) => text !== '')
   return own.length === 0
     ? ''
     : [...own, extra === '' ? '' : readQuietly(extra)].filter((text) => text !== '').join('\n')
 }
 
-function listQuietly(folder: string): readonly string[] {
+function listQuietly(directory: string): readonly string[] {
   try {
-    return folder === '' ? [] : readdirSync(folder).map((name) => join(folder, name))
+    return directory === '' ? [] : readdirSync(directory).map((name) => join(directory, name))
   } catch {
     return []
   }

@@ -3,10 +3,10 @@ import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Failure } from '#base/failure'
 import { isRecord, type RawRecord } from '#manifests/text/raw-object'
-import type { Trouble } from './api-errors'
+import type { ApiProblem } from './api-errors'
 import { type ClusterOptions, chooseCluster, type Environment } from './kubeconfig'
 import { openLogin } from './login'
-import { type ApiRequest, ApiTrouble, parseJson, type RequestLimits, sendRequest, usualLimits } from './request'
+import { type ApiRequest, ApiRequestError, defaultLimits, parseJson, type RequestLimits, sendRequest } from './request'
 
 /** Every method rejects with a `Failure`; `statusOf` gives its HTTP status. */
 export type ClusterClient = {
@@ -44,9 +44,9 @@ export type ClientOptions = ClusterOptions & {
 /** The longest `timeoutSeconds` that a watch may request. */
 export const maxWatchSeconds = 240
 /** A quiet resource gets no bookmarks, so silence is an error only after the server's own timeout has passed. */
-const watchLimits: RequestLimits = { ...usualLimits, idleMilliseconds: (maxWatchSeconds + 30) * 1000 }
+const watchLimits: RequestLimits = { ...defaultLimits, idleMilliseconds: (maxWatchSeconds + 30) * 1000 }
 /** A stuck write must not hold up a reconcile loop. */
-const writeLimits: RequestLimits = { ...usualLimits, connectMilliseconds: 5000, idleMilliseconds: 10_000 }
+const writeLimits: RequestLimits = { ...defaultLimits, connectMilliseconds: 5000, idleMilliseconds: 10_000 }
 
 /** Undefined if there is neither a kubeconfig nor a service account. Sends no request yet. */
 export async function connectCluster(options: ClientOptions): Promise<ClusterClient | undefined> {
@@ -60,7 +60,7 @@ export async function connectCluster(options: ClientOptions): Promise<ClusterCli
     } catch (error) {
       const failed = `${request.method} ${login.server.origin}${request.path.split('?')[0]} failed`
       if (login.signal.aborted) throw new Failure('cluster.unreachable', `${failed}: the client is closed`)
-      if (!(error instanceof ApiTrouble)) throw error
+      if (!(error instanceof ApiRequestError)) throw error
       const { status, fact } = error.trouble
       throw new Failure(status === undefined ? 'cluster.unreachable' : 'cluster.refused', `${failed}: ${fact}`, error)
     }
@@ -76,7 +76,7 @@ export async function connectCluster(options: ClientOptions): Promise<ClusterCli
     server: login.server,
     namespace: chosen.namespace,
     get: (path) =>
-      send({ method: 'GET', path }, usualLimits).catch((error: unknown) => {
+      send({ method: 'GET', path }, defaultLimits).catch((error: unknown) => {
         if (statusOf(error) === 404) return undefined
         throw error
       }),
@@ -96,18 +96,18 @@ export async function connectCluster(options: ClientOptions): Promise<ClusterCli
 
 /** The HTTP status behind a failed request. Undefined for a network error. */
 export function statusOf(error: unknown): number | undefined {
-  return troubleOf(error)?.status
+  return apiErrorOf(error)?.status
 }
 
-export function troubleOf(error: unknown): Trouble | undefined {
-  return error instanceof Failure && error.cause instanceof ApiTrouble ? error.cause.trouble : undefined
+export function apiErrorOf(error: unknown): ApiProblem | undefined {
+  return error instanceof Failure && error.cause instanceof ApiRequestError ? error.cause.trouble : undefined
 }
 
 /** etcd limits an object to 1.5 MB by default. */
 const maxEventLength = 32_000_000
 
 async function readEvents(body: Readable, stream: WatchStream): Promise<void> {
-  const malformed = (fact: string): ApiTrouble => new ApiTrouble({ kind: 'foreign', fact, isPassing: false })
+  const malformed = (fact: string): ApiRequestError => new ApiRequestError({ kind: 'foreign', fact, isPassing: false })
   stream.opened()
   let rest = ''
   for await (const chunk of body.setEncoding('utf8') as AsyncIterable<string>) {

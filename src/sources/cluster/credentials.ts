@@ -151,7 +151,7 @@ type Certificates = { readonly authority: string; readonly certificate: string; 
 function readCertificates({ cluster, user }: ChosenCluster, credential: Credential | undefined): Certificates {
   const { certificate, key } = credential ?? {}
   const certificates = {
-    authority: readAuthority(cluster),
+    authority: readCaCertificate(cluster),
     certificate: certificate === undefined ? pem(user, 'client-certificate') : base64(certificate),
     key: key === undefined ? pem(user, 'client-key') : base64(key),
   }
@@ -190,7 +190,7 @@ function reasonOfTls(code: string, key: string | undefined): string {
 }
 
 /** client-go, transport/transport.go: an authority and no check of it contradict each other. */
-export function readAuthority(cluster: ConfigEntry): string {
+export function readCaCertificate(cluster: ConfigEntry): string {
   const authority = pem(cluster, 'certificate-authority')
   if (authority === '' || !flagAt(cluster.fields, 'insecure-skip-tls-verify')) return authority
   const fact = `cluster "${plainText(cluster.name)}" has a certificate authority, and insecure-skip-tls-verify`
@@ -215,8 +215,8 @@ function readNamed(entry: ConfigEntry, file: NamedFile): Buffer {
   }
 }
 
-function placeOf({ folder }: ConfigEntry, { path }: NamedFile): string {
-  return isAbsolute(path) ? path : join(folder, path)
+function placeOf({ folder: directory }: ConfigEntry, { path }: NamedFile): string {
+  return isAbsolute(path) ? path : join(directory, path)
 }
 
 function badFile(entry: ConfigEntry, file: NamedFile, fact: string, cause?: unknown): Failure {

@@ -1,8 +1,8 @@
 /** Which of the kinds wanted a cluster serves, and in which version: its own word for it, under /api and /apis. */
 import { isRecord, type RawRecord } from '#manifests/text/raw-object'
-import { failureOf, type Trouble } from './api-errors'
+import { type ApiProblem, failureOf } from './api-errors'
 import type { ClusterKind } from './kinds'
-import { type ApiClient, ApiTrouble } from './request'
+import { type ApiClient, ApiRequestError } from './request'
 
 export type ServedKind = {
   readonly wanted: ClusterKind
@@ -17,7 +17,7 @@ export type Discovery = {
   readonly served: readonly ServedKind[]
   readonly absent: readonly ClusterKind[]
   /** Groups that are there, but cannot be asked now. */
-  readonly unread: readonly { readonly wanted: ClusterKind; readonly trouble: Trouble }[]
+  readonly unread: readonly { readonly wanted: ClusterKind; readonly trouble: ApiProblem }[]
 }
 
 /** Throws `Failure` when the server cannot be asked at all. */
@@ -39,9 +39,10 @@ function sortOut(wanted: readonly ClusterKind[], groups: ReadonlyMap<string, Gro
   const unread: Discovery['unread'][number][] = []
   for (const kind of wanted) {
     const found = kind.groups.flatMap((group) => groups.get(group)?.kinds.get(kind.kind) ?? [])
-    const trouble = kind.groups.map((group) => groups.get(group)?.trouble).find((one) => one !== undefined)
+    const problem = kind.groups.map((group) => groups.get(group)?.trouble).find((one) => one !== undefined)
     for (const one of kind.hasOwnObjects ? found : found.slice(0, 1)) served.push({ ...one, wanted: kind })
-    if (trouble !== undefined && (found.length === 0 || kind.hasOwnObjects)) unread.push({ wanted: kind, trouble })
+    if (problem !== undefined && (found.length === 0 || kind.hasOwnObjects))
+      unread.push({ wanted: kind, trouble: problem })
     else if (found.length === 0) absent.push(kind)
   }
   return { served, absent, unread }
@@ -50,7 +51,7 @@ function sortOut(wanted: readonly ClusterKind[], groups: ReadonlyMap<string, Gro
 /** Every group with the paths of its versions, the one that the server prefers first. */
 async function readGroups(client: ApiClient): Promise<ReadonlyMap<string, readonly string[]>> {
   const answer = await client.get('/apis').catch((error: unknown) => {
-    throw error instanceof ApiTrouble ? failureOf(error.trouble, client) : error
+    throw error instanceof ApiRequestError ? failureOf(error.trouble, client) : error
   })
   const listed = answer.groups ?? (answer.kind === 'APIGroupList' ? [] : undefined)
   if (!Array.isArray(listed)) {
@@ -73,12 +74,12 @@ function pathOf(groupVersion: unknown): readonly string[] {
     : []
 }
 
-type Group = { readonly kinds: ReadonlyMap<string, Omit<ServedKind, 'wanted'>>; readonly trouble?: Trouble }
+type Group = { readonly kinds: ReadonlyMap<string, Omit<ServedKind, 'wanted'>>; readonly trouble?: ApiProblem }
 
 /** Versions are read until every kind is found; what one that cannot be asked has may stand in another. */
 async function readGroup(client: ApiClient, paths: readonly string[], wanted: readonly string[]): Promise<Group> {
   const kinds = new Map<string, Omit<ServedKind, 'wanted'>>()
-  let trouble: Trouble | undefined
+  let problem: ApiProblem | undefined
   for (const path of paths) {
     if (wanted.every((kind) => kinds.has(kind))) break
     try {
@@ -86,12 +87,12 @@ async function readGroup(client: ApiClient, paths: readonly string[], wanted: re
         if (wanted.includes(one.kind) && !kinds.has(one.kind)) kinds.set(one.kind, one)
       }
     } catch (error) {
-      if (!(error instanceof ApiTrouble)) throw error
+      if (!(error instanceof ApiRequestError)) throw error
       // A version that went away since the groups were read, by the server's own word.
-      if (error.trouble.isAbsent !== true) trouble ??= error.trouble
+      if (error.trouble.isAbsent !== true) problem ??= error.trouble
     }
   }
-  return trouble === undefined ? { kinds } : { kinds, trouble }
+  return problem === undefined ? { kinds } : { kinds, trouble: problem }
 }
 
 function resourcesOf(
@@ -100,7 +101,11 @@ function resourcesOf(
 ): readonly (Omit<ServedKind, 'wanted'> & { kind: string })[] {
   if ((resources ?? undefined) === undefined && own === 'APIResourceList') return []
   if (!Array.isArray(resources)) {
-    throw new ApiTrouble({ kind: 'foreign', fact: `the response to ${path} is not a list of kinds`, isPassing: false })
+    throw new ApiRequestError({
+      kind: 'foreign',
+      fact: `the response to ${path} is not a list of kinds`,
+      isPassing: false,
+    })
   }
   return resources.filter(isRecord).flatMap(({ name, kind, namespaced, verbs }) => {
     const isListed = Array.isArray(verbs) && verbs.includes('list')

@@ -5,7 +5,7 @@ import { Failure } from '#base/failure'
 import { plainText } from '#base/text'
 import { isRecord, type RawRecord } from '#manifests/text/raw-object'
 import { codeOf } from '../system-error'
-import { openPluginWords } from './exec-stderr'
+import { openPluginStderr } from './exec-stderr'
 import { type ConfigEntry, type Environment, flagAt, parseAsKubectl, textAt } from './kubeconfig'
 
 export type ExecPlugin = {
@@ -44,7 +44,7 @@ const patience = { silent: 60_000, interactive: 300_000 }
 const mostCharacters = 1_000_000
 
 /** client-go, tools/clientcmd/api/v1 ExecConfig; a command with a slash is relative to the kubeconfig. */
-export function readExecPlugin({ name, fields, folder }: ConfigEntry): ExecPlugin | undefined {
+export function readExecPlugin({ name, fields, folder: directory }: ConfigEntry): ExecPlugin | undefined {
   const { exec } = fields
   if (exec === undefined || exec === null) return undefined
   const user = plainText(name)
@@ -59,7 +59,7 @@ export function readExecPlugin({ name, fields, folder }: ConfigEntry): ExecPlugi
   if (env.some((one) => textAt(one, 'name') === '')) throw badPlugin(user, 'exec.env has an entry without a name')
   return {
     user,
-    command: command.includes('/') && !isAbsolute(command) ? join(folder, command) : command,
+    command: command.includes('/') && !isAbsolute(command) ? join(directory, command) : command,
     args: listAt(exec, { key: 'args', user }).map(String),
     env: Object.fromEntries(env.map((one) => [textAt(one, 'name'), textAt(one, 'value')])),
     apiVersion: textAt(exec, 'apiVersion') || 'client.authentication.k8s.io/v1',
@@ -95,7 +95,7 @@ export async function runExecPlugin(plugin: ExecPlugin, run: PluginRun): Promise
 function runProgram(plugin: ExecPlugin, run: PluginRun, asks: boolean): Promise<string> {
   return new Promise((resolve, reject) => {
     const child = startProgram(plugin, run, asks)
-    const words = openPluginWords({ command: plugin.command, say: run.say, secrets: secretsOf(plugin) })
+    const words = openPluginStderr({ command: plugin.command, say: run.say, secrets: secretsOf(plugin) })
     const milliseconds = run.patienceMilliseconds ?? (asks ? patience.interactive : patience.silent)
     // A child of the plugin may hold its output open for ever.
     const giveUp = (failure: Failure): void => {

@@ -1,13 +1,13 @@
 /** What a credential plugin says on standard error: handed on line by line, without what looks like a secret. */
 import { plainText } from '#base/text'
 
-export type PluginWords = {
+export type PluginStderr = {
   readonly take: (text: string) => void
   /** The plugin is done; what is left of a line is said. */
   readonly end: () => void
 }
 
-export type PluginWordsOptions = {
+export type PluginStderrOptions = {
   /** The name before each line. */
   readonly command: string
   readonly say: (sentence: string) => void
@@ -19,7 +19,7 @@ export type PluginWordsOptions = {
 const promptMilliseconds = 300
 
 /** A secret may come in two pieces: lines are looked at whole. */
-export function openPluginWords({ command, say, secrets }: PluginWordsOptions): PluginWords {
+export function openPluginStderr({ command, say, secrets }: PluginStderrOptions): PluginStderr {
   let rest = ''
   let isKey = false
   let timer: NodeJS.Timeout | undefined

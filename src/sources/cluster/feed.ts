@@ -12,7 +12,7 @@ import { type Discovery, discoverKinds, type ServedKind } from './discovery'
 import { type Informer, startInformer } from './informer'
 import { type ClusterKind, clusterKinds, foreignClusterKinds, printResource } from './kinds'
 import { unreadGap } from './read-cluster'
-import { ApiTrouble } from './request'
+import { ApiRequestError } from './request'
 
 export type ClusterFeed = ObjectFeed & {
   /** Resolves after the first attempt to list every kind, with the failure if the cluster was unreachable. */
@@ -123,7 +123,7 @@ function discoverServed(client: ClusterClient): Promise<Discovery> {
       return (await client.get(path)) ?? {}
     } catch (error) {
       // Discovery continues past a single API group that fails with `ApiTrouble`.
-      throw error instanceof Failure && error.cause instanceof ApiTrouble ? error.cause : error
+      throw error instanceof Failure && error.cause instanceof ApiRequestError ? error.cause : error
     }
   }
   const api = { context: client.context, server: client.server, get, waiting: () => ({ questions: 0, pause: '' }) }

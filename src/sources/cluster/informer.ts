@@ -4,7 +4,7 @@ import { Failure } from '#base/failure'
 import { plainText } from '#base/text'
 import { isRecord, type RawRecord } from '#manifests/text/raw-object'
 import { reasonOf } from '../system-error'
-import { type ClusterClient, maxWatchSeconds, statusOf, troubleOf } from './client'
+import { apiErrorOf, type ClusterClient, maxWatchSeconds, statusOf } from './client'
 
 /** The API's JSON, always with `kind` and `apiVersion`, and without `metadata.managedFields`. */
 export type ApiObject = RawRecord & {
@@ -140,7 +140,7 @@ export function startInformer(client: ClusterClient, options: InformerOptions): 
         if (signal.aborted) return
         // 504 is "resource version too large", as after etcd is restored from a backup.
         if ([404, 410, 504].includes(statusOf(error) ?? 0)) resourceVersion = undefined
-        retryAfterMs = Math.min(troubleOf(error)?.pauseMilliseconds ?? 0, 60_000)
+        retryAfterMs = Math.min(apiErrorOf(error)?.pauseMilliseconds ?? 0, 60_000)
         report(reasonOf(error))
       }
       const pauseMs = Math.max(retryAfterMs, backoffMs * (0.5 + Math.random() / 2))

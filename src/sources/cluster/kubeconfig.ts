@@ -45,7 +45,7 @@ const serviceAccount = '/var/run/secrets/kubernetes.io/serviceaccount'
 export async function chooseCluster(
   options: ClusterOptions,
   environment: Environment,
-  accountFolder = serviceAccount,
+  accountDirectory = serviceAccount,
 ): Promise<ChosenCluster | undefined> {
   refuseEmpty(options)
   const files = filesOf(options, environment)
@@ -64,7 +64,7 @@ export async function chooseCluster(
       `no context is named "${options.context}": there is no kubeconfig in KUBECONFIG or ~/.kube/config; specify one with --kubeconfig`,
     )
   }
-  return ownCluster(environment, accountFolder)
+  return ownCluster(environment, accountDirectory)
 }
 
 /** A variable that is not set, as a rule: the cluster that would be read is not the one that is meant. */
@@ -226,25 +226,25 @@ export function flagAt(fields: RawRecord, key: string): boolean {
 }
 
 /** client-go, rest/config.go InClusterConfig; the namespace as in tools/clientcmd/client_config.go. */
-function ownCluster(environment: Environment, folder: string): ChosenCluster | undefined {
+function ownCluster(environment: Environment, directory: string): ChosenCluster | undefined {
   const { KUBERNETES_SERVICE_HOST: host = '', KUBERNETES_SERVICE_PORT: port = '' } = environment
-  const tokenFile = join(folder, 'token')
+  const tokenFile = join(directory, 'token')
   if (host === '' || port === '' || !existsSync(tokenFile)) return undefined
   const address = host.includes(':') ? `[${host}]` : host
-  const authority = join(folder, 'ca.crt')
+  const authority = join(directory, 'ca.crt')
   return {
     context: 'in-cluster',
-    namespace: environment.POD_NAMESPACE || readNamespace(join(folder, 'namespace')),
+    namespace: environment.POD_NAMESPACE || readNamespace(join(directory, 'namespace')),
     cluster: {
       name: 'in-cluster',
-      folder,
+      folder: directory,
       fields: {
         server: `https://${address}:${port}`,
         ...(existsSync(authority) && { 'certificate-authority': authority }),
       },
     },
-    user: { name: 'service account', folder, fields: { tokenFile } },
-    place: folder,
+    user: { name: 'service account', folder: directory, fields: { tokenFile } },
+    place: directory,
   }
 }
 

@@ -8,7 +8,7 @@ import { isRecord, type RawRecord } from '#manifests/text/raw-object'
 import type { Identity } from './credentials'
 import { type ChosenCluster, type ConfigEntry, flagAt, textAt } from './kubeconfig'
 
-export type ByLibrary = { readonly agent: HttpAgent | undefined; readonly headers: OutgoingHttpHeaders }
+export type LibraryLogin = { readonly agent: HttpAgent | undefined; readonly headers: OutgoingHttpHeaders }
 
 type Asked = { readonly identity: Identity; readonly server: URL; readonly proxyUrl: string }
 
@@ -16,7 +16,7 @@ type Asked = { readonly identity: Identity; readonly server: URL; readonly proxy
 export async function logInByLibrary(
   { cluster, user }: ChosenCluster,
   { identity, server, proxyUrl }: Asked,
-): Promise<ByLibrary> {
+): Promise<LibraryLogin> {
   const { KubeConfig } = await import('@kubernetes/client-node')
   const config = new KubeConfig()
   const provider = identity.token === '' ? user.fields['auth-provider'] : undefined

@@ -3,7 +3,7 @@ import { clusterOrigin } from '#base/finding'
 import { plainText } from '#base/text'
 import { isRecord, type RawObject, type RawRecord } from '#manifests/text/raw-object'
 import type { ServedKind } from './discovery'
-import { type ApiClient, ApiTrouble } from './request'
+import { type ApiClient, ApiRequestError } from './request'
 
 /** As kubectl asks for. */
 const pageSize = 500
@@ -13,13 +13,13 @@ const mostRestarts = 3
 export type ListScope = { readonly namespace?: string }
 
 /** `restart` is called when all that was given to `take` must be forgotten. */
-export type Taking = { readonly take: (objects: readonly RawObject[]) => void; readonly restart: () => void }
+export type PageConsumer = { readonly take: (objects: readonly RawObject[]) => void; readonly restart: () => void }
 
 export type PageReader = {
   /** Asks for the first page, so that kinds are waited for together. */
   readonly start: () => void
   /** Throws `ApiTrouble`. */
-  readonly read: (taking: Taking) => Promise<'read' | 'absent'>
+  readonly read: (taking: PageConsumer) => Promise<'read' | 'absent'>
 }
 
 export function openPages(client: ApiClient, served: ServedKind, scope: ListScope): PageReader {
@@ -44,11 +44,11 @@ export function openPages(client: ApiClient, served: ServedKind, scope: ListScop
           for (const query of queries) await readPages(query, { get, lookAhead, take: taking.take, served, client })
           return 'read'
         } catch (error) {
-          const trouble = error instanceof ApiTrouble ? error.trouble : undefined
+          const problem = error instanceof ApiRequestError ? error.trouble : undefined
           taking.restart()
           // The kind went away since it was discovered. What else answers 404 stands before the API server.
-          if (trouble?.isAbsent === true) return 'absent'
-          if (trouble?.isGone !== true || restarts === mostRestarts) throw error
+          if (problem?.isAbsent === true) return 'absent'
+          if (problem?.isGone !== true || restarts === mostRestarts) throw error
         }
       }
     },
@@ -70,7 +70,7 @@ function queriesOf({ path, resource, isNamespaced, wanted }: ServedKind, scope: 
 type Pages = {
   readonly get: (query: string) => Promise<RawRecord>
   readonly lookAhead: (query: string) => void
-  readonly take: Taking['take']
+  readonly take: PageConsumer['take']
   readonly served: ServedKind
   readonly client: ApiClient
 }
@@ -110,6 +110,6 @@ function objectsOf({ items }: RawRecord, { wanted: { kind }, apiVersion }: Serve
   })
 }
 
-function foreign(fact: string): ApiTrouble {
-  return new ApiTrouble({ kind: 'foreign', fact, isPassing: false })
+function foreign(fact: string): ApiRequestError {
+  return new ApiRequestError({ kind: 'foreign', fact, isPassing: false })
 }

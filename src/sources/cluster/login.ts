@@ -6,12 +6,12 @@ import { isIP } from 'node:net'
 import { checkServerIdentity, createSecureContext, type PeerCertificate } from 'node:tls'
 import { Failure } from '#base/failure'
 import { plainText } from '#base/text'
-import { systemAuthorities } from './ca-certificates'
+import { systemCaCertificates } from './ca-certificates'
 import {
   checkUser,
   hasOwnCredentials,
   type Identity,
-  readAuthority,
+  readCaCertificate,
   readIdentity,
   readOpenIdentity,
 } from './credentials'
@@ -24,15 +24,15 @@ export type Login = {
   readonly context: string
   readonly server: URL
   /** Asked before each request: a token in a file, of a plugin or of OIDC changes while a long reading lasts. */
-  readonly authorise: () => Promise<Authorised>
+  readonly authorise: () => Promise<AuthorizedRequest>
   /** The server does not take it any more: true where the next may be another. */
-  readonly renew: (refused: Authorised) => boolean
+  readonly renew: (refused: AuthorizedRequest) => boolean
   /** Aborted when nobody waits for answers any more. */
   readonly signal: AbortSignal
   readonly close: () => void
 }
 
-export type Authorised = {
+export type AuthorizedRequest = {
   readonly agent: HttpAgent
   readonly headers: OutgoingHttpHeaders
   /** The proxy that leads there, as HOST:PORT; empty for none. */
@@ -68,7 +68,7 @@ export function openLogin(chosen: ChosenCluster, options: LoginOptions): Login {
   let isPending = false
   let until = 0
   let since = 0
-  const authorise = async (): Promise<Authorised> => {
+  const authorise = async (): Promise<AuthorizedRequest> => {
     if (current === undefined || options.now() >= until) {
       until = Number.MAX_VALUE
       isPending = true
@@ -137,7 +137,7 @@ function serverOf({ cluster, context }: ChosenCluster): URL {
 }
 
 type LoggedIn = {
-  readonly authorised: Authorised
+  readonly authorised: AuthorizedRequest
   readonly token: string
   readonly expires: number
   /** Whether logging in again may give other credentials. */
@@ -186,13 +186,13 @@ async function askPlugin(
 ): Promise<Credential | undefined> {
   const plugin = readExecPlugin(user)
   if (plugin === undefined || hasOwnCredentials(user)) return undefined
-  return runExecPlugin(plugin, { ...options, cluster: cluster.fields, authority: readAuthority(cluster), proxyUrl })
+  return runExecPlugin(plugin, { ...options, cluster: cluster.fields, authority: readCaCertificate(cluster), proxyUrl })
 }
 
 /** As base64. */
 function trustedBy({ cluster }: ChosenCluster, { authority }: Identity, environment: Environment): string {
   if (authority !== '' || flagAt(cluster.fields, 'insecure-skip-tls-verify')) return authority
-  return Buffer.from(systemAuthorities(environment)).toString('base64')
+  return Buffer.from(systemCaCertificates(environment)).toString('base64')
 }
 
 /** Addresses of one name are tried one after the other; Node's own 250 ms are too short across an ocean. */

@@ -5,7 +5,7 @@ import { Failure } from '#base/failure'
 import { countOf } from '#base/text'
 import { heapLimit } from '../heap-limit'
 
-export type Memory = {
+export type MemoryGuard = {
   /** Throws `Failure` when too little is left to go on; `count` objects of `context` are read. */
   readonly check: (context: string, count: number) => void
   readonly close: () => void
@@ -15,7 +15,7 @@ export type Memory = {
 const mostShare = 0.75
 
 /** What the heap holds is known when V8 has just cleared it; before that most of it may be waste. */
-export function watchMemory(): Memory {
+export function watchMemory(): MemoryGuard {
   const limit = heapLimit()
   let held = 0
   const observer = new PerformanceObserver((list) => {

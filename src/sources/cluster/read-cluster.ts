@@ -13,14 +13,14 @@ import { sourceFinding } from '../findings'
 import type { Progress } from '../progress'
 import type { ObjectSource } from '../read-from'
 import { progressOf } from '../read-text'
-import type { Trouble } from './api-errors'
+import type { ApiProblem } from './api-errors'
 import { type Discovery, discoverKinds } from './discovery'
 import { type ClusterKind, kindsNamed, pluralOf, printResource } from './kinds'
 import type { ChosenCluster, Environment } from './kubeconfig'
-import { type ListScope, openPages, type Taking } from './list-pages'
+import { type ListScope, openPages, type PageConsumer } from './list-pages'
 import { openLogin } from './login'
-import { type Memory, watchMemory } from './memory-guard'
-import { type ApiClient, ApiTrouble, openApiClient, type RequestLimits, usualLimits } from './request'
+import { type MemoryGuard, watchMemory } from './memory-guard'
+import { type ApiClient, ApiRequestError, defaultLimits, openApiClient, type RequestLimits } from './request'
 
 export type ClusterReading = {
   readonly cluster: Cluster
@@ -30,7 +30,7 @@ export type ClusterReading = {
   readonly unread: readonly { readonly kind: string; readonly finding: Finding }[]
 }
 
-export type ClusterWanted = ListScope & {
+export type ClusterSelection = ListScope & {
   /** By name; of ConfigMaps `ConfigMap/NAME`. */
   readonly kinds: readonly string[]
   /** Namespaces to list one by one if a cluster-wide list is forbidden. */
@@ -50,13 +50,13 @@ export type ClusterReadOptions = {
 /** Throws `Failure` when nothing at all can be read. Only ever asks; never writes. */
 export async function readLiveCluster(
   chosen: ChosenCluster,
-  wanted: ClusterWanted,
+  wanted: ClusterSelection,
   { environment, say, ...options }: ClusterReadOptions,
 ): Promise<ClusterReading> {
   const login = openLogin(chosen, { environment, say, now: Date.now })
   try {
     const client = openApiClient(login, {
-      limits: options.limits ?? usualLimits,
+      limits: options.limits ?? defaultLimits,
       sleep: options.sleep ?? ((milliseconds, signal) => sleep(milliseconds, undefined, { signal })),
     })
     return await readKinds(client, wanted, { progress: progressOf({ say }), beside: options.beside ?? [] })
@@ -68,7 +68,7 @@ export async function readLiveCluster(
 /** These kinds change no verdict about a Service or a policy, so a role without them is not an error. */
 const optionalKinds = ['ServiceCIDR', ...routingKinds]
 
-const tellMilliseconds = 500
+const reportMilliseconds = 500
 
 /** Tells how far the reading is also while nothing comes; not while a plugin may speak to its user. */
 async function telling<T>(client: ApiClient, progress: Progress, work: (count: Count) => Promise<T>): Promise<T> {
@@ -76,8 +76,8 @@ async function telling<T>(client: ApiClient, progress: Progress, work: (count: C
   const count: Count = { objects: 0, memory }
   const timer = setInterval(() => {
     const { questions, pause } = client.waiting()
-    if (questions > 0 || pause !== '') progress.tell(() => tellCount(client, count.objects))
-  }, tellMilliseconds)
+    if (questions > 0 || pause !== '') progress.tell(() => reportCount(client, count.objects))
+  }, reportMilliseconds)
   try {
     return await work(count)
   } finally {
@@ -86,13 +86,13 @@ async function telling<T>(client: ApiClient, progress: Progress, work: (count: C
   }
 }
 
-type Count = { objects: number; readonly memory: Memory }
+type Count = { objects: number; readonly memory: MemoryGuard }
 
 type Beside = { readonly progress: Progress; readonly beside: readonly ObjectSource[] }
 
 async function readKinds(
   client: ApiClient,
-  wanted: ClusterWanted,
+  wanted: ClusterSelection,
   { progress, beside }: Beside,
 ): Promise<ClusterReading> {
   // Files that are not there are found before a minute of reading.
@@ -110,9 +110,9 @@ async function readKinds(
   ])
   const version = wanted.wantsVersion === true ? await attempt(() => client.get('/version')) : {}
   const serverVersion = 'gitVersion' in version ? String(version.gitVersion) : undefined
-  const told = unread.map(({ wanted: kind, trouble }) => ({
+  const told = unread.map(({ wanted: kind, trouble: problem }) => ({
     kind: qualifiedKind(kind),
-    finding: unreadKind(client, kind, trouble),
+    finding: unreadKind(client, kind, problem),
   }))
   const ofFiles = files.flatMap((file) => file.findings)
   return {
@@ -136,7 +136,7 @@ type Lists = { readonly builder: ClusterBuilder; readonly progress: Progress; re
 /** What there is of each kind goes into the builder; what there is not comes back. */
 async function readLists(
   client: ApiClient,
-  wanted: ClusterWanted,
+  wanted: ClusterSelection,
   { builder, progress, count }: Lists,
 ): Promise<Pick<Discovery, 'absent' | 'unread'> & { readonly partial: readonly PartialList[] }> {
   const { served, absent, unread } = await discoverKinds(client, kindsNamed(wanted.kinds))
@@ -147,12 +147,12 @@ async function readLists(
   for (const { one, pages } of lists) {
     const forget = builder.mark()
     const before = count.objects
-    const taking: Taking = {
+    const taking: PageConsumer = {
       take: (objects) => {
         for (const object of objects) builder.add(object)
         count.objects += objects.length
         count.memory.check(client.context, count.objects)
-        progress.tell(() => tellCount(client, count.objects))
+        progress.tell(() => reportCount(client, count.objects))
       },
       restart: () => {
         forget()
@@ -178,7 +178,7 @@ async function readLists(
   return found
 }
 
-function tellCount(client: ApiClient, count: number): string {
+function reportCount(client: ApiClient, count: number): string {
   const { context } = client
   const { pause } = client.waiting()
   const fact =
@@ -186,16 +186,16 @@ function tellCount(client: ApiClient, count: number): string {
   return pause === '' ? fact : `${fact}: ${pause}`
 }
 
-async function attempt<T>(work: () => Promise<T>): Promise<T | Trouble> {
+async function attempt<T>(work: () => Promise<T>): Promise<T | ApiProblem> {
   try {
     return await work()
   } catch (error) {
-    if (error instanceof ApiTrouble) return error.trouble
+    if (error instanceof ApiRequestError) return error.trouble
     throw error
   }
 }
 
-function unreadKind({ context }: ApiClient, kind: ClusterKind, { status, fact, remedy }: Trouble): Finding {
+function unreadKind({ context }: ApiClient, kind: ClusterKind, { status, fact, remedy }: ApiProblem): Finding {
   const usual =
     status === 403
       ? `grant this user list on ${printResource(kind)}; see docs/getting-started/connect-to-a-cluster.md`

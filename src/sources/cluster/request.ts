@@ -7,8 +7,8 @@ import { createGunzip } from 'node:zlib'
 import { Failure } from '#base/failure'
 import { plainText } from '#base/text'
 import { isRecord, type RawRecord } from '#manifests/text/raw-object'
-import { explainNetwork, explainStatus, type Trouble } from './api-errors'
-import type { Authorised, Login } from './login'
+import { type ApiProblem, explainNetwork, explainStatus } from './api-errors'
+import type { AuthorizedRequest, Login } from './login'
 
 export type RequestLimits = {
   /** Until a connection stands, TLS included. */
@@ -20,7 +20,7 @@ export type RequestLimits = {
 }
 
 /** client-go gives a connection 30 s; kube-apiserver gives a list up after 60 s of its own; 500 objects of the largest kind are some 50 MB. */
-export const usualLimits: RequestLimits = {
+export const defaultLimits: RequestLimits = {
   connectMilliseconds: 30_000,
   idleMilliseconds: 60_000,
   totalMilliseconds: 300_000,
@@ -49,12 +49,12 @@ export type ApiRequest = {
 }
 
 /** Thrown inside this room alone; `trouble` says what a sentence needs. */
-export class ApiTrouble extends Error {
-  readonly trouble: Trouble
+export class ApiRequestError extends Error {
+  readonly trouble: ApiProblem
 
-  constructor(trouble: Trouble) {
-    super(trouble.fact)
-    this.trouble = trouble
+  constructor(problem: ApiProblem) {
+    super(problem.fact)
+    this.trouble = problem
   }
 }
 
@@ -95,22 +95,22 @@ async function sendWithRetries(login: Login, request: ApiRequest, options: Patie
     try {
       return await sendOnce(login, request, { ...options, authorised })
     } catch (error) {
-      if (!(error instanceof ApiTrouble)) throw error
-      const { trouble } = error
-      if (trouble.status === 401 && !isRenewed && login.renew(authorised)) isRenewed = true
-      else if (!trouble.isPassing || attempt === tries) throw error
-      else await pauseFor(trouble, attempt++, { login, options, error })
+      if (!(error instanceof ApiRequestError)) throw error
+      const { trouble: problem } = error
+      if (problem.status === 401 && !isRenewed && login.renew(authorised)) isRenewed = true
+      else if (!problem.isPassing || attempt === tries) throw error
+      else await pauseFor(problem, attempt++, { login, options, error })
     }
   }
 }
 
-type Pausing = { readonly login: Login; readonly options: Patience; readonly error: ApiTrouble }
+type Pausing = { readonly login: Login; readonly options: Patience; readonly error: ApiRequestError }
 
-async function pauseFor(trouble: Trouble, attempt: number, { login, options, error }: Pausing): Promise<void> {
-  const milliseconds = trouble.pauseMilliseconds ?? 500 * 2 ** (attempt - 1)
+async function pauseFor(problem: ApiProblem, attempt: number, { login, options, error }: Pausing): Promise<void> {
+  const milliseconds = problem.pauseMilliseconds ?? 500 * 2 ** (attempt - 1)
   if (milliseconds > mostPause) throw error
   const { pauses } = options.state
-  const clause = `${trouble.fact}; retrying in ${milliseconds / 1000} s`
+  const clause = `${problem.fact}; retrying in ${milliseconds / 1000} s`
   pauses.add(clause)
   try {
     await options.sleep(milliseconds, login.signal)
@@ -120,7 +120,7 @@ async function pauseFor(trouble: Trouble, attempt: number, { login, options, err
 }
 
 type Asking = {
-  readonly authorised: Authorised
+  readonly authorised: AuthorizedRequest
   readonly limits: RequestLimits
   readonly state: State
 }
@@ -133,11 +133,11 @@ async function sendOnce(login: Login, request: ApiRequest, asking: Asking): Prom
   })
   const value = parseJson(answer.text)
   const isCreated = answer.status === 201 && request.method !== 'GET'
-  if (answer.status !== 200 && !isCreated) throw new ApiTrouble(explainStatus(answer, value, authorised))
+  if (answer.status !== 200 && !isCreated) throw new ApiRequestError(explainStatus(answer, value, authorised))
   if (isRecord(value)) return value
   const isJson = answer.type.includes('json')
   const type = plainText(answer.type.slice(0, 60))
-  throw new ApiTrouble({
+  throw new ApiRequestError({
     kind: isJson ? 'cut' : 'foreign',
     fact: isJson ? 'the response is incomplete JSON' : `the response is ${type || 'of no type'}, not JSON`,
     isPassing: isJson,
@@ -153,7 +153,7 @@ export function parseJson(text: string): unknown {
   }
 }
 
-export type Answer = {
+export type ApiResponse = {
   readonly status: number
   readonly type: string
   readonly retryAfter: string
@@ -165,7 +165,7 @@ function urlOf({ server }: Login, path: string): URL {
   return new URL(`${server.origin}${server.pathname.replace(/\/+$/, '')}${path}`)
 }
 
-function ask(login: Login, request: ApiRequest, { authorised, limits }: Asking): Promise<Answer> {
+function ask(login: Login, request: ApiRequest, { authorised, limits }: Asking): Promise<ApiResponse> {
   const { server } = login
   const { method, path, body, stream, signal = login.signal } = request
   const send = server.protocol === 'https:' ? httpsRequest : httpRequest
@@ -184,10 +184,10 @@ function ask(login: Login, request: ApiRequest, { authorised, limits }: Asking):
         'User-Agent': 'portolan',
       },
     })
-    const give = (trouble: Trouble): void => {
+    const give = (problem: ApiProblem): void => {
       forget()
       asked.destroy()
-      reject(new ApiTrouble(trouble))
+      reject(new ApiRequestError(problem))
     }
     const forget = limitTime(asked, { limits, isProxied: proxy !== '', late: (fact) => give(timedOut(fact)) })
     asked.on('error', (error) => give(explainNetwork(error, server, authorised)))
@@ -204,14 +204,14 @@ function ask(login: Login, request: ApiRequest, { authorised, limits }: Asking):
             text,
           })
         },
-        (error) => give(error instanceof ApiTrouble ? error.trouble : cut),
+        (error) => give(error instanceof ApiRequestError ? error.trouble : cut),
       )
     })
     asked.end(body?.text)
   })
 }
 
-function timedOut(fact: string): Trouble {
+function timedOut(fact: string): ApiProblem {
   return { kind: 'timeout', fact, isPassing: false }
 }
 
@@ -245,7 +245,7 @@ function limitTime(asked: ClientRequest, { limits, isProxied, late }: TimeLimits
   return () => timers.forEach(clearTimeout)
 }
 
-const cut: Trouble = { kind: 'cut', fact: 'the response was interrupted', isPassing: true }
+const cut: ApiProblem = { kind: 'cut', fact: 'the response was interrupted', isPassing: true }
 
 const keepAliveMilliseconds = 15_000
 
@@ -266,7 +266,7 @@ async function readBody(message: IncomingMessage, mostBytes: number): Promise<st
     size += chunk.length
     if (size > mostBytes) {
       const fact = `the response is larger than ${Math.floor(mostBytes / 1024 / 1024)} MB`
-      throw new ApiTrouble({ kind: 'too-large', fact, isPassing: false })
+      throw new ApiRequestError({ kind: 'too-large', fact, isPassing: false })
     }
     chunks.push(chunk)
   }

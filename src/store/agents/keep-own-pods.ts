@@ -7,7 +7,7 @@ import { canonicalAddresses } from '#flows/address'
 import type { Instant } from '#flows/instant'
 import type { NodeReport, ReportedFlow, ReportedPod } from '#wire/agent-report'
 import { arrayText, type Engine } from '../engines/engine'
-import { markDead } from '../owners/mark-terminated'
+import { markTerminated } from '../owners/mark-terminated'
 import type { OwnerName, Placement, ReadPlacement, SentReport } from './agent-store'
 
 type Claim = Pick<ReportedPod, 'namespace' | 'name' | 'uid' | 'addresses' | 'startedAt'>
@@ -63,7 +63,7 @@ export async function keepOwnPods(engine: Engine, post: SentReport, read: ReadPl
       return isConfirmed ? Infinity : (started_at ?? -Infinity) - 1
     // The rival is gone, and its agent may never report that.
     if (isConfirmed && uid !== null)
-      await markDead(engine, { namespace, name, uid }, Math.min(claim.startedAt + clockOffset - 1, now))
+      await markTerminated(engine, { namespace, name, uid }, Math.min(claim.startedAt + clockOffset - 1, now))
     return Infinity
   }
 

@@ -4,7 +4,7 @@ import { type CalledService, type FlowBackend, type FlowDetail, isHostName } fro
 import type { Instant } from '#flows/instant'
 import type { PeerKind } from '#flows/ip-owner'
 import { arrayText, type Session, unsizedSql } from '../engines/engine'
-import { chosenHolder, stampColumns } from '../owners/ip-owner-sql'
+import { chosenIpOwner, resolvedPeerColumns } from '../owners/ip-owner-sql'
 import { instantSql, readWorkload } from '../owners/pod-rows'
 import { type NodeFlow, remoteAddress } from './hold-flows'
 
@@ -77,12 +77,12 @@ async function readOwners(
   if (asked.length === 0) return new Map()
   const { rows } = await session.query<Owner>({
     name: 'flow-owners',
-    text: `select ${stampColumns} from (
+    text: `select ${resolvedPeerColumns} from (
         select place, address collate "C" as peer_ip, timestamptz 'epoch' + at * interval '1 microsecond' as seen,
           protocol collate "C" as protocol, port as target_port, '' as peer_range
         from unnest(${unsizedSql('$1', 'text')}, $2::int8[], $3::text[], $4::int4[])
           with ordinality given(address, at, protocol, port, place)
-      ) l ${chosenHolder} order by l.place`,
+      ) l ${chosenIpOwner} order by l.place`,
     values: [
       arrayText(asked.map(({ flow }) => flow[field]?.address ?? null)),
       arrayText(asked.map(({ time }) => time)),

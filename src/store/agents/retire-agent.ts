@@ -2,7 +2,7 @@
 import type { Instant } from '#flows/instant'
 import type { Engine } from '../engines/engine'
 import { ingestPrepared } from '../ingest/ingest'
-import { markDead } from '../owners/mark-terminated'
+import { markTerminated } from '../owners/mark-terminated'
 import { instantSql } from '../owners/pod-rows'
 import type { Retirement } from './agent-store'
 import { takeReadyFlows } from './hold-flows'
@@ -24,7 +24,7 @@ export async function retireAgent(
       from agents g join pods p on p.node_name = g.node where ${isStillSilent} and not p.is_dead and p.uid is not null`,
     values: [node, lastReport],
   })
-  for (const { ended_at, ...owner } of rows) await markDead(engine, owner, ended_at)
+  for (const { ended_at, ...owner } of rows) await markTerminated(engine, owner, ended_at)
   const { keys } = await ingestPrepared(engine, { now, limits, wantsKeys }, async (session) => {
     const { affected } = await session.query({
       text: `update agents g set state = 'null' where ${isStillSilent}`,

@@ -2,7 +2,7 @@
 import { canonicalAddresses } from '#flows/address'
 import type { Instant } from '#flows/instant'
 import type { Engine } from '../engines/engine'
-import { markDead } from '../owners/mark-terminated'
+import { markTerminated } from '../owners/mark-terminated'
 import { putPod } from '../owners/put-pod'
 import type { AgentPost } from './agent-store'
 
@@ -37,11 +37,11 @@ export async function storePods(engine: Engine, post: AgentPost, previousThrough
     const identity = { namespace, name, uid, labels, record, workload: pod.workload ?? null }
     const placement = { addresses, nodeName: node, isHostNetwork: hostNetwork }
     await putPod(engine, { ...identity, ...placement, startedAt, seenAt: endedAt ?? through }, now)
-    if (endedAt !== undefined) await markDead(engine, { namespace, name, uid }, endedAt)
+    if (endedAt !== undefined) await markTerminated(engine, { namespace, name, uid }, endedAt)
   }
   if (report.hasAllPods) {
     for (const { namespace, name, uid } of unlisted.values()) {
-      await markDead(engine, { namespace, name, uid }, previousThrough ?? through)
+      await markTerminated(engine, { namespace, name, uid }, previousThrough ?? through)
     }
   }
   if (report.node === undefined) return

@@ -4,28 +4,28 @@
  */
 import { type Instant, microsPerSecond, printDay } from '#flows/instant'
 import { arrayText, type Engine, type Session, withoutTimeout } from '../engines/engine'
-import { type PassSession, runOnce } from '../job-lock'
+import { type JobSession, runOnce } from '../job-lock'
 import { hashUuid } from '../name-sets'
 import { instantSql } from '../owners/pod-rows'
 import { type FlowRow, flowColumns, readFlow } from '../reads/read-flows'
 import { microsPerDay } from '../schema/partitions'
-import type { PassAnswer } from '../store'
+import type { JobResult } from '../store'
 import { keyLists, readAuditObjects } from './audit-objects'
-import type { AuditObjects, AuditPassDone, AuditPassSettings, JudgedFlows, WaitingFlow } from './audit-store'
+import type { AuditedFlows, AuditJobResult, AuditJobSettings, AuditObjects, PendingFlow } from './audit-store'
 
 const usualChunkRows = 2000
 
-export function auditPass(
+export function runAuditJob(
   engine: Engine,
   now: Instant,
-  settings: AuditPassSettings,
-): Promise<PassAnswer<AuditPassDone>> {
+  settings: AuditJobSettings,
+): Promise<JobResult<AuditJobResult>> {
   return runOnce(engine, 'audit', async (session) => {
     const done = { judged: 0, verdicts: 0, lost: 0 }
     await backfill(session, now)
     let objects = await readAuditObjects(session)
     if (!objects.objects.some(({ semantics }) => semantics !== '')) return done
-    let judge: Awaited<ReturnType<AuditPassSettings['prepare']>> | undefined
+    let evaluator: Awaited<ReturnType<AuditJobSettings['prepare']>> | undefined
     const chunkRows = settings.chunkRows ?? usualChunkRows
     for (let last = 0; ; ) {
       const { waiting, end } = await readWaiting(session, { last, chunkRows, dueBefore: dueBefore(now, settings) })
@@ -34,18 +34,18 @@ export function auditPass(
         last = end
         continue
       }
-      judge ??= await settings.prepare(objects)
-      const judged = judge(waiting)
-      if (!(await record(session, { objects, waiting, judged, now }))) {
+      evaluator ??= await settings.prepare(objects)
+      const evaluated = evaluator(waiting)
+      if (!(await record(session, { objects, waiting, judged: evaluated, now }))) {
         // Policies have changed, or somebody else took these flows: they are looked at anew.
         objects = await readAuditObjects(session)
-        judge = undefined
+        evaluator = undefined
         if (objects.objects.length === 0) break
         continue
       }
       done.judged += waiting.filter(({ flow }) => flow !== undefined).length
       done.lost += waiting.filter(({ flow }) => flow === undefined).length
-      done.verdicts += judged.verdicts.length
+      done.verdicts += evaluated.verdicts.length
       last = end
     }
     if (done.judged > 0) await pruneOffenders(session)
@@ -53,7 +53,7 @@ export function auditPass(
   })
 }
 
-function dueBefore(now: Instant, { windowSeconds }: AuditPassSettings): Instant {
+function dueBefore(now: Instant, { windowSeconds }: AuditJobSettings): Instant {
   return now - windowSeconds * microsPerSecond
 }
 
@@ -62,7 +62,7 @@ function dueBefore(now: Instant, { windowSeconds }: AuditPassSettings): Instant 
  * rows of the last 24 hours, and the latest row of each older flow of a running pod, are put there once.
  * Done here and not when the policy is put, so that flows that were arriving then are there.
  */
-async function backfill(session: PassSession, now: Instant): Promise<void> {
+async function backfill(session: JobSession, now: Instant): Promise<void> {
   await session.transaction(async (inside) => {
     const { rows } = await inside.query<{ backfill_from: number | null }>({
       text: 'select backfill_from from audit_state for update',
@@ -93,7 +93,7 @@ type WaitingRow = FlowRow & { readonly queue_id: number; readonly scope: number;
 async function readWaiting(
   session: Session,
   { last, chunkRows, dueBefore: due }: Wanted,
-): Promise<{ readonly waiting: readonly WaitingFlow[]; readonly end: number | undefined }> {
+): Promise<{ readonly waiting: readonly PendingFlow[]; readonly end: number | undefined }> {
   const { rows } = await session.query<WaitingRow>({
     text: `with queued as materialized (
         select * from audit_queue where queue_id > $1::int8 order by queue_id limit ${Math.trunc(chunkRows)}
@@ -112,15 +112,15 @@ async function readWaiting(
 
 type Chunk = {
   readonly objects: AuditObjects
-  readonly waiting: readonly WaitingFlow[]
-  readonly judged: JudgedFlows
+  readonly waiting: readonly PendingFlow[]
+  readonly judged: AuditedFlows
   readonly now: Instant
 }
 
 class Stale extends Error {}
 
 /** False when nothing was written. */
-async function record(session: PassSession, chunk: Chunk): Promise<boolean> {
+async function record(session: JobSession, chunk: Chunk): Promise<boolean> {
   try {
     await session.transaction((inside) => write(inside, chunk))
     return true
@@ -130,7 +130,7 @@ async function record(session: PassSession, chunk: Chunk): Promise<boolean> {
   }
 }
 
-async function write(session: Session, { objects, waiting, judged, now }: Chunk): Promise<void> {
+async function write(session: Session, { objects, waiting, judged: evaluated, now }: Chunk): Promise<void> {
   const { rows } = await session.query<{ generation: number }>({
     text: 'select generation from audit_state for share',
   })
@@ -140,13 +140,13 @@ async function write(session: Session, { objects, waiting, judged, now }: Chunk)
     values: [arrayText(waiting.map(({ queueId }) => queueId))],
   })
   if (affected !== waiting.length) throw new Stale()
-  await addVerdicts(session, judged.verdicts)
-  await addCounts(session, judged, now)
+  await addVerdicts(session, evaluated.verdicts)
+  await addCounts(session, evaluated, now)
 }
 
-async function addVerdicts(session: Session, verdicts: JudgedFlows['verdicts']): Promise<void> {
+async function addVerdicts(session: Session, verdicts: AuditedFlows['verdicts']): Promise<void> {
   if (verdicts.length === 0) return
-  const list = (pick: (verdict: JudgedFlows['verdicts'][number]) => string | number | null): string =>
+  const list = (pick: (verdict: AuditedFlows['verdicts'][number]) => string | number | null): string =>
     arrayText(verdicts.map(pick))
   await session.query({
     text: `insert into audit_verdicts (policy_uid, policy_namespace, policy_name, direction, src_namespace, src_pod,
@@ -172,7 +172,7 @@ async function addVerdicts(session: Session, verdicts: JudgedFlows['verdicts']):
   })
 }
 
-async function addCounts(session: Session, { sets, policies, offenders }: JudgedFlows, now: Instant): Promise<void> {
+async function addCounts(session: Session, { sets, policies, offenders }: AuditedFlows, now: Instant): Promise<void> {
   await session.query({
     text: `insert into audit_sets as s (semantics, evaluated, allowed, would_deny, unknown, dropped, judged_at)
       select x.*, ${instantSql(7)} from unnest($1::text[], $2::int8[], $3::int8[], $4::int8[], $5::int8[], $6::int8[]) x

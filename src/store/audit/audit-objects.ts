@@ -38,12 +38,12 @@ export async function hasAuditPolicies(session: Session): Promise<boolean> {
   return rows[0]?.has === true
 }
 
-export type PutHow = { readonly isWhole: boolean; readonly now: Instant }
+export type PutMode = { readonly isWhole: boolean; readonly now: Instant }
 
 export function putAuditObjects(
   engine: Engine,
   objects: readonly AuditObject[],
-  { isWhole, now }: PutHow,
+  { isWhole, now }: PutMode,
 ): Promise<AuditObjects> {
   return engine.transaction(async (session) => {
     await lockState(session)

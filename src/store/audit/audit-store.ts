@@ -22,7 +22,7 @@ export type StoredAuditObject = AuditObject & {
 export type AuditObjects = { readonly generation: number; readonly objects: readonly StoredAuditObject[] }
 
 /** `scope`: policies of earlier generations have judged it. 0: none has. */
-export type WaitingFlow = { readonly queueId: number; readonly scope: number; readonly flow: StoredFlow | undefined }
+export type PendingFlow = { readonly queueId: number; readonly scope: number; readonly flow: StoredFlow | undefined }
 
 /** What a policy that is only watched would have done to a flow. */
 export type StoredVerdict = {
@@ -58,22 +58,22 @@ export type PolicyTally = AuditKey & AuditCounts
 export type Offender = { readonly peer: string; readonly flows: number; readonly lastSeen: Instant }
 
 /** What a number of flows came to. */
-export type JudgedFlows = {
+export type AuditedFlows = {
   readonly verdicts: readonly NewVerdict[]
   readonly sets: readonly (SetCounts & { readonly semantics: string })[]
   readonly policies: readonly PolicyTally[]
   readonly offenders: readonly (AuditKey & Offender)[]
 }
 
-export type AuditPassSettings = {
+export type AuditJobSettings = {
   /** Flows without a peer are judged once they are older: until then the late pass may find it. */
   readonly windowSeconds: number
   readonly chunkRows?: number
   /** Asked at the pass's beginning, and again whenever policies have changed. */
-  readonly prepare: (objects: AuditObjects) => Promise<(flows: readonly WaitingFlow[]) => JudgedFlows>
+  readonly prepare: (objects: AuditObjects) => Promise<(flows: readonly PendingFlow[]) => AuditedFlows>
 }
 
-export type AuditPassDone = { readonly judged: number; readonly verdicts: number; readonly lost: number }
+export type AuditJobResult = { readonly judged: number; readonly verdicts: number; readonly lost: number }
 
 export type AuditSummary = {
   readonly generation: number

@@ -5,8 +5,8 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { Failure } from '#base/failure'
 import { asFailure } from '../database-failure'
-import { type Answer, type Engine, inTransaction, type Session, type Statement } from './engine'
-import type { WorkerAnswer, WorkerQuestion, WorkerStart } from './worker-messages'
+import { type Engine, inTransaction, type QueryResult, type Session, type Statement } from './engine'
+import type { WorkerRequest, WorkerResponse, WorkerStart } from './worker-messages'
 
 /** An error that the database answered with, as `pg` has it. */
 class DatabaseError extends Error {
@@ -18,9 +18,9 @@ class DatabaseError extends Error {
   }
 }
 
-type WorkerResult = Extract<WorkerAnswer, { readonly id: number }>
+type WorkerResult = Extract<WorkerResponse, { readonly id: number }>
 
-type Pending = { readonly resolve: (answer: Answer<unknown>) => void; readonly reject: (error: unknown) => void }
+type Pending = { readonly resolve: (answer: QueryResult<unknown>) => void; readonly reject: (error: unknown) => void }
 
 const isBuilt = !import.meta.url.endsWith('.ts')
 
@@ -46,7 +46,7 @@ export async function openEmbedded(directory?: string): Promise<Engine> {
 }
 
 type Thread = {
-  readonly ask: <Row>(statement: Statement) => Promise<Answer<Row>>
+  readonly ask: <Row>(statement: Statement) => Promise<QueryResult<Row>>
   /** One thread, one database: it is there as long as the thread is. */
   readonly ping: () => Promise<void>
   readonly lost: Promise<Failure>
@@ -66,12 +66,12 @@ async function startThread(directory: string | undefined): Promise<Thread> {
   const lost = new Promise<Failure>((resolve) => {
     tell = resolve
   })
-  const ask = <Row>(statement: Statement): Promise<Answer<Row>> =>
+  const ask = <Row>(statement: Statement): Promise<QueryResult<Row>> =>
     new Promise((resolve, reject) => {
       if (ended !== undefined) return reject(ended)
       lastId++
       pending.set(lastId, { resolve: resolve as Pending['resolve'], reject })
-      worker.postMessage({ kind: 'query', id: lastId, statement } satisfies WorkerQuestion)
+      worker.postMessage({ kind: 'query', id: lastId, statement } satisfies WorkerRequest)
     })
   const end = (reason: string): void => {
     ended ??= new Failure('database-unavailable', `the embedded database stopped: ${reason}`)
@@ -85,7 +85,7 @@ async function startThread(directory: string | undefined): Promise<Thread> {
   const close = async (): Promise<void> => {
     isClosing = true
     const exited = new Promise((resolve) => worker.once('exit', resolve))
-    if (ended === undefined) worker.postMessage({ kind: 'close' } satisfies WorkerQuestion)
+    if (ended === undefined) worker.postMessage({ kind: 'close' } satisfies WorkerRequest)
     else return
     await exited
   }
@@ -98,7 +98,7 @@ async function startThread(directory: string | undefined): Promise<Thread> {
 function opened(worker: Worker, onMessage: (message: WorkerResult) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     worker.once('error', reject)
-    worker.on('message', (message: WorkerAnswer) => {
+    worker.on('message', (message: WorkerResponse) => {
       if (message.kind === 'opened') resolve()
       else if (message.kind === 'not-opened') {
         reject(new DatabaseError(message.message, message.code))

@@ -3,9 +3,9 @@ import { inspect } from 'node:util'
 import { parentPort, workerData } from 'node:worker_threads'
 import { openPglite } from './open-pglite'
 import { statementRunner } from './pglite-statements'
-import type { WorkerAnswer, WorkerQuestion, WorkerStart } from './worker-messages'
+import type { WorkerRequest, WorkerResponse, WorkerStart } from './worker-messages'
 
-function answer(message: WorkerAnswer): void {
+function answer(message: WorkerResponse): void {
   parentPort?.postMessage(message)
 }
 
@@ -17,7 +17,7 @@ function describeError(error: unknown): { readonly message: string; readonly cod
 try {
   const database = await openPglite(workerData as WorkerStart)
   const run = statementRunner(database)
-  const handle = async (question: WorkerQuestion): Promise<void> => {
+  const handle = async (question: WorkerRequest): Promise<void> => {
     if (question.kind === 'close') return database.close().finally(() => process.exit(0))
     try {
       answer({ kind: 'rows', id: question.id, ...(await run(question.statement)) })
@@ -26,7 +26,7 @@ try {
     }
   }
   let previous = Promise.resolve()
-  parentPort?.on('message', (question: WorkerQuestion) => {
+  parentPort?.on('message', (question: WorkerRequest) => {
     previous = previous.then(() => handle(question))
   })
   answer({ kind: 'opened' })

@@ -14,11 +14,11 @@ export type Statement = {
   readonly isLong?: boolean
 }
 
-export type Answer<Row> = { readonly rows: readonly Row[]; readonly affected: number }
+export type QueryResult<Row> = { readonly rows: readonly Row[]; readonly affected: number }
 
 /** One connection: statements run one after the other. */
 export type Session = {
-  readonly query: <Row = Readonly<Record<string, unknown>>>(statement: Statement) => Promise<Answer<Row>>
+  readonly query: <Row = Readonly<Record<string, unknown>>>(statement: Statement) => Promise<QueryResult<Row>>
 }
 
 export type Engine = Session & {

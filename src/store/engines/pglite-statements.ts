@@ -1,13 +1,13 @@
 /** Runs statements on PGlite in one exchange each. Its own `query` takes six, and parses and plans every time. */
 import { type PGlite, parse, protocol } from '@electric-sql/pglite'
-import type { Answer, Statement } from './engine'
+import type { QueryResult, Statement } from './engine'
 
 const { serialize } = protocol
 /** Without autovacuum nothing invalidates a plan that was made while a table was small. */
 const planLifetimeMs = 30_000
 
 /** The caller must wait for each result before it sends the next statement. */
-export function statementRunner(database: PGlite): (statement: Statement) => Promise<Answer<unknown>> {
+export function statementRunner(database: PGlite): (statement: Statement) => Promise<QueryResult<unknown>> {
   const prepared = new Set<string>()
   let plannedAt = performance.now()
   const exchange = (messages: readonly Uint8Array[]): ReturnType<PGlite['execProtocolStream']> =>

@@ -4,7 +4,7 @@ import { Client, type ClientBase, Pool, type PoolClient, types } from 'pg'
 import { Failure } from '#base/failure'
 import { asFailure } from '../database-failure'
 import { columnParsers } from './column-parsers'
-import { type Answer, type Engine, inTransaction, type Session, type Statement } from './engine'
+import { type Engine, inTransaction, type QueryResult, type Session, type Statement } from './engine'
 
 export type PostgresOptions = {
   readonly database: string
@@ -202,7 +202,7 @@ async function run<Row>(
   { open, suspect, deadlineMillis }: WatchedPool,
   client: PoolClient,
   { text, values = [], name, isLong }: Statement,
-): Promise<Answer<Row>> {
+): Promise<QueryResult<Row>> {
   let isLate = false
   const giveUp = (): void => {
     isLate = true

@@ -8,11 +8,11 @@ export type WorkerStart = {
   readonly template?: string
 }
 
-export type WorkerQuestion =
+export type WorkerRequest =
   | { readonly kind: 'query'; readonly id: number; readonly statement: Statement }
   | { readonly kind: 'close' }
 
-export type WorkerAnswer =
+export type WorkerResponse =
   | { readonly kind: 'opened' }
   | { readonly kind: 'not-opened'; readonly message: string; readonly code: string }
   | { readonly kind: 'rows'; readonly id: number; readonly rows: readonly unknown[]; readonly affected: number }

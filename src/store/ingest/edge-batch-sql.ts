@@ -27,7 +27,7 @@ export function edgeBatchSql(sightings: string): string {
 }
 
 /** The sightings of the batches in `batches`, one a row. */
-export function sightingsSql(batches: string): string {
+export function observationsSql(batches: string): string {
   return `select ${lists.map(([list, element]) => `unnest(${list}) as ${element}`).join(', ')} from ${batches}`
 }
 

@@ -1,7 +1,7 @@
 /** The one statement that stores a batch: look up, stamp, key, deduplicate, count, roll up, remember the answer. */
 
 import { unsizedSql } from '../engines/engine'
-import { flowKeySql, fullNameSql, livingHolders, stampedRows } from '../owners/ip-owner-sql'
+import { flowKeySql, fullNameSql, resolvedRows, runningIpOwners } from '../owners/ip-owner-sql'
 import { edgeBatchSql } from './edge-batch-sql'
 
 /**
@@ -79,8 +79,8 @@ with replay as (
   left join pods p on ${fullNameSql('p.namespace', 'p.name')} = ${fullNameSql('l.pod_namespace', 'l.pod_name')}
     and (l.sent_uid is null or p.uid = l.sent_uid) and (p.started_at is null or p.started_at <= l.seen)
   order by l.place, p.started_at desc nulls last, p.is_dead, p.last_seen desc
-), held as materialized (${livingHolders('reported')}
-), stamped as (${stampedRows(reportedColumns)}
+), held as materialized (${runningIpOwners('reported')}
+), stamped as (${resolvedRows(reportedColumns)}
 ), keyed as materialized (
   select ${flowKeySql('s')} as flow_key, s.* from stamped s
 ), firsts as (

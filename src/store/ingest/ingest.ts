@@ -10,7 +10,7 @@ import { errorCode, isBadValue, isWorthRetrying } from '../database-failure'
 import { arrayText, type Engine, type Session, type Statement } from '../engines/engine'
 import { hashUuid, jsonOrNull } from '../name-sets'
 import { ensureDays } from '../schema/partitions'
-import type { FlowBatch, IngestAnswer, IngestLimits } from '../store'
+import type { FlowBatch, IngestLimits, IngestResult } from '../store'
 import { ingestStatements, repeatedReceipt } from './ingest-sql'
 
 /** A row of a batch with its place there. */
@@ -24,13 +24,13 @@ type Settings = {
   readonly wantsKeys: boolean
 }
 
-type Written = IngestAnswer & { readonly keys: readonly string[] }
+type Written = IngestResult & { readonly keys: readonly string[] }
 
 type Counts = {
   readonly stored: number
   readonly merged: number
   /** Answers of before digests were kept have none. */
-  readonly replay: (Omit<IngestAnswer, 'isReplay'> & { readonly digest?: string }) | null
+  readonly replay: (Omit<IngestResult, 'isReplay'> & { readonly digest?: string }) | null
   readonly written: readonly string[] | null
 }
 

@@ -5,7 +5,7 @@ const mayHold = 'a.address = l.peer_ip and a.started_at <= l.seen and a.allowed_
 const bestFirst = `a.is_dead, a.started_at desc, a.last_seen desc, a.namespace || '/' || a.name, coalesce(a.uid, ''), a.pod_id`
 
 /** Where the pod is no answer by itself: the Service, when it comes before it, and the nearest holder that was not allowed. */
-const otherHolders = `
+const otherIpOwners = `
   left join lateral (
     select n.service_id from node_ports n
     where (chosen_pod.pod_id is null or chosen_pod.is_host_network)
@@ -25,22 +25,22 @@ const otherHolders = `
   left join services peer_service
     on peer_service.service_id = coalesce(chosen_node_port.service_id, chosen_service.service_id)
   left join lateral (
-    select near.* from (${rejectedHolders()}) near
+    select near.* from (${rejectedIpOwners()}) near
     where chosen_pod.pod_id is null and chosen_node_port.service_id is null and chosen_service.service_id is null
     order by near.distance, near.namespace || '/' || near.name, near.uid
     limit 1
   ) rejected on true`
 
 /** For a row `l` with `peer_ip`, `seen`, `protocol` and `target_port`, which is null where only the client's port is known. */
-export const chosenHolder = `
+export const chosenIpOwner = `
   left join lateral (select a.* from pod_addresses a where ${mayHold} order by ${bestFirst} limit 1) chosen_pod on true
-  ${otherHolders}`
+  ${otherIpOwners}`
 
 /** The end of an edge that is nobody known. */
 const rangeEnd = `case l.peer_range when 'internet' then 1 when 'private' then 2 else 3 end`
 
 /** The identity that `chosenHolder` found, as the columns of a flow. `peer_kind` null: nobody. */
-export const stampColumns = `
+export const resolvedPeerColumns = `
   case when peer_service.service_id is not null then 'service'
     when chosen_pod.is_host_network then 'node'
     when chosen_pod.pod_id is not null then 'pod' end as peer_kind,
@@ -76,7 +76,7 @@ const podColumns = [
  * any, and whether anybody is known to have had it. A living pod comes before all others, and of these there is an index that
  * answers in one step. One sort of all rows costs a fraction of one for each.
  */
-export function livingHolders(asked: string): string {
+export function runningIpOwners(asked: string): string {
   return `
   select distinct on (l.place) l.*, ${podColumns.map((column) => `a.${column} as held_${column}`).join(', ')},
     a.pod_id is not null or exists (select from pod_addresses where address = l.peer_ip)
@@ -90,7 +90,7 @@ export function livingHolders(asked: string): string {
  * The rows of `held` with `columns` of theirs and their peer, the same as `chosenHolder` finds. Most have a living pod or are
  * strangers, and for those nothing else is looked up.
  */
-export function stampedRows(columns: string): string {
+export function resolvedRows(columns: string): string {
   const pod = podColumns.map((column) => `coalesce(l.held_${column}, dead.${column}) as ${column}`).join(', ')
   return `
   select ${columns}, case when l.is_known then 'pod' end as peer_kind, l.held_namespace as peer_namespace, l.held_name as peer_name,
@@ -100,12 +100,12 @@ export function stampedRows(columns: string): string {
     coalesce(l.held_end_id, ${rangeEnd}) as peer_end
   from held l where not l.is_known or not l.held_is_host_network
   union all
-  select ${columns}, ${stampColumns}
+  select ${columns}, ${resolvedPeerColumns}
   from held l
   left join lateral (
     select a.* from pod_addresses a where l.held_pod_id is null and ${mayHold} order by ${bestFirst} limit 1
   ) dead on true
-  cross join lateral (select ${pod}) chosen_pod ${otherHolders}
+  cross join lateral (select ${pod}) chosen_pod ${otherIpOwners}
   where l.is_known and l.held_is_host_network is not false`
 }
 
@@ -151,7 +151,7 @@ function orEmpty(column: string): string {
   return `coalesce(${column}, '')`
 }
 
-function rejectedHolders(): string {
+function rejectedIpOwners(): string {
   return `
     select a.pod_id as holder_id, case when a.is_host_network then 'node' else 'pod' end as kind, a.namespace, a.name, coalesce(a.uid, '') as uid,
       case when a.started_at is null then 'start-unknown' when a.started_at > l.seen then 'started-after'

@@ -3,18 +3,18 @@ import { type Instant, microsPerSecond, printDay } from '#flows/instant'
 import type { Engine } from '../engines/engine'
 import { moveEdgesSql } from '../ingest/edge-batch-sql'
 import { addVolumeSql } from '../ingest/ingest-sql'
-import { type PassSession, runOnce } from '../job-lock'
-import type { PassAnswer, StorePasses } from '../store'
-import { chosenHolder, flowKeySql, stampColumns } from './ip-owner-sql'
+import { type JobSession, runOnce } from '../job-lock'
+import type { JobResult, StoreJobs } from '../store'
+import { chosenIpOwner, flowKeySql, resolvedPeerColumns } from './ip-owner-sql'
 import { instantSql } from './pod-rows'
 
 type Done = { readonly examined: number; readonly resolved: number; readonly merged: number }
-type Settings = Parameters<StorePasses['lateResolve']>[1]
+type Settings = Parameters<StoreJobs['lateResolve']>[1]
 
 const mostChunkRows = 5000
 
 /** Newest first, chunk by chunk until the window is covered: rows that never resolve keep none of the others waiting. */
-export function lateResolve(engine: Engine, now: Instant, settings: Settings): Promise<PassAnswer<Done>> {
+export function lateResolve(engine: Engine, now: Instant, settings: Settings): Promise<JobResult<Done>> {
   return runOnce(engine, 'late-resolve', async (session) => {
     const total = { examined: 0, resolved: 0, merged: 0 }
     if (settings.windowSeconds <= 0) return total
@@ -37,7 +37,7 @@ type Place = { readonly time: Instant; readonly id: string; readonly key: string
 type Chunk = Done & { readonly [Part in keyof Place]: Place[Part] | null }
 
 async function resolveChunk(
-  session: PassSession,
+  session: JobSession,
   part: {
     readonly now: Instant
     readonly oldest: Instant
@@ -82,7 +82,7 @@ with chunk as (
 ), asked as (
   select distinct peer_ip, peer_range, seen, protocol, target_port from chunk
 ), answered as materialized (
-  select l.*, ${stampColumns} from asked l ${chosenHolder}
+  select l.*, ${resolvedPeerColumns} from asked l ${chosenIpOwner}
 ), outdated as (
   select ${prefixed('c', kept)}, c.flow_key, c.peer_end as old_end, ${prefixed('a', looked)}
   from chunk c join answered a on a.peer_ip = c.peer_ip and a.seen = c.seen and a.protocol = c.protocol

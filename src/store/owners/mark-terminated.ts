@@ -2,11 +2,11 @@
 import { canonicalAddress } from '#flows/address'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { Engine } from '../engines/engine'
-import { type PassSession, runOnce } from '../job-lock'
-import type { DeadMark, PassAnswer } from '../store'
+import { type JobSession, runOnce } from '../job-lock'
+import type { JobResult, TerminationMark } from '../store'
 import { instantSql } from './pod-rows'
 
-export async function markDead(engine: Engine, mark: DeadMark, now: Instant): Promise<number> {
+export async function markTerminated(engine: Engine, mark: TerminationMark, now: Instant): Promise<number> {
   if (mark.name.trim() === '') return 0
   const address = mark.address === undefined || mark.address.trim() === '' ? null : canonicalAddress(mark.address)
   const { rows } = await engine.query<{ died: number }>({
@@ -32,7 +32,7 @@ export function sweepStale(
   engine: Engine,
   now: Instant,
   settings: { readonly staleSeconds: number },
-): Promise<PassAnswer<{ readonly died: number }>> {
+): Promise<JobResult<{ readonly died: number }>> {
   return runOnce(engine, 'sweep-stale', async (session) => {
     let died = 0
     if (settings.staleSeconds <= 0) return { died }
@@ -47,7 +47,7 @@ export function sweepStale(
 
 const chunkRows = 5000
 
-async function sweepSome(session: PassSession, now: Instant, before: Instant): Promise<number> {
+async function sweepSome(session: JobSession, now: Instant, before: Instant): Promise<number> {
   const { rows } = await session.query<{ died: number }>({
     text: `with gone as (
         update pods p set is_dead = true, died_at = ${instantSql(1)}, death_reason = 'stale', allowed_until = p.last_seen

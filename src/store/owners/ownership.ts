@@ -2,20 +2,20 @@
 import { addressRange, canonicalAddress } from '#flows/address'
 import type { Instant } from '#flows/instant'
 import type {
-  DeathReason,
-  Holder,
-  HolderAnswer,
+  IpOwner,
+  IpOwnerResult,
   Ownership,
   PeerKind,
   RejectionReason,
   ServiceAddressKind,
+  TerminationReason,
   Workload,
 } from '#flows/ip-owner'
 import type { Session } from '../engines/engine'
 import { Conditions } from '../reads/conditions'
 import { limitOf, pageOf, readCursor } from '../reads/paging'
 import type { Page, PageRequest, PortTarget } from '../store'
-import { chosenHolder } from './ip-owner-sql'
+import { chosenIpOwner } from './ip-owner-sql'
 import { instantSql, readWorkload } from './pod-rows'
 
 type Choice = {
@@ -27,18 +27,18 @@ type Choice = {
   readonly rejected_reason: RejectionReason | null
 }
 
-export async function holderAt(
+export async function ipOwnerAt(
   session: Session,
   address: string,
   at: Instant,
   target?: PortTarget,
-): Promise<HolderAnswer> {
+): Promise<IpOwnerResult> {
   const canonical = canonicalAddress(address)
   const { rows } = await session.query<Choice>({
     text: `select chosen_pod.pod_id, chosen_node_port.service_id as node_port_id, chosen_service.service_id,
         rejected.holder_id as rejected_id, rejected.kind as rejected_kind, rejected.reason as rejected_reason
       from (select $1::text collate "C" as peer_ip, ${instantSql(2)} as seen, $3::text collate "C" as protocol,
-        $4::int4 as target_port, $5::text as peer_range) l ${chosenHolder}`,
+        $4::int4 as target_port, $5::text as peer_range) l ${chosenIpOwner}`,
     values: [canonical, at, target?.protocol.toUpperCase() ?? null, target?.port ?? null, addressRange(canonical)],
   })
   const [choice] = rows
@@ -51,26 +51,26 @@ async function explain(
   address: string,
   choice: Choice,
   target: PortTarget | undefined,
-): Promise<HolderAnswer> {
+): Promise<IpOwnerResult> {
   if (choice.node_port_id !== null && target !== undefined) {
-    const holder = await nodePortHolder(session, choice.node_port_id, target)
+    const holder = await nodePortOwner(session, choice.node_port_id, target)
     if (holder !== undefined) return { kind: 'resolved', peerKind: 'service', holder }
   }
   if (choice.pod_id !== null) {
-    const holder = await podHolder(session, address, choice.pod_id)
+    const holder = await podIpOwner(session, address, choice.pod_id)
     if (holder?.kind === 'pod') return { kind: 'resolved', peerKind: holder.isHostNetwork ? 'node' : 'pod', holder }
   }
   if (choice.service_id !== null) {
-    const holder = await serviceHolder(session, address, choice.service_id)
+    const holder = await serviceIpOwner(session, address, choice.service_id)
     if (holder !== undefined) return { kind: 'resolved', peerKind: 'service', holder }
   }
   if (choice.rejected_id === null || choice.rejected_reason === null) return { kind: 'never-held' }
-  const find = choice.rejected_kind === 'service' ? serviceHolder : podHolder
+  const find = choice.rejected_kind === 'service' ? serviceIpOwner : podIpOwner
   const nearest = await find(session, address, choice.rejected_id)
   return nearest === undefined ? { kind: 'never-held' } : { kind: 'rejected', nearest, reason: choice.rejected_reason }
 }
 
-type PodHolderRow = {
+type PodOwnerRow = {
   readonly namespace: string
   readonly name: string
   readonly uid: string | null
@@ -81,11 +81,11 @@ type PodHolderRow = {
   readonly last_seen: Instant
   readonly is_dead: boolean
   readonly died_at: Instant | null
-  readonly death_reason: DeathReason | null
+  readonly death_reason: TerminationReason | null
 }
 
-async function podHolder(session: Session, address: string, id: number): Promise<Holder | undefined> {
-  const { rows } = await session.query<PodHolderRow>({
+async function podIpOwner(session: Session, address: string, id: number): Promise<IpOwner | undefined> {
+  const { rows } = await session.query<PodOwnerRow>({
     text: `select a.* from pod_addresses a where a.address = $1 and a.pod_id = $2::int8`,
     values: [address, id],
   })
@@ -106,7 +106,7 @@ async function podHolder(session: Session, address: string, id: number): Promise
   }
 }
 
-type ServiceHolderRow = {
+type ServiceOwnerRow = {
   readonly namespace: string
   readonly name: string
   readonly uid: string | null
@@ -117,23 +117,23 @@ type ServiceHolderRow = {
   readonly died_at: Instant | null
 }
 
-async function serviceHolder(session: Session, address: string, id: number): Promise<Holder | undefined> {
-  const { rows } = await session.query<ServiceHolderRow>({
+async function serviceIpOwner(session: Session, address: string, id: number): Promise<IpOwner | undefined> {
+  const { rows } = await session.query<ServiceOwnerRow>({
     text: 'select a.* from service_addresses a where a.address = $1 and a.service_id = $2::int8',
     values: [address, id],
   })
-  return rows[0] === undefined ? undefined : readServiceHolder(rows[0])
+  return rows[0] === undefined ? undefined : readServiceOwner(rows[0])
 }
 
-async function nodePortHolder(session: Session, id: number, target: PortTarget): Promise<Holder | undefined> {
-  const { rows } = await session.query<ServiceHolderRow>({
+async function nodePortOwner(session: Session, id: number, target: PortTarget): Promise<IpOwner | undefined> {
+  const { rows } = await session.query<ServiceOwnerRow>({
     text: 'select n.* from node_ports n where n.service_id = $1::int8 and n.protocol = $2 and n.port = $3::int4',
     values: [id, target.protocol.toUpperCase(), target.port],
   })
-  return rows[0] === undefined ? undefined : readServiceHolder(rows[0])
+  return rows[0] === undefined ? undefined : readServiceOwner(rows[0])
 }
 
-function readServiceHolder(row: ServiceHolderRow): Holder {
+function readServiceOwner(row: ServiceOwnerRow): IpOwner {
   return {
     kind: 'service',
     namespace: row.namespace,
@@ -160,7 +160,7 @@ type OwnershipRow = {
   readonly held_until: Instant | null
   readonly last_seen: Instant
   readonly is_dead: boolean
-  readonly death_reason: DeathReason | 'deleted' | null
+  readonly death_reason: TerminationReason | 'deleted' | null
 }
 
 /** Newest first. A dead pod held its address until the last moment that the guard would allow it. */

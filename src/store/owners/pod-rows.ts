@@ -1,7 +1,7 @@
 /** Pods as the database has them, and as the store answers them. */
 
 import type { Instant } from '#flows/instant'
-import type { DeathReason, Labels } from '#flows/ip-owner'
+import type { Labels, TerminationReason } from '#flows/ip-owner'
 import type { StoredPod } from '../store'
 
 export type PodRow = {
@@ -23,7 +23,7 @@ export type PodRow = {
   readonly last_seen: Instant
   readonly is_dead: boolean
   readonly died_at: Instant | null
-  readonly death_reason: DeathReason | null
+  readonly death_reason: TerminationReason | null
 }
 
 /** Of `pods p`. */

@@ -3,7 +3,7 @@
 import { canonicalAddresses } from '#flows/address'
 import type { Instant } from '#flows/instant'
 import { arrayText, type Engine, type Session } from '../engines/engine'
-import { endId, hashUuid, jsonOrNull, jsonText, labelsId } from '../name-sets'
+import { endpointId, hashUuid, jsonOrNull, jsonText, labelsId } from '../name-sets'
 import type { PodPost, StoredPod } from '../store'
 import { instantSql, type PodRow, podColumns, readPod } from './pod-rows'
 import { noteOwnerChange } from './review-owners'
@@ -61,7 +61,7 @@ async function record(session: Session, report: Report): Promise<PodRow> {
       order by is_dead, started_at desc nulls last, last_seen desc limit 100`,
     values: [report.namespace, report.name],
   })
-  const before = chooseIncarnation(known.rows, report)
+  const before = choosePodInstance(known.rows, report)
   const successor = successorOf(known.rows, report, before)
   const told = successor === undefined ? report : { ...report, seenAt: Math.min(report.seenAt, successor) }
   const after = await write(session, told, before)
@@ -111,7 +111,7 @@ async function endPod(
  * By uid where both sides know one. A report without a uid speaks of the incarnation with its start; without a start as well, of
  * the newest there is. A record that knew less than the report, neither uid nor start, is the same pod seen earlier.
  */
-export function chooseIncarnation(
+export function choosePodInstance(
   known: readonly Pick<PodRow, 'pod_id' | 'uid' | 'started_at' | 'is_dead'>[],
   report: { readonly uid: string | null; readonly startedAt: Instant | null },
 ): number | undefined {
@@ -132,7 +132,7 @@ export function chooseIncarnation(
 
 async function write(session: Session, report: Report, before: number | undefined): Promise<PodRow> {
   const isNode = report.isHostNetwork === true
-  const end = await endId(session, {
+  const end = await endpointId(session, {
     kind: isNode ? 'node' : 'pod',
     namespace: report.namespace,
     workload: report.workload ?? null,

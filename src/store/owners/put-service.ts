@@ -3,7 +3,7 @@
 import { canonicalAddress } from '#flows/address'
 import type { Instant } from '#flows/instant'
 import { arrayText, type Engine, type Session } from '../engines/engine'
-import { endId, hashUuid, jsonOrNull, jsonText, labelsId } from '../name-sets'
+import { endpointId, hashUuid, jsonOrNull, jsonText, labelsId } from '../name-sets'
 import type { NodePort, ServicePost, ServiceTarget, StoredService } from '../store'
 import { instantSql } from './pod-rows'
 import { noteOwnerChange } from './review-owners'
@@ -125,7 +125,7 @@ async function write(session: Session, report: Report, same: ServiceRow | undefi
     jsonOrNull(report.selector),
     await labelsId(session, report.labels),
     await labelsId(session, report.selector),
-    await endId(session, { kind: 'service', namespace: report.namespace, workload: null, name: report.name }),
+    await endpointId(session, { kind: 'service', namespace: report.namespace, workload: null, name: report.name }),
     jsonOrNull(report.record),
     report.hash,
     report.createdAt,

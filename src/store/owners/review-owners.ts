@@ -4,8 +4,8 @@ import { arrayText, type Engine, type Session, withoutTimeout } from '../engines
 import { moveEdgesSql } from '../ingest/edge-batch-sql'
 import { mergeFlowsSql, valueColumns } from '../ingest/merge-flows-sql'
 import { runOnce } from '../job-lock'
-import type { PassAnswer } from '../store'
-import { chosenHolder, flowKeySql, stampColumns } from './ip-owner-sql'
+import type { JobResult } from '../store'
+import { chosenIpOwner, flowKeySql, resolvedPeerColumns } from './ip-owner-sql'
 
 const changesAtOnce = 100
 
@@ -21,7 +21,7 @@ export async function noteOwnerChange(
 }
 
 /** Shares the lock of late resolution, which moves the same rows. */
-export function reviewOwners(engine: Engine): Promise<PassAnswer<{ readonly changes: number }>> {
+export function reviewOwners(engine: Engine): Promise<JobResult<{ readonly changes: number }>> {
   return runOnce(engine, 'late-resolve', async (session) => {
     for (let changes = 0; ; ) {
       const taken = await session.transaction(async (inside) => reviewSome(await withoutTimeout(inside)))
@@ -105,8 +105,8 @@ const inferText = rekeySql(
   'f.peer_ip = any($1::text[]) and f.peer_kind is null',
   ['inferred_kind', ...peerColumns],
   `select peer_kind, ${peerColumns} from (
-    select ${stampColumns} from (
+    select ${resolvedPeerColumns} from (
       select f.peer_ip, f.peer_range, f.protocol, f.last_seen as seen, case when f.direction = 'EGRESS' then f.peer_port end as target_port
-    ) l ${chosenHolder}
+    ) l ${chosenIpOwner}
   ) a where a.peer_kind is not null and (f.peer_name, f.peer_uid) is distinct from (a.peer_name, a.peer_uid)`,
 )

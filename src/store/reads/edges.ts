@@ -3,11 +3,11 @@
 import { type Instant, printDay } from '#flows/instant'
 import type { PeerKind } from '#flows/ip-owner'
 import { arrayText, type Engine } from '../engines/engine'
-import { sightingsSql } from '../ingest/edge-batch-sql'
-import { type PassSession, runOnce } from '../job-lock'
-import { endIds } from '../name-sets'
+import { observationsSql } from '../ingest/edge-batch-sql'
+import { type JobSession, runOnce } from '../job-lock'
+import { endpointIds } from '../name-sets'
 import { readWorkload } from '../owners/pod-rows'
-import type { Edge, EdgeEnd, EdgeQuery, Page, PageRequest, PassAnswer } from '../store'
+import type { Edge, EdgeEndpoint, EdgeQuery, JobResult, Page, PageRequest } from '../store'
 import { Conditions } from './conditions'
 import { limitOf, pageOf, readCursor } from './paging'
 
@@ -15,7 +15,7 @@ const hours = Array.from({ length: 24 }, (_, hour) => hour + 1)
 const chunkSightings = 20_000
 
 /** Adds up what ingest appended since the last time. */
-export function foldEdges(engine: Engine): Promise<PassAnswer<{ readonly folded: number }>> {
+export function aggregateEdges(engine: Engine): Promise<JobResult<{ readonly folded: number }>> {
   return runOnce(engine, 'fold-edges', async (session) => {
     for (let folded = 0; ; ) {
       const { rows } = await session.query<Waiting>({ text: waitingText })
@@ -50,7 +50,7 @@ const waitingText = `select batch_id, has_strangers, sightings
 const foldText = `with taken as (
     delete from edge_batches where batch_id = any($1::int8[]) returning *
   ), sightings as (
-    ${sightingsSql('taken')}
+    ${observationsSql('taken')}
   ), ended as (
     select s.*, coalesce(s.pod_end, stranger.end_id) as own_end, s.seen at time zone 'UTC' as at
     from sightings s left join unnest($2::text[], $3::text[], $4::int4[]) stranger(namespace, name, end_id)
@@ -81,17 +81,17 @@ const foldText = `with taken as (
     first_seen = least(e.first_seen, excluded.first_seen), last_seen = greatest(e.last_seen, excluded.last_seen)`
 
 /** Namespaces, names and ends, side by side. */
-type Strangers = readonly [string, string, string]
-const noStrangers: Strangers = ['{}', '{}', '{}']
+type ForeignEntries = readonly [string, string, string]
+const noStrangers: ForeignEntries = ['{}', '{}', '{}']
 
 /** A pod that nobody has reported is an end by its own name. */
-async function nameStrangers(session: PassSession, batches: string): Promise<Strangers> {
+async function nameStrangers(session: JobSession, batches: string): Promise<ForeignEntries> {
   const { rows } = await session.query<{ namespace: string | null; name: string }>({
     text: `select distinct pod_namespace as namespace, pod_name as name
-      from (${sightingsSql('edge_batches where batch_id = any($1::int8[]) and has_strangers')}) s where pod_end is null`,
+      from (${observationsSql('edge_batches where batch_id = any($1::int8[]) and has_strangers')}) s where pod_end is null`,
     values: [batches],
   })
-  const ends = await endIds(
+  const ends = await endpointIds(
     session,
     rows.map((row) => ({ kind: 'pod', workload: null, ...row })),
   )
@@ -201,10 +201,10 @@ function readEdge(row: EdgeRow): Edge {
 }
 
 function readEnd(
-  kind: EdgeEnd['kind'],
+  kind: EdgeEndpoint['kind'],
   namespace: string | null,
   name: string | null,
   [workloadKind, workloadName]: readonly [string | null, string | null],
-): EdgeEnd {
+): EdgeEndpoint {
   return { kind, namespace, workload: readWorkload(workloadKind, workloadName), name }
 }

@@ -4,12 +4,12 @@ import { isInstant } from '#flows/instant'
 import type { Cursor, Page, PageRequest } from '../store'
 
 /** More rows than this in one page would be a read without bounds. */
-export const mostRows = 20_000
+export const maxPageRows = 20_000
 const streamRows = 2000
 
-export type Place = readonly (string | number | boolean)[]
+export type CursorPosition = readonly (string | number | boolean)[]
 
-export function writeCursor(place: Place): Cursor {
+export function writeCursor(place: CursorPosition): Cursor {
   return Buffer.from(JSON.stringify(place)).toString('base64url')
 }
 
@@ -26,7 +26,7 @@ const partChecks = {
 } as const
 
 /** Undefined for the first page. */
-export function readCursor(cursor: Cursor | undefined, kinds: readonly PartKind[]): Place | undefined {
+export function readCursor(cursor: Cursor | undefined, kinds: readonly PartKind[]): CursorPosition | undefined {
   if (cursor === undefined) return undefined
   const place = parse(cursor)
   if (place?.length !== kinds.length || !kinds.every((kind, part) => partChecks[kind](place[part]))) {
@@ -36,14 +36,14 @@ export function readCursor(cursor: Cursor | undefined, kinds: readonly PartKind[
 }
 
 export function limitOf(page: PageRequest): number {
-  return Math.min(mostRows, Math.max(1, Math.trunc(page.limit)))
+  return Math.min(maxPageRows, Math.max(1, Math.trunc(page.limit)))
 }
 
 /** `rows` has one more than `limit` when there is a next page. */
 export function pageOf<From, To>(
   rows: readonly From[],
   limit: number,
-  read: { readonly row: (from: From) => To; readonly place: (from: From) => Place },
+  read: { readonly row: (from: From) => To; readonly place: (from: From) => CursorPosition },
 ): Page<To> {
   const shown = rows.slice(0, limit)
   const last = shown.at(-1)
@@ -63,7 +63,7 @@ export async function* streamPages<Row>(
   } while (cursor !== undefined)
 }
 
-function parse(cursor: string): Place | undefined {
+function parse(cursor: string): CursorPosition | undefined {
   try {
     const place: unknown = JSON.parse(Buffer.from(cursor, 'base64url').toString())
     return Array.isArray(place) ? place : undefined

@@ -1,6 +1,6 @@
 /** Sums the flows that match a filter: by workload for the map, and by hour for the histogram. */
 
-import type { TrafficEnd, TrafficSum } from '#query/map/observed-map'
+import type { TrafficEndpoint, TrafficSum } from '#query/map/observed-map'
 import type { Session } from '../engines/engine'
 import { trafficSource } from './traffic-rollup'
 import type { TrafficFilter, TrafficHour, TrafficReads, TrafficSums } from './traffic-store'
@@ -25,7 +25,7 @@ const withCarriedHits = (total: string): string =>
 type Text = string | null
 type EndRow = readonly [
   id: number,
-  kind: TrafficEnd['kind'],
+  kind: TrafficEndpoint['kind'],
   namespace: Text,
   workloadKind: Text,
   workloadName: Text,
@@ -83,7 +83,7 @@ async function readSums(session: Session, filter: TrafficFilter, limit: number):
 }
 
 function parseSums(sums: readonly SumRow[], endRows: readonly EndRow[]): readonly TrafficSum[] {
-  const ends = new Map<number | null, TrafficEnd>(
+  const ends = new Map<number | null, TrafficEndpoint>(
     endRows.map(([id, kind, namespace, workloadKind, workloadName, name]) => [
       id,
       {
@@ -111,7 +111,7 @@ function parseSums(sums: readonly SumRow[], endRows: readonly EndRow[]): readonl
   )
 }
 
-function unreportedPod(key: string): TrafficEnd {
+function unreportedPod(key: string): TrafficEndpoint {
   const [namespace, ...name] = key.split('/')
   return { kind: 'pod', namespace: namespace || null, workload: null, name: name.join('/') }
 }

@@ -3,7 +3,7 @@
 import type { FlowFilter } from '#flows/filter'
 import { type Instant, microsPerSecond, printDay } from '#flows/instant'
 import { arrayText, type Engine, type Session, withoutTimeout } from '../engines/engine'
-import { type PassAnswer, runOnce } from '../job-lock'
+import { type JobResult, runOnce } from '../job-lock'
 import { instantSql } from '../owners/pod-rows'
 import { otherDaysSql } from '../schema/partitions'
 import { Conditions } from './conditions'
@@ -20,7 +20,7 @@ export function sumTraffic(
   engine: Engine,
   now: Instant,
   minRows = busyDayRows,
-): Promise<PassAnswer<{ readonly days: number }>> {
+): Promise<JobResult<{ readonly days: number }>> {
   return runOnce(engine, 'sum-traffic', async (session) => {
     const { rows } = await session.query<{ day: string; version: number; summed_at: Instant | null }>({
       text: `select day, version, summed_at from traffic_days where version > summed_version and due_at <= ${instantSql(1)} order by day desc`,

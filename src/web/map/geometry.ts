@@ -7,7 +7,7 @@ export type Placement = {
   readonly height: number
   readonly cards: ReadonlyMap<string, Box>
   /** By link ID: the start and end of its lane past each column of cards between its ends. */
-  readonly lanes: ReadonlyMap<string, readonly Point[]>
+  readonly classConnections: ReadonlyMap<string, readonly Point[]>
 }
 
 export const cardSize = { width: 164, height: 48 }

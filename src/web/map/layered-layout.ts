@@ -90,7 +90,7 @@ function place(best: Attempt): Placement {
     lefts.push((lefts[column] ?? 0) + cardSize.width + Math.max(0, ...labels) + 32 + Math.min(200, 13 * labels.length))
   }
   const shift = 2 * margin + cardSize.height / 2 - Math.min(...slots.map(({ y }) => y))
-  const laneOf = (path: readonly Slot[]): readonly Point[] =>
+  const directionRulesOf = (path: readonly Slot[]): readonly Point[] =>
     path.slice(1, -1).flatMap(({ x, y }) => {
       const offsets = (path[0]?.x ?? 0) < x ? [0, cardSize.width] : [cardSize.width, 0]
       return offsets.map((offset) => ({ x: (lefts[x] ?? 0) + offset, y: y + shift }))
@@ -104,6 +104,6 @@ function place(best: Attempt): Placement {
         { x: lefts[x] ?? 0, y: y + shift - cardSize.height / 2, ...cardSize },
       ]),
     ),
-    lanes: new Map([...best.paths].map(([{ id }, path]) => [id, laneOf(path)])),
+    classConnections: new Map([...best.paths].map(([{ id }, path]) => [id, directionRulesOf(path)])),
   }
 }

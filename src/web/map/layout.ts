@@ -45,7 +45,7 @@ function grid(cards: readonly Card[]): Layout {
     height: bottom,
     cards: boxes,
     groups: groupsOf(cards, boxes),
-    lanes: new Map(),
+    classConnections: new Map(),
     isGrid: true,
   }
 }

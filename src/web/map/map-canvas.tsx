@@ -48,7 +48,7 @@ export function MapCanvas({ graph, selected, onSelect, onCollapse }: Props): Rea
     if (selected !== null) return touches(link, selected) ? 'active' : 'dimmed'
     return layout.isGrid && !hasDrops(link) ? 'faint' : ''
   }
-  const hasNews = layout !== base || (!layout.isGrid && links.some(({ id }) => !base.lanes.has(id)))
+  const hasNews = layout !== base || (!layout.isGrid && links.some(({ id }) => !base.classConnections.has(id)))
   return (
     <div className="canvas">
       {/* biome-ignore lint/a11y: Escape also clears the selection */}

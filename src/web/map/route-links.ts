@@ -11,7 +11,7 @@ type Anchor = { readonly x: number; y: number; readonly toward: number; readonly
 
 const arrowLength = 8
 
-export function routeLinks(links: readonly Link[], { cards, lanes }: Placement): readonly Curve[] {
+export function routeLinks(links: readonly Link[], { cards, classConnections }: Placement): readonly Curve[] {
   const sides = new Map<string, Anchor[]>()
   const anchor = (box: Box, toward: Point, gap: number): Anchor => {
     const isRight = toward.x >= centerOf(box).x
@@ -23,7 +23,7 @@ export function routeLinks(links: readonly Link[], { cards, lanes }: Placement):
   const drafts = links.flatMap((link) => {
     const [from, to] = [cards.get(link.from), cards.get(link.to)]
     if (from === undefined || to === undefined || from === to) return []
-    const via = lanes.get(link.id) ?? []
+    const via = classConnections.get(link.id) ?? []
     const points = [
       anchor(from, via[0] ?? centerOf(to), 0),
       ...via,

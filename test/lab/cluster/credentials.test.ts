@@ -22,15 +22,15 @@ const packet = ['--proto', 'tcp', '--dport', '80', '--path', 'Private']
 const answer = /^policy +tenant\/web\npath +Private\nverdict +allow\n/
 
 let lab: Lab
-let folder: string
+let directory: string
 let token: string
 
-const base64 = (name: string) => readFileSync(join(folder, name), 'base64')
+const base64 = (name: string) => readFileSync(join(directory, name), 'base64')
 const authority = () => ({ 'certificate-authority-data': base64('server.crt') })
 
 async function ask(user: object, cluster: object = {}) {
   const parts = { server: lab.server, cluster: { ...authority(), ...cluster }, user: { ...user } }
-  const ran = await run([...explain, ...packet, '--kubeconfig', writeConfig(folder, parts)])
+  const ran = await run([...explain, ...packet, '--kubeconfig', writeConfig(directory, parts)])
   for (const text of [token, 'SECRET', 'bug in Portolan']) expect(ran.out + ran.err).not.toContain(text)
   return ran
 }
@@ -38,7 +38,7 @@ async function ask(user: object, cluster: object = {}) {
 describeLab('credentials', () => {
   beforeAll(async () => {
     lab = await startLab({ controllers: false })
-    ;({ directory: folder, token } = lab)
+    ;({ directory: directory, token } = lab)
     await sampleCluster(lab).load('samples/traffic-policy')
   })
   afterAll(() => lab?.stop())
@@ -46,7 +46,7 @@ describeLab('credentials', () => {
   test('a client certificate, as data and as files beside the kubeconfig', async () => {
     const issue = `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout client.key
       -out client.crt -CA server.crt -CAkey server.key -subj /O=system:masters/CN=client`
-    await lab.hub.run(issue.split(/\s+/), { cwd: folder })
+    await lab.hub.run(issue.split(/\s+/), { cwd: directory })
     const data = { 'client-certificate-data': base64('client.crt'), 'client-key-data': base64('client.key') }
     expect((await ask(data)).out).toMatch(answer)
     const files = { 'client-certificate': 'client.crt', 'client-key': 'client.key' }
@@ -59,7 +59,7 @@ describeLab('credentials', () => {
 
   test('a token, and a token in a file that ends in a line break', async () => {
     expect((await ask({ token })).out).toMatch(answer)
-    writeFileSync(join(folder, 'token'), `${token}\n`)
+    writeFileSync(join(directory, 'token'), `${token}\n`)
     expect((await ask({ tokenFile: 'token' })).out).toMatch(answer)
   })
 
@@ -77,7 +77,7 @@ describeLab('credentials', () => {
   })
 
   test('a credential plugin, beside the kubeconfig, that is told of the cluster', async () => {
-    const told = join(folder, 'told.json')
+    const told = join(directory, 'told.json')
     writePlugin(
       'plugin',
       `require('fs').writeFileSync(${JSON.stringify(told)}, process.env.KUBERNETES_EXEC_INFO)
@@ -113,7 +113,7 @@ describeLab('credentials', () => {
       'slow',
       `require('child_process').spawn('sleep', ['20'], { stdio: ['ignore', 'inherit', 'inherit'] }); setInterval(() => 0, 1000)`,
     )
-    const plugin = readExecPlugin({ name: 'u', folder, fields: { exec: pluginOf('./slow') } })
+    const plugin = readExecPlugin({ name: 'u', folder: directory, fields: { exec: pluginOf('./slow') } })
     if (plugin === undefined) throw new Error('there is no plugin')
     const running = runExecPlugin(plugin, {
       environment: process.env,
@@ -161,7 +161,8 @@ describeLab('credentials', () => {
     )
     const [parts, environment] = [{ cluster, user: { token } }, { SSL_CERT_FILE: lab.caFile }]
     expect(
-      (await read(lab.server, { folder, kinds: ['TrafficPolicy'], parts, environment })).cluster.trafficPolicies.size,
+      (await read(lab.server, { folder: directory, kinds: ['TrafficPolicy'], parts, environment })).cluster
+        .trafficPolicies.size,
     ).toBe(3)
     expect([...new Set(asked)]).toEqual([`${new URL(lab.server).host} Basic ${btoa('jane:p@ss')} undefined`])
   })
@@ -185,7 +186,7 @@ describeLab('credentials', () => {
   })
 
   test('in a pod it is the cluster of the pod, as its service account', async () => {
-    const account = mkdtempSync(join(folder, 'account-'))
+    const account = mkdtempSync(join(directory, 'account-'))
     writeFileSync(join(account, 'token'), `${token}\n`)
     writeFileSync(join(account, 'ca.crt'), readFileSync(lab.caFile))
     writeFileSync(join(account, 'namespace'), 'tenant\n')
@@ -203,7 +204,7 @@ describeLab('credentials', () => {
   })
 
   test('a bare name is in the namespace of the context, unless -n says where', async () => {
-    const kubeconfig = writeConfig(folder, {
+    const kubeconfig = writeConfig(directory, {
       server: lab.server,
       cluster: authority(),
       user: { token },
@@ -236,7 +237,7 @@ describeLab('credentials', () => {
   })
 
   test('each kubeconfig resolves paths in its own directory, and a broken one is reported', async () => {
-    const own = mkdtempSync(join(folder, 'own-'))
+    const own = mkdtempSync(join(directory, 'own-'))
     mkdirSync(join(own, 'pki'))
     writeFileSync(join(own, 'pki', 'ca.crt'), readFileSync(lab.caFile))
     const path = join(own, 'config')
@@ -260,13 +261,20 @@ describeLab('credentials', () => {
   test('the system trust store applies if the kubeconfig has no CA', async () => {
     const parts = { user: { token }, cluster: {} }
     const SSL_CERT_FILE = lab.caFile
-    const trusted = await read(lab.server, { folder, kinds: ['TrafficPolicy'], parts, environment: { SSL_CERT_FILE } })
+    const trusted = await read(lab.server, {
+      folder: directory,
+      kinds: ['TrafficPolicy'],
+      parts,
+      environment: { SSL_CERT_FILE },
+    })
     expect(trusted.cluster.trafficPolicies.size).toBe(3)
-    const SSL_CERT_DIR = folder
-    const absent = { SSL_CERT_FILE: join(folder, 'absent'), SSL_CERT_DIR }
-    const listed = await read(lab.server, { folder, kinds: ['TrafficPolicy'], parts, environment: absent })
+    const SSL_CERT_DIR = directory
+    const absent = { SSL_CERT_FILE: join(directory, 'absent'), SSL_CERT_DIR }
+    const listed = await read(lab.server, { folder: directory, kinds: ['TrafficPolicy'], parts, environment: absent })
     expect(listed.cluster.trafficPolicies.size).toBe(3)
-    await expect(read(lab.server, { folder, kinds: ['TrafficPolicy'], parts })).rejects.toThrow(/is not trusted/)
+    await expect(read(lab.server, { folder: directory, kinds: ['TrafficPolicy'], parts })).rejects.toThrow(
+      /is not trusted/,
+    )
   })
 
   test('tls-server-name can be an IP address', async () => {
@@ -284,7 +292,7 @@ describeLab('credentials', () => {
       /no-token, the tokenFile of "u" in the kubeconfig, contains no token; restore it, or log in again/,
     )
     expect(await ask({ tokenFile: path, token })).toMatchObject({ code: 0, err: '' })
-    expect(await ask({ tokenFile: join(folder, 'gone'), token })).toMatchObject({ code: 0, err: '' })
+    expect(await ask({ tokenFile: join(directory, 'gone'), token })).toMatchObject({ code: 0, err: '' })
   })
 
   test('a plugin does not run if the kubeconfig has a token', async () => {
@@ -293,7 +301,7 @@ describeLab('credentials', () => {
   })
 
   test('a plugin receives the CA as data, and its own settings', async () => {
-    const told = join(folder, 'told.json')
+    const told = join(directory, 'told.json')
     writePlugin(
       'curious',
       `require('fs').writeFileSync(${JSON.stringify(told)}, process.env.KUBERNETES_EXEC_INFO)
@@ -349,7 +357,7 @@ describeLab('credentials', () => {
   })
 
   test('an expired client certificate, a wrong CA and plain HTTP are each reported', async () => {
-    const other = mkdtempSync(join(folder, 'other-'))
+    const other = mkdtempSync(join(directory, 'other-'))
     makeCertificates(other, '127.0.0.1', { client: ['20200101000000Z', '20200201000000Z'] })
     const user = { 'client-certificate': `${other}/client.crt`, 'client-key': `${other}/client.key` }
     expect((await ask(user)).err).toMatch(/: the client certificate expired at 2020-02-01T00:00:00\.000Z; /)
@@ -381,7 +389,7 @@ describeLab('credentials', () => {
 })
 
 function write(name: string, content: string | object): string {
-  const path = join(folder, name)
+  const path = join(directory, name)
   writeFileSync(path, typeof content === 'string' ? content : dump(content))
   return path
 }
@@ -394,7 +402,7 @@ function pluginOf(command: string): object {
 }
 
 function writePlugin(name: string, script: string): void {
-  const path = join(folder, name)
+  const path = join(directory, name)
   writeFileSync(path, `#!${process.execPath}\n${script}\n`)
   chmodSync(path, 0o755)
 }

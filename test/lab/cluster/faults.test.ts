@@ -54,9 +54,9 @@ describeLab('reading a real cluster under faults', () => {
   beforeAll(async () => {
     certificates = mkdtempSync(join(tmpdir(), 'portolan-certificates-'))
     const sni = invalidCertificates.map(({ name, times }) => {
-      const folder = mkdtempSync(join(certificates, name))
-      writeFileSync(join(certificates, `${name}.crt`), makeCertificates(folder, name, { server: times }).authority)
-      return `--tls-sni-cert-key=${folder}/server.crt,${folder}/server.key`
+      const directory = mkdtempSync(join(certificates, name))
+      writeFileSync(join(certificates, `${name}.crt`), makeCertificates(directory, name, { server: times }).authority)
+      return `--tls-sni-cert-key=${directory}/server.crt,${directory}/server.key`
     })
     // The watch cache would go on serving a compacted revision.
     lab = await startLab({ controllers: false, apiServerFlags: ['--watch-cache=false', ...sni] })

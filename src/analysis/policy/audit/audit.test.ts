@@ -7,7 +7,7 @@ import { parseCluster } from '#manifests/parse-cluster'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
 import { directory, knownPod, knownService, observed } from '../../../../test/support/observed'
-import { type Audit, auditFlows, judgeFlow, reportAudit, startAudit } from './audit'
+import { type Audit, auditFlows, evaluateFlow, reportAudit, startAudit } from './audit'
 
 const at = (text: string): number => parseInstant(text) ?? Number.NaN
 
@@ -61,7 +61,7 @@ spec:
   ingress:
 ${rules}`
 const fromFrontend = policy('  - from: [{ podSelector: { matchLabels: { app: frontend } } }]')
-const kindOf = (audit: Audit, one: ObservedFlow): string => judgeFlow(audit.judge, one).kind
+const kindOf = (audit: Audit, one: ObservedFlow): string => evaluateFlow(audit.evaluator, one).kind
 const nobody = {
   peer: null,
   outcome: { kind: 'rejected', reason: 'started-after', nearest: { kind: 'pod', namespace: 'shop', name: 'x' } },
@@ -109,7 +109,7 @@ spec:
   test('the policies of either end count, whichever end recorded the flow', () => {
     const closed =
       'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: { name: front, namespace: shop }\nspec: { podSelector: { matchLabels: { app: frontend } }, policyTypes: [Egress] }'
-    const verdict = judgeFlow(start(closed).judge, flow())
+    const verdict = evaluateFlow(start(closed).evaluator, flow())
     expect(verdict).toMatchObject({
       kind: 'denied',
       denials: [{ direction: 'egress', subject: 'shop/Deployment/frontend', other: 'shop/StatefulSet/db', port: 3306 }],
@@ -186,14 +186,14 @@ describe('a flow to port 80 of a Service', () => {
   ])('with %s is evaluated at the target port, or is unknown', (_, known, detail, expected) => {
     const peer = { kind: 'service', name: 'web', labels: { app: 'web' } } as const
     const call = observed({ direction: 'EGRESS', peerAddress: '10.96.1.20', peer, detail })
-    const verdicts = rules.map((rule) => judgeFlow(start(egress(rule), directory(known)).judge, call))
+    const verdicts = rules.map((rule) => evaluateFlow(start(egress(rule), directory(known)).evaluator, call))
     expect(verdicts.map((one) => (one.kind === 'unknown' ? one.reason : one.kind)).join(' ')).toBe(expected)
   })
 })
 
 describe('what nobody can tell is apart, with its reason', () => {
   const reasonOf = (audit: Audit, one: ObservedFlow): string => {
-    const verdict = judgeFlow(audit.judge, one)
+    const verdict = evaluateFlow(audit.evaluator, one)
     return verdict.kind === 'unknown' ? `${verdict.reason}: ${verdict.sentence}` : verdict.kind
   }
 

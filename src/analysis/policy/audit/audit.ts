@@ -2,16 +2,18 @@
  * Audit: recorded flows against policies, chunk by chunk. The state is taken over by each step and given back by it, so that a
  * file can be read through, and a broker can audit what arrives.
  */
+
 import type { ObjectRef } from '#base/finding'
+import { printRef } from '#base/finding'
 import { type Directory, type DirectoryIndex, indexDirectory } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
-import type { PolicyWorld } from '#policy/evaluate/policy-index'
+import type { PolicyIndex } from '#policy/evaluate/policy-index'
 import type { AuditVerdict, Denial } from './denials'
-import { type AuditJudge, judgeFlow, newJudge, textOfRef } from './evaluate-flow'
+import { createFlowEvaluator, evaluateFlow, type FlowEvaluator } from './evaluate-flow'
 import { type AuditExample, insertExample, type KeptExample, keepExample, showExample } from './examples'
 
 export type { AuditVerdict, Denial } from './denials'
-export { judgeFlow } from './evaluate-flow'
+export { evaluateFlow } from './evaluate-flow'
 export type { AuditExample } from './examples'
 
 export type Counts = { readonly flows: number; readonly hits: number }
@@ -42,14 +44,14 @@ type Tally = {
   readonly policies: readonly ObjectRef[]
 }
 
-export type Audit = { readonly judge: AuditJudge; readonly tally: Tally }
+export type Audit = { readonly evaluator: FlowEvaluator; readonly tally: Tally }
 
-export function startAudit(world: PolicyWorld, directory: Directory): Audit {
+export function startAudit(policyIndex: PolicyIndex, directory: Directory): Audit {
   const index: DirectoryIndex = indexDirectory(directory)
-  return { judge: newJudge(world, index), tally: newTally(world) }
+  return { evaluator: createFlowEvaluator(policyIndex, index), tally: newTally(policyIndex) }
 }
 
-function newTally({ policies }: PolicyWorld): Tally {
+function newTally({ policies }: PolicyIndex): Tally {
   return {
     all: none(),
     dropped: none(),
@@ -67,11 +69,11 @@ function none(): OpenCounts {
 }
 
 export function auditFlows(audit: Audit, flows: readonly ObservedFlow[]): Audit {
-  const { tally, judge } = audit
+  const { tally, evaluator } = audit
   for (const flow of flows) {
     count(tally.all, flow)
     if (wasDropped(flow)) count(tally.dropped, flow)
-    else addVerdict(tally, flow, judgeFlow(judge, flow))
+    else addVerdict(tally, flow, evaluateFlow(evaluator, flow))
   }
   return audit
 }
@@ -196,7 +198,7 @@ type Grouped = {
 function groupVerdicts({ verdicts, policies }: Tally): Grouped {
   const grouped: Grouped = {
     groups: new Map(),
-    policies: new Map(policies.map((object) => [textOfRef(object), { object, counts: none() }])),
+    policies: new Map(policies.map((object) => [printRef(object), { object, counts: none() }])),
     offenders: new Map(),
   }
   for (const counted of verdicts) if (counted !== undefined) addToGroups(grouped, counted)
@@ -211,7 +213,7 @@ function addToGroups({ groups, policies, offenders }: Grouped, { verdict, counts
     for (const example of examples) insertExample(group.examples, example)
   }
   const denying = new Map(
-    denials.flatMap((denial) => denial.policies.map((object) => [textOfRef(object), object] as const)),
+    denials.flatMap((denial) => denial.policies.map((object) => [printRef(object), object] as const)),
   )
   for (const [text, object] of denying) {
     const known = policies.get(text) ?? { object, counts: none() }
@@ -229,7 +231,7 @@ function groupOf(groups: Grouped['groups'], denial: Denial): Group {
   const key = `${denial.subject} ${denial.direction} ${denial.port} ${denial.protocol}`
   const known = groups.get(key) ?? { denial, counts: none(), policies: new Map(), examples: [] }
   groups.set(key, known)
-  for (const object of denial.policies) known.policies.set(textOfRef(object), object)
+  for (const object of denial.policies) known.policies.set(printRef(object), object)
   return known
 }
 

@@ -1,17 +1,17 @@
 /** What is not allowed, remembered by classes of parties, and the verdicts that it comes to between parties with names. */
 import type { ObjectRef } from '#base/finding'
-import type { Nearness } from '#policy/evaluate/endpoint'
+import type { Locality } from '#policy/evaluate/endpoint'
 import type { Direction } from '#policy/rules/policy-rule'
-import type { AuditParty } from './flow-endpoints'
+import type { AuditEndpoint } from './flow-endpoints'
 
-export type PortedProtocol = 'TCP' | 'UDP' | 'SCTP'
+export type PortProtocol = 'TCP' | 'UDP' | 'SCTP'
 
 export type Pair = {
   /** `port` is a placeholder for an unknown target port. */
   readonly isPortUnknown?: boolean
-  readonly source: AuditParty
-  readonly target: AuditParty
-  readonly protocol: PortedProtocol
+  readonly source: AuditEndpoint
+  readonly target: AuditEndpoint
+  readonly protocol: PortProtocol
   readonly port: number
 }
 
@@ -21,7 +21,7 @@ export type Denial = {
   readonly subject: string
   readonly other: string
   readonly port: number
-  readonly protocol: PortedProtocol
+  readonly protocol: PortProtocol
   readonly policies: readonly ObjectRef[]
   /** True where a rule denies it, false where no rule allows it. */
   readonly isByRule: boolean
@@ -37,7 +37,7 @@ export type AuditVerdict =
  * The verdicts that were made of it, by the names of source, target and peer: joining them would take longer than the rest. Most
  * classes have one name, so that the last verdict is mostly the next one, too.
  */
-export type Refusal = {
+export type CachedDenial = {
   readonly verdict: ClassVerdict
   readonly verdicts: Map<string, Map<string, Map<string, NamedVerdict>>>
   last: NamedVerdict | undefined
@@ -56,20 +56,20 @@ export type ClassVerdict =
   | Extract<AuditVerdict, { kind: 'unknown' }>
 
 /** By the class of the source, that of the target with their nearness, then by protocol and port. */
-export type Refusals = {
-  readonly bySource: (Map<number, Map<number, Refusal>> | undefined)[]
+export type DenialCache = {
+  readonly bySource: (Map<number, Map<number, CachedDenial>> | undefined)[]
   readonly counts: { verdicts: number }
 }
 
-export function newRefusals(): Refusals {
+export function createDenialCache(): DenialCache {
   return { bySource: [], counts: { verdicts: 0 } }
 }
 
-export function newRefusal(verdict: ClassVerdict): Refusal {
+export function createCachedDenial(verdict: ClassVerdict): CachedDenial {
   return { verdict, verdicts: new Map(), last: undefined }
 }
 
-const nearnesses: Readonly<Record<Nearness, number>> = {
+const nearnesses: Readonly<Record<Locality, number>> = {
   apart: 0,
   'same-node': 1,
   'perhaps-same-node': 2,
@@ -77,17 +77,17 @@ const nearnesses: Readonly<Record<Nearness, number>> = {
 }
 
 /** Keys are small whole numbers, which a map finds several times as fast as large ones. */
-export function refusalsBetween(
-  { bySource }: Refusals,
+export function denialsBetween(
+  { bySource }: DenialCache,
   { source, target }: Pair,
-  nearness: Nearness,
-): Map<number, Refusal> {
-  const ofSource = bySource[source.of.id] ?? new Map<number, Map<number, Refusal>>()
+  locality: Locality,
+): Map<number, CachedDenial> {
+  const ofSource = bySource[source.of.id] ?? new Map<number, Map<number, CachedDenial>>()
   bySource[source.of.id] = ofSource
-  const key = (target.of.id * 4 + nearnesses[nearness]) * 2 + Number(target.hasPorts)
+  const key = (target.of.id * 4 + nearnesses[locality]) * 2 + Number(target.hasPorts)
   const known = ofSource.get(key)
   if (known !== undefined) return known
-  const made = new Map<number, Refusal>()
+  const made = new Map<number, CachedDenial>()
   ofSource.set(key, made)
   return made
 }
@@ -95,7 +95,7 @@ export function refusalsBetween(
 type DenialFacts = { readonly pair: Pair; readonly peer: string }
 
 /** One value for all flows between the same two names, so that whoever counts them can know it again. */
-export function verdictOf(refusals: Refusals, refusal: Refusal, facts: DenialFacts): Denied | Unknown {
+export function verdictOf(refusals: DenialCache, refusal: CachedDenial, facts: DenialFacts): Denied | Unknown {
   const { verdict, last } = refusal
   if (verdict.kind === 'unknown') return verdict
   const { source, target } = facts.pair
@@ -107,9 +107,13 @@ export function verdictOf(refusals: Refusals, refusal: Refusal, facts: DenialFac
   return named.verdict
 }
 
-type Refused = { readonly refusal: Refusal; readonly denials: readonly ClassDenial[] }
+type Refused = { readonly refusal: CachedDenial; readonly denials: readonly ClassDenial[] }
 
-function namedVerdict({ counts }: Refusals, { refusal, denials }: Refused, { pair, peer }: DenialFacts): NamedVerdict {
+function namedVerdict(
+  { counts }: DenialCache,
+  { refusal, denials }: Refused,
+  { pair, peer }: DenialFacts,
+): NamedVerdict {
   const { verdicts } = refusal
   const { source, target, protocol, port } = pair
   const ofSource = verdicts.get(source.name) ?? new Map<string, Map<string, NamedVerdict>>()

@@ -2,21 +2,21 @@
 import { parseIp } from '#base/ip'
 import type { DirectoryIndex, KnownPod, KnownPort } from '#flows/directory'
 import type { HostIdentity, PeerIdentity, PodIdentity, ServiceIdentity } from '#flows/identify-peer'
-import type { OwnEnd } from '#flows/intern-endpoints'
+import type { LocalEndpoint } from '#flows/intern-endpoints'
 import type { Labels, Workload } from '#flows/ip-owner'
 import { backendsOf, type ConnectedPort, endpointsAt, portNumbersAt, targetPortOf } from '#flows/service-backends'
 import { stableLabels } from '#flows/stable-labels'
 import type { Meta } from '#model/meta'
 import type { Pod } from '#model/pod'
 import type { Protocol } from '#model/service'
-import type { Party, PartyClass } from '#policy/evaluate/endpoint'
+import type { Endpoint, EndpointClass } from '#policy/evaluate/endpoint'
 import { isOnHost } from '#policy/evaluate/endpoint-facts'
-import type { PolicyWorld } from '#policy/evaluate/policy-index'
+import type { PolicyIndex } from '#policy/evaluate/policy-index'
 import { classOf } from '#policy/evaluate/prepare-policies'
 
-export type AuditParty = {
-  readonly party: Party
-  readonly of: PartyClass
+export type AuditEndpoint = {
+  readonly endpoint: Endpoint
+  readonly of: EndpointClass
   readonly isOnHost: boolean
   /** How it is called in reports. */
   readonly name: string
@@ -27,8 +27,8 @@ export type AuditParty = {
 }
 
 /** One of the places that a flow may have gone to or come from. */
-export type AuditPlace = {
-  readonly party: AuditParty
+export type AuditDestination = {
+  readonly endpoint: AuditEndpoint
   readonly port: number
   /** Of a Service, as it was asked for, where the party is a backend. */
   readonly name?: string
@@ -40,11 +40,23 @@ export type AuditPlace = {
 type CalledPort = ConnectedPort & { readonly backendPort?: number | undefined }
 
 /** Undefined where too little is known of the pod. */
-export function ownParty(world: PolicyWorld, index: DirectoryIndex, end: OwnEnd): AuditParty | undefined {
+export function localEndpoint(
+  policyIndex: PolicyIndex,
+  index: DirectoryIndex,
+  end: LocalEndpoint,
+): AuditEndpoint | undefined {
   const { namespace, name, labels, address, isHostNetwork, pod: known, workload } = end
   if (namespace === null || (labels === null && !isHostNetwork)) return undefined
-  const party = podParty(index, { namespace, name, labels: labels ?? {}, address, isHostNetwork, known, workload })
-  return auditParty(world, party, {
+  const endpoint = podEndpoint(index, {
+    namespace,
+    name,
+    labels: labels ?? {},
+    address,
+    isHostNetwork,
+    known,
+    workload,
+  })
+  return auditEndpoint(policyIndex, endpoint, {
     name: nameOfWorkload(namespace, workload, name),
     namespace,
     hasAllLabels: known?.hasAllLabels ?? false,
@@ -53,25 +65,25 @@ export function ownParty(world: PolicyWorld, index: DirectoryIndex, end: OwnEnd)
 }
 
 /** Several for a Service with backends of several kinds; none where nobody can be told. */
-export function peerPlaces(
-  world: PolicyWorld,
+export function peerDestinations(
+  policyIndex: PolicyIndex,
   index: DirectoryIndex,
   asked: { readonly identity: PeerIdentity; readonly at: CalledPort; readonly isTarget: boolean },
-): readonly AuditPlace[] {
+): readonly AuditDestination[] {
   const { identity, at, isTarget } = asked
   const { port } = at
   switch (identity.kind) {
     case 'pod':
-      return [{ party: stampedPod(world, index, identity), port }]
+      return [{ endpoint: stampedPod(policyIndex, index, identity), port }]
     case 'service':
-      return servicePlaces(world, index, { identity, at, isTarget })
+      return servicePlaces(policyIndex, index, { identity, at, isTarget })
     case 'host':
-      return [{ party: hostParty(world, identity), port }]
+      return [{ endpoint: hostEndpoint(policyIndex, identity), port }]
     case 'api-server':
-      return apiServerPlaces(world, index, { address: identity.address, isService: identity.isService, at })
+      return apiServerPlaces(policyIndex, index, { address: identity.address, isService: identity.isService, at })
     case 'address':
     case 'unattributed':
-      return [{ party: addressParty(world, identity.address, identity.kind), port }]
+      return [{ endpoint: addressEndpoint(policyIndex, identity.address, identity.kind), port }]
     case 'nobody':
       return []
     default:
@@ -83,10 +95,10 @@ export function nameOfWorkload(namespace: string, workload: Workload | null, pod
   return workload === null ? `${namespace}/${pod}` : `${namespace}/${workload.kind}/${workload.name}`
 }
 
-type PartyNotes = Pick<AuditParty, 'name' | 'namespace' | 'hasAllLabels' | 'hasPorts'>
+type EndpointNotes = Pick<AuditEndpoint, 'name' | 'namespace' | 'hasAllLabels' | 'hasPorts'>
 
-function auditParty(world: PolicyWorld, party: Party, notes: PartyNotes): AuditParty {
-  return { party, of: classOf(world, party), isOnHost: isOnHost(party), ...notes }
+function auditEndpoint(policyIndex: PolicyIndex, endpoint: Endpoint, notes: EndpointNotes): AuditEndpoint {
+  return { endpoint, of: classOf(policyIndex, endpoint), isOnHost: isOnHost(endpoint), ...notes }
 }
 
 type PodFacts = {
@@ -100,7 +112,7 @@ type PodFacts = {
 }
 
 /** Labels as they were stamped; those of one revision or replica are added where the pod itself is known. */
-function podParty(index: DirectoryIndex, facts: PodFacts): Party {
+function podEndpoint(index: DirectoryIndex, facts: PodFacts): Endpoint {
   const { namespace, name, labels, address, isHostNetwork, known } = facts
   const passing = known === undefined || !known.hasAllLabels ? {} : withoutStable(known.labels)
   const pod: Pod = {
@@ -157,10 +169,10 @@ function portsOf(index: DirectoryIndex, facts: PortFacts): Pod['containers'][num
   }))
 }
 
-function stampedPod(world: PolicyWorld, index: DirectoryIndex, identity: PodIdentity): AuditParty {
+function stampedPod(policyIndex: PolicyIndex, index: DirectoryIndex, identity: PodIdentity): AuditEndpoint {
   const { namespace, name, labels, address, workload, pod: known } = identity
-  const party = podParty(index, { namespace, name, labels, address, isHostNetwork: false, known, workload })
-  return auditParty(world, party, {
+  const endpoint = podEndpoint(index, { namespace, name, labels, address, isHostNetwork: false, known, workload })
+  return auditEndpoint(policyIndex, endpoint, {
     name: nameOfWorkload(namespace, workload, name),
     namespace,
     hasAllLabels: known?.hasAllLabels ?? false,
@@ -168,19 +180,19 @@ function stampedPod(world: PolicyWorld, index: DirectoryIndex, identity: PodIden
   })
 }
 
-function addressParty(world: PolicyWorld, address: string, kind: 'address' | 'unattributed'): AuditParty {
+function addressEndpoint(policyIndex: PolicyIndex, address: string, kind: 'address' | 'unattributed'): AuditEndpoint {
   const ip = parseIp(address)
-  const party: Party = ip === undefined ? { kind: 'entity', name: 'world' } : { kind: 'address', ip }
+  const endpoint: Endpoint = ip === undefined ? { kind: 'entity', name: 'world' } : { kind: 'address', ip }
   const name = kind === 'address' ? address : `${address} (unattributed)`
-  return auditParty(world, party, { name, namespace: '', hasAllLabels: true, hasPorts: true })
+  return auditEndpoint(policyIndex, endpoint, { name, namespace: '', hasAllLabels: true, hasPorts: true })
 }
 
-function hostParty(world: PolicyWorld, identity: HostIdentity): AuditParty {
+function hostEndpoint(policyIndex: PolicyIndex, identity: HostIdentity): AuditEndpoint {
   const { node, namespace, name, workload, address } = identity
-  const known = node === null ? undefined : world.cluster.nodes.get(node)
+  const known = node === null ? undefined : policyIndex.cluster.nodes.get(node)
   const seen = { type: 'InternalIP', address }
   // The address that was seen comes first, as it is the one that ranges are held against.
-  const party: Party = {
+  const endpoint: Endpoint = {
     kind: 'node',
     node:
       known === undefined
@@ -188,7 +200,12 @@ function hostParty(world: PolicyWorld, identity: HostIdentity): AuditParty {
         : { ...known, addresses: [seen, ...known.addresses] },
   }
   const called = name === '' ? `node ${node ?? address}` : `${nameOfWorkload(namespace, workload, name)} (host network)`
-  return auditParty(world, party, { name: called, namespace: '', hasAllLabels: known !== undefined, hasPorts: true })
+  return auditEndpoint(policyIndex, endpoint, {
+    name: called,
+    namespace: '',
+    hasAllLabels: known !== undefined,
+    hasPorts: true,
+  })
 }
 
 function unreadMeta(name: string): Meta {
@@ -203,7 +220,11 @@ type ServiceAsked = {
 }
 
 /** Policies see the backend and its port. Where no backend is known, a pod stands for them that has what the selector asks for. */
-function servicePlaces(world: PolicyWorld, index: DirectoryIndex, asked: ServiceAsked): readonly AuditPlace[] {
+function servicePlaces(
+  policyIndex: PolicyIndex,
+  index: DirectoryIndex,
+  asked: ServiceAsked,
+): readonly AuditDestination[] {
   const { identity, at, isTarget } = asked
   const { namespace, name, selector, service } = identity
   const target = isTarget ? targetPortOf(service, at) : at.port
@@ -215,15 +236,15 @@ function servicePlaces(world: PolicyWorld, index: DirectoryIndex, asked: Service
       return endpoints.map(({ address, port }) => ({
         port,
         name: address,
-        party: addressParty(world, address, 'address'),
+        endpoint: addressEndpoint(policyIndex, address, 'address'),
       }))
     const addresses = service?.endpoints.map((one) => one.address) ?? []
     const behind = addresses.length === 0 ? [identity.address] : addresses
-    return behind.map((one) => ({ ...place, name: one, party: addressParty(world, one, 'address') }))
+    return behind.map((one) => ({ ...place, name: one, endpoint: addressEndpoint(policyIndex, one, 'address') }))
   }
   // Every backend declares a named target port, even if its container ports are unknown.
   const implied = typeof target === 'string' ? [{ name: target, protocol: at.protocol, port: place.port }] : null
-  const places = backendsOf(index, namespace, selector).flatMap((pod): readonly AuditPlace[] => {
+  const places = backendsOf(index, namespace, selector).flatMap((pod): readonly AuditDestination[] => {
     const { labels, workload, isHostNetwork, addresses } = pod
     const facts = {
       namespace,
@@ -241,12 +262,16 @@ function servicePlaces(world: PolicyWorld, index: DirectoryIndex, asked: Service
       hasPorts: hasPorts(index, facts),
     }
     const ports = knownPorts(index, facts)
-    const party = auditParty(world, withPorts(podParty(index, facts), ports === undefined ? implied : null), notes)
-    if (ports === undefined || target === undefined) return [{ ...place, party }]
-    return portNumbersAt({ ports }, at.protocol, target).map((port) => ({ party, port, name: called }))
+    const endpoint = auditEndpoint(
+      policyIndex,
+      withPorts(podEndpoint(index, facts), ports === undefined ? implied : null),
+      notes,
+    )
+    if (ports === undefined || target === undefined) return [{ ...place, endpoint }]
+    return portNumbersAt({ ports }, at.protocol, target).map((port) => ({ endpoint, port, name: called }))
   })
   if (places.length > 0) return places
-  const standIn = podParty(index, {
+  const standIn = podEndpoint(index, {
     namespace,
     name: `behind ${name}`,
     labels: selector,
@@ -256,41 +281,44 @@ function servicePlaces(world: PolicyWorld, index: DirectoryIndex, asked: Service
     workload: null,
   })
   const notes = { name: called, namespace, hasAllLabels: false, hasPorts: implied !== null }
-  return [{ ...place, party: auditParty(world, withPorts(standIn, implied), notes) }]
+  return [{ ...place, endpoint: auditEndpoint(policyIndex, withPorts(standIn, implied), notes) }]
 }
 
-function backendPort(target: number | string | undefined, at: CalledPort): Pick<AuditPlace, 'port' | 'unknownPort'> {
+function backendPort(
+  target: number | string | undefined,
+  at: CalledPort,
+): Pick<AuditDestination, 'port' | 'unknownPort'> {
   if (typeof target === 'number') return { port: target }
   return at.backendPort === undefined ? { port: at.port, unknownPort: { name: target } } : { port: at.backendPort }
 }
 
-function withPorts(party: Party, ports: readonly KnownPort[] | null): Party {
-  if (party.kind !== 'pod' || ports === null) return party
+function withPorts(endpoint: Endpoint, ports: readonly KnownPort[] | null): Endpoint {
+  if (endpoint.kind !== 'pod' || ports === null) return endpoint
   const named = ports.map(({ name, protocol, port }) => ({
     ...(name !== undefined && { name }),
     protocol: protocol as Protocol,
     containerPort: port,
   }))
-  return { ...party, pod: { ...party.pod, containers: [{ name: 'main', ports: named }] } }
+  return { ...endpoint, pod: { ...endpoint.pod, containers: [{ name: 'main', ports: named }] } }
 }
 
 type ApiServerAsked = { readonly address: string; readonly isService: boolean; readonly at: CalledPort }
 
 /** Cilium has a name for it; Kubernetes' policies see the addresses behind its Service. */
 function apiServerPlaces(
-  world: PolicyWorld,
+  policyIndex: PolicyIndex,
   index: DirectoryIndex,
   { address, isService, at }: ApiServerAsked,
-): readonly AuditPlace[] {
+): readonly AuditDestination[] {
   const place = backendPort(isService ? apiServerTarget(index, at) : at.port, at)
   const notes = { name: 'the API server', namespace: '', hasAllLabels: true, hasPorts: true }
-  if (world.semantics.name === 'cilium') {
-    return [{ party: auditParty(world, { kind: 'entity', name: 'kube-apiserver' }, notes), ...place }]
+  if (policyIndex.semantics.name === 'cilium') {
+    return [{ endpoint: auditEndpoint(policyIndex, { kind: 'entity', name: 'kube-apiserver' }, notes), ...place }]
   }
   const behind = isService ? [...index.apiServers.keys()] : [address]
   return (behind.length === 0 ? [address] : behind).flatMap((one) => {
     const ip = parseIp(one)
-    return ip === undefined ? [] : [{ party: auditParty(world, { kind: 'address', ip }, notes), ...place }]
+    return ip === undefined ? [] : [{ endpoint: auditEndpoint(policyIndex, { kind: 'address', ip }, notes), ...place }]
   })
 }
 

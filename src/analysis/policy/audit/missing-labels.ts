@@ -1,12 +1,14 @@
 /** Policies that select by labels which flows do not keep: of pods that are gone nobody can tell whether they hold. */
+import { printRef } from '#base/finding'
 import { stableLabels } from '#flows/stable-labels'
-import type { PolicyWorld } from '#policy/evaluate/policy-index'
-import type { AuditParty } from './flow-endpoints'
+import type { PolicyIndex } from '#policy/evaluate/policy-index'
+import type { CompiledPolicy, PeerMatch } from '#policy/rules/policy-rule'
+import type { AuditEndpoint } from './flow-endpoints'
 
 /** `namespace` is empty for a policy of the whole cluster. */
-export type Blind = { readonly namespace: string; readonly sentence: string }
+export type PoliciesNeedingLabels = { readonly namespace: string; readonly sentence: string }
 
-export function blindPolicies({ cluster, semantics }: PolicyWorld): readonly Blind[] {
+export function policiesNeedingLabels({ cluster, semantics }: PolicyIndex): readonly PoliciesNeedingLabels[] {
   const { networkPolicies, tierPolicies, ciliumPolicies } = cluster
   const own = semantics.name === 'cilium' ? ciliumPolicies : tierPolicies
   return [...networkPolicies.values(), ...own.values()].flatMap((policy) => {
@@ -39,10 +41,36 @@ function* keysInObject(value: object): Generator<string> {
 }
 
 /** Only where the policy may hold for one of the two, and one of them is known by its kept labels alone. */
-export function doubtOf(blind: readonly Blind[], source: AuditParty, target: AuditParty): string | undefined {
-  const isPartial = (party: AuditParty): boolean => party.party.kind === 'pod' && !party.hasAllLabels
+export function missingLabelReason(
+  blind: readonly PoliciesNeedingLabels[],
+  source: AuditEndpoint,
+  target: AuditEndpoint,
+): string | undefined {
+  const isPartial = (endpoint: AuditEndpoint): boolean => endpoint.endpoint.kind === 'pod' && !endpoint.hasAllLabels
   if (!isPartial(source) && !isPartial(target)) return undefined
-  const concerns = ({ namespace }: Blind): boolean =>
+  const concerns = ({ namespace }: PoliciesNeedingLabels): boolean =>
     namespace === '' || namespace === source.namespace || namespace === target.namespace
   return blind.find(concerns)?.sentence
+}
+
+/** A Namespace that the input lacks may have any labels beside its name. */
+export function unseenNamespace(
+  policyIndex: PolicyIndex,
+  policies: readonly CompiledPolicy[],
+  peer: AuditEndpoint,
+): string | undefined {
+  if (peer.endpoint.kind !== 'pod' || peer.isOnHost || policyIndex.cluster.namespaces.has(peer.namespace))
+    return undefined
+  const asks = ({ rules }: CompiledPolicy): boolean =>
+    rules.some(({ peers }) => peers !== 'any' && peers.some(asksNamespaceLabels))
+  const found = policies.find(asks)
+  if (found === undefined) return undefined
+  return `${printRef(found.source.object)} selects namespaces by label, and the labels of ${peer.namespace} are not known`
+}
+
+function asksNamespaceLabels(peer: PeerMatch): boolean {
+  if (peer.kind !== 'pods' || !('selector' in peer.namespaces)) return false
+  const { matchLabels, matchExpressions } = peer.namespaces.selector
+  const keys = [...Object.keys(matchLabels), ...matchExpressions.map(({ key }) => key)]
+  return keys.some((key) => key !== 'kubernetes.io/metadata.name')
 }

@@ -1,10 +1,12 @@
 /** What each policy does with one recorded flow: in which direction it allows or denies it, of those that hold for one of its ends. */
+
 import type { ObjectRef } from '#base/finding'
+import { printRef } from '#base/finding'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { judgeDirection } from '#policy/evaluate/evaluate-direction'
+import { evaluateDirection } from '#policy/evaluate/evaluate-direction'
 import type { Direction } from '#policy/rules/policy-rule'
 import type { AuditVerdict, Denial, Pair } from './denials'
-import { type AuditJudge, judgeFlow, nearnessBetween, pairsOf, textOfRef } from './evaluate-flow'
+import { evaluateFlow, type FlowEvaluator, localityBetween, pairsOf } from './evaluate-flow'
 
 export type PolicyEffect = {
   readonly policy: ObjectRef
@@ -17,22 +19,22 @@ export type PolicyEffect = {
 
 export type FlowEffects = { readonly verdict: AuditVerdict; readonly effects: readonly PolicyEffect[] }
 
-export type EffectsJudge = {
-  readonly judge: AuditJudge
+export type EffectsEvaluator = {
+  readonly evaluator: FlowEvaluator
   /** Of pairs of two classes at one port: the policies with a rule that allows them. */
   readonly allowances: Map<string, readonly Allowance[]>
 }
 
 type Allowance = { readonly policy: ObjectRef; readonly direction: Direction }
 
-export function newEffectsJudge(judge: AuditJudge): EffectsJudge {
-  return { judge, allowances: new Map() }
+export function createEffectsEvaluator(evaluator: FlowEvaluator): EffectsEvaluator {
+  return { evaluator, allowances: new Map() }
 }
 
 /** Of a flow whose verdict is not known no policy is told. */
-export function effectsOf(effectsJudge: EffectsJudge, flow: ObservedFlow): FlowEffects {
-  const { judge } = effectsJudge
-  const verdict = judgeFlow(judge, flow)
+export function effectsOf(effectsEvaluator: EffectsEvaluator, flow: ObservedFlow): FlowEffects {
+  const { evaluator } = effectsEvaluator
+  const verdict = evaluateFlow(evaluator, flow)
   if (verdict.kind === 'unknown') return { verdict, effects: [] }
   const denials = verdict.kind === 'denied' ? verdict.denials : []
   const denying = denials.flatMap((denial) =>
@@ -42,8 +44,8 @@ export function effectsOf(effectsJudge: EffectsJudge, flow: ObservedFlow): FlowE
     }),
   )
   const effects = new Map(denying.map((effect) => [keyOfEffect(effect), effect as PolicyEffect]))
-  for (const pair of pairsOf(judge, flow)) {
-    for (const allowance of allowancesOf(effectsJudge, pair)) {
+  for (const pair of pairsOf(evaluator, flow)) {
+    for (const allowance of allowancesOf(effectsEvaluator, pair)) {
       if (denials.some(({ direction }) => direction === allowance.direction)) continue
       const other = allowance.direction === 'egress' ? pair.target.name : pair.source.name
       const effect = { ...allowance, other, reason: null }
@@ -54,7 +56,7 @@ export function effectsOf(effectsJudge: EffectsJudge, flow: ObservedFlow): FlowE
 }
 
 function keyOfEffect({ policy, direction }: Allowance): string {
-  return `${direction} ${textOfRef(policy)}`
+  return `${direction} ${printRef(policy)}`
 }
 
 function reasonOf({ isByRule, other, port, direction }: Denial, { protocol }: ObservedFlow): string {
@@ -62,19 +64,19 @@ function reasonOf({ isByRule, other, port, direction }: Denial, { protocol }: Ob
   return isByRule ? `a rule denies traffic ${what}` : `no rule allows traffic ${what}`
 }
 
-function allowancesOf({ judge, allowances }: EffectsJudge, pair: Pair): readonly Allowance[] {
+function allowancesOf({ evaluator, allowances }: EffectsEvaluator, pair: Pair): readonly Allowance[] {
   const { source, target, protocol, port } = pair
-  const nearness = nearnessBetween(source, target)
-  const key = `${source.of.id} ${target.of.id} ${nearness} ${protocol} ${port}`
+  const locality = localityBetween(source, target)
+  const key = `${source.of.id} ${target.of.id} ${locality} ${protocol} ${port}`
   const known = allowances.get(key)
   if (known !== undefined) return known
   const made = (['egress', 'ingress'] as const).flatMap((direction): readonly Allowance[] => {
     const [subject, peer] = direction === 'egress' ? [source, target] : [target, source]
-    const ends = { subject: subject.of, peer: peer.of, nearness }
-    const { rules, judgement } = judgeDirection(judge.world, direction, { ends, at: { protocol, port } })
-    if (judgement.decision !== 'allowed') return []
+    const ends = { subject: subject.of, peer: peer.of, locality }
+    const { rules, explained } = evaluateDirection(evaluator.world, direction, { ends, at: { protocol, port } })
+    if (explained.decision !== 'allowed') return []
     return rules
-      .filter(({ rule }) => judgement.deciding.has(rule) && rule.action === 'allow')
+      .filter(({ rule }) => explained.deciding.has(rule) && rule.action === 'allow')
       .map(({ policy }) => ({ policy: policy.source.object, direction }))
   })
   const distinct = [...new Map(made.map((one) => [keyOfEffect(one), one])).values()]

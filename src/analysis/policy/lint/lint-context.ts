@@ -1,40 +1,40 @@
 /** What the checks of lint ask about: the pods by class, what else may be a peer, and which policies hold for whom. */
 import { groupBy } from '#base/group-by'
 import type { Pod } from '#model/pod'
-import type { PartyClass } from '#policy/evaluate/endpoint'
-import { hasEnded } from '#policy/evaluate/endpoint-facts'
-import { classOf, type PolicyWorld } from '#policy/evaluate/prepare-policies'
+import type { EndpointClass } from '#policy/evaluate/endpoint'
+import { isTerminated } from '#policy/evaluate/endpoint-facts'
+import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
 import type { CompiledPolicy, Direction, Match, PeerMatch } from '#policy/rules/policy-rule'
 import { outsideRanges } from '../matrix/outside-ranges'
 
-export type PodClass = { readonly party: PartyClass; readonly pods: readonly Pod[] }
+export type PodClass = { readonly endpoint: EndpointClass; readonly pods: readonly Pod[] }
 
 export type LintContext = {
-  readonly world: PolicyWorld
+  readonly world: PolicyIndex
   readonly pods: readonly PodClass[]
   /** Nodes, and one address of each range outside. */
-  readonly others: readonly PartyClass[]
+  readonly others: readonly EndpointClass[]
   /** Whom a policy holds for. */
   readonly subjectsOf: (policy: CompiledPolicy) => readonly PodClass[]
   readonly policiesOf: (subject: PodClass, direction: Direction) => readonly CompiledPolicy[]
-  readonly match: (peer: PeerMatch, of: PartyClass) => Match
+  readonly match: (peer: PeerMatch, of: EndpointClass) => Match
 }
 
-export function lintContext(world: PolicyWorld): LintContext {
-  const { cluster, semantics, policies } = world
-  const running = [...cluster.pods.values()].filter((pod) => !hasEnded(pod))
-  const members = groupBy(running, (pod) => classOf(world, { kind: 'pod', pod }))
-  const pods = [...members].map(([party, own]) => ({ party, pods: own }))
-  const nodes = [...cluster.nodes.values()].map((node) => classOf(world, { kind: 'node', node }))
-  const outside = (['ipv4', 'ipv6'] as const).flatMap((family) => outsideRanges(world).all(family))
-  const addresses = outside.map(({ example }) => classOf(world, { kind: 'address', ip: example }))
+export function lintContext(policyIndex: PolicyIndex): LintContext {
+  const { cluster, semantics, policies } = policyIndex
+  const running = [...cluster.pods.values()].filter((pod) => !isTerminated(pod))
+  const members = groupBy(running, (pod) => classOf(policyIndex, { kind: 'pod', pod }))
+  const pods = [...members].map(([endpoint, own]) => ({ endpoint, pods: own }))
+  const nodes = [...cluster.nodes.values()].map((node) => classOf(policyIndex, { kind: 'node', node }))
+  const outside = (['ipv4', 'ipv6'] as const).flatMap((family) => outsideRanges(policyIndex).all(family))
+  const addresses = outside.map(({ example }) => classOf(policyIndex, { kind: 'address', ip: example }))
   const subjects = new Map(
-    policies.map((policy) => [policy, pods.filter(({ party }) => semantics.matchSubject(policy.subject, party))]),
+    policies.map((policy) => [policy, pods.filter(({ endpoint }) => semantics.matchSubject(policy.subject, endpoint))]),
   )
   const held = new Map<PodClass, CompiledPolicy[]>()
   for (const [policy, own] of subjects) for (const one of own) held.set(one, [...(held.get(one) ?? []), policy])
   return {
-    world,
+    world: policyIndex,
     pods,
     others: [...new Set([...nodes, ...addresses])],
     subjectsOf: (policy) => subjects.get(policy) ?? [],
@@ -44,7 +44,7 @@ export function lintContext(world: PolicyWorld): LintContext {
 }
 
 /** `ingress rules`, `from`: the words of a direction. */
-export const directionWords = {
+export const directionNames = {
   ingress: { type: 'Ingress', into: 'to', nothing: 'nothing reaches them' },
   egress: { type: 'Egress', into: 'from', nothing: 'they reach nothing' },
 } as const satisfies Readonly<

@@ -20,16 +20,16 @@ const dnsNames: readonly string[] = ['kube-dns', 'coredns']
 
 /** Told of each policy that closes pods for egress, with all pods and protocols. */
 export function lintDns(context: LintContext, nodeLocalDns: readonly string[]): readonly Finding[] {
-  const { world } = context
-  const service = dnsService(world.cluster)
+  const { world: policyIndex } = context
+  const service = dnsService(policyIndex.cluster)
   const servers = context.pods.filter(({ pods }) => pods.some((pod) => isDnsPod(pod, service)))
   // If the cache also listens on the ClusterIP, pods use that address.
   const cached = nodeLocalDns.filter((address) => service?.clusterIPs.includes(address))
   const caches = (cached.length > 0 ? cached : nodeLocalDns).flatMap((address) => parseIp(address) ?? [])
   const targets = [
-    ...caches.map((ip) => ({ id: classOf(world, { kind: 'address', ip }).id, UDP: 53, TCP: 53 })),
+    ...caches.map((ip) => ({ id: classOf(policyIndex, { kind: 'address', ip }).id, UDP: 53, TCP: 53 })),
     ...(cached.length > 0 ? [] : servers).map((server) => ({
-      id: server.party.id,
+      id: server.endpoint.id,
       UDP: dnsPort(server, 'UDP', service),
       TCP: dnsPort(server, 'TCP', service),
     })),
@@ -83,11 +83,12 @@ type Asked = {
 }
 
 /** Without DNS pods in the input, any rule for port 53 or for a port named after DNS is enough. */
-function reachesDns({ world }: LintContext, { subject, policies, targets, protocol }: Asked): boolean {
+function reachesDns({ world: policyIndex }: LintContext, { subject, policies, targets, protocol }: Asked): boolean {
   if (targets.length > 0) {
     return targets.some(
       (target) =>
-        decide(world, { source: subject.party.id, target: target.id, protocol, port: target[protocol] }) !== 'denied',
+        decide(policyIndex, { source: subject.endpoint.id, target: target.id, protocol, port: target[protocol] }) !==
+        'denied',
     )
   }
   return policies.some(({ rules }) =>

@@ -1,7 +1,7 @@
 /** Lint: what is suspicious about the policies of a cluster, each a finding with its place and what to do about it. */
 import type { Finding } from '#base/finding'
 import { compareText } from '#base/text'
-import type { PolicyWorld } from '#policy/evaluate/prepare-policies'
+import type { PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { lintContext } from './lint-context'
 import { lintDns } from './lint-dns'
 import { lintCilium, lintEffects } from './lint-effects'
@@ -12,9 +12,9 @@ import { lintSelectors } from './lint-selectors'
 import { lintShadows } from './lint-shadows'
 
 /** Sorted by object, then by the place in it. */
-export function lintPolicies(world: PolicyWorld, nodeLocalDns: readonly string[] = []): readonly Finding[] {
-  const context = lintContext(world)
-  const { cluster } = world
+export function lintPolicies(policyIndex: PolicyIndex, nodeLocalDns: readonly string[] = []): readonly Finding[] {
+  const context = lintContext(policyIndex)
+  const { cluster } = policyIndex
   const findings = [
     ...lintSelectors(context),
     ...lintIsolation(cluster),

@@ -23,7 +23,7 @@ function targetsOf(context: LintContext, policy: CompiledPolicy, { peers }: Poli
   const podsOf = (classes: readonly PodClass[]): readonly Pod[] => classes.flatMap(({ pods }) => pods)
   if (policy.direction === 'ingress') return podsOf(context.subjectsOf(policy))
   if (peers === 'any' || peers.some(({ kind }) => kind !== 'pods')) return undefined
-  return podsOf(context.pods.filter(({ party }) => peers.some((peer) => context.match(peer, party) !== 'no')))
+  return podsOf(context.pods.filter(({ endpoint }) => peers.some((peer) => context.match(peer, endpoint) !== 'no')))
 }
 
 /** What containers declare is a hint: pods that declare no port at all tell nothing. */

@@ -24,7 +24,7 @@ export function lintSelectors(context: LintContext): readonly Finding[] {
 
 /** A policy for both directions is compiled twice, and told once. */
 function lintSubject(
-  { world, subjectsOf, others }: LintContext,
+  { world: policyIndex, subjectsOf, others }: LintContext,
   policy: CompiledPolicy,
   seen: Set<string>,
 ): readonly Finding[] {
@@ -32,19 +32,19 @@ function lintSubject(
   const key = `${source.object.kind} ${source.object.namespace}/${source.object.name} ${subject.path}`
   if (seen.has(key)) return []
   seen.add(key)
-  const isHeld = subjectsOf(policy).length > 0 || others.some((one) => world.semantics.matchSubject(subject, one))
+  const isHeld = subjectsOf(policy).length > 0 || others.some((one) => policyIndex.semantics.matchSubject(subject, one))
   if (isHeld) return []
   const own = subjectOf(subject)
   if (own !== undefined && isReserved(own.selector)) return []
-  const unlabelled = subject.kind === 'pods' ? lintNamespaces(world.cluster, policy, subject) : []
+  const unlabelled = subject.kind === 'pods' ? lintNamespaces(policyIndex.cluster, policy, subject) : []
   if (unlabelled.length > 0) return unlabelled
   const node = others.find(({ kind }) => kind === 'node')
   if (own?.kind === 'host' && node !== undefined) {
-    const message = `${world.semantics.explainSubject(policy, node)}, so the policy does nothing`
+    const message = `${policyIndex.semantics.explainSubject(policy, node)}, so the policy does nothing`
     const hint = 'add the ConfigMap cilium-config of the cluster to the input, or correct the selector'
     return [lintFinding('policy.selects-nothing', source, { message, path: subject.path, hint })]
   }
-  const expected = expectedMiss(world.cluster, policy, subject, 'policy.selects-nothing')
+  const expected = expectedMiss(policyIndex.cluster, policy, subject, 'policy.selects-nothing')
   if (expected !== undefined) return [expected]
   const message = `${describeSubject(subject)}, so the policy does nothing`
   const hint = 'correct the selector, or add the intended pods to the input'
@@ -126,7 +126,7 @@ function isMet({ pods, others, match }: LintContext, peer: PeerMatch): boolean {
   if (peer.kind !== 'pods' && peer.kind !== 'nodes' && peer.kind !== 'own') return true
   const own = peer.kind === 'own' ? peerOf(peer) : undefined
   if (own !== undefined && 'selector' in own && isReserved(own.selector)) return true
-  return pods.some(({ party }) => match(peer, party) !== 'no') || others.some((one) => match(peer, one) !== 'no')
+  return pods.some(({ endpoint }) => match(peer, endpoint) !== 'no') || others.some((one) => match(peer, one) !== 'no')
 }
 
 /** Health endpoints, the world and the like are there, but no objects of the input. */
@@ -134,10 +134,10 @@ function isReserved({ requirements }: EndpointSelector): boolean {
   return requirements.length > 0 && requirements.every(({ source }) => source === 'reserved')
 }
 
-function lintPeer({ world }: LintContext, policy: CompiledPolicy, peer: PeerMatch): readonly Finding[] {
-  const unlabelled = peer.kind === 'pods' ? lintNamespaces(world.cluster, policy, peer) : []
+function lintPeer({ world: policyIndex }: LintContext, policy: CompiledPolicy, peer: PeerMatch): readonly Finding[] {
+  const unlabelled = peer.kind === 'pods' ? lintNamespaces(policyIndex.cluster, policy, peer) : []
   if (unlabelled.length > 0) return unlabelled
-  const expected = expectedMiss(world.cluster, policy, peer, 'policy.peer-matches-nothing')
+  const expected = expectedMiss(policyIndex.cluster, policy, peer, 'policy.peer-matches-nothing')
   if (expected !== undefined) return [expected]
   const message = `${describePeer(peer)}, so the peer matches nothing`
   const hint = 'correct the selector, or add the intended peers to the input'

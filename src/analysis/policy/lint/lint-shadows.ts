@@ -37,12 +37,12 @@ function pastOf({ action }: PolicyRule): string {
 }
 
 /** Only what is certain by the rules themselves, whatever pods there will be: several rules together are not looked at. */
-export function idleRules({ world }: Pick<LintContext, 'world'>): readonly IdleRule[] {
+export function idleRules({ world: policyIndex }: Pick<LintContext, 'world'>): readonly IdleRule[] {
   return (['ingress', 'egress'] as const).flatMap((direction) => {
-    const policies = world.policies.filter((policy) => policy.direction === direction)
+    const policies = policyIndex.policies.filter((policy) => policy.direction === direction)
     const rules = policies.flatMap((policy) => policy.rules.map((rule): PlacedRule => ({ policy, rule })))
     const index = indexBySubject(rules)
-    const isTiered = world.semantics.name === 'k8s'
+    const isTiered = policyIndex.semantics.name === 'k8s'
     return rules.flatMap((one, place) => {
       const found = isTiered ? idleInTiers(one, { place, rules, index, policies }) : idleInCilium(one, { place, index })
       return found === undefined ? [] : [found]

@@ -3,16 +3,16 @@ import { groupBy } from '#base/group-by'
 import { type Family, ipFromBigint, printIp } from '#base/ip'
 import { compareText } from '#base/text'
 import type { EndpointSlice } from '#model/endpoint-slice'
-import type { Party } from '#policy/evaluate/endpoint'
-import { classOf, type PolicyWorld } from '#policy/evaluate/prepare-policies'
-import { type Lanes, lanesOf, mayHaveFamily } from './class-connections'
+import type { Endpoint } from '#policy/evaluate/endpoint'
+import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
+import { type ClassConnections, classConnections, mayHaveFamily } from './class-connections'
 import { exposureRows } from './exposure'
-import type { Matrix, MatrixRow, OutsideEnd, WorkloadEnd } from './matrix'
+import type { ExternalEndpoint, Matrix, MatrixRow, WorkloadEndpoint } from './matrix'
 import { type OutsideRange, type OutsideRanges, outsideRanges } from './outside-ranges'
 import { pairRows } from './pair-rows'
 import { routeRows } from './route-rows'
 import { serviceRows } from './service-rows'
-import { workloadEnds } from './workload-endpoints'
+import { workloadEndpoints } from './workload-endpoints'
 
 export type MatrixOptions = {
   /** Addresses outside of IPv6 too. */
@@ -22,25 +22,25 @@ export type MatrixOptions = {
   /** Pods that do not exist yet. */
   readonly exposure?: boolean
   /** Skips the pairs of workloads in which neither passes this test. */
-  readonly involving?: (workload: WorkloadEnd) => boolean
+  readonly involving?: (workload: WorkloadEndpoint) => boolean
   /** Adds Ingress and Gateway API routes as sources, with the backends in these slices. */
   readonly routeSlices?: readonly EndpointSlice[]
 }
 
 /** Rows are sorted by source, then by target; ranges of addresses stand in their own order. */
-export function buildMatrix(world: PolicyWorld, options: MatrixOptions = {}): Matrix {
-  const { batches, workloads } = streamMatrix(world, options)
+export function buildMatrix(policyIndex: PolicyIndex, options: MatrixOptions = {}): Matrix {
+  const { batches, workloads } = streamMatrix(policyIndex, options)
   return { rows: [...batches].flat(), workloads }
 }
 
 export type MatrixStream = Pick<Matrix, 'workloads'> & { readonly batches: Iterable<readonly MatrixRow[]> }
 
 /** Computes the rows one source at a time, so memory does not grow with the number of pairs. */
-export function streamMatrix(world: PolicyWorld, options: MatrixOptions = {}): MatrixStream {
-  const lanes = lanesOf(world)
+export function streamMatrix(policyIndex: PolicyIndex, options: MatrixOptions = {}): MatrixStream {
+  const lanes = classConnections(policyIndex)
   const families: readonly Family[] = options.ipv6 === true ? ['ipv4', 'ipv6'] : ['ipv4']
-  const ranges = outsideRanges(world)
-  const workloads = workloadEnds(world.cluster, lanes, () =>
+  const ranges = outsideRanges(policyIndex)
+  const workloads = workloadEndpoints(policyIndex.cluster, lanes, () =>
     families.flatMap((family) =>
       ranges.all(family).map(({ example }) => lanes.classOf({ kind: 'address', ip: example })),
     ),
@@ -66,21 +66,25 @@ export function streamMatrix(world: PolicyWorld, options: MatrixOptions = {}): M
 
 type Outside = { readonly family: Family; readonly ranges: OutsideRanges }
 
-function outsideRows(lanes: Lanes, workload: WorkloadEnd, { family, ranges }: Outside): readonly MatrixRow[] {
-  const member = workload.members.find((party) => mayHaveFamily(lanes.world, party, family))
+function outsideRows(
+  classConnections: ClassConnections,
+  workload: WorkloadEndpoint,
+  { family, ranges }: Outside,
+): readonly MatrixRow[] {
+  const member = workload.members.find((endpoint) => mayHaveFamily(classConnections.world, endpoint, family))
   if (member === undefined) return []
-  const own = classOf(lanes.world, member, family)
+  const own = classOf(classConnections.world, member, family)
   const cut = ranges.seenBy(own, family)
-  const classes = cut.map(({ example }) => lanes.classOf({ kind: 'address', ip: example }))
-  const ingress = joinRanges(cut, (at) => lanes.text(classes[at] ?? 0, own.id))
-  const egress = joinRanges(cut, (at) => lanes.text(own.id, classes[at] ?? 0))
+  const classes = cut.map(({ example }) => classConnections.classOf({ kind: 'address', ip: example }))
+  const ingress = joinRanges(cut, (at) => classConnections.text(classes[at] ?? 0, own.id))
+  const egress = joinRanges(cut, (at) => classConnections.text(own.id, classes[at] ?? 0))
   return [
     ...ingress.map(({ end, conn }) => ({ src: end, dst: workload, conn })),
     ...egress.map(({ end, conn }) => ({ src: workload, dst: end, conn })),
   ]
 }
 
-type Joined = { readonly end: OutsideEnd; readonly conn: string }
+type Joined = { readonly end: ExternalEndpoint; readonly conn: string }
 
 /** Neighbours with the same connection are one range. */
 function joinRanges(ranges: readonly OutsideRange[], textOf: (at: number) => string): readonly Joined[] {
@@ -96,9 +100,9 @@ function joinRanges(ranges: readonly OutsideRange[], textOf: (at: number) => str
   return joined
 }
 
-function endOf({ family, from, example }: OutsideRange, { to }: OutsideRange): OutsideEnd {
-  const party: Party = { kind: 'address', ip: example }
-  return { kind: 'outside', name: rangeName(family, from, to), family, from, to, example: party }
+function endOf({ family, from, example }: OutsideRange, { to }: OutsideRange): ExternalEndpoint {
+  const endpoint: Endpoint = { kind: 'address', ip: example }
+  return { kind: 'outside', name: rangeName(family, from, to), family, from, to, example: endpoint }
 }
 
 export function rangeName(family: Family, from: bigint, to: bigint): string {

@@ -1,27 +1,27 @@
 /** Connections between members of two ends, by their classes: asked once a pair of classes, as text once a set. */
 import type { Family } from '#base/ip'
 import { type ConnectionSet, portsBetween } from '#policy/evaluate/decide'
-import type { Nearness, Party } from '#policy/evaluate/endpoint'
-import { commonFamilies, commonFamily, familiesOf, nearnessOf, shareNoFamily } from '#policy/evaluate/endpoint-facts'
-import { classOf, type PolicyWorld } from '#policy/evaluate/prepare-policies'
+import type { Endpoint, Locality } from '#policy/evaluate/endpoint'
+import { commonFamilies, commonFamily, familiesOf, localityOf, shareNoFamily } from '#policy/evaluate/endpoint-facts'
+import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { mark, printConnections } from '../connection-text'
 
 /** `text` is empty for no connection. */
-export type Lanes = {
-  readonly world: PolicyWorld
-  readonly classOf: (party: Party, family?: Family) => number
+export type ClassConnections = {
+  readonly world: PolicyIndex
+  readonly classOf: (endpoint: Endpoint, family?: Family) => number
   readonly text: (source: number, target: number) => string
   /** Over the family that is told or that both have, where they stand to each other. */
-  readonly betweenParties: (source: Party, target: Party, family?: Family) => ConnectionSet
+  readonly betweenEndpoints: (source: Endpoint, target: Endpoint, family?: Family) => ConnectionSet
   /** Over every family that both have: what only one of them allows is `partly`. */
-  readonly textOf: (source: Party, target: Party) => string
+  readonly textOf: (source: Endpoint, target: Endpoint) => string
   /** Of two ends of which one is on the nodes' own network: what only pods and nodes that meet on one node have is `partly`. */
-  readonly textOnHost: (source: readonly Party[], target: readonly Party[]) => string
+  readonly textOnHost: (source: readonly Endpoint[], target: readonly Endpoint[]) => string
 }
 
-export function lanesOf(world: PolicyWorld): Lanes {
+export function classConnections(policyIndex: PolicyIndex): ClassConnections {
   const texts = new Map<ConnectionSet, string>()
-  const between = (source: number, target: number): ConnectionSet => portsBetween(world, source, target)
+  const between = (source: number, target: number): ConnectionSet => portsBetween(policyIndex, source, target)
   const print = (set: ConnectionSet): string => {
     const known = texts.get(set)
     if (known !== undefined) return known
@@ -29,41 +29,52 @@ export function lanesOf(world: PolicyWorld): Lanes {
     texts.set(set, printed)
     return printed
   }
-  const textOf = (source: Party, target: Party): string => {
-    const families = commonFamilies(world.cluster, source, target)
-    if (families.length < 2) return print(betweenParties(world, source, target))
-    const [first = '', ...others] = new Set(families.map((one) => print(betweenParties(world, source, target, one))))
+  const textOf = (source: Endpoint, target: Endpoint): string => {
+    const families = commonFamilies(policyIndex.cluster, source, target)
+    if (families.length < 2) return print(betweenEndpoints(policyIndex, source, target))
+    const [first = '', ...others] = new Set(
+      families.map((one) => print(betweenEndpoints(policyIndex, source, target, one))),
+    )
     if (others.length === 0) return first
     return [first, ...others].flatMap((text) => (text === '' ? [] : [mark('partly', text)])).join('; ')
   }
   return {
-    world,
-    classOf: (party, family) => classOf(world, party, family).id,
+    world: policyIndex,
+    classOf: (endpoint, family) => classOf(policyIndex, endpoint, family).id,
     text: (source, target) => print(between(source, target)),
-    betweenParties: (source, target, family) => betweenParties(world, source, target, family),
+    betweenEndpoints: (source, target, family) => betweenEndpoints(policyIndex, source, target, family),
     textOf,
     textOnHost: (source, target) => textOnHost(textOf, source, target),
   }
 }
 
-export function betweenParties(world: PolicyWorld, source: Party, target: Party, told?: Family): ConnectionSet {
-  if (shareNoFamily(world.cluster, source, target)) return noConnection
-  const family = told ?? commonFamily(world.cluster, source, target)
-  const [from, to] = [classOf(world, source, family).id, classOf(world, target, family).id]
-  return portsBetween(world, from, to, nearnessOf(source, target))
+export function betweenEndpoints(
+  policyIndex: PolicyIndex,
+  source: Endpoint,
+  target: Endpoint,
+  told?: Family,
+): ConnectionSet {
+  if (shareNoFamily(policyIndex.cluster, source, target)) return noConnection
+  const family = told ?? commonFamily(policyIndex.cluster, source, target)
+  const [from, to] = [classOf(policyIndex, source, family).id, classOf(policyIndex, target, family).id]
+  return portsBetween(policyIndex, from, to, localityOf(source, target))
 }
 
 const noConnection: ConnectionSet = { allowed: new Map(), unknown: new Map() }
 
-const nearnesses: readonly Nearness[] = ['apart', 'perhaps-same-node', 'same-node']
+const nearnesses: readonly Locality[] = ['apart', 'perhaps-same-node', 'same-node']
 
-function textOnHost(textOf: Lanes['textOf'], sources: readonly Party[], targets: readonly Party[]): string {
-  const texts = new Map<Nearness, string>()
+function textOnHost(
+  textOf: ClassConnections['textOf'],
+  sources: readonly Endpoint[],
+  targets: readonly Endpoint[],
+): string {
+  const texts = new Map<Locality, string>()
   for (const source of sources) {
     for (const target of targets) {
-      const nearness = nearnessOf(source, target)
-      if (texts.has(nearness)) continue
-      texts.set(nearness, textOf(source, target))
+      const locality = localityOf(source, target)
+      if (texts.has(locality)) continue
+      texts.set(locality, textOf(source, target))
     }
   }
   const [usual = '', ...others] = [...new Set(nearnesses.flatMap((one) => texts.get(one) ?? []))]
@@ -72,7 +83,7 @@ function textOnHost(textOf: Lanes['textOf'], sources: readonly Party[], targets:
 }
 
 /** A pod without any address may get one of either family. */
-export function mayHaveFamily({ cluster }: PolicyWorld, party: Party, family: Family): boolean {
-  const families = familiesOf(cluster, party)
+export function mayHaveFamily({ cluster }: PolicyIndex, endpoint: Endpoint, family: Family): boolean {
+  const families = familiesOf(cluster, endpoint)
   return families.length === 0 || families.includes(family)
 }

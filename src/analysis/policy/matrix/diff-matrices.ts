@@ -2,7 +2,7 @@
 import type { Family } from '#base/ip'
 import { compareText } from '#base/text'
 import { rangeName } from './build-matrix'
-import type { Matrix, MatrixEnd, MatrixRow, OutsideEnd } from './matrix'
+import type { ExternalEndpoint, Matrix, MatrixEndpoint, MatrixRow } from './matrix'
 
 /** `before` is absent for an added connection, `after` for a removed one. */
 export type MatrixChange = {
@@ -21,8 +21,12 @@ export function diffMatrices(before: Matrix, after: Matrix): readonly MatrixChan
     const [src = '', dst = ''] = key.split('\n')
     return changeOf({ src, dst }, old.pairs.get(key), now.pairs.get(key))
   })
-  const lanes = [...new Set([...old.lanes.keys(), ...now.lanes.keys()])].sort(compareText)
-  const ranges = lanes.flatMap((key) => diffRanges(key, old.lanes.get(key) ?? [], now.lanes.get(key) ?? []))
+  const classConnections = [...new Set([...old.classConnections.keys(), ...now.classConnections.keys()])].sort(
+    compareText,
+  )
+  const ranges = classConnections.flatMap((key) =>
+    diffRanges(key, old.classConnections.get(key) ?? [], now.classConnections.get(key) ?? []),
+  )
   return [...ranges, ...plain].sort(compareChanges)
 }
 
@@ -42,28 +46,31 @@ type Index = {
   /** By `source\ntarget`. */
   readonly pairs: ReadonlyMap<string, string>
   /** Rows with addresses outside, by `family\ndirection\nworkload`. */
-  readonly lanes: ReadonlyMap<string, readonly Stretch[]>
+  readonly classConnections: ReadonlyMap<string, readonly Stretch[]>
 }
 
 type Stretch = { readonly from: bigint; readonly to: bigint; readonly conn: string }
 
 function index(rows: readonly MatrixRow[]): Index {
   const pairs = new Map<string, string>()
-  const lanes = new Map<string, Stretch[]>()
+  const classConnections = new Map<string, Stretch[]>()
   for (const { src, dst, conn } of rows) {
-    const lane = laneOf(src, dst)
-    if (lane === undefined) pairs.set(`${src.name}\n${dst.name}`, conn)
+    const directionRules = directionRulesOf(src, dst)
+    if (directionRules === undefined) pairs.set(`${src.name}\n${dst.name}`, conn)
     else {
-      const { from, to } = lane.end
-      const known = lanes.get(lane.key)
-      if (known === undefined) lanes.set(lane.key, [{ from, to, conn }])
+      const { from, to } = directionRules.end
+      const known = classConnections.get(directionRules.key)
+      if (known === undefined) classConnections.set(directionRules.key, [{ from, to, conn }])
       else known.push({ from, to, conn })
     }
   }
-  return { pairs, lanes }
+  return { pairs, classConnections }
 }
 
-function laneOf(src: MatrixEnd, dst: MatrixEnd): { readonly key: string; readonly end: OutsideEnd } | undefined {
+function directionRulesOf(
+  src: MatrixEndpoint,
+  dst: MatrixEndpoint,
+): { readonly key: string; readonly end: ExternalEndpoint } | undefined {
   if (src.kind === 'outside') return { key: `${src.family}\nfrom\n${dst.name}`, end: src }
   return dst.kind === 'outside' ? { key: `${dst.family}\nto\n${src.name}`, end: dst } : undefined
 }

@@ -3,50 +3,50 @@ import { printOrigin } from '#base/finding'
 import type { Family } from '#base/ip'
 import { plainText } from '#base/text'
 import type { ConnectionSet } from '#policy/evaluate/decide'
-import type { Nearness, Party } from '#policy/evaluate/endpoint'
-import { commonFamilies, isOnHost, nearnessOf } from '#policy/evaluate/endpoint-facts'
-import { judgeDirection } from '#policy/evaluate/evaluate-direction'
-import { cutPorts } from '#policy/evaluate/port-match'
-import { classOf, type PolicyWorld } from '#policy/evaluate/prepare-policies'
+import type { Endpoint, Locality } from '#policy/evaluate/endpoint'
+import { commonFamilies, isOnHost, localityOf } from '#policy/evaluate/endpoint-facts'
+import { evaluateDirection } from '#policy/evaluate/evaluate-direction'
+import { partitionPorts } from '#policy/evaluate/port-match'
+import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
 import type { PolicyReason } from '#policy/evaluate/result'
-import { type LaneEnds, layLane } from '#policy/evaluate/select-rules'
-import type { LanePoint } from '#policy/evaluate/semantics'
+import { type DirectionEndpoints, selectRules } from '#policy/evaluate/select-rules'
+import type { ConnectionPoint } from '#policy/evaluate/semantics'
 import type { Direction } from '#policy/rules/policy-rule'
 import { allConnections, type MatrixProtocol, matrixProtocols, portsOf } from '../connection-text'
-import { betweenParties } from './class-connections'
-import type { MatrixEnd, MatrixRow, ServiceEnd, WorkloadEnd } from './matrix'
+import { betweenEndpoints } from './class-connections'
+import type { MatrixEndpoint, MatrixRow, ServiceEndpoint, WorkloadEndpoint } from './matrix'
 
 /** Indented lines. A Service's row rests on those of its backends. */
-export function explainRow(world: PolicyWorld, { src, dst }: MatrixRow): readonly string[] {
+export function explainRow(policyIndex: PolicyIndex, { src, dst }: MatrixRow): readonly string[] {
   if (src.kind === 'route' || dst.kind === 'route')
     return ['    depends on the proxy pods: see policy eval --source NS/POD']
   if (src.kind === 'service' || dst.kind === 'service') return ['    by its backends: see policy eval --to NS/svc/NAME']
-  const [sources, targets] = [partiesOf(src), partiesOf(dst)]
+  const [sources, targets] = [endpointsOf(src), endpointsOf(dst)]
   // Only on the hosts' network does it matter where a member runs.
   const isHosted = [...sources, ...targets].some(isOnHost)
-  if (!isHosted) return explainEnds(world, { source: sources[0], target: targets[0] })
-  const byNearness = new Map<Nearness, Ends>()
+  if (!isHosted) return explainEnds(policyIndex, { source: sources[0], target: targets[0] })
+  const byLocality = new Map<Locality, Ends>()
   for (const source of sources) {
     for (const target of targets) {
-      const nearness = nearnessOf(source, target)
-      if (!byNearness.has(nearness)) byNearness.set(nearness, { source, target })
+      const locality = localityOf(source, target)
+      if (!byLocality.has(locality)) byLocality.set(locality, { source, target })
     }
   }
-  return [...byNearness.values()].flatMap((ends) => explainEnds(world, ends))
+  return [...byLocality.values()].flatMap((ends) => explainEnds(policyIndex, ends))
 }
 
-function partiesOf(end: Exclude<MatrixEnd, ServiceEnd | { kind: 'route' }>): WorkloadEnd['members'] {
+function endpointsOf(end: Exclude<MatrixEndpoint, ServiceEndpoint | { kind: 'route' }>): WorkloadEndpoint['members'] {
   return end.kind === 'workload' ? end.members : [end.example]
 }
 
-type Ends = { readonly source: Party; readonly target: Party }
-type BothEnds = Readonly<Record<Direction, LaneEnds>>
+type Ends = { readonly source: Endpoint; readonly target: Endpoint }
+type BothEnds = Readonly<Record<Direction, DirectionEndpoints>>
 
 /** Families that policies tell apart are told apart. */
-function explainEnds(world: PolicyWorld, ends: Ends): readonly string[] {
-  const families = commonFamilies(world.cluster, ends.source, ends.target)
-  const [first = [], ...others] = families.map((family) => explainFamily(world, ends, family))
-  if (families.length === 0) return explainFamily(world, ends, undefined)
+function explainEnds(policyIndex: PolicyIndex, ends: Ends): readonly string[] {
+  const families = commonFamilies(policyIndex.cluster, ends.source, ends.target)
+  const [first = [], ...others] = families.map((family) => explainFamily(policyIndex, ends, family))
+  if (families.length === 0) return explainFamily(policyIndex, ends, undefined)
   if (others.every((other) => other.join() === first.join())) return first
   return families.flatMap((family, at) => {
     const lines = [first, ...others][at] ?? []
@@ -56,12 +56,12 @@ function explainEnds(world: PolicyWorld, ends: Ends): readonly string[] {
 
 const familyNames: Readonly<Record<Family, string>> = { ipv4: 'IPv4', ipv6: 'IPv6' }
 
-function explainFamily(world: PolicyWorld, ends: Ends, family: Family | undefined): readonly string[] {
-  const both = bothEnds(world, ends, family)
+function explainFamily(policyIndex: PolicyIndex, ends: Ends, family: Family | undefined): readonly string[] {
+  const both = bothEnds(policyIndex, ends, family)
   const groups = new Map<string, Map<MatrixProtocol, string[]>>()
   for (const { protocol, from, to, text } of stretchesOf(
-    world,
-    betweenParties(world, ends.source, ends.target, family),
+    policyIndex,
+    betweenEndpoints(policyIndex, ends.source, ends.target, family),
     both,
   )) {
     const ports = groups.get(text) ?? new Map<MatrixProtocol, string[]>()
@@ -71,11 +71,11 @@ function explainFamily(world: PolicyWorld, ends: Ends, family: Family | undefine
   return [...groups].flatMap(([text, ports]) => [`    ${printGroup(ports)}`, ...text.split('\n')])
 }
 
-function bothEnds(world: PolicyWorld, { source, target }: Ends, family: Family | undefined): BothEnds {
-  const nearness = nearnessOf(source, target)
-  const from = { ...classOf(world, source, family), party: source }
-  const to = { ...classOf(world, target, family), party: target }
-  return { egress: { subject: from, peer: to, nearness }, ingress: { subject: to, peer: from, nearness } }
+function bothEnds(policyIndex: PolicyIndex, { source, target }: Ends, family: Family | undefined): BothEnds {
+  const locality = localityOf(source, target)
+  const from = { ...classOf(policyIndex, source, family), endpoint: source }
+  const to = { ...classOf(policyIndex, target, family), endpoint: target }
+  return { egress: { subject: from, peer: to, locality }, ingress: { subject: to, peer: from, locality } }
 }
 
 function printGroup(ports: ReadonlyMap<MatrixProtocol, readonly string[]>): string {
@@ -87,15 +87,15 @@ function printGroup(ports: ReadonlyMap<MatrixProtocol, readonly string[]>): stri
 type Stretch = { readonly protocol: MatrixProtocol; readonly from: number; readonly to: number; readonly text: string }
 
 /** Ranges of the row, cut where a rule begins or ends, and joined again where that makes no difference. */
-function stretchesOf(world: PolicyWorld, set: ConnectionSet, both: BothEnds): readonly Stretch[] {
+function stretchesOf(policyIndex: PolicyIndex, set: ConnectionSet, both: BothEnds): readonly Stretch[] {
   const stretches: Stretch[] = []
   for (const protocol of matrixProtocols) {
-    const cuts = cutsOf(world, both, protocol)
+    const cuts = cutsOf(policyIndex, both, protocol)
     for (const { from, to } of [set.allowed, set.unknown].flatMap((ranges) => portsOf(ranges, protocol))) {
       const starts = [from, ...cuts.filter((cut) => cut > from && cut <= to)]
       for (const [at, start] of starts.entries()) {
         const end = (starts[at + 1] ?? to + 1) - 1
-        const text = reasonsAt(world, both, { protocol, port: start, isStretch: true })
+        const text = reasonsAt(policyIndex, both, { protocol, port: start, isStretch: true })
         const last = stretches.at(-1)
         const isMore = last?.protocol === protocol && last.text === text && last.to + 1 === start
         if (isMore) stretches[stretches.length - 1] = { ...last, to: end }
@@ -106,17 +106,21 @@ function stretchesOf(world: PolicyWorld, set: ConnectionSet, both: BothEnds): re
   return stretches
 }
 
-function cutsOf(world: PolicyWorld, both: BothEnds, protocol: MatrixProtocol): readonly number[] {
+function cutsOf(policyIndex: PolicyIndex, both: BothEnds, protocol: MatrixProtocol): readonly number[] {
   const cuts = (['egress', 'ingress'] as const).flatMap((direction) =>
-    cutPorts(layLane(world, direction, both[direction]), protocol, world.semantics.ownPorts?.(protocol)),
+    partitionPorts(
+      selectRules(policyIndex, direction, both[direction]),
+      protocol,
+      policyIndex.semantics.ownPorts?.(protocol),
+    ),
   )
   return [...new Set(cuts)].sort((a, b) => a - b)
 }
 
-function reasonsAt(world: PolicyWorld, both: BothEnds, at: LanePoint): string {
+function reasonsAt(policyIndex: PolicyIndex, both: BothEnds, at: ConnectionPoint): string {
   return (['egress', 'ingress'] as const)
     .flatMap((direction) => {
-      const { decision, because } = judgeDirection(world, direction, { ends: both[direction], at }).judgement
+      const { decision, because } = evaluateDirection(policyIndex, direction, { ends: both[direction], at }).explained
       return because.map((reason, index) => {
         const head = index === 0 ? `${direction} ${decision}:` : ''
         return `      ${head.padEnd(16)} ${plainText(printReason(reason))}`

@@ -4,35 +4,38 @@ import type { Cluster } from '#model/cluster'
 import type { Labels, Meta } from '#model/meta'
 import type { Pod } from '#model/pod'
 import { matchesSelector } from '#model/selector'
-import type { Party } from '#policy/evaluate/endpoint'
+import type { Endpoint } from '#policy/evaluate/endpoint'
 import type { NamespaceMatch, PodsMatch } from '#policy/rules/policy-rule'
 import { namedPods } from '../named-pods'
 import { isEverything, labelsFor, printSelector } from '../selector-text'
-import type { Lanes } from './class-connections'
-import type { ImaginedEnd, MatrixRow, WorkloadEnd } from './matrix'
+import type { ClassConnections } from './class-connections'
+import type { HypotheticalEndpoint, MatrixRow, WorkloadEndpoint } from './matrix'
 
 export const entireCluster = 'entire-cluster'
 const nameLabel = 'kubernetes.io/metadata.name'
 
 /** Those that any pod has first; of others only what they have beyond it. */
-export function exposureRows(lanes: Lanes, workloads: readonly WorkloadEnd[]): readonly MatrixRow[] {
+export function exposureRows(
+  classConnections: ClassConnections,
+  workloads: readonly WorkloadEndpoint[],
+): readonly MatrixRow[] {
   const anyone = imagine(entireCluster, {
     namespace: unheardOf,
     namespaceLabels: { [nameLabel]: unheardOf },
     labels: {},
   })
-  const ends = [anyone, ...imaginedEnds(lanes)]
-  const general = lanes.classOf(anyone.example)
+  const ends = [anyone, ...imaginedEnds(classConnections)]
+  const general = classConnections.classOf(anyone.example)
   return ends.flatMap((end) => {
-    const id = lanes.classOf(end.example)
+    const id = classConnections.classOf(end.example)
     return workloads.flatMap((workload): readonly MatrixRow[] => {
-      const own = lanes.classOf(workload.members[0])
-      const ingress = lanes.text(id, own)
-      const egress = lanes.text(own, id)
+      const own = classConnections.classOf(workload.members[0])
+      const ingress = classConnections.text(id, own)
+      const egress = classConnections.text(own, id)
       const isNews = (text: string, usual: string): boolean => text !== '' && (end === anyone || text !== usual)
       return [
-        ...(isNews(ingress, lanes.text(general, own)) ? [{ src: end, dst: workload, conn: ingress }] : []),
-        ...(isNews(egress, lanes.text(own, general)) ? [{ src: workload, dst: end, conn: egress }] : []),
+        ...(isNews(ingress, classConnections.text(general, own)) ? [{ src: end, dst: workload, conn: ingress }] : []),
+        ...(isNews(egress, classConnections.text(own, general)) ? [{ src: workload, dst: end, conn: egress }] : []),
       ]
     })
   })
@@ -43,7 +46,7 @@ const unheardOf = '(a namespace to come)'
 
 type Imagined = { readonly namespace: string; readonly namespaceLabels: Labels; readonly labels: Labels }
 
-function imagine(name: string, { namespace, namespaceLabels, labels }: Imagined): ImaginedEnd {
+function imagine(name: string, { namespace, namespaceLabels, labels }: Imagined): HypotheticalEndpoint {
   const meta: Meta = {
     kind: 'Pod',
     name: '(a pod to come)',
@@ -65,14 +68,14 @@ function imagine(name: string, { namespace, namespaceLabels, labels }: Imagined)
     hostIPs: [],
     isReady: false,
   }
-  const example: Party = { kind: 'pod', pod, namespaceLabels }
+  const example: Endpoint = { kind: 'pod', pod, namespaceLabels }
   return { kind: 'imagined', name, example }
 }
 
-function imaginedEnds({ world }: Lanes): readonly ImaginedEnd[] {
-  const { cluster } = world
-  const ends = new Map<string, ImaginedEnd>()
-  for (const named of namedPods(world)) {
+function imaginedEnds({ world: policyIndex }: ClassConnections): readonly HypotheticalEndpoint[] {
+  const { cluster } = policyIndex
+  const ends = new Map<string, HypotheticalEndpoint>()
+  for (const named of namedPods(policyIndex)) {
     const name = nameOf(named)
     if (ends.has(name) || hasPod(cluster, named)) continue
     const imagined = placeOf(cluster, named)

@@ -1,7 +1,7 @@
 /** The matrix, its differences and lint's advice against plain evaluation, over random policies. */
 import { expect, test } from 'vitest'
 import type { Cluster } from '#model/cluster'
-import type { Party } from '#policy/evaluate/endpoint'
+import type { Endpoint } from '#policy/evaluate/endpoint'
 import { evaluate } from '#policy/evaluate/evaluate'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
@@ -12,7 +12,7 @@ import { type PolicySketch, portPool, protocolPool, randomPolicies } from '../..
 import { idleRules } from '../lint/lint-shadows'
 import { buildMatrix } from './build-matrix'
 import { diffMatrices } from './diff-matrices'
-import type { Matrix, MatrixEnd } from './matrix'
+import type { Matrix, MatrixEndpoint } from './matrix'
 
 const seed = seedOfRun()
 const sketches = Array.from({ length: 36 }, (_, at) => randomPolicies(seed + at))
@@ -20,7 +20,7 @@ const worldOf = (cluster: Cluster, semantics: Semantics = kubernetesSemantics) =
   preparePolicies(cluster, { semantics })
 const matrixOf = (sketch: PolicySketch): Matrix => buildMatrix(worldOf(clusterOfPolicies(sketch)), { ipv6: true })
 
-function partiesOf(end: MatrixEnd): readonly Party[] {
+function endpointsOf(end: MatrixEndpoint): readonly Endpoint[] {
   return end.kind === 'workload' ? end.members : end.kind === 'service' || end.kind === 'route' ? [] : [end.example]
 }
 
@@ -39,12 +39,12 @@ function holds(conn: string | undefined, protocol: string, port: number): boolea
 test(`the matrix by classes is what evaluation pair by pair says (seed ${seed})`, () => {
   let compared = 0
   for (const sketch of sketches) {
-    const world = worldOf(clusterOfPolicies(sketch))
-    const { rows, workloads } = buildMatrix(world)
+    const policyIndex = worldOf(clusterOfPolicies(sketch))
+    const { rows, workloads } = buildMatrix(policyIndex)
     const byPair = new Map(rows.map(({ src, dst, conn }) => [`${src.name} ${dst.name}`, conn]))
     const random = randomOf(sketch.seed + 1)
     const outside = rows.flatMap(({ src, dst }) => [src, dst].filter(({ kind }) => kind === 'outside'))
-    const ends: readonly MatrixEnd[] = [...workloads, ...outside.slice(0, 4)]
+    const ends: readonly MatrixEndpoint[] = [...workloads, ...outside.slice(0, 4)]
     for (const src of ends) {
       for (const dst of ends) {
         if (src === dst || (src.kind === 'outside' && dst.kind === 'outside')) continue
@@ -53,9 +53,9 @@ test(`the matrix by classes is what evaluation pair by pair says (seed ${seed})`
         if (conn === undefined && (src.kind === 'outside' || dst.kind === 'outside')) continue
         for (const protocol of protocolPool) {
           const port = random.pick([...portPool, 1, 65535])
-          for (const source of partiesOf(src)) {
-            for (const target of partiesOf(dst)) {
-              const { allowed } = evaluate(world, { source, target, protocol, port })
+          for (const source of endpointsOf(src)) {
+            for (const target of endpointsOf(dst)) {
+              const { allowed } = evaluate(policyIndex, { source, target, protocol, port })
               compared++
               if (allowed !== holds(conn, protocol, port)) {
                 expect.fail(
@@ -73,15 +73,18 @@ test(`the matrix by classes is what evaluation pair by pair says (seed ${seed})`
 
 test('ranges of addresses are as large as they can be, and none overlaps another', () => {
   for (const sketch of sketches) {
-    const lanes = new Map<string, { readonly from: bigint; readonly to: bigint; readonly conn: string }[]>()
+    const classConnections = new Map<string, { readonly from: bigint; readonly to: bigint; readonly conn: string }[]>()
     for (const { src, dst, conn } of matrixOf(sketch).rows) {
       const [end, key] = src.kind === 'outside' ? [src, `from ${dst.name}`] : [dst, `to ${src.name}`]
       if (end.kind !== 'outside') continue
-      lanes.set(`${end.family} ${key}`, [...(lanes.get(`${end.family} ${key}`) ?? []), { ...end, conn }])
+      classConnections.set(`${end.family} ${key}`, [
+        ...(classConnections.get(`${end.family} ${key}`) ?? []),
+        { ...end, conn },
+      ])
     }
-    for (const lane of lanes.values()) {
-      for (const [at, { from, conn }] of lane.entries()) {
-        const before = lane[at - 1]
+    for (const directionRules of classConnections.values()) {
+      for (const [at, { from, conn }] of directionRules.entries()) {
+        const before = directionRules[at - 1]
         if (before === undefined) continue
         expect(before.to < from).toBe(true)
         if (before.to + 1n === from) expect(before.conn).not.toBe(conn)
@@ -152,9 +155,9 @@ test('without a rule that lint calls redundant or shadowed the matrix is the sam
     // Each policy twice, under another name, so that there is something to find.
     const doubled = sketch.policies.map((policy) => ({ ...policy, name: `again-${policy.name}` }))
     const cluster = clusterOfPolicies({ ...sketch, policies: [...sketch.policies, ...doubled] })
-    const world = worldOf(cluster)
-    const idle = idleRules({ world })
-    const whole = plainRows(buildMatrix(world, { exposure: true }).rows)
+    const policyIndex = worldOf(cluster)
+    const idle = idleRules({ world: policyIndex })
+    const whole = plainRows(buildMatrix(policyIndex, { exposure: true }).rows)
     const gone = new Set(idle.map(({ policy, rule }) => `${policy.source.object.name} ${rule.path}`))
     removed += gone.size
     const without: Semantics = {

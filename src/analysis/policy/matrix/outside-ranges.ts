@@ -2,9 +2,9 @@
 import { type Family, type Ip, ipFromBigint, ipToBigint, printIp } from '#base/ip'
 import { type Prefix, printPrefix } from '#base/prefix'
 import type { Cluster } from '#model/cluster'
-import { type AddressAtom, cutAddresses } from '#policy/evaluate/address-atoms'
-import type { PartyClass } from '#policy/evaluate/endpoint'
-import type { PolicyWorld } from '#policy/evaluate/prepare-policies'
+import { type AddressAtom, partitionAddresses } from '#policy/evaluate/address-atoms'
+import type { EndpointClass } from '#policy/evaluate/endpoint'
+import type { PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { policiesFor } from '#policy/evaluate/select-rules'
 
 /** First and last address, and one between that no pod and no node holds, where there is such a one. */
@@ -20,23 +20,26 @@ export type OutsideRanges = {
   /** Cut by every policy. */
   readonly all: (family: Family) => readonly OutsideRange[]
   /** Cut by the policies of one party alone: those of all others do not matter for it, and are many. */
-  readonly seenBy: (party: PartyClass, family: Family) => readonly OutsideRange[]
+  readonly seenBy: (endpoint: EndpointClass, family: Family) => readonly OutsideRange[]
 }
 
-export function outsideRanges(world: PolicyWorld): OutsideRanges {
-  const held = heldAddresses(world.cluster)
+export function outsideRanges(policyIndex: PolicyIndex): OutsideRanges {
+  const held = heldAddresses(policyIndex.cluster)
   const known = new Map<string, readonly OutsideRange[]>()
   const cut = (prefixes: readonly Prefix[], family: Family): readonly OutsideRange[] => {
     const key = `${family} ${prefixes.map(printPrefix).join()}`
-    const ranges = known.get(key) ?? cutAddresses(prefixes, family).atoms.map((atom) => rangeOf(atom, { family, held }))
+    const ranges =
+      known.get(key) ?? partitionAddresses(prefixes, family).atoms.map((atom) => rangeOf(atom, { family, held }))
     known.set(key, ranges)
     return ranges
   }
   return {
-    all: (family) => world.atoms[family].atoms.map((atom) => rangeOf(atom, { family, held })),
-    seenBy: (party, family) => {
-      const own = (['ingress', 'egress'] as const).flatMap((direction) => policiesFor(world, direction, party).policies)
-      return cut(world.semantics.rangesOf(own), family)
+    all: (family) => policyIndex.atoms[family].atoms.map((atom) => rangeOf(atom, { family, held })),
+    seenBy: (endpoint, family) => {
+      const own = (['ingress', 'egress'] as const).flatMap(
+        (direction) => policiesFor(policyIndex, direction, endpoint).policies,
+      )
+      return cut(policyIndex.semantics.rangesOf(own), family)
     },
   }
 }

@@ -1,19 +1,19 @@
 /** Matrix rows between workloads. With plain NetworkPolicy, pairs that no rule can match are never evaluated. */
 import { groupBy } from '#base/group-by'
-import type { PartyClass } from '#policy/evaluate/endpoint'
+import type { EndpointClass } from '#policy/evaluate/endpoint'
 import { familiesOf, isOnHost } from '#policy/evaluate/endpoint-facts'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
-import { classOf, type PolicyWorld } from '#policy/evaluate/prepare-policies'
+import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { policiesFor } from '#policy/evaluate/select-rules'
 import type { Direction, PeerMatch } from '#policy/rules/policy-rule'
 import { allConnections } from '../connection-text'
-import type { Lanes } from './class-connections'
-import type { MatrixRow, WorkloadEnd } from './matrix'
+import type { ClassConnections } from './class-connections'
+import type { MatrixRow, WorkloadEndpoint } from './matrix'
 
 type End = {
-  readonly workload: WorkloadEnd
+  readonly workload: WorkloadEndpoint
   readonly index: number
-  readonly party: PartyClass
+  readonly endpoint: EndpointClass
   readonly families: string
   readonly isOnHost: boolean
   /** No policy applies in this direction. */
@@ -25,21 +25,22 @@ const maxCachedPairs = 2_000_000
 
 /** Returns the rows of one source, in the order of `workloads`. A pair needs at least one `involved` workload. */
 export function pairRows(
-  lanes: Lanes,
-  workloads: readonly WorkloadEnd[],
-  involved: ReadonlySet<WorkloadEnd>,
-): (source: WorkloadEnd) => readonly MatrixRow[] {
-  const { world } = lanes
+  classConnections: ClassConnections,
+  workloads: readonly WorkloadEndpoint[],
+  involved: ReadonlySet<WorkloadEndpoint>,
+): (source: WorkloadEndpoint) => readonly MatrixRow[] {
+  const { world: policyIndex } = classConnections
   const ends = workloads.map((workload, index): End => {
     const [first] = workload.members
-    const party = classOf(world, first)
+    const endpoint = classOf(policyIndex, first)
     const isOpen = (direction: Direction): boolean =>
-      world.semantics === kubernetesSemantics && policiesFor(world, direction, party).policies.length === 0
-    const families = familiesOf(world.cluster, first).join()
+      policyIndex.semantics === kubernetesSemantics &&
+      policiesFor(policyIndex, direction, endpoint).policies.length === 0
+    const families = familiesOf(policyIndex.cluster, first).join()
     return {
       workload,
       index,
-      party,
+      endpoint,
       families,
       isOnHost: workload.members.some(isOnHost),
       isOpen: { ingress: isOpen('ingress'), egress: isOpen('egress') },
@@ -47,33 +48,35 @@ export function pairRows(
   })
   const byWorkload = new Map(ends.map((end) => [end.workload, end]))
   const involvedEnds = ends.filter(({ workload }) => involved.has(workload))
-  const targetsOf = candidateTargets(world, ends)
+  const targetsOf = candidateTargets(policyIndex, ends)
   let pairs = 0
   return (src) => {
     const source = byWorkload.get(src)
     if (source === undefined) return []
     const rows: MatrixRow[] = []
     for (const target of involved.has(src) ? targetsOf(source) : involvedEnds) {
-      const conn = source === target ? '' : connection(lanes, source, target)
+      const conn = source === target ? '' : connection(classConnections, source, target)
       if (conn !== '') rows.push({ src, dst: target.workload, conn })
-      if (++pairs % maxCachedPairs === 0) for (const cache of Object.values(world.memory.tables)) cache.length = 0
+      if (++pairs % maxCachedPairs === 0) for (const cache of Object.values(policyIndex.memory.tables)) cache.length = 0
     }
     return rows
   }
 }
 
-function connection(lanes: Lanes, source: End, target: End): string {
-  if (source.isOnHost || target.isOnHost) return lanes.textOnHost(source.workload.members, target.workload.members)
+function connection(classConnections: ClassConnections, source: End, target: End): string {
+  if (source.isOnHost || target.isOnHost)
+    return classConnections.textOnHost(source.workload.members, target.workload.members)
   const isSameFamily = source.families === target.families
   if (isSameFamily && source.isOpen.egress && target.isOpen.ingress) return allConnections
-  if (isSameFamily && !source.families.includes(',')) return lanes.text(source.party.id, target.party.id)
-  return lanes.textOf(source.workload.members[0], target.workload.members[0])
+  if (isSameFamily && !source.families.includes(','))
+    return classConnections.text(source.endpoint.id, target.endpoint.id)
+  return classConnections.textOf(source.workload.members[0], target.workload.members[0])
 }
 
 /** A superset of the targets that a source can reach. */
-function candidateTargets(world: PolicyWorld, ends: readonly End[]): (source: End) => readonly End[] {
-  if (world.semantics !== kubernetesSemantics) return () => ends
-  const peersOf = peerFinder(world, ends)
+function candidateTargets(policyIndex: PolicyIndex, ends: readonly End[]): (source: End) => readonly End[] {
+  if (policyIndex.semantics !== kubernetesSemantics) return () => ends
+  const peersOf = peerFinder(policyIndex, ends)
   const onHost = ends.filter((end) => end.isOnHost)
   const unrestricted: End[] = []
   const admitting = ends.map((): End[] => [])
@@ -98,27 +101,27 @@ const maxListedPeers = 500
 
 /** The workloads that the rules of a subject select, or undefined if others may be allowed too. */
 function peerFinder(
-  world: PolicyWorld,
+  policyIndex: PolicyIndex,
   ends: readonly End[],
 ): (subject: End, direction: Direction) => readonly End[] | undefined {
   const byNamespace = groupBy(ends, ({ workload }) => workload.namespace)
   const cache = new Map<number | PeerMatch, readonly End[]>()
   const matching = (peer: PeerMatch): readonly End[] => {
-    const key = world.peerIds.get(peer) ?? peer
+    const key = policyIndex.peerIds.get(peer) ?? peer
     const scope: readonly End[] =
       peer.kind === 'pods' && 'name' in peer.namespaces ? (byNamespace.get(peer.namespaces.name) ?? []) : ends
     // The class of a dual-stack pod has only its first address.
     const found =
       cache.get(key) ??
       scope.filter(
-        ({ party, families }) =>
-          (peer.kind !== 'pods' && families.includes(',')) || world.semantics.matchPeer(peer, party) !== 'no',
+        ({ endpoint, families }) =>
+          (peer.kind !== 'pods' && families.includes(',')) || policyIndex.semantics.matchPeer(peer, endpoint) !== 'no',
       )
     cache.set(key, found)
     return found
   }
   return (subject, direction) => {
-    const { policies, rules } = policiesFor(world, direction, subject.party)
+    const { policies, rules } = policiesFor(policyIndex, direction, subject.endpoint)
     if (
       subject.isOnHost ||
       policies.length === 0 ||

@@ -2,7 +2,7 @@
 import { markdownText } from '#base/markdown'
 import { compareText, plainText } from '#base/text'
 import type { MatrixChange } from './diff-matrices'
-import type { MatrixEnd, MatrixRow } from './matrix'
+import type { MatrixEndpoint, MatrixRow } from './matrix'
 
 export type PlainRow = { readonly src: string; readonly dst: string; readonly conn: string }
 
@@ -31,10 +31,10 @@ export function printMarkdownRow({ src, dst, conn }: MatrixRow): string {
 
 /** A box a namespace; what is outside, and pods to come, stand beside them. */
 export function printMatrixDot(rows: readonly MatrixRow[]): string {
-  const ends = new Map<string, MatrixEnd>()
+  const ends = new Map<string, MatrixEndpoint>()
   for (const { src, dst } of rows) for (const end of [src, dst]) ends.set(end.name, end)
-  const namespaces = new Map<string, MatrixEnd[]>()
-  const others: MatrixEnd[] = []
+  const namespaces = new Map<string, MatrixEndpoint[]>()
+  const others: MatrixEndpoint[] = []
   for (const end of [...ends.values()].sort((a, b) => compareText(a.name, b.name))) {
     if (!('namespace' in end)) others.push(end)
     else namespaces.set(end.namespace, [...(namespaces.get(end.namespace) ?? []), end])

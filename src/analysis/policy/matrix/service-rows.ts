@@ -5,12 +5,12 @@ import type { PortRange } from '#base/port-range'
 import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
 import type { Protocol, Service } from '#model/service'
 import type { PortRanges } from '#policy/evaluate/decide'
-import type { Party } from '#policy/evaluate/endpoint'
-import { isOnHost, nearnessOf } from '#policy/evaluate/endpoint-facts'
+import type { Endpoint } from '#policy/evaluate/endpoint'
+import { isOnHost, localityOf } from '#policy/evaluate/endpoint-facts'
 import type { PolicyProtocol } from '#policy/rules/policy-rule'
 import { printConnections } from '../connection-text'
-import { type Lanes, mayHaveFamily } from './class-connections'
-import type { MatrixRow, ServiceEnd, WorkloadEnd } from './matrix'
+import { type ClassConnections, mayHaveFamily } from './class-connections'
+import type { MatrixRow, ServiceEndpoint, WorkloadEndpoint } from './matrix'
 
 /** A port of a Service with the backends that it leads to. */
 export type ServiceRoute = {
@@ -21,30 +21,30 @@ export type ServiceRoute = {
 }
 
 /** `port` is the backend's own, and `family` that of the address that the slice has of it. */
-export type Backend = { readonly party: Party; readonly port: number; readonly family: Family }
+export type Backend = { readonly endpoint: Endpoint; readonly port: number; readonly family: Family }
 
 export function serviceRows(
-  lanes: Lanes,
+  classConnections: ClassConnections,
   slices: readonly EndpointSlice[],
-): (source: WorkloadEnd) => readonly MatrixRow[] {
-  const routes = routesByService(lanes, slices)
-  const services = [...lanes.world.cluster.services].map(([key, service]) => ({
+): (source: WorkloadEndpoint) => readonly MatrixRow[] {
+  const routes = routesByService(classConnections, slices)
+  const services = [...classConnections.world.cluster.services].map(([key, service]) => ({
     dst: serviceEnd(service),
     own: routes.get(key) ?? [],
   }))
   return (src) =>
     services.flatMap(({ dst, own }) => {
-      const conn = connectionOf(lanes, src, own)
+      const conn = connectionOf(classConnections, src, own)
       return conn === '' ? [] : [{ src, dst, conn }]
     })
 }
 
-function serviceEnd({ meta }: Service): ServiceEnd {
+function serviceEnd({ meta }: Service): ServiceEndpoint {
   return { kind: 'service', name: `${meta.namespace}/${meta.name}[Service]`, namespace: meta.namespace }
 }
 
 export function routesByService(
-  lanes: Lanes,
+  classConnections: ClassConnections,
   slices: readonly EndpointSlice[],
 ): ReadonlyMap<string, readonly ServiceRoute[]> {
   const byService = new Map<string, EndpointSlice[]>()
@@ -56,15 +56,15 @@ export function routesByService(
   }
   const routes = new Map<string, readonly ServiceRoute[]>()
   for (const [key, own] of byService) {
-    const service = lanes.world.cluster.services.get(key)
-    if (service !== undefined) routes.set(key, routesOf(lanes.world.cluster, service, own))
+    const service = classConnections.world.cluster.services.get(key)
+    if (service !== undefined) routes.set(key, routesOf(classConnections.world.cluster, service, own))
   }
   return routes
 }
 
 /** Backends that are not ready count: they may be ready in a moment. */
 export function routesOf(
-  { pods }: Lanes['world']['cluster'],
+  { pods }: ClassConnections['world']['cluster'],
   { ports }: Service,
   slices: readonly EndpointSlice[],
 ): readonly ServiceRoute[] {
@@ -76,8 +76,8 @@ export function routesOf(
         const pod = targetRef?.kind === 'Pod' ? pods.get(`${targetRef.namespace}/${targetRef.name}`) : undefined
         const ip = address === undefined ? undefined : parseIp(address)
         if (ip === undefined) return []
-        const party: Party = pod === undefined ? { kind: 'address', ip } : { kind: 'pod', pod }
-        return [{ party, port: target, family: ip.family }]
+        const endpoint: Endpoint = pod === undefined ? { kind: 'address', ip } : { kind: 'pod', pod }
+        return [{ endpoint, port: target, family: ip.family }]
       })
     })
     return { name, protocol, port, backends }
@@ -85,12 +85,16 @@ export function routesOf(
 }
 
 /** A port is open when all backends can be reached, and partly open when only some of them can. */
-function connectionOf(lanes: Lanes, source: WorkloadEnd, routes: readonly ServiceRoute[]): string {
+function connectionOf(
+  classConnections: ClassConnections,
+  source: WorkloadEndpoint,
+  routes: readonly ServiceRoute[],
+): string {
   const allowed: OpenPorts = new Map()
   const unknown: OpenPorts = new Map()
   const partly: OpenPorts = new Map()
   for (const { protocol, port, backends } of routes) {
-    const states = new Set(backends.flatMap((backend) => statesOf(lanes, source, { ...backend, protocol })))
+    const states = new Set(backends.flatMap((backend) => statesOf(classConnections, source, { ...backend, protocol })))
     if (states.size === 0) continue
     const kept = states.has('unknown')
       ? unknown
@@ -112,16 +116,21 @@ type Asked = Backend & { readonly protocol: Protocol }
  * Members are alike but for the nodes that they run on, which matters on the hosts' network. A pod as a backend of its own
  * is left out, as the matrix pairs no workload with itself, and so are addresses of a family that the client has not.
  */
-function statesOf(lanes: Lanes, { members }: WorkloadEnd, asked: Asked): readonly State[] {
+function statesOf(classConnections: ClassConnections, { members }: WorkloadEndpoint, asked: Asked): readonly State[] {
   const others = members.filter(
-    (member) => mayHaveFamily(lanes.world, member, asked.family) && nearnessOf(member, asked.party) !== 'same-pod',
+    (member) =>
+      mayHaveFamily(classConnections.world, member, asked.family) && localityOf(member, asked.endpoint) !== 'same-pod',
   )
-  const isHosted = isOnHost(asked.party) || others.some(isOnHost)
-  return (isHosted ? others : others.slice(0, 1)).map((member) => stateOf(lanes, member, asked))
+  const isHosted = isOnHost(asked.endpoint) || others.some(isOnHost)
+  return (isHosted ? others : others.slice(0, 1)).map((member) => stateOf(classConnections, member, asked))
 }
 
-export function stateOf({ betweenParties }: Lanes, source: Party, { party, protocol, port, family }: Asked): State {
-  const set = betweenParties(source, party, family)
+export function stateOf(
+  { betweenEndpoints }: ClassConnections,
+  source: Endpoint,
+  { endpoint, protocol, port, family }: Asked,
+): State {
+  const set = betweenEndpoints(source, endpoint, family)
   if (holds(set.allowed, protocol, port)) return 'allowed'
   return holds(set.unknown, protocol, port) ? 'unknown' : 'denied'
 }

@@ -6,7 +6,7 @@ import type { RawRecord } from '#manifests/text/raw-object'
 import type { Cluster } from '#model/cluster'
 import { evaluate } from '#policy/evaluate/evaluate'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
-import { type PolicyWorld, preparePolicies } from '#policy/evaluate/prepare-policies'
+import { type PolicyIndex, preparePolicies } from '#policy/evaluate/prepare-policies'
 import type { Semantics } from '#policy/evaluate/semantics'
 import { policyObjects } from '../../../../test/random/policy-objects'
 import { randomOf, seedOfRun } from '../../../../test/random/random'
@@ -82,8 +82,8 @@ function holds(parts: readonly string[], protocol: string, port: number): boolea
   })
 }
 
-function compare(world: PolicyWorld, number: number): number {
-  const { rows, workloads } = buildMatrix(world)
+function compare(policyIndex: PolicyIndex, number: number): number {
+  const { rows, workloads } = buildMatrix(policyIndex)
   const byPair = new Map(rows.map(({ src, dst, conn }) => [`${src.name} ${dst.name}`, conn]))
   const random = randomOf(number)
   let compared = 0
@@ -93,12 +93,12 @@ function compare(world: PolicyWorld, number: number): number {
       for (const protocol of protocolPool) {
         const port = random.pick(portPool)
         const [source, target] = [src.members[0], dst.members[0]]
-        const { allowed } = evaluate(world, { source, target, protocol, port })
+        const { allowed } = evaluate(policyIndex, { source, target, protocol, port })
         const conn = byPair.get(`${src.name} ${dst.name}`)
         compared++
         if (stateIn(conn, protocol, port) !== allowed) {
           expect.fail(
-            `seed ${number}, ${world.semantics.name}: ${src.name} => ${dst.name} ${protocol} ${port}: ${conn}, evaluated ${allowed}`,
+            `seed ${number}, ${policyIndex.semantics.name}: ${src.name} => ${dst.name} ${protocol} ${port}: ${conn}, evaluated ${allowed}`,
           )
         }
       }
@@ -109,8 +109,8 @@ function compare(world: PolicyWorld, number: number): number {
 
 test(`with tiers and host-networked pods the matrix is what evaluation pair by pair says (seed ${seed})`, () => {
   const total = seeds.reduce((sum, number) => {
-    const world = preparePolicies(clusterOf(number), { semantics: kubernetesSemantics })
-    return sum + compare(world, number)
+    const policyIndex = preparePolicies(clusterOf(number), { semantics: kubernetesSemantics })
+    return sum + compare(policyIndex, number)
   }, 0)
   expect(total).toBeGreaterThan(3000)
 })
@@ -118,8 +118,8 @@ test(`with tiers and host-networked pods the matrix is what evaluation pair by p
 test('as Cilium reads policies the matrix is what evaluation pair by pair says', () => {
   const total = seeds.reduce((sum, number) => {
     const cluster = clusterOf(number)
-    const world = preparePolicies(cluster, { semantics: ciliumSemantics(cluster) })
-    return sum + compare(world, number)
+    const policyIndex = preparePolicies(cluster, { semantics: ciliumSemantics(cluster) })
+    return sum + compare(policyIndex, number)
   }, 0)
   expect(total).toBeGreaterThan(3000)
 })
@@ -128,8 +128,8 @@ test('without the rules of any tier that lint calls redundant or shadowed the ma
   const kinds = new Set<string>()
   for (const number of seeds) {
     const cluster = clusterOf(number)
-    const world = preparePolicies(cluster, { semantics: kubernetesSemantics })
-    const idle = idleRules({ world })
+    const policyIndex = preparePolicies(cluster, { semantics: kubernetesSemantics })
+    const idle = idleRules({ world: policyIndex })
     for (const { policy, isShadowed } of idle) kinds.add(`${policy.tier} ${isShadowed ? 'shadowed' : 'redundant'}`)
     const gone = new Set(
       idle.map(
@@ -151,7 +151,7 @@ test('without the rules of any tier that lint calls redundant or shadowed the ma
         })),
     }
     const rest = buildMatrix(preparePolicies(cluster, { semantics: without })).rows
-    expect(plainRows(rest), `seed ${number}`).toEqual(plainRows(buildMatrix(world).rows))
+    expect(plainRows(rest), `seed ${number}`).toEqual(plainRows(buildMatrix(policyIndex).rows))
   }
   expect([...kinds].sort()).toEqual(
     expect.arrayContaining(['admin redundant', 'admin shadowed', 'baseline shadowed', 'normal shadowed']),

@@ -1,16 +1,16 @@
 /** Session affinity: whether a node's rules keep clients as the Service asks, and as long. */
-import type { NodeAnswers } from '../evaluate-nodes'
+import type { NodeResults } from '../evaluate-nodes'
 import type { ExplainFinding } from '../explanation'
 import { explainFinding } from '../findings'
 import { printDestination } from '../list-destinations'
 import type { ServiceView } from '../service-view'
-import { memoryOf } from '../trace-node'
+import { affinityOf } from '../trace-node'
 import { pairsOf } from './compare-source'
 
-export function compareAffinity({ service }: ServiceView, answers: NodeAnswers): readonly ExplainFinding[] {
+export function compareAffinity({ service }: ServiceView, answers: NodeResults): readonly ExplainFinding[] {
   for (const { actual, wanted } of pairsOf(answers)) {
     if (actual.from !== 'pod') continue
-    const [is, should] = [memoryOf(actual), memoryOf(wanted)]
+    const [is, should] = [affinityOf(actual), affinityOf(wanted)]
     const isSame = is.remembers === should.remembers
     const differs = isSame && is.seconds !== undefined && should.seconds !== undefined && is.seconds !== should.seconds
     if (isSame && !differs) continue

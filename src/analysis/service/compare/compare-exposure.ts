@@ -2,20 +2,20 @@
 import { ipToBigint } from '#base/ip'
 import { parsePrefixOrIp } from '#base/prefix'
 import { listOf } from '#base/text'
-import type { NodeAnswers } from '../evaluate-nodes'
+import type { NodeResults } from '../evaluate-nodes'
 import type { ExplainFinding } from '../explanation'
 import { explainFinding } from '../findings'
-import { listDestinations, printDestination, standIn } from '../list-destinations'
+import { exampleAddress, listDestinations, printDestination } from '../list-destinations'
 import { everyAddress, firewallSources, printEntry, proxyEntries } from '../proxy-entries'
 import type { ServiceView } from '../service-view'
 import { syncHint } from './report-drift'
 
-export function compareDestinations(view: ServiceView, answers: NodeAnswers): readonly ExplainFinding[] {
+export function compareDestinations(view: ServiceView, answers: NodeResults): readonly ExplainFinding[] {
   const { service, key } = view
   const { given, family, label } = answers
   // A manifest lacks the addresses that the cluster allocated.
   if (given === undefined || given.isElsewhere || service.meta.assumed.length > 0) return []
-  const current = listDestinations(service, { family, nodePortIp: standIn[family] }).map((one) =>
+  const current = listDestinations(service, { family, nodePortIp: exampleAddress[family] }).map((one) =>
     one.kind === 'node port' ? `node port ${one.port}/${one.protocol}` : printDestination(one),
   )
   const entries = proxyEntries(given.ruleset).get(key) ?? []
@@ -35,7 +35,7 @@ export function compareDestinations(view: ServiceView, answers: NodeAnswers): re
   ]
 }
 
-export function compareSourceRanges(view: ServiceView, answers: NodeAnswers): readonly ExplainFinding[] {
+export function compareSourceRanges(view: ServiceView, answers: NodeResults): readonly ExplainFinding[] {
   const { given, computed, family, label, plan } = answers
   if (given === undefined || given.isElsewhere) return []
   const vips = plan.ports.flatMap((port) => (port.chosen.hasAny ? port.loadBalancerVIPs : []))

@@ -1,17 +1,17 @@
 /** Nodes against each other: those that should answer alike and do not. */
 import { compareText, listOf } from '#base/text'
-import type { NodeAnswers } from '../evaluate-nodes'
+import type { NodeResults } from '../evaluate-nodes'
 import type { ExplainFinding } from '../explanation'
 import { explainFinding } from '../findings'
 import { isRepresentative } from '../list-destinations'
 import type { ServiceView } from '../service-view'
-import type { Answer } from '../trace-node'
+import type { NodeTraceResult } from '../trace-node'
 import { addressesOf } from './compare-rules'
 
 type Said = { readonly label: string; readonly is: string; readonly should: string }
 
 /** One finding for the Service: where nodes differ in one port, they mostly do in all. */
-export function compareNodes(view: ServiceView, nodes: readonly NodeAnswers[]): readonly ExplainFinding[] {
+export function compareNodes(view: ServiceView, nodes: readonly NodeResults[]): readonly ExplainFinding[] {
   const byPlace = new Map<string, Said[]>()
   for (const { given, expected, label } of nodes) {
     for (const actual of given?.answers ?? []) {
@@ -37,12 +37,12 @@ export function compareNodes(view: ServiceView, nodes: readonly NodeAnswers[]): 
 }
 
 /** A node port is the same port on every node, at an address of its own. */
-function placeOf({ destination }: Answer): string {
+function placeOf({ destination }: NodeTraceResult): string {
   const { kind, address, port, protocol } = destination
   return kind === 'node port' ? `node port ${port}/${protocol}` : `${address} port ${port}/${protocol}`
 }
 
-function answerText(answer: Answer): string {
+function answerText(answer: NodeTraceResult): string {
   const targets = [...addressesOf(answer)].sort(compareText)
   if (targets.length > 0) return `sends to ${listOf(targets, 6)}`
   const { kind } = answer.trace.verdict

@@ -4,13 +4,13 @@ import { parseEndpoint, printIp } from '#base/ip'
 import { compareText, listOf } from '#base/text'
 import type { Reason } from '#model/trace'
 import type { PlannedEndpoint, ServicePortPlan } from '#services/plan/service-plan'
-import { sourceWords } from '../choose-sources'
-import type { NodeAnswers } from '../evaluate-nodes'
+import { sourceNames } from '../choose-sources'
+import type { NodeResults } from '../evaluate-nodes'
 import type { FindingCode } from '../findings'
-import { holderOf } from '../ip-owners'
+import { ipOwnerOf } from '../ip-owners'
 import { isExternal, printDestination } from '../list-destinations'
 import type { ServiceView } from '../service-view'
-import { type Answer, isStoppedAsUnknown, lineText, outcomeText } from '../trace-node'
+import { isStoppedAsUnknown, lineText, type NodeTraceResult, outcomeText } from '../trace-node'
 
 /** One thing that differs; those of one code and node become one finding. */
 export type Drift = {
@@ -23,7 +23,7 @@ export type Drift = {
   readonly share?: number
 }
 
-export function compareRules(view: ServiceView, answers: NodeAnswers): readonly Drift[] {
+export function compareRules(view: ServiceView, answers: NodeResults): readonly Drift[] {
   const { given, expected } = answers
   if (given === undefined) return []
   const drifts: Drift[] = []
@@ -36,9 +36,9 @@ export function compareRules(view: ServiceView, answers: NodeAnswers): readonly 
 
 type Pair = {
   readonly view: ServiceView
-  readonly answers: NodeAnswers
-  readonly actual: Answer
-  readonly wanted: Answer
+  readonly answers: NodeResults
+  readonly actual: NodeTraceResult
+  readonly wanted: NodeTraceResult
 }
 
 function compareAnswer(pair: Pair): readonly Drift[] {
@@ -48,7 +48,7 @@ function compareAnswer(pair: Pair): readonly Drift[] {
     code,
     subject: destination,
     destination,
-    evidence: `${destination} from ${sourceWords[actual.from]}: ${outcomeText(actual)}`,
+    evidence: `${destination} from ${sourceNames[actual.from]}: ${outcomeText(actual)}`,
   })
   const has = addressesOf(actual)
   const shouldHave = addressesOf(wanted)
@@ -87,20 +87,20 @@ function isChoiceUnknown({ answers, actual }: Pair): boolean {
   return isShortWay && answers.plan.localTraffic === undefined
 }
 
-function partText({ trace }: Answer): string {
+function partText({ trace }: NodeTraceResult): string {
   return trace.verdict.because.find(({ code }) => code === 'trace.partly-untranslated')?.sentence ?? ''
 }
 
-function planOf({ plan }: NodeAnswers, { destination }: Answer): ServicePortPlan | undefined {
+function planOf({ plan }: NodeResults, { destination }: NodeTraceResult): ServicePortPlan | undefined {
   return plan.ports.find(({ servicePort }) => servicePort === destination.servicePort)
 }
 
-export function addressesOf({ trace }: Answer): ReadonlySet<string> {
+export function addressesOf({ trace }: NodeTraceResult): ReadonlySet<string> {
   return new Set(trace.targets.map(({ address }) => address))
 }
 
 /** In iptables kube-proxy names the Service in the rule that refuses for want of endpoints; in nftables the table is its own. */
-function isOwnRefusal({ trace, destination }: Answer): boolean {
+function isOwnRefusal({ trace, destination }: NodeTraceResult): boolean {
   const [reason] = trace.verdict.because
   return reason.rule?.includes(destination.name) === true || isInProxyTable(reason) || reason.at?.chain === 'IPVS'
 }
@@ -113,7 +113,7 @@ function isInProxyTable({ at }: Reason): boolean {
  * kube-proxy 1.31 in nftables mode asks for local endpoints before it translates: it drops what processes of the node send
  * to an address with policy Local, where later ones let them take the short way.
  */
-export function isEarlyDrop({ plan }: NodeAnswers, { trace, destination, from }: Answer): boolean {
+export function isEarlyDrop({ plan }: NodeResults, { trace, destination, from }: NodeTraceResult): boolean {
   if (from !== 'node' || trace.verdict.kind !== 'dropped' || !isExternal(destination)) return false
   const own = plan.ports.find(({ servicePort }) => servicePort === destination.servicePort)
   const isEmptyHere = own?.isExternalLocal === true && !own.hasExternal && own.chosen.hasAny
@@ -160,7 +160,7 @@ export function classifyTargets(pair: Pair, addresses: readonly string[], rights
   const destination = printDestination(actual.destination)
   return addresses.flatMap((address) => {
     const endpoint = endpoints.get(address)
-    const wrong = endpoint === undefined ? judgeStranger(pair, address) : judgeEndpoint(endpoint, rights)
+    const wrong = endpoint === undefined ? judgeStranger(pair, address) : evaluateEndpoint(endpoint, rights)
     if (wrong === undefined) return []
     const line = lineText(lines.get(address), actual.linesIn)
     const evidence = `${destination} sends to ${address}${line}: ${wrong.why}`
@@ -172,7 +172,7 @@ export function classifyTargets(pair: Pair, addresses: readonly string[], rights
 
 type Wrong = { readonly code: FindingCode; readonly why: string }
 
-function judgeEndpoint(
+function evaluateEndpoint(
   { isReady, isServing, isTerminating, endpoint }: PlannedEndpoint,
   rights: 'any' | 'wanted',
 ): Wrong | undefined {
@@ -189,7 +189,7 @@ function judgeEndpoint(
 /** An address that is no endpoint of the port. */
 function judgeStranger({ view, answers, actual }: Pair, address: string): Wrong {
   const ip = parseEndpoint(address)
-  const holder = ip === undefined ? undefined : holderOf(view.holders, printIp(ip.ip))
+  const holder = ip === undefined ? undefined : ipOwnerOf(view.holders, printIp(ip.ip))
   if (holder === undefined) return { code: 'explain.rule-to-no-endpoint', why: 'no pod or node in the input has it' }
   const own = view.pods.find(({ meta }) => holder === `pod ${meta.namespace}/${meta.name}`)
   if (own === undefined) return { code: 'explain.rule-to-foreign-pod', why: `${holder} has it now` }
@@ -199,7 +199,7 @@ function judgeStranger({ view, answers, actual }: Pair, address: string): Wrong 
 }
 
 /** The lines of the rules that send to each target, from the hops of the trace. */
-function linesByTarget({ trace }: Answer): ReadonlyMap<string, number> {
+function linesByTarget({ trace }: NodeTraceResult): ReadonlyMap<string, number> {
   const lines = new Map<string, number>()
   for (const { at, after, action } of trace.hops) {
     if (at.line !== undefined && after !== undefined && action === 'dnat') lines.set(after, at.line)

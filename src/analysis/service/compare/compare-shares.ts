@@ -1,18 +1,18 @@
 /** Shares of connections: whether a node's rules spread them evenly, and the cascade that only looks as if it did not. */
 import { countOf, listOf } from '#base/text'
 import { printShare } from '#netfilter/trace/print/print-trace'
-import type { NodeAnswers } from '../evaluate-nodes'
+import type { NodeResults } from '../evaluate-nodes'
 import type { ExplainFinding } from '../explanation'
 import { explainFinding } from '../findings'
 import { printDestination } from '../list-destinations'
 import type { ServiceView } from '../service-view'
-import { type Answer, lineText } from '../trace-node'
+import { lineText, type NodeTraceResult } from '../trace-node'
 import { addressesOf } from './compare-rules'
 
 /** That a cascade is even is worth a word where nothing else is wrong. */
 export function compareShares(
   view: ServiceView,
-  { given, label }: NodeAnswers,
+  { given, label }: NodeResults,
   mayTellCascade: boolean,
 ): readonly ExplainFinding[] {
   const findings: ExplainFinding[] = []
@@ -32,14 +32,14 @@ export function compareShares(
 }
 
 /** Old daemons wrote probabilities with five decimals; what that leaves uneven is not worth a word. */
-function isUneven({ trace }: Answer): boolean {
+function isUneven({ trace }: NodeTraceResult): boolean {
   const shares = trace.targets.map(({ share }) => share)
   const [least, most] = [Math.min(...shares), Math.max(...shares)]
   return most - least > 0.002 * most + 0.0002
 }
 
 /** The probabilities on the way, as the rules have them: `0.33333333349 (node.save:12)`. */
-function chancesOf({ trace, linesIn }: Answer): readonly string[] {
+function chancesOf({ trace, linesIn }: NodeTraceResult): readonly string[] {
   const chances = trace.hops.flatMap(({ rule = '', at }) => {
     const chance = /--probability (\S+)/.exec(rule)?.[1]
     return chance === undefined ? [] : [`${chance}${lineText(at.line, linesIn)}`]
@@ -47,7 +47,7 @@ function chancesOf({ trace, linesIn }: Answer): readonly string[] {
   return [...new Set(chances)]
 }
 
-function unequal({ service }: ServiceView, answer: Answer, label: string): ExplainFinding {
+function unequal({ service }: ServiceView, answer: NodeTraceResult, label: string): ExplainFinding {
   const shares = answer.trace.targets.map(({ address, share }) => `${address} gets ${printShare(share)}`)
   const [chances, destination] = [chancesOf(answer), printDestination(answer.destination)]
   return explainFinding('explain.unequal-shares', {
@@ -61,7 +61,7 @@ function unequal({ service }: ServiceView, answer: Answer, label: string): Expla
   })
 }
 
-function cascade({ service }: ServiceView, answer: Answer, label: string): ExplainFinding {
+function cascade({ service }: ServiceView, answer: NodeTraceResult, label: string): ExplainFinding {
   const { targets } = answer.trace
   return explainFinding('explain.cascade', {
     about: service.meta,

@@ -6,7 +6,7 @@ import { diffSlices, type SliceDifference } from '#services/endpointslices/diff-
 import { endpointsOf, nameEndpoint, stateOf } from '../describe-endpoint'
 import type { ExplainFinding } from '../explanation'
 import { explainFinding } from '../findings'
-import { holderOf } from '../ip-owners'
+import { ipOwnerOf } from '../ip-owners'
 import type { ServiceView } from '../service-view'
 
 /** Empty where the input has no slices of the Service, or no pods to compare them with. */
@@ -92,7 +92,7 @@ function whyStale({ input, service, holders }: ServiceView, endpoint: Endpoint):
   const name = endpoint.targetRef?.name
   const pod = name === undefined ? undefined : input.cluster.pods.get(`${service.meta.namespace}/${name}`)
   if (name === undefined || endpoint.targetRef?.kind !== 'Pod') {
-    const holder = holderOf(holders, address)
+    const holder = ipOwnerOf(holders, address)
     return `${address}: ${holder === undefined ? 'no pod or node in the input has it' : `${holder} has it`}`
   }
   if (pod === undefined) return `${address}: pod ${name} does not exist any more`

@@ -1,27 +1,27 @@
 /** The client's address in a node's rules: where the source is translated, and pods that reach themselves. */
 import { parseEndpoint, printIp } from '#base/ip'
 import { listOf } from '#base/text'
-import { sourceWords } from '../choose-sources'
-import type { NodeAnswers } from '../evaluate-nodes'
+import { sourceNames } from '../choose-sources'
+import type { NodeResults } from '../evaluate-nodes'
 import type { ExplainFinding } from '../explanation'
 import { explainFinding } from '../findings'
 import { type Destination, isExternal, printDestination } from '../list-destinations'
 import type { ServiceView } from '../service-view'
-import { type Answer, masqueradeOf, traceNode } from '../trace-node'
+import { masqueradeOf, type NodeTraceResult, traceNode } from '../trace-node'
 
-export function compareSource(view: ServiceView, answers: NodeAnswers): readonly ExplainFinding[] {
+export function compareSource(view: ServiceView, answers: NodeResults): readonly ExplainFinding[] {
   if (answers.given === undefined || answers.given.isElsewhere) return []
   return [...compareMasquerade(view, answers), ...compareHairpin(view, answers)]
 }
 
-function compareMasquerade(view: ServiceView, answers: NodeAnswers): readonly ExplainFinding[] {
+function compareMasquerade(view: ServiceView, answers: NodeResults): readonly ExplainFinding[] {
   const wrong = pairsOf(answers).flatMap(({ actual, wanted }) => {
     const [is, should] = [masqueradeOf(actual), masqueradeOf(wanted)]
     if (is === should || is === 'some' || should === 'some' || !isComparable(view, answers, actual)) return []
     const did = is === 'always' ? 'is translated to an address of the node' : 'is unchanged'
     const rule = actual.trace.masquerade[0]?.rule
     const from =
-      actual.source === undefined ? sourceWords[actual.from] : `${sourceWords[actual.from]} (${actual.source})`
+      actual.source === undefined ? sourceNames[actual.from] : `${sourceNames[actual.from]} (${actual.source})`
     const shown = rule === undefined ? '' : `, by ${rule}`
     return [
       {
@@ -33,7 +33,7 @@ function compareMasquerade(view: ServiceView, answers: NodeAnswers): readonly Ex
   })
   const [first] = wrong
   if (first === undefined) return []
-  const clients = [...new Set(wrong.map(({ from }) => sourceWords[from]))]
+  const clients = [...new Set(wrong.map(({ from }) => sourceNames[from]))]
   const isLost = first.is === 'always'
   return [
     explainFinding('explain.masquerade-differs', {
@@ -54,7 +54,11 @@ function compareMasquerade(view: ServiceView, answers: NodeAnswers): readonly Ex
  * Where it is not known how kube-proxy tells local traffic, only what never depends on that can be compared. A rule that
  * translates pods and excepts some range was told the wrong range; one that excepts none may be masqueradeAll.
  */
-function isComparable({ settings }: ServiceView, { plan }: NodeAnswers, { from, destination, trace }: Answer): boolean {
+function isComparable(
+  { settings }: ServiceView,
+  { plan }: NodeResults,
+  { from, destination, trace }: NodeTraceResult,
+): boolean {
   if (plan.localTraffic !== undefined) return plan.localTraffic.kind === 'source' || from !== 'pod'
   if (isExternal(destination)) return from === 'outside'
   const hasRange = trace.masquerade.every(({ rule }) => /! -s |saddr != /.test(rule))
@@ -65,7 +69,7 @@ function isComparable({ settings }: ServiceView, { plan }: NodeAnswers, { from, 
 export function pairsOf({
   given,
   expected,
-}: NodeAnswers): readonly { readonly actual: Answer; readonly wanted: Answer }[] {
+}: NodeResults): readonly { readonly actual: NodeTraceResult; readonly wanted: NodeTraceResult }[] {
   if (given?.ruleset.isIpvs === true) return []
   return (given?.answers ?? []).flatMap((actual) => {
     const wanted = expected.find((one) => one.destination === actual.destination && one.from === actual.from)
@@ -80,7 +84,7 @@ function mostHairpins(endpoints: number): number {
 }
 
 /** Without translation the pod would get its own packet and answer itself past the node. */
-function compareHairpin(view: ServiceView, answers: NodeAnswers): readonly ExplainFinding[] {
+function compareHairpin(view: ServiceView, answers: NodeResults): readonly ExplainFinding[] {
   const wrong = pairsOf(answers)
     .filter(({ actual }) => actual.from === 'pod' && actual.destination.kind === 'cluster IP')
     .flatMap(({ actual }) => {
@@ -109,7 +113,7 @@ function isPodOf({ pods, holders }: ServiceView, address: string): boolean {
   return !holders.nodes.has(text) && pods.some(({ podIPs }) => podIPs.includes(text))
 }
 
-function isHairpinTranslated({ given }: NodeAnswers, destination: Destination, address: string): boolean {
+function isHairpinTranslated({ given }: NodeResults, destination: Destination, address: string): boolean {
   const source = parseEndpoint(address)?.ip
   if (given === undefined || source === undefined) return true
   const sources = { pod: source, node: undefined, outside: undefined }

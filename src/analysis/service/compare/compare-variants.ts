@@ -1,10 +1,10 @@
 /** A node with rules of both iptables variants: what the one that stands behind the other would do with packets. */
 
-import { makersOf } from '#analysis/drift/recognize-node'
+import { ruleOwnersOf } from '#analysis/drift/recognize-node'
 import { listOf } from '#base/text'
 import type { Ruleset, Variant } from '#netfilter/iptables/rule'
 import { chooseSources } from '../choose-sources'
-import type { NodeAnswers } from '../evaluate-nodes'
+import type { NodeResults } from '../evaluate-nodes'
 import type { ExplainFinding } from '../explanation'
 import { explainFinding } from '../findings'
 import type { ServiceView } from '../service-view'
@@ -12,7 +12,7 @@ import { traceNode } from '../trace-node'
 import { addressesOf, classifyTargets, type Drift } from './compare-rules'
 
 /** Dead targets of each variant by itself: the kernel runs both, and either may come first. */
-export function compareVariants(view: ServiceView, answers: NodeAnswers): readonly Drift[] {
+export function compareVariants(view: ServiceView, answers: NodeResults): readonly Drift[] {
   const { given, expected, destinations } = answers
   if (given === undefined || given.isElsewhere || given.ruleset.isIpvs === true || given.rules.rulesets.length < 2)
     return []
@@ -35,7 +35,7 @@ function variantOf({ variant }: { readonly variant?: Variant }): string {
 }
 
 /** Two makers in two variants, as a second controller that writes the variant kube-proxy does not. */
-export function tellVariants(view: ServiceView, { given, label, family }: NodeAnswers): readonly ExplainFinding[] {
+export function reportVariants(view: ServiceView, { given, label, family }: NodeResults): readonly ExplainFinding[] {
   const rulesets = given?.ruleset.rulesets.filter((one) => one.family === family && 'variant' in one) ?? []
   const holding = rulesets.filter(hasRules)
   const variants = new Set(holding.map(variantOf))
@@ -45,7 +45,7 @@ export function tellVariants(view: ServiceView, { given, label, family }: NodeAn
       about: view.service.meta,
       message: `${label} contains rules of both iptables variants, and the kernel runs both: a packet must pass both`,
       evidence: holding.map(
-        (one) => `${label}: ${variantOf(one)}: ${listOf(makersOf([one])) || 'rules from an unrecognized program'}`,
+        (one) => `${label}: ${variantOf(one)}: ${listOf(ruleOwnersOf([one])) || 'rules from an unrecognized program'}`,
       ),
       hint: 'make every program on the node use the same iptables variant, and flush the other',
     }),

@@ -1,7 +1,7 @@
 /** Drift of a node's rules as findings: what differs in one sentence, what shows it, and what to do on that node. */
 import { listOf } from '#base/text'
 import { printShare } from '#netfilter/trace/print/print-trace'
-import type { NodeAnswers } from '../evaluate-nodes'
+import type { NodeResults } from '../evaluate-nodes'
 import type { ExplainFinding } from '../explanation'
 import { explainFinding, type FindingCode } from '../findings'
 import type { ServiceView } from '../service-view'
@@ -10,9 +10,9 @@ import type { Drift } from './compare-rules'
 const notStale: readonly FindingCode[] = ['explain.rules-stop-packets', 'explain.no-refusal', 'explain.undecided']
 
 /** One finding a code, in the order in which the codes came up. */
-export function tellDrift(
+export function reportDrift(
   view: ServiceView,
-  answers: NodeAnswers,
+  answers: NodeResults,
   drifts: readonly Drift[],
 ): readonly ExplainFinding[] {
   const byCode = new Map<FindingCode, Drift[]>()
@@ -93,7 +93,7 @@ function hintOf(code: FindingCode, sync: string): string {
 }
 
 /** Names the pod of kube-proxy on that node where the input has it. */
-export function syncHint({ input }: ServiceView, { node, given }: NodeAnswers): string {
+export function syncHint({ input }: ServiceView, { node, given }: NodeResults): string {
   if (given?.findings.some(({ code }) => code === 'ruleset.both-variants') === true) {
     return 'flush the iptables variant that kube-proxy on that node no longer writes: the kernel runs both'
   }

@@ -1,17 +1,17 @@
 /** Addresses of the Service that no rule of a node takes, and why that is so. */
 import { listOf } from '#base/text'
 import type { SkipReason } from '#services/plan/service-plan'
-import { answersShown, type NodeAnswers } from '../evaluate-nodes'
+import { type NodeResults, shownResults } from '../evaluate-nodes'
 import type { ExplainFinding } from '../explanation'
 import { explainFinding } from '../findings'
 import { isRepresentative, printDestination } from '../list-destinations'
 import type { ServiceView } from '../service-view'
-import { type Answer, isStoppedAsUnknown, outcomeText } from '../trace-node'
+import { isStoppedAsUnknown, type NodeTraceResult, outcomeText } from '../trace-node'
 
 /** A refusal for want of endpoints is another matter. */
-export function tellNoRules(view: ServiceView, nodes: readonly NodeAnswers[]): readonly ExplainFinding[] {
+export function reportMissingRules(view: ServiceView, nodes: readonly NodeResults[]): readonly ExplainFinding[] {
   const lost = nodes.flatMap((one) =>
-    answersShown(one)
+    shownResults(one)
       .filter((answer) => isRepresentative(answer) && isTakenByNone(one, answer))
       .map((answer) => ({ one, answer })),
   )
@@ -34,7 +34,7 @@ export function tellNoRules(view: ServiceView, nodes: readonly NodeAnswers[]): r
   ]
 }
 
-function isTakenByNone({ expected }: NodeAnswers, answer: Answer): boolean {
+function isTakenByNone({ expected }: NodeResults, answer: NodeTraceResult): boolean {
   const { verdict, targets } = answer.trace
   const wanted = expected.find((one) => one.destination === answer.destination && one.from === answer.from)
   const isStopped = wanted?.trace.verdict.kind === 'rejected' || wanted?.trace.verdict.kind === 'dropped'
@@ -42,7 +42,7 @@ function isTakenByNone({ expected }: NodeAnswers, answer: Answer): boolean {
   return targets.length === 0 && !isRefused && (verdict.kind === 'allowed' || isStoppedAsUnknown(answer))
 }
 
-function effectOf({ trace }: Answer): string {
+function effectOf({ trace }: NodeTraceResult): string {
   if (trace.verdict.kind === 'allowed') return 'clients time out'
   return trace.verdict.kind === 'dropped' ? 'packets are dropped' : 'connections are refused'
 }

@@ -6,7 +6,7 @@ import type { ServicePortPlan } from '#services/plan/service-plan'
 import { adoptFinding } from '../adopt-finding'
 import { type ExplainFinding, type Layer, type LayerTable, layerOf } from '../explanation'
 import { explainFinding, type FindingCode } from '../findings'
-import { holderOf } from '../ip-owners'
+import { ipOwnerOf } from '../ip-owners'
 import type { ConntrackTable } from '../parse-conntrack'
 import type { ServiceView } from '../service-view'
 
@@ -29,7 +29,7 @@ export function explainConntrack(view: ServiceView): Layer {
   })
 }
 
-type Fate = 'endpoint' | 'leaving' | 'dead' | 'foreign' | 'untranslated'
+type Outcome = 'endpoint' | 'leaving' | 'dead' | 'foreign' | 'untranslated'
 
 /** One entry that was sent to an address of the Service. */
 type Tracked = {
@@ -37,7 +37,7 @@ type Tracked = {
   readonly plan: ServicePortPlan
   /** Where it goes, as `ip:port`. */
   readonly target: string
-  readonly fate: Fate
+  readonly outcome: Outcome
 }
 
 function trackedOf(view: ServiceView, { entries }: ConntrackTable): readonly Tracked[] {
@@ -50,7 +50,7 @@ function trackedOf(view: ServiceView, { entries }: ConntrackTable): readonly Tra
       (isNodeAddress(view, destination) ? places.get(`${protocol} node:${destinationPort}`) : undefined)
     if (plan === undefined) return []
     const target = printEndpoint(reply.source, reply.sourcePort ?? 0)
-    return [{ entry, plan, target, fate: fateOf(view, plan, { entry, target }) }]
+    return [{ entry, plan, target, outcome: outcomeOf(view, plan, { entry, target }) }]
   })
 }
 
@@ -70,22 +70,22 @@ function isNodeAddress({ holders }: ServiceView, ip: string): boolean {
   return holders.nodes.has(ip) || ip.startsWith('127.')
 }
 
-function fateOf(
+function outcomeOf(
   { holders }: ServiceView,
   plan: ServicePortPlan,
   { entry, target }: { readonly entry: ConntrackEntry; readonly target: string },
-): Fate {
+): Outcome {
   const { original, reply } = entry
   if (reply.source === original.destination && reply.sourcePort === original.destinationPort) return 'untranslated'
   const endpoint = plan.endpoints.find(({ text }) => text === target)
   if (endpoint !== undefined) return endpoint.isReady ? 'endpoint' : 'leaving'
-  return holderOf(holders, reply.source) === undefined ? 'dead' : 'foreign'
+  return ipOwnerOf(holders, reply.source) === undefined ? 'dead' : 'foreign'
 }
 
 function factsOf({ entries, file }: ConntrackTable, tracked: readonly Tracked[]): readonly string[] {
   const closed = tracked.filter(({ entry }) => isClosing(entry)).length
   const translated = tracked.filter(({ entry }) => entry.reply.destination !== entry.original.source).length
-  const leaving = tracked.filter(({ fate }) => fate === 'leaving').length
+  const leaving = tracked.filter(({ outcome }) => outcome === 'leaving').length
   return [
     `${tracked.length} of ${countOf(entries.length, 'tracked connection')} in ${file} ${tracked.length === 1 ? 'goes' : 'go'} to this Service`,
     ...(closed === 0 ? [] : [`${countOf(closed, 'connection is', 'connections are')} closing (ignored)`]),
@@ -115,7 +115,7 @@ function groupBy(
   return groups
 }
 
-const fateWords: Readonly<Record<Fate, string>> = {
+const outcomeNames: Readonly<Record<Outcome, string>> = {
   endpoint: 'ready endpoint',
   leaving: 'endpoint that is not ready',
   dead: 'not an endpoint, and the IP is unused',
@@ -136,7 +136,7 @@ function tableOf(tracked: readonly Tracked[]): LayerTable {
         String(members.length),
         String(clients.size),
         String(unreplied),
-        first === undefined ? '' : fateWords[first.fate],
+        first === undefined ? '' : outcomeNames[first.outcome],
       ]
     })
     .sort((a, b) => compareText(a.join(), b.join()))
@@ -158,17 +158,17 @@ function strayFindings(
   { file }: ConntrackTable,
   tracked: readonly Tracked[],
 ): readonly ExplainFinding[] {
-  return (['dead', 'foreign', 'untranslated'] as const).flatMap((fate) => {
-    const live = tracked.filter((one) => one.fate === fate && !isClosing(one.entry))
+  return (['dead', 'foreign', 'untranslated'] as const).flatMap((outcome) => {
+    const live = tracked.filter((one) => one.outcome === outcome && !isClosing(one.entry))
     const [first] = live
     if (first === undefined) return []
     const groups = [
       ...groupBy(live, ({ entry, target }) => `${printOriginal(entry)} ${entry.protocol} ${target}`).values(),
     ]
     return [
-      explainFinding(strayCodes[fate], {
+      explainFinding(strayCodes[outcome], {
         about: view.service.meta,
-        message: strayMessage(view, fate, { first, live }),
+        message: strayMessage(view, outcome, { first, live }),
         evidence: groups.slice(0, 10).map((members) => groupText(file, members)),
         hint: `delete the conntrack entries: ${groups
           .slice(0, 3)
@@ -181,22 +181,22 @@ function strayFindings(
 
 function strayMessage(
   { holders }: ServiceView,
-  fate: keyof typeof strayCodes,
+  outcome: keyof typeof strayCodes,
   { first, live }: { readonly first: Tracked; readonly live: readonly Tracked[] },
 ): string {
   const goes = countOf(live.length, 'tracked connection', 'tracked connections')
   const [still, are] = live.length === 1 ? ['still goes', 'is'] : ['still go', 'are']
   const targets = listOf([...new Set(live.map(({ target }) => target))], 5)
   const to = printOriginal(first.entry)
-  switch (fate) {
+  switch (outcome) {
     case 'dead':
       return `${goes} to ${to} ${still} to ${targets}, which no pod has any more: an active conntrack entry bypasses the NAT rules`
     case 'foreign':
-      return `${goes} to ${to} ${still} to ${targets}, which ${holderOf(holders, first.entry.reply.source) ?? 'another owner'} has now`
+      return `${goes} to ${to} ${still} to ${targets}, which ${ipOwnerOf(holders, first.entry.reply.source) ?? 'another owner'} has now`
     case 'untranslated':
       return `${goes} to ${to} ${are} tracked without translation: the entry was created before the rules`
     default:
-      return fate satisfies never
+      return outcome satisfies never
   }
 }
 
@@ -219,7 +219,7 @@ function deletion({ entry }: Tracked): string {
 
 /** Two connections without answer may be chance; more than half of them are not. */
 function unrepliedFindings(view: ServiceView, tracked: readonly Tracked[]): readonly ExplainFinding[] {
-  const toEndpoints = tracked.filter(({ fate }) => fate === 'endpoint')
+  const toEndpoints = tracked.filter(({ outcome }) => outcome === 'endpoint')
   const silent = [...groupBy(toEndpoints, ({ target }) => target)].flatMap(([target, members]) => {
     const unreplied = members.filter(({ entry }) => entry.isUnreplied).length
     return unreplied > 2 && unreplied * 2 > members.length ? [{ target, unreplied, count: members.length }] : []
@@ -247,7 +247,7 @@ function skewFindings(view: ServiceView, tracked: readonly Tracked[]): readonly 
   if (view.service.affinitySeconds === undefined) return []
   return [
     ...groupBy(
-      tracked.filter(({ fate }) => fate === 'endpoint'),
+      tracked.filter(({ outcome }) => outcome === 'endpoint'),
       ({ plan }) => `${plan.name} ${plan.protocol}`,
     ).values(),
   ].flatMap((members) => {

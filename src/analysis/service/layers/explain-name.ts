@@ -11,26 +11,26 @@ import { podsByNamespace } from '../cluster-index'
 import { endpointsOf, nameEndpoint, stateOf } from '../describe-endpoint'
 import { type ExplainFinding, type Layer, layerOf } from '../explanation'
 import { explainFinding } from '../findings'
-import { askDns, type NameAnswer, type NameAnswers, nameserversOf } from '../resolve-service-name'
+import { type NameResult, type NameResults, nameserversOf, resolveServiceName } from '../resolve-service-name'
 import { focusOn, serviceSlices } from '../service-slices'
 import type { ServiceView } from '../service-view'
 
-type Told = { readonly facts: readonly string[]; readonly findings: readonly ExplainFinding[] }
+type Reported = { readonly facts: readonly string[]; readonly findings: readonly ExplainFinding[] }
 
 export function explainName(view: ServiceView): Layer {
-  const asked = askDns(view)
+  const asked = resolveServiceName(view)
   const server = explainServer(view)
   return layerOf('name', {
     facts: [...asked.answers.flatMap((answer) => answerFacts(view, asked.name, answer)), ...server.facts],
     findings: [
-      ...judgeAnswer(view, asked),
+      ...evaluateAnswer(view, asked),
       ...server.findings,
       ...asked.findings.map((finding) => adoptFinding(finding)),
     ],
   })
 }
 
-function answerFacts({ service }: ServiceView, name: string, { type, reply }: NameAnswer): readonly string[] {
+function answerFacts({ service }: ServiceView, name: string, { type, reply }: NameResult): readonly string[] {
   const records = listOf(
     reply.answers.map((one) => `${one.type === type ? '' : `${one.type} `}${printRecordData(one)}`),
   )
@@ -41,18 +41,18 @@ function answerFacts({ service }: ServiceView, name: string, { type, reply }: Na
   return [`${name} ${type} ${records || negative}${because}`, ...unsure]
 }
 
-function judgeAnswer(view: ServiceView, asked: NameAnswers): readonly ExplainFinding[] {
+function evaluateAnswer(view: ServiceView, asked: NameResults): readonly ExplainFinding[] {
   const { service } = view
   const hasAddress = asked.answers.some(({ addresses }) => addresses.length > 0)
   const isOutside = asked.answers.some(({ reply }) => reply.forwarded !== undefined)
   if (service.type === 'ExternalName') {
-    return isOutside ? judgeShortName(view, asked) : judgeExternalName(view, asked, hasAddress)
+    return isOutside ? evaluateShortName(view, asked) : evaluateExternalName(view, asked, hasAddress)
   }
   if (!hasAddress) return [nameWithoutAnswer(view, asked)]
-  return isHeadless(service) ? judgeHeadless(view, asked) : []
+  return isHeadless(service) ? evaluateHeadless(view, asked) : []
 }
 
-function nameWithoutAnswer({ service, slices }: ServiceView, { name, answers }: NameAnswers): ExplainFinding {
+function nameWithoutAnswer({ service, slices }: ServiceView, { name, answers }: NameResults): ExplainFinding {
   const [first] = answers
   const rcode = first?.reply.rcode === 'NOERROR' ? 'no records' : (first?.reply.rcode ?? 'no answer')
   const all = [...endpointsOf(slices.used)].map(({ endpoint }) => endpoint)
@@ -80,7 +80,7 @@ function addressOf(endpoint: Endpoint): string {
 }
 
 /** The name follows the slices; where these have fallen behind, it sends clients to pods that are gone. */
-function judgeHeadless(view: ServiceView, { answers }: NameAnswers): readonly ExplainFinding[] {
+function evaluateHeadless(view: ServiceView, { answers }: NameResults): readonly ExplainFinding[] {
   const { service, slices } = view
   const answered = new Set(answers.flatMap(({ addresses }) => addresses))
   const isAnswered = (endpoint: Endpoint): boolean => answered.has(addressOf(endpoint))
@@ -131,9 +131,9 @@ function answersNotReady({ service }: ServiceView, unready: readonly Endpoint[])
   })
 }
 
-function judgeExternalName(
+function evaluateExternalName(
   { service }: ServiceView,
-  { name, domain, answers }: NameAnswers,
+  { name, domain, answers }: NameResults,
   hasAddress: boolean,
 ): readonly ExplainFinding[] {
   const target = (service.externalName ?? '').replace(/\.$/, '')
@@ -157,7 +157,10 @@ function judgeExternalName(
 }
 
 /** `web.shop` is a name of the cluster only by way of a search list, which a CNAME does not go through. */
-function judgeShortName({ service, input }: ServiceView, { domain, answers }: NameAnswers): readonly ExplainFinding[] {
+function evaluateShortName(
+  { service, input }: ServiceView,
+  { domain, answers }: NameResults,
+): readonly ExplainFinding[] {
   const target = (service.externalName ?? '').replace(/\.$/, '')
   const [name = '', namespace = service.meta.namespace, branch, ...rest] = target.split('.')
   const meant = input.cluster.services.get(`${namespace}/${name}`)
@@ -174,7 +177,7 @@ function judgeShortName({ service, input }: ServiceView, { domain, answers }: Na
 }
 
 /** Whether the Service that pods send their questions to has anyone behind it. */
-function explainServer({ input, service }: ServiceView): Told {
+function explainServer({ input, service }: ServiceView): Reported {
   const known = nameserversOf(input.cluster).service
   const server = known === undefined ? undefined : input.cluster.services.get(`${known.namespace}/${known.name}`)
   if (server === undefined || keyOf(server.meta) === keyOf(service.meta)) return { facts: [], findings: [] }

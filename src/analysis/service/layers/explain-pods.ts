@@ -9,7 +9,7 @@ import { explainMissingPort, resolvePorts } from '#services/endpointslices/resol
 import { adoptFinding } from '../adopt-finding'
 import { describeCommand } from '../describe-endpoint'
 import { type ExplainFinding, type Layer, type LayerTable, layerOf } from '../explanation'
-import { placeFinding } from '../finding-layer'
+import { layerOfFinding } from '../finding-layer'
 import { explainFinding } from '../findings'
 import type { ServiceView } from '../service-view'
 
@@ -18,7 +18,7 @@ export function explainPods(view: ServiceView): Layer {
   const skipped = (fact: string): Layer => ({ layer: 'pods', status: 'skipped', facts: [fact], findings: [] })
   if (service.type === 'ExternalName') return skipped('an ExternalName Service has none')
   if (service.selector === undefined) return skipped('it has no selector: its EndpointSlices define the backends')
-  const told = view.findings.filter((finding) => placeFinding(finding) === 'pods')
+  const told = view.findings.filter((finding) => layerOfFinding(finding) === 'pods')
   if (input.cluster.pods.size === 0) {
     const isOpen = view.slices.given.length === 0
     if (!isOpen) return skipped('the input has no pods; add the output of kubectl get pods -A')

@@ -5,12 +5,19 @@ import { printRef } from '#base/finding'
 import { countOf, listOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
 import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
-import { classOf, type PolicyWorld, preparePolicies } from '#policy/evaluate/prepare-policies'
+import { classOf, type PolicyIndex, preparePolicies } from '#policy/evaluate/prepare-policies'
 import { policiesFor } from '#policy/evaluate/select-rules'
 import { memoize } from '../cluster-index'
 import { type ExplainFinding, type Layer, type LayerTable, layerOf } from '../explanation'
 import { explainFinding } from '../findings'
-import { askClient, type Client, type ClientAnswer, findClients, type Reach, sampleClients } from '../policy-clients'
+import {
+  type Client,
+  type ClientResult,
+  evaluateClient,
+  findClients,
+  type Reach,
+  sampleClients,
+} from '../policy-clients'
 import type { ServiceView } from '../service-view'
 
 const policyCounts = memoize(countPolicies)
@@ -21,12 +28,12 @@ export function explainPolicy(view: ServiceView): Layer {
   if (counts === '' && policies?.hasGaps !== true) {
     return { layer: 'policy', status: 'skipped', facts: ['the input has no network policies'], findings: [] }
   }
-  const world = policies?.world ?? preparePolicies(cluster, { semantics: kubernetesSemantics })
+  const policyIndex = policies?.world ?? preparePolicies(cluster, { semantics: kubernetesSemantics })
   const silent = (policies?.findings ?? []).map(
     ({ object, message }) => `${object === undefined ? '' : `${printRef(object)}: `}${message}`,
   )
   const routes = routesOf(cluster, view.service, view.slices.used).filter(({ backends }) => backends.length > 0)
-  const reader = world.semantics.name === 'cilium' ? 'Cilium enforces them' : 'Kubernetes defines them'
+  const reader = policyIndex.semantics.name === 'cilium' ? 'Cilium enforces them' : 'Kubernetes defines them'
   const read = counts === '' ? 'the input has no policy that Portolan can evaluate' : `${counts}, as ${reader}`
   if (routes.length === 0) {
     return {
@@ -37,12 +44,17 @@ export function explainPolicy(view: ServiceView): Layer {
     }
   }
   const clientsOf = (route: ServiceRoute): readonly Client[] =>
-    view.input.problemsOnly === true ? sampleClients(world, route, view.families) : findClients(world, view.families)
+    view.input.problemsOnly === true
+      ? sampleClients(policyIndex, route, view.families)
+      : findClients(policyIndex, view.families)
   const answers = routes.map(
-    (route): PortAnswers => ({ route, answers: clientsOf(route).flatMap((one) => askClient(world, one, route) ?? []) }),
+    (route): PortAnswers => ({
+      route,
+      answers: clientsOf(route).flatMap((one) => evaluateClient(policyIndex, one, route) ?? []),
+    }),
   )
   return layerOf('policy', {
-    facts: [read, ...silent, ...(view.input.problemsOnly === true ? [] : isolationFacts(world, routes))],
+    facts: [read, ...silent, ...(view.input.problemsOnly === true ? [] : isolationFacts(policyIndex, routes))],
     table: tableOf(answers),
     findings: answers.flatMap((one) => findingsOf(view, one)),
   })
@@ -56,18 +68,18 @@ function countPolicies({ networkPolicies, tierPolicies, ciliumPolicies }: Cluste
 }
 
 /** Backends with the same policies in one sentence. */
-function isolationFacts(world: PolicyWorld, routes: readonly ServiceRoute[]): readonly string[] {
+function isolationFacts(policyIndex: PolicyIndex, routes: readonly ServiceRoute[]): readonly string[] {
   const groups = new Map<string, Set<string>>()
-  for (const { party } of routes.flatMap(({ backends }) => backends)) {
-    if (party.kind !== 'pod') continue
-    const { policies } = policiesFor(world, 'ingress', classOf(world, party))
+  for (const { endpoint } of routes.flatMap(({ backends }) => backends)) {
+    if (endpoint.kind !== 'pod') continue
+    const { policies } = policiesFor(policyIndex, 'ingress', classOf(policyIndex, endpoint))
     const names = policies.map(
       ({ source }) =>
         `${source.object.kind} ${source.object.namespace === undefined ? '' : `${source.object.namespace}/`}${source.object.name}`,
     )
     const text = listOf([...new Set(names)], 5)
     const pods = groups.get(text) ?? new Set()
-    groups.set(text, pods.add(party.pod.meta.name))
+    groups.set(text, pods.add(endpoint.pod.meta.name))
   }
   return [...groups].map(([policies, pods]) => {
     const who = `${pods.size === 1 ? 'pod' : 'pods'} ${listOf([...pods], 5)}`
@@ -75,7 +87,7 @@ function isolationFacts(world: PolicyWorld, routes: readonly ServiceRoute[]): re
   })
 }
 
-type PortAnswers = { readonly route: ServiceRoute; readonly answers: readonly ClientAnswer[] }
+type PortAnswers = { readonly route: ServiceRoute; readonly answers: readonly ClientResult[] }
 
 const words: Readonly<Record<Reach, string>> = { all: 'yes', some: 'some pods', none: 'no', unknown: 'unknown' }
 const order: readonly Reach[] = ['none', 'some', 'unknown', 'all']
@@ -83,7 +95,7 @@ const order: readonly Reach[] = ['none', 'some', 'unknown', 'all']
 /** Clients that fare alike for the same reason share a row. */
 function tableOf(ports: readonly PortAnswers[]): LayerTable {
   const rows = ports.flatMap(({ route, answers }) => {
-    const groups = new Map<string, ClientAnswer[]>()
+    const groups = new Map<string, ClientResult[]>()
     for (const answer of answers) {
       const key = `${answer.reach} ${whyOf(answer)}`
       const group = groups.get(key) ?? []
@@ -114,7 +126,7 @@ function portsOf({ port, protocol, backends }: ServiceRoute): string {
 }
 
 /** The policy and its rule, or what holds without one. */
-function whyOf({ direction, reason, reach }: ClientAnswer): string {
+function whyOf({ direction, reason, reach }: ClientResult): string {
   const { object, path, code } = reason
   if (object === undefined) return code === 'policy.not-isolated' ? 'no policy' : reason.sentence
   const name = object.namespace === undefined ? object.name : `${object.namespace}/${object.name}`
@@ -124,11 +136,11 @@ function whyOf({ direction, reason, reach }: ClientAnswer): string {
 
 function findingsOf({ service }: ServiceView, { route, answers }: PortAnswers): readonly ExplainFinding[] {
   const name = `port ${route.name === '' ? '' : `${route.name} `}${route.port}/${route.protocol}`
-  const of = (reach: Reach): readonly ClientAnswer[] => answers.filter((answer) => answer.reach === reach)
+  const of = (reach: Reach): readonly ClientResult[] => answers.filter((answer) => answer.reach === reach)
   const about = service.meta
-  const evidence = (found: readonly ClientAnswer[]): readonly string[] =>
+  const evidence = (found: readonly ClientResult[]): readonly string[] =>
     [...new Set(found.map(({ reason }) => reason.sentence))].slice(0, 5)
-  const remedy = ([first]: readonly ClientAnswer[]): string =>
+  const remedy = ([first]: readonly ClientResult[]): string =>
     first?.changes[0] ?? 'run portolan policy eval for one connection'
   const [none, some, unknown] = [of('none'), of('some'), of('unknown')]
   if (none.length === answers.length && answers.length > 0) {
@@ -137,7 +149,7 @@ function findingsOf({ service }: ServiceView, { route, answers }: PortAnswers): 
       explainFinding('explain.policy-denies-all', { about, message, evidence: evidence(none), hint: remedy(none) }),
     ]
   }
-  const clients = (found: readonly ClientAnswer[]): string => listOf(namesOf(found.map(({ client }) => client)), 3)
+  const clients = (found: readonly ClientResult[]): string => listOf(namesOf(found.map(({ client }) => client)), 3)
   return [
     ...(some.length === 0
       ? []

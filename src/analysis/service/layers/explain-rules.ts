@@ -9,18 +9,18 @@ import { compareDestinations, compareSourceRanges } from '../compare/compare-exp
 import { compareNodes } from '../compare/compare-nodes'
 import { compareRules, type Drift } from '../compare/compare-rules'
 import { compareShares } from '../compare/compare-shares'
-import { compareVariants, tellVariants } from '../compare/compare-variants'
-import { tellDrift } from '../compare/report-drift'
-import { tellNoRules } from '../compare/report-missing-rules'
-import { answersShown, type NodeAnswers } from '../evaluate-nodes'
+import { compareVariants, reportVariants } from '../compare/compare-variants'
+import { reportDrift } from '../compare/report-drift'
+import { reportMissingRules } from '../compare/report-missing-rules'
+import { type NodeResults, shownResults } from '../evaluate-nodes'
 import { type ExplainFinding, type Layer, type LayerTable, layerOf } from '../explanation'
-import { placeFinding } from '../finding-layer'
+import { layerOfFinding } from '../finding-layer'
 import { explainFinding } from '../findings'
 import { isRepresentative, printDestination } from '../list-destinations'
 import type { ServiceView } from '../service-view'
-import type { Answer } from '../trace-node'
+import type { NodeTraceResult } from '../trace-node'
 
-export function explainRules(view: ServiceView, nodes: readonly NodeAnswers[]): Layer {
+export function explainRules(view: ServiceView, nodes: readonly NodeResults[]): Layer {
   const { service } = view
   if (service.type === 'ExternalName' || nodes.every(({ destinations }) => destinations.length === 0)) {
     const why = service.type === 'ExternalName' ? 'an ExternalName' : 'a headless'
@@ -29,13 +29,13 @@ export function explainRules(view: ServiceView, nodes: readonly NodeAnswers[]): 
     if (findings.length > 0) return layerOf('rules', { facts: [fact], findings })
     return { layer: 'rules', status: 'skipped', facts: [fact], findings: [] }
   }
-  const settings = view.findings.filter((finding) => placeFinding(finding) === 'rules')
+  const settings = view.findings.filter((finding) => layerOfFinding(finding) === 'rules')
   return layerOf('rules', {
     // A node has a walk for each family, and says the same of both.
     facts: [...new Set(nodes.flatMap((one) => factsOf(one, view.service))), ...unseenFact(view, nodes)],
     table: tableOf(nodes),
     findings: [
-      ...tellNoRules(view, nodes),
+      ...reportMissingRules(view, nodes),
       ...nodes.flatMap((one) => driftOf(view, one)),
       ...compareNodes(view, nodes),
       ...settings.map((finding) => adoptFinding(finding)),
@@ -43,7 +43,7 @@ export function explainRules(view: ServiceView, nodes: readonly NodeAnswers[]): 
   })
 }
 
-function driftOf(view: ServiceView, one: NodeAnswers): readonly ExplainFinding[] {
+function driftOf(view: ServiceView, one: NodeResults): readonly ExplainFinding[] {
   const ranges = compareSourceRanges(view, one)
   const explained =
     ranges.length === 0 ? [] : one.destinations.filter(({ kind }) => kind === 'load balancer IP').map(printDestination)
@@ -53,9 +53,9 @@ function driftOf(view: ServiceView, one: NodeAnswers): readonly ExplainFinding[]
   const told = (one.given?.findings ?? []).map((finding) => adoptFinding(finding, { label: one.label, name: one.node }))
   return [
     ...told,
-    ...tellIncomplete(view, one),
-    ...tellVariants(view, one),
-    ...tellDrift(view, one, drifts),
+    ...reportIncomplete(view, one),
+    ...reportVariants(view, one),
+    ...reportDrift(view, one, drifts),
     ...ranges,
     ...compareDestinations(view, one),
     ...compareShares(view, one, drifts.length === 0),
@@ -64,7 +64,7 @@ function driftOf(view: ServiceView, one: NodeAnswers): readonly ExplainFinding[]
 }
 
 /** That no rule takes a packet shows nothing where rules are missing. */
-function tellIncomplete({ service }: ServiceView, { given, label }: NodeAnswers): readonly ExplainFinding[] {
+function reportIncomplete({ service }: ServiceView, { given, label }: NodeResults): readonly ExplainFinding[] {
   if (given?.ruleset.isIncomplete !== true) return []
   const files = listOf(given.ruleset.files)
   return [
@@ -85,14 +85,14 @@ function joinDrifts(together: readonly Drift[], apart: readonly Drift[]): readon
 }
 
 /** Of many nodes with endpoints of their own some are traced; what they do is alike. */
-function unseenFact({ input }: ServiceView, nodes: readonly NodeAnswers[]): readonly string[] {
+function unseenFact({ input }: ServiceView, nodes: readonly NodeResults[]): readonly string[] {
   const seen = new Set(nodes.flatMap(({ label, alike }) => [label, ...alike]))
   const left = input.cluster.nodes.size - seen.size
   if (input.node !== undefined || left <= 0 || nodes.some(({ given }) => given !== undefined)) return []
   return [`${countOf(left, 'node')} with local endpoints not traced: select one with --node`]
 }
 
-function factsOf(one: NodeAnswers, service: Service): readonly string[] {
+function factsOf(one: NodeResults, service: Service): readonly string[] {
   const { given, family, label, alike, node, plan } = one
   if (given === undefined) {
     const others = alike.length === 0 ? '' : `; the same on ${listOf(alike, 6)}`
@@ -112,9 +112,9 @@ function factsOf(one: NodeAnswers, service: Service): readonly string[] {
   return [`${label}: the rules in ${files}${unnamed}`]
 }
 
-function tableOf(nodes: readonly NodeAnswers[]): LayerTable {
+function tableOf(nodes: readonly NodeResults[]): LayerTable {
   const rows = nodes.flatMap((one) =>
-    answersShown(one)
+    shownResults(one)
       .filter(isRepresentative)
       .map((answer) => [
         one.node ?? one.label,
@@ -128,7 +128,7 @@ function tableOf(nodes: readonly NodeAnswers[]): LayerTable {
 }
 
 /** Equal shares are told once. */
-export function targetsText({ trace }: Answer): string {
+export function targetsText({ trace }: NodeTraceResult): string {
   const { targets } = trace
   const [first] = targets
   if (first === undefined) return trace.verdict.kind === 'allowed' ? 'no matching rule' : ''

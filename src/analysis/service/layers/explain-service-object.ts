@@ -7,13 +7,13 @@ import { isHeadless, type Service, type ServicePort } from '#model/service'
 import { adoptFinding } from '../adopt-finding'
 import { checkRoutesTo } from '../check-routes'
 import { type ExplainFinding, type Layer, layerOf } from '../explanation'
-import { placeFinding } from '../finding-layer'
+import { layerOfFinding } from '../finding-layer'
 import { explainFinding } from '../findings'
 import type { ServiceView } from '../service-view'
 
 export function explainServiceObject(view: ServiceView): Layer {
   const { service } = view
-  const told = view.findings.filter((finding) => placeFinding(finding) === 'service')
+  const told = view.findings.filter((finding) => layerOfFinding(finding) === 'service')
   return layerOf('service', {
     facts: factsOf(service),
     findings: [

@@ -6,7 +6,7 @@ import { adoptFinding } from '../adopt-finding'
 import { compareSlices } from '../compare/compare-slices'
 import { endpointsOf, nameEndpoint, stateOf } from '../describe-endpoint'
 import { type ExplainFinding, type Layer, type LayerTable, layerOf } from '../explanation'
-import { placeFinding } from '../finding-layer'
+import { layerOfFinding } from '../finding-layer'
 import { explainFinding } from '../findings'
 import type { ServiceView } from '../service-view'
 import { explainEmptiness } from './explain-emptiness'
@@ -16,7 +16,7 @@ export function explainSlices(view: ServiceView): Layer {
   if (service.type === 'ExternalName' && slices.used.length === 0) {
     return { layer: 'slices', status: 'skipped', facts: ['an ExternalName Service has none'], findings: [] }
   }
-  const told = view.findings.filter((finding) => placeFinding(finding) === 'slices').filter(isNews(view))
+  const told = view.findings.filter((finding) => layerOfFinding(finding) === 'slices').filter(isNews(view))
   const empty = emptySlices(view)
   const tellsEmpty = empty.some(({ path }) => path === 'endpoints')
   const compared = compareSlices(view).filter(({ code }) => !tellsEmpty || code !== 'explain.slice-lacks-pod')

@@ -2,20 +2,20 @@
 
 import { compareText, listOf } from '#base/text'
 import type { ServicePortPlan } from '#services/plan/service-plan'
-import { sourceWords } from '../choose-sources'
+import { sourceNames } from '../choose-sources'
 import { isEarlyDrop } from '../compare/compare-rules'
 import { compareSource } from '../compare/compare-source'
 import { describeCommand } from '../describe-endpoint'
-import { answersShown, type NodeAnswers } from '../evaluate-nodes'
+import { type NodeResults, shownResults } from '../evaluate-nodes'
 import { type ExplainFinding, type Layer, type LayerTable, layerOf } from '../explanation'
 import { explainFinding } from '../findings'
 import { isExternal, printDestination } from '../list-destinations'
 import type { ServiceView } from '../service-view'
-import { type Answer, masqueradeOf, outcomeText } from '../trace-node'
+import { masqueradeOf, type NodeTraceResult, outcomeText } from '../trace-node'
 import { targetsText } from './explain-rules'
 
-export function explainTraffic(view: ServiceView, nodes: readonly NodeAnswers[]): Layer {
-  const answers = nodes.flatMap(answersShown)
+export function explainTraffic(view: ServiceView, nodes: readonly NodeResults[]): Layer {
+  const answers = nodes.flatMap(shownResults)
   if (answers.length === 0) {
     return { layer: 'traffic-policy', status: 'skipped', facts: ['no rules to check'], findings: [] }
   }
@@ -32,7 +32,7 @@ export function explainTraffic(view: ServiceView, nodes: readonly NodeAnswers[])
   })
 }
 
-function factsOf({ service }: ServiceView, nodes: readonly NodeAnswers[]): readonly string[] {
+function factsOf({ service }: ServiceView, nodes: readonly NodeResults[]): readonly string[] {
   const { externalTrafficPolicy, internalTrafficPolicy } = service
   const isExposed = nodes.some(({ destinations }) => destinations.some(isExternal))
   const hasDetector = nodes.some(({ plan }) => plan.localTraffic !== undefined)
@@ -49,16 +49,16 @@ function factsOf({ service }: ServiceView, nodes: readonly NodeAnswers[]): reado
 const addressWords = { always: 'the node’s', never: 'kept', some: 'depends' } as const
 
 /** Classes of clients that fare alike share a row. */
-function tableOf(nodes: readonly NodeAnswers[]): LayerTable {
+function tableOf(nodes: readonly NodeResults[]): LayerTable {
   const rows = nodes.flatMap((one) => {
     const merged = new Map<string, { readonly cells: readonly string[]; readonly from: string[] }>()
-    for (const answer of answersShown(one)) {
+    for (const answer of shownResults(one)) {
       const { destination, trace, from } = answer
       const client = trace.targets.length === 0 ? '' : addressWords[masqueradeOf(answer)]
       const cells = [printDestination(destination), trace.verdict.kind, targetsText(answer), client]
       const row = merged.get(cells.join('\n'))
-      if (row === undefined) merged.set(cells.join('\n'), { cells, from: [sourceWords[from]] })
-      else row.from.push(sourceWords[from])
+      if (row === undefined) merged.set(cells.join('\n'), { cells, from: [sourceNames[from]] })
+      else row.from.push(sourceNames[from])
     }
     return [...merged.values()].map(({ cells: [to = '', ...rest], from }) => [
       one.node ?? one.label,
@@ -71,7 +71,7 @@ function tableOf(nodes: readonly NodeAnswers[]): LayerTable {
 }
 
 /** A port whose policy Local finds nobody on the node while there are endpoints elsewhere. */
-function lacksLocal(plan: ServicePortPlan, answer: Answer): boolean {
+function lacksLocal(plan: ServicePortPlan, answer: NodeTraceResult): boolean {
   if (answer.destination.servicePort !== plan.servicePort || !plan.chosen.hasAny) return false
   if (isExternal(answer.destination)) {
     return answer.from === 'outside' && plan.isExternalLocal && plan.isExternallyAccessible && !plan.hasExternal
@@ -79,14 +79,14 @@ function lacksLocal(plan: ServicePortPlan, answer: Answer): boolean {
   return answer.from === 'pod' && plan.isInternalLocal && !plan.hasInternal
 }
 
-type Lacking = { readonly one: NodeAnswers; readonly answer: Answer }
+type Lacking = { readonly one: NodeResults; readonly answer: NodeTraceResult }
 
-function noLocalEndpoint(view: ServiceView, nodes: readonly NodeAnswers[]): readonly ExplainFinding[] {
+function noLocalEndpoint(view: ServiceView, nodes: readonly NodeResults[]): readonly ExplainFinding[] {
   const { service } = view
   const lacking = nodes.flatMap((one): readonly Lacking[] =>
     one.node === undefined
       ? []
-      : answersShown(one)
+      : shownResults(one)
           .filter((answer) => one.plan.ports.some((plan) => lacksLocal(plan, answer)))
           .map((answer) => ({ one, answer })),
   )
@@ -111,7 +111,7 @@ function nodesOf(lacking: readonly Lacking[]): readonly string[] {
 function evidenceOf(lacking: readonly Lacking[]): readonly string[] {
   return lacking.slice(0, 10).map(({ one, answer }) => {
     const to = printDestination(answer.destination)
-    return `${one.label}: ${to} from ${sourceWords[answer.from]}: ${outcomeText(answer)}`
+    return `${one.label}: ${to} from ${sourceNames[answer.from]}: ${outcomeText(answer)}`
   })
 }
 
@@ -166,10 +166,10 @@ function healthChecked({ service }: ServiceView, excused: readonly Lacking[]): r
 }
 
 /** Where one address has several verdicts, who asks decides. */
-function differBySource({ service }: ServiceView, nodes: readonly NodeAnswers[]): readonly ExplainFinding[] {
+function differBySource({ service }: ServiceView, nodes: readonly NodeResults[]): readonly ExplainFinding[] {
   const differing = nodes.flatMap((one) =>
     one.destinations.flatMap((destination) => {
-      const answers = answersShown(one).filter((answer) => answer.destination === destination)
+      const answers = shownResults(one).filter((answer) => answer.destination === destination)
       // What is open differs from nothing.
       const kinds = new Set(answers.map(({ trace }) => trace.verdict.kind).filter((kind) => kind !== 'unknown'))
       return kinds.size < 2 ? [] : [{ one, destination, answers }]
@@ -177,7 +177,7 @@ function differBySource({ service }: ServiceView, nodes: readonly NodeAnswers[])
   )
   const [first] = differing
   if (first === undefined) return []
-  const words = first.answers.map(({ from, trace }) => `${sourceWords[from]} is ${trace.verdict.kind}`)
+  const words = first.answers.map(({ from, trace }) => `${sourceNames[from]} is ${trace.verdict.kind}`)
   return [
     explainFinding('explain.answers-differ-by-source', {
       about: service.meta,
@@ -187,7 +187,7 @@ function differBySource({ service }: ServiceView, nodes: readonly NodeAnswers[])
         .flatMap(({ one, destination, answers }) =>
           answers.map(
             (answer) =>
-              `${one.label}: ${printDestination(destination)} from ${sourceWords[answer.from]}: ${outcomeText(answer)}`,
+              `${one.label}: ${printDestination(destination)} from ${sourceNames[answer.from]}: ${outcomeText(answer)}`,
           ),
         ),
       hint: differing.some(({ one, answers }) => answers.some((answer) => isEarlyDrop(one, answer)))
@@ -198,7 +198,7 @@ function differBySource({ service }: ServiceView, nodes: readonly NodeAnswers[])
 }
 
 /** kube-proxy's refusal stands before the socket: a program that listens on the node is not reached either. */
-function shadowedHosts(view: ServiceView, nodes: readonly NodeAnswers[]): readonly ExplainFinding[] {
+function shadowedHosts(view: ServiceView, nodes: readonly NodeResults[]): readonly ExplainFinding[] {
   const { service, input } = view
   return service.ports.flatMap((port, at) => {
     if (port.nodePort === 0) return []
@@ -236,9 +236,9 @@ function shadowedHosts(view: ServiceView, nodes: readonly NodeAnswers[]): readon
   })
 }
 
-function clientAddressLost({ service }: ServiceView, nodes: readonly NodeAnswers[]): readonly ExplainFinding[] {
+function clientAddressLost({ service }: ServiceView, nodes: readonly NodeResults[]): readonly ExplainFinding[] {
   const lost = nodes.flatMap((one) =>
-    answersShown(one)
+    shownResults(one)
       .filter(
         (answer) => answer.from === 'outside' && isExternal(answer.destination) && masqueradeOf(answer) === 'always',
       )

@@ -1,7 +1,7 @@
 /** The part of the datapath's program that finds a packet's connection and judges whether it still stands. */
 import { type Label, reg } from '#bpf/assembler/assembler'
-import { metInTheMiddle, seenBits } from '../connection-timeouts'
-import { connectionKeyLayout, connectionLayout, localAsks } from '../datapath-maps'
+import { pickedUpMidstream, seenBits } from '../connection-timeouts'
+import { connectionKeyLayout, connectionLayout, localInitiator } from '../datapath-maps'
 import { classBits, directionNumbers, headerLayout, statefulFlag } from '../snapshot-layout'
 import { type Emitter, fp, keyFields, packetEvents, packetFlags, stack } from './frame'
 import { emitBoundSnapshot, emitNow, emitOnConnections, emitTracks } from './tables'
@@ -86,7 +86,7 @@ function emitOpening({ a, config }: Emitter, labels: ConnectionLabels): void {
 }
 
 /** The packet itself is what the rules are asked about. */
-export function emitFreshQuestion({ a, config }: Emitter): void {
+export function emitNewConnectionKey({ a, config }: Emitter): void {
   const fields = keyFields(config.direction)
   const isMiddle = a.newLabel('met_in_the_middle')
   const done = a.newLabel('fresh_question')
@@ -102,12 +102,12 @@ export function emitFreshQuestion({ a, config }: Emitter): void {
   a.jumpIf('eq', 1, 0, isMiddle)
   a.jump(done)
   a.place(isMiddle)
-  a.store('u32', fp, stack.seen, metInTheMiddle)
+  a.store('u32', fp, stack.seen, pickedUpMidstream)
   a.place(done)
 }
 
 /** The connection's first packet is what the rules of r9 are asked about, whichever way this packet goes. */
-export function emitReconsideredQuestion(emitter: Emitter): void {
+export function emitReevaluationKey(emitter: Emitter): void {
   const { a } = emitter
   const key = stack.key
   const inner = a.newLabel('own_key')
@@ -172,7 +172,7 @@ function emitReconsideredClasses({ a }: Emitter): void {
   }
   // An echo: the request's type stands in the remote port.
   a.load('u16', 3, fp, stack.key + connectionKeyLayout.remotePort)
-  a.alu('and', 3, localAsks - 1)
+  a.alu('and', 3, localInitiator - 1)
   a.store('u16', fp, stack.sourcePort, reg(3))
   a.load('u8', 3, 7, row.icmpCode)
   a.store('u16', fp, stack.destinationPort, reg(3))

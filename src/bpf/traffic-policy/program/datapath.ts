@@ -4,9 +4,9 @@ import { createAssembler, type Label, type ListingLine, reg } from '#bpf/assembl
 import { connectionKeyLayout, connectionLayout, fragmentKind, interfaceLayout } from '../datapath-maps'
 import { type FallbackReason, reasonNumber, ruleReasonNumber } from '../reasons'
 import { actionNumbers, classBits, directionNumbers, headerLayout, statefulFlag } from '../snapshot-layout'
-import { emitFindConnection, emitFreshQuestion, emitReconsideredQuestion } from './connection'
+import { emitFindConnection, emitNewConnectionKey, emitReevaluationKey } from './connection'
 import { emitEvaluate, emitPathClass } from './evaluate'
-import { emitStraightPath } from './fast-path'
+import { emitFastPath } from './fast-path'
 import { context, type Emitter, fp, type ProgramConfig, packetFlags, stack } from './frame'
 import { emitIpv4 } from './ipv4'
 import { emitIpv6 } from './ipv6'
@@ -45,7 +45,7 @@ export function datapathListing(config: ProgramConfig): readonly ListingLine[] {
     noMatch: a.newLabel('no_match'),
   }
   a.mov(6, reg(1))
-  emitStraightPath(emitter, { general: labels.general, fresh: labels.straight })
+  emitFastPath(emitter, { general: labels.general, fresh: labels.straight })
   a.place(labels.general)
   emitStart(emitter)
   emitParse(emitter, labels.parsed)
@@ -53,7 +53,7 @@ export function datapathListing(config: ProgramConfig): readonly ListingLine[] {
   emitFindConnection(emitter, labels)
   emitEstablished(emitter, labels)
   a.place(labels.reconsider)
-  emitReconsideredQuestion(emitter)
+  emitReevaluationKey(emitter)
   a.jump(labels.evaluate)
   a.place(labels.fresh)
   emitFresh(emitter, labels)
@@ -205,7 +205,7 @@ function emitFresh(emitter: Emitter, labels: Labels): void {
   a.place(labels.straight)
   emitInterface(emitter)
   a.place(goesOn)
-  emitFreshQuestion(emitter)
+  emitNewConnectionKey(emitter)
   emitPathClass(emitter)
   a.jump(labels.evaluate)
 }

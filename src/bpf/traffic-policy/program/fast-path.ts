@@ -41,7 +41,7 @@ function placesOf(family: Family, base: number): Places {
 const udpHeader = 8
 const tcpHeader = 20
 
-export function emitStraightPath(emitter: Emitter, next: StraightLabels): void {
+export function emitFastPath(emitter: Emitter, next: StraightLabels): void {
   const { a, config } = emitter
   if (!config.readsDirectly) return
   const base = config.linkLayer === 'ethernet' ? 14 : 0

@@ -1,7 +1,7 @@
 /** The part of the datapath's program that finds, inside an ICMP error, the connection it is about. */
 import type { Family } from '#base/ip'
 import { type Label, reg } from '#bpf/assembler/assembler'
-import { connectionKeyLayout, localAsks } from '../datapath-maps'
+import { connectionKeyLayout, localInitiator } from '../datapath-maps'
 import {
   type Emitter,
   fetchHeader,
@@ -182,8 +182,8 @@ function emitInnerTransport(emitter: Emitter, { family, parsed, unread, isSentFr
   a.load('u16', 4, 9, 4)
   a.store('u16', fp, stack.inner + layout.localPort, reg(4))
   for (const [asks, answers] of echoes) {
-    emitInnerEcho(emitter, { type: asks, port: asks | (isSentFromLocal ? localAsks : 0), found })
-    emitInnerEcho(emitter, { type: answers, port: asks | (isSentFromLocal ? 0 : localAsks), found })
+    emitInnerEcho(emitter, { type: asks, port: asks | (isSentFromLocal ? localInitiator : 0), found })
+    emitInnerEcho(emitter, { type: answers, port: asks | (isSentFromLocal ? 0 : localInitiator), found })
   }
   a.jump(unread)
   a.place(ports)

@@ -1,6 +1,6 @@
 /** The part of the datapath's program that reads TCP, UDP, SCTP and ICMP, and what they say of their connection. */
 import { type Label, reg } from '#bpf/assembler/assembler'
-import { connectionKeyLayout, localAsks } from '../datapath-maps'
+import { connectionKeyLayout, localInitiator } from '../datapath-maps'
 import { classBits } from '../snapshot-layout'
 import {
   context,
@@ -249,7 +249,7 @@ function emitEcho(emitter: Emitter, parsed: Label, echoes: readonly Echo[]): voi
     a.place(labels[index] ?? parsed)
     a.load('u16', 1, 9, 4)
     a.store('u16', fp, stack.key + connectionKeyLayout.localPort, reg(1))
-    a.store('u16', fp, stack.key + connectionKeyLayout.remotePort, asks | (isLocalAsking ? localAsks : 0))
+    a.store('u16', fp, stack.key + connectionKeyLayout.remotePort, asks | (isLocalAsking ? localInitiator : 0))
     if (isAnswer) setFlag(emitter, packetFlags.opensNone)
     a.jump(parsed)
   }

@@ -8,13 +8,13 @@ import { type IpcacheRow, ipcacheFlags } from '../render-ipcache'
 import { hostFlag, type LxcRow } from '../render-lxc'
 import type { NodeIdRow, TunnelRow } from '../render-nodes'
 import { putIp, putU16, putU32 } from '../struct-bytes'
-import { type DumpedMap, pairs, type UntoldBytes } from './dumped-map'
+import { type DumpedMap, pairs, type UnknownBytes } from './dumped-map'
 
 export function familyByte({ family }: Ip): number {
   return family === 'ipv4' ? 1 : 2
 }
 
-const lxcUntold: readonly UntoldBytes[] = [
+const lxcUntold: readonly UnknownBytes[] = [
   { from: 0, to: 4, what: 'ifindex' },
   { from: 16, to: 32, what: 'mac and nodemac' },
   { from: 36, to: 40, what: 'parent_ifindex' },

@@ -29,8 +29,8 @@ export function dumpMaps(maps: NodeMaps): readonly DumpedMap[] {
 }
 
 /** What stands in the value is known to the kernel alone. */
-function dumpCalls({ world }: NodeMaps, direction: 'ingress' | 'egress'): DumpedMap {
-  const rows = world.endpoints
+function dumpCalls({ world: context }: NodeMaps, direction: 'ingress' | 'egress'): DumpedMap {
+  const rows = context.endpoints
     .filter(({ kind }) => kind !== 'host')
     .map(({ id, meta, title }): DumpedRow => {
       const keyBytes = new Uint8Array(4)

@@ -15,11 +15,11 @@ import { prefixRange } from '#cilium/policy/map/port-prefix'
 import { type CiliumVersion, supports } from '#model/cilium-version'
 import { policyLayout } from '../map-layouts'
 import { type RowSource, sourceOf } from '../map-source'
-import type { NodeWorld } from '../node-context'
+import type { NodeContext } from '../node-context'
 import { type NodeMaps, protocolName } from '../node-maps'
 import type { EndpointPolicy, PolicyMapRow } from '../render-policy-maps'
 import { putBe16, putU32 } from '../struct-bytes'
-import type { DumpedMap, DumpedRow, UntoldBytes } from './dumped-map'
+import type { DumpedMap, DumpedRow, UnknownBytes } from './dumped-map'
 
 export function dumpPolicyMaps(maps: NodeMaps): readonly DumpedMap[] {
   const labels = labelsByNumber(maps.world)
@@ -70,13 +70,13 @@ function dumpPolicyMap(
   }
 }
 
-function untoldBytes(version: CiliumVersion): readonly UntoldBytes[] {
+function untoldBytes(version: CiliumVersion): readonly UnknownBytes[] {
   const port = { from: 0, to: 2, what: 'proxy port' }
   if (supports(version, 'policyCookie')) return [port, { from: 8, to: 12, what: 'cookie' }]
   return supports(version, 'policyStatsMap') ? [port] : [port, { from: 8, to: 24, what: 'packets and bytes' }]
 }
 
-export function labelsByNumber({ identities }: NodeWorld): ReadonlyMap<number, readonly Label[]> {
+export function labelsByNumber({ identities }: NodeContext): ReadonlyMap<number, readonly Label[]> {
   const known = [
     ...reservedIdentities(),
     ...Object.entries(aggregateNumbers).map(([name, number]) => ({ number, labels: labelSet([reservedLabel(name)]) })),

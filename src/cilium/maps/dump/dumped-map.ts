@@ -12,12 +12,12 @@ export type DumpedRow = {
 }
 
 /** Bytes of a value that no object tells: numbers of interfaces and the like. They are zero here, and compared with nothing. */
-export type UntoldBytes = { readonly from: number; readonly to: number; readonly what: string }
+export type UnknownBytes = { readonly from: number; readonly to: number; readonly what: string }
 
 export type DumpedMap = {
   readonly layout: MapLayout
   readonly rows: readonly DumpedRow[]
-  readonly untold: readonly UntoldBytes[]
+  readonly untold: readonly UnknownBytes[]
   /** Columns of its own; the usual two are key and value under the given titles. */
   readonly table: DumpedTable
   /** As `-o json` prints it; rows under their keys without one. */

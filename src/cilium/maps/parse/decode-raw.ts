@@ -12,15 +12,15 @@ import { protocolName } from '../node-maps'
 import { printServiceFlags } from '../service-flags'
 import { joinServices, type ServicePart } from './join-services'
 import { ipcacheDetails, nodeText } from './parse-cells'
-import type { FoundKind, FoundRow } from './parsed-map'
+import type { ParsedEntry, ParsedKind } from './parsed-map'
 import { getBe16, getIp, getU16, getU32 } from './read-bytes'
 
 export type RawRow = { readonly key: Uint8Array; readonly value: Uint8Array; readonly origin: Origin }
 
 type Decoder = {
-  readonly kind: FoundKind
+  readonly kind: ParsedKind
   readonly name: RegExp
-  readonly decode: (row: RawRow) => Omit<FoundRow, 'origin'> | undefined
+  readonly decode: (row: RawRow) => Omit<ParsedEntry, 'origin'> | undefined
 }
 
 const decoders: readonly Decoder[] = [
@@ -38,8 +38,8 @@ const decoders: readonly Decoder[] = [
 ]
 
 export type RawMap = {
-  readonly kind: FoundKind
-  readonly rows: readonly FoundRow[]
+  readonly kind: ParsedKind
+  readonly rows: readonly ParsedEntry[]
   readonly bad: readonly RawRow[]
   readonly endpoint?: number
   readonly family?: 'ipv4' | 'ipv6'
@@ -59,7 +59,7 @@ export function decodeRaw(
   const decoder = decoders.find((one) => one.name.test(name))
   if (decoder === undefined) return undefined
   const bad: RawRow[] = []
-  const found = rows.flatMap((row): readonly FoundRow[] => {
+  const found = rows.flatMap((row): readonly ParsedEntry[] => {
     const decoded = decoder.decode(row)
     if (decoded === undefined) bad.push(row)
     return decoded === undefined ? [] : [{ ...decoded, origin: row.origin }]
@@ -126,14 +126,14 @@ function decodeServices(rows: readonly RawRow[], backends: ReadonlyMap<number, s
   return { rows: joinServices(parts, backends.size > 0 ? 'bpf' : 'ids'), bad }
 }
 
-function decodeLxc({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
+function decodeLxc({ key, value }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   if (key.length !== 20 || value.length !== 48) return undefined
   const ip = printIp(getIp(key, 0, key[16] === 2 ? 'ipv6' : 'ipv4'))
   if ((getU32(value, 8) & 1) === 1) return { key: ip, fields: { host: 'yes' } }
   return { key: ip, fields: { host: 'no', id: String(getU16(value, 6)), identity: String(getU32(value, 32)) } }
 }
 
-function decodeIpcache({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
+function decodeIpcache({ key, value }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   if (key.length !== 24 || (value.length !== 24 && value.length !== 12)) return undefined
   const ip = getIp(key, 8, key[7] === 2 ? 'ipv6' : 'ipv4')
   const flags = value.at(-1) ?? 0
@@ -145,7 +145,7 @@ function decodeIpcache({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undef
 }
 
 /** The layout of 24 bytes, without lengths in its values, is that of 1.16. */
-function decodePolicy({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
+function decodePolicy({ key, value }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   if (key.length !== 12 || ![24, 12, 8].includes(value.length)) return undefined
   const length = getU32(key, 0) - 40
   const protocol = protocolName(key[9] ?? 0)
@@ -164,7 +164,7 @@ function decodePolicy({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefi
   }
 }
 
-function decodeBackend({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
+function decodeBackend({ key, value }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   const end = backendOf(value)
   const state = ['active', 'terminating', 'quarantined', 'maintenance'][value.at(-5) ?? 0] ?? 'inactive'
   return end === undefined || key.length !== 4
@@ -172,14 +172,14 @@ function decodeBackend({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undef
     : { key: end.replace(/\/[A-Za-z0-9]+$/, ''), fields: {}, details: { state }, number: getU32(key, 0) }
 }
 
-function decodeReverse({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
+function decodeReverse({ key, value }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   const at = value.length === 6 ? 4 : value.length === 18 ? 16 : undefined
   if (at === undefined) return undefined
   const address = printEndpoint(printIp(getIp(value, 0, at === 4 ? 'ipv4' : 'ipv6')), getBe16(value, at))
   return { key: address, fields: {}, number: getBe16(key, 0) }
 }
 
-function decodeEgress({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
+function decodeEgress({ key, value }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   const isIpv4 = key.length === 12
   if (!(isIpv4 && [8, 28].includes(value.length)) && !(key.length === 36 && value.length === 40)) return undefined
   const family = isIpv4 ? 'ipv4' : 'ipv6'
@@ -192,32 +192,32 @@ function decodeEgress({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefi
   }
 }
 
-function decodeNodeId({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
+function decodeNodeId({ key, value }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   if (key.length !== 20 || (value.length !== 4 && value.length !== 2)) return undefined
   const ip = printIp(getIp(key, 4, key[3] === 2 ? 'ipv6' : 'ipv4'))
   return { key: ip, fields: value.length === 4 ? { spi: String(value[2] ?? 0) } : {} }
 }
 
 /** Both numbers are the node's own: what they stand for its other maps tell. */
-function decodeAffinity({ key }: RawRow): Omit<FoundRow, 'origin'> | undefined {
+function decodeAffinity({ key }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   if (key.length !== 8) return undefined
   return { key: `${getU32(key, 0)} ${getBe16(key, 4)}`, fields: {}, number: getBe16(key, 4), table: [getU32(key, 0)] }
 }
 
-function decodeTunnel({ key, value }: RawRow): Omit<FoundRow, 'origin'> | undefined {
+function decodeTunnel({ key, value }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   if (key.length !== 20 || value.length !== 20) return undefined
   const of = (bytes: Uint8Array): string => printIp(getIp(bytes, 0, bytes[16] === 2 ? 'ipv6' : 'ipv4'))
   return { key: of(key), fields: { node: of(value) } }
 }
 
-function decodeIpMasq({ key }: RawRow): Omit<FoundRow, 'origin'> | undefined {
+function decodeIpMasq({ key }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   const family = key.length === 8 ? 'ipv4' : key.length === 20 ? 'ipv6' : undefined
   return family === undefined
     ? undefined
     : { key: printPrefix(prefixOf(getIp(key, 4, family), getU32(key, 0))), fields: {} }
 }
 
-function decodeRange({ key }: RawRow): Omit<FoundRow, 'origin'> | undefined {
+function decodeRange({ key }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   const family = key.length === 12 ? 'ipv4' : key.length === 24 ? 'ipv6' : undefined
   return family === undefined
     ? undefined

@@ -2,14 +2,14 @@
 import type { Origin } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import type { ServiceLine } from './parse-cells'
-import type { FoundFrontend, FoundRow } from './parsed-map'
+import type { ParsedEntry, ParsedFrontend } from './parsed-map'
 
 export type ServicePart = ServiceLine & { readonly origin: Origin }
 
 /** `ids` is a BPF map whose slots hold backend IDs that the dump does not resolve. */
 type View = 'bpf' | 'ids' | 'agent'
 
-export function joinServices(parts: readonly ServicePart[], view: View = 'bpf'): readonly FoundRow[] {
+export function joinServices(parts: readonly ServicePart[], view: View = 'bpf'): readonly ParsedEntry[] {
   return [...groupBy(parts, ({ frontend }) => frontend)].map(([key, own]) => {
     const number = own.find((part) => (part.number ?? 0) > 0)?.number
     const origin = own[0]?.origin ?? { file: '' }
@@ -17,7 +17,7 @@ export function joinServices(parts: readonly ServicePart[], view: View = 'bpf'):
   })
 }
 
-function frontendOf(parts: readonly ServicePart[], view: View): FoundFrontend {
+function frontendOf(parts: readonly ServicePart[], view: View): ParsedFrontend {
   const { flags, count, selection } = parts.find((part) => part.flags !== undefined) ?? {}
   const slots = parts.filter(({ backend, lost }) => (backend ?? lost) !== undefined)
   const backends = view === 'agent' ? byState(slots) : bySlot(slots, count)

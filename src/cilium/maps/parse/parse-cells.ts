@@ -3,10 +3,10 @@
 import { type Ip, parseEndpoint, parseIp, printEndpoint, printIp } from '#base/ip'
 import { parsePrefixOrIp, printPrefix } from '#base/prefix'
 import { printServiceFlags } from '../service-flags'
-import type { FoundRow } from './parsed-map'
+import type { ParsedEntry } from './parsed-map'
 
-type Fields = FoundRow['fields']
-export type Cell = Omit<FoundRow, 'origin'>
+type Fields = ParsedEntry['fields']
+export type Cell = Omit<ParsedEntry, 'origin'>
 
 /** `name=value` pairs of a line. */
 function pairsOf(text: string): Fields {

@@ -21,13 +21,13 @@ import {
   serviceLine,
   tunnelCell,
 } from './parse-cells'
-import type { FoundKind, FoundMap, FoundRow } from './parsed-map'
+import type { ParsedEntry, ParsedKind, ParsedMap } from './parsed-map'
 import { parseRawJson } from './raw-rows'
 
 type Json = Readonly<Record<string, unknown>>
 
 export type JsonDump =
-  | { readonly kind: 'maps'; readonly maps: readonly FoundMap[] }
+  | { readonly kind: 'maps'; readonly maps: readonly ParsedMap[] }
   /** Bytes, whose map the file's name tells. */
   | { readonly kind: 'raw'; readonly rows: readonly RawRow[] }
 
@@ -58,7 +58,7 @@ const list = (value: unknown): readonly unknown[] => (Array.isArray(value) ? val
 const inside = (value: unknown, ...path: readonly string[]): unknown =>
   path.reduce((at: unknown, key) => (isJson(at) ? at[key] : undefined), value)
 
-function mapOf(kind: FoundKind, rows: readonly FoundRow[], at: JsonFile, endpoint = at.endpoint): JsonDump {
+function mapOf(kind: ParsedKind, rows: readonly ParsedEntry[], at: JsonFile, endpoint = at.endpoint): JsonDump {
   const map = { kind, rows, isCut: at.isCut, origin: { file: at.file }, ...(endpoint !== undefined && { endpoint }) }
   return { kind: 'maps', maps: [map] }
 }
@@ -70,7 +70,7 @@ function parsePairs(value: Json, at: JsonFile): JsonDump | undefined {
   const [first] = pairs
   if (first === undefined) return undefined
   const [key, sample] = first
-  const rowsBy = (kind: FoundKind, read: (key: string, value: string) => Cell | undefined): JsonDump =>
+  const rowsBy = (kind: ParsedKind, read: (key: string, value: string) => Cell | undefined): JsonDump =>
     mapOf(
       kind,
       pairs.flatMap(([one, other]) => {
@@ -168,7 +168,7 @@ function parseList(items: readonly Json[], at: JsonFile): JsonDump | undefined {
 /** All policy maps of a node at once. */
 function parseAll(items: readonly Json[], at: JsonFile): JsonDump {
   const origin = { file: at.file }
-  const maps = items.map((item): FoundMap => {
+  const maps = items.map((item): ParsedMap => {
     const rows = list(item.Content)
       .filter(isJson)
       .flatMap((entry) => policyRow(entry, origin))
@@ -178,7 +178,7 @@ function parseAll(items: readonly Json[], at: JsonFile): JsonDump {
 }
 
 /** Ports stand in network order. */
-function policyRow(item: Json, origin: Origin): readonly FoundRow[] {
+function policyRow(item: Json, origin: Origin): readonly ParsedEntry[] {
   const key = inside(item, 'Key')
   const number = (name: string): number => Number(text(inside(key, name)))
   const [length, identity, protocol, swapped] = ['Prefixlen', 'Identity', 'Nexthdr', 'DestPortNetwork'].map(number)
@@ -228,7 +228,7 @@ function endText(value: unknown): string | undefined {
   return `${printEndpoint(printIp(ip), port)}/${protocol}${text(inside(value, 'scope')) === 'internal' ? '/i' : ''}`
 }
 
-function endpointRows(item: Json, origin: Origin): readonly FoundRow[] {
+function endpointRows(item: Json, origin: Origin): readonly ParsedEntry[] {
   const identity = text(inside(item, 'status', 'identity', 'id'))
   if (identity === '1') return [{ key: 'host', fields: { id: text(item.id), identity }, origin }]
   return list(inside(item, 'status', 'networking', 'addressing')).flatMap((pair) =>

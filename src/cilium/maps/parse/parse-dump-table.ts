@@ -18,7 +18,7 @@ import {
   serviceLine,
   tunnelCell,
 } from './parse-cells'
-import type { FoundKind, FoundMap, FoundRow } from './parsed-map'
+import type { ParsedEntry, ParsedKind, ParsedMap } from './parsed-map'
 
 export type TableText = {
   readonly file: string
@@ -29,15 +29,15 @@ export type TableText = {
   readonly endpoint?: number
 }
 
-export type TableParse = { readonly maps: readonly FoundMap[]; readonly badLines: readonly number[] }
+export type TableParse = { readonly maps: readonly ParsedMap[]; readonly badLines: readonly number[] }
 
 /** Cells by the names of their columns. */
 type Line = { readonly cells: Readonly<Record<string, string>>; readonly origin: Origin }
 
 type Reader = {
-  readonly kind: FoundKind
+  readonly kind: ParsedKind
   readonly titles: readonly string[]
-  readonly read: (lines: readonly Line[], bad: number[]) => readonly FoundRow[]
+  readonly read: (lines: readonly Line[], bad: number[]) => readonly ParsedEntry[]
 }
 
 /** The first whose titles are all there. */
@@ -141,7 +141,7 @@ export function isTableHeader(line: string): boolean {
   return columns[0]?.name === 'Key' || readerOf(columns) !== undefined
 }
 
-function versionsOf(line = ''): Pick<FoundMap, 'versions'> {
+function versionsOf(line = ''): Pick<ParsedMap, 'versions'> {
   return / nodeid=\d/.test(line) ? { versions: ciliumVersions.filter((one) => !supports(one, 'ipcacheFlags')) } : {}
 }
 
@@ -193,7 +193,7 @@ function rowsOf(read: (line: Line) => Cell | undefined): Reader['read'] {
 }
 
 function pairReader(
-  kind: FoundKind,
+  kind: ParsedKind,
   [key, value]: readonly [string, string],
   read: (key: string, value: string) => Cell | undefined,
 ): Reader {
@@ -214,12 +214,12 @@ function serviceRows(key: string, value: string, view: 'bpf' | 'ids' = 'bpf'): R
   }
 }
 
-function numberOf(told: string | number | undefined): Pick<FoundRow, 'number'> {
+function numberOf(told: string | number | undefined): Pick<ParsedEntry, 'number'> {
   return told === undefined || !/^[1-9]\d*$/.test(String(told)) ? {} : { number: Number(told) }
 }
 
 /** `1 => 10.0.0.1:80/TCP (active)`, one a line. */
-function serviceListRows(lines: readonly Line[], bad: number[]): readonly FoundRow[] {
+function serviceListRows(lines: readonly Line[], bad: number[]): readonly ParsedEntry[] {
   let last = { frontend: '', type: '' }
   const parts = lines.flatMap(({ cells, origin }): readonly ServicePart[] => {
     const { Frontend: frontend = '', 'Service Type': type = '', Backend: backend = '' } = cells
@@ -239,7 +239,7 @@ function serviceListRows(lines: readonly Line[], bad: number[]): readonly FoundR
 }
 
 /** Labels stand one a line, the first beside the other cells. */
-function policyRows(lines: readonly Line[]): readonly FoundRow[] {
+function policyRows(lines: readonly Line[]): readonly ParsedEntry[] {
   type Draft = { readonly labels: string[]; readonly line: Line }
   const drafts: Draft[] = []
   for (const line of lines) {
@@ -261,7 +261,7 @@ function policyRows(lines: readonly Line[]): readonly FoundRow[] {
     }))
 }
 
-function endpointRows(lines: readonly Line[]): readonly FoundRow[] {
+function endpointRows(lines: readonly Line[]): readonly ParsedEntry[] {
   return lines.flatMap(({ cells, origin }) => {
     const { ENDPOINT: id = '', IDENTITY: identity = '', IPv4: ipv4 = '', IPv6: ipv6 = '' } = cells
     if (!/^\d+$/.test(id)) return []
@@ -271,7 +271,7 @@ function endpointRows(lines: readonly Line[]): readonly FoundRow[] {
   })
 }
 
-function identityRows(lines: readonly Line[]): readonly FoundRow[] {
+function identityRows(lines: readonly Line[]): readonly ParsedEntry[] {
   const found: { readonly id: string; readonly labels: string[]; readonly origin: Origin }[] = []
   for (const { cells, origin } of lines) {
     const { ID: id = '', LABELS: label = '' } = cells
@@ -282,7 +282,7 @@ function identityRows(lines: readonly Line[]): readonly FoundRow[] {
 }
 
 /** Identities stand here by their number or by their labels; labels alone say too little to compare. */
-function ipListRows(lines: readonly Line[]): readonly FoundRow[] {
+function ipListRows(lines: readonly Line[]): readonly ParsedEntry[] {
   return lines.flatMap(({ cells, origin }) => {
     const { IP: ip = '', IDENTITY: identity = '' } = cells
     const cell = /^\d+$/.test(identity) ? ipcacheCell(ip, `identity=${identity}`) : undefined

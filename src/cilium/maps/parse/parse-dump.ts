@@ -5,13 +5,13 @@ import { mapsFinding } from '../findings'
 import { backendsByNumber, decodeRaw, type RawRow } from './decode-raw'
 import { type JsonDump, parseDumpJson } from './parse-dump-json'
 import { parseTable } from './parse-dump-table'
-import type { FoundMap } from './parsed-map'
+import type { ParsedMap } from './parsed-map'
 import { parseRawText, type RawRows } from './raw-rows'
 import { splitListings } from './split-listings'
 
 /** Of a folder much is no dump of a map, which is told once. */
 export type DumpFile = { readonly file: string; readonly text: string; readonly isPart?: boolean }
-export type DumpParse = { readonly maps: readonly FoundMap[]; readonly findings: readonly Finding[] }
+export type DumpParse = { readonly maps: readonly ParsedMap[]; readonly findings: readonly Finding[] }
 
 type Raw = {
   readonly name: string
@@ -21,13 +21,13 @@ type Raw = {
   readonly isCut: boolean
   readonly file: string
 }
-type Draft = { readonly maps: FoundMap[]; readonly raws: Raw[]; readonly findings: Finding[] }
+type Draft = { readonly maps: ParsedMap[]; readonly raws: Raw[]; readonly findings: Finding[] }
 
 /** Maps of bytes are translated once all are read, as slots name backends of another map. */
 export function parseDump(files: readonly DumpFile[]): DumpParse {
   const draft: Draft = { maps: [], raws: [], findings: [] }
   const unknown = files.filter((file) => !parseFile(file, draft))
-  draft.findings.push(...tellUnknown(unknown))
+  draft.findings.push(...reportUnknown(unknown))
   const backends = new Map(
     ['4', '6'].map((family) => {
       const own = draft.raws.filter(({ name }) => name.startsWith(`cilium_lb${family}_backends_v`))
@@ -86,7 +86,7 @@ function addEmpty(file: string, { maps, raws }: Draft): true {
   return true
 }
 
-function tellUnknown(files: readonly DumpFile[]): readonly Finding[] {
+function reportUnknown(files: readonly DumpFile[]): readonly Finding[] {
   const parts = files.filter(({ isPart }) => isPart === true)
   const own = files.filter(({ isPart }) => isPart !== true)
   const [first] = parts
@@ -184,13 +184,13 @@ function parseLines(file: string, { text, firstLine, isCut }: Body, draft: Draft
     if (table === undefined) continue
     found = true
     draft.maps.push(...table.maps)
-    tellLines(file, table.badLines, draft)
+    reportLines(file, table.badLines, draft)
   }
   if (found && isCut) draft.findings.push(cutShort({ file, line: firstLine + lines.length - 1 }))
   return found
 }
 
-function tellLines(file: string, bad: readonly number[], { findings }: Draft): void {
+function reportLines(file: string, bad: readonly number[], { findings }: Draft): void {
   const [line] = bad
   if (line === undefined) return
   const message = `skipped ${countOf(bad.length, 'line')} that cannot be parsed`
@@ -198,7 +198,7 @@ function tellLines(file: string, bad: readonly number[], { findings }: Draft): v
 }
 
 function addBytes(file: string, { rows, badLines, isCut }: RawRows, draft: Draft): boolean {
-  tellLines(file, badLines, draft)
+  reportLines(file, badLines, draft)
   if (isCut) draft.findings.push(cutShort({ file }))
   draft.raws.push({ name: mapNameOf(file) ?? 'the map', rows, unread: badLines.length, isCut, file })
   return true

@@ -3,7 +3,7 @@
 import type { Origin } from '#base/finding'
 import type { CiliumVersion } from '#model/cilium-version'
 
-export const foundKinds = {
+export const parsedKinds = {
   lxc: 'cilium_lxc',
   ipcache: 'the ipcache',
   policy: 'a policy map',
@@ -20,10 +20,10 @@ export const foundKinds = {
   maglev: 'the Maglev tables',
   affinityMatch: 'the affinity match map',
 } as const
-export type FoundKind = keyof typeof foundKinds
+export type ParsedKind = keyof typeof parsedKinds
 
 /** `fields` are those that the dump tells; another command may tell more or fewer. */
-export type FoundRow = {
+export type ParsedEntry = {
   readonly key: string
   readonly fields: Readonly<Record<string, string>>
   /** Compared like `fields`, but omitted where a message describes the whole entry. */
@@ -33,10 +33,10 @@ export type FoundRow = {
   readonly number?: number
   /** Of a Maglev table: the backend of each row. */
   readonly table?: readonly number[]
-  readonly frontend?: FoundFrontend
+  readonly frontend?: ParsedFrontend
 }
 
-export type FoundFrontend = {
+export type ParsedFrontend = {
   /** From `service list`, which shows the agent's state: no flags, and a node port only at the wildcard address. */
   readonly isAgentView: boolean
   /** The type, then the flags. Absent if slot 0 is missing. */
@@ -49,13 +49,13 @@ export type FoundFrontend = {
   readonly selection?: number
 }
 
-export type FoundMap = {
-  readonly kind: FoundKind
+export type ParsedMap = {
+  readonly kind: ParsedKind
   /** Of a policy map. */
   readonly endpoint?: number
   /** Families of its rows, where it is one family's map. */
   readonly family?: 'ipv4' | 'ipv6'
-  readonly rows: readonly FoundRow[]
+  readonly rows: readonly ParsedEntry[]
   /** The end is missing, so that what is not in it may be in the map. */
   readonly isCut: boolean
   /** Rows that cannot be read: what is not in it may be one of them. */

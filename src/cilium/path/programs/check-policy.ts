@@ -6,29 +6,43 @@ import { policyKeyText, policySource, policyValueText, portText } from '#cilium/
 import { policyMapName } from '#cilium/maps/map-layouts'
 import type { LocalEndpoint } from '#cilium/maps/node-context'
 import { type PolicyMapRow, policyEndpoint } from '#cilium/maps/render-policy-maps'
-import { openRulesOf } from '#cilium/policy/map/endpoint-map'
+import { unresolvedRulesOf } from '#cilium/policy/map/endpoint-map'
 import type { PolicyEntry, PolicyKey } from '#cilium/policy/map/policy-entry'
 import { lookUpPolicy, type PolicyLookup, packetKey, wildcardFor } from '#cilium/policy/map/policy-lookup'
 import { buildPolicyMap } from '#cilium/policy/map/policy-map'
-import type { OpenRule } from '#cilium/policy/map/unresolved-rules'
+import type { UnresolvedRule } from '#cilium/policy/map/unresolved-rules'
 import { unmodeledPolicyFeature } from '#cilium/policy/options'
 import { type CiliumVersion, supports } from '#model/cilium-version'
-import type { MapLookup, WalkPlace } from '#model/path'
+import type { MapLookup, PathLocation } from '#model/path'
 import type { Reason } from '#model/trace'
-import { type NodeTables, type PolicyTable, placeOf } from '../node-tables'
+import { locationOf, type NodeTables, type PolicyTable } from '../node-tables'
 import { icmpCodeOf, numbers } from '../packet'
-import { type Blame, type Draft, drop, type Ending, endpointName, endpointObject, tell, unknown } from '../path-builder'
+import {
+  addStep,
+  type DropCause,
+  drop,
+  endpointName,
+  endpointObject,
+  type LegOutcome,
+  type PathBuilder,
+  unknown,
+} from '../path-builder'
 
-export type PolicyQuestion = {
+export type PolicyCheckInput = {
   readonly endpoint: LocalEndpoint
   readonly direction: 'ingress' | 'egress'
   readonly identity: number
 }
 
 /** `proxyPort` 0 goes on; `ending` ends here. */
-export type PolicyFate = { readonly proxyPort: number; readonly parser?: string } | { readonly ending: Ending }
+export type PolicyOutcome = { readonly proxyPort: number; readonly parser?: string } | { readonly ending: LegOutcome }
 
-export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, question: PolicyQuestion): PolicyFate {
+export function checkPolicy(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+  question: PolicyCheckInput,
+): PolicyOutcome {
   const { endpoint, direction, identity } = question
   const { settings } = node.maps
   const { packet } = draft
@@ -42,7 +56,7 @@ export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, questio
   }
   if (isFragmentationNeeded(draft, settings.policy.allowsFragmentationNeeded)) {
     const why = 'fragmentation needed always passes, and no entry is looked up (allow-icmp-frag-needed)'
-    tell(draft, at, [`checked ${direction} policy: allowed`, why], { policy: { direction, decision: 'allowed' } })
+    addStep(draft, at, [`checked ${direction} policy: allowed`, why], { policy: { direction, decision: 'allowed' } })
     return { proxyPort: 0 }
   }
   const port = packet.icmpType ?? packet.port
@@ -60,19 +74,19 @@ export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, questio
     port: portText(key, version),
   })
   const who = `${draft.net.identityName(identity)} (identity ${identity})`
-  const fate = judge(lookup, settings.policy.isAuthenticated)
-  const doubt = settings.policy.isAudit ? undefined : doubtOf(node, question, { table, key, fate })
+  const outcome = evaluator(lookup, settings.policy.isAuthenticated)
+  const doubt = settings.policy.isAudit ? undefined : doubtOf(node, question, { table, key, outcome })
   if (doubt !== undefined) {
-    tell(draft, at, [`checked ${direction} policy`, whatWasFound(lookup, version)], {
+    addStep(draft, at, [`checked ${direction} policy`, whatWasFound(lookup, version)], {
       lookups,
       policy: { direction, decision: 'unknown' },
     })
     return { ending: unknown(draft, at, 'cilium.open-rule', doubt) }
   }
-  if (fate === 'allow' && lookup !== undefined) {
+  if (outcome === 'allow' && lookup !== undefined) {
     const row = table.rows.get(lookup.chosen)
     const parser = lookup.chosen.redirect?.parser
-    tell(draft, at, [`checked ${direction} policy: allowed`, whyAllowed(lookup, { who, direction, version })], {
+    addStep(draft, at, [`checked ${direction} policy: allowed`, whyAllowed(lookup, { who, direction, version })], {
       lookups,
       policy: { direction, decision: 'allowed' },
     })
@@ -80,77 +94,84 @@ export function askPolicy(draft: Draft, node: NodeTables, at: WalkPlace, questio
   }
   if (settings.policy.isAudit) {
     const what = `policy would drop it; policy-audit-mode lets it pass with verdict AUDIT`
-    tell(draft, at, [`checked ${direction} policy: audit`, what], { lookups, policy: { direction, decision: 'audit' } })
+    addStep(draft, at, [`checked ${direction} policy: audit`, what], {
+      lookups,
+      policy: { direction, decision: 'audit' },
+    })
     return { proxyPort: 0 }
   }
-  tell(draft, at, [`checked ${direction} policy`, whatWasFound(lookup, version)], {
+  addStep(draft, at, [`checked ${direction} policy`, whatWasFound(lookup, version)], {
     lookups,
-    policy: { direction, decision: fate === 'perhaps' ? 'unknown' : 'denied' },
+    policy: { direction, decision: outcome === 'perhaps' ? 'unknown' : 'denied' },
   })
-  return { ending: refuse(draft, at, { fate, lookup, table, question, who }) }
+  return { ending: refuse(draft, at, { outcome, lookup, table, question, who }) }
 }
 
-function isTunnelled({ packet, net }: Draft, { maps }: NodeTables, { direction, endpoint }: PolicyQuestion): boolean {
+function isTunnelled(
+  { packet, net }: PathBuilder,
+  { maps }: NodeTables,
+  { direction, endpoint }: PolicyCheckInput,
+): boolean {
   if (direction !== 'egress' || packet.protocol !== 'UDP' || endpoint.kind === 'host') return false
   return maps.settings.isTunnel && packet.port === net.path.tunnelPort
 }
 
-function isFragmentationNeeded({ packet }: Draft, isAllowed: boolean): boolean {
+function isFragmentationNeeded({ packet }: PathBuilder, isAllowed: boolean): boolean {
   return isAllowed && packet.protocol === 'ICMP' && packet.icmpType === 3 && icmpCodeOf(packet) === 4
 }
 
-type Fate = 'allow' | 'none' | 'deny' | 'auth' | 'perhaps'
+type Outcome = 'allow' | 'none' | 'deny' | 'auth' | 'perhaps'
 
-function judge(lookup: PolicyLookup | undefined, isAuthenticated: boolean | undefined): Fate {
+function evaluator(lookup: PolicyLookup | undefined, isAuthenticated: boolean | undefined): Outcome {
   if (lookup === undefined) return 'none'
   if (lookup.chosen.isDeny) return 'deny'
   if (lookup.authType === 0 || (lookup.authType === 1 && isAuthenticated === true)) return 'allow'
   return lookup.authType === 1 && isAuthenticated === undefined ? 'perhaps' : 'auth'
 }
 
-type Judged = { readonly table: PolicyTable; readonly key: PolicyKey; readonly fate: Fate }
+type Evaluated = { readonly table: PolicyTable; readonly key: PolicyKey; readonly outcome: Outcome }
 
 /** Rules that may match, alone or together, and would have it otherwise. */
 function doubtOf(
-  { maps: { world, settings } }: NodeTables,
-  { endpoint, direction, identity }: PolicyQuestion,
-  { table, key, fate }: Judged,
+  { maps: { world: context, settings } }: NodeTables,
+  { endpoint, direction, identity }: PolicyCheckInput,
+  { table, key, outcome }: Evaluated,
 ): string | undefined {
-  const open = openRulesOf(world.maker, policyEndpoint(world, endpoint), { direction, identity })
+  const open = unresolvedRulesOf(context.maker, policyEndpoint(context, endpoint), { direction, identity })
   if (open.length === 0) return undefined
   const { version, isAuthenticated } = settings.policy
-  const fateWith = (rules: readonly OpenRule[]): Fate => {
+  const outcomeWith = (rules: readonly UnresolvedRule[]): Outcome => {
     const added = rules.flatMap(({ entries }) => entries)
-    return judge(lookUpPolicy(buildPolicyMap([...table.map.entries, ...added], version), key), isAuthenticated)
+    return evaluator(lookUpPolicy(buildPolicyMap([...table.map.entries, ...added], version), key), isAuthenticated)
   }
-  const decisive = [...open.map((one) => [one]), open].find((rules) => fateWith(rules) !== fate)?.[0]
+  const decisive = [...open.map((one) => [one]), open].find((rules) => outcomeWith(rules) !== outcome)?.[0]
   if (decisive === undefined) return undefined
   const { wanted, why } = decisive
   return `${printRef(wanted.policy.source.object)} ${wanted.rule.path} decides here: ${why}`
 }
 
 type Refusal = {
-  readonly fate: Fate
+  readonly outcome: Outcome
   readonly lookup: PolicyLookup | undefined
   readonly table: PolicyTable
-  readonly question: PolicyQuestion
+  readonly question: PolicyCheckInput
   readonly who: string
 }
 
-function refuse(draft: Draft, at: WalkPlace, { fate, lookup, table, question, who }: Refusal): Ending {
+function refuse(draft: PathBuilder, at: PathLocation, { outcome, lookup, table, question, who }: Refusal): LegOutcome {
   const { endpoint, direction } = question
   const { packet } = draft
   const port = packet.icmpType === undefined ? `port ${packet.port}` : `type ${packet.icmpType}`
   const what = `${packet.protocol} ${port} ${direction === 'ingress' ? 'from' : 'to'} ${who}`
   const end = endpointName(endpoint)
-  if (fate === 'deny' && lookup !== undefined) {
+  if (outcome === 'deny' && lookup !== undefined) {
     return drop(draft, at, 181, { sentence: `a rule denies ${what} at ${end}`, ...blameOf(lookup.chosen, endpoint) })
   }
-  if (fate === 'auth' && lookup !== undefined) {
+  if (outcome === 'auth' && lookup !== undefined) {
     const sentence = `${end} accepts ${what} only from authenticated peers, and cilium_auth_map has no entry for it`
     return drop(draft, at, 189, { sentence, ...blameOf(lookup.chosen, endpoint) })
   }
-  if (fate === 'perhaps' && lookup !== undefined) {
+  if (outcome === 'perhaps' && lookup !== undefined) {
     const sentence = `${end} requires mutual authentication for ${what}: dropped with 189 until both peers have authenticated, which the input does not show`
     return unknown(draft, at, 'cilium.authenticates', sentence)
   }
@@ -158,7 +179,7 @@ function refuse(draft: Draft, at: WalkPlace, { fate, lookup, table, question, wh
   return drop(draft, at, 133, { sentence, ...endpointObject(endpoint), more: othersOf(table, direction) })
 }
 
-function blameOf({ origins }: PolicyEntry, endpoint: LocalEndpoint): Omit<Blame, 'sentence'> {
+function blameOf({ origins }: PolicyEntry, endpoint: LocalEndpoint): Omit<DropCause, 'sentence'> {
   const [first] = origins
   if (first === undefined) return endpointObject(endpoint)
   return { object: first.source.object, origin: first.source.origin, rule: first.rule.path }
@@ -204,7 +225,7 @@ function whyAllowed({ chosen, other }: PolicyLookup, { who, direction, version }
 type LookupTexts = {
   readonly version: CiliumVersion
   readonly name: string
-  readonly question: PolicyQuestion
+  readonly question: PolicyCheckInput
   readonly wildcard: number
   readonly port: string
 }
@@ -222,7 +243,7 @@ function lookupsOf(
     const row = found.map((entry) => rows.get(entry)).find((one) => one?.entry.key.identity === number)
     return row === undefined
       ? { map: name, key }
-      : { map: name, key, value: rowText(row, version), ...placeOf(policySource(row.entry)) }
+      : { map: name, key, value: rowText(row, version), ...locationOf(policySource(row.entry)) }
   })
   // Until 1.16 the first of six steps that finds something decides, and later ones are not made.
   return supports(version, 'policyMapV2') || both.some(({ value }) => value !== undefined) === false

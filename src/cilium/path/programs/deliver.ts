@@ -1,58 +1,71 @@
 /** A pod or the host receives. Mirrors cil_lxc_policy of bpf/bpf_lxc.c and cil_to_host of bpf/bpf_host.c, Cilium 1.16 to 1.19. */
 import { type Ip, isSameIp, printIp } from '#base/ip'
 import { identityNumbers } from '#cilium/identities/numbers'
-import type { WalkPlace } from '#model/path'
+import type { PathLocation } from '#model/path'
 import { isLoopbackOrUnspecified } from '#netfilter/trace/hooks/own-address'
 import { isBroadcast, isMulticast } from '#netfilter/trace/node-facts'
-import { type NodeTables, worldOf } from '../node-tables'
+import { type NodeTables, nodeContextOf } from '../node-tables'
 import { addressText, destinationText, type FlowPacket } from '../packet'
-import { arrive, type Draft, endpointName, onDevice, policySide, stateOf, tell, tellRewrite } from '../path-builder'
+import {
+  addRewriteStep,
+  addStep,
+  arrive,
+  endpointName,
+  onDevice,
+  type PathBuilder,
+  policySide,
+  stateOf,
+} from '../path-builder'
 import { ctFlags } from '../state-rows'
-import { type CtAnswer, createCt, ctSentence, kernelKey, lookUpCt, nodePortRow } from '../state-tables'
-import { askPolicy } from './check-policy'
-import { answerTo } from './icmp-error'
-import { type Delivery, end, type Next } from './next-program'
+import { type CtLookup, createCt, describeCt, kernelKey, lookUpCt, nodePortRow } from '../state-tables'
+import { checkPolicy } from './check-policy'
+import { replyTo } from './icmp-error'
+import { type Delivery, end, type NextProgram } from './next-program'
 import { reverseByNumber } from './reverse-nat'
 import { backAtSocket } from './socket-lb'
-import { answerThroughProxy, redirectToProxy } from './to-proxy'
+import { redirectToProxy, replyThroughProxy } from './to-proxy'
 
-export function deliver(draft: Draft, delivery: Delivery): Next {
+export function deliver(draft: PathBuilder, delivery: Delivery): NextProgram {
   const { node, endpoint, identity, isHairpin = false, isFromProxy = false } = delivery
   const at = policySide(node.name, endpoint, 'cil_lxc_policy')
   const ct = lookUpCt(stateOf(draft, node), draft.packet, 'ingress')
   const call = { map: 'cilium_call_policy', key: String(endpoint.id), value: `policy program of ${endpoint.title}` }
-  tell(draft, at, [`conntrack lookup: ${ct.result}`, ctSentence(ct)], { lookups: [call, ...ct.lookups] })
+  addStep(draft, at, [`conntrack lookup: ${ct.result}`, describeCt(ct)], { lookups: [call, ...ct.lookups] })
   if (ct.result === 'REPLY' || ct.result === 'RELATED') return deliverAnswer(draft, delivery, ct)
   if (isHairpin || isLoopback(ct) || hasLoopbackRow(draft, node)) {
-    tell(draft, at, ['skipped policy', 'a pod may always reach itself through a Service'])
+    addStep(draft, at, ['skipped policy', 'a pod may always reach itself through a Service'])
     if (isLoopback(ct) || hasLoopbackRow(draft, node)) track(draft, delivery, { ct, proxyPort: 0, isLoopback: true })
     return arrived(draft, delivery)
   }
   if (isFromProxy) {
-    tell(draft, at, ['skipped policy', 'the proxy has already checked it'], { point: 'from-proxy' })
+    addStep(draft, at, ['skipped policy', 'the proxy has already checked it'], { point: 'from-proxy' })
     return arrived(draft, delivery)
   }
-  const fate = askPolicy(draft, node, at, { endpoint, direction: 'ingress', identity })
-  if ('ending' in fate) return end(fate.ending)
-  track(draft, delivery, { ct, proxyPort: fate.proxyPort, isLoopback: false })
-  if (fate.proxyPort === 0) return arrived(draft, delivery)
-  redirectToProxy(draft, node, at, { proxyPort: fate.proxyPort, parser: fate.parser ?? 'L7', direction: 'ingress' })
+  const outcome = checkPolicy(draft, node, at, { endpoint, direction: 'ingress', identity })
+  if ('ending' in outcome) return end(outcome.ending)
+  track(draft, delivery, { ct, proxyPort: outcome.proxyPort, isLoopback: false })
+  if (outcome.proxyPort === 0) return arrived(draft, delivery)
+  redirectToProxy(draft, node, at, {
+    proxyPort: outcome.proxyPort,
+    parser: outcome.parser ?? 'L7',
+    direction: 'ingress',
+  })
   return { kind: 'from-host', node, identity, isProxy: true }
 }
 
-function isLoopback({ row }: CtAnswer): boolean {
+function isLoopback({ row }: CtLookup): boolean {
   return row !== undefined && (row.flags & ctFlags.loopback) !== 0
 }
 
 /** The sender's own row tells that the packet came back to it. */
-function hasLoopbackRow(draft: Draft, node: NodeTables): boolean {
+function hasLoopbackRow(draft: PathBuilder, node: NodeTables): boolean {
   return (lookUpCt(stateOf(draft, node), draft.packet, 'egress').row?.flags ?? 0) === ctFlags.loopback
 }
 
-type Tracking = { readonly ct: CtAnswer; readonly proxyPort: number; readonly isLoopback: boolean }
+type Tracking = { readonly ct: CtLookup; readonly proxyPort: number; readonly isLoopback: boolean }
 
 function track(
-  draft: Draft,
+  draft: PathBuilder,
   { node, identity, isFromTunnel = false }: Delivery,
   { ct, proxyPort, isLoopback: isSelf }: Tracking,
 ): void {
@@ -73,18 +86,18 @@ function track(
 }
 
 /** A client that was translated per packet gets its answer from the frontend. */
-function deliverAnswer(draft: Draft, delivery: Delivery, { row }: CtAnswer): Next {
+function deliverAnswer(draft: PathBuilder, delivery: Delivery, { row }: CtLookup): NextProgram {
   const { node, endpoint } = delivery
   const at = policySide(node.name, endpoint, 'cil_lxc_policy')
   const isSelf = ((row?.flags ?? 0) & ctFlags.loopback) !== 0
-  answerThroughProxy(draft, node, at, row?.flags ?? 0)
+  replyThroughProxy(draft, node, at, row?.flags ?? 0)
   if (row !== undefined && row.revNat > 0 && !isSelf) {
     reverseByNumber(draft, node, at, { revNat: row.revNat })
   }
   return arrived(draft, delivery)
 }
 
-function arrived(draft: Draft, { node, endpoint }: Delivery): Next {
+function arrived(draft: PathBuilder, { node, endpoint }: Delivery): NextProgram {
   const at = policySide(node.name, endpoint, 'cil_lxc_policy')
   const name = endpointName(endpoint)
   const { source } = draft.packet
@@ -98,7 +111,7 @@ function arrived(draft: Draft, { node, endpoint }: Delivery): Next {
   }
   if (draft.packet.mark !== undefined) draft.packet = withoutMark(draft.packet)
   const how = draft.net.path.hasEndpointRoutes ? 'cil_to_container at its veth' : 'redirected to its device'
-  tell(draft, at, ['delivered', `${name} receives it, ${how}`], { point: 'to-endpoint' })
+  addStep(draft, at, ['delivered', `${name} receives it, ${how}`], { point: 'to-endpoint' })
   backAtSocket(draft, node, { title: endpoint.title, isHost: false })
   finishTargets(draft)
   return end(
@@ -111,8 +124,8 @@ function arrived(draft: Draft, { node, endpoint }: Delivery): Next {
 }
 
 /** What comes from a pod's own address and was not turned around for it. */
-function martian(draft: Draft, at: WalkPlace, sentence: string): Next {
-  tell(draft, at, ['delivered, and dropped', sentence])
+function martian(draft: PathBuilder, at: PathLocation, sentence: string): NextProgram {
+  addStep(draft, at, ['delivered, and dropped', sentence])
   return end({
     verdict: { kind: 'dropped', because: [{ code: 'cilium.martian', sentence }] },
     stop: { kind: 'nowhere' },
@@ -120,11 +133,11 @@ function martian(draft: Draft, at: WalkPlace, sentence: string): Next {
 }
 
 /** IPv6 takes packets from one's own address, and answers them by its own loopback, where no program restores the frontend. */
-function answersItself(draft: Draft, at: WalkPlace, name: string): Next {
+function answersItself(draft: PathBuilder, at: PathLocation, name: string): NextProgram {
   const { packet, question } = draft
   const asked = addressText(packet, question.destination.ip, question.port)
   const sentence = `${name} receives it from its own address and replies over loopback from ${destinationText(packet)}, but the client expects ${asked}: the connection is never established`
-  tell(draft, at, ['delivered, with a wrong reply', sentence])
+  addStep(draft, at, ['delivered, with a wrong reply', sentence])
   return end({
     verdict: { kind: 'dropped', because: [{ code: 'cilium.answers-itself', sentence }] },
     stop: { kind: 'nowhere' },
@@ -138,62 +151,62 @@ function isNobodys(source: Ip): boolean {
   return source.family === 'ipv4' ? [0, 127].includes(first >>> 24) : isLoopbackOrUnspecified(source)
 }
 
-function withoutMark({ mark: _, ...packet }: Draft['packet']): Draft['packet'] {
+function withoutMark({ mark: _, ...packet }: PathBuilder['packet']): PathBuilder['packet'] {
   return packet
 }
 
-function finishTargets(draft: Draft): void {
+function finishTargets(draft: PathBuilder): void {
   if (draft.targets.length === 0) draft.targets.push({ address: destinationText(draft.packet), share: 1 })
 }
 
 /** Of ICMP no socket has to listen. */
-export function whoTakes({ icmpType }: Pick<FlowPacket, 'icmpType'>): string {
+export function findReceiver({ icmpType }: Pick<FlowPacket, 'icmpType'>): string {
   if (icmpType === undefined) return '; whether a process listens there is unknown'
   return icmpType === 8 || icmpType === 128 ? ', whose kernel replies' : ', whose kernel handles it'
 }
 
 /** The host firewall judges what is for the node itself; then its stack has it. */
-export function toHost(draft: Draft, node: NodeTables, identity: number): Next {
+export function toHost(draft: PathBuilder, node: NodeTables, identity: number): NextProgram {
   const host = node.maps.world.endpoints.find(({ kind }) => kind === 'host')
   const at = onDevice(node.name, 'cilium_host', 'tc ingress', 'cil_to_host')
   if (host !== undefined && node.maps.settings.policy.hasHostFirewall && identity !== identityNumbers.host) {
     const ct = lookUpCt(stateOf(draft, node), draft.packet, 'ingress')
-    tell(draft, at, [`conntrack lookup: ${ct.result}`, ctSentence(ct)], { lookups: ct.lookups })
+    addStep(draft, at, [`conntrack lookup: ${ct.result}`, describeCt(ct)], { lookups: ct.lookups })
     if (ct.result === 'NEW' || ct.result === 'ESTABLISHED') {
-      const fate = askPolicy(draft, node, at, { endpoint: host, direction: 'ingress', identity })
-      if ('ending' in fate) return end(fate.ending)
+      const outcome = checkPolicy(draft, node, at, { endpoint: host, direction: 'ingress', identity })
+      if ('ending' in outcome) return end(outcome.ending)
       if (ct.result === 'NEW')
         createCt(stateOf(draft, node), draft.packet, { direction: 'IN', sourceIdentity: identity })
     }
   }
   const { about } = draft.packet
-  const back = stateOf(draft, node).kernel.get(kernelKey(about === undefined ? draft.packet : answerTo(about)))
+  const back = stateOf(draft, node).kernel.get(kernelKey(about === undefined ? draft.packet : replyTo(about)))
   if (back !== undefined) {
     const inside = about === undefined ? {} : { about: { ...about, source: back.ip, sourcePort: back.port } }
     const port = about === undefined ? back.port : draft.packet.port
     const written = { packet: { ...draft.packet, destination: back.ip, port, ...inside }, changes: [] }
     const stack = { node: node.name, hook: 'PREROUTING', program: 'netfilter' }
-    tellRewrite(
+    addRewriteStep(
       draft,
       stack,
       ['applied reverse SNAT', 'kernel conntrack has an entry for the masqueraded connection'],
       written,
     )
-    return { kind: 'from-host', node, identity: worldOf(node, draft.packet.source) }
+    return { kind: 'from-host', node, identity: nodeContextOf(node, draft.packet.source) }
   }
   const { source } = draft.packet
   if (identity !== identityNumbers.host && isNobodys(source)) {
     const sentence = `the kernel of ${node.name} drops packets from ${printIp(source)} as martians`
     return martian(draft, at, sentence)
   }
-  tell(draft, at, ['handed it to the host', 'the address belongs to this node: its stack looks for a socket'], {
+  addStep(draft, at, ['handed it to the host', 'the address belongs to this node: its stack looks for a socket'], {
     point: 'to-host',
   })
   backAtSocket(draft, node, { title: node.name, isHost: true })
   finishTargets(draft)
   const what = addressText(draft.packet, draft.packet.destination, draft.packet.port)
   return end(
-    arrive(draft, 'cilium.to-host', `it reaches the node ${node.name} itself as ${what}${whoTakes(draft.packet)}`, {
+    arrive(draft, 'cilium.to-host', `it reaches the node ${node.name} itself as ${what}${findReceiver(draft.packet)}`, {
       kind: 'host',
       node: node.name,
     }),

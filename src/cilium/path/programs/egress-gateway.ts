@@ -4,27 +4,27 @@ import { listOf } from '#base/text'
 import { identityNumbers, isInCluster } from '#cilium/identities/numbers'
 import { excludedRange, gatewayNotFound } from '#cilium/maps/render-egress'
 import { supports } from '#model/cilium-version'
-import type { WalkPlace } from '#model/path'
-import { type NodeTables, worldOf } from '../node-tables'
-import { type Draft, drop, tell, unknown } from '../path-builder'
-import { end, type Next } from './next-program'
+import type { PathLocation } from '#model/path'
+import { type NodeTables, nodeContextOf } from '../node-tables'
+import { addStep, drop, type PathBuilder, unknown } from '../path-builder'
+import { end, type NextProgram } from './next-program'
 import { tunnelTo } from './routes'
 
 /** `identity` of the destination, `own` of the sender. */
-export type GatewayQuestion = { readonly identity: number; readonly own: number }
+export type GatewayLookup = { readonly identity: number; readonly own: number }
 
 /** Undefined where the packet goes on by itself; to a gateway the tunnel is taken, with native routing as well. */
 export function requestGateway(
-  draft: Draft,
+  draft: PathBuilder,
   node: NodeTables,
-  at: WalkPlace,
-  { identity, own }: GatewayQuestion,
-): Next | undefined {
+  at: PathLocation,
+  { identity, own }: GatewayLookup,
+): NextProgram | undefined {
   const { packet, net } = draft
   if (!hasGateways(draft, packet.source) || own === identityNumbers.host) return undefined
   if (isInCluster(identity)) {
     if (node.egress(packet.source, packet.destination).row !== undefined) {
-      tell(draft, at, ['skipped the egress gateway', 'the destination is inside the cluster'])
+      addStep(draft, at, ['skipped the egress gateway', 'the destination is inside the cluster'])
     }
     return undefined
   }
@@ -32,14 +32,14 @@ export function requestGateway(
   if (row === undefined) return undefined
   const lookups = [lookup]
   if (isSameIp(row.gatewayIp, excludedRange)) {
-    tell(draft, at, ['skipped the egress gateway', 'the policy excludes this CIDR'], {
+    addStep(draft, at, ['skipped the egress gateway', 'the policy excludes this CIDR'], {
       lookups,
     })
     return undefined
   }
   if (isSameIp(row.gatewayIp, gatewayNotFound)) {
     const { object, origin } = row.source
-    tell(draft, at, ['egress gateway lookup', 'no gateway was found'], { lookups })
+    addStep(draft, at, ['egress gateway lookup', 'no gateway was found'], { lookups })
     return end(
       drop(draft, at, 194, {
         sentence: 'an egress policy selects the pod, but no node matches its gateway selector',
@@ -57,7 +57,7 @@ export function requestGateway(
     draft.doubts.push({ code: 'cilium.several-gateways', sentence })
   }
   if (net.nodeOfAddress(row.gatewayIp) === node.name) {
-    tell(draft, at, ['egress gateway lookup', 'this node is the gateway'], { lookups })
+    addStep(draft, at, ['egress gateway lookup', 'this node is the gateway'], { lookups })
     return undefined
   }
   const { device = '', hook, program = '' } = at
@@ -65,13 +65,13 @@ export function requestGateway(
   return { kind: 'encapsulate', node, at: { device, hook, program }, to: row.gatewayIp, identity: own, why, lookups }
 }
 
-export function hasGateways({ net }: Draft, source: Ip): boolean {
+export function hasGateways({ net }: PathBuilder, source: Ip): boolean {
   if (!net.settings.hasEgressGateway) return false
   return source.family === 'ipv4' || supports(net.settings.policy.version, 'ipv6EgressGateway')
 }
 
 /** At the gateway, out of the tunnel: the packet is not for this node, and a row lends it an address. */
-export function isForGateway(draft: Draft, node: NodeTables): boolean {
+export function isForGateway(draft: PathBuilder, node: NodeTables): boolean {
   const { packet, net } = draft
   if (!hasGateways(draft, packet.source)) return false
   const { row } = node.egress(packet.source, packet.destination)
@@ -81,7 +81,7 @@ export function isForGateway(draft: Draft, node: NodeTables): boolean {
 }
 
 /** An answer at the gateway goes back through the tunnel to the pod's node. */
-export function answerThroughGateway(draft: Draft, node: NodeTables, at: WalkPlace): Next | undefined {
+export function replyThroughGateway(draft: PathBuilder, node: NodeTables, at: PathLocation): NextProgram | undefined {
   const { packet, net } = draft
   if (!hasGateways(draft, packet.destination)) return undefined
   const { row, lookup } = node.egress(packet.destination, packet.source)
@@ -94,7 +94,7 @@ export function answerThroughGateway(draft: Draft, node: NodeTables, at: WalkPla
     )
   }
   const { device = '', hook, program = '' } = at
-  const identity = worldOf(node, packet.source)
+  const identity = nodeContextOf(node, packet.source)
   const why = 'a reply on an egress gateway connection returns to the pod’s node'
   return {
     kind: 'encapsulate',

@@ -3,16 +3,16 @@ import { printIp } from '#base/ip'
 import { containsIp, printPrefix } from '#base/prefix'
 import { hostFlag } from '#cilium/maps/render-lxc'
 import { supports } from '#model/cilium-version'
-import type { MapLookup, WalkPlace } from '#model/path'
+import type { MapLookup, PathLocation } from '#model/path'
 import type { NodeTables } from '../node-tables'
-import type { Wrapping } from '../packet'
-import { type Draft, drop, type Ending, tell, unknown } from '../path-builder'
+import type { TunnelHeader } from '../packet'
+import { addStep, drop, type LegOutcome, type PathBuilder, unknown } from '../path-builder'
 import { isRemoteNode } from './find-service'
 
 const wireguardPort = 51871
 
 /** Wraps what has to be encrypted; an ending where it must be and is not. */
-export function encrypt(draft: Draft, node: NodeTables, at: WalkPlace): Ending | undefined {
+export function encrypt(draft: PathBuilder, node: NodeTables, at: PathLocation): LegOutcome | undefined {
   const { net, packet } = draft
   const { encryption, encryptsNodes } = net.path
   if (encryption === 'none') return undefined
@@ -26,7 +26,7 @@ export function encrypt(draft: Draft, node: NodeTables, at: WalkPlace): Ending |
   const source = net.internalIp(node.name, peer.family)
   if (source === undefined)
     return unknown(draft, at, 'cilium.no-node-address', `${node.name} has no source address for ${printIp(peer)}`)
-  const wrapping: Wrapping =
+  const wrapping: TunnelHeader =
     encryption === 'wireguard'
       ? { kind: 'WireGuard', source, destination: peer, port: wireguardPort }
       : { kind: 'ESP', source, destination: peer }
@@ -38,7 +38,7 @@ export function encrypt(draft: Draft, node: NodeTables, at: WalkPlace): Ending |
     encryption === 'wireguard'
       ? `redirected to cilium_wg0, which sends it to UDP port ${wireguardPort} of ${printIp(peer)}`
       : `marked 0x${row.key.toString(16)}e00 for XFRM with key ${row.key}`
-  tell(draft, at, [encryption === 'wireguard' ? 'encrypted by WireGuard' : 'encrypted by IPsec', how], {
+  addStep(draft, at, [encryption === 'wireguard' ? 'encrypted by WireGuard' : 'encrypted by IPsec', how], {
     lookups: [lookup],
   })
   return undefined
@@ -47,11 +47,11 @@ export function encrypt(draft: Draft, node: NodeTables, at: WalkPlace): Ending |
 type Peer = { readonly peer: string | undefined; readonly lookup: MapLookup }
 
 /** No key in the row: the peer's CiliumNode tells none, or is not in the input. */
-function withoutKey(draft: Draft, at: WalkPlace, { peer, lookup }: Peer): Ending | undefined {
+function withoutKey(draft: PathBuilder, at: PathLocation, { peer, lookup }: Peer): LegOutcome | undefined {
   const isKnown = peer !== undefined && draft.net.cluster.ciliumNodes.has(peer)
   if (isKnown) {
     const why = `the destination’s ipcache entry has no key: the CiliumNode of ${peer} has none`
-    tell(draft, at, ['left it unencrypted', why], { lookups: [lookup] })
+    addStep(draft, at, ['left it unencrypted', why], { lookups: [lookup] })
     return notEncrypted(draft, at)
   }
   const sentence = `the encryption key of ${peer ?? 'the peer'} is unknown: its CiliumNode is not in the input`
@@ -60,12 +60,12 @@ function withoutKey(draft: Draft, at: WalkPlace, { peer, lookup }: Peer): Ending
   return undefined
 }
 
-function isStrict({ net, packet }: Draft): boolean {
+function isStrict({ net, packet }: PathBuilder): boolean {
   const range = net.path.strictRange
   return range !== undefined && containsIp(range, packet.source) && containsIp(range, packet.destination)
 }
 
-function notEncrypted(draft: Draft, at: WalkPlace): Ending | undefined {
+function notEncrypted(draft: PathBuilder, at: PathLocation): LegOutcome | undefined {
   const range = draft.net.path.strictRange
   if (range === undefined || !isStrict(draft)) return undefined
   const sentence = `strict mode drops unencrypted traffic within ${printPrefix(range)}, and the destination’s ipcache entry has no key`
@@ -73,16 +73,19 @@ function notEncrypted(draft: Draft, at: WalkPlace): Ending | undefined {
 }
 
 /** Takes the outermost wrapping off where it is one of encryption. */
-export function decrypt(draft: Draft, node: NodeTables): boolean {
+export function decrypt(draft: PathBuilder, node: NodeTables): boolean {
   const { wrappings } = draft.packet
   const outer = wrappings.at(-1)
   if (outer?.kind !== 'WireGuard' && outer?.kind !== 'ESP') return false
   const rest = wrappings.slice(0, -1)
   draft.packet = { ...draft.packet, wrappings: rest }
   const isWireguard = outer.kind === 'WireGuard'
-  const at: WalkPlace = isWireguard
+  const at: PathLocation = isWireguard
     ? { node: node.name, device: 'cilium_wg0', hook: 'WireGuard' }
     : { node: node.name, hook: 'XFRM', program: 'ESP' }
-  tell(draft, at, ['decrypted', `it comes from ${printIp(outer.source)}${isWireguard ? '' : ', and is marked 0xd00'}`])
+  addStep(draft, at, [
+    'decrypted',
+    `it comes from ${printIp(outer.source)}${isWireguard ? '' : ', and is marked 0xd00'}`,
+  ])
   return true
 }

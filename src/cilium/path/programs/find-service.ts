@@ -6,7 +6,7 @@ import type { ServiceRow } from '#cilium/maps/lb-rows'
 import { serviceFlags } from '#cilium/maps/service-flags'
 import { supports } from '#model/cilium-version'
 import type { MapLookup } from '#model/path'
-import type { CiliumNet } from '../cilium-network'
+import type { CiliumNetwork } from '../cilium-network'
 import type { NodeTables, ServiceKey } from '../node-tables'
 import { type FlowPacket, numbers } from '../packet'
 
@@ -54,7 +54,7 @@ export function findWildcard(node: NodeTables, { destination }: FlowPacket): Ser
 type SocketQuestion = { readonly packet: FlowPacket; readonly isHost: boolean }
 
 /** At a socket: the frontend itself, then a node port or host port at any node's address, which its surrogate answers for. */
-export function findAtSocket(net: CiliumNet, node: NodeTables, { packet, isHost }: SocketQuestion): ServiceFound {
+export function findAtSocket(net: CiliumNetwork, node: NodeTables, { packet, isHost }: SocketQuestion): ServiceFound {
   const direct = findService(node, packet, true)
   if (direct.row !== undefined) return direct
   const isNodePort = isInNodePortRange(net.settings, packet.port)

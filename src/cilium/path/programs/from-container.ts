@@ -5,40 +5,42 @@ import type { ServiceRow } from '#cilium/maps/lb-rows'
 import type { LocalEndpoint } from '#cilium/maps/node-context'
 import { serviceFlags } from '#cilium/maps/service-flags'
 import { supports } from '#model/cilium-version'
-import type { MapLookup, WalkPlace } from '#model/path'
-import { type NodeTables, worldOf } from '../node-tables'
+import type { MapLookup, PathLocation } from '#model/path'
+import { type NodeTables, nodeContextOf } from '../node-tables'
 import { isIcmp, rewriteDestination, rewriteSource, sourceText } from '../packet'
 import {
-  type Draft,
+  addRewriteStep,
+  addStep,
   drop,
-  type Ending,
   endpointName,
   endpointObject,
+  type LegOutcome,
+  type PathBuilder,
   podSide,
   stateOf,
-  tell,
-  tellRewrite,
 } from '../path-builder'
 import { ctFlags } from '../state-rows'
-import { type CtAnswer, createCt, ctSentence, lookUpCt } from '../state-tables'
-import { askPolicy } from './check-policy'
+import { type CtLookup, createCt, describeCt, lookUpCt } from '../state-tables'
+import { checkPolicy } from './check-policy'
 import { requestGateway } from './egress-gateway'
 import { findService, hasFlag, skippedRedirect } from './find-service'
-import { end, type Next } from './next-program'
+import { end, type NextProgram } from './next-program'
 import { reverseFromBackend } from './reverse-nat'
 import { backToClient, isOwnRange, tunnelTo } from './routes'
 import { noBackend, selectBackend, toL7Balancer } from './select-backend'
 import { isBalancedAtSocket, serviceText } from './socket-lb'
-import { answerThroughProxy, redirectToProxy } from './to-proxy'
+import { redirectToProxy, replyThroughProxy } from './to-proxy'
 
-export function fromContainer(draft: Draft, node: NodeTables, endpoint: LocalEndpoint): Next {
+export function fromContainer(draft: PathBuilder, node: NodeTables, endpoint: LocalEndpoint): NextProgram {
   const at = podSide(node.name, endpoint, 'cil_from_container')
   const { packet } = draft
   if (!endpoint.ips.some(({ ip }) => isSameIp(ip, packet.source))) {
     const sentence = `${printIp(packet.source)} is not an address of ${endpointName(endpoint)}`
     return end(drop(draft, at, 132, { sentence, ...endpointObject(endpoint) }))
   }
-  tell(draft, at, ['received the packet', `${sourceText(packet)} is the pod’s own address`], { point: 'from-endpoint' })
+  addStep(draft, at, ['received the packet', `${sourceText(packet)} is the pod’s own address`], {
+    point: 'from-endpoint',
+  })
   const balanced = balance(draft, node, at, endpoint)
   if ('verdict' in balanced) return end(balanced)
   return track(draft, node, at, { endpoint, balanced })
@@ -47,21 +49,26 @@ export function fromContainer(draft: Draft, node: NodeTables, endpoint: LocalEnd
 type Balanced = { readonly service?: ServiceRow; readonly isLoopback: boolean }
 
 /** Per packet, where sockets do not do it: always at random, never by Maglev. */
-function balance(draft: Draft, node: NodeTables, at: WalkPlace, endpoint: LocalEndpoint): Balanced | Ending {
+function balance(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+  endpoint: LocalEndpoint,
+): Balanced | LegOutcome {
   const { packet } = draft
   const plain = { isLoopback: false }
   if (isIcmp(packet.protocol) || isBalancedAtSocket(draft, { title: endpoint.title, isHost: false })) return plain
   const { row, lookups } = findService(node, packet, true)
   if (row === undefined) {
-    tell(draft, at, ['looked for a Service', 'the destination is not a Service frontend'], { lookups })
+    addStep(draft, at, ['looked for a Service', 'the destination is not a Service frontend'], { lookups })
     return plain
   }
   const skipped = skippedRedirect(row, packet)
   if (skipped !== undefined) {
-    tell(draft, at, skipped, { lookups })
+    addStep(draft, at, skipped, { lookups })
     return plain
   }
-  tell(draft, at, ['found the Service', serviceText(row.type, row.slots.length)], { lookups })
+  addStep(draft, at, ['found the Service', serviceText(row.type, row.slots.length)], { lookups })
   if (hasFlag(row, serviceFlags.l7)) return toL7Balancer(draft, at)
   if (row.slots.length === 0) return noBackend(draft, at, row)
   const backend = selectBackend(draft, node, at, { service: row, place: 'pod' })
@@ -70,7 +77,7 @@ function balance(draft: Draft, node: NodeTables, at: WalkPlace, endpoint: LocalE
   const isLoopback = isSameIp(backend.ip, packet.source) && loopbackIp !== undefined
   if (isLoopback) {
     const written = rewriteSource(draft.packet, { ip: loopbackIp, port: packet.sourcePort }, 'tc')
-    tellRewrite(
+    addRewriteStep(
       draft,
       at,
       ['rewrote the source', 'hairpin: the sender is also the backend, and its reply must return through the Service'],
@@ -85,21 +92,21 @@ function balance(draft: Draft, node: NodeTables, at: WalkPlace, endpoint: LocalE
   const why = hasFlag(row, serviceFlags.localRedirect)
     ? 'a local redirect policy sends it to a pod of this node'
     : `DNAT to the backend: policy applies to port ${backend.port}`
-  tellRewrite(draft, at, ['rewrote the destination', why], rewriteDestination(draft.packet, backend, 'tc'))
+  addRewriteStep(draft, at, ['rewrote the destination', why], rewriteDestination(draft.packet, backend, 'tc'))
   return { service: row, isLoopback }
 }
 
 type Tracked = { readonly endpoint: LocalEndpoint; readonly balanced: Balanced }
 
-function track(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, balanced }: Tracked): Next {
+function track(draft: PathBuilder, node: NodeTables, at: PathLocation, { endpoint, balanced }: Tracked): NextProgram {
   const state = stateOf(draft, node)
   const ct = lookUpCt(state, draft.packet, 'egress')
-  tell(draft, at, [`conntrack lookup: ${ct.result}`, ctSentence(ct)], { lookups: ct.lookups })
+  addStep(draft, at, [`conntrack lookup: ${ct.result}`, describeCt(ct)], { lookups: ct.lookups })
   if (ct.result === 'REPLY' || ct.result === 'RELATED') return answer(draft, node, at, { endpoint, ct })
   const { row: there, lookup } = node.ipcache(draft.packet.destination)
-  const identity = there?.identity ?? worldOf(node, draft.packet.destination)
+  const identity = there?.identity ?? nodeContextOf(node, draft.packet.destination)
   const name = draft.net.identityName(identity)
-  tell(
+  addStep(
     draft,
     at,
     [
@@ -109,21 +116,21 @@ function track(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, balanc
     { lookups: [lookup] },
   )
   if (balanced.isLoopback) {
-    tell(draft, at, ['skipped policy', 'a pod may always reach itself through a Service'])
+    addStep(draft, at, ['skipped policy', 'a pod may always reach itself through a Service'])
     openConnection(draft, node, { endpoint, balanced, ct, proxyPort: 0 })
     return route(draft, node, at, { endpoint, identity, isReply: false, isHairpin: true })
   }
-  const fate = askPolicy(draft, node, at, { endpoint, direction: 'egress', identity })
-  if ('ending' in fate) return end(fate.ending)
-  openConnection(draft, node, { endpoint, balanced, ct, proxyPort: fate.proxyPort })
-  if (fate.proxyPort > 0)
-    return toProxy(draft, node, at, { endpoint, proxyPort: fate.proxyPort, parser: fate.parser ?? 'L7' })
+  const outcome = checkPolicy(draft, node, at, { endpoint, direction: 'egress', identity })
+  if ('ending' in outcome) return end(outcome.ending)
+  openConnection(draft, node, { endpoint, balanced, ct, proxyPort: outcome.proxyPort })
+  if (outcome.proxyPort > 0)
+    return toProxy(draft, node, at, { endpoint, proxyPort: outcome.proxyPort, parser: outcome.parser ?? 'L7' })
   return route(draft, node, at, { endpoint, identity, isReply: false, isHairpin: false })
 }
 
-type Opening = Tracked & { readonly ct: CtAnswer; readonly proxyPort: number }
+type Opening = Tracked & { readonly ct: CtLookup; readonly proxyPort: number }
 
-function openConnection(draft: Draft, node: NodeTables, { endpoint, balanced, ct, proxyPort }: Opening): void {
+function openConnection(draft: PathBuilder, node: NodeTables, { endpoint, balanced, ct, proxyPort }: Opening): void {
   if (ct.result !== 'NEW') return
   const flags = (balanced.isLoopback ? ctFlags.loopback : 0) | (proxyPort > 0 ? ctFlags.proxyRedirect : 0)
   createCt(stateOf(draft, node), draft.packet, {
@@ -134,13 +141,13 @@ function openConnection(draft: Draft, node: NodeTables, { endpoint, balanced, ct
   })
 }
 
-type Answering = { readonly endpoint: LocalEndpoint; readonly ct: CtAnswer }
+type Answering = { readonly endpoint: LocalEndpoint; readonly ct: CtLookup }
 
 /** To clients of a node port the answer comes from where they sent to. */
-function answer(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, ct }: Answering): Next {
+function answer(draft: PathBuilder, node: NodeTables, at: PathLocation, { endpoint, ct }: Answering): NextProgram {
   const { row } = ct
   const flags = row?.flags ?? 0
-  answerThroughProxy(draft, node, at, flags)
+  replyThroughProxy(draft, node, at, flags)
   if (row !== undefined && (flags & ctFlags.loopback) !== 0) {
     const frontend = node.reverseNat(row.revNat, draft.packet.source)
     const { source, port } = draft.packet
@@ -148,7 +155,7 @@ function answer(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, ct }:
       const back = rewriteSource(draft.packet, frontend.row, 'tc')
       const turned = rewriteDestination(back.packet, { ip: source, port }, 'tc')
       const changes = [...back.changes, ...turned.changes]
-      tellRewrite(
+      addRewriteStep(
         draft,
         at,
         ['reversed the hairpin NAT', 'the pod’s reply to itself must come from the Service address'],
@@ -166,8 +173,8 @@ function answer(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, ct }:
     if (reversed) return backToClient(draft, node, { ...at, program: 'tail_nodeport_rev_dnat' })
   }
   const { row: there, lookup } = node.ipcache(draft.packet.destination)
-  const identity = there?.identity ?? worldOf(node, draft.packet.destination)
-  tell(draft, at, ['looked up the destination', `identity ${identity} (${draft.net.identityName(identity)})`], {
+  const identity = there?.identity ?? nodeContextOf(node, draft.packet.destination)
+  addStep(draft, at, ['looked up the destination', `identity ${identity} (${draft.net.identityName(identity)})`], {
     lookups: [lookup],
   })
   return route(draft, node, at, { endpoint, identity, isReply: true, isHairpin: false })
@@ -182,11 +189,11 @@ type Routing = {
 
 /** Endpoints of this node first, then the egress gateway until 1.17, the tunnel, and the host's routes. */
 function route(
-  draft: Draft,
+  draft: PathBuilder,
   node: NodeTables,
-  at: WalkPlace,
+  at: PathLocation,
   { endpoint, identity, isReply, isHairpin }: Routing,
-): Next {
+): NextProgram {
   const { packet, net } = draft
   const local = node.lxc(packet.destination)
   if (local.row !== undefined) return toLocal(draft, node, at, { endpoint, lookup: local.lookup, isHairpin })
@@ -210,7 +217,7 @@ function route(
   }
   if (isOwnRange(node, packet.destination)) {
     const why = 'no local endpoint has the address; the route of the pod CIDR leads to cilium_host'
-    tell(draft, at, ['handed it to the host', why], { lookups: [local.lookup] })
+    addStep(draft, at, ['handed it to the host', why], { lookups: [local.lookup] })
     return { kind: 'from-host', node, identity: endpoint.identity }
   }
   const way = net.path.isLegacyRouting ? 'by the host’s stack' : 'by a FIB lookup'
@@ -225,10 +232,15 @@ function route(
 
 type Local = { readonly endpoint: LocalEndpoint; readonly lookup: MapLookup; readonly isHairpin: boolean }
 
-function toLocal(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, lookup, isHairpin }: Local): Next {
+function toLocal(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+  { endpoint, lookup, isHairpin }: Local,
+): NextProgram {
   const row = node.lxc(draft.packet.destination).row
   if (row === undefined || (row.flags & 3) !== 0) {
-    tell(draft, at, ['handed it to the host', 'the address belongs to this node'], {
+    addStep(draft, at, ['handed it to the host', 'the address belongs to this node'], {
       point: 'to-stack',
       lookups: [lookup],
     })
@@ -238,14 +250,19 @@ function toLocal(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, look
   if (target === undefined) {
     return end(drop(draft, at, 203, { sentence: `endpoint ${row.endpointId} has no policy program` }))
   }
-  tell(draft, at, ['forwarded locally', `the address belongs to ${endpointName(target)}`], { lookups: [lookup] })
+  addStep(draft, at, ['forwarded locally', `the address belongs to ${endpointName(target)}`], { lookups: [lookup] })
   return { kind: 'deliver', node, endpoint: target, identity: endpoint.identity, isHairpin }
 }
 
 type Proxying = { readonly endpoint: LocalEndpoint; readonly proxyPort: number; readonly parser: string }
 
 /** The proxy opens a connection of its own, with the pod's identity in its mark, which policy then passes over. */
-function toProxy(draft: Draft, node: NodeTables, at: WalkPlace, { endpoint, proxyPort, parser }: Proxying): Next {
+function toProxy(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+  { endpoint, proxyPort, parser }: Proxying,
+): NextProgram {
   redirectToProxy(draft, node, at, { proxyPort, parser, direction: 'egress' })
   return { kind: 'from-host', node, identity: endpoint.identity, isProxy: true }
 }

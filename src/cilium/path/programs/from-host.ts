@@ -1,30 +1,30 @@
 /** A process of the host sends, and what the host or the proxy sends by way of cilium_host. Mirrors cil_from_host of bpf/bpf_host.c, Cilium 1.16 to 1.19. */
 import { printIp } from '#base/ip'
 import { identityNumbers } from '#cilium/identities/numbers'
-import type { WalkPlace } from '#model/path'
+import type { PathLocation } from '#model/path'
 import { isLoopbackOrUnspecified } from '#netfilter/trace/hooks/own-address'
 import type { NodeTables } from '../node-tables'
 import { destinationText, sourceText } from '../packet'
-import { arrive, type Draft, drop, endpointName, onDevice, stateOf, tell } from '../path-builder'
+import { addStep, arrive, drop, endpointName, onDevice, type PathBuilder, stateOf } from '../path-builder'
 import { lookUpCt } from '../state-tables'
-import { whoTakes } from './deliver'
-import { end, type Next } from './next-program'
+import { findReceiver } from './deliver'
+import { end, type NextProgram } from './next-program'
 import { isOwnRange, tunnelTo } from './routes'
 import { atSocket } from './socket-lb'
 
-type FromProcess = Extract<Next, { readonly kind: 'from-process' }>
+type FromProcess = Extract<NextProgram, { readonly kind: 'from-process' }>
 
 /** The route of the pods’ ranges names the router’s address as the source. */
-export function fromProcess(draft: Draft, { node, isAnswer = false }: FromProcess): Next {
+export function fromProcess(draft: PathBuilder, { node, isAnswer = false }: FromProcess): NextProgram {
   const { net, question } = draft
-  const at: WalkPlace = { node: node.name, hook: 'routing', program: 'host stack' }
+  const at: PathLocation = { node: node.name, hook: 'routing', program: 'host stack' }
   const refused = isAnswer ? undefined : atSocket(draft, node, { title: node.name, isHost: true })
   if (refused !== undefined) return end(refused)
   const { destination } = draft.packet
   if (isLoopbackOrUnspecified(destination)) return keptByNode(draft, node)
   const own = node.lxc(destination)
   if (own.row !== undefined && (own.row.flags & 3) !== 0) {
-    tell(draft, at, ['stayed on the node', 'the destination is one of its own addresses'], { lookups: [own.lookup] })
+    addStep(draft, at, ['stayed on the node', 'the destination is one of its own addresses'], { lookups: [own.lookup] })
     return { kind: 'to-host', node, identity: identityNumbers.host }
   }
   const router = net.router(node.name, destination.family)
@@ -35,7 +35,7 @@ export function fromProcess(draft: Draft, { node, isAnswer = false }: FromProces
       ? ' (assumed: the first free address in the pod CIDR, because no CiliumNode lists the router IP)'
       : ''
     const why = `the route to ${printIp(destination)} leads to cilium_host and names ${printIp(router)} as the source${assumed}`
-    tell(draft, at, ['chose the source', why])
+    addStep(draft, at, ['chose the source', why])
   }
   if (isPods) {
     draft.packet = { ...draft.packet, mark: 0xc00 }
@@ -45,25 +45,25 @@ export function fromProcess(draft: Draft, { node, isAnswer = false }: FromProces
 }
 
 /** Over its loopback interface, which no program watches. */
-function keptByNode(draft: Draft, { name }: NodeTables): Next {
+function keptByNode(draft: PathBuilder, { name }: NodeTables): NextProgram {
   const { packet } = draft
   const why = `${printIp(packet.destination)} is a local address: the packet stayed on the node`
-  tell(draft, { node: name, device: 'lo', hook: 'loopback' }, ['stayed on the node', why])
+  addStep(draft, { node: name, device: 'lo', hook: 'loopback' }, ['stayed on the node', why])
   if (draft.targets.length === 0) draft.targets.push({ address: destinationText(packet), share: 1 })
-  const sentence = `it reaches the node ${name} itself as ${destinationText(packet)}${whoTakes(packet)}`
+  const sentence = `it reaches the node ${name} itself as ${destinationText(packet)}${findReceiver(packet)}`
   return end(arrive(draft, 'cilium.to-host', sentence, { kind: 'host', node: name }))
 }
 
-type FromHost = Extract<Next, { readonly kind: 'from-host' }>
+type FromHost = Extract<NextProgram, { readonly kind: 'from-host' }>
 
-export function fromHost(draft: Draft, { node, identity, isProxy = false }: FromHost): Next {
+export function fromHost(draft: PathBuilder, { node, identity, isProxy = false }: FromHost): NextProgram {
   const at = onDevice(node.name, 'cilium_host', 'tc egress', 'cil_from_host')
   const who = isProxy
     ? 'the proxy’s connection carries'
     : identity === identityNumbers.host
       ? 'the host’s mark means'
       : 'the packet carries'
-  tell(draft, at, ['received the packet', `${who} identity ${identity} (${draft.net.identityName(identity)})`], {
+  addStep(draft, at, ['received the packet', `${who} identity ${identity} (${draft.net.identityName(identity)})`], {
     point: 'from-host',
   })
   const { destination } = draft.packet
@@ -72,7 +72,7 @@ export function fromHost(draft: Draft, { node, identity, isProxy = false }: From
   const endpoint =
     local.row === undefined ? undefined : node.maps.world.endpoints.find(({ id }) => id === local.row?.endpointId)
   if (endpoint !== undefined) {
-    tell(draft, at, ['forwarded locally', `the address belongs to ${endpointName(endpoint)}`], {
+    addStep(draft, at, ['forwarded locally', `the address belongs to ${endpointName(endpoint)}`], {
       lookups: [local.lookup],
     })
     return { kind: 'deliver', node, endpoint, identity, ...(isProxy && { isFromProxy: isOwnConnection(draft, node) }) }
@@ -93,7 +93,7 @@ export function fromHost(draft: Draft, { node, identity, isProxy = false }: From
   }
   if (isOwnRange(node, destination)) {
     const sentence = `${printIp(destination)} is in a pod CIDR, and neither an endpoint nor an ipcache entry has it`
-    tell(draft, at, ['looked for the address', 'no local endpoint or tunnel endpoint matches'], {
+    addStep(draft, at, ['looked for the address', 'no local endpoint or tunnel endpoint matches'], {
       lookups: [local.lookup, ...tunnel.lookups],
     })
     return end(drop(draft, at, 151, { sentence }))
@@ -102,6 +102,6 @@ export function fromHost(draft: Draft, { node, identity, isProxy = false }: From
 }
 
 /** Ingress policy has judged the packet before the proxy did; after egress it has not. */
-function isOwnConnection(draft: Draft, node: NodeTables): boolean {
+function isOwnConnection(draft: PathBuilder, node: NodeTables): boolean {
   return lookUpCt(stateOf(draft, node), draft.packet, 'ingress').result !== 'NEW'
 }

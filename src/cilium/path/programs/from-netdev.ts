@@ -1,25 +1,25 @@
 /** A packet comes in, from the wire or out of the tunnel. Mirrors cil_from_netdev of bpf/bpf_host.c, cil_xdp_entry of bpf/bpf_xdp.c and cil_from_overlay of bpf/bpf_overlay.c, Cilium 1.16 to 1.19. */
 import { printEndpoint, printIp } from '#base/ip'
 import { identityNumbers } from '#cilium/identities/numbers'
-import type { WalkPlace } from '#model/path'
-import { type NodeTables, worldOf } from '../node-tables'
+import type { PathLocation } from '#model/path'
+import { type NodeTables, nodeContextOf } from '../node-tables'
 import { destinationText, isIcmp } from '../packet'
-import { type Draft, drop, endpointName, onDevice, tell, unknown } from '../path-builder'
+import { addStep, drop, endpointName, onDevice, type PathBuilder, unknown } from '../path-builder'
 import { isForGateway } from './egress-gateway'
 import { decrypt } from './encrypt'
 import { isRemoteNode } from './find-service'
-import { end, type Next } from './next-program'
+import { end, type NextProgram } from './next-program'
 import { balanceAtNic, recordDirect, reverseSource } from './nodeport'
 import { isOwnRange } from './routes'
 
-export function fromNetdev(draft: Draft, node: NodeTables): Next {
+export function fromNetdev(draft: PathBuilder, node: NodeTables): NextProgram {
   if (decrypt(draft, node)) return fromNetdev(draft, node)
   const at = onDevice(node.name, 'NIC', 'tc ingress', 'cil_from_netdev')
   const outer = draft.packet.wrappings.at(-1)
   if (outer?.kind === 'VXLAN' || outer?.kind === 'Geneve') {
     const port = printEndpoint(printIp(outer.destination), outer.port ?? 0)
     const why = `UDP to ${port} is not a Service port and is below 32768, so reverse NAT is skipped: the stack gives it to the tunnel`
-    tell(draft, at, ['handed it to the tunnel', why])
+    addStep(draft, at, ['handed it to the tunnel', why])
     return { kind: 'from-overlay', node }
   }
   if (draft.packet.dsr?.carrier === 'ipip') {
@@ -40,25 +40,25 @@ export function fromNetdev(draft: Draft, node: NodeTables): Next {
 }
 
 /** What claims to be this host and comes from outside is not believed. */
-function identityFromWire(draft: Draft, node: NodeTables, at: WalkPlace): number {
+function identityFromWire(draft: PathBuilder, node: NodeTables, at: PathLocation): number {
   const { source } = draft.packet
-  const world = worldOf(node, source)
+  const context = nodeContextOf(node, source)
   const { row, lookup } = node.ipcache(source)
-  const found = row?.identity ?? world
-  const identity = found === identityNumbers.host ? world : found
+  const found = row?.identity ?? context
+  const identity = found === identityNumbers.host ? context : found
   const why = `identity ${identity} (${draft.net.identityName(identity)}), from the source address`
-  tell(draft, at, ['received the packet', why], { lookups: [lookup], point: 'from-network' })
+  addStep(draft, at, ['received the packet', why], { lookups: [lookup], point: 'from-network' })
   return identity
 }
 
-type Place = { readonly at: WalkPlace; readonly identity: number }
+type Place = { readonly at: PathLocation; readonly identity: number }
 
 /** Where Cilium is not in kube-proxy's place it answers for no Service here. */
 function balanceFirst(
-  draft: Draft,
+  draft: PathBuilder,
   node: NodeTables,
-  at: WalkPlace,
-): { readonly next?: Next; readonly isService: boolean } {
+  at: PathLocation,
+): { readonly next?: NextProgram; readonly isService: boolean } {
   if (!node.maps.settings.replacesKubeProxy) return { isService: false }
   const found = balanceAtNic(draft, node, at)
   if (found === undefined) return { isService: false }
@@ -66,7 +66,7 @@ function balanceFirst(
 }
 
 /** With acceleration the driver's program comes first. What comes out of the tunnel has passed the driver before. */
-function firstPlace({ net }: Draft, node: NodeTables, at: WalkPlace): WalkPlace {
+function firstPlace({ net }: PathBuilder, node: NodeTables, at: PathLocation): PathLocation {
   const isFirst = net.path.isXdp && net.settings.replacesKubeProxy && at.device === 'NIC'
   return isFirst ? onDevice(node.name, 'NIC', 'xdp', 'cil_xdp_entry') : at
 }
@@ -74,27 +74,27 @@ function firstPlace({ net }: Draft, node: NodeTables, at: WalkPlace): WalkPlace 
 type Incoming = Place & { readonly isFromTunnel: boolean }
 
 /** To an endpoint, to the node itself, or to the stack's routes. */
-function goOn(draft: Draft, node: NodeTables, { at, identity, isFromTunnel }: Incoming): Next {
+function goOn(draft: PathBuilder, node: NodeTables, { at, identity, isFromTunnel }: Incoming): NextProgram {
   const { destination } = draft.packet
   const { row, lookup } = node.lxc(destination)
   if (row !== undefined && (row.flags & 3) !== 0) {
-    tell(draft, at, ['handed it to the host', 'the address belongs to this node'], { lookups: [lookup] })
+    addStep(draft, at, ['handed it to the host', 'the address belongs to this node'], { lookups: [lookup] })
     return { kind: 'to-host', node, identity }
   }
   const endpoint = row === undefined ? undefined : node.maps.world.endpoints.find(({ id }) => id === row.endpointId)
   if (endpoint !== undefined) {
     const way = draft.net.path.isLegacyRouting ? ', through the host’s stack' : ''
-    tell(draft, at, ['forwarded locally', `the address belongs to ${endpointName(endpoint)}${way}`], {
+    addStep(draft, at, ['forwarded locally', `the address belongs to ${endpointName(endpoint)}${way}`], {
       lookups: [lookup],
     })
     return { kind: 'deliver', node, endpoint, identity, isFromTunnel }
   }
   if (draft.net.nodeOfAddress(destination) === node.name) {
-    tell(draft, at, ['handed it to the host', 'the address is on one of the node’s devices'], { lookups: [lookup] })
+    addStep(draft, at, ['handed it to the host', 'the address is on one of the node’s devices'], { lookups: [lookup] })
     return { kind: 'to-host', node, identity }
   }
   if (isOwnRange(node, destination)) {
-    tell(draft, at, ['handed it to the host', 'no endpoint has the address; its route leads to cilium_host'], {
+    addStep(draft, at, ['handed it to the host', 'no endpoint has the address; its route leads to cilium_host'], {
       lookups: [lookup],
     })
     return { kind: 'from-host', node, identity }
@@ -103,7 +103,7 @@ function goOn(draft: Draft, node: NodeTables, { at, identity, isFromTunnel }: In
   return end(unknown(draft, at, 'cilium.routes', sentence))
 }
 
-export function fromOverlay(draft: Draft, node: NodeTables): Next {
+export function fromOverlay(draft: PathBuilder, node: NodeTables): NextProgram {
   const { wrappings } = draft.packet
   const outer = wrappings.at(-1)
   const isGeneve = outer?.kind === 'Geneve'
@@ -128,7 +128,7 @@ export function fromOverlay(draft: Draft, node: NodeTables): Next {
   if (isForGateway(draft, node)) {
     draft.packet = { ...draft.packet, mark: 0x500 }
     const why = 'the destination is outside and the policy makes this node the gateway: FIB lookup from the egress IP'
-    tell(draft, at, ['forwarded as the gateway', why], {
+    addStep(draft, at, ['forwarded as the gateway', why], {
       lookups: [node.egress(draft.packet.source, draft.packet.destination).lookup],
     })
     return { kind: 'leave', node, identity, why: 'as the egress gateway' }
@@ -137,7 +137,7 @@ export function fromOverlay(draft: Draft, node: NodeTables): Next {
 }
 
 /** A node that sends for its pods is told apart by the inner source, where that is known. */
-function believed(draft: Draft, node: NodeTables, at: WalkPlace, carried: number): number {
+function believed(draft: PathBuilder, node: NodeTables, at: PathLocation, carried: number): number {
   const { row, lookup } = node.ipcache(draft.packet.source)
   const isReplaced = isRemoteNode(carried) && row !== undefined && row.identity !== identityNumbers.host
   const identity = isReplaced ? row.identity : carried
@@ -146,10 +146,10 @@ function believed(draft: Draft, node: NodeTables, at: WalkPlace, carried: number
     isReplaced && identity !== carried
       ? `the header carries ${carried}, and the source’s ipcache entry has ${identity} (${name})`
       : `the header carries identity ${identity} (${name})`
-  tell(draft, at, ['decapsulated it', why], { lookups: isReplaced ? [lookup] : [], point: 'from-overlay' })
+  addStep(draft, at, ['decapsulated it', why], { lookups: isReplaced ? [lookup] : [], point: 'from-overlay' })
   return identity
 }
 
-function isOwnFrontend(draft: Draft, node: NodeTables): boolean {
+function isOwnFrontend(draft: PathBuilder, node: NodeTables): boolean {
   return draft.net.nodeOfAddress(draft.packet.destination) === node.name && draft.packet.port < 32768
 }

@@ -1,7 +1,7 @@
 /** Errors of ICMP and translated connections. Mirrors snat_v4_nat, snat_v4_rev_nat and their twins of IPv6 in bpf/lib/nat.h, Cilium 1.16 to 1.19. */
 import { printIp } from '#base/ip'
 import { type CiliumVersion, supports } from '#model/cilium-version'
-import type { WalkInner, WalkPlace } from '#model/path'
+import type { IcmpInnerPacket, PathLocation } from '#model/path'
 import type { NodeTables } from '../node-tables'
 import {
   addressText,
@@ -10,25 +10,29 @@ import {
   innerText,
   isIcmp,
   rewriteDestination,
-  rewritePlace,
+  rewriteLocation,
   rewriteSource,
 } from '../packet'
-import { type Draft, drop, type Ending, stateOf, tell, tellRewrite, unknown } from '../path-builder'
+import { addRewriteStep, addStep, drop, type LegOutcome, type PathBuilder, stateOf, unknown } from '../path-builder'
 import { lookUpNat, type NatFound } from '../state-tables'
 
 /** On its way in. `undefined`: it goes on as it is. */
-export function reverseError(draft: Draft, node: NodeTables, at: WalkPlace): 'translated' | Ending | undefined {
+export function reverseError(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+): 'translated' | LegOutcome | undefined {
   const { packet } = draft
   const { about } = packet
   if (about === undefined) {
     const why = 'the quoted packet was not given (--about) and is assumed to belong to no NAT connection'
-    tell(draft, at, ['reverse NAT lookup', why])
+    addStep(draft, at, ['reverse NAT lookup', why])
     return undefined
   }
-  const { row, lookup } = lookUpNat(stateOf(draft, node), answerTo(about), 'IN')
+  const { row, lookup } = lookUpNat(stateOf(draft, node), replyTo(about), 'IN')
   if (row === undefined) {
     const why = `no NAT entry: ${innerText(about)}, the quoted packet, belongs to no NAT connection`
-    tell(draft, at, ['reverse NAT lookup', why], { lookups: [lookup] })
+    addStep(draft, at, ['reverse NAT lookup', why], { lookups: [lookup] })
     return undefined
   }
   const { version } = node.maps.settings.policy
@@ -39,16 +43,16 @@ export function reverseError(draft: Draft, node: NodeTables, at: WalkPlace): 'tr
   }
   if (!isTranslated) {
     const sentence = `the error quotes an SNAT connection of ${printIp(row.to.ip)}, which never receives it: ${version} does not apply reverse NAT to ${errorName(packet)}`
-    tell(draft, at, ['passed it on untranslated', sentence])
+    addStep(draft, at, ['passed it on untranslated', sentence])
     draft.doubts.push({ code: 'cilium.error-untranslated', sentence })
     return undefined
   }
-  const inside: WalkInner = { ...about, source: row.to.ip, sourcePort: row.to.port }
-  const outer = rewriteDestination(packet, { ip: row.to.ip, port: packet.port }, rewritePlace(at))
+  const inside: IcmpInnerPacket = { ...about, source: row.to.ip, sourcePort: row.to.port }
+  const outer = rewriteDestination(packet, { ip: row.to.ip, port: packet.port }, rewriteLocation(at))
   const words = ['applied reverse NAT to the error', 'the quoted packet belongs to a NAT connection'] as const
-  const written = withInside({ packet, outer }, inside)
+  const written = withInnerPacket({ packet, outer }, inside)
   const marked = at.hook === 'xdp' ? written.packet : { ...written.packet, mark: 0x300 }
-  tellRewrite(draft, at, words, { packet: marked, changes: written.changes, lookups: [lookup] })
+  addRewriteStep(draft, at, words, { packet: marked, changes: written.changes, lookups: [lookup] })
   return 'translated'
 }
 
@@ -56,7 +60,7 @@ export function reverseError(draft: Draft, node: NodeTables, at: WalkPlace): 'tr
  * On its way out, where a packet of its kind is translated: by the translation of what it is about, or as it is. Kinds
  * that the release does not know are dropped.
  */
-export function translateError(draft: Draft, node: NodeTables, at: WalkPlace): Ending | undefined {
+export function translateError(draft: PathBuilder, node: NodeTables, at: PathLocation): LegOutcome | undefined {
   const { packet } = draft
   const { version } = node.maps.settings.policy
   const number = refusedOut(packet, version)
@@ -72,17 +76,17 @@ export function translateError(draft: Draft, node: NodeTables, at: WalkPlace): E
       about === undefined
         ? 'the quoted packet was not given (--about) and is assumed to belong to'
         : `${innerText(about)}, the quoted packet, belongs to`
-    tell(draft, at, ['kept the source', `${what} no NAT connection, and ICMP errors do not create NAT entries`], {
+    addStep(draft, at, ['kept the source', `${what} no NAT connection, and ICMP errors do not create NAT entries`], {
       lookups: lookupsOf(found),
     })
     return undefined
   }
-  const inside: WalkInner = isIcmp(about.protocol)
+  const inside: IcmpInnerPacket = isIcmp(about.protocol)
     ? { ...about, destination: row.to.ip, sourcePort: row.to.port }
     : { ...about, destination: row.to.ip, port: row.to.port }
-  const outer = rewriteSource(packet, { ip: row.to.ip, port: packet.sourcePort }, rewritePlace(at))
+  const outer = rewriteSource(packet, { ip: row.to.ip, port: packet.sourcePort }, rewriteLocation(at))
   const words = ['translated the error', 'the quoted packet belongs to a NAT connection'] as const
-  tellRewrite(draft, at, words, { ...withInside({ packet, outer }, inside), lookups: lookupsOf(found) })
+  addRewriteStep(draft, at, words, { ...withInnerPacket({ packet, outer }, inside), lookups: lookupsOf(found) })
   return undefined
 }
 
@@ -93,7 +97,7 @@ function lookupsOf(found: NatFound | undefined): readonly NatFound['lookup'][] {
 type Outer = { readonly packet: FlowPacket; readonly outer: ReturnType<typeof rewriteSource> }
 
 /** The packet inside is rewritten as the addresses around it are. */
-export function withInside({ packet, outer }: Outer, inside: WalkInner): ReturnType<typeof rewriteSource> {
+export function withInnerPacket({ packet, outer }: Outer, inside: IcmpInnerPacket): ReturnType<typeof rewriteSource> {
   const by = outer.changes[0]?.by ?? ''
   const [was, is] = [endsOf(packet.about ?? inside), endsOf(inside)]
   const changes = (['source', 'destination'] as const)
@@ -102,7 +106,7 @@ export function withInside({ packet, outer }: Outer, inside: WalkInner): ReturnT
   return { packet: { ...outer.packet, about: inside }, changes: [...outer.changes, ...changes] }
 }
 
-function endsOf(inside: WalkInner): Readonly<Record<'source' | 'destination', string>> {
+function endsOf(inside: IcmpInnerPacket): Readonly<Record<'source' | 'destination', string>> {
   const { protocol, source, sourcePort, destination, port } = inside
   const id = isIcmp(protocol) ? ` id ${sourcePort}` : ''
   return {
@@ -148,12 +152,12 @@ function errorName(packet: FlowPacket): string {
 }
 
 /** What answers the packet inside; of an echo the identifier stays where translations look for it. */
-export function answerTo({ protocol, source, sourcePort, destination, port }: WalkInner): FlowPacket {
+export function replyTo({ protocol, source, sourcePort, destination, port }: IcmpInnerPacket): FlowPacket {
   return { protocol, source: destination, sourcePort: port, destination: source, port: sourcePort, wrappings: [] }
 }
 
 /** On the way out the packet inside came to whoever sends the error, as the answer of an echo has its identifier. */
-function echoed(about: WalkInner): FlowPacket {
-  const turned = answerTo(about)
+function echoed(about: IcmpInnerPacket): FlowPacket {
+  const turned = replyTo(about)
   return isIcmp(about.protocol) ? { ...turned, sourcePort: turned.port, port: turned.sourcePort } : turned
 }

@@ -4,29 +4,39 @@ import { containsIp } from '#base/prefix'
 import { identityNumbers } from '#cilium/identities/numbers'
 import { podRanges } from '#cilium/maps/render-ipcache'
 import { supports } from '#model/cilium-version'
-import type { WalkInner, WalkPlace } from '#model/path'
-import { type NodeTables, worldOf } from '../node-tables'
+import type { IcmpInnerPacket, PathLocation } from '#model/path'
+import { type NodeTables, nodeContextOf } from '../node-tables'
 import {
   destinationText,
   isError,
-  type NewEnd,
+  type NewAddress,
   reversePacket,
   rewriteSource,
   sourceText,
-  type Wrapping,
+  type TunnelHeader,
 } from '../packet'
-import { arrive, type Draft, drop, type Ending, onDevice, stateOf, tell, tellRewrite, unknown } from '../path-builder'
+import {
+  addRewriteStep,
+  addStep,
+  arrive,
+  drop,
+  type LegOutcome,
+  onDevice,
+  type PathBuilder,
+  stateOf,
+  unknown,
+} from '../path-builder'
 import { createCt, isReply, kernelKey, lookUpCt } from '../state-tables'
-import { askPolicy } from './check-policy'
+import { checkPolicy } from './check-policy'
 import { requestGateway } from './egress-gateway'
 import { encrypt } from './encrypt'
 import { isRemoteNode } from './find-service'
-import { translateError, withInside } from './icmp-error'
+import { translateError, withInnerPacket } from './icmp-error'
 import { needsMasquerade, type Translation, translateSource } from './masquerade'
-import { type Encapsulation, end, type Next } from './next-program'
+import { type Encapsulation, end, type NextProgram } from './next-program'
 
 /** A node's own traffic travels as remote-node. */
-export function encapsulate(draft: Draft, { node, at, to, identity, why, lookups }: Encapsulation): Next {
+export function encapsulate(draft: PathBuilder, { node, at, to, identity, why, lookups }: Encapsulation): NextProgram {
   const { net, packet } = draft
   const source = net.internalIp(node.name, to.family)
   const place = onDevice(node.name, at.device, at.hook, at.program)
@@ -35,7 +45,7 @@ export function encapsulate(draft: Draft, { node, at, to, identity, why, lookups
   }
   const carried = identity === identityNumbers.host ? identityNumbers['remote-node'] : identity
   const isGeneve = net.settings.tunnelProtocol === 'geneve'
-  const wrapping: Wrapping = {
+  const wrapping: TunnelHeader = {
     kind: isGeneve ? 'Geneve' : 'VXLAN',
     source,
     destination: to,
@@ -46,7 +56,7 @@ export function encapsulate(draft: Draft, { node, at, to, identity, why, lookups
   const name = net.identityName(carried)
   const isXdp = at.hook === 'xdp'
   const reached = `the tunnel packet to ${printIp(to)}`
-  tell(
+  addStep(
     draft,
     place,
     [
@@ -57,26 +67,26 @@ export function encapsulate(draft: Draft, { node, at, to, identity, why, lookups
   )
   if (isXdp) return { kind: 'leave', node, identity: carried, isTranslated: true, isXdp, why: reached }
   const device = isGeneve ? 'cilium_geneve' : 'cilium_vxlan'
-  tell(draft, onDevice(node.name, device, 'tc egress', 'cil_to_overlay'), [
+  addStep(draft, onDevice(node.name, device, 'tc egress', 'cil_to_overlay'), [
     'marked as overlay',
     'tunnel traffic is exempt from SNAT',
   ])
   return { kind: 'leave', node, identity: carried, isTranslated: true, why: reached }
 }
 
-type Leaving = Extract<Next, { readonly kind: 'leave' }>
+type Leaving = Extract<NextProgram, { readonly kind: 'leave' }>
 
 export function leave(
-  draft: Draft,
+  draft: PathBuilder,
   { node, why, point, isTranslated = false, isXdp = false, identity }: Leaving,
-): Next {
+): NextProgram {
   if (isXdp) {
     const driver = onDevice(node.name, 'NIC', 'xdp', 'cil_xdp_entry')
-    tell(draft, driver, ['sent back out by XDP_TX', `${why}; neither tc nor the stack sees it`])
+    addStep(draft, driver, ['sent back out by XDP_TX', `${why}; neither tc nor the stack sees it`])
     return { kind: 'wire', from: node }
   }
   const at = onDevice(node.name, 'NIC', 'tc egress', 'cil_to_netdev')
-  tell(draft, at, ['left through the NIC', why], point === undefined ? {} : { point })
+  addStep(draft, at, ['left through the NIC', why], point === undefined ? {} : { point })
   const fire = isTranslated ? undefined : hostFirewall(draft, node, at, identity)
   if (fire !== undefined) return fire
   const refused = encrypt(draft, node, at)
@@ -92,50 +102,60 @@ export function leave(
   return { kind: 'wire', from: node }
 }
 
-function withoutMark({ mark: _, ...packet }: Draft['packet']): Draft['packet'] {
+function withoutMark({ mark: _, ...packet }: PathBuilder['packet']): PathBuilder['packet'] {
   return packet
 }
 
 /** What the host sends is judged by its own policies, where the host firewall is on. */
-function hostFirewall(draft: Draft, node: NodeTables, at: WalkPlace, identity: number): Next | undefined {
+function hostFirewall(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+  identity: number,
+): NextProgram | undefined {
   const host = node.maps.world.endpoints.find(({ kind }) => kind === 'host')
   if (identity !== identityNumbers.host || host === undefined || !node.maps.settings.policy.hasHostFirewall)
     return undefined
   const ct = lookUpCt(stateOf(draft, node), draft.packet, 'egress')
   if (ct.result === 'REPLY' || ct.result === 'RELATED') return undefined
   const there = node.ipcache(draft.packet.destination).row
-  const to = there?.identity ?? worldOf(node, draft.packet.destination)
-  const fate = askPolicy(draft, node, at, { endpoint: host, direction: 'egress', identity: to })
-  if ('ending' in fate) return end(fate.ending)
+  const to = there?.identity ?? nodeContextOf(node, draft.packet.destination)
+  const outcome = checkPolicy(draft, node, at, { endpoint: host, direction: 'egress', identity: to })
+  if ('ending' in outcome) return end(outcome.ending)
   if (ct.result === 'NEW') createCt(stateOf(draft, node), draft.packet, { direction: 'OUT', sourceIdentity: identity })
   return undefined
 }
 
 /** From 1.18 on the egress gateway is asked for here. */
-function toGateway(draft: Draft, node: NodeTables, at: WalkPlace, own: number): Next | undefined {
+function toGateway(draft: PathBuilder, node: NodeTables, at: PathLocation, own: number): NextProgram | undefined {
   if (!supports(draft.net.settings.policy.version, 'egressGatewayAtNic')) return undefined
   const { packet } = draft
   if (isReply(stateOf(draft, node), packet)) return undefined
   const there = node.ipcache(packet.destination).row
-  const identity = there?.identity ?? worldOf(node, packet.destination)
+  const identity = there?.identity ?? nodeContextOf(node, packet.destination)
   return requestGateway(draft, node, at, { identity, own })
 }
 
 /** Of ICMP requests of echoes have a mapping; their answers and neighbours' messages pass as they are. */
-function translate(draft: Draft, node: NodeTables, at: WalkPlace, answer: Translation): Ending | undefined {
+function translate(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+  answer: Translation,
+): LegOutcome | undefined {
   const { icmpType } = draft.packet
   if (icmpType === undefined || icmpType === 8 || icmpType === 128) return translateSource(draft, node, at, answer)
   if (icmpType !== 0 && ![129, 135, 136].includes(icmpType)) return translateError(draft, node, at)
-  tell(draft, at, ['kept the source', 'echo replies and neighbor discovery are not translated'])
+  addStep(draft, at, ['kept the source', 'echo replies and neighbor discovery are not translated'])
   return undefined
 }
 
-function masquerade(draft: Draft, node: NodeTables, at: WalkPlace): Next | undefined {
+function masquerade(draft: PathBuilder, node: NodeTables, at: PathLocation): NextProgram | undefined {
   if (!draft.net.path.isBpfMasquerade) return masqueradeByKernel(draft, node)
   const answer = needsMasquerade(draft, node)
   const { lookups, why } = answer
   if (answer.kind === 'no') {
-    tell(draft, at, ['kept the source', why], { lookups })
+    addStep(draft, at, ['kept the source', why], { lookups })
     return undefined
   }
   if (answer.kind === 'no-address') return end(drop(draft, at, 204, { sentence: why }))
@@ -144,10 +164,10 @@ function masquerade(draft: Draft, node: NodeTables, at: WalkPlace): Next | undef
 }
 
 /** Cilium's rules of iptables: pods' packets to what is outside the native range, not through its own devices. */
-function masqueradeByKernel(draft: Draft, node: NodeTables): Next | undefined {
+function masqueradeByKernel(draft: PathBuilder, node: NodeTables): NextProgram | undefined {
   const { packet, net } = draft
   const { family } = packet.source
-  const at: WalkPlace = { node: node.name, hook: 'POSTROUTING', program: 'CILIUM_POST_nat' }
+  const at: PathLocation = { node: node.name, hook: 'POSTROUTING', program: 'CILIUM_POST_nat' }
   const own = net.internalIp(node.name, family)
   const isOwnPod = podRanges(net).some(({ name, prefix }) => name === node.name && containsIp(prefix, packet.source))
   const native = net.path.nativeRanges[family]
@@ -161,7 +181,7 @@ function masqueradeByKernel(draft: Draft, node: NodeTables): Next | undefined {
   const isAnswer = isReply(stateOf(draft, node), packet)
   if (!net.path.masquerades[family] || !isOwnPod || isNative || isNode || isAnswer || own === undefined) {
     const why = isAnswer ? 'NAT rules apply only to the first packet of a connection' : 'no masquerading rule matches'
-    tell(draft, at, ['kept the source', why])
+    addStep(draft, at, ['kept the source', why])
     return undefined
   }
   const to = { ip: own, port: packet.sourcePort }
@@ -171,7 +191,7 @@ function masqueradeByKernel(draft: Draft, node: NodeTables): Next | undefined {
     ip: packet.source,
     port: packet.sourcePort,
   })
-  tellRewrite(
+  addRewriteStep(
     draft,
     at,
     [
@@ -184,27 +204,27 @@ function masqueradeByKernel(draft: Draft, node: NodeTables): Next | undefined {
 }
 
 /** The kernel translates an error by the connection that it is about, and no other (nf_nat_icmp_reply_translation). */
-function errorByKernel(draft: Draft, node: NodeTables, at: WalkPlace): undefined {
+function errorByKernel(draft: PathBuilder, node: NodeTables, at: PathLocation): undefined {
   const { packet } = draft
   const { about } = packet
   const found =
     about === undefined ? undefined : [...stateOf(draft, node).kernel].find(([key, to]) => isAnswerTo(key, to, about))
   const own = found === undefined ? undefined : parseEndpoint(found[0].split(' -> ')[1] ?? '')
   if (about === undefined || own?.port === undefined) {
-    tell(draft, at, ['kept the source', 'the kernel masquerades an ICMP error only if it quotes a NAT connection'])
+    addStep(draft, at, ['kept the source', 'the kernel masquerades an ICMP error only if it quotes a NAT connection'])
     return undefined
   }
   const outer = rewriteSource(packet, { ip: own.ip, port: packet.sourcePort }, 'tc')
   const inside = { ...about, destination: own.ip, port: own.port }
-  const { changes, ...written } = withInside({ packet, outer }, inside)
-  tellRewrite(draft, at, ['translated the error', 'kernel conntrack has an entry for the quoted packet'], {
+  const { changes, ...written } = withInnerPacket({ packet, outer }, inside)
+  addRewriteStep(draft, at, ['translated the error', 'kernel conntrack has an entry for the quoted packet'], {
     ...written,
     changes: changes.map((change) => ({ ...change, by: 'netfilter' })),
   })
   return undefined
 }
 
-function isAnswerTo(key: string, to: NewEnd, about: WalkInner): boolean {
+function isAnswerTo(key: string, to: NewAddress, about: IcmpInnerPacket): boolean {
   const from = printEndpoint(printIp(about.source), about.sourcePort)
   return (
     key.startsWith(`${about.protocol.toLowerCase()} ${from} -> `) &&
@@ -214,14 +234,14 @@ function isAnswerTo(key: string, to: NewEnd, about: WalkInner): boolean {
 }
 
 /** To the node that has the outermost address, to the node of a pod, or out of the cluster. */
-export function wire(draft: Draft, from: NodeTables | undefined): Next {
+export function wire(draft: PathBuilder, from: NodeTables | undefined): NextProgram {
   const { packet, net } = draft
   const outer = packet.wrappings.at(-1)
   const destination = outer?.destination ?? packet.destination
   const name = net.nodeOfAddress(destination) ?? routedTo(draft, from)
   const node = name === undefined ? undefined : net.node(name)
   if (node !== undefined && node.name !== from?.name) return { kind: 'from-netdev', node }
-  const at: WalkPlace = { hook: 'wire' }
+  const at: PathLocation = { hook: 'wire' }
   if (node !== undefined) {
     return end(
       unknown(
@@ -232,7 +252,7 @@ export function wire(draft: Draft, from: NodeTables | undefined): Next {
       ),
     )
   }
-  tell(draft, at, ['left the cluster', `${destinationText(packet)} sees the source ${sourceText(packet)}`])
+  addStep(draft, at, ['left the cluster', `${destinationText(packet)} sees the source ${sourceText(packet)}`])
   if (draft.targets.length === 0) draft.targets.push({ address: destinationText(packet), share: 1 })
   return end(
     arrive(draft, 'cilium.left', `it leaves the cluster for ${destinationText(packet)} as ${sourceText(packet)}`, {
@@ -242,7 +262,7 @@ export function wire(draft: Draft, from: NodeTables | undefined): Next {
 }
 
 /** By the node's own route, or else by the network's, which is taken to know each pod's node. */
-function routedTo({ packet, net }: Draft, from: NodeTables | undefined): string | undefined {
+function routedTo({ packet, net }: PathBuilder, from: NodeTables | undefined): string | undefined {
   const route = from?.maps.routes.find(
     ({ destination, via }) => via !== undefined && containsIp(destination, packet.destination),
   )

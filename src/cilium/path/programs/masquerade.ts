@@ -5,10 +5,10 @@ import { isInCluster } from '#cilium/identities/numbers'
 import { podRanges } from '#cilium/maps/render-ipcache'
 import { hostFlag } from '#cilium/maps/render-lxc'
 import { supports } from '#model/cilium-version'
-import type { MapLookup, WalkPlace } from '#model/path'
+import type { MapLookup, PathLocation } from '#model/path'
 import { isUnspecified, type NodeTables } from '../node-tables'
-import { type FlowPacket, isIcmp, rewritePlace, rewriteSource } from '../packet'
-import { type Draft, drop, type Ending, stateOf, tellRewrite } from '../path-builder'
+import { type FlowPacket, isIcmp, rewriteLocation, rewriteSource } from '../packet'
+import { addRewriteStep, drop, type LegOutcome, type PathBuilder, stateOf } from '../path-builder'
 import { isReply, lookUpNat, putNat } from '../state-tables'
 import { isRemoteNode } from './find-service'
 
@@ -24,7 +24,7 @@ export type Masquerade =
   | { readonly kind: 'no-address'; readonly why: string; readonly lookups: readonly MapLookup[] }
 
 /** The first test that fits decides; an egress gateway comes before what is not to be masqueraded. */
-export function needsMasquerade(draft: Draft, node: NodeTables): Masquerade {
+export function needsMasquerade(draft: PathBuilder, node: NodeTables): Masquerade {
   const { packet, net } = draft
   const { source, destination } = packet
   const { family } = source
@@ -59,7 +59,7 @@ type Facts = {
   readonly destination: Ip
 }
 
-function byDestination({ net }: Draft, node: NodeTables, facts: Facts): Masquerade {
+function byDestination({ net }: PathBuilder, node: NodeTables, facts: Facts): Masquerade {
   const { own, isEndpoint, isHost, lookup, destination } = facts
   const no = (why: string, lookups: readonly MapLookup[] = []): Masquerade => ({ kind: 'no', why, lookups })
   const excluded = excludedRange(net, node, destination)
@@ -86,7 +86,7 @@ function byDestination({ net }: Draft, node: NodeTables, facts: Facts): Masquera
 }
 
 /** The native range, or else this node's own pod range; with ip-masq-agent only what is set. */
-function excludedRange(net: Draft['net'], node: NodeTables, destination: Ip): string | undefined {
+function excludedRange(net: PathBuilder['net'], node: NodeTables, destination: Ip): string | undefined {
   const { family } = destination
   const told = net.path.nativeRanges[family]
   if (told !== undefined) {
@@ -99,7 +99,7 @@ function excludedRange(net: Draft['net'], node: NodeTables, destination: Ip): st
 }
 
 /** What the gateway lends; other nodes have sent such packets there before. */
-function egressAddress({ packet, net }: Draft, node: NodeTables): Masquerade | undefined {
+function egressAddress({ packet, net }: PathBuilder, node: NodeTables): Masquerade | undefined {
   const { source, destination } = packet
   if (!net.settings.hasEgressGateway) return undefined
   const { row, lookup } = node.egress(source, destination)
@@ -127,17 +127,17 @@ const tries = 32
 
 /** Keeps a mapping that is there; or else the source port where it can, and the reverse key decides what is free. */
 export function translateSource(
-  draft: Draft,
+  draft: PathBuilder,
   node: NodeTables,
-  at: WalkPlace,
+  at: PathLocation,
   { ip, needsCt, why, lookups }: Translation,
-): Ending | undefined {
+): LegOutcome | undefined {
   const state = stateOf(draft, node)
   const { packet } = draft
   const there = lookUpNat(state, packet, 'OUT')
   if (there.row !== undefined) {
-    const written = rewriteSource(packet, there.row.to, rewritePlace(at))
-    tellRewrite(draft, at, ['translated the source', `${why}; the connection already has a NAT entry`], {
+    const written = rewriteSource(packet, there.row.to, rewriteLocation(at))
+    addRewriteStep(draft, at, ['translated the source', `${why}; the connection already has a NAT entry`], {
       ...written,
       lookups: [...lookups, there.lookup],
     })
@@ -149,7 +149,7 @@ export function translateSource(
     return drop(draft, at, 167, { sentence })
   }
   const to = { ip, port: found.port }
-  const translated = rewriteSource(packet, to, rewritePlace(at))
+  const translated = rewriteSource(packet, to, rewriteLocation(at))
   const tuple = {
     protocol: packet.protocol,
     source: packet.source,
@@ -166,7 +166,7 @@ export function translateSource(
     port: found.port,
   }
   putNat(state, { ...back, direction: 'IN', to: { ip: packet.source, port: packet.sourcePort }, needsCt })
-  tellRewrite(draft, at, ['translated the source', `${why}; ${found.why}`], {
+  addRewriteStep(draft, at, ['translated the source', `${why}; ${found.why}`], {
     ...translated,
     lookups: [...lookups, there.lookup, ...found.lookups],
   })
@@ -176,7 +176,7 @@ export function translateSource(
 type PortChoice = { readonly port?: number; readonly why: string; readonly lookups: readonly MapLookup[] }
 
 /** Where the datapath draws at random the mapping of the port itself stands for what is drawn. */
-function freePort(draft: Draft, node: NodeTables, ip: Ip): PortChoice {
+function freePort(draft: PathBuilder, node: NodeTables, ip: Ip): PortChoice {
   const { packet } = draft
   const state = stateOf(draft, node)
   const lookups: MapLookup[] = []
@@ -197,7 +197,7 @@ function reverseOf(packet: FlowPacket, ip: Ip, port: number): FlowPacket {
 }
 
 /** Into the range: by remainder until 1.16, by proportion since. */
-function mapPort({ net }: Draft, value: number): number {
+function mapPort({ net }: PathBuilder, value: number): number {
   if (supports(net.settings.policy.version, 'proportionalSnatPorts')) {
     return lowestPort + Math.floor((value * (highestPort - lowestPort + 1)) / 65536)
   }

@@ -4,10 +4,10 @@ import type { Ip } from '#base/ip'
 import type { LocalEndpoint } from '#cilium/maps/node-context'
 import type { MapLookup, ObservationPoint } from '#model/path'
 import type { NodeTables } from '../node-tables'
-import type { Ending } from '../path-builder'
+import type { LegOutcome } from '../path-builder'
 
-export type Next =
-  | { readonly kind: 'end'; readonly ending: Ending }
+export type NextProgram =
+  | { readonly kind: 'end'; readonly ending: LegOutcome }
   /** cil_from_container: a pod sends. */
   | { readonly kind: 'from-pod'; readonly node: NodeTables; readonly endpoint: LocalEndpoint }
   /** The endpoint's policy program: a pod receives. */
@@ -59,6 +59,6 @@ export type Encapsulation = {
   readonly lookups: readonly MapLookup[]
 }
 
-export function end(ending: Ending): Next {
+export function end(ending: LegOutcome): NextProgram {
   return { kind: 'end', ending }
 }

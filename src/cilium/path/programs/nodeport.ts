@@ -4,26 +4,26 @@ import { type Ip, printEndpoint, printIp } from '#base/ip'
 import type { BackendRow, ServiceRow } from '#cilium/maps/lb-rows'
 import { serviceFlags } from '#cilium/maps/service-flags'
 import { supports } from '#model/cilium-version'
-import type { WalkPlace } from '#model/path'
-import { type NodeTables, worldOf } from '../node-tables'
-import { type DsrInfo, isError, isIcmp, rewriteDestination, rewritePlace } from '../packet'
-import { type Draft, drop, type Ending, stateOf, tell, tellRewrite, unknown } from '../path-builder'
+import type { PathLocation } from '#model/path'
+import { type NodeTables, nodeContextOf } from '../node-tables'
+import { type DsrInfo, isError, isIcmp, rewriteDestination, rewriteLocation } from '../packet'
+import { addRewriteStep, addStep, drop, type LegOutcome, type PathBuilder, stateOf, unknown } from '../path-builder'
 import { ctFlags } from '../state-rows'
 import { createCt, lookUpCt, lookUpNat, natTable } from '../state-tables'
-import { answerThroughGateway } from './egress-gateway'
+import { replyThroughGateway } from './egress-gateway'
 import { findService, findWildcard, hasFlag } from './find-service'
 import { reverseError } from './icmp-error'
 import { translateSource } from './masquerade'
-import { end, type Next } from './next-program'
+import { end, type NextProgram } from './next-program'
 import { reverseFromBackend } from './reverse-nat'
 import { backToClient } from './routes'
 import { noBackend, selectBackend, toL7Balancer } from './select-backend'
 import { serviceText } from './socket-lb'
 
 /** `local` goes on at this node; undefined where the packet is for no Service. */
-export type Balanced = { readonly kind: 'local' } | { readonly kind: 'next'; readonly next: Next } | undefined
+export type Balanced = { readonly kind: 'local' } | { readonly kind: 'next'; readonly next: NextProgram } | undefined
 
-export function balanceAtNic(draft: Draft, node: NodeTables, at: WalkPlace): Balanced {
+export function balanceAtNic(draft: PathBuilder, node: NodeTables, at: PathLocation): Balanced {
   const { packet } = draft
   if (isIcmp(packet.protocol)) return undefined
   const { row, lookups } = findService(node, packet, false)
@@ -33,23 +33,23 @@ export function balanceAtNic(draft: Draft, node: NodeTables, at: WalkPlace): Bal
       : { lookups: [] }
     const all = [...lookups, ...wild.lookups]
     if (wild.row !== undefined) {
-      tell(draft, at, ['found a wildcard frontend', 'the address is a Service IP, but no Service uses this port'], {
+      addStep(draft, at, ['found a wildcard frontend', 'the address is a Service IP, but no Service uses this port'], {
         lookups: all,
       })
       const sentence = 'no Service uses this port on this address'
       return next(drop(draft, at, 158, { sentence, ...blame(wild.row) }))
     }
-    tell(draft, at, ['looked for a Service', 'the destination is not a Service frontend'], { lookups })
+    addStep(draft, at, ['looked for a Service', 'the destination is not a Service frontend'], { lookups })
     return undefined
   }
-  tell(draft, at, ['found the Service', serviceText(row.type, row.slots.length)], { lookups })
+  addStep(draft, at, ['found the Service', serviceText(row.type, row.slots.length)], { lookups })
   const refused = checkRange(draft, node, at, row)
   if (refused !== undefined) return next(refused)
   if (hasFlag(row, serviceFlags.l7) && hasFlag(row, serviceFlags.routable)) return next(toL7Balancer(draft, at))
   return forward(draft, node, at, row)
 }
 
-function next(ending: Ending): Balanced {
+function next(ending: LegOutcome): Balanced {
   return { kind: 'next', next: end(ending) }
 }
 
@@ -61,14 +61,14 @@ function blame({ source }: ServiceRow) {
 }
 
 /** A range that holds the client lets it in, or keeps it out where the Service says deny. */
-function checkRange(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceRow): Ending | undefined {
+function checkRange(draft: PathBuilder, node: NodeTables, at: PathLocation, row: ServiceRow): LegOutcome | undefined {
   if (!hasFlag(row, serviceFlags.sourceRange)) return undefined
   const { source } = draft.packet
   const found = node.sourceRange(row, source)
   const isDeny = hasFlag(row, serviceFlags.quarantined)
   const isFine = (found.row !== undefined) !== isDeny
   const what = found.row === undefined ? 'no source range contains the client' : 'a source range contains the client'
-  tell(draft, at, ['checked the source ranges', `${what}${isDeny ? ', and the ranges are a deny list' : ''}`], {
+  addStep(draft, at, ['checked the source ranges', `${what}${isDeny ? ', and the ranges are a deny list' : ''}`], {
     lookups: [found.lookup],
   })
   if (isFine) return undefined
@@ -77,7 +77,7 @@ function checkRange(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceR
 }
 
 /** Whether the frontend is for the outside at all is asked after a backend is chosen. */
-function forward(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceRow): Balanced {
+function forward(draft: PathBuilder, node: NodeTables, at: PathLocation, row: ServiceRow): Balanced {
   const frontend = { ip: draft.packet.destination, port: draft.packet.port }
   const backend = selectBackend(draft, node, at, { service: row, place: 'nic' })
   if (backend === undefined) return next(noBackend(draft, at, row))
@@ -102,8 +102,8 @@ function forward(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceRow)
     return next(unknown(draft, at, 'cilium.l7-load-balancer', sentence))
   }
   const isDsr = !isLocal && usesDsr(draft, row)
-  const written = rewriteDestination(draft.packet, backend, rewritePlace(at))
-  tellRewrite(draft, at, ['rewrote the destination', `policy at the backend sees port ${backend.port}`], written)
+  const written = rewriteDestination(draft.packet, backend, rewriteLocation(at))
+  addRewriteStep(draft, at, ['rewrote the destination', `policy at the backend sees port ${backend.port}`], written)
   if (!isDsr) trackNodePort(draft, node, row)
   if (isLocal) return { kind: 'local' }
   return {
@@ -112,26 +112,26 @@ function forward(draft: Draft, node: NodeTables, at: WalkPlace, row: ServiceRow)
   }
 }
 
-function usesDsr({ net, packet }: Draft, row: ServiceRow): boolean {
+function usesDsr({ net, packet }: PathBuilder, row: ServiceRow): boolean {
   if (net.settings.hasModeAnnotation) return hasFlag(row, serviceFlags.dsr)
   if (net.settings.lbMode === 'snat') return false
   return net.settings.lbMode === 'dsr' || packet.protocol === 'TCP'
 }
 
 /** An OUT row from the client to the backend, as by a connection of the world's. */
-function trackNodePort(draft: Draft, node: NodeTables, { revNat }: ServiceRow): void {
+function trackNodePort(draft: PathBuilder, node: NodeTables, { revNat }: ServiceRow): void {
   const state = stateOf(draft, node)
   if (lookUpCt(state, draft.packet, 'egress').result !== 'NEW') return
   createCt(state, draft.packet, {
     direction: 'OUT',
     flags: ctFlags.nodePort,
     revNat,
-    sourceIdentity: worldOf(node, draft.packet.source),
+    sourceIdentity: nodeContextOf(node, draft.packet.source),
   })
 }
 
 /** From the router's address through the tunnel, or from the node's own. */
-function sendTranslated(draft: Draft, node: NodeTables, at: WalkPlace, { ip }: BackendRow): Next {
+function sendTranslated(draft: PathBuilder, node: NodeTables, at: PathLocation, { ip }: BackendRow): NextProgram {
   const { net } = draft
   const { row, lookup } = node.ipcache(ip)
   const tunnel = net.settings.isTunnel ? row?.tunnel : undefined
@@ -148,7 +148,7 @@ function sendTranslated(draft: Draft, node: NodeTables, at: WalkPlace, { ip }: B
   })
   if (ended !== undefined) return end(ended)
   if (at.hook !== 'xdp') draft.packet = { ...draft.packet, mark: 0x300 }
-  const identity = worldOf(node, ip)
+  const identity = nodeContextOf(node, ip)
   if (tunnel === undefined)
     return {
       kind: 'leave',
@@ -173,7 +173,12 @@ function sendTranslated(draft: Draft, node: NodeTables, at: WalkPlace, { ip }: B
 type Direct = { readonly backend: BackendRow; readonly frontend: { readonly ip: Ip; readonly port: number } }
 
 /** The backend answers the client itself: it is told where the client sent to. */
-function sendDirect(draft: Draft, node: NodeTables, at: WalkPlace, { backend, frontend }: Direct): Next {
+function sendDirect(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+  { backend, frontend }: Direct,
+): NextProgram {
   const { net } = draft
   const { dispatch } = net.path
   const place = { ...at, program: 'tail_nodeport_dsr' }
@@ -181,14 +186,14 @@ function sendDirect(draft: Draft, node: NodeTables, at: WalkPlace, { backend, fr
     const sentence = `the agent does not start with DSR dispatch ${dispatch} and a ${net.settings.tunnelProtocol} tunnel`
     return end(unknown(draft, place, 'cilium.bad-mode', sentence))
   }
-  const identity = worldOf(node, backend.ip)
+  const identity = nodeContextOf(node, backend.ip)
   const what = printEndpoint(printIp(frontend.ip), frontend.port)
   const dsr: DsrInfo = { ...frontend, carrier: dispatch === 'opt' ? 'option' : dispatch }
   draft.packet = { ...draft.packet, dsr }
   if (dispatch === 'geneve') {
     const { row, lookup } = node.ipcache(backend.ip)
     const to = row?.tunnel ?? backend.ip
-    tell(draft, place, ['added a Geneve option', `it carries the frontend address ${what}`], { lookups: [lookup] })
+    addStep(draft, place, ['added a Geneve option', `it carries the frontend address ${what}`], { lookups: [lookup] })
     const { device = '', hook } = at
     return {
       kind: 'encapsulate',
@@ -204,7 +209,7 @@ function sendDirect(draft: Draft, node: NodeTables, at: WalkPlace, { backend, fr
     dispatch === 'ipip'
       ? (['wrapped in IPIP', `the outer header is for the backend, the inner one keeps ${what}`] as const)
       : (['added an IP option', optionText(draft, what)] as const)
-  tell(draft, place, how)
+  addStep(draft, place, how)
   if (at.hook !== 'xdp') draft.packet = { ...draft.packet, mark: 0x300 }
   return {
     kind: 'leave',
@@ -217,14 +222,14 @@ function sendDirect(draft: Draft, node: NodeTables, at: WalkPlace, { backend, fr
 }
 
 /** Of IPv6 it is an extension header; of TCP the first packet alone has it. */
-function optionText({ packet }: Draft, what: string): string {
+function optionText({ packet }: PathBuilder, what: string): string {
   const option =
     packet.source.family === 'ipv4' ? 'option 0x9a of 8 bytes' : 'destination option 0x1b in a header of 24 bytes'
   return `${option} carries the frontend address ${what}${packet.protocol === 'TCP' ? ', only on the SYN' : ''}`
 }
 
 /** At the backend's node: the row of the connection keeps what the client sent to. */
-export function recordDirect(draft: Draft, node: NodeTables, at: WalkPlace): boolean {
+export function recordDirect(draft: PathBuilder, node: NodeTables, at: PathLocation): boolean {
   const { dsr, ...packet } = draft.packet
   if (dsr === undefined) return false
   draft.packet = packet
@@ -233,13 +238,13 @@ export function recordDirect(draft: Draft, node: NodeTables, at: WalkPlace): boo
     direction: 'OUT',
     flags: ctFlags.dsr,
     revNat: 0,
-    sourceIdentity: worldOf(node, dsr.ip),
+    sourceIdentity: nodeContextOf(node, dsr.ip),
     nat,
   })
   const where = supports(node.maps.settings.policy.version, 'dsrInConntrack')
     ? 'in the conntrack entry'
     : `in ${natTable(dsr.ip.family)}`
-  tell(draft, at, [
+  addStep(draft, at, [
     'saved the frontend address',
     `${printEndpoint(printIp(nat.ip), nat.port)} is kept ${where} for the reply`,
   ])
@@ -247,11 +252,11 @@ export function recordDirect(draft: Draft, node: NodeTables, at: WalkPlace): boo
 }
 
 /** Whether the packet answers a connection that this node translated; undefined where it goes on as it is. */
-export function reverseSource(draft: Draft, node: NodeTables, at: WalkPlace): Next | undefined {
+export function reverseSource(draft: PathBuilder, node: NodeTables, at: PathLocation): NextProgram | undefined {
   const { packet } = draft
   const place = { ...at, program: 'tail_nodeport_nat_ingress' }
   if (!isIcmp(packet.protocol) && packet.port < 32768) {
-    tell(draft, place, ['skipped reverse NAT', `port ${packet.port} is below 32768, outside the SNAT range`])
+    addStep(draft, place, ['skipped reverse NAT', `port ${packet.port} is below 32768, outside the SNAT range`])
     return undefined
   }
   if (isError(packet)) {
@@ -261,13 +266,13 @@ export function reverseSource(draft: Draft, node: NodeTables, at: WalkPlace): Ne
   }
   const { row, lookup } = lookUpNat(stateOf(draft, node), packet, 'IN')
   if (row === undefined) {
-    tell(draft, place, ['reverse NAT lookup', 'no NAT entry: the packet is unchanged'], { lookups: [lookup] })
+    addStep(draft, place, ['reverse NAT lookup', 'no NAT entry: the packet is unchanged'], { lookups: [lookup] })
     return undefined
   }
-  const written = rewriteDestination(packet, row.to, rewritePlace(at))
+  const written = rewriteDestination(packet, row.to, rewriteLocation(at))
   const isOwn = written.changes.length === 0
   const why = isOwn ? 'it is a reply to the node itself, so it is unchanged' : 'it is a reply on a NAT connection'
-  tellRewrite(draft, place, [isOwn ? 'reverse NAT lookup' : 'applied reverse SNAT', why], {
+  addRewriteStep(draft, place, [isOwn ? 'reverse NAT lookup' : 'applied reverse SNAT', why], {
     packet: isOwn || at.hook === 'xdp' ? written.packet : { ...written.packet, mark: 0x300 },
     changes: written.changes,
     lookups: [lookup],
@@ -277,7 +282,7 @@ export function reverseSource(draft: Draft, node: NodeTables, at: WalkPlace): Ne
 }
 
 /** To the client of a node port, to the pod behind a gateway, or on to a pod of this node. */
-function afterReverse(draft: Draft, node: NodeTables, at: WalkPlace): Next | undefined {
+function afterReverse(draft: PathBuilder, node: NodeTables, at: PathLocation): NextProgram | undefined {
   if (reverseFromBackend(draft, node, at)) return backToClient(draft, node, at)
-  return answerThroughGateway(draft, node, at)
+  return replyThroughGateway(draft, node, at)
 }

@@ -2,21 +2,21 @@
 import { printIp } from '#base/ip'
 import { staysWithSender } from '#netfilter/trace/hooks/own-address'
 import { destinationText } from '../packet'
-import { arrive, type Draft, endpointName, tell } from '../path-builder'
-import { end, type Next } from './next-program'
+import { addStep, arrive, endpointName, type PathBuilder } from '../path-builder'
+import { end, type NextProgram } from './next-program'
 import { backAtSocket } from './socket-lb'
 
 /** Also after a socket was given a backend that is the pod itself; per packet the way leads out and back (169.254.42.1). */
-export function keepInPod(
-  draft: Draft,
-  { node, endpoint }: Extract<Next, { readonly kind: 'from-pod' }>,
-): Next | undefined {
+export function podLoopback(
+  draft: PathBuilder,
+  { node, endpoint }: Extract<NextProgram, { readonly kind: 'from-pod' }>,
+): NextProgram | undefined {
   const { packet } = draft
   const own = endpoint.ips.map(({ ip }) => ip)
   if (!staysWithSender(packet.destination, own)) return undefined
   const name = endpointName(endpoint)
   const why = `${printIp(packet.destination)} is the pod’s own address: the packet stays in the pod, and no policy applies`
-  tell(draft, { node: node.name, device: `lo of ${name}`, hook: 'loopback' }, ['stayed in the pod', why])
+  addStep(draft, { node: node.name, device: `lo of ${name}`, hook: 'loopback' }, ['stayed in the pod', why])
   backAtSocket(draft, node, { title: endpoint.title, isHost: false })
   if (draft.targets.length === 0) draft.targets.push({ address: destinationText(packet), share: 1 })
   const sentence = `it reaches ${name} on ${node.name} as ${destinationText(packet)} without leaving the pod`

@@ -1,15 +1,15 @@
 /** Answers of backends get back the frontend's address. Mirrors nodeport_rev_dnat of bpf/lib/nodeport.h and lb4_rev_nat of bpf/lib/lb.h, Cilium 1.16 to 1.19. */
 import { printEndpoint, printIp } from '#base/ip'
 import { supports } from '#model/cilium-version'
-import type { WalkPlace } from '#model/path'
+import type { PathLocation } from '#model/path'
 import type { NodeTables } from '../node-tables'
-import { isIcmp, reversePacket, rewritePlace, rewriteSource } from '../packet'
-import { type Draft, stateOf, tellRewrite } from '../path-builder'
+import { isIcmp, reversePacket, rewriteLocation, rewriteSource } from '../packet'
+import { addRewriteStep, type PathBuilder, stateOf } from '../path-builder'
 import { ctFlags } from '../state-rows'
 import { ctTable, nodePortRow, tupleText } from '../state-tables'
 
 /** By the row that the node port or DSR left for the client's packet. False where there is none. */
-export function reverseFromBackend(draft: Draft, node: NodeTables, at: WalkPlace): boolean {
+export function reverseFromBackend(draft: PathBuilder, node: NodeTables, at: PathLocation): boolean {
   const row = nodePortRow(stateOf(draft, node), reversePacket(draft.packet))
   if (row === undefined) return false
   const tracked = {
@@ -22,8 +22,8 @@ export function reverseFromBackend(draft: Draft, node: NodeTables, at: WalkPlace
       ? 'the conntrack entry'
       : 'the SNAT entry'
     const why = `${told} stores the frontend address: ${printEndpoint(printIp(row.nat.ip), row.nat.port)}`
-    tellRewrite(draft, at, ['restored the frontend', why], {
-      ...rewriteSource(draft.packet, row.nat, rewritePlace(at)),
+    addRewriteStep(draft, at, ['restored the frontend', why], {
+      ...rewriteSource(draft.packet, row.nat, rewriteLocation(at)),
       lookups: [tracked],
     })
     if (at.hook !== 'xdp') draft.packet = { ...draft.packet, mark: 0x300 }
@@ -39,17 +39,17 @@ type Numbered = {
 
 /** By the number of the reverse translation that a connection's row has. */
 export function reverseByNumber(
-  draft: Draft,
+  draft: PathBuilder,
   node: NodeTables,
-  at: WalkPlace,
+  at: PathLocation,
   { revNat, lookups = [] }: Numbered,
 ): boolean {
   const { row, lookup } = node.reverseNat(revNat, draft.packet.source)
   if (row === undefined) return false
   // Errors have addresses alone, and what they carry inside is left as the backend saw it.
   const to = isIcmp(draft.packet.protocol) ? { ip: row.ip, port: draft.packet.sourcePort } : row
-  const written = rewriteSource(draft.packet, to, rewritePlace(at))
-  tellRewrite(
+  const written = rewriteSource(draft.packet, to, rewriteLocation(at))
+  addRewriteStep(
     draft,
     at,
     ['restored the frontend', 'the reply must come from the address that the client connected to'],

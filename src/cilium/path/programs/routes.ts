@@ -2,10 +2,10 @@
 import type { Ip } from '#base/ip'
 import { containsIp } from '#base/prefix'
 import { supports } from '#model/cilium-version'
-import type { MapLookup, WalkPlace } from '#model/path'
-import { type NodeTables, worldOf } from '../node-tables'
-import type { Draft } from '../path-builder'
-import type { Next } from './next-program'
+import type { MapLookup, PathLocation } from '#model/path'
+import { type NodeTables, nodeContextOf } from '../node-tables'
+import type { PathBuilder } from '../path-builder'
+import type { NextProgram } from './next-program'
 
 export type TunnelFound = { readonly to?: Ip; readonly lookups: readonly MapLookup[] }
 
@@ -29,10 +29,10 @@ export function isOwnRange(node: NodeTables, destination: Ip): boolean {
 }
 
 /** An answer with its frontend restored: to a client of this node, to one behind the tunnel, or out by the node's routes. */
-export function backToClient({ packet, net }: Draft, node: NodeTables, at: WalkPlace): Next {
+export function backToClient({ packet, net }: PathBuilder, node: NodeTables, at: PathLocation): NextProgram {
   const { destination } = packet
   const local = node.lxc(destination).row
-  const from = node.ipcache(packet.source).row?.identity ?? worldOf(node, packet.source)
+  const from = node.ipcache(packet.source).row?.identity ?? nodeContextOf(node, packet.source)
   if (local !== undefined)
     return (local.flags & 3) !== 0
       ? { kind: 'to-host', node, identity: from }
@@ -55,7 +55,7 @@ export function backToClient({ packet, net }: Draft, node: NodeTables, at: WalkP
   return {
     kind: 'leave',
     node,
-    identity: worldOf(node, destination),
+    identity: nodeContextOf(node, destination),
     isTranslated: true,
     isXdp: at.hook === 'xdp',
     why,

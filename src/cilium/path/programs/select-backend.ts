@@ -4,11 +4,11 @@ import { countOf } from '#base/text'
 import type { BackendRow, ServiceRow } from '#cilium/maps/lb-rows'
 import { lbLayout } from '#cilium/maps/map-layouts'
 import { serviceFlags } from '#cilium/maps/service-flags'
-import type { MapLookup, WalkPlace } from '#model/path'
+import type { MapLookup, PathLocation } from '#model/path'
 import { printShare } from '#netfilter/trace/print/print-trace'
 import type { NodeTables } from '../node-tables'
 import { numbers } from '../packet'
-import { type Draft, drop, type Ending, reject, stateOf, tell, unknown } from '../path-builder'
+import { addStep, drop, type LegOutcome, type PathBuilder, reject, stateOf, unknown } from '../path-builder'
 import { affinityKey, affinityTable, createCt, lookUpService } from '../state-tables'
 import { hashTuple } from '../tuple-hash'
 import { hasFlag } from './find-service'
@@ -21,9 +21,9 @@ export type Choice = {
 
 /** Undefined where there is none. */
 export function selectBackend(
-  draft: Draft,
+  draft: PathBuilder,
   node: NodeTables,
-  at: WalkPlace,
+  at: PathLocation,
   { service, place }: Choice,
 ): BackendRow | undefined {
   const known = place === 'socket' ? undefined : knownBackend(draft, node, at, service)
@@ -44,28 +44,33 @@ export function backendAddress({ ip, port }: BackendRow): string {
 }
 
 /** A later packet of a connection stays with its backend, even where that one ends; one that is gone is chosen anew. */
-function knownBackend(draft: Draft, node: NodeTables, at: WalkPlace, service: ServiceRow): BackendRow | undefined {
+function knownBackend(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+  service: ServiceRow,
+): BackendRow | undefined {
   const { row, lookup } = lookUpService(stateOf(draft, node), draft.packet)
   if (row === undefined) {
-    tell(draft, at, ['looked for the connection', 'no Service conntrack entry: NEW'], { lookups: [lookup] })
+    addStep(draft, at, ['looked for the connection', 'no Service conntrack entry: NEW'], { lookups: [lookup] })
     return undefined
   }
   const backend = node.backend(row.backendId ?? 0, service.ip)
   const lookups = [lookup, backend.lookup]
   if (backend.row === undefined) {
     const why = `ESTABLISHED, but its backend ${row.backendId ?? 0} is gone: another one is chosen`
-    tell(draft, at, ['looked for the connection', why], { lookups })
+    addStep(draft, at, ['looked for the connection', why], { lookups })
     return undefined
   }
   const state = backend.row.state === 'active' ? '' : ', which is terminating'
-  tell(draft, at, ['kept the backend', `ESTABLISHED: the connection stays with its backend${state}`], { lookups })
+  addStep(draft, at, ['kept the backend', `ESTABLISHED: the connection stays with its backend${state}`], { lookups })
   return backend.row
 }
 
 function affineBackend(
-  draft: Draft,
+  draft: PathBuilder,
   node: NodeTables,
-  at: WalkPlace,
+  at: PathLocation,
   { service, place }: Choice,
 ): BackendRow | undefined {
   if (!hasFlag(service, serviceFlags.affinity)) return undefined
@@ -76,7 +81,7 @@ function affineBackend(
   const key = `${isSocket ? 'netns of ' : ''}${printIp(client)} RevNAT=${service.revNat}`
   const map = affinityTable(client.family)
   if (row === undefined) {
-    tell(draft, at, ['checked session affinity', 'the client has no affinity entry yet'], {
+    addStep(draft, at, ['checked session affinity', 'the client has no affinity entry yet'], {
       lookups: [{ map, key }],
     })
     return undefined
@@ -92,24 +97,34 @@ function affineBackend(
     member === undefined
       ? `backend ${row.backendId} no longer belongs to the Service: another one is chosen`
       : `the client stays with its backend (within ${seconds} s of its last packet, as assumed here)`
-  tell(draft, at, [member === undefined ? 'checked session affinity' : 'kept the client’s backend', why], {
+  addStep(draft, at, [member === undefined ? 'checked session affinity' : 'kept the client’s backend', why], {
     lookups: [{ map, key, value }, match],
   })
   return member
 }
 
-function choose(draft: Draft, node: NodeTables, at: WalkPlace, { service, place }: Choice): BackendRow | undefined {
+function choose(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+  { service, place }: Choice,
+): BackendRow | undefined {
   const usesMaglev =
     place === 'nic' && (service.algorithm === 2 || (service.algorithm === 0 && node.maps.settings.usesMaglev))
   return usesMaglev ? chooseByMaglev(draft, node, at, service) : chooseAtRandom(draft, node, at, service)
 }
 
-function chooseByMaglev(draft: Draft, node: NodeTables, at: WalkPlace, service: ServiceRow): BackendRow | undefined {
+function chooseByMaglev(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+  service: ServiceRow,
+): BackendRow | undefined {
   const { packet } = draft
   const { name } = lbLayout('maglev', service.ip.family, node.maps.settings)
   const found = node.maglev(service)
   if (found === undefined) {
-    tell(draft, at, ['Maglev lookup', 'the Service has no table'], {
+    addStep(draft, at, ['Maglev lookup', 'the Service has no table'], {
       lookups: [{ map: name, key: String(service.revNat) }],
     })
     return undefined
@@ -128,12 +143,17 @@ function chooseByMaglev(draft: Draft, node: NodeTables, at: WalkPlace, service: 
   const lookup = { map: name, key: `${service.revNat}[${index}]`, value: `backend ${id}` }
   const of = isAffine ? 'source and destination port' : 'source, both ports'
   const why = `Maglev: hash 0x${hash.toString(16).padStart(8, '0')} of ${of} and protocol, modulo ${found.table.length}, selects entry ${index}`
-  tell(draft, at, ['chose the backend', why], { lookups: [lookup, backend.lookup] })
+  addStep(draft, at, ['chose the backend', why], { lookups: [lookup, backend.lookup] })
   if (backend.row !== undefined) draft.targets.push({ address: backendAddress(backend.row), share: 1 })
   return backend.row
 }
 
-function chooseAtRandom(draft: Draft, node: NodeTables, at: WalkPlace, service: ServiceRow): BackendRow | undefined {
+function chooseAtRandom(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+  service: ServiceRow,
+): BackendRow | undefined {
   const { slots } = service
   const asked = draft.question.backend
   const isAsked = (row: BackendRow): boolean => asked !== undefined && isSame(asked, row)
@@ -146,7 +166,7 @@ function chooseAtRandom(draft: Draft, node: NodeTables, at: WalkPlace, service: 
       ? 'it is the only backend'
       : `at random, one of ${countOf(slots.length, 'backend')}, ${printShare(1 / slots.length)} each: ${which}`
   draft.share /= slots.length
-  tell(draft, at, ['chose the backend', why], { lookups: backendLookups(node, service, chosen) })
+  addStep(draft, at, ['chose the backend', why], { lookups: backendLookups(node, service, chosen) })
   return chosen
 }
 
@@ -160,7 +180,7 @@ function backendLookups(node: NodeTables, service: ServiceRow, backend: BackendR
   return [node.slot(service, backend), node.backend(backend.id, service.ip).lookup]
 }
 
-function remember(draft: Draft, node: NodeTables, { id }: BackendRow, { service, place }: Choice): void {
+function remember(draft: PathBuilder, node: NodeTables, { id }: BackendRow, { service, place }: Choice): void {
   const state = stateOf(draft, node)
   const { packet } = draft
   if (hasFlag(service, serviceFlags.affinity)) {
@@ -179,7 +199,7 @@ function remember(draft: Draft, node: NodeTables, { id }: BackendRow, { service,
 }
 
 /** With `service-no-backend-response=reject` the sender is told by ICMP. */
-export function noBackend(draft: Draft, at: WalkPlace, { source }: ServiceRow): Ending {
+export function noBackend(draft: PathBuilder, at: PathLocation, { source }: ServiceRow): LegOutcome {
   const blame = {
     ...(source.object !== undefined && { object: source.object }),
     ...(source.origin !== undefined && { origin: source.origin }),
@@ -193,7 +213,7 @@ export function noBackend(draft: Draft, at: WalkPlace, { source }: ServiceRow): 
 }
 
 /** Ends the path at a frontend that redirects to Envoy, whose routes are in no map. */
-export function toL7Balancer(draft: Draft, at: WalkPlace): Ending {
+export function toL7Balancer(draft: PathBuilder, at: PathLocation): LegOutcome {
   const sentence = 'Cilium redirects this Service to Envoy (l7-load-balancer), which selects the backend per request'
   return unknown(draft, at, 'cilium.l7-load-balancer', sentence)
 }

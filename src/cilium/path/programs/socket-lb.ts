@@ -2,32 +2,32 @@
 
 import { printEndpoint, printIp } from '#base/ip'
 import { serviceFlags } from '#cilium/maps/service-flags'
-import type { WalkPlace } from '#model/path'
+import type { PathLocation } from '#model/path'
 import type { NodeTables } from '../node-tables'
 import { isIcmp, rewriteDestination } from '../packet'
-import { type Draft, type Ending, stateOf, tell, tellRewrite } from '../path-builder'
+import { addRewriteStep, addStep, type LegOutcome, type PathBuilder, stateOf } from '../path-builder'
 import { findAtSocket, hasFlag, isSkippedAtSocket, skippedRedirect } from './find-service'
 import { selectBackend, toL7Balancer } from './select-backend'
 
 /** `pod` is absent for a process of the host. An ending where connect fails. */
 export type SocketOwner = { readonly title: string; readonly isHost: boolean }
 
-export function atSocket(draft: Draft, node: NodeTables, owner: SocketOwner): Ending | undefined {
+export function atSocket(draft: PathBuilder, node: NodeTables, owner: SocketOwner): LegOutcome | undefined {
   if (!isBalancedAtSocket(draft, owner)) return undefined
   const { packet, net } = draft
   const at = socketPlace(draft, node, owner)
   const { row, lookups } = findAtSocket(net, node, { packet, isHost: owner.isHost })
   if (row === undefined) {
-    tell(draft, at, ['looked for a Service', 'the destination is not a Service frontend'], { lookups })
+    addStep(draft, at, ['looked for a Service', 'the destination is not a Service frontend'], { lookups })
     return undefined
   }
   const skipped = skippedRedirect(row, packet)
   if (skipped !== undefined) {
-    tell(draft, at, skipped, { lookups })
+    addStep(draft, at, skipped, { lookups })
     return undefined
   }
   if (isSkippedAtSocket(node, row, packet)) {
-    tell(draft, at, ['kept the destination', 'socket load balancing skips external IPs that are not on this node'], {
+    addStep(draft, at, ['kept the destination', 'socket load balancing skips external IPs that are not on this node'], {
       lookups,
     })
     return undefined
@@ -36,14 +36,14 @@ export function atSocket(draft: Draft, node: NodeTables, owner: SocketOwner): En
   const { source } = row
   if (row.slots.length === 0) {
     const sentence = 'the Service has no backends: connect fails with EHOSTUNREACH, and no packet is sent'
-    tell(draft, at, ['refused the connection', sentence], { lookups, source })
+    addStep(draft, at, ['refused the connection', sentence], { lookups, source })
     const object = source.object === undefined ? {} : { object: source.object }
     return {
       verdict: { kind: 'rejected', because: [{ code: 'cilium.no-backend', sentence, ...object }] },
       stop: { kind: 'nowhere' },
     }
   }
-  tell(draft, at, ['found the Service', serviceText(row.type, row.slots.length)], { lookups })
+  addStep(draft, at, ['found the Service', serviceText(row.type, row.slots.length)], { lookups })
   const backend = selectBackend(draft, node, at, { service: row, place: 'socket' })
   if (backend === undefined) return undefined
   const frontend = printEndpoint(printIp(packet.destination), packet.port)
@@ -51,7 +51,7 @@ export function atSocket(draft: Draft, node: NodeTables, owner: SocketOwner): En
   const written = rewriteDestination(packet, backend, 'cgroup')
   const to = printEndpoint(printIp(backend.ip), backend.port)
   stateOf(draft, node).sockets.set(`${to} ${frontend}`, { backend: to, frontend, family, revNat: row.revNat })
-  tellRewrite(draft, at, ['translated the socket', 'the socket connects directly to the backend'], written)
+  addRewriteStep(draft, at, ['translated the socket', 'the socket connects directly to the backend'], written)
   return undefined
 }
 
@@ -60,13 +60,13 @@ export function serviceText(type: string, count: number): string {
 }
 
 /** Pods too, unless it is for the host's namespace alone; SCTP never. */
-export function isBalancedAtSocket({ net, packet }: Draft, { isHost }: SocketOwner): boolean {
+export function isBalancedAtSocket({ net, packet }: PathBuilder, { isHost }: SocketOwner): boolean {
   const { hasSocketLb, isSocketLbForHostOnly } = net.path
   if (isIcmp(packet.protocol) || packet.protocol === 'SCTP') return false
   return isHost ? hasSocketLb || net.settings.replacesKubeProxy : hasSocketLb && !isSocketLbForHostOnly
 }
 
-function socketPlace({ packet }: Draft, { name }: NodeTables, { title }: SocketOwner): WalkPlace {
+function socketPlace({ packet }: PathBuilder, { name }: NodeTables, { title }: SocketOwner): PathLocation {
   const digit = packet.destination.family === 'ipv4' ? 4 : 6
   const call = packet.protocol === 'UDP' ? 'sendmsg' : 'connect'
   return {
@@ -78,7 +78,7 @@ function socketPlace({ packet }: Draft, { name }: NodeTables, { title }: SocketO
 }
 
 /** The socket's answer comes from the frontend that was connected to. */
-export function backAtSocket(draft: Draft, node: NodeTables, owner: SocketOwner): void {
+export function backAtSocket(draft: PathBuilder, node: NodeTables, owner: SocketOwner): void {
   const { packet } = draft
   const source = printEndpoint(printIp(packet.source), packet.sourcePort)
   const row = [...stateOf(draft, node).sockets.values()].find(({ backend }) => backend === source)
@@ -92,7 +92,12 @@ export function backAtSocket(draft: Draft, node: NodeTables, owner: SocketOwner)
     program: `cil_sock${digit}_${call}`,
   }
   const lookup = { map: `cilium_lb${digit}_reverse_sk`, key: source, value: `${row.frontend} RevNAT=${row.revNat}` }
-  tell(draft, at, ['reported the frontend', `the process sees ${row.frontend} as its peer; the packet is unchanged`], {
-    lookups: [lookup],
-  })
+  addStep(
+    draft,
+    at,
+    ['reported the frontend', `the process sees ${row.frontend} as its peer; the packet is unchanged`],
+    {
+      lookups: [lookup],
+    },
+  )
 }

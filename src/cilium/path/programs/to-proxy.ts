@@ -1,7 +1,7 @@
 /** What policy sends through a proxy: marks, TPROXY, and the connection that the proxy opens in its place. */
-import type { WalkPlace } from '#model/path'
+import type { PathLocation } from '#model/path'
 import type { NodeTables } from '../node-tables'
-import { type Draft, tell } from '../path-builder'
+import { addStep, type PathBuilder } from '../path-builder'
 import { ctFlags } from '../state-rows'
 
 export type Redirected = {
@@ -11,14 +11,14 @@ export type Redirected = {
 }
 
 export function redirectToProxy(
-  draft: Draft,
+  draft: PathBuilder,
   node: NodeTables,
-  at: WalkPlace,
+  at: PathLocation,
   { proxyPort, parser, direction }: Redirected,
 ): void {
   const swapped = ((proxyPort & 0xff) << 8) | (proxyPort >>> 8)
   draft.packet = { ...draft.packet, mark: ((swapped << 16) | 0x200) >>> 0 }
-  tell(
+  addStep(
     draft,
     at,
     ['redirected to the proxy', `the policy entry redirects to the ${parser} proxy at port ${proxyPort}`],
@@ -28,7 +28,7 @@ export function redirectToProxy(
     },
   )
   const stack = { node: node.name, device: 'cilium_net', hook: 'tc ingress', program: 'cil_to_host' }
-  tell(draft, stack, ['handed it to the proxy', `the mark triggers TPROXY to port ${proxyPort}`])
+  addStep(draft, stack, ['handed it to the proxy', `the mark triggers TPROXY to port ${proxyPort}`])
   const mark = direction === 'ingress' ? 0xa00 : 0xb00
   draft.packet = { ...draft.packet, mark }
   const proxy = {
@@ -37,9 +37,14 @@ export function redirectToProxy(
     hook: 'user space',
     program: parser === 'dns' ? 'DNS proxy' : 'Envoy',
   }
-  tell(draft, proxy, ['checked the request', `the ${parser} rules apply to each request; allowed requests continue`], {
-    point: 'from-proxy',
-  })
+  addStep(
+    draft,
+    proxy,
+    ['checked the request', `the ${parser} rules apply to each request; allowed requests continue`],
+    {
+      point: 'from-proxy',
+    },
+  )
   draft.doubts.push({
     code: 'cilium.redirected',
     sentence: `the ${parser} proxy of ${node.name} may still deny individual requests`,
@@ -47,13 +52,18 @@ export function redirectToProxy(
 }
 
 /** An answer to what the proxy sent on is the proxy's, which writes it to its own client. */
-export function answerThroughProxy(draft: Draft, node: NodeTables, at: WalkPlace, flags: number): void {
+export function replyThroughProxy(draft: PathBuilder, node: NodeTables, at: PathLocation, flags: number): void {
   if ((flags & ctFlags.proxyRedirect) === 0) return
-  tell(draft, at, ['redirected to the proxy', 'the conntrack entry has the proxy redirect flag'], {
+  addStep(draft, at, ['redirected to the proxy', 'the conntrack entry has the proxy redirect flag'], {
     point: 'to-proxy',
   })
   const proxy = { node: node.name, device: 'proxy', hook: 'user space' }
-  tell(draft, proxy, ['forwarded the reply', 'the proxy replies to the client from the original destination address'], {
-    point: 'from-proxy',
-  })
+  addStep(
+    draft,
+    proxy,
+    ['forwarded the reply', 'the proxy replies to the client from the original destination address'],
+    {
+      point: 'from-proxy',
+    },
+  )
 }

@@ -4,10 +4,10 @@ import { keyOf } from '#model/meta'
 import type { Service } from '#model/service'
 import { podBehindHostPort } from '#policy/evaluate/host-port'
 import { isIcmp } from '../packet'
-import { type Draft, type Ending, unknown } from '../path-builder'
+import { type LegOutcome, type PathBuilder, unknown } from '../path-builder'
 
 /** What becomes of a packet that the datapath let go on to a Service's address as to any other. */
-export function withoutFrontend(draft: Draft, ending: Ending): Ending {
+export function withoutFrontend(draft: PathBuilder, ending: LegOutcome): LegOutcome {
   const { verdict, stop } = ending
   if (verdict.kind !== 'allowed' || (stop.kind !== 'host' && stop.kind !== 'outside')) return ending
   const behind = stop.kind === 'host' ? hostPortOf(draft, stop.node) : undefined
@@ -39,7 +39,7 @@ export function withoutFrontend(draft: Draft, ending: Ending): Ending {
   }
 }
 
-function hostPortOf({ net, packet }: Draft, node: string): string | undefined {
+function hostPortOf({ net, packet }: PathBuilder, node: string): string | undefined {
   if (net.settings.replacesKubeProxy) return undefined
   const pod = podBehindHostPort(net.cluster, { node, port: packet.port, protocol: packet.protocol })
   return pod === undefined ? undefined : keyOf(pod.meta)
@@ -47,7 +47,7 @@ function hostPortOf({ net, packet }: Draft, node: string): string | undefined {
 
 type Found = { readonly service: Service; readonly hasPort: boolean }
 
-function serviceOf({ net, packet }: Draft, where: 'host' | 'outside'): Found | undefined {
+function serviceOf({ net, packet }: PathBuilder, where: 'host' | 'outside'): Found | undefined {
   const ip = printIp(packet.destination)
   const isPort = (one: Service['ports'][number], number: number): boolean =>
     number !== 0 && number === packet.port && one.protocol === packet.protocol

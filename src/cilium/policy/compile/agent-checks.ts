@@ -18,7 +18,7 @@ import { ciliumSections } from '#model/cilium-policy'
 import { ciliumCapabilities, supports } from '#model/cilium-version'
 import type { LabelSelector } from '#model/selector'
 import type { CiliumSettings } from '../options'
-import { type AgentFault, firstFault, type Place } from './agent-fault'
+import { type AgentFault, type FieldLocation, firstFault } from './agent-fault'
 import { portsFault } from './port-checks'
 
 export function faultOf(policy: CiliumPolicy, settings: CiliumSettings): AgentFault | undefined {
@@ -43,14 +43,14 @@ function specFault(spec: CiliumSpec, isClusterwide: boolean, settings: CiliumSet
   const subject = firstFault([endpointSelector, nodeSelector], (one) => one && selectorFault(one))
   if (subject !== undefined) return subject
   for (const section of ciliumSections) {
-    const place: Place = { section, isHost: nodeSelector !== undefined, settings }
+    const place: FieldLocation = { section, isHost: nodeSelector !== undefined, settings }
     const fault = firstFault(sections[section] ?? [], (element) => elementFault(element, place))
     if (fault !== undefined) return fault
   }
   return undefined
 }
 
-function elementFault(element: CiliumElement, place: Place): AgentFault | undefined {
+function elementFault(element: CiliumElement, place: FieldLocation): AgentFault | undefined {
   const { settings } = place
   const { path, icmps = [], toPorts = [], nodes = [], requires = [], services = [] } = element
   const kinds = peerKinds(element, place.section)

@@ -5,7 +5,11 @@ import type { CiliumSettings } from '../options'
 export type AgentFault = { readonly path: string; readonly why: string; readonly hint?: string }
 
 /** Where an element stands. */
-export type Place = { readonly section: CiliumSection; readonly isHost: boolean; readonly settings: CiliumSettings }
+export type FieldLocation = {
+  readonly section: CiliumSection
+  readonly isHost: boolean
+  readonly settings: CiliumSettings
+}
 
 export function firstFault<T>(items: readonly T[], check: (item: T) => AgentFault | undefined): AgentFault | undefined {
   for (const item of items) {

@@ -3,15 +3,15 @@
 import type { CiliumPort, L7Rules, PortRule } from '#model/cilium-policy'
 import { type CiliumCapability, ciliumCapabilities, supports } from '#model/cilium-version'
 import { tunnelProtocols } from '#policy/rules/policy-rule'
-import { type AgentFault, firstFault, type Place } from './agent-fault'
+import { type AgentFault, type FieldLocation, firstFault } from './agent-fault'
 
 const most = 40
 
-export function portsFault(rule: PortRule, place: Place): AgentFault | undefined {
+export function portsFault(rule: PortRule, place: FieldLocation): AgentFault | undefined {
   return removedRulesFault(rule, place) ?? validationFault(rule, place)
 }
 
-function removedRulesFault({ path, rules }: PortRule, { settings }: Place): AgentFault | undefined {
+function removedRulesFault({ path, rules }: PortRule, { settings }: FieldLocation): AgentFault | undefined {
   const field = (['kafka', 'l7proto', 'l7'] as const).find((name) => rules?.[name] !== undefined)
   if (field === undefined || !supports(settings.version, 'kafkaAndL7ProtoRemoved')) return undefined
   return {
@@ -21,7 +21,7 @@ function removedRulesFault({ path, rules }: PortRule, { settings }: Place): Agen
   }
 }
 
-function validationFault(rule: PortRule, place: Place): AgentFault | undefined {
+function validationFault(rule: PortRule, place: FieldLocation): AgentFault | undefined {
   const { path, ports, rules, listener, serverNames = [] } = rule
   const hasRules = rules !== undefined && !isEmpty(rules)
   const hasDns = (rules?.dns?.length ?? 0) > 0
@@ -46,7 +46,7 @@ function validationFault(rule: PortRule, place: Place): AgentFault | undefined {
 }
 
 /** From 1.19 on the host's own DNS requests may be looked into. */
-function isHostDns({ rules }: PortRule, { section, settings }: Place): boolean {
+function isHostDns({ rules }: PortRule, { section, settings }: FieldLocation): boolean {
   return (
     section === 'egress' &&
     supports(settings.version, 'hostDnsRules') &&
@@ -90,7 +90,7 @@ function capabilityOf(protocol: string | undefined): CiliumCapability | undefine
   return tunnelProtocols.some((one) => one === protocol) ? 'tunnelProtocols' : undefined
 }
 
-function versionFault({ path, protocol }: CiliumPort, { settings }: Place): AgentFault | undefined {
+function versionFault({ path, protocol }: CiliumPort, { settings }: FieldLocation): AgentFault | undefined {
   const capability = capabilityOf(protocol)
   if (capability === undefined || supports(settings.version, capability)) return undefined
   return { path, why: `protocol ${protocol} requires Cilium ${ciliumCapabilities[capability]}` }

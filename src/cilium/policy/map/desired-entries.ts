@@ -46,15 +46,15 @@ export function isEnforced({ policies, settings }: SubjectRules): boolean {
 export type RuleMatch = { readonly match: Match; readonly identity: number }
 
 /** Each rule with the entries it asks for; `match` is never `no`. */
-export type WantedRule = RuleMatch & { readonly policy: CompiledPolicy; readonly rule: PolicyRule }
+export type DesiredRule = RuleMatch & { readonly policy: CompiledPolicy; readonly rule: PolicyRule }
 
-export function wantedRules(subject: SubjectRules, peer: PeerIdentity): readonly WantedRule[] {
+export function desiredRules(subject: SubjectRules, peer: PeerIdentity): readonly DesiredRule[] {
   if (subject.settings.enforcement === 'never') return []
   const demands = demandsOf(subject.policies)
   const candidates =
     subject.candidates ??
     subject.policies.flatMap((policy) => policy.rules.map((rule) => ({ policy, rule, isCertain: false })))
-  const wanted: WantedRule[] = []
+  const wanted: DesiredRule[] = []
   const asksMore = demands.allow.length + demands.deny.length > 0
   for (const { policy, rule, isCertain } of candidates) {
     const { match, identity } =
@@ -170,16 +170,16 @@ function matchFqdn(
 }
 
 /** `takes` says which of the rules that may match are to count. */
-export function wantedEntries(
+export function desiredEntries(
   subject: SubjectRules,
-  rules: readonly WantedRule[],
-  takes: (rule: WantedRule) => boolean,
+  rules: readonly DesiredRule[],
+  takes: (rule: DesiredRule) => boolean,
 ): readonly PolicyEntry[] {
   return [...ownEntries(subject), ...ruleEntries(subject, rules.filter(takes))]
 }
 
 /** Without what Cilium adds of its own. */
-export function ruleEntries(subject: SubjectRules, rules: readonly WantedRule[]): readonly PolicyEntry[] {
+export function ruleEntries(subject: SubjectRules, rules: readonly DesiredRule[]): readonly PolicyEntry[] {
   return rules.flatMap((wanted) => entriesOf(wanted, subject))
 }
 
@@ -197,7 +197,7 @@ export function ownEntries(subject: SubjectRules): readonly PolicyEntry[] {
 }
 
 function entriesOf(
-  { policy, rule, identity }: WantedRule,
+  { policy, rule, identity }: DesiredRule,
   { direction, namedPorts }: SubjectRules,
 ): readonly PolicyEntry[] {
   const { redirect, auth = noAuth } = detailOf(rule)

@@ -7,13 +7,13 @@ import type { NamedPort } from '#model/pod'
 import type { CompiledPolicy, Direction, PolicyRule } from '#policy/rules/policy-rule'
 import { subjectOf } from '../compile/rule'
 import type { CiliumIdentities } from '../peer-identities'
-import { type Candidate, ownEntries, ruleEntries, type SubjectRules, wantedRules } from './desired-entries'
+import { type Candidate, desiredRules, ownEntries, ruleEntries, type SubjectRules } from './desired-entries'
 import { identityPortNames } from './identity-ports'
 import { type KnownPeer, type KnownPeers, knownPeers, mayMatch } from './known-peers'
 import { clusterPortNames } from './named-ports'
 import type { PolicyEntry } from './policy-entry'
 import { buildPolicyMap, type PolicyMap } from './policy-map'
-import { mayBeOpen, type OpenRule, openRules } from './unresolved-rules'
+import { mayBeUnresolved, type UnresolvedRule, unresolvedRules } from './unresolved-rules'
 
 /** An endpoint as policies see it; the host's labels are its node's. */
 export type PolicyEndpoint = {
@@ -23,7 +23,7 @@ export type PolicyEndpoint = {
 }
 
 /** What the maps of all endpoints rest on. */
-export type PolicyMaker = {
+export type PolicyMapBuilder = {
   readonly identities: CiliumIdentities
   /** By direction and the namespace that their subjects must have; under '' those that name none. */
   readonly policies: ReadonlyMap<string, readonly NumberedPolicy[]>
@@ -33,11 +33,11 @@ export type PolicyMaker = {
 type NumberedPolicy = { readonly policy: CompiledPolicy; readonly number: number }
 
 /** On a node that runs the API server, the host identity also has the kube-apiserver label. */
-export function policyMaker(
+export function createPolicyMapBuilder(
   identities: CiliumIdentities,
   policies: readonly CompiledPolicy[],
   isApiServerHost = false,
-): PolicyMaker {
+): PolicyMapBuilder {
   const byPlace = new Map<string, NumberedPolicy[]>()
   for (const [number, policy] of policies.entries()) {
     const key = `${policy.direction} ${namespaceOf(policy)}`
@@ -56,7 +56,7 @@ function namespaceOf({ subject }: CompiledPolicy): string {
 
 /** Those that may hold for an endpoint, in the order of all. */
 function policiesNear(
-  { policies }: PolicyMaker,
+  { policies }: PolicyMapBuilder,
   { labels }: PolicyEndpoint,
   direction: Direction,
 ): readonly CompiledPolicy[] {
@@ -68,7 +68,7 @@ function policiesNear(
 }
 
 /** Both directions, as the map holds them; rules that may match are left out. */
-export function endpointPolicyMap(maker: PolicyMaker, endpoint: PolicyEndpoint): PolicyMap {
+export function endpointPolicyMap(maker: PolicyMapBuilder, endpoint: PolicyEndpoint): PolicyMap {
   const entries = (['ingress', 'egress'] as const).flatMap((direction) => {
     const subject = subjectIn(maker, endpoint, direction)
     const ofRules = subject.candidates.flatMap((candidate) => [
@@ -81,21 +81,21 @@ export function endpointPolicyMap(maker: PolicyMaker, endpoint: PolicyEndpoint):
 }
 
 /** Rules of the endpoint that may match an identity: what the map holds of them depends on what the input does not tell. */
-export function openRulesOf(
-  maker: PolicyMaker,
+export function unresolvedRulesOf(
+  maker: PolicyMapBuilder,
   endpoint: PolicyEndpoint,
   { direction, identity }: { readonly direction: Direction; readonly identity: number },
-): readonly OpenRule[] {
-  const isAny = policiesNear(maker, endpoint, direction).some(({ rules }) => rules.some(mayBeOpen))
+): readonly UnresolvedRule[] {
+  const isAny = policiesNear(maker, endpoint, direction).some(({ rules }) => rules.some(mayBeUnresolved))
   const peer = isAny ? maker.peers.all.find(({ identity: { number } }) => number === identity) : undefined
-  return peer === undefined ? [] : openRules(subjectIn(maker, endpoint, direction), peer)
+  return peer === undefined ? [] : unresolvedRules(subjectIn(maker, endpoint, direction), peer)
 }
 
 /** The entries that toFQDNs rules and unresolved groups add for each identity that they match at run time. */
-export function dynamicEntries(maker: PolicyMaker, endpoint: PolicyEndpoint): readonly PolicyEntry[] {
+export function dynamicEntries(maker: PolicyMapBuilder, endpoint: PolicyEndpoint): readonly PolicyEntry[] {
   return (['ingress', 'egress'] as const).flatMap((direction) => {
     const subject = subjectIn(maker, endpoint, direction)
-    const rules = subject.candidates.filter(({ rule }) => mayBeOpen(rule))
+    const rules = subject.candidates.filter(({ rule }) => mayBeUnresolved(rule))
     return ruleEntries(
       subject,
       rules.map((one) => ({ ...one, match: 'maybe', identity: 0 })),
@@ -105,7 +105,7 @@ export function dynamicEntries(maker: PolicyMaker, endpoint: PolicyEndpoint): re
 
 type Subject = SubjectRules & { readonly candidates: readonly Candidate[] }
 
-function subjectIn(maker: PolicyMaker, endpoint: PolicyEndpoint, direction: Direction): Subject {
+function subjectIn(maker: PolicyMapBuilder, endpoint: PolicyEndpoint, direction: Direction): Subject {
   const { identities } = maker
   const own = policiesNear(maker, endpoint, direction).filter((policy) => {
     const subject = subjectOf(policy.subject)
@@ -123,11 +123,11 @@ function subjectIn(maker: PolicyMaker, endpoint: PolicyEndpoint, direction: Dire
   }
 }
 
-function entriesFor({ peers }: PolicyMaker, subject: Subject, candidate: Candidate): readonly PolicyEntry[] {
+function entriesFor({ peers }: PolicyMapBuilder, subject: Subject, candidate: Candidate): readonly PolicyEntry[] {
   const asked = { ...subject, candidates: [candidate] }
   const entries: PolicyEntry[] = []
   for (const { identity } of peersFor(candidate.rule, peers)) {
-    const wanted = wantedRules(asked, identity).filter(({ match }) => match === 'yes')
+    const wanted = desiredRules(asked, identity).filter(({ match }) => match === 'yes')
     if (wanted.length === 0) continue
     entries.push(...ruleEntries(asked, wanted))
     // One entry for everybody says it for all.
@@ -142,7 +142,7 @@ function sharedPortNames({ cluster, settings }: CiliumIdentities): readonly Name
 
 /** Named egress ports, in releases that resolve them for each selected identity. */
 function peerNamedEntries(
-  { identities, peers }: PolicyMaker,
+  { identities, peers }: PolicyMapBuilder,
   subject: Subject,
   candidate: Candidate,
 ): readonly PolicyEntry[] {
@@ -153,7 +153,7 @@ function peerNamedEntries(
     const namedPorts = identityPortNames(identities).get(identity.labels.text)
     if (namedPorts === undefined) return []
     const asked = { ...subject, candidates: [candidate], namedPorts }
-    const wanted = wantedRules(asked, identity).filter(({ match }) => match === 'yes')
+    const wanted = desiredRules(asked, identity).filter(({ match }) => match === 'yes')
     return ruleEntries(
       asked,
       wanted.map((one) => ({ ...one, identity: identity.number })),

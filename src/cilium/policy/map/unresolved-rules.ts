@@ -2,28 +2,32 @@
 
 import type { PolicyRule } from '#policy/rules/policy-rule'
 import { peerOf } from '../compile/rule'
-import { ruleEntries, type SubjectRules, type WantedRule, wantedRules } from './desired-entries'
+import { type DesiredRule, desiredRules, ruleEntries, type SubjectRules } from './desired-entries'
 import type { KnownPeer } from './known-peers'
 import type { PolicyEntry } from './policy-entry'
 
 /** What the rule would add to the map for the peer if it matched. */
-export type OpenRule = { readonly wanted: WantedRule; readonly why: string; readonly entries: readonly PolicyEntry[] }
+export type UnresolvedRule = {
+  readonly wanted: DesiredRule
+  readonly why: string
+  readonly entries: readonly PolicyEntry[]
+}
 
-export function openRules(subject: SubjectRules, { identity }: KnownPeer): readonly OpenRule[] {
-  return wantedRules(subject, identity)
+export function unresolvedRules(subject: SubjectRules, { identity }: KnownPeer): readonly UnresolvedRule[] {
+  return desiredRules(subject, identity)
     .filter(({ match }) => match === 'maybe')
     .map((wanted) => ({
       wanted,
-      why: whyOpen(wanted.rule)[0] ?? 'what it selects is not in the input',
+      why: whyUnresolved(wanted.rule)[0] ?? 'what it selects is not in the input',
       entries: ruleEntries(subject, [wanted]),
     }))
 }
 
-export function mayBeOpen({ peers }: PolicyRule): boolean {
+export function mayBeUnresolved({ peers }: PolicyRule): boolean {
   return peers !== 'any' && peers.some((peer) => peer.kind === 'unknown' || isName(peer))
 }
 
-export function whyOpen({ peers }: PolicyRule): readonly string[] {
+export function whyUnresolved({ peers }: PolicyRule): readonly string[] {
   if (peers === 'any') return []
   return peers.flatMap((peer) => {
     if (peer.kind === 'unknown') return [peer.why]

@@ -20,7 +20,7 @@ export function isRefusedSince(root: Fields, from: number): boolean {
 }
 
 /** The API server drops a field that the CRD does not know, and kubectl refuses to send it. */
-export function tellUnknown(fields: Fields, known: readonly string[]): void {
+export function reportUnknownFields(fields: Fields, known: readonly string[]): void {
   for (const key of Object.keys(fields.values)) {
     if (known.includes(key) || !has(fields, key)) continue
     const meant = known.find((name) => name.toLowerCase() === key.toLowerCase())
@@ -95,7 +95,7 @@ export function ciliumFlagAt(fields: Fields, key: string): boolean | undefined {
   return undefined
 }
 
-export function ciliumWordAt<T extends string>(fields: Fields, key: string, words: readonly T[]): T | undefined {
+export function ciliumEnumAt<T extends string>(fields: Fields, key: string, words: readonly T[]): T | undefined {
   const text = ciliumTextAt(fields, key)
   if (text === undefined) return undefined
   const word = words.find((one) => one === text)
@@ -124,7 +124,7 @@ export function ciliumSelectorsAt(fields: Fields, key: string): readonly CiliumS
 }
 
 function selectorIn(selector: Fields): LabelSelector {
-  tellUnknown(selector, ['matchLabels', 'matchExpressions'])
+  reportUnknownFields(selector, ['matchLabels', 'matchExpressions'])
   const matchLabels: Record<string, string> = {}
   const labels = ciliumMapAt(selector, 'matchLabels')
   for (const key of Object.keys(labels?.values ?? {})) {
@@ -137,9 +137,9 @@ function selectorIn(selector: Fields): LabelSelector {
 }
 
 function expressionOf(entry: Fields): readonly Expression[] {
-  tellUnknown(entry, ['key', 'operator', 'values'])
+  reportUnknownFields(entry, ['key', 'operator', 'values'])
   const key = ciliumTextAt(entry, 'key')
-  const operator = ciliumWordAt(entry, 'operator', operators)
+  const operator = ciliumEnumAt(entry, 'operator', operators)
   const values = (ciliumTextsAt(entry, 'values') ?? []).map(({ text }) => text)
   if (key === undefined) refuse(entry, 'key', 'an expression has no key')
   if (!has(entry, 'operator')) refuse(entry, 'operator', 'an expression has no operator')

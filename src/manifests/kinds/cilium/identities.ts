@@ -9,7 +9,7 @@ import type { Meta } from '#model/meta'
 import { addressAt, cidrsAt } from '../addresses'
 import { type Fields, has, itemsAt, mapAt, mapsAt, nameAt, numberAt, report, textsAt } from '../fields'
 import type { Writable } from '../writable'
-import { ciliumTextsAt, isRefusedSince, refuse, tellUnknown } from './fields'
+import { ciliumTextsAt, isRefusedSince, refuse, reportUnknownFields } from './fields'
 import { checkVersion } from './policy'
 
 /** The same in v2alpha1, which 1.16 and 1.17 serve, and v2, which 1.18 and later do. */
@@ -17,7 +17,7 @@ export function parseCidrGroup(root: Fields, meta: Meta): CiliumCidrGroup | unde
   const before = root.reading.findings.length
   checkVersion(root, ['cilium.io/v2', 'cilium.io/v2alpha1'])
   const spec = mapAt(root, 'spec')
-  tellUnknown(spec, ['externalCIDRs'])
+  reportUnknownFields(spec, ['externalCIDRs'])
   if (!has(spec, 'externalCIDRs')) refuse(spec, 'externalCIDRs', 'externalCIDRs is required')
   const cidrs = ciliumTextsAt(spec, 'externalCIDRs') ?? []
   return isRefusedSince(root, before) ? undefined : { meta, cidrs }

@@ -23,7 +23,7 @@ import {
   ciliumTextsAt,
   isRefusedSince,
   refuse,
-  tellUnknown,
+  reportUnknownFields,
 } from './fields'
 import { checkVersion } from './policy'
 
@@ -32,7 +32,7 @@ export function parseEgressGatewayPolicy(root: Fields, meta: Meta): CiliumEgress
   const before = root.reading.findings.length
   checkVersion(root, ['cilium.io/v2'])
   const spec = mapAt(root, 'spec')
-  tellUnknown(spec, ['selectors', 'destinationCIDRs', 'excludedCIDRs', 'egressGateway', 'egressGateways'])
+  reportUnknownFields(spec, ['selectors', 'destinationCIDRs', 'excludedCIDRs', 'egressGateway', 'egressGateways'])
   for (const key of ['selectors', 'destinationCIDRs']) if (!has(spec, key)) refuse(spec, key, `${key} is required`)
   const single = ciliumMapAt(spec, 'egressGateway')
   const gateway = single === undefined ? undefined : gatewayOf(single)
@@ -48,7 +48,7 @@ export function parseEgressGatewayPolicy(root: Fields, meta: Meta): CiliumEgress
 }
 
 function egressSelectorOf(entry: Fields): EgressSelector {
-  tellUnknown(entry, ['podSelector', 'namespaceSelector', 'nodeSelector'])
+  reportUnknownFields(entry, ['podSelector', 'namespaceSelector', 'nodeSelector'])
   const pods = ciliumLabelSelectorAt(entry, 'podSelector')
   const namespaces = ciliumLabelSelectorAt(entry, 'namespaceSelector')
   const nodes = ciliumLabelSelectorAt(entry, 'nodeSelector')
@@ -61,7 +61,7 @@ function egressSelectorOf(entry: Fields): EgressSelector {
 }
 
 function gatewayOf(entry: Fields): EgressGateway {
-  tellUnknown(entry, ['nodeSelector', 'interface', 'egressIP'])
+  reportUnknownFields(entry, ['nodeSelector', 'interface', 'egressIP'])
   if (!has(entry, 'nodeSelector')) refuse(entry, 'nodeSelector', 'nodeSelector is required')
   const nodeSelector = ciliumLabelSelectorAt(entry, 'nodeSelector') ?? { matchLabels: {}, matchExpressions: [] }
   const device = ciliumTextAt(entry, 'interface')
@@ -91,13 +91,13 @@ export function parseLocalRedirectPolicy(root: Fields, meta: Meta): CiliumLocalR
   const before = root.reading.findings.length
   checkVersion(root, ['cilium.io/v2'])
   const spec = mapAt(root, 'spec')
-  tellUnknown(spec, ['redirectFrontend', 'redirectBackend', 'skipRedirectFromBackend', 'description'])
+  reportUnknownFields(spec, ['redirectFrontend', 'redirectBackend', 'skipRedirectFromBackend', 'description'])
   const frontend = frontendOf(mapAt(spec, 'redirectFrontend'), meta.namespace)
   if (frontend === undefined) {
     refuse(spec, 'redirectFrontend', 'exactly one of addressMatcher and serviceMatcher is required')
   }
   const backend = mapAt(spec, 'redirectBackend')
-  tellUnknown(backend, ['localEndpointSelector', 'toPorts'])
+  reportUnknownFields(backend, ['localEndpointSelector', 'toPorts'])
   const ports = requiredPortsAt(backend)
   const backends = ciliumLabelSelectorAt(backend, 'localEndpointSelector')
   if (backends === undefined) refuse(backend, 'localEndpointSelector', 'localEndpointSelector is required')
@@ -115,12 +115,12 @@ function frontendOf(fields: Fields, namespace: string): RedirectFrontend | undef
   if (has(fields, 'addressMatcher') === has(fields, 'serviceMatcher')) return undefined
   if (has(fields, 'addressMatcher')) {
     const matcher = mapAt(fields, 'addressMatcher')
-    tellUnknown(matcher, ['ip', 'toPorts'])
+    reportUnknownFields(matcher, ['ip', 'toPorts'])
     const ip = addressAt(matcher, 'ip')
     return ip === undefined ? undefined : { kind: 'address', ip, ports: requiredPortsAt(matcher) }
   }
   const matcher = mapAt(fields, 'serviceMatcher')
-  tellUnknown(matcher, ['serviceName', 'namespace', 'toPorts'])
+  reportUnknownFields(matcher, ['serviceName', 'namespace', 'toPorts'])
   const name = plainNameAt(matcher, 'serviceName')
   if (name === undefined) return undefined
   return {
@@ -138,7 +138,7 @@ function requiredPortsAt(fields: Fields): readonly RedirectPort[] {
 
 function redirectPortsAt(fields: Fields): readonly RedirectPort[] {
   return (ciliumItemsAt(fields, 'toPorts') === undefined ? [] : mapsAt(fields, 'toPorts')).flatMap((entry) => {
-    tellUnknown(entry, ['port', 'protocol', 'name'])
+    reportUnknownFields(entry, ['port', 'protocol', 'name'])
     const port = Number(ciliumTextAt(entry, 'port'))
     const name = nameAt(entry, 'name')
     const protocol = nameAt(entry, 'protocol') ?? 'TCP'

@@ -19,6 +19,7 @@ import type { Meta } from '#model/meta'
 import { type Fields, has, pathOf, report } from '../fields'
 import type { Writable } from '../writable'
 import {
+  ciliumEnumAt,
   ciliumFlagAt,
   ciliumLabelSelectorAt,
   ciliumMapAt,
@@ -27,10 +28,9 @@ import {
   ciliumSelectorsAt,
   ciliumTextAt,
   ciliumTextsAt,
-  ciliumWordAt,
   isRefusedSince,
   refuse,
-  tellUnknown,
+  reportUnknownFields,
 } from './fields'
 import { fqdnOf, icmpsAt, toPortsAt } from './ports'
 
@@ -38,12 +38,12 @@ import { fqdnOf, icmpsAt, toPortsAt } from './ports'
 export function parseCiliumPolicy(root: Fields, meta: Meta): CiliumPolicy | undefined {
   const before = root.reading.findings.length
   checkVersion(root, ['cilium.io/v2'])
-  tellUnknown(root, ['apiVersion', 'kind', 'metadata', 'spec', 'specs', 'status'])
+  reportUnknownFields(root, ['apiVersion', 'kind', 'metadata', 'spec', 'specs', 'status'])
   const isClusterwide = meta.kind === 'CiliumClusterwideNetworkPolicy'
   const single = ciliumMapAt(root, 'spec')
   const several = ciliumMapsAt(root, 'specs')
   const specs = [...(single === undefined ? [] : [single]), ...(several ?? [])].map(specOf)
-  if (specs.length === 0) tellNoSpec(root)
+  if (specs.length === 0) reportNoSpec(root)
   return isRefusedSince(root, before) ? undefined : { meta, isClusterwide, specs }
 }
 
@@ -53,7 +53,7 @@ export function checkVersion(root: Fields, versions: readonly string[]): void {
   refuse(root, 'apiVersion', `this kind has no version ${apiVersion}`, `write ${versions[0]}`)
 }
 
-function tellNoSpec(root: Fields): void {
+function reportNoSpec(root: Fields): void {
   const message = 'the API server accepts this object, but the agent rejects it: it has neither spec nor specs'
   report(root, 'spec', { code: 'policy.not-enforced', message, hint: 'write a spec' })
 }
@@ -69,7 +69,7 @@ const specKeys = [
 ]
 
 function specOf(fields: Fields): CiliumSpec {
-  tellUnknown(fields, specKeys)
+  reportUnknownFields(fields, specKeys)
   const endpointSelector = ciliumSelectorAt(fields, 'endpointSelector')
   const nodeSelector = ciliumSelectorAt(fields, 'nodeSelector')
   if (has(fields, 'endpointSelector') === has(fields, 'nodeSelector')) {
@@ -95,7 +95,7 @@ function specOf(fields: Fields): CiliumSpec {
 function defaultDenyAt(fields: Fields): CiliumSpec['enableDefaultDeny'] {
   const entry = ciliumMapAt(fields, 'enableDefaultDeny')
   if (entry === undefined) return {}
-  tellUnknown(entry, ['ingress', 'egress'])
+  reportUnknownFields(entry, ['ingress', 'egress'])
   const ingress = ciliumFlagAt(entry, 'ingress')
   const egress = ciliumFlagAt(entry, 'egress')
   return { ...(ingress !== undefined && { ingress }), ...(egress !== undefined && { egress }) }
@@ -107,7 +107,7 @@ function elementOf(fields: Fields, section: CiliumSection): CiliumElement {
   const isDeny = section.endsWith('Deny')
   const isEgress = section.startsWith('egress')
   const side = isEgress ? 'to' : 'from'
-  tellUnknown(fields, [
+  reportUnknownFields(fields, [
     ...commonKeys.map((key) => `${side}${key}`),
     ...(isEgress ? ['toServices'] : []),
     ...(isEgress && !isDeny ? ['toFQDNs'] : []),
@@ -154,9 +154,9 @@ function fillDestinations(fields: Fields, isDeny: boolean, element: Writable<Cil
 function authenticationAt(fields: Fields): AuthenticationMode | undefined {
   const entry = ciliumMapAt(fields, 'authentication')
   if (entry === undefined) return undefined
-  tellUnknown(entry, ['mode'])
+  reportUnknownFields(entry, ['mode'])
   if (!has(entry, 'mode')) refuse(entry, 'mode', 'authentication.mode is required')
-  return ciliumWordAt(entry, 'mode', ['disabled', 'required', 'test-always-fail'] as const)
+  return ciliumEnumAt(entry, 'mode', ['disabled', 'required', 'test-always-fail'] as const)
 }
 
 function entitiesAt(fields: Fields, key: string): readonly CiliumText[] | undefined {
@@ -172,7 +172,7 @@ const groupName = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])
 
 /** The schema wants exactly one of the three; what the texts hold is the agent's to check. */
 function cidrRule(fields: Fields): CidrRule {
-  tellUnknown(fields, ['cidr', 'cidrGroupRef', 'cidrGroupSelector', 'except'])
+  reportUnknownFields(fields, ['cidr', 'cidrGroupRef', 'cidrGroupSelector', 'except'])
   const kinds = ['cidr', 'cidrGroupRef', 'cidrGroupSelector'].filter((key) => has(fields, key))
   if (kinds.length !== 1) {
     const found = kinds.length === 0 ? 'none is set' : `${kinds.join(' and ')} are set`
@@ -192,13 +192,13 @@ function cidrRule(fields: Fields): CidrRule {
 }
 
 function serviceOf(fields: Fields): ServiceRef {
-  tellUnknown(fields, ['k8sService', 'k8sServiceSelector'])
+  reportUnknownFields(fields, ['k8sService', 'k8sServiceSelector'])
   const byName = ciliumMapAt(fields, 'k8sService')
   const bySelector = ciliumMapAt(fields, 'k8sServiceSelector')
   const service: Writable<ServiceRef> = { path: pathOf(fields, '') }
   const at = byName ?? bySelector
   if (at !== undefined) {
-    tellUnknown(at, byName === undefined ? ['selector', 'namespace'] : ['serviceName', 'namespace'])
+    reportUnknownFields(at, byName === undefined ? ['selector', 'namespace'] : ['serviceName', 'namespace'])
     const namespace = ciliumTextAt(at, 'namespace')
     if (namespace !== undefined && namespace !== '') service.namespace = namespace
   }
@@ -212,6 +212,6 @@ function serviceOf(fields: Fields): ServiceRef {
 }
 
 function groupOf(fields: Fields): CiliumText {
-  tellUnknown(fields, ['aws'])
+  reportUnknownFields(fields, ['aws'])
   return { path: pathOf(fields, ''), text: `AWS security groups ${describeValue(fields.values.aws ?? {})}` }
 }

@@ -13,15 +13,15 @@ import {
 import { type Fields, has, pathOf, report } from '../fields'
 import type { Writable } from '../writable'
 import {
+  ciliumEnumAt,
   ciliumItemsAt,
   ciliumMapAt,
   ciliumMapsAt,
   ciliumNumberAt,
   ciliumTextAt,
   ciliumTextsAt,
-  ciliumWordAt,
   refuse,
-  tellUnknown,
+  reportUnknownFields,
 } from './fields'
 
 const most = 40
@@ -36,7 +36,7 @@ export function toPortsAt(fields: Fields, isDeny: boolean): readonly PortRule[] 
 }
 
 function portRule(entry: Fields, isDeny: boolean): PortRule {
-  tellUnknown(entry, isDeny ? ['ports'] : allowKeys)
+  reportUnknownFields(entry, isDeny ? ['ports'] : allowKeys)
   const ports = ciliumMapsAt(entry, 'ports') ?? []
   if (ports.length > most) refuse(entry, 'ports', `${ports.length} ports, but ${most} is the maximum`)
   const rule: Writable<PortRule> = {
@@ -56,11 +56,11 @@ function portRule(entry: Fields, isDeny: boolean): PortRule {
 }
 
 function portOf(entry: Fields): CiliumPort {
-  tellUnknown(entry, ['port', 'endPort', 'protocol'])
+  reportUnknownFields(entry, ['port', 'endPort', 'protocol'])
   const port: Writable<CiliumPort> = { path: pathOf(entry, '') }
   const text = ciliumTextAt(entry, 'port')
   const endPort = ciliumNumberAt(entry, 'endPort', 0, 65535)
-  const protocol = ciliumWordAt(entry, 'protocol', portProtocols)
+  const protocol = ciliumEnumAt(entry, 'protocol', portProtocols)
   if (text !== undefined && !portPattern.test(text))
     refuse(entry, 'port', `"${text}" is not a port number or port name`)
   if (text !== undefined) port.port = text
@@ -72,7 +72,7 @@ function portOf(entry: Fields): CiliumPort {
 function listenerAt(entry: Fields): CiliumListener | undefined {
   const listener = ciliumMapAt(entry, 'listener')
   if (listener === undefined) return undefined
-  tellUnknown(listener, ['envoyConfig', 'name', 'priority'])
+  reportUnknownFields(listener, ['envoyConfig', 'name', 'priority'])
   const name = ciliumTextAt(listener, 'name') ?? ''
   if (name === '') refuse(listener, 'name', 'listener.name is required')
   if (!has(listener, 'envoyConfig')) refuse(listener, 'envoyConfig', 'listener.envoyConfig is required')
@@ -86,7 +86,7 @@ const l7Kinds = ['http', 'kafka', 'dns', 'l7proto'] as const
 function l7RulesAt(entry: Fields): L7Rules | undefined {
   const fields = ciliumMapAt(entry, 'rules')
   if (fields === undefined) return undefined
-  tellUnknown(fields, [...l7Kinds, 'l7'])
+  reportUnknownFields(fields, [...l7Kinds, 'l7'])
   const present = l7Kinds.filter((kind) => has(fields, kind))
   if (present.length > 1)
     refuse(entry, 'rules', `${present.join(' and ')} cannot be combined in one rules block`, 'write two toPorts')
@@ -108,7 +108,7 @@ function l7RulesAt(entry: Fields): L7Rules | undefined {
 /** The API server drops a misspelled field, which widens the rule. */
 function countRules(fields: Fields, key: string, known: readonly string[]): number | undefined {
   const rules = ciliumMapsAt(fields, key)
-  for (const rule of rules ?? []) tellUnknown(rule, known)
+  for (const rule of rules ?? []) reportUnknownFields(rule, known)
   return rules?.length
 }
 
@@ -116,7 +116,7 @@ const namePattern = /^([-a-zA-Z0-9_]+[.]?)+$/
 const patternPattern = /^([-a-zA-Z0-9_*]+[.]?)+$/
 
 export function fqdnOf(entry: Fields): FqdnSelector {
-  tellUnknown(entry, ['matchName', 'matchPattern'])
+  reportUnknownFields(entry, ['matchName', 'matchPattern'])
   const matchName = ciliumTextAt(entry, 'matchName')
   const matchPattern = ciliumTextAt(entry, 'matchPattern')
   if ((matchName === undefined) === (matchPattern === undefined)) {
@@ -137,7 +137,7 @@ export function fqdnOf(entry: Fields): FqdnSelector {
 
 export function icmpsAt(fields: Fields): readonly IcmpRule[] | undefined {
   return ciliumMapsAt(fields, 'icmps')?.map((entry) => {
-    tellUnknown(entry, ['fields'])
+    reportUnknownFields(entry, ['fields'])
     const entries = ciliumMapsAt(entry, 'fields') ?? []
     if (entries.length > most) refuse(entry, 'fields', `${entries.length} types, but ${most} is the maximum`)
     return { path: pathOf(entry, ''), fields: entries.flatMap(icmpField) }
@@ -145,8 +145,8 @@ export function icmpsAt(fields: Fields): readonly IcmpRule[] | undefined {
 }
 
 function icmpField(entry: Fields): readonly IcmpField[] {
-  tellUnknown(entry, ['family', 'type'])
-  const family = ciliumWordAt(entry, 'family', ['IPv4', 'IPv6'] as const) ?? 'IPv4'
+  reportUnknownFields(entry, ['family', 'type'])
+  const family = ciliumEnumAt(entry, 'family', ['IPv4', 'IPv6'] as const) ?? 'IPv4'
   const { type } = entry.values
   if (typeof type !== 'number' && typeof type !== 'string') {
     refuse(
@@ -157,14 +157,14 @@ function icmpField(entry: Fields): readonly IcmpField[] {
     return []
   }
   if (icmpNumber(family, type) === undefined) {
-    tellBadType(entry, type)
+    reportBadType(entry, type)
     return []
   }
   return [{ path: pathOf(entry, ''), family, type }]
 }
 
 /** The schema holds names of both families in one list: the agent cannot read one of the other family. */
-function tellBadType(entry: Fields, type: number | string): void {
+function reportBadType(entry: Fields, type: number | string): void {
   const isName = typeof type === 'string' && (icmpNumber('IPv4', type) ?? icmpNumber('IPv6', type)) !== undefined
   if (!isName) {
     refuse(entry, 'type', `${describeValue(type)} is not an ICMP type`, 'write a number from 0 to 255, or its name')

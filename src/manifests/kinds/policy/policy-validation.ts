@@ -2,10 +2,10 @@
 import { describeValue } from '#manifests/text/raw-object'
 import { type Fields, report } from '../fields'
 
-export type Refusal = { readonly problem: string; readonly hint?: string }
+export type ValidationError = { readonly problem: string; readonly hint?: string }
 
 /** The object cannot be in a cluster, so it is left out of every answer. */
-export function refuse(fields: Fields, key: string, { problem, hint }: Refusal): void {
+export function refuse(fields: Fields, key: string, { problem, hint }: ValidationError): void {
   const message = `the API server would reject this object: ${problem}; it is skipped`
   report(fields, key, { code: 'policy.refused', message, ...(hint !== undefined && { hint }) })
 }

@@ -78,7 +78,7 @@ function readPeer(peer: Fields, context: RuleContext): TierPeer {
   if (field === 'networks') return { kind: 'networks', path, cidrs: readNetworks(peer, context.grammar) }
   if (field === 'domainNames') return { kind: 'domainNames', path, names: readNames(peer, context.grammar) }
   const { pods, problems } = readPods(peer, context.grammar)
-  for (const { fields: at, key, problem, hint } of problems) tellDoubtful(at, key, problem, hint)
+  for (const { fields: at, key, problem, hint } of problems) reportDoubtful(at, key, problem, hint)
   return problems.length > 0 ? { kind: 'unreadable', path } : pods
 }
 
@@ -94,12 +94,12 @@ function readUnknownPeer(peer: Fields, fields: readonly string[]): TierPeer {
 function readNodes(peer: Fields): TierPeer {
   const read = readSelector(peer, 'nodes')
   const path = pathOf(peer, '')
-  for (const { fields, key, problem, hint } of read?.problems ?? []) tellDoubtful(fields, key, problem, hint)
+  for (const { fields, key, problem, hint } of read?.problems ?? []) reportDoubtful(fields, key, problem, hint)
   if (read === undefined || read.problems.length > 0) return { kind: 'unreadable', path }
   return { kind: 'nodes', path, selector: read.selector }
 }
 
-function tellDoubtful(fields: Fields, key: string, problem: string, hint: string): void {
+function reportDoubtful(fields: Fields, key: string, problem: string, hint: string): void {
   const message = `the API server accepts this object, but no implementation can read the selector: ${problem}; the peers of the rule are unknown`
   report(fields, key, { code: 'policy.doubtful', message, hint })
 }

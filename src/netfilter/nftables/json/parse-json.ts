@@ -66,7 +66,7 @@ export function parseNftJson(text: string, file: string): NftParse {
 function parseEntry(notes: Notes, { index, json }: JsonEntry): void {
   const entry = onlyEntry(json)
   if (entry === undefined) {
-    tellBad(notes, index, 'it is not an object')
+    reportBad(notes, index, 'it is not an object')
     return
   }
   const [kind, inside] = entry
@@ -79,7 +79,7 @@ function parseEntry(notes: Notes, { index, json }: JsonEntry): void {
   else parseObject(notes, { index, kind, json: inside, isFirst: false })
 }
 
-function tellBad(notes: Notes, index: number, why: string): void {
+function reportBad(notes: Notes, index: number, why: string): void {
   const hint = 'save the listing again; verdicts that depend on it may be wrong'
   noteFinding(notes, 'nft.bad-json', {
     message: `an entry is skipped, because ${why}`,
@@ -88,22 +88,22 @@ function tellBad(notes: Notes, index: number, why: string): void {
   })
 }
 
-type Told = { readonly index: number; readonly kind: string; readonly json: Json; readonly isFirst: boolean }
+type Reported = { readonly index: number; readonly kind: string; readonly json: Json; readonly isFirst: boolean }
 
-function parseObject(notes: Notes, told: Told): void {
+function parseObject(notes: Notes, told: Reported): void {
   const { index, kind, json } = told
   const family = families.find((one) => isObject(json) && one === json.family)
   const tableName = isObject(json) ? textOf(kind === 'table' ? json.name : json.table) : undefined
   if (!isObject(json) || family === undefined || tableName === undefined) {
-    tellBad(notes, index, 'it has no table')
+    reportBad(notes, index, 'it has no table')
     return
   }
   const table = tableOf(notes, family, tableName)
   const isRead = kind === 'rule' ? addRule(notes, table, { ...told, json }) : addObject(notes, table, { ...told, json })
-  if (!isRead) tellBad(notes, index, `this ${kind} cannot be read: ${JSON.stringify(json).slice(0, 80)}`)
+  if (!isRead) reportBad(notes, index, `this ${kind} cannot be read: ${JSON.stringify(json).slice(0, 80)}`)
 }
 
-type ObjectTold = Told & { readonly json: JsonObject }
+type ObjectTold = Reported & { readonly json: JsonObject }
 
 function addObject(notes: Notes, table: DraftTable, told: ObjectTold): boolean {
   const { kind, json } = told

@@ -1,7 +1,7 @@
 /** Statements and rules as the JSON of nft 1.0.6, in its own order of keys. */
 
 import { isVerdict } from '../print/print-expression'
-import { defaultReject, printStatement, type StatementPlace } from '../print/print-statement'
+import { defaultReject, printStatement, type StatementContext } from '../print/print-statement'
 import type { TableFamily } from '../ruleset'
 import type { Log, Nat, SetUpdate, Statement } from '../statement'
 import { expressionJson, keyJson, oneOrMany, verdictJson } from './expression-json'
@@ -117,7 +117,7 @@ function rareJson(statement: Rare, family: TableFamily): Json {
 
 /** nft 1.0.6 has no JSON for some statements and puts their text there. */
 function asText(statement: Statement, family: TableFamily): string {
-  const place: StatementPlace = { family, indent: '\t\t', isScript: false }
+  const place: StatementContext = { family, indent: '\t\t', isScript: false }
   return printStatement(statement, place)
 }
 

@@ -17,10 +17,10 @@ import type { Statement } from '../statement'
 import { parseNftList } from './parse-list'
 
 const layouts: readonly Layout[] = ['1.31', '1.34', '1.36']
-const folder = new URL('../../../../test/saves-nft/', import.meta.url)
-const saves = readdirSync(folder)
+const directory = new URL('../../../../test/saves-nft/', import.meta.url)
+const saves = readdirSync(directory)
   .filter((name) => /\.(nft|json\.txt)$/.test(name))
-  .map((name) => ({ name, text: readFileSync(new URL(name, folder), 'utf8') }))
+  .map((name) => ({ name, text: readFileSync(new URL(name, directory), 'utf8') }))
 
 /** A table of one wing of the gallery whose rules hold some of its statements, in any order. */
 function randomRuleset(seed: number): Ruleset {

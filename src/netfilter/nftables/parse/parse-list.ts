@@ -14,13 +14,13 @@ export function parseNftList(text: string, file: string): NftParse {
   const { cursor, notes } = reader
   if (/^\s*\{\s*"nftables"/.test(text)) notes.signs.add('nft-json')
   else while (cursor.word !== '' || cursor.failure !== undefined) parseTopLine(reader)
-  tellLines(reader)
+  reportLines(reader)
   checkLeads(notes)
   return finishParse(notes, reader.startLine)
 }
 
 export function finishParse(notes: Notes, startLine?: number): NftParse {
-  tellManaged(notes)
+  reportManaged(notes)
   const { tables, findings, signs } = notes
   return { ruleset: rulesetOf(tables.values()), findings, signs, ...(startLine !== undefined && { startLine }) }
 }
@@ -96,7 +96,7 @@ function joinTables(reader: Reader, known: DraftTable, later: DraftTable): Draft
   return known
 }
 
-function tellLines({ notes, foreign, cutLine }: Reader): void {
+function reportLines({ notes, foreign, cutLine }: Reader): void {
   if (foreign.count > 0 && notes.tables.size > 0) {
     const are = foreign.count === 1 ? 'is' : 'are'
     const message = `${countOf(foreign.count, 'line')} that ${are} not part of a ruleset skipped; the first is ${excerpt(foreign.text)}`
@@ -108,7 +108,7 @@ function tellLines({ notes, foreign, cutLine }: Reader): void {
   noteFinding(notes, 'nft.cut', { message, line: cutLine, hint: 'save the listing again, into a file' })
 }
 
-function tellManaged(notes: Notes): void {
+function reportManaged(notes: Notes): void {
   const managed = [...notes.managed].filter((key) => notes.tables.has(key))
   if (managed.length === 0) return
   const message = `iptables-nft wrote ${managed.map((key) => `table ${key}`).join(', ')}`

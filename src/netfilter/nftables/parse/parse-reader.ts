@@ -2,7 +2,7 @@
 
 import type { FindingCode } from '../findings'
 import { createNotes, createTable, excerpt, type Notes, noteFinding } from './parse-draft'
-import { isTableHead, NftCursor, type Place } from './tokenize-nft'
+import { isTableHead, NftCursor, type SourcePosition } from './tokenize-nft'
 
 export type Reader = {
   readonly cursor: NftCursor
@@ -51,7 +51,7 @@ export function columnOf(text: string, at: number): number {
 }
 
 /** Lines that are not nft's are counted, and the first is shown. */
-export function skipForeignLine(reader: Reader, from: Place): void {
+export function skipForeignLine(reader: Reader, from: SourcePosition): void {
   const { cursor, foreign } = reader
   const end = cursor.endOfLine(from.at)
   if (foreign.count === 0) {
@@ -63,7 +63,7 @@ export function skipForeignLine(reader: Reader, from: Place): void {
 }
 
 /** Tells what cannot be read and goes on behind the statement, or behind the line where its braces do not close. */
-export function skipBadStatement(reader: Reader, from: Place, code: FindingCode): void {
+export function skipBadStatement(reader: Reader, from: SourcePosition, code: FindingCode): void {
   const { cursor, notes } = reader
   const why = cursor.failure?.why ?? 'it cannot be parsed'
   const end = endOfStatement(cursor.text, from.at)

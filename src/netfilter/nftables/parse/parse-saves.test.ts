@@ -5,11 +5,11 @@ import { plainRuleset, unknownParts } from '../../../../test/saves-nft/plain-rul
 import { parseNftJson } from '../json/parse-json'
 import { parseNftList } from './parse-list'
 
-const folder = new URL('../../../../test/saves-nft/', import.meta.url)
-const names = readdirSync(folder).flatMap((file) => (file.endsWith('.nft') ? [file.slice(0, -4)] : []))
+const directory = new URL('../../../../test/saves-nft/', import.meta.url)
+const names = readdirSync(directory).flatMap((file) => (file.endsWith('.nft') ? [file.slice(0, -4)] : []))
 
 function read(file: string): string {
-  return readFileSync(new URL(file, folder), 'utf8')
+  return readFileSync(new URL(file, directory), 'utf8')
 }
 
 test.each(names)('%s', (name) => {

@@ -8,7 +8,7 @@ export type Scope = { readonly family: TableFamily; readonly sets: ReadonlyMap<s
 export type CursorFailure = { readonly kind: 'syntax' | 'unknown'; readonly why: string }
 
 /** A place in the text, and how many braces are open there. */
-export type Place = { readonly at: number; readonly depth: number }
+export type SourcePosition = { readonly at: number; readonly depth: number }
 
 const blank = 1
 const sign = 2
@@ -161,7 +161,7 @@ export class NftCursor {
   }
 
   /** Goes back, or on, to a place in the text. */
-  reset({ at, depth }: Place): void {
+  reset({ at, depth }: SourcePosition): void {
     this.failure = undefined
     this.depth = depth
     this.next = at
@@ -169,7 +169,7 @@ export class NftCursor {
     this.lastEnd = at
   }
 
-  place(): Place {
+  place(): SourcePosition {
     return { at: this.at, depth: this.depth }
   }
 

@@ -7,14 +7,14 @@ import { isVerdict, printElement, printExpression, printLeft, printVerdict, prin
 import { printState } from './print-state'
 
 /** `isScript`: for `nft -f`, where a few statements want another spelling than lists have. */
-export type StatementPlace = { readonly family: TableFamily; readonly indent: string; readonly isScript: boolean }
+export type StatementContext = { readonly family: TableFamily; readonly indent: string; readonly isScript: boolean }
 
-export function printRule({ statements, comment }: Rule, place: StatementPlace): string {
+export function printRule({ statements, comment }: Rule, place: StatementContext): string {
   const text = statements.map((statement) => printStatement(statement, place)).join(' ')
   return comment === undefined ? text : `${text} comment "${comment}"`
 }
 
-export function printStatement(statement: Statement, place: StatementPlace): string {
+export function printStatement(statement: Statement, place: StatementContext): string {
   switch (statement.kind) {
     case 'match':
       return printMatch(statement, place)
@@ -71,7 +71,7 @@ type Rare = Exclude<
     }
 >
 
-function printRare(statement: Rare, { family }: StatementPlace): string {
+function printRare(statement: Rare, { family }: StatementContext): string {
   switch (statement.kind) {
     case 'queue':
       return printQueue(statement)
@@ -113,7 +113,7 @@ function option(name: string, value: number | undefined): string {
   return value === undefined ? '' : ` ${name} ${value}`
 }
 
-function printMatch({ operator, left, right }: Match, { isScript }: StatementPlace): string {
+function printMatch({ operator, left, right }: Match, { isScript }: StatementContext): string {
   if (left.kind === 'binary' && left.operator === '&' && left.right.kind === 'list')
     return printFlagMatch(operator, left, right)
   const types = typesOf(left)
@@ -149,7 +149,10 @@ function printFlagMatch(
   return `${printExpression(left.left, types)} ${sign}${printExpression(right, types)} / ${printExpression(left.right, types)}`
 }
 
-function printNat({ kind, family, isPrefix, address, port: toPort, flags }: Nat, { isScript }: StatementPlace): string {
+function printNat(
+  { kind, family, isPrefix, address, port: toPort, flags }: Nat,
+  { isScript }: StatementContext,
+): string {
   const isPair = isScript && address?.kind === 'map' && hasPairs(address.data)
   const to = printTarget(address, toPort)
   const form = isPrefix ? ' prefix' : isPair ? ' addr . port' : ''
@@ -216,7 +219,7 @@ export function defaultReject(family: TableFamily): 'icmp' | 'icmpv6' | 'icmpx' 
 
 function printReject(
   { type, code }: Extract<Statement, { readonly kind: 'reject' }>,
-  { family }: StatementPlace,
+  { family }: StatementContext,
 ): string {
   if (type === undefined) return 'reject'
   if (type === 'tcp reset' || code === undefined) return `reject with ${type}`
@@ -243,7 +246,10 @@ function printQueue({ number, flags }: Extract<Statement, { readonly kind: 'queu
   return `queue${how}${number === undefined ? '' : ` to ${printExpression(number, [])}`}`
 }
 
-function printBlock({ verdict, rules }: Extract<Statement, { readonly kind: 'block' }>, place: StatementPlace): string {
+function printBlock(
+  { verdict, rules }: Extract<Statement, { readonly kind: 'block' }>,
+  place: StatementContext,
+): string {
   const inner = { ...place, indent: `${place.indent}\t` }
   const lines = rules.map((rule) => `${inner.indent}${printRule(rule, inner)}\n`)
   return `${verdict} {\n${lines.join('')}${place.indent}}`

@@ -4,7 +4,7 @@ import { printPriority } from '../priority-names'
 import type { BaseChain, Chain, Flowtable, NamedObject, NamedSet, Table, TableFamily } from '../ruleset'
 import { objectLines } from './print-object'
 import { setLines } from './print-set'
-import { printRule, type StatementPlace } from './print-statement'
+import { printRule, type StatementContext } from './print-statement'
 
 export type TableOptions = {
   /** As `nft -a` does, where handles are known. */
@@ -62,7 +62,7 @@ function printChain(chain: Chain, family: TableFamily, options: TableOptions): s
   const out: string[] = [`\tchain ${chain.name} {${handleOf(chain, options)}\n`]
   if (chain.comment !== undefined) out.push(`\t\tcomment "${chain.comment}"\n`)
   if (chain.base !== undefined) out.push(`\t\t${baseLine(chain.base, family)}\n`)
-  const place: StatementPlace = { family, indent: '\t\t', isScript: options.isScript ?? false }
+  const place: StatementContext = { family, indent: '\t\t', isScript: options.isScript ?? false }
   for (const rule of chain.rules) out.push(`\t\t${printRule(rule, place)}${handleOf(rule, options)}\n`)
   out.push('\t}\n')
   return out.join('')

@@ -2,16 +2,16 @@
 import type { Family } from '#base/ip'
 import type { Ruleset as IptablesRuleset } from '#netfilter/iptables/rule'
 import type { BaseChain, Chain, Ruleset as NftRuleset, Table } from '#netfilter/nftables/ruleset'
-import { walkBaseChain } from '../iptables/trace-chain'
+import { traceBaseChain } from '../iptables/trace-chain'
 import { type Part, split } from '../nftables/split'
-import { tableName, walkNftBase } from '../nftables/trace-chain'
-import type { World } from '../node-facts'
+import { tableName, traceNftBaseChain } from '../nftables/trace-chain'
+import type { NodeFacts } from '../node-facts'
 import { inInterfaceIs } from '../source-conditions'
-import type { Path } from '../trace-branch'
-import type { Hook, View } from './match-context'
+import type { TraceBranch } from '../trace-branch'
+import type { Hook, MatchContext } from './match-context'
 
 /** What a walk through one entry may spend. */
-export type EntryWalk = { readonly world: World; readonly budget: { left: number }; readonly mayMerge: boolean }
+export type EntryTrace = { readonly world: NodeFacts; readonly budget: { left: number }; readonly mayMerge: boolean }
 
 export type HookEntry = {
   readonly hook: Hook
@@ -20,7 +20,7 @@ export type HookEntry = {
   readonly table: string
   /** Chains of type nat hang on conntrack, which calls them for a connection's first packet alone. */
   readonly isNat: boolean
-  readonly walk: (walk: EntryWalk, path: Path) => readonly Path[]
+  readonly walk: (walk: EntryTrace, path: TraceBranch) => readonly TraceBranch[]
 }
 
 const hooks: readonly Hook[] = ['INGRESS', 'PREROUTING', 'INPUT', 'FORWARD', 'OUTPUT', 'POSTROUTING']
@@ -55,7 +55,7 @@ function hangRuleset(ruleset: IptablesRuleset): readonly HookEntry[] {
       const chain = table.chains.get(hook)
       const priority = iptablesPriority(table.name, hook, ruleset.variant === 'legacy')
       if (chain === undefined || priority === undefined) continue
-      const walk: HookEntry['walk'] = (entryWalk, path) => walkBaseChain({ ...entryWalk, hook, table }, chain, path)
+      const walk: HookEntry['walk'] = (entryWalk, path) => traceBaseChain({ ...entryWalk, hook, table }, chain, path)
       entries.push({ hook, priority, table: table.name, isNat: table.name === 'nat', walk })
     }
   }
@@ -86,7 +86,8 @@ function nftEntry(table: Table, chain: Chain, base: BaseChain): HookEntry | unde
   const isNat = base.type === 'nat'
   // Ingress comes before connection tracking, whatever the chain's own priority.
   const order = hook === 'INGRESS' ? beforeTracking : base.priority
-  const walkAll: HookEntry['walk'] = (walk, path) => walkNftBase({ ...walk, hook, table, priority: order }, chain, path)
+  const walkAll: HookEntry['walk'] = (walk, path) =>
+    traceNftBaseChain({ ...walk, hook, table, priority: order }, chain, path)
   return {
     hook,
     priority: isNat ? natPriority(hook) : base.priority,
@@ -101,8 +102,8 @@ const beforeTracking = -1000
 type Ingress = { readonly devices: readonly string[]; readonly walkAll: HookEntry['walk'] }
 
 /** A chain of ingress is called for what comes in through its devices; the rest passes it by. */
-function walkDevices(walk: EntryWalk, start: Path, { devices, walkAll }: Ingress): readonly Path[] {
-  const walked: Path[] = []
+function walkDevices(walk: EntryTrace, start: TraceBranch, { devices, walkAll }: Ingress): readonly TraceBranch[] {
+  const walked: TraceBranch[] = []
   let rest: readonly Part[] = [{ path: start, conditions: [] }]
   for (const device of devices) {
     const next: Part[] = []
@@ -116,8 +117,8 @@ function walkDevices(walk: EntryWalk, start: Path, { devices, walkAll }: Ingress
   return [...walked, ...rest.map((part) => part.path)]
 }
 
-function viewOf({ world }: EntryWalk, path: Path): View {
-  return { path, fields: path.fields, hook: 'INGRESS', table: 'raw', world }
+function viewOf({ world: facts }: EntryTrace, path: TraceBranch): MatchContext {
+  return { path, fields: path.fields, hook: 'INGRESS', table: 'raw', world: facts }
 }
 
 /** Stable: entries of one priority stay as they were given. */

@@ -37,7 +37,7 @@ export function describeRule(rule: HopRule, table?: string): string {
 const described = new WeakMap<IptablesRule, string>()
 
 /** Whether the rule is for one destination or port: such a rule names the Service. */
-export function asksDestination(rule: HopRule): boolean {
+export function matchesOnDestination(rule: HopRule): boolean {
   if (!isIptablesRule(rule))
     return rule.statements.some((statement) => statement.kind === 'vmap') || /daddr|dport/.test(textOfRule(rule) ?? '')
   return rule.clauses.some(

@@ -1,15 +1,18 @@
 /** Packets off the wire that the kernel's routing refuses, whatever the rules say. */
 import { type Ip, printIp } from '#base/ip'
-import type { Question } from '../condition'
-import { isBroadcast, isLocal, isMulticast, type World } from '../node-facts'
-import type { Fields } from '../trace-branch'
+import type { Condition } from '../condition'
+import { isBroadcast, isLocal, isMulticast, type NodeFacts } from '../node-facts'
+import type { PacketFields } from '../trace-branch'
 
 /** ip_route_input_slow and fib_validate_source in net/ipv4/route.c; IPv6 takes packets from the node's own addresses. */
-export function whyMartian(world: World, { family, source, destination, inInterface }: Fields): string | undefined {
+export function whyMartian(
+  facts: NodeFacts,
+  { family, source, destination, inInterface }: PacketFields,
+): string | undefined {
   if (family !== 'ipv4' || inInterface === 'lo') return undefined
   if (isOfZeroNet(destination)) return `martian packet: ${printIp(destination)} is not a valid destination`
   if (source === undefined) return undefined
-  if (isLocal(world, source) === true) {
+  if (isLocal(facts, source) === true) {
     return `martian packet: ${printIp(source)} is an address of this node, and the packet came in from outside`
   }
   const isNobody = isMulticast(source) || isBroadcast(source) || (isOfZeroNet(source) && !isBroadcast(destination))
@@ -21,11 +24,11 @@ function isOfZeroNet({ words }: Ip): boolean {
 }
 
 /** Off the wire the loopback's range is a martian too, unless the node routes it. */
-export function isLoopbackOfWire({ family, destination, inInterface }: Fields): boolean {
+export function isLoopbackOfWire({ family, destination, inInterface }: PacketFields): boolean {
   return family === 'ipv4' && inInterface !== 'lo' && (destination.words[0] ?? 0) >>> 24 === 127
 }
 
-export const routeLocalnet: Question = {
+export const routeLocalnet: Condition = {
   key: 'route-localnet',
   subject: { kind: 'fact' },
   yes: 'the node accepts external packets for 127.0.0.0/8 (sysctl route_localnet)',

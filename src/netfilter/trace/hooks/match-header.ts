@@ -3,17 +3,17 @@ import type { Clause } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
 import { destinationFits, inInterfaceIs, outInterfaceIs, sourceIn } from '../source-conditions'
 import { hasAddress, parseMaskedAddress } from './masked-address'
-import type { Decide, View } from './match-context'
+import type { MatchContext, RuleTest } from './match-context'
 import { protocolNumber } from './protocols'
 
 type HeaderClause = Exclude<Clause, { readonly kind: 'match' }>
 
-export function compileHeader(clause: HeaderClause): Decide {
+export function compileHeader(clause: HeaderClause): RuleTest {
   const test = compileTest(clause)
   return (view) => [negateIf(clause.not, test(view))]
 }
 
-function compileTest(clause: HeaderClause): (view: View) => Test {
+function compileTest(clause: HeaderClause): (view: MatchContext) => Test {
   const { kind, value } = clause
   if (kind === 'source' || kind === 'destination') return compileAddress(kind, value)
   if (kind === 'in-interface') return (view) => inInterfaceIs(view, value)
@@ -22,14 +22,14 @@ function compileTest(clause: HeaderClause): (view: View) => Test {
   return compileProtocol(value)
 }
 
-function compileAddress(kind: 'source' | 'destination', value: string): (view: View) => Test {
+function compileAddress(kind: 'source' | 'destination', value: string): (view: MatchContext) => Test {
   const masked = parseMaskedAddress(value)
   if (masked === undefined) return () => undecidable(`${kind} "${value}"`)
   if (kind === 'source') return (view) => sourceIn(view, masked)
   return (view) => destinationFits(view, value, (ip) => hasAddress(masked, ip))
 }
 
-function compileProtocol(value: string): (view: View) => Test {
+function compileProtocol(value: string): (view: MatchContext) => Test {
   const wanted = protocolNumber(value)
   if (wanted === undefined) return () => undecidable(`protocol "${value}"`)
   if (wanted === 0) return () => known(true)

@@ -1,20 +1,20 @@
 /** What a packet is after a rule redirected it to the node itself. */
 import { type Ip, parseIp } from '#base/ip'
-import type { World } from '../node-facts'
-import type { Fields } from '../trace-branch'
+import type { NodeFacts } from '../node-facts'
+import type { PacketFields } from '../trace-branch'
 import { printTarget } from './nat-range'
 
 /** `ports` is the text of a range, for where it is not known which of them the packet gets. */
 export type RedirectPort = { readonly port: number | undefined; readonly ports: string | undefined }
 
-export type Redirected = { readonly sent: Fields; readonly shown: string }
+export type Redirected = { readonly sent: PacketFields; readonly shown: string }
 
 /**
  * A local process's packet goes to the loopback address, any other to an address of the interface it came in by
  * (nf_nat_redirect.c). Which of the node's addresses an interface has, nothing tells.
  */
-export function redirectTo(world: World, fields: Fields, { port, ports }: RedirectPort): Redirected {
-  const own = addressesFor(world, fields)
+export function redirectTo(facts: NodeFacts, fields: PacketFields, { port, ports }: RedirectPort): Redirected {
+  const own = addressesFor(facts, fields)
   const [only, ...others] = own
   const destination = others.length === 0 ? only : undefined
   const end = port ?? ports
@@ -32,7 +32,7 @@ export function redirectTo(world: World, fields: Fields, { port, ports }: Redire
   return { sent, shown }
 }
 
-function addressesFor(world: World, { way, family }: Fields): readonly Ip[] {
-  const texts = way === 'process' ? [family === 'ipv4' ? '127.0.0.1' : '::1'] : [...(world.nodeIps ?? [])]
+function addressesFor(facts: NodeFacts, { way, family }: PacketFields): readonly Ip[] {
+  const texts = way === 'process' ? [family === 'ipv4' ? '127.0.0.1' : '::1'] : [...(facts.nodeIps ?? [])]
   return texts.flatMap((text) => parseIp(text) ?? []).filter((ip) => ip.family === family)
 }

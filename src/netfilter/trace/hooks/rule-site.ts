@@ -1,36 +1,36 @@
 /** Where a matched rule stands, and what its target may do to a path. */
 import type { Option, Rule } from '#netfilter/iptables/rule'
-import type { Answered } from '../condition'
-import type { World } from '../node-facts'
-import { type HopEvent, type Path, withHop } from '../trace-branch'
+import type { AssumedCondition } from '../condition'
+import type { NodeFacts } from '../node-facts'
+import { type HopEvent, type TraceBranch, withHop } from '../trace-branch'
 import type { Hook } from './match-context'
 
 /** Where the rule stands, and what had to be true on the way to it. */
-export type Place = {
-  readonly world: World
+export type TargetSite = {
+  readonly world: NodeFacts
   readonly hook: Hook
   readonly table: string
   readonly chain: string
   readonly rule: Rule
   /** Conditions of this rule and of the jumps that led here. */
-  readonly conditions: readonly Answered[]
+  readonly conditions: readonly AssumedCondition[]
   /** The rule that jumped into this chain, when the chain is not a built-in one. */
   readonly caller: Rule | undefined
   /** This rule is reached only with a certain mark: what set the mark is the reason. */
   readonly hasMarkGate: boolean
 }
 
-export type Effect = { readonly kind: 'continue' | 'return' | 'end'; readonly paths: readonly Path[] }
+export type TargetEffect = { readonly kind: 'continue' | 'return' | 'end'; readonly paths: readonly TraceBranch[] }
 
 export function optionValue(options: readonly Option[], ...flags: readonly string[]): string | undefined {
   return options.find((option) => flags.includes(option.flag))?.values[0]
 }
 
-export function hopAt(place: Place, did: string): HopEvent {
+export function hopAt(place: TargetSite, did: string): HopEvent {
   return { hook: place.hook, table: place.table, chain: place.chain, rule: place.rule, kind: 'rule', did }
 }
 
-export function end(path: Path, kind: 'accept' | 'drop' | 'reject', hop: HopEvent): Effect {
+export function end(path: TraceBranch, kind: 'accept' | 'drop' | 'reject', hop: HopEvent): TargetEffect {
   const ended = {
     ...withHop(path, hop),
     end: hop.rule === undefined ? { kind, place: hop } : { kind, rule: hop.rule, place: hop },
@@ -38,6 +38,6 @@ export function end(path: Path, kind: 'accept' | 'drop' | 'reject', hop: HopEven
   return { kind: 'end', paths: [ended] }
 }
 
-export function endUnknown(path: Path, hop: HopEvent, why: string): Effect {
+export function endUnknown(path: TraceBranch, hop: HopEvent, why: string): TargetEffect {
   return { kind: 'end', paths: [{ ...withHop(path, hop), end: { kind: 'unknown', why, place: hop } }] }
 }

@@ -1,22 +1,22 @@
 /** Takes a packet through netfilter's hooks and tables in the kernel's order, and through the routing decision between them. */
 import { type Ip, isSameIp, printIp } from '#base/ip'
 import { containsIp } from '#base/prefix'
-import type { Question } from '../condition'
+import type { Condition } from '../condition'
 import { destinationIsLocal } from '../matches/address'
-import { isBroadcast, isLocal, isMulticast, type World } from '../node-facts'
-import { assume, type Fields, type HopEvent, type Path, withHop } from '../trace-branch'
-import type { EntryWalk, HookEntry } from './hook-entries'
+import { isBroadcast, isLocal, isMulticast, type NodeFacts } from '../node-facts'
+import { assume, type HopEvent, type PacketFields, type TraceBranch, withHop } from '../trace-branch'
+import type { EntryTrace, HookEntry } from './hook-entries'
 import { isLoopbackOfWire, routeLocalnet, whyMartian } from './martian'
 import type { Hook } from './match-context'
 
 /** `delivered`: how the packet left the rules alive. */
 export type Outcome = {
-  readonly path: Path
+  readonly path: TraceBranch
   readonly kind: 'delivered' | 'dropped' | 'rejected' | 'unknown'
   readonly delivered?: 'forwarded' | 'local' | 'sent'
 }
 
-export type HookWalk = EntryWalk & {
+export type HookTrace = EntryTrace & {
   /** In the kernel's order. */
   readonly entries: readonly HookEntry[]
   /** The rules that represent IPVS. Empty unless the packet is for a virtual server. */
@@ -25,11 +25,11 @@ export type HookWalk = EntryWalk & {
   readonly outInterface: string | undefined
 }
 
-export function walkHooks(walk: HookWalk, start: Path): readonly Outcome[] {
+export function traceHooks(walk: HookTrace, start: TraceBranch): readonly Outcome[] {
   return start.fields.way === 'wire' ? walkFromWire(walk, start) : walkFromProcess(walk, start)
 }
 
-function walkFromWire(walk: HookWalk, start: Path): readonly Outcome[] {
+function walkFromWire(walk: HookTrace, start: TraceBranch): readonly Outcome[] {
   const taken = walkEntries(walk, 'INGRESS', [start])
   const arrived = walkEntries(walk, 'PREROUTING', taken.live)
   const outcomes = [...taken.ended, ...arrived.ended]
@@ -51,7 +51,7 @@ function walkFromWire(walk: HookWalk, start: Path): readonly Outcome[] {
  * (nf_nat_proto.c nf_nat_ipv4_local_fn). A local packet for a local address comes back in through `lo`; its connection
  * keeps the translation it has.
  */
-function walkFromProcess(walk: HookWalk, start: Path): readonly Outcome[] {
+function walkFromProcess(walk: HookTrace, start: TraceBranch): readonly Outcome[] {
   const first = setOut(walk, start, destinationStands(walk, start))
   if (walk.ipvs.length === 0) return walkOut(walk, start, walkEntries(walk, 'OUTPUT', [first]), 'sent')
   return walkIpvs(
@@ -64,7 +64,7 @@ function walkFromProcess(walk: HookWalk, start: Path): readonly Outcome[] {
 /** ip_vs_core.c: IPVS runs just after destination NAT in OUTPUT, and just before source NAT in INPUT. */
 const ipvsPriority = { output: -98, input: 99 }
 
-function walkInput(walk: HookWalk, path: Path): readonly Outcome[] {
+function walkInput(walk: HookTrace, path: TraceBranch): readonly Outcome[] {
   if (walk.ipvs.length === 0 || path.fields.isDnat) return finish(walkEntries(walk, 'INPUT', [path]), 'local')
   return walkIpvs(
     walk,
@@ -74,7 +74,7 @@ function walkInput(walk: HookWalk, path: Path): readonly Outcome[] {
 }
 
 /** IPVS sends the translated packet through OUTPUT and POSTROUTING, so FORWARD never sees it (ip_vs_xmit.c). */
-function walkIpvs(walk: HookWalk, start: Path, arrived: Walked): readonly Outcome[] {
+function walkIpvs(walk: HookTrace, start: TraceBranch, arrived: Walked): readonly Outcome[] {
   const balanced = walkEntries({ ...walk, entries: walk.ipvs }, 'OUTPUT', arrived.live)
   const routed = balanced.live.map((path) =>
     setOut(walk, { ...path, fields: { ...path.fields, inInterface: '' } }, destinationStands(walk, path)),
@@ -87,7 +87,12 @@ function walkIpvs(walk: HookWalk, start: Path, arrived: Walked): readonly Outcom
   ]
 }
 
-function walkOut(walk: HookWalk, start: Path, sent: Walked, delivered: 'sent' | 'forwarded'): readonly Outcome[] {
+function walkOut(
+  walk: HookTrace,
+  start: TraceBranch,
+  sent: Walked,
+  delivered: 'sent' | 'forwarded',
+): readonly Outcome[] {
   const outcomes = [...sent.ended]
   for (const path of sent.live) {
     const isLoop = destinationStands(walk, path)
@@ -106,11 +111,11 @@ function walkOut(walk: HookWalk, start: Path, sent: Walked, delivered: 'sent' | 
   return outcomes
 }
 
-function destinationStands(walk: HookWalk, path: Path): boolean {
+function destinationStands(walk: HookTrace, path: TraceBranch): boolean {
   return path.fields.isRedirected || isLocal(walk.world, path.fields.destination) === true
 }
 
-type Walked = { readonly live: readonly Path[]; readonly ended: readonly Outcome[] }
+type Walked = { readonly live: readonly TraceBranch[]; readonly ended: readonly Outcome[] }
 
 function finish(walked: Walked, delivered: 'forwarded' | 'local' | 'sent'): readonly Outcome[] {
   return [...walked.ended, ...walked.live.map((path): Outcome => ({ path, kind: 'delivered', delivered }))]
@@ -119,15 +124,15 @@ function finish(walked: Walked, delivered: 'forwarded' | 'local' | 'sent'): read
 const withoutNat = (entry: HookEntry): boolean => !entry.isNat
 
 function walkEntries(
-  walk: HookWalk,
+  walk: HookTrace,
   hook: Hook,
-  starts: readonly Path[],
+  starts: readonly TraceBranch[],
   isWanted: (entry: HookEntry) => boolean = () => true,
 ): Walked {
   const ended: Outcome[] = []
-  let live: readonly Path[] = starts
+  let live: readonly TraceBranch[] = starts
   for (const group of groupNat(walk.entries.filter((entry) => entry.hook === hook && isWanted(entry)))) {
-    const next: Path[] = []
+    const next: TraceBranch[] = []
     for (const path of live) {
       for (const walked of walkGroup(walk, group, path)) {
         if (walked.end === undefined || walked.end.kind === 'accept') next.push({ ...walked, end: undefined })
@@ -155,8 +160,8 @@ function kindOf(end: 'drop' | 'reject' | 'unknown'): 'dropped' | 'rejected' | 'u
   return end === 'reject' ? 'rejected' : 'unknown'
 }
 
-function walkGroup(walk: HookWalk, group: readonly HookEntry[], start: Path): readonly Path[] {
-  let paths: readonly Path[] = [start]
+function walkGroup(walk: HookTrace, group: readonly HookEntry[], start: TraceBranch): readonly TraceBranch[] {
+  let paths: readonly TraceBranch[] = [start]
   for (const entry of group) {
     paths = paths.flatMap((path) => {
       const isOver = path.end !== undefined && path.end.kind !== 'accept'
@@ -168,17 +173,17 @@ function walkGroup(walk: HookWalk, group: readonly HookEntry[], start: Path): re
   return paths
 }
 
-function isTranslated(path: Path, before: Path): boolean {
+function isTranslated(path: TraceBranch, before: TraceBranch): boolean {
   return path.fields.isDnat !== before.fields.isDnat || path.fields.isSnat !== before.fields.isSnat
 }
 
 /** Only a connection's first packet meets the nat table; RELATED ones do unless they are ICMP errors (nf_nat_core.c). */
-function isNatConsulted(fields: Fields): boolean {
+function isNatConsulted(fields: PacketFields): boolean {
   const isIcmp = fields.protocol === 'icmp' || fields.protocol === 'icmpv6'
   return fields.state === 'NEW' || (fields.state === 'RELATED' && !isIcmp)
 }
 
-function natNote({ hook, table }: HookEntry, fields: Fields): HopEvent {
+function natNote({ hook, table }: HookEntry, fields: PacketFields): HopEvent {
   const because =
     fields.state === 'UNTRACKED' || fields.state === 'INVALID'
       ? `an ${fields.state} packet is not translated`
@@ -186,13 +191,13 @@ function natNote({ hook, table }: HookEntry, fields: Fields): HopEvent {
   return { hook, table, kind: 'note', did: 'nat not consulted', because }
 }
 
-type Routed = { readonly path: Path; readonly kind: 'local' | 'forwarded' | 'martian' }
+type Routed = { readonly path: TraceBranch; readonly kind: 'local' | 'forwarded' | 'martian' }
 
 /**
  * INPUT for the node's own addresses and for those of many receivers, which only a multicast router forwards; FORWARD for
  * others. For an address whose place is not known both: the main answer is the forwarded packet's.
  */
-function route(walk: HookWalk, path: Path): readonly Routed[] {
+function route(walk: HookTrace, path: TraceBranch): readonly Routed[] {
   const martian = whyMartian(walk.world, path.fields)
   if (martian !== undefined) return [refuse(path, martian)]
   const { destination } = path.fields
@@ -204,16 +209,16 @@ function route(walk: HookWalk, path: Path): readonly Routed[] {
   const test = destinationIsLocal({ path, fields: path.fields, hook: 'PREROUTING', table: '', world: walk.world })
   if (test.kind === 'known') return [test.holds ? deliver(path) : forward(walk, path, true)]
   if (test.kind === 'chance') return [forward(walk, path, false)]
-  const question: Question = { ...test.question, key: `routed-${test.question.key}`, subject: { kind: 'packet' } }
+  const question: Condition = { ...test.question, key: `routed-${test.question.key}`, subject: { kind: 'packet' } }
   return [forward(walk, assume(path, question, false), false), deliver(assume(path, question, true))]
 }
 
-function refuse(path: Path, because: string): Routed {
+function refuse(path: TraceBranch, because: string): Routed {
   const hop: HopEvent = { hook: 'routing', kind: 'note', action: 'routing-drop', did: 'dropped', because }
   return { path: { ...withHop(path, hop), end: { kind: 'drop', place: hop } }, kind: 'martian' }
 }
 
-function deliver(path: Path): Routed {
+function deliver(path: TraceBranch): Routed {
   const because = whyDelivered(path, printIp(path.fields.destination))
   return {
     path: withHop(path, { hook: 'routing', kind: 'note', did: 'delivered to this node', because }),
@@ -221,13 +226,13 @@ function deliver(path: Path): Routed {
   }
 }
 
-function forward(walk: HookWalk, path: Path, isKnown: boolean): Routed {
+function forward(walk: HookTrace, path: TraceBranch, isKnown: boolean): Routed {
   const because = whyForwarded(isKnown, printIp(path.fields.destination))
   const routed = withHop(path, { hook: 'routing', kind: 'note', did: 'forwarded', because })
   return { path: setOut(walk, routed, false), kind: 'forwarded' }
 }
 
-function whyDelivered({ fields }: Path, text: string): string {
+function whyDelivered({ fields }: TraceBranch, text: string): string {
   if (fields.isRedirected) return 'a rule redirected it'
   if (isMulticast(fields.destination))
     return `${text} is a multicast group, and a process of the node may have joined it`
@@ -240,15 +245,15 @@ function whyForwarded(isKnown: boolean, text: string): string {
     : `${text} is assumed to be remote because the node IPs are unknown`
 }
 
-function setOut(walk: HookWalk, path: Path, isLoop: boolean): Path {
+function setOut(walk: HookTrace, path: TraceBranch, isLoop: boolean): TraceBranch {
   const out = isLoop ? 'lo' : (walk.outInterface ?? routeFor(walk.world, path.fields.destination))
   return { ...path, fields: { ...path.fields, outInterface: out } }
 }
 
 /** The interface that the longest known range of an address lies behind. */
-export function routeFor(world: World, ip: Ip): string | undefined {
-  let best: World['routes'][number] | undefined
-  for (const entry of world.routes) {
+export function routeFor(facts: NodeFacts, ip: Ip): string | undefined {
+  let best: NodeFacts['routes'][number] | undefined
+  for (const entry of facts.routes) {
     if (containsIp(entry.prefix, ip) && entry.prefix.length > (best?.prefix.length ?? -1)) best = entry
   }
   return best?.interface

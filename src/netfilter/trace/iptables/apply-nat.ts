@@ -4,12 +4,12 @@ import { maskWords, parsePrefixOrIp } from '#base/prefix'
 import type { Rule } from '#netfilter/iptables/rule'
 import { addressesOf, parseNatRange, portIn, printAtPort, printTarget } from '../hooks/nat-range'
 import { redirectTo } from '../hooks/redirect'
-import { type Effect, end, endUnknown, hopAt, optionValue, type Place } from '../hooks/rule-site'
+import { end, endUnknown, hopAt, optionValue, type TargetEffect, type TargetSite } from '../hooks/rule-site'
 import { parseMark } from '../matches/mark'
-import type { Fields, HopEvent, Path } from '../trace-branch'
+import type { HopEvent, PacketFields, TraceBranch } from '../trace-branch'
 
 /** A range of addresses is spread over the connections: each address is a path with its share. */
-export function applyDnat(place: Place, path: Path): Effect {
+export function applyDnat(place: TargetSite, path: TraceBranch): TargetEffect {
   const text = optionValue(place.rule.action?.options ?? [], '--to-destination') ?? ''
   const range = parseNatRange(text)
   const addresses = range === undefined ? undefined : addressesOf(range)
@@ -32,18 +32,22 @@ export function applyDnat(place: Place, path: Path): Effect {
   return { kind: 'end', paths }
 }
 
-function translated(place: Place, before: Fields, step: { readonly did: string; readonly after: Fields }): HopEvent {
+function translated(
+  place: TargetSite,
+  before: PacketFields,
+  step: { readonly did: string; readonly after: PacketFields },
+): HopEvent {
   return { ...hopAt(place, step.did), before: destinationText(before), after: destinationText(step.after) }
 }
 
-function destinationText(fields: Fields): string {
+function destinationText(fields: PacketFields): string {
   return fields.redirectedTo === undefined
     ? printTarget(fields.destination, fields.destinationPort)
     : (fields.proxy ?? 'this node')
 }
 
 /** To the node itself: its loopback address for a local process, an address of the interface it came in by otherwise. */
-export function applyRedirect(place: Place, path: Path): Effect {
+export function applyRedirect(place: TargetSite, path: TraceBranch): TargetEffect {
   const { fields } = path
   const ports = optionValue(place.rule.action?.options ?? [], '--to-ports', '--to-port')
   const port = ports === undefined ? fields.destinationPort : portIn(ports, fields.destinationPort, isRandom(place))
@@ -55,7 +59,7 @@ export function applyRedirect(place: Place, path: Path): Effect {
   )
 }
 
-export function applyNetmap(place: Place, path: Path): Effect {
+export function applyNetmap(place: TargetSite, path: TraceBranch): TargetEffect {
   const text = optionValue(place.rule.action?.options ?? [], '--to') ?? ''
   const prefix = parsePrefixOrIp(text)
   if (prefix === undefined) return endUnknown(path, hopAt(place, `mapped to ${text}`), `"${text}" is not a network`)
@@ -84,7 +88,7 @@ export function applyNetmap(place: Place, path: Path): Effect {
 }
 
 /** The packet keeps its destination and is delivered to a proxy on the node, if the node's routes send marked packets there. */
-export function applyTproxy(place: Place, path: Path): Effect {
+export function applyTproxy(place: TargetSite, path: TraceBranch): TargetEffect {
   const options = place.rule.action?.options ?? []
   const port = optionValue(options, '--on-port') ?? '0'
   const ip = optionValue(options, '--on-ip')
@@ -100,7 +104,7 @@ export function applyTproxy(place: Place, path: Path): Effect {
 }
 
 /** The reason of a masquerade behind a mark is the rule that set the mark. */
-export function applySourceNat(place: Place, path: Path): Effect {
+export function applySourceNat(place: TargetSite, path: TraceBranch): TargetEffect {
   const { rule } = place
   const to = optionValue(rule.action?.options ?? [], '--to-source')
   const range = to === undefined ? undefined : parseNatRange(to)
@@ -125,6 +129,6 @@ function changesPort({ action }: Rule): boolean {
   return action?.options.some(({ flag }) => ['--to-ports', '--random', '--random-fully'].includes(flag)) ?? false
 }
 
-function isRandom({ rule }: Place): boolean {
+function isRandom({ rule }: TargetSite): boolean {
   return rule.action?.options.some(({ flag }) => flag === '--random' || flag === '--random-fully') ?? false
 }

@@ -1,14 +1,14 @@
 /** What a matched rule's target does to a packet: go on, return, or end the table's walk. */
 
 import { lookupTable } from '#base/lookup-table'
-import type { Question } from '../condition'
+import type { Condition } from '../condition'
 import { cameBack } from '../hooks/connection'
-import { type Effect, end, endUnknown, hopAt, optionValue, type Place } from '../hooks/rule-site'
-import { assume, type HopEvent, type Path, withHop } from '../trace-branch'
+import { end, endUnknown, hopAt, optionValue, type TargetEffect, type TargetSite } from '../hooks/rule-site'
+import { assume, type HopEvent, type TraceBranch, withHop } from '../trace-branch'
 import { applyMark } from './apply-mark'
 import { applyDnat, applyNetmap, applyRedirect, applySourceNat, applyTproxy } from './apply-nat'
 
-export function applyTarget(place: Place, path: Path): Effect {
+export function applyTarget(place: TargetSite, path: TraceBranch): TargetEffect {
   const action = place.rule.action
   if (action === undefined) return goOn(path, hopAt(place, 'only counted'))
   switch (action.target) {
@@ -74,26 +74,26 @@ const plainTargets: Readonly<Record<string, string>> = lookupTable({
   AUDIT: 'audited',
 })
 
-function goOn(path: Path, hop: HopEvent): Effect {
+function goOn(path: TraceBranch, hop: HopEvent): TargetEffect {
   return { kind: 'continue', paths: [withHop(path, hop)] }
 }
 
 /** A packet that came back in on `lo` keeps the connection it has (xt_CT.c). */
-function notTracked(place: Place, path: Path): Effect {
+function notTracked(place: TargetSite, path: TraceBranch): TargetEffect {
   if (cameBack(path.fields)) return goOn(path, hopAt(place, 'no effect: the packet is already tracked'))
   return goOn({ ...path, fields: { ...path.fields, state: 'UNTRACKED' } }, hopAt(place, 'not tracked'))
 }
 
-function applyCt(place: Place, path: Path): Effect {
+function applyCt(place: TargetSite, path: TraceBranch): TargetEffect {
   const options = place.rule.action?.options ?? []
   if (options.some((option) => option.flag === '--notrack')) return notTracked(place, path)
   return goOn(path, hopAt(place, 'connection tracking set up'))
 }
 
 /** A program decides. With `--queue-bypass` and no program the packet goes on as if accepted. */
-function applyQueue(place: Place, path: Path): Effect {
+function applyQueue(place: TargetSite, path: TraceBranch): TargetEffect {
   const queue = optionValue(place.rule.action?.options ?? [], '--queue-num', '--queue-balance') ?? '0'
-  const question: Question = {
+  const question: Condition = {
     key: `queue:${queue}`,
     subject: { kind: 'fact' },
     yes: `the program at queue ${queue} accepts it`,

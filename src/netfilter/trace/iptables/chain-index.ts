@@ -2,7 +2,7 @@
 import type { Ip } from '#base/ip'
 import type { Chain, Rule } from '#netfilter/iptables/rule'
 import { parseMaskedAddress } from '../hooks/masked-address'
-import type { Fields } from '../trace-branch'
+import type { PacketFields } from '../trace-branch'
 
 type ChainIndex = {
   readonly byAddress: ReadonlyMap<string, readonly number[]>
@@ -16,7 +16,7 @@ const shortChain = 32
 const indexes = new WeakMap<Chain, ChainIndex>()
 
 /** Numbers of the rules that may match, ascending: all that are left out ask for another destination. */
-export function candidateRules(chain: Chain, fields: Fields): Iterable<number> {
+export function candidateRules(chain: Chain, fields: PacketFields): Iterable<number> {
   if (chain.rules.length < shortChain || fields.redirectedTo !== undefined) return chain.rules.keys()
   const index = indexOf(chain)
   const byAddress = index.byAddress.get(fields.destination.words.join('.')) ?? []

@@ -1,7 +1,7 @@
 /** A rule's clauses as tests, compiled once a rule: one entry a match that Portolan decides. */
 import type { Clause, Option, Rule } from '#netfilter/iptables/rule'
 import { known, undecidable } from '../condition'
-import type { Decide } from '../hooks/match-context'
+import type { RuleTest } from '../hooks/match-context'
 import { compileHeader } from '../hooks/match-header'
 import { compileAddrtype, compileIprange } from '../matches/address'
 import { compileConntrack } from '../matches/conntrack'
@@ -21,7 +21,7 @@ import { compileSet } from '../matches/set'
 import { compileOwner, compileSocket } from '../matches/socket'
 import { compileStatistic } from '../matches/statistic'
 
-type CompileMatch = (options: readonly Option[]) => Decide
+type CompileMatch = (options: readonly Option[]) => RuleTest
 
 const always: CompileMatch = () => () => [known(true)]
 const never: CompileMatch = () => () => [known(false)]
@@ -82,10 +82,10 @@ const matches: ReadonlyMap<string, CompileMatch> = new Map<string, CompileMatch>
   ['ttl', open('ttl')],
 ])
 
-const compiled = new WeakMap<Rule, readonly Decide[]>()
+const compiled = new WeakMap<Rule, readonly RuleTest[]>()
 
 /** The tests of a rule, in written order; a rule is compiled when a walk first comes to it. */
-export function testsOf(rule: Rule): readonly Decide[] {
+export function testsOf(rule: Rule): readonly RuleTest[] {
   let tests = compiled.get(rule)
   if (tests === undefined) {
     tests = rule.clauses.map(compileClause)
@@ -94,7 +94,7 @@ export function testsOf(rule: Rule): readonly Decide[] {
   return tests
 }
 
-function compileClause(clause: Clause): Decide {
+function compileClause(clause: Clause): RuleTest {
   if (clause.kind !== 'match') return compileHeader(clause)
   const compile = matches.get(clause.name)
   if (compile !== undefined) return compile(clause.options)

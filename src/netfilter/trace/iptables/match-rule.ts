@@ -1,25 +1,25 @@
 /** Splits a path at a rule: the part that matches it and the part that does not. */
 import type { Rule } from '#netfilter/iptables/rule'
-import type { Answered, Test } from '../condition'
+import type { AssumedCondition, Test } from '../condition'
 import type { Hook } from '../hooks/match-context'
-import type { World } from '../node-facts'
-import { answerOf, assume, type Path } from '../trace-branch'
+import type { NodeFacts } from '../node-facts'
+import { assume, assumedValue, type TraceBranch } from '../trace-branch'
 import { testsOf } from './compile-rule'
 
 /** `conditions` are those of the rule's tests that rest on what was assumed of the packet, here or earlier on the path. */
-export type Matched = { readonly path: Path; readonly conditions: readonly Answered[] }
+export type Matched = { readonly path: TraceBranch; readonly conditions: readonly AssumedCondition[] }
 
-export type RuleMatch = { readonly matched: readonly Matched[]; readonly unmatched: readonly Path[] }
+export type RuleMatch = { readonly matched: readonly Matched[]; readonly unmatched: readonly TraceBranch[] }
 
-export type RuleSite = { readonly hook: Hook; readonly table: { readonly name: string }; readonly world: World }
+export type RuleSite = { readonly hook: Hook; readonly table: { readonly name: string }; readonly world: NodeFacts }
 
-export function matchRule(rule: Rule, path: Path, { hook, table, world }: RuleSite): RuleMatch {
+export function matchRule(rule: Rule, path: TraceBranch, { hook, table, world: facts }: RuleSite): RuleMatch {
   let matched: Matched[] = [{ path, conditions: [] }]
-  const unmatched: Path[] = []
+  const unmatched: TraceBranch[] = []
   for (const decide of testsOf(rule)) {
     const next: Matched[] = []
     for (const candidate of matched) {
-      const view = { path: candidate.path, fields: candidate.path.fields, hook, table: table.name, world }
+      const view = { path: candidate.path, fields: candidate.path.fields, hook, table: table.name, world: facts }
       const kept = applyTests(decide(view), candidate, unmatched)
       if (kept !== undefined) next.push(kept)
     }
@@ -29,7 +29,7 @@ export function matchRule(rule: Rule, path: Path, { hook, table, world }: RuleSi
   return { matched, unmatched }
 }
 
-function applyTests(tests: readonly Test[], candidate: Matched, unmatched: Path[]): Matched | undefined {
+function applyTests(tests: readonly Test[], candidate: Matched, unmatched: TraceBranch[]): Matched | undefined {
   let { path } = candidate
   let { conditions } = candidate
   for (const test of tests) {
@@ -44,7 +44,7 @@ function applyTests(tests: readonly Test[], candidate: Matched, unmatched: Path[
       path = { ...path, share: path.share * test.share }
     } else {
       // One question has one answer, however often it is asked on a path.
-      const answer = answerOf(path, test.question)
+      const answer = assumedValue(path, test.question)
       if (answer === undefined) {
         unmatched.push(assume(path, test.question, !test.holdsWhen))
         path = assume(path, test.question, test.holdsWhen)

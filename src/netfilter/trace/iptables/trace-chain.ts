@@ -1,19 +1,19 @@
 /** Walks one chain: every rule in order, into user chains and back, splitting a path where the packet does not decide. */
 import type { Chain, Rule, Table } from '#netfilter/iptables/rule'
 import { isKnownTarget } from '#netfilter/iptables/targets'
-import type { Answered } from '../condition'
+import type { AssumedCondition } from '../condition'
 import type { Hook } from '../hooks/match-context'
-import { endUnknown, hopAt, type Place } from '../hooks/rule-site'
-import type { World } from '../node-facts'
+import { endUnknown, hopAt, type TargetSite } from '../hooks/rule-site'
+import type { NodeFacts } from '../node-facts'
 import { isSamePacket, mergeParts } from '../outcomes/merge-branches'
-import { type HopEvent, type Path, withHop } from '../trace-branch'
+import { type HopEvent, type TraceBranch, withHop } from '../trace-branch'
 import { applyTarget } from './apply-target'
 import { candidateRules } from './chain-index'
 import { matchRule } from './match-rule'
 
 /** One table at one hook. `budget.left` counts the splits that may still be made. */
-export type TableWalk = {
-  readonly world: World
+export type TableTrace = {
+  readonly world: NodeFacts
   readonly hook: Hook
   readonly table: Table
   readonly budget: { left: number }
@@ -25,16 +25,16 @@ export type TableWalk = {
 type Frame = {
   readonly chain: Chain
   readonly caller: Rule | undefined
-  readonly conditions: readonly Answered[]
+  readonly conditions: readonly AssumedCondition[]
   readonly hasMarkGate: boolean
   /** The frame that jumped here; absent for a built-in chain. */
   readonly above: Frame | undefined
 }
 
-type WalkResult = { readonly live: Path[]; readonly done: Path[] }
+type WalkResult = { readonly live: TraceBranch[]; readonly done: TraceBranch[] }
 
 /** Walks a built-in chain; what comes off its end meets the policy. All paths returned have an `end`. */
-export function walkBaseChain(walk: TableWalk, chain: Chain, path: Path): readonly Path[] {
+export function traceBaseChain(walk: TableTrace, chain: Chain, path: TraceBranch): readonly TraceBranch[] {
   const frame = { chain, caller: undefined, conditions: [], hasMarkGate: false, above: undefined }
   const { live, done } = walkChain(walk, frame, path)
   const policy = chain.policy ?? 'ACCEPT'
@@ -47,19 +47,19 @@ export function walkBaseChain(walk: TableWalk, chain: Chain, path: Path): readon
     because: 'no rule in the chain returned a verdict',
   }
   const kind = policy === 'ACCEPT' ? 'accept' : 'drop'
-  return [...done, ...live.map((fallen): Path => ({ ...withHop(fallen, hop), end: { kind, place: hop } }))]
+  return [...done, ...live.map((fallen): TraceBranch => ({ ...withHop(fallen, hop), end: { kind, place: hop } }))]
 }
 
-function walkChain(walk: TableWalk, frame: Frame, start: Path): WalkResult {
-  const live: Path[] = []
-  const done: Path[] = []
-  let frontier: Path[] = [start]
+function walkChain(walk: TableTrace, frame: Frame, start: TraceBranch): WalkResult {
+  const live: TraceBranch[] = []
+  const done: TraceBranch[] = []
+  let frontier: TraceBranch[] = [start]
   let hasMarkGate = frame.hasMarkGate
   for (const number of candidateRules(frame.chain, start.fields)) {
     const rule = frame.chain.rules[number]
     if (rule === undefined) continue
     hasMarkGate ||= testsMark(rule)
-    const next: Path[] = []
+    const next: TraceBranch[] = []
     for (const path of frontier) {
       const step = takeRule(walk, { ...frame, hasMarkGate }, { rule, path })
       next.push(...step.next)
@@ -92,11 +92,15 @@ function testsMark(rule: Rule): boolean {
   return tests
 }
 
-type Step = { readonly rule: Rule; readonly path: Path }
-type StepResult = { readonly next: readonly Path[]; readonly live: readonly Path[]; readonly done: readonly Path[] }
+type Step = { readonly rule: Rule; readonly path: TraceBranch }
+type StepResult = {
+  readonly next: readonly TraceBranch[]
+  readonly live: readonly TraceBranch[]
+  readonly done: readonly TraceBranch[]
+}
 
 /** `next` go on to the following rule, `live` leave the chain as if it had ended, `done` leave the table. */
-function takeRule(walk: TableWalk, frame: Frame, { rule, path }: Step): StepResult {
+function takeRule(walk: TableTrace, frame: Frame, { rule, path }: Step): StepResult {
   const { matched, unmatched } = matchRule(rule, path, walk)
   if (matched.length === 0 && unmatched.length === 1 && unmatched[0] === path)
     return { next: unmatched, live: [], done: [] }
@@ -112,9 +116,9 @@ function takeRule(walk: TableWalk, frame: Frame, { rule, path }: Step): StepResu
       ).paths,
     }
   }
-  const next: Path[] = [...unmatched]
-  const live: Path[] = []
-  const done: Path[] = []
+  const next: TraceBranch[] = [...unmatched]
+  const live: TraceBranch[] = []
+  const done: TraceBranch[] = []
   for (const part of matched) {
     const place = placeOf(walk, frame, rule, part.conditions)
     const effect = enter(walk, frame, { place, path: part.path, conditions: part.conditions })
@@ -128,7 +132,7 @@ function takeRule(walk: TableWalk, frame: Frame, { rule, path }: Step): StepResu
   return { next, live, done }
 }
 
-function placeOf(walk: TableWalk, frame: Frame, rule: Rule, conditions: readonly Answered[]): Place {
+function placeOf(walk: TableTrace, frame: Frame, rule: Rule, conditions: readonly AssumedCondition[]): TargetSite {
   return {
     world: walk.world,
     hook: walk.hook,
@@ -141,9 +145,13 @@ function placeOf(walk: TableWalk, frame: Frame, rule: Rule, conditions: readonly
   }
 }
 
-type Entry = { readonly place: Place; readonly path: Path; readonly conditions: readonly Answered[] }
+type Entry = {
+  readonly place: TargetSite
+  readonly path: TraceBranch
+  readonly conditions: readonly AssumedCondition[]
+}
 
-function enter(walk: TableWalk, frame: Frame, { place, path, conditions }: Entry): StepResult {
+function enter(walk: TableTrace, frame: Frame, { place, path, conditions }: Entry): StepResult {
   const { action } = place.rule
   const target = action === undefined ? undefined : walk.table.chains.get(action.target)
   if (action === undefined || target === undefined) {
@@ -183,18 +191,22 @@ function isOpen(frame: Frame, chain: Chain): boolean {
   return false
 }
 
-function whenOf(conditions: readonly Answered[]): { readonly when?: readonly Answered[] } {
+function whenOf(conditions: readonly AssumedCondition[]): { readonly when?: readonly AssumedCondition[] } {
   return conditions.length === 0 ? {} : { when: conditions }
 }
 
-function sortEffect(effect: ReturnType<typeof applyTarget>, before: Path, conditions: readonly Answered[]): StepResult {
+function sortEffect(
+  effect: ReturnType<typeof applyTarget>,
+  before: TraceBranch,
+  conditions: readonly AssumedCondition[],
+): StepResult {
   const paths = conditions.length === 0 ? effect.paths : effect.paths.map((path) => tagHop(path, before, conditions))
   if (effect.kind === 'continue') return { next: paths, live: [], done: [] }
   return effect.kind === 'return' ? { next: [], live: paths, done: [] } : { next: [], live: [], done: paths }
 }
 
 /** Puts the rule's conditions on the hop its target just added. */
-function tagHop(path: Path, before: Path, conditions: readonly Answered[]): Path {
+function tagHop(path: TraceBranch, before: TraceBranch, conditions: readonly AssumedCondition[]): TraceBranch {
   const { log } = path
   if (log === undefined || log.earlier !== before.log) return path
   return { ...path, log: { hop: { ...log.hop, when: conditions }, earlier: log.earlier } }

@@ -2,17 +2,17 @@
 import { compareIp, type Ip, parseIp, printIp } from '#base/ip'
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
-import type { Decide, View } from '../hooks/match-context'
+import type { MatchContext, RuleTest } from '../hooks/match-context'
 import { isBroadcast, isLocal, isMulticast } from '../node-facts'
-import { askOnPath, destinationFits, sourceIsLocal } from '../source-conditions'
+import { destinationFits, sourceIsLocal, testOnBranch } from '../source-conditions'
 
-export function compileAddrtype(options: readonly Option[]): Decide {
+export function compileAddrtype(options: readonly Option[]): RuleTest {
   const isLimited = options.some((option) => option.flag.startsWith('--limit-iface'))
   const tests = options
     .filter((option) => option.flag === '--src-type' || option.flag === '--dst-type')
     .map((option) => {
       const types = (option.values[0] ?? '').split(',')
-      return (view: View): Test => negateIf(option.not, typeTest(view, { flag: option.flag, types, isLimited }))
+      return (view: MatchContext): Test => negateIf(option.not, typeTest(view, { flag: option.flag, types, isLimited }))
     })
   return (view) => tests.map((test) => test(view))
 }
@@ -22,7 +22,7 @@ type Asked = { readonly flag: string; readonly types: readonly string[]; readonl
 const decided = ['LOCAL', 'UNICAST', 'MULTICAST', 'BROADCAST']
 
 /** xt_addrtype.c: an IPv4 address has one type, and any of those asked for will do. */
-function typeTest(view: View, asked: Asked): Test {
+function typeTest(view: MatchContext, asked: Asked): Test {
   const { flag, types } = asked
   if (view.fields.family === 'ipv6') return ipv6TypeTest(view, asked)
   const address = addressOf(view, flag)
@@ -35,7 +35,7 @@ function typeTest(view: View, asked: Asked): Test {
 }
 
 /** xt_addrtype.c: an IPv6 address must be all that is asked for, and the node's own is unicast too. */
-function ipv6TypeTest(view: View, asked: Asked): Test {
+function ipv6TypeTest(view: MatchContext, asked: Asked): Test {
   const { flag, types } = asked
   const address = addressOf(view, flag)
   const routed = types.filter((type) => !['UNICAST', 'MULTICAST'].includes(type))
@@ -45,17 +45,17 @@ function ipv6TypeTest(view: View, asked: Asked): Test {
   return routed.length === 0 ? known(true) : localTest(view, asked)
 }
 
-function addressOf({ fields }: View, flag: string): Ip | undefined {
+function addressOf({ fields }: MatchContext, flag: string): Ip | undefined {
   return flag === '--src-type' ? fields.source : fields.destination
 }
 
 /** With `--limit-iface-in` or `-out` the address must be that interface's own. */
-function localTest(view: View, { flag, isLimited }: Asked): Test {
+function localTest(view: MatchContext, { flag, isLimited }: Asked): Test {
   const local = flag === '--src-type' ? sourceIsLocal(view) : destinationIsLocal(view)
   if (!isLimited || (local.kind === 'known' && !local.holds)) return local
   const side = flag === '--src-type' ? 'source' : 'destination'
   const address = addressOf(view, flag)
-  return askOnPath(view.path, {
+  return testOnBranch(view.path, {
     key: `${side}-on-interface:${address === undefined ? '' : printIp(address)}`,
     subject: { kind: 'fact' },
     yes: `the ${side} is an address of the interface itself`,
@@ -65,14 +65,14 @@ function localTest(view: View, { flag, isLimited }: Asked): Test {
 }
 
 /** An address that a rule put there is not the node's own unless the node's addresses say so. */
-export function destinationIsLocal(view: View): Test {
-  const { fields, world } = view
+export function destinationIsLocal(view: MatchContext): Test {
+  const { fields, world: facts } = view
   if (fields.isRedirected) return known(true)
-  const local = isLocal(world, fields.destination)
+  const local = isLocal(facts, fields.destination)
   if (local !== undefined) return known(local)
   if (fields.isDnat) return known(false)
   const text = printIp(fields.destination)
-  return askOnPath(view.path, {
+  return testOnBranch(view.path, {
     key: `destination-local:${text}`,
     subject: { kind: 'fact' },
     yes: `${text} is an address of this node`,
@@ -81,10 +81,10 @@ export function destinationIsLocal(view: View): Test {
   })
 }
 
-export function compileIprange(options: readonly Option[]): Decide {
+export function compileIprange(options: readonly Option[]): RuleTest {
   const tests = options.map((option) => {
     const [from, to] = (option.values[0] ?? '').split('-').map((text) => parseIp(text))
-    return (view: View): Test => {
+    return (view: MatchContext): Test => {
       if (from === undefined || to === undefined) return undecidable(`-m iprange ${option.flag} ${option.values[0]}`)
       return negateIf(option.not, rangeTest(view, { flag: option.flag, from, to }))
     }
@@ -92,13 +92,13 @@ export function compileIprange(options: readonly Option[]): Decide {
   return (view) => tests.map((test) => test(view))
 }
 
-function rangeTest(view: View, range: { readonly flag: string; readonly from: Ip; readonly to: Ip }): Test {
+function rangeTest(view: MatchContext, range: { readonly flag: string; readonly from: Ip; readonly to: Ip }): Test {
   const { flag, from, to } = range
   const text = `${printIp(from)}-${printIp(to)}`
   const isInside = (ip: Ip): boolean => compareIp(ip, from) >= 0 && compareIp(ip, to) <= 0
   if (flag === '--dst-range') return destinationFits(view, text, isInside)
   if (view.fields.source !== undefined) return known(isInside(view.fields.source))
-  return askOnPath(view.path, {
+  return testOnBranch(view.path, {
     key: `source-range:${text}`,
     subject: { kind: 'packet' },
     yes: `the source is in ${text}`,

@@ -5,13 +5,13 @@ import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
 import { cameBack, hasConnection, stateAt } from '../hooks/connection'
 import { hasAddress, type MaskedAddress, parseMaskedAddress, printMasked } from '../hooks/masked-address'
-import type { Decide, View } from '../hooks/match-context'
+import type { MatchContext, RuleTest } from '../hooks/match-context'
 import { protocolNumber } from '../hooks/protocols'
 import { destinationFits, sourceIn } from '../source-conditions'
-import type { Fields } from '../trace-branch'
+import type { PacketFields } from '../trace-branch'
 
 /** Without a connection (xt_conntrack.c) the state alone counts; a rule that does not ask for it never matches. */
-export function compileConntrack(options: readonly Option[]): Decide {
+export function compileConntrack(options: readonly Option[]): RuleTest {
   const state = options.find((option) => option.flag === '--ctstate' || option.flag === '--state')
   return (view) => {
     if (hasConnection(view)) return options.map((option) => negateIf(option.not, optionTest(view, option)))
@@ -19,7 +19,7 @@ export function compileConntrack(options: readonly Option[]): Decide {
   }
 }
 
-function optionTest(view: View, option: Option): Test {
+function optionTest(view: MatchContext, option: Option): Test {
   const value = option.values[0] ?? ''
   const { fields } = view
   if (option.flag === '--ctstate' || option.flag === '--state') return stateTest(view, value)
@@ -65,7 +65,7 @@ function portTest({ flag, values: [value = ''] }: Option, port: number | undefin
 }
 
 /** DNAT and SNAT are states of their own here: the connection's addresses were translated, and to others than before. */
-function stateTest(view: View, value: string): Test {
+function stateTest(view: MatchContext, value: string): Test {
   const { fields } = view
   const wanted = value.split(',')
   if (!hasConnection(view)) return known(wanted.includes(stateAt(view)))
@@ -78,7 +78,7 @@ function stateTest(view: View, value: string): Test {
 }
 
 /** A redirection may well be to the address that the packet was for. */
-function newDestinationTest({ isDnat, redirectedTo, destination, destinationPort, ...fields }: Fields): Test {
+function newDestinationTest({ isDnat, redirectedTo, destination, destinationPort, ...fields }: PacketFields): Test {
   if (!isDnat || destinationPort !== fields.originalPort) return known(isDnat)
   const { originalDestination } = fields
   if (redirectedTo === undefined) return known(!isSameIp(destination, originalDestination))
@@ -87,13 +87,13 @@ function newDestinationTest({ isDnat, redirectedTo, destination, destinationPort
 }
 
 /** A masquerade may well give a packet the address it has; a port that is changed makes it another source. */
-function newSourceTest({ source, sourcePort, originalSource }: Fields): Test {
+function newSourceTest({ source, sourcePort, originalSource }: PacketFields): Test {
   if (source === undefined || originalSource === undefined) return undecidable('--ctstate SNAT')
   if (!isSameIp(source, originalSource)) return known(true)
   return sourcePort === undefined ? undecidable('--ctstate SNAT') : known(false)
 }
 
-function originalSourceIn(view: View, masked: MaskedAddress): Test {
+function originalSourceIn(view: MatchContext, masked: MaskedAddress): Test {
   const { isSnat, originalSource } = view.fields
   if (originalSource !== undefined) return known(hasAddress(masked, originalSource))
   return isSnat ? undecidable(`--ctorigsrc ${printMasked(masked)}`) : sourceIn(view, masked)
@@ -103,7 +103,7 @@ function originalSourceIn(view: View, masked: MaskedAddress): Test {
  * NONE is a name for no bit at all, so that it alone never matches. A first packet's connection is neither answered nor
  * assured; it is confirmed as the packet leaves, which one that comes back in on `lo` shows. An established one is both.
  */
-function statusTest({ fields }: View, value: string): Test {
+function statusTest({ fields }: MatchContext, value: string): Test {
   const bits = value.split(',').filter((bit) => bit !== 'NONE')
   if (bits.length === 0) return known(false)
   if (fields.state !== 'NEW') {

@@ -2,7 +2,7 @@
 import { lookupTable } from '#base/lookup-table'
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
-import type { Decide, View } from '../hooks/match-context'
+import type { MatchContext, RuleTest } from '../hooks/match-context'
 
 /** Names that `iptables-save` never prints but scripts write, as type or type and code. */
 const names: Readonly<Record<string, { readonly icmp?: string; readonly icmp6?: string }>> = lookupTable({
@@ -26,11 +26,11 @@ const names: Readonly<Record<string, { readonly icmp?: string; readonly icmp6?: 
   'neighbor-advertisement': { icmp6: '136' },
 })
 
-export function compileIcmp(name: 'icmp' | 'icmp6', options: readonly Option[]): Decide {
+export function compileIcmp(name: 'icmp' | 'icmp6', options: readonly Option[]): RuleTest {
   const protocol = name === 'icmp' ? 'icmp' : 'icmpv6'
   const tests = options.map(
     (option) =>
-      (view: View): Test =>
+      (view: MatchContext): Test =>
         negateIf(option.not, typeTest(view, name, option)),
   )
   return (view) => {
@@ -39,7 +39,7 @@ export function compileIcmp(name: 'icmp' | 'icmp6', options: readonly Option[]):
   }
 }
 
-function typeTest(view: View, name: 'icmp' | 'icmp6', option: Option): Test {
+function typeTest(view: MatchContext, name: 'icmp' | 'icmp6', option: Option): Test {
   const written = option.values[0] ?? ''
   const text = names[written]?.[name] ?? written
   const match = /^(\d+)(?:\/(\d+)(?:[:-](\d+))?)?$/.exec(text)

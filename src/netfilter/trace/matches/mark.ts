@@ -2,7 +2,7 @@
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
 import { hasConnection } from '../hooks/connection'
-import type { Decide, View } from '../hooks/match-context'
+import type { MatchContext, RuleTest } from '../hooks/match-context'
 
 export type MaskedMark = { readonly value: number; readonly mask: number }
 
@@ -20,10 +20,10 @@ function parseNumber(text: string): number | undefined {
   return value <= 0xffffffff ? value : undefined
 }
 
-export function compileMark(name: 'mark' | 'connmark', options: readonly Option[]): Decide {
+export function compileMark(name: 'mark' | 'connmark', options: readonly Option[]): RuleTest {
   const tests = options.map((option) => {
     const wanted = parseMark(option.values[0] ?? '')
-    return (view: View): Test => {
+    return (view: MatchContext): Test => {
       if (name === 'connmark' && !hasConnection(view)) return known(false)
       const mark = name === 'mark' ? view.fields.mark : view.fields.connmark
       if (wanted === undefined || mark === undefined) {

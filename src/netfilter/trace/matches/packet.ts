@@ -2,12 +2,12 @@
 import { parsePortRange } from '#base/port-range'
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test } from '../condition'
-import type { Decide, View } from '../hooks/match-context'
+import type { MatchContext, RuleTest } from '../hooks/match-context'
 import { isBroadcast, isLocal, isMulticast } from '../node-facts'
-import { askOnPath } from '../source-conditions'
+import { testOnBranch } from '../source-conditions'
 
 /** A SYN is 60 bytes long (52 without timestamps): the usual answer is for 60. */
-export function compileLength(options: readonly Option[]): Decide {
+export function compileLength(options: readonly Option[]): RuleTest {
   const option = options[0]
   const text = option?.values[0] ?? ''
   const range = parsePortRange(text)
@@ -25,7 +25,7 @@ export function compileLength(options: readonly Option[]): Decide {
   ]
 }
 
-export function compilePkttype(options: readonly Option[]): Decide {
+export function compilePkttype(options: readonly Option[]): RuleTest {
   const option = options[0]
   const type = option?.values[0] ?? ''
   return ({ fields }) => {
@@ -38,16 +38,16 @@ export function compilePkttype(options: readonly Option[]): Decide {
 }
 
 /** Portolan traces routed packets: none is bridged, and only the port it came in by may be a bridge's. */
-export function compilePhysdev(options: readonly Option[]): Decide {
+export function compilePhysdev(options: readonly Option[]): RuleTest {
   const tests = options.map(
     (option) =>
-      (view: View): Test =>
+      (view: MatchContext): Test =>
         negateIf(option.not, physdevTest(view, option)),
   )
   return (view) => tests.map((test) => test(view))
 }
 
-function physdevTest(view: View, option: Option): Test {
+function physdevTest(view: MatchContext, option: Option): Test {
   const name = option.values[0] ?? ''
   const isIn = option.flag === '--physdev-in' || option.flag === '--physdev-is-in'
   if (!isIn || view.fields.way === 'process') return known(false)
@@ -64,7 +64,7 @@ function physdevTest(view: View, option: Option): Test {
  * The usual packet passes: its source lies behind the interface it came in by. All that comes by `lo` does, and nothing else
  * from an address of the node itself unless that is accepted (ipt_rpfilter.c).
  */
-export function compileRpfilter(options: readonly Option[]): Decide {
+export function compileRpfilter(options: readonly Option[]): RuleTest {
   const has = (flag: string): boolean => options.some((option) => option.flag === flag)
   const question = {
     key: has('--loose') ? 'rpfilter:loose' : 'rpfilter',
@@ -72,7 +72,7 @@ export function compileRpfilter(options: readonly Option[]): Decide {
     not: 'the reverse path does not use the input interface',
     usual: true,
   }
-  const test = (view: View): Test => {
+  const test = (view: MatchContext): Test => {
     const { inInterface, source } = view.fields
     if (inInterface === 'lo') return known(true)
     const isOwn = source !== undefined && isLocal(view.world, source) === true
@@ -82,7 +82,7 @@ export function compileRpfilter(options: readonly Option[]): Decide {
 }
 
 /** IPsec: the usual packet is in no tunnel. */
-export function compileIpsecPolicy(options: readonly Option[]): Decide {
+export function compileIpsecPolicy(options: readonly Option[]): RuleTest {
   const policy = options.find((option) => option.flag === '--pol')
   const isNone = policy?.values[0] === 'none'
   return (view) => [
@@ -99,7 +99,7 @@ export function compileIpsecPolicy(options: readonly Option[]): Decide {
 }
 
 /** Any other match on a field that the packet has and the trace was not told: both answers are possible. */
-export function compileOpen(name: string, options: readonly Option[], usual: boolean): Decide {
+export function compileOpen(name: string, options: readonly Option[], usual: boolean): RuleTest {
   const isNot = options[0]?.not ?? false
   const text = options.map((option) => [option.flag.replace(/^--/, ''), ...option.values].join(' ')).join(', ')
   return (view) => {
@@ -111,12 +111,12 @@ export function compileOpen(name: string, options: readonly Option[], usual: boo
 }
 
 /** The kernel counts the time to live down before FORWARD (ip_forward.c), so that what was asked before is asked anew. */
-function isOneHopOlder(name: string, { fields, hook }: View): boolean {
+function isOneHopOlder(name: string, { fields, hook }: MatchContext): boolean {
   return (name === 'ttl' || name === 'hl') && fields.way === 'wire' && (hook === 'FORWARD' || hook === 'POSTROUTING')
 }
 
 type OpenQuestion = { readonly key: string; readonly what: string; readonly not: string; readonly usual: boolean }
 
-function openQuestion(view: View, { key, what, not, usual }: OpenQuestion): Test {
-  return askOnPath(view.path, { key, subject: { kind: 'packet' }, yes: what, no: not, usual })
+function openQuestion(view: MatchContext, { key, what, not, usual }: OpenQuestion): Test {
+  return testOnBranch(view.path, { key, subject: { kind: 'packet' }, yes: what, no: not, usual })
 }

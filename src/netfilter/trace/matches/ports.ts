@@ -2,13 +2,13 @@
 import { hasPort, type PortRange, parsePortRange, printPortRange } from '#base/port-range'
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
-import type { Decide, View } from '../hooks/match-context'
+import type { MatchContext, RuleTest } from '../hooks/match-context'
 import { sourcePortIn } from '../source-conditions'
 
 const withPorts = new Set(['tcp', 'udp', 'sctp', 'dccp', 'udplite'])
 
 /** The match of one protocol; it holds for that protocol alone. */
-export function compileProtocolPorts(name: string, options: readonly Option[]): Decide {
+export function compileProtocolPorts(name: string, options: readonly Option[]): RuleTest {
   const tests = options.map((option) => compilePortOption(name, option))
   return (view) => {
     if (view.fields.protocol === 'all') return [undecidable(`-m ${name}`)]
@@ -17,7 +17,7 @@ export function compileProtocolPorts(name: string, options: readonly Option[]): 
   }
 }
 
-function compilePortOption(name: string, option: Option): (view: View) => Test {
+function compilePortOption(name: string, option: Option): (view: MatchContext) => Test {
   const text = option.values[0] ?? ''
   if (option.flag === '--dport' || option.flag === '--sport') {
     const range = parsePortRange(text)
@@ -30,11 +30,11 @@ function compilePortOption(name: string, option: Option): (view: View) => Test {
 }
 
 /** A connection's first TCP packet has SYN alone of FIN, SYN, RST and ACK. */
-function firstPacketOnly(view: View, what: string): Test {
+function firstPacketOnly(view: MatchContext, what: string): Test {
   return view.fields.state === 'NEW' ? known(true) : undecidable(what)
 }
 
-function tcpFlags(view: View, option: Option): Test {
+function tcpFlags(view: MatchContext, option: Option): Test {
   const [mask = '', set = ''] = option.values
   if (view.fields.state !== 'NEW') return undecidable(`-m tcp --tcp-flags ${mask} ${set}`)
   const all = 'FIN,SYN,RST,PSH,ACK,URG'
@@ -43,11 +43,11 @@ function tcpFlags(view: View, option: Option): Test {
   return known(asked.every((flag) => wanted.includes(flag) === (flag === 'SYN')))
 }
 
-export function compileMultiport(options: readonly Option[]): Decide {
+export function compileMultiport(options: readonly Option[]): RuleTest {
   const tests = options.map((option) => {
     const ranges = (option.values[0] ?? '').split(',').map((text) => parsePortRange(text))
     const known = ranges.filter((range) => range !== undefined)
-    return (view: View): Test => {
+    return (view: MatchContext): Test => {
       if (known.length !== ranges.length) return undecidable(`-m multiport ${option.flag} ${option.values[0]}`)
       return negateIf(option.not, multiportTest(view, option.flag, known))
     }
@@ -58,14 +58,14 @@ export function compileMultiport(options: readonly Option[]): Decide {
   }
 }
 
-function multiportTest(view: View, flag: string, ranges: readonly PortRange[]): Test {
+function multiportTest(view: MatchContext, flag: string, ranges: readonly PortRange[]): Test {
   if (flag === '--dports' || flag === '--destination-ports') return portTest(view, 'destination', ranges)
   if (flag === '--sports' || flag === '--source-ports') return portTest(view, 'source', ranges)
   const destination = portTest(view, 'destination', ranges)
   return destination.kind === 'known' && destination.holds ? destination : portTest(view, 'source', ranges)
 }
 
-function portTest(view: View, side: 'source' | 'destination', ranges: readonly PortRange[]): Test {
+function portTest(view: MatchContext, side: 'source' | 'destination', ranges: readonly PortRange[]): Test {
   if (side === 'destination') {
     const port = view.fields.destinationPort
     if (port === undefined) return undecidable(`the destination port (${printRanges(ranges)})`)

@@ -1,11 +1,11 @@
 /** recent, limit, hashlimit, quota and their like: matches whose answer depends on the packets before this one. */
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
-import type { Decide, View } from '../hooks/match-context'
-import { askOnPath } from '../source-conditions'
+import type { MatchContext, RuleTest } from '../hooks/match-context'
+import { testOnBranch } from '../source-conditions'
 
 /** `--set` always holds; `--rcheck` and `--update` ask whether the client is in the list. The usual client is new. */
-export function compileRecent(options: readonly Option[]): Decide {
+export function compileRecent(options: readonly Option[]): RuleTest {
   const has = (flag: string): boolean => options.some((option) => option.flag === flag)
   const value = (flag: string): string | undefined => options.find((option) => option.flag === flag)?.values[0]
   const list = value('--name') ?? 'DEFAULT'
@@ -17,7 +17,7 @@ export function compileRecent(options: readonly Option[]): Decide {
   return (view) => [
     negateIf(
       isNot,
-      askOnPath(view.path, {
+      testOnBranch(view.path, {
         key: `recent:${list}:${seconds}:${value('--hitcount')}`,
         subject: { kind: 'packet' },
         yes: `the ${side} is in list ${list}${within}`,
@@ -30,14 +30,14 @@ export function compileRecent(options: readonly Option[]): Decide {
 }
 
 /** A bucket is full when the rule is loaded: the usual packet is within the limit. */
-export function compileLimit(name: string, options: readonly Option[]): Decide {
+export function compileLimit(name: string, options: readonly Option[]): RuleTest {
   const value = (flag: string): string | undefined => options.find((option) => option.flag === flag)?.values[0]
   const above = value('--hashlimit-above')
   const upto = value('--limit') ?? value('--hashlimit-upto') ?? value('--hashlimit')
   const rate = above ?? upto ?? '?'
   const key = `${name}:${value('--hashlimit-name') ?? ''}:${rate}:${value('--limit-burst') ?? ''}`
-  return (view: View): readonly Test[] => [
-    askOnPath(view.path, {
+  return (view: MatchContext): readonly Test[] => [
+    testOnBranch(view.path, {
       key,
       subject: { kind: 'packet' },
       yes: above === undefined ? `traffic is within the limit of ${rate}` : `traffic is above ${rate}`,
@@ -48,7 +48,7 @@ export function compileLimit(name: string, options: readonly Option[]): Decide {
 }
 
 /** connlimit counts the connections there are: the usual client is below the number. */
-export function compileConnlimit(options: readonly Option[]): Decide {
+export function compileConnlimit(options: readonly Option[]): RuleTest {
   const option = options.find(
     (candidate) => candidate.flag === '--connlimit-above' || candidate.flag === '--connlimit-upto',
   )
@@ -56,7 +56,7 @@ export function compileConnlimit(options: readonly Option[]): Decide {
   const isAbove = option?.flag === '--connlimit-above'
   if (option === undefined) return () => [undecidable('-m connlimit')]
   return (view) => [
-    askOnPath(view.path, {
+    testOnBranch(view.path, {
       key: `connlimit:${option.flag}:${number}:${option.not}`,
       subject: { kind: 'packet' },
       yes: `there are ${isAbove !== option.not ? 'more than' : 'at most'} ${number} connections`,

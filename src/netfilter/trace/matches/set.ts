@@ -5,18 +5,18 @@ import { hasPort } from '#base/port-range'
 import { type IpSet, partHasIp, type SetMember, type SetPart } from '#netfilter/iptables/parse-ipset'
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
-import type { Decide, View } from '../hooks/match-context'
+import type { MatchContext, RuleTest } from '../hooks/match-context'
 import { protocolNumber } from '../hooks/protocols'
-import { askOnPath } from '../source-conditions'
-import type { Fields } from '../trace-branch'
+import { testOnBranch } from '../source-conditions'
+import type { PacketFields } from '../trace-branch'
 
-export function compileSet(options: readonly Option[]): Decide {
+export function compileSet(options: readonly Option[]): RuleTest {
   const rest = options.filter((option) => option.flag !== '--match-set')
   const tests = options
     .filter((option) => option.flag === '--match-set')
     .map((option) => {
       const [name = '', directions = ''] = option.values
-      return (view: View): Test => negateIf(option.not, setTest(view, name, directions.split(',')))
+      return (view: MatchContext): Test => negateIf(option.not, setTest(view, name, directions.split(',')))
     })
   const open = rest.filter(
     (option) =>
@@ -25,14 +25,14 @@ export function compileSet(options: readonly Option[]): Decide {
   return (view) => [...tests.map((test) => test(view)), ...open.map((option) => undecidable(`-m set ${option.flag}`))]
 }
 
-function setTest(view: View, name: string, directions: readonly string[]): Test {
+function setTest(view: MatchContext, name: string, directions: readonly string[]): Test {
   const set = view.world.sets.get(name)
   if (set === undefined) return undecidable(`set ${name}, whose members were not given (add the output of ipset save),`)
   return memberTest(view, set, directions)
 }
 
 /** The first answer that holds wins; with a source that is not known, one question stands for the whole set. */
-function memberTest(view: View, set: IpSet, directions: readonly string[]): Test {
+function memberTest(view: MatchContext, set: IpSet, directions: readonly string[]): Test {
   if (set.type === 'list:set') return listTest(view, set, directions)
   if (set.family !== undefined && set.family !== view.fields.family) return known(false)
   let best: { readonly member: SetMember; readonly length: number } | undefined
@@ -45,7 +45,7 @@ function memberTest(view: View, set: IpSet, directions: readonly string[]): Test
   if (best !== undefined) return known(!best.member.isNoMatch)
   if (!open) return known(false)
   const sides = directions.join(',')
-  return askOnPath(view.path, {
+  return testOnBranch(view.path, {
     key: `set:${set.name}:${sides}`,
     subject: { kind: 'packet' },
     yes: `set ${set.name} has its ${sides}`,
@@ -57,7 +57,11 @@ function memberTest(view: View, set: IpSet, directions: readonly string[]): Test
 type SetQuery = { readonly set: IpSet; readonly directions: readonly string[] }
 
 /** In a set of networks with interfaces the narrowest network decides: a wider one with the right interface is not tried. */
-function nearest(view: View, members: readonly SetMember[], { set, directions }: SetQuery): readonly SetMember[] {
+function nearest(
+  view: MatchContext,
+  members: readonly SetMember[],
+  { set, directions }: SetQuery,
+): readonly SetMember[] {
   if (!set.dimensions.includes('iface')) return members
   const holding = members.filter(
     ({ parts: [net] }) => net !== undefined && partFits(view, net, directions[0] ?? 'dst') !== false,
@@ -67,7 +71,7 @@ function nearest(view: View, members: readonly SetMember[], { set, directions }:
   return holding.filter((member) => lengthOf(member) === longest)
 }
 
-function candidates(view: View, set: IpSet, directions: readonly string[]): readonly SetMember[] {
+function candidates(view: MatchContext, set: IpSet, directions: readonly string[]): readonly SetMember[] {
   const first = set.dimensions[0]
   const addresses = addressesOf(view.fields, directions[0] ?? 'dst')
   const address = addresses?.length === 1 ? addresses[0] : undefined
@@ -88,7 +92,7 @@ function lengthOf(member: SetMember): number {
   return member.parts.reduce((sum, part) => sum + (part.kind === 'prefix' ? part.prefix.length : 0), 0)
 }
 
-function memberFits(view: View, member: SetMember, directions: readonly string[]): boolean | 'open' {
+function memberFits(view: MatchContext, member: SetMember, directions: readonly string[]): boolean | 'open' {
   let open = false
   for (const [index, part] of member.parts.entries()) {
     const fits = partFits(view, part, directions[index] ?? 'dst')
@@ -98,7 +102,7 @@ function memberFits(view: View, member: SetMember, directions: readonly string[]
   return open ? 'open' : true
 }
 
-function partFits(view: View, part: SetPart, direction: string): boolean | 'open' {
+function partFits(view: MatchContext, part: SetPart, direction: string): boolean | 'open' {
   const { fields } = view
   if (part.kind === 'prefix' || part.kind === 'range') {
     const addresses = addressesOf(fields, direction)
@@ -121,13 +125,16 @@ function partFits(view: View, part: SetPart, direction: string): boolean | 'open
 }
 
 /** Undefined when nothing is known of it; several when it is one of them. */
-function addressesOf({ source, destination, redirectedTo }: Fields, direction: string): readonly Ip[] | undefined {
+function addressesOf(
+  { source, destination, redirectedTo }: PacketFields,
+  direction: string,
+): readonly Ip[] | undefined {
   if (direction === 'src') return source === undefined ? undefined : [source]
   return redirectedTo ?? [destination]
 }
 
 /** A list of sets holds when one of them does. */
-function listTest(view: View, set: IpSet, directions: readonly string[]): Test {
+function listTest(view: MatchContext, set: IpSet, directions: readonly string[]): Test {
   let open: Test | undefined
   for (const member of set.members) {
     const part = member.parts[0]

@@ -1,23 +1,23 @@
 /** owner, cgroup, socket: matches on the local process behind a packet. */
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test } from '../condition'
-import type { Decide, View } from '../hooks/match-context'
-import { askOnPath } from '../source-conditions'
+import type { MatchContext, RuleTest } from '../hooks/match-context'
+import { testOnBranch } from '../source-conditions'
 
 /** A forwarded packet has no socket: then a negated option alone can hold (xt_owner.c). */
-export function compileOwner(options: readonly Option[]): Decide {
+export function compileOwner(options: readonly Option[]): RuleTest {
   const tests = options.map(
     (option) =>
-      (view: View): Test =>
+      (view: MatchContext): Test =>
         ownerTest(view, option),
   )
   return (view) => tests.map((test) => test(view))
 }
 
-function ownerTest(view: View, option: Option): Test {
+function ownerTest(view: MatchContext, option: Option): Test {
   if (view.fields.way === 'wire') return known(option.not)
   const what = `${option.flag.replace(/^--/, '').replace('-owner', '')} ${option.values[0] ?? ''}`.trim()
-  const test = askOnPath(view.path, {
+  const test = testOnBranch(view.path, {
     key: `owner:${what}`,
     subject: { kind: 'packet' },
     yes: `the sending process has ${what}`,
@@ -28,10 +28,10 @@ function ownerTest(view: View, option: Option): Test {
 }
 
 /** A first packet off the wire has a socket only where a process listens on its very address. */
-export function compileSocket(options: readonly Option[]): Decide {
+export function compileSocket(options: readonly Option[]): RuleTest {
   const text = options.map((option) => option.flag).join(' ')
   return (view) => [
-    askOnPath(view.path, {
+    testOnBranch(view.path, {
       key: `socket:${text}`,
       subject: { kind: 'packet' },
       yes: `a local socket${text.includes('--transparent') ? ' with IP_TRANSPARENT' : ''} matches it`,

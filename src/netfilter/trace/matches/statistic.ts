@@ -1,9 +1,9 @@
 /** statistic: a share of the packets, at random or every nth. */
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
-import type { Decide } from '../hooks/match-context'
+import type { RuleTest } from '../hooks/match-context'
 
-export function compileStatistic(options: readonly Option[]): Decide {
+export function compileStatistic(options: readonly Option[]): RuleTest {
   const value = (flag: string): string | undefined => options.find((option) => option.flag === flag)?.values[0]
   const isNot = (flag: string): boolean => options.find((option) => option.flag === flag)?.not ?? false
   const mode = value('--mode')

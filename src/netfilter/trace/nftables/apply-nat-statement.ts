@@ -5,20 +5,20 @@ import type { Expression } from '#netfilter/nftables/expression'
 import type { Nat, Statement } from '#netfilter/nftables/statement'
 import { portIn, printAtPort, printTarget } from '../hooks/nat-range'
 import { redirectTo } from '../hooks/redirect'
-import { emptyPath, type Fields, type Path, withHop } from '../trace-branch'
+import { emptyBranch, type PacketFields, type TraceBranch, withHop } from '../trace-branch'
 import { evaluate, hasAddress, singleNumber, singleScalar } from './evaluate'
-import { type NftPlace, nftHop } from './rule-site'
+import { type NftRuleSite, nftHop } from './rule-site'
 import { isIp, type Pattern, printPattern } from './scalar'
 import type { Part } from './split'
 
 /** `ended` leave the base chain, `misses` go on with the next rule, `passes` with the next statement. */
 export type NatEffect = {
-  readonly ended: readonly Path[]
+  readonly ended: readonly TraceBranch[]
   readonly misses: readonly Part[]
   readonly passes: readonly Part[]
 }
 
-export function applyNatStatement(nat: Nat, part: Part, place: NftPlace): NatEffect {
+export function applyNatStatement(nat: Nat, part: Part, place: NftRuleSite): NatEffect {
   const value = nat.address ?? nat.port
   if (nat.kind === 'masquerade' || value === undefined) {
     return {
@@ -52,19 +52,19 @@ function settlePort(port: Pattern | undefined, own: number | undefined, { flags 
 type Sorted = { readonly address: Pattern | undefined; readonly port: Pattern | undefined }
 
 /** A map's value may hold address and port together; otherwise the port stands by itself. */
-function sortValues(nat: Nat, values: readonly (Pattern | undefined)[], place: NftPlace): Sorted {
+function sortValues(nat: Nat, values: readonly (Pattern | undefined)[], place: NftRuleSite): Sorted {
   const [first, second] = values
   if (nat.address === undefined) return { address: undefined, port: first }
   if (second !== undefined) return { address: first, port: second }
   return { address: first, port: nat.port === undefined ? undefined : plainPort(nat.port, place) }
 }
 
-function plainPort(port: Expression, place: NftPlace): Pattern | undefined {
-  const { found } = evaluate(port, { path: emptyPath, conditions: [] }, place)
+function plainPort(port: Expression, place: NftRuleSite): Pattern | undefined {
+  const { found } = evaluate(port, { path: emptyBranch, conditions: [] }, place)
   return found[0]?.values[0]
 }
 
-function translateDestination(part: Part, place: NftPlace, { address, port }: Sorted): readonly Path[] {
+function translateDestination(part: Part, place: NftRuleSite, { address, port }: Sorted): readonly TraceBranch[] {
   const { path } = part
   const { fields } = path
   const number = port === undefined ? fields.destinationPort : singleNumber(port)
@@ -88,14 +88,14 @@ function translateDestination(part: Part, place: NftPlace, { address, port }: So
   })
 }
 
-function text(fields: Fields): string {
+function text(fields: PacketFields): string {
   return fields.redirectedTo === undefined
     ? printTarget(fields.destination, fields.destinationPort)
     : (fields.proxy ?? 'this node')
 }
 
 /** To conntrack a destination that is translated to itself is not translated. */
-function withDestination(fields: Fields, ip: Ip, port: number | undefined): Fields {
+function withDestination(fields: PacketFields, ip: Ip, port: number | undefined): PacketFields {
   const isSame = compareIp(ip, fields.destination) === 0 && port === fields.destinationPort
   return { ...fields, destination: ip, destinationPort: port, isDnat: fields.isDnat || !isSame }
 }
@@ -124,7 +124,7 @@ function mapPrefix(prefix: Prefix, ip: Ip): Ip {
   }
 }
 
-function redirect(part: Part, place: NftPlace, port: Pattern | undefined): Path {
+function redirect(part: Part, place: NftRuleSite, port: Pattern | undefined): TraceBranch {
   const { path } = part
   const { fields } = path
   const number = port === undefined ? fields.destinationPort : singleNumber(port)
@@ -135,7 +135,7 @@ function redirect(part: Part, place: NftPlace, port: Pattern | undefined): Path 
 }
 
 /** The reason of a masquerade behind a mark is the rule that set the mark. */
-function translateSource(part: Part, place: NftPlace, address: Pattern | undefined): Path {
+function translateSource(part: Part, place: NftRuleSite, address: Pattern | undefined): TraceBranch {
   const { path } = part
   const cause = place.hasMarkGate ? path.markCause : undefined
   const conditions = [...new Set([...(cause?.conditions ?? []), ...place.conditions, ...part.conditions])]
@@ -153,8 +153,8 @@ function translateSource(part: Part, place: NftPlace, address: Pattern | undefin
 export function applyTproxyStatement(
   statement: Extract<Statement, { readonly kind: 'tproxy' }>,
   part: Part,
-  place: NftPlace,
-): Path {
+  place: NftRuleSite,
+): TraceBranch {
   const { path } = part
   const port = statement.port === undefined ? undefined : singleNumber(plainPort(statement.port, place))
   const end = port ?? path.fields.destinationPort ?? ''

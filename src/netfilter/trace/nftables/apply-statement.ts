@@ -3,16 +3,16 @@
 import type { Element, Expression, Verdict } from '#netfilter/nftables/expression'
 import type { Statement } from '#netfilter/nftables/statement'
 import { unreadTarget } from '#netfilter/nftables/statement'
-import { type Question, undecidable } from '../condition'
-import { type Path, untrack, withHop } from '../trace-branch'
+import { type Condition, undecidable } from '../condition'
+import { type TraceBranch, untrack, withHop } from '../trace-branch'
 import { applyNatStatement, applyTproxyStatement } from './apply-nat-statement'
 import { evaluate, singleNumber } from './evaluate'
 import { lookup } from './lookup'
 import { elementsOf, matchStatement } from './match-statement'
 import { compute, constantOf } from './operand'
-import type { PacketQuestion } from './packet-conditions'
-import { askPacket } from './packet-conditions'
-import { type NftPlace, nftHop, nftView } from './rule-site'
+import type { PacketCondition } from './packet-conditions'
+import { packetCondition } from './packet-conditions'
+import { type NftRuleSite, nftHop, nftMatchContext } from './rule-site'
 import { type MakeTest, type Part, split } from './split'
 
 export type StatementEffect = {
@@ -21,18 +21,18 @@ export type StatementEffect = {
   /** Leave the rule for the next one. */
   readonly leaves: readonly Part[]
   /** Leave the base chain. */
-  readonly ended: readonly Path[]
+  readonly ended: readonly TraceBranch[]
   /** Follow a verdict. */
   readonly led: readonly { readonly verdict: Verdict; readonly part: Part }[]
 }
 
 const nothing: StatementEffect = { goesOn: [], leaves: [], ended: [], led: [] }
 
-export function applyStatement(statement: Statement, part: Part, place: NftPlace): StatementEffect {
+export function applyStatement(statement: Statement, part: Part, place: NftRuleSite): StatementEffect {
   const goOn = { ...nothing, goesOn: [part] }
   switch (statement.kind) {
     case 'match':
-      return { ...nothing, ...matchStatement(statement, part, { viewOf: nftView(place), sets: place.sets }) }
+      return { ...nothing, ...matchStatement(statement, part, { viewOf: nftMatchContext(place), sets: place.sets }) }
     case 'accept':
     case 'drop':
     case 'continue':
@@ -115,11 +115,11 @@ function nameOf(expression: Expression): string {
 function applyVerdictMap(
   statement: Extract<Statement, { readonly kind: 'vmap' }>,
   part: Part,
-  place: NftPlace,
+  place: NftRuleSite,
 ): StatementEffect {
   const elements = elementsOf(statement.data, place.sets)
   if (elements === undefined || elements === 'missing') return byAbsentMap(statement, part, place)
-  const { hits, misses, isAbsent } = lookup(part, statement.key, { elements, viewOf: nftView(place) })
+  const { hits, misses, isAbsent } = lookup(part, statement.key, { elements, viewOf: nftMatchContext(place) })
   const led = hits.flatMap(({ part: own, element }) =>
     isVerdict(element.data)
       ? [{ verdict: element.data, part: { ...own, path: noteElement(own.path, statement.data, element) } }]
@@ -130,7 +130,7 @@ function applyVerdictMap(
 }
 
 /** The rule of a verdict map is the same for every packet. Only the element shows why one is dropped. */
-function noteElement(path: Path, map: Expression, { key, data, comment }: Element): Path {
+function noteElement(path: TraceBranch, map: Expression, { key, data, comment }: Element): TraceBranch {
   const isRefusal = data?.kind === 'drop' || (data?.kind === 'goto' && data.target === 'reject-chain')
   if (!isRefusal || map.kind !== 'reference') return path
   const parts = (key.kind === 'concat' ? key.parts : [key]).map((part) =>
@@ -145,7 +145,7 @@ function noteElement(path: Path, map: Expression, { key, data, comment }: Elemen
 function byAbsentMap(
   { data }: Extract<Statement, { readonly kind: 'vmap' }>,
   part: Part,
-  place: NftPlace,
+  place: NftRuleSite,
 ): StatementEffect {
   const name = data.kind === 'reference' ? `@${data.set}` : 'a map'
   const { goesOn, leaves } = byFact(part, place, `a match with ${name}`)
@@ -162,7 +162,7 @@ function isVerdict(data: Expression | Verdict | undefined): data is Verdict {
 type Bounded = Extract<Statement, { readonly kind: 'limit' | 'quota' | 'ct-count' }>
 
 /** A bucket is full when the rule is loaded, and no connection is counted yet. */
-function usualLimit(statement: Bounded): Omit<PacketQuestion, 'subject'> {
+function usualLimit(statement: Bounded): Omit<PacketCondition, 'subject'> {
   if (statement.kind === 'limit') {
     const rate = `${statement.rate} ${statement.unit} a ${statement.per}`
     return statement.isOver
@@ -188,15 +188,15 @@ function usualLimit(statement: Bounded): Omit<PacketQuestion, 'subject'> {
     : { what: `there are at most ${statement.count} connections`, usual: true }
 }
 
-function byQuestion(part: Part, place: NftPlace, asked: Omit<PacketQuestion, 'subject'>): StatementEffect {
-  return bySplit(part, (path) => askPacket(nftView(place)(path), { ...asked, subject: 'packet' }))
+function byQuestion(part: Part, place: NftRuleSite, asked: Omit<PacketCondition, 'subject'>): StatementEffect {
+  return bySplit(part, (path) => packetCondition(nftMatchContext(place)(path), { ...asked, subject: 'packet' }))
 }
 
 /** What Portolan cannot decide: unknown where it decides. */
-function byFact(part: Part, place: NftPlace, what: string): StatementEffect {
+function byFact(part: Part, place: NftRuleSite, what: string): StatementEffect {
   return bySplit(part, (path) => {
-    const view = nftView(place)(path)
-    return askPacket(view, { what, subject: 'fact' })
+    const view = nftMatchContext(place)(path)
+    return packetCondition(view, { what, subject: 'fact' })
   })
 }
 
@@ -205,12 +205,12 @@ function bySplit(part: Part, makeTest: MakeTest): StatementEffect {
   return { ...nothing, goesOn: holds === undefined ? [] : [holds], leaves: fails }
 }
 
-function finish(part: Part, place: NftPlace, kind: 'accept' | 'drop' | 'reject'): Path {
+function finish(part: Part, place: NftRuleSite, kind: 'accept' | 'drop' | 'reject'): TraceBranch {
   const hop = nftHop(place, kind === 'reject' ? 'rejected' : kind === 'drop' ? 'dropped' : 'accepted by this chain')
   return { ...withHop(part.path, hop), end: { kind, rule: place.rule, place: hop } }
 }
 
-function endUnknown(part: Part, place: NftPlace, why: string): Path {
+function endUnknown(part: Part, place: NftRuleSite, why: string): TraceBranch {
   const hop = nftHop(place, 'handed on')
   return { ...withHop(part.path, hop), end: { kind: 'unknown', why, place: hop } }
 }
@@ -219,7 +219,7 @@ function endUnknown(part: Part, place: NftPlace, why: string): Path {
 function mangle(
   statement: Extract<Statement, { readonly kind: 'mangle' }>,
   part: Part,
-  place: NftPlace,
+  place: NftRuleSite,
 ): readonly Part[] {
   const { key } = statement
   const isMark = (key.kind === 'meta' || key.kind === 'ct') && key.key === 'mark'
@@ -238,7 +238,7 @@ function mangle(
 }
 
 /** `0x4000`, `meta mark | 0x4000`, `ct mark & 0xff`. */
-function markValue(expression: Expression, part: Part, place: NftPlace): number | undefined {
+function markValue(expression: Expression, part: Part, place: NftRuleSite): number | undefined {
   const constant = constantOf(expression, { kind: 'number', type: 'mark' })
   if (constant !== undefined) return constant
   if (expression.kind === 'binary') {
@@ -254,10 +254,10 @@ function markValue(expression: Expression, part: Part, place: NftPlace): number 
 function applyQueue(
   statement: Extract<Statement, { readonly kind: 'queue' }>,
   part: Part,
-  place: NftPlace,
+  place: NftRuleSite,
 ): StatementEffect {
   const number = statement.number?.kind === 'value' ? String(statement.number.value) : '0'
-  const question: Question = {
+  const question: Condition = {
     key: `queue:${number}`,
     subject: { kind: 'fact' },
     yes: `the program at queue ${number} accepts it`,
@@ -270,7 +270,11 @@ function applyQueue(
 }
 
 /** A listing leaves out what an extension of iptables-nft was told: only its name is known. */
-function applyXt(statement: Extract<Statement, { readonly kind: 'xt' }>, part: Part, place: NftPlace): StatementEffect {
+function applyXt(
+  statement: Extract<Statement, { readonly kind: 'xt' }>,
+  part: Part,
+  place: NftRuleSite,
+): StatementEffect {
   if (statement.type === 'match') {
     if (statement.name === 'comment') return { ...nothing, goesOn: [part] }
     return bySplit(part, () => undecidable(`xt match "${statement.name}"`))
@@ -295,7 +299,7 @@ const passingTargets = new Set([
   'TEE',
 ])
 
-function applyXtTarget(name: string, part: Part, place: NftPlace): StatementEffect {
+function applyXtTarget(name: string, part: Part, place: NftRuleSite): StatementEffect {
   if (name === unreadTarget)
     return {
       ...nothing,

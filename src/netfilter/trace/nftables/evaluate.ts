@@ -5,8 +5,8 @@ import type { Expression } from '#netfilter/nftables/expression'
 import { lookup } from './lookup'
 import { elementsOf } from './match-statement'
 import { operandsOf } from './operand'
-import type { NftPlace } from './rule-site'
-import { nftView } from './rule-site'
+import type { NftRuleSite } from './rule-site'
+import { nftMatchContext } from './rule-site'
 import { isIp, type Pattern, parsePattern, type Scalar } from './scalar'
 import type { Part } from './split'
 
@@ -19,17 +19,17 @@ export type Evaluation = {
   readonly misses: readonly Part[]
 }
 
-export function evaluate(expression: Expression, part: Part, place: NftPlace): Evaluation {
+export function evaluate(expression: Expression, part: Part, place: NftRuleSite): Evaluation {
   if (expression.kind === 'map') {
     const elements = elementsOf(expression.data, place.sets)
     if (elements === undefined || elements === 'missing') return { found: [{ part, values: [undefined] }], misses: [] }
-    const { hits, misses } = lookup(part, expression.key, { elements, viewOf: nftView(place) })
+    const { hits, misses } = lookup(part, expression.key, { elements, viewOf: nftMatchContext(place) })
     const found = hits.map((hit) => ({ part: hit.part, values: valuesOf(hit.element.data) }))
     return { found, misses }
   }
   const direct = valuesOf(expression)
   if (direct.every((value) => value !== undefined)) return { found: [{ part, values: direct }], misses: [] }
-  const subjects = operandsOf(expression, nftView(place)(part.path))
+  const subjects = operandsOf(expression, nftMatchContext(place)(part.path))
   const values = subjects.map((subject): Pattern | undefined =>
     subject.kind === 'known' ? { kind: 'one', value: subject.value } : undefined,
   )

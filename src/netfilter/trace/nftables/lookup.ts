@@ -1,11 +1,11 @@
 /** Finds a packet's element in a set or map: one where the packet tells, each possible one where it does not. */
 import type { Element, Expression } from '#netfilter/nftables/expression'
 import type { Test } from '../condition'
-import type { View } from '../hooks/match-context'
-import type { Path } from '../trace-branch'
+import type { MatchContext } from '../hooks/match-context'
+import type { TraceBranch } from '../trace-branch'
 import { operandsOf } from './operand'
 import { fits, type Pattern, parsePattern, printScalar, type ScalarKind } from './scalar'
-import type { Subject } from './selector-value'
+import type { SelectorValue } from './selector-value'
 import { type MakeTest, type Part, split } from './split'
 
 export type Hit = { readonly part: Part; readonly element: Element }
@@ -19,7 +19,7 @@ const mostAsked = 4096
 export function lookup(
   part: Part,
   key: Expression,
-  at: { readonly elements: readonly Element[]; readonly viewOf: (path: Path) => View },
+  at: { readonly elements: readonly Element[]; readonly viewOf: (path: TraceBranch) => MatchContext },
 ): Found {
   const subjects = operandsOf(key, at.viewOf(part.path))
   if (subjects.some((subject) => subject.kind === 'absent')) return { hits: [], misses: [part], isAbsent: true }
@@ -41,7 +41,11 @@ export function lookup(
   return { hits, misses, isAbsent: false }
 }
 
-function testsOf(entry: Prepared, subjects: readonly Subject[], viewOf: (path: Path) => View): readonly MakeTest[] {
+function testsOf(
+  entry: Prepared,
+  subjects: readonly SelectorValue[],
+  viewOf: (path: TraceBranch) => MatchContext,
+): readonly MakeTest[] {
   return subjects.flatMap((subject, index): MakeTest[] => {
     const pattern = entry.patterns[index]
     if (pattern === undefined || subject.kind !== 'open') return []
@@ -52,7 +56,7 @@ function testsOf(entry: Prepared, subjects: readonly Subject[], viewOf: (path: P
 /** `numgen random mod 3 vmap { 0 : …, 1-2 : … }`: each element has its share of the numbers. */
 function spread(
   part: Part,
-  subject: Extract<Subject, { readonly kind: 'chance' }>,
+  subject: Extract<SelectorValue, { readonly kind: 'chance' }>,
   elements: readonly Element[],
 ): Found {
   const hits: Hit[] = []
@@ -92,7 +96,7 @@ type PreparedSet = { readonly entries: readonly Prepared[]; readonly indexes: Ma
 
 const preparedSets = new WeakMap<readonly Element[], Map<string, PreparedSet>>()
 
-function prepare(elements: readonly Element[], subjects: readonly Subject[]): PreparedSet {
+function prepare(elements: readonly Element[], subjects: readonly SelectorValue[]): PreparedSet {
   const kinds = subjects.map((subject) => (subject.kind === 'absent' ? undefined : subject.of))
   const signature = kinds.map((kind) => (kind?.kind === 'number' ? kind.type : (kind?.kind ?? ''))).join(' ')
   let bySignature = preparedSets.get(elements)
@@ -123,7 +127,7 @@ function prepareElement(
   return whole.length === kinds.length && patterns.length === kinds.length ? [{ element, patterns: whole, order }] : []
 }
 
-function candidates(set: PreparedSet, subjects: readonly Subject[]): readonly Prepared[] {
+function candidates(set: PreparedSet, subjects: readonly SelectorValue[]): readonly Prepared[] {
   const told = subjects.map((subject) => subject.kind === 'known')
   const mask = told.map((one) => (one ? '1' : '0')).join('')
   let index = set.indexes.get(mask)
@@ -141,7 +145,7 @@ function candidates(set: PreparedSet, subjects: readonly Subject[]): readonly Pr
     : [...exact, ...others].sort((a, b) => Number(isCatchAll(a)) - Number(isCatchAll(b)) || a.order - b.order)
 }
 
-function isPossible(subject: Subject, pattern: Pattern | undefined): boolean {
+function isPossible(subject: SelectorValue, pattern: Pattern | undefined): boolean {
   return pattern !== undefined && (subject.kind !== 'known' || fits(subject.value, pattern))
 }
 

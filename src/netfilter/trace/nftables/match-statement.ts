@@ -3,17 +3,17 @@ import type { Element, Expression } from '#netfilter/nftables/expression'
 import type { NamedSet } from '#netfilter/nftables/ruleset'
 import type { Match } from '#netfilter/nftables/statement'
 import { known, negate, type Test } from '../condition'
-import type { View } from '../hooks/match-context'
-import type { Path } from '../trace-branch'
+import type { MatchContext } from '../hooks/match-context'
+import type { TraceBranch } from '../trace-branch'
 import { lookup } from './lookup'
 import { constantOf, operandsOf } from './operand'
-import { askPacket } from './packet-conditions'
+import { packetCondition } from './packet-conditions'
 import { compare, fits, type Pattern, parsePattern, type ScalarKind } from './scalar'
-import type { Subject } from './selector-value'
+import type { SelectorValue } from './selector-value'
 import { type Part, split } from './split'
 
 export type Sets = ReadonlyMap<string, NamedSet>
-export type At = { readonly viewOf: (path: Path) => View; readonly sets: Sets }
+export type At = { readonly viewOf: (path: TraceBranch) => MatchContext; readonly sets: Sets }
 
 export type Matched = { readonly goesOn: readonly Part[]; readonly leaves: readonly Part[] }
 
@@ -38,7 +38,9 @@ export function elementsOf(expression: Expression, sets: Sets): readonly Element
 
 function open(match: Match, part: Part, at: At): Matched {
   const name = match.right.kind === 'reference' ? `@${match.right.set}` : match.right.kind
-  const parted = split(part, [(path) => askPacket(at.viewOf(path), { what: `a match with ${name}`, subject: 'fact' })])
+  const parted = split(part, [
+    (path) => packetCondition(at.viewOf(path), { what: `a match with ${name}`, subject: 'fact' }),
+  ])
   return { goesOn: parted.holds === undefined ? [] : [parted.holds], leaves: parted.fails }
 }
 
@@ -75,7 +77,7 @@ function dynamicQuestion(match: Match, part: Part, at: At): Matched | undefined 
   const affinity = name.startsWith('affinity-') && timeout !== undefined && { affinity: { seconds: timeout / 1000 } }
   const parted = split(part, [
     (path) => {
-      const test = askPacket(at.viewOf(path), {
+      const test = packetCondition(at.viewOf(path), {
         key: `set:${name}`,
         what: `the client is in set ${name}`,
         not: `the client is not in set ${name}`,
@@ -88,7 +90,11 @@ function dynamicQuestion(match: Match, part: Part, at: At): Matched | undefined 
   return match.operator === '!=' ? { goesOn: parted.fails, leaves: goesOn } : { goesOn, leaves: parted.fails }
 }
 
-function compareTest(match: Match, subject: Exclude<Subject, { readonly kind: 'absent' }>, view: View): Test {
+function compareTest(
+  match: Match,
+  subject: Exclude<SelectorValue, { readonly kind: 'absent' }>,
+  view: MatchContext,
+): Test {
   if (subject.kind === 'chance') return chanceTest(match, subject)
   if (subject.kind === 'known' && subject.of.kind === 'number' && typeof subject.value === 'number') {
     const prefix = prefixTest(match, subject.value, subject.of)
@@ -97,7 +103,8 @@ function compareTest(match: Match, subject: Exclude<Subject, { readonly kind: 'a
     if (bits !== undefined) return known(compareBits(match, subject.value, { bits, type: subject.of.type }))
   }
   const pattern = parsePattern(match.right, subject.of)
-  if (pattern === undefined) return askPacket(view, { what: `a comparison with ${match.right.kind}`, subject: 'fact' })
+  if (pattern === undefined)
+    return packetCondition(view, { what: `a comparison with ${match.right.kind}`, subject: 'fact' })
   const test =
     subject.kind === 'known' ? known(holds(match.operator, subject.value, pattern)) : subject.ask(view, pattern)
   return (match.operator === '!=' || match.operator === '!') && subject.kind === 'open' ? negate(test) : test
@@ -134,7 +141,7 @@ function holds(operator: Match['operator'], value: Parameters<typeof fits>[0], p
   return operator === '<=' ? order <= 0 : order >= 0
 }
 
-function chanceTest(match: Match, { modulus, offset, of }: Extract<Subject, { readonly kind: 'chance' }>): Test {
+function chanceTest(match: Match, { modulus, offset, of }: Extract<SelectorValue, { readonly kind: 'chance' }>): Test {
   const value = constantOf(match.right, of)
   if (value === undefined) return known(false)
   const below = Math.min(Math.max(value - offset, 0), modulus) / modulus

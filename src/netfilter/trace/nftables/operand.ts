@@ -1,19 +1,19 @@
 /** An expression that a statement compares, looks up or writes: a selector, or arithmetic on what one tells. */
 import type { BinaryOperator, Expression } from '#netfilter/nftables/expression'
-import type { View } from '../hooks/match-context'
-import { askPacket } from './packet-conditions'
+import type { MatchContext } from '../hooks/match-context'
+import { packetCondition } from './packet-conditions'
 import { parseScalar, printPattern, type ScalarKind } from './scalar'
 import { select, textOfSelector } from './select'
-import { number, type Subject, text } from './selector-value'
+import { number, type SelectorValue, text } from './selector-value'
 
 /** The operand with its parts apart where it is a concatenation. */
-export function operandsOf(expression: Expression, view: View): readonly Subject[] {
+export function operandsOf(expression: Expression, view: MatchContext): readonly SelectorValue[] {
   return expression.kind === 'concat'
     ? expression.parts.map((part) => operandOf(part, view))
     : [operandOf(expression, view)]
 }
 
-function operandOf(expression: Expression, view: View): Subject {
+function operandOf(expression: Expression, view: MatchContext): SelectorValue {
   const selected = select(expression, view)
   if (selected !== undefined) return selected
   if (expression.kind === 'binary') return calculate(expression, view)
@@ -24,18 +24,18 @@ function operandOf(expression: Expression, view: View): Subject {
   return unknownOperand(expression)
 }
 
-function unknownOperand(expression: Expression): Subject {
+function unknownOperand(expression: Expression): SelectorValue {
   const what = expression.kind === 'other' ? expression.text : expression.kind
   return {
     kind: 'open',
     of: text,
-    ask: (view, pattern) => askPacket(view, { what: `${what} ${printPattern(pattern)}`, subject: 'fact' }),
+    ask: (view, pattern) => packetCondition(view, { what: `${what} ${printPattern(pattern)}`, subject: 'fact' }),
   }
 }
 
 type Binary = Extract<Expression, { readonly kind: 'binary' }>
 
-function calculate(expression: Binary, view: View): Subject {
+function calculate(expression: Binary, view: MatchContext): SelectorValue {
   const left = operandOf(expression.left, view)
   const right = constantOf(expression.right, left.kind === 'absent' ? number('integer') : left.of)
   if (left.kind === 'absent') return left
@@ -51,7 +51,7 @@ function calculate(expression: Binary, view: View): Subject {
     kind: 'open',
     of: left.of,
     ask: (asked, pattern) =>
-      askPacket(asked, { what: `${name} ${expression.operator} … ${printPattern(pattern)}`, subject: 'fact' }),
+      packetCondition(asked, { what: `${name} ${expression.operator} … ${printPattern(pattern)}`, subject: 'fact' }),
   }
 }
 

@@ -1,10 +1,10 @@
 /** A question about a part of the packet, or a fact of the node, that the trace was not told. */
 
 import type { Test } from '../condition'
-import type { View } from '../hooks/match-context'
-import { askOnPath } from '../source-conditions'
+import type { MatchContext } from '../hooks/match-context'
+import { testOnBranch } from '../source-conditions'
 
-export type PacketQuestion = {
+export type PacketCondition = {
   /** What is asked, as a statement that may hold: `ip ttl 64`. */
   readonly what: string
   /** The opposite statement, if `what` is a sentence and not an expression. */
@@ -15,8 +15,11 @@ export type PacketQuestion = {
   readonly usual?: boolean
 }
 
-export function askPacket(view: View, { what, not, key = what, subject, usual = false }: PacketQuestion): Test {
-  return askOnPath(view.path, {
+export function packetCondition(
+  view: MatchContext,
+  { what, not, key = what, subject, usual = false }: PacketCondition,
+): Test {
+  return testOnBranch(view.path, {
     key: `nft:${key}`,
     subject: { kind: subject },
     yes: not === undefined ? `${what} holds` : what,

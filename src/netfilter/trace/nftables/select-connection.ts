@@ -1,17 +1,17 @@
 /** Selectors of connection tracking: a connection's first packet is new, and its original direction is its own. */
 import type { Selector } from '#netfilter/nftables/expression'
 import { undecidable } from '../condition'
-import type { View } from '../hooks/match-context'
+import type { MatchContext } from '../hooks/match-context'
 import { protocolNumber } from '../hooks/protocols'
-import { askPacket } from './packet-conditions'
+import { packetCondition } from './packet-conditions'
 import { printPattern } from './scalar'
-import { address, number, type Subject, text } from './selector-value'
+import { address, number, type SelectorValue, text } from './selector-value'
 
 type Connection = Extract<Selector, { readonly kind: 'ct' }>
 
 const stateBits = { INVALID: 1, ESTABLISHED: 2, RELATED: 4, NEW: 8, UNTRACKED: 64 } as const
 
-export function selectConnection(selector: Connection, view: View): Subject {
+export function selectConnection(selector: Connection, view: MatchContext): SelectorValue {
   const { fields } = view
   const isTracked = view.table !== 'raw' && fields.state !== 'UNTRACKED' && fields.state !== 'INVALID'
   switch (selector.key) {
@@ -42,14 +42,14 @@ export function selectConnection(selector: Connection, view: View): Subject {
 }
 
 /** Expected 1, seen-reply 2, assured 4, confirmed 8, snat 16, dnat 32. */
-function selectStatus({ fields }: View, isTracked: boolean): Subject {
+function selectStatus({ fields }: MatchContext, isTracked: boolean): SelectorValue {
   if (!isTracked) return { kind: 'absent' }
   if (fields.state !== 'NEW') return openConnection('ct status')
   const value = (fields.isSnat ? 16 : 0) | (fields.isDnat ? 32 : 0)
   return { kind: 'known', of: number('ct_status'), value }
 }
 
-function selectTuple(selector: Connection, { fields }: View): Subject {
+function selectTuple(selector: Connection, { fields }: MatchContext): SelectorValue {
   if (selector.direction === 'reply' || fields.state !== 'NEW')
     return openConnection(`ct ${selector.direction ?? ''} ${selector.key}`)
   if (selector.key === 'daddr') return { kind: 'known', of: address, value: fields.originalDestination }
@@ -69,10 +69,10 @@ function selectTuple(selector: Connection, { fields }: View): Subject {
   }
 }
 
-function openConnection(what: string): Subject {
+function openConnection(what: string): SelectorValue {
   return {
     kind: 'open',
     of: text,
-    ask: (view, pattern) => askPacket(view, { what: `${what} ${printPattern(pattern)}`, subject: 'packet' }),
+    ask: (view, pattern) => packetCondition(view, { what: `${what} ${printPattern(pattern)}`, subject: 'packet' }),
   }
 }

@@ -1,7 +1,7 @@
 /** Selectors that a packet or the node answers: addresses, ports, interfaces, marks, connection state, fib. */
 import type { Expression, Selector } from '#netfilter/nftables/expression'
 import { known, negate, type Test, undecidable } from '../condition'
-import type { View } from '../hooks/match-context'
+import type { MatchContext } from '../hooks/match-context'
 import { protocolNumber } from '../hooks/protocols'
 import { destinationIsLocal } from '../matches/address'
 import { isBroadcast, isMulticast } from '../node-facts'
@@ -13,13 +13,13 @@ import {
   sourceIsLocal,
   sourcePortIn,
 } from '../source-conditions'
-import { askPacket } from './packet-conditions'
+import { packetCondition } from './packet-conditions'
 import { fits, isIp, type Pattern, printPattern } from './scalar'
 import { selectConnection } from './select-connection'
-import { address, interfaceName, number, type Subject, text } from './selector-value'
+import { address, interfaceName, number, type SelectorValue, text } from './selector-value'
 
 /** Undefined for an expression that is no selector. */
-export function select(expression: Expression, view: View): Subject | undefined {
+export function select(expression: Expression, view: MatchContext): SelectorValue | undefined {
   switch (expression.kind) {
     case 'payload':
       return selectPayload(expression.protocol, expression.field, view)
@@ -55,11 +55,11 @@ export function select(expression: Expression, view: View): Subject | undefined 
   }
 }
 
-function openSubject(what: string, subject: 'packet' | 'fact'): Subject {
+function openSubject(what: string, subject: 'packet' | 'fact'): SelectorValue {
   return {
     kind: 'open',
     of: text,
-    ask: (view, pattern) => askPacket(view, { what: `${what} ${printPattern(pattern)}`, subject }),
+    ask: (view, pattern) => packetCondition(view, { what: `${what} ${printPattern(pattern)}`, subject }),
   }
 }
 
@@ -79,7 +79,7 @@ export function textOfSelector(selector: Selector): string {
 
 const portProtocols = new Set(['tcp', 'udp', 'sctp', 'dccp', 'udplite'])
 
-function selectPayload(protocol: string, field: string, view: View): Subject {
+function selectPayload(protocol: string, field: string, view: MatchContext): SelectorValue {
   const { fields } = view
   if (protocol === 'ip' || protocol === 'ip6') {
     if ((protocol === 'ip') !== (fields.family === 'ipv4')) return { kind: 'absent' }
@@ -96,7 +96,7 @@ function selectPayload(protocol: string, field: string, view: View): Subject {
   return { kind: 'absent' }
 }
 
-function selectNetwork(field: string, view: View): Subject {
+function selectNetwork(field: string, view: MatchContext): SelectorValue {
   const { fields } = view
   if (field === 'daddr') return selectDestination(view)
   if (field === 'saddr') return selectSource(view)
@@ -105,7 +105,7 @@ function selectNetwork(field: string, view: View): Subject {
   return openSubject(`${fields.family === 'ipv4' ? 'ip' : 'ip6'} ${field}`, 'packet')
 }
 
-function selectDestination({ fields }: View): Subject {
+function selectDestination({ fields }: MatchContext): SelectorValue {
   if (fields.redirectedTo === undefined) return { kind: 'known', of: address, value: fields.destination }
   return {
     kind: 'open',
@@ -114,12 +114,12 @@ function selectDestination({ fields }: View): Subject {
   }
 }
 
-function selectSource({ fields }: View): Subject {
+function selectSource({ fields }: MatchContext): SelectorValue {
   if (fields.source !== undefined) return { kind: 'known', of: address, value: fields.source }
   return { kind: 'open', of: address, ask: askSource }
 }
 
-function askSource(view: View, pattern: Pattern): Test {
+function askSource(view: MatchContext, pattern: Pattern): Test {
   if (pattern.kind === 'any') return known(true)
   if (pattern.kind === 'prefix')
     return sourceIn(view, { ip: pattern.prefix.ip, mask: undefined, prefix: pattern.prefix })
@@ -127,20 +127,20 @@ function askSource(view: View, pattern: Pattern): Test {
     const length = pattern.value.family === 'ipv4' ? 32 : 128
     return sourceIn(view, { ip: pattern.value, mask: undefined, prefix: { ip: pattern.value, length } })
   }
-  return askPacket(view, {
+  return packetCondition(view, {
     what: `the source is in ${printPattern(pattern)}`,
     not: `the source is not in ${printPattern(pattern)}`,
     subject: 'packet',
   })
 }
 
-function selectProtocol({ fields }: View): Subject {
+function selectProtocol({ fields }: MatchContext): SelectorValue {
   const value = fields.protocol === 'all' ? undefined : protocolNumber(fields.protocol)
   if (value !== undefined) return { kind: 'known', of: number('inet_proto'), value }
   return { kind: 'open', of: number('inet_proto'), ask: () => undecidable('the protocol') }
 }
 
-function selectTransport(protocol: string, field: string, view: View): Subject {
+function selectTransport(protocol: string, field: string, view: MatchContext): SelectorValue {
   const { fields } = view
   if (field === 'dport' && fields.destinationPort !== undefined) {
     return { kind: 'known', of: number('inet_service'), value: fields.destinationPort }
@@ -155,7 +155,7 @@ function selectTransport(protocol: string, field: string, view: View): Subject {
   return openSubject(`${protocol} ${field}`, 'packet')
 }
 
-function askSourcePort(view: View, pattern: Pattern): Test {
+function askSourcePort(view: MatchContext, pattern: Pattern): Test {
   if (pattern.kind === 'one' && typeof pattern.value === 'number')
     return sourcePortIn(view, { from: pattern.value, to: pattern.value })
   if (pattern.kind === 'range' && typeof pattern.from === 'number' && typeof pattern.to === 'number') {
@@ -164,7 +164,7 @@ function askSourcePort(view: View, pattern: Pattern): Test {
   return pattern.kind === 'any' ? known(true) : undecidable(`the source port ${printPattern(pattern)}`)
 }
 
-function selectIcmp(protocol: 'icmp' | 'icmpv6', field: string, { fields }: View): Subject {
+function selectIcmp(protocol: 'icmp' | 'icmpv6', field: string, { fields }: MatchContext): SelectorValue {
   if (fields.protocol !== protocol)
     return fields.protocol === 'all' ? openSubject(`${protocol} ${field}`, 'fact') : { kind: 'absent' }
   const type = number(`${protocol}_${field}`)
@@ -176,15 +176,15 @@ function selectIcmp(protocol: 'icmp' | 'icmpv6', field: string, { fields }: View
 /** `@th,16,16` is the destination port, `@nh,96,32` the IPv4 source: what knftables and xtables-translate write. */
 function selectRaw(
   raw: { readonly base: string; readonly offset: number; readonly length: number },
-  view: View,
-): Subject {
+  view: MatchContext,
+): SelectorValue {
   const { base, offset, length } = raw
   if (base === 'th' && length === 16 && offset === 0) return selectTransport('th', 'sport', view)
   if (base === 'th' && length === 16 && offset === 16) return selectTransport('th', 'dport', view)
   return openSubject(`@${base},${offset},${length}`, 'packet')
 }
 
-function selectMeta(key: string, view: View): Subject {
+function selectMeta(key: string, view: MatchContext): SelectorValue {
   const { fields } = view
   switch (key) {
     case 'l4proto':
@@ -219,13 +219,13 @@ function selectMeta(key: string, view: View): Subject {
   }
 }
 
-function packetType({ fields }: View): number {
+function packetType({ fields }: MatchContext): number {
   if (isBroadcast(fields.destination)) return 1
   return isMulticast(fields.destination) ? 2 : 0
 }
 
 /** nft leaves a rule that asks for an interface which is not there; its name in a hook without one is empty. */
-function selectInterface(view: View, side: 'in' | 'out'): Subject {
+function selectInterface(view: MatchContext, side: 'in' | 'out'): SelectorValue {
   const value = side === 'in' ? view.fields.inInterface : view.fields.outInterface
   const hasNone =
     side === 'in'
@@ -242,7 +242,10 @@ function selectInterface(view: View, side: 'in' | 'out'): Subject {
   }
 }
 
-function selectFib(fib: { readonly result: string; readonly flags: readonly string[] }, view: View): Subject {
+function selectFib(
+  fib: { readonly result: string; readonly flags: readonly string[] },
+  view: MatchContext,
+): SelectorValue {
   const side = fib.flags.includes('saddr') ? 'source' : 'destination'
   if (fib.result === 'type' && !fib.flags.includes('iif') && !fib.flags.includes('oif')) {
     return { kind: 'open', of: number('fib_addrtype'), ask: (asked, pattern) => askAddressType(asked, side, pattern) }
@@ -254,7 +257,7 @@ function selectFib(fib: { readonly result: string; readonly flags: readonly stri
       of: number('integer'),
       ask: (asked, pattern) => {
         const isMissing = pattern.kind === 'one' && (pattern.value === 0 || pattern.value === 'missing')
-        const back = askPacket(asked, {
+        const back = packetCondition(asked, {
           what: 'the reverse path uses the input interface',
           not: 'the reverse path does not use the input interface',
           subject: 'packet',
@@ -269,7 +272,7 @@ function selectFib(fib: { readonly result: string; readonly flags: readonly stri
 }
 
 /** unicast 1, local 2, broadcast 3, multicast 5. */
-function askAddressType(view: View, side: 'source' | 'destination', pattern: Pattern): Test {
+function askAddressType(view: MatchContext, side: 'source' | 'destination', pattern: Pattern): Test {
   if (pattern.kind !== 'one') return undecidable(`fib type ${printPattern(pattern)}`)
   const ip = side === 'source' ? view.fields.source : view.fields.destination
   const isGroup = ip !== undefined && isMulticast(ip)

@@ -1,14 +1,14 @@
 /** What a selector of a rule looks at in a packet: a value, a chance, a question, or nothing at all. */
 
 import type { Test } from '../condition'
-import type { View } from '../hooks/match-context'
+import type { MatchContext } from '../hooks/match-context'
 import type { Pattern, Scalar, ScalarKind } from './scalar'
 
-export type Subject =
+export type SelectorValue =
   /** The packet tells. */
   | { readonly kind: 'known'; readonly of: ScalarKind; readonly value: Scalar }
   /** The packet does not tell; `ask` is a question for one pattern. */
-  | { readonly kind: 'open'; readonly of: ScalarKind; readonly ask: (view: View, pattern: Pattern) => Test }
+  | { readonly kind: 'open'; readonly of: ScalarKind; readonly ask: (view: MatchContext, pattern: Pattern) => Test }
   /** Spread evenly over the numbers from `offset` to `offset + modulus - 1`. */
   | { readonly kind: 'chance'; readonly of: ScalarKind; readonly modulus: number; readonly offset: number }
   /** The packet has no such part (a UDP packet has no TCP port): the rule is left, negated or not. */

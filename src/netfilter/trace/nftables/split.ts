@@ -1,13 +1,13 @@
 /** Splits a path by tests: the part for which all hold, and the parts for which one does not. */
 
-import type { Answered, Test } from '../condition'
-import { assume, type Path } from '../trace-branch'
+import type { AssumedCondition, Test } from '../condition'
+import { assume, type TraceBranch } from '../trace-branch'
 
 /** `conditions` are the assumptions that the part rests on, here or earlier on its path. */
-export type Part = { readonly path: Path; readonly conditions: readonly Answered[] }
+export type Part = { readonly path: TraceBranch; readonly conditions: readonly AssumedCondition[] }
 
 /** Makes each test with the path as it is by then. */
-export type MakeTest = (path: Path) => Test
+export type MakeTest = (path: TraceBranch) => Test
 
 export type Split = { readonly holds: Part | undefined; readonly fails: readonly Part[] }
 

@@ -1,17 +1,17 @@
 /** Walks one nftables chain: each rule's statements in order, into other chains and back, splitting where the packet does not decide. */
 import type { Chain, Table } from '#netfilter/nftables/ruleset'
 import type { Rule, Statement } from '#netfilter/nftables/statement'
-import type { Answered } from '../condition'
+import type { AssumedCondition } from '../condition'
 import type { Hook } from '../hooks/match-context'
-import type { World } from '../node-facts'
+import type { NodeFacts } from '../node-facts'
 import { isSamePacket, mergeParts } from '../outcomes/merge-branches'
-import { type HopEvent, type Path, withHop } from '../trace-branch'
+import { type HopEvent, type TraceBranch, withHop } from '../trace-branch'
 import { applyStatement } from './apply-statement'
-import { type NftPlace, nftHop } from './rule-site'
+import { type NftRuleSite, nftHop } from './rule-site'
 import type { Part } from './split'
 
-export type NftWalk = {
-  readonly world: World
+export type NftChainTrace = {
+  readonly world: NodeFacts
   readonly hook: Hook
   readonly table: Table
   /** Of the base chain. */
@@ -23,7 +23,7 @@ export type NftWalk = {
 type Frame = {
   readonly chain: Chain
   readonly caller: Rule | undefined
-  readonly conditions: readonly Answered[]
+  readonly conditions: readonly AssumedCondition[]
   readonly hasMarkGate: boolean
   readonly above: Frame | undefined
 }
@@ -31,10 +31,10 @@ type Frame = {
 /** NF_IP_PRI_CONNTRACK. */
 const trackingPriority = -200
 
-type WalkResult = { readonly live: readonly Path[]; readonly done: readonly Path[] }
+type WalkResult = { readonly live: readonly TraceBranch[]; readonly done: readonly TraceBranch[] }
 
 /** All paths returned have an `end`; what comes off the chain's end meets its policy. */
-export function walkNftBase(walk: NftWalk, chain: Chain, path: Path): readonly Path[] {
+export function traceNftBaseChain(walk: NftChainTrace, chain: Chain, path: TraceBranch): readonly TraceBranch[] {
   const { live, done } = walkChain(
     walk,
     { chain, caller: undefined, conditions: [], hasMarkGate: false, above: undefined },
@@ -49,21 +49,21 @@ export function walkNftBase(walk: NftWalk, chain: Chain, path: Path): readonly P
     did: kind === 'accept' ? 'accepted by policy' : 'dropped by policy',
     because: 'no rule in the chain returned a verdict',
   }
-  return [...done, ...live.map((fallen): Path => ({ ...withHop(fallen, hop), end: { kind, place: hop } }))]
+  return [...done, ...live.map((fallen): TraceBranch => ({ ...withHop(fallen, hop), end: { kind, place: hop } }))]
 }
 
 export function tableName(table: Table): string {
   return `${table.family} ${table.name}`
 }
 
-function walkChain(walk: NftWalk, frame: Frame, start: Path): WalkResult {
-  const live: Path[] = []
-  const done: Path[] = []
-  let frontier: readonly Path[] = [start]
+function walkChain(walk: NftChainTrace, frame: Frame, start: TraceBranch): WalkResult {
+  const live: TraceBranch[] = []
+  const done: TraceBranch[] = []
+  let frontier: readonly TraceBranch[] = [start]
   let { hasMarkGate } = frame
   for (const rule of frame.chain.rules) {
     hasMarkGate ||= testsMark(rule)
-    const next: Path[] = []
+    const next: TraceBranch[] = []
     for (const path of frontier) {
       const step = takeRule(walk, { ...frame, hasMarkGate }, { rule, path })
       next.push(...step.next)
@@ -93,13 +93,17 @@ function testsMark(rule: Rule): boolean {
   )
 }
 
-type StepResult = { readonly next: readonly Path[]; readonly live: readonly Path[]; readonly done: readonly Path[] }
+type StepResult = {
+  readonly next: readonly TraceBranch[]
+  readonly live: readonly TraceBranch[]
+  readonly done: readonly TraceBranch[]
+}
 
 /** `next` go on to the following rule, `live` leave the chain as if it had ended, `done` leave the base chain. */
 function takeRule(
-  walk: NftWalk,
+  walk: NftChainTrace,
   frame: Frame,
-  { rule, path }: { readonly rule: Rule; readonly path: Path },
+  { rule, path }: { readonly rule: Rule; readonly path: TraceBranch },
 ): StepResult {
   const run: Run = { walk, frame, rule, next: [], live: [], done: [] }
   runStatements(run, 0, { path, conditions: [] })
@@ -117,7 +121,7 @@ function takeRule(
   return run
 }
 
-function giveUp(run: Run, path: Path): Path {
+function giveUp(run: Run, path: TraceBranch): TraceBranch {
   const hop = nftHop(placeOf(run, []), 'gave up')
   return {
     ...withHop(path, hop),
@@ -126,15 +130,15 @@ function giveUp(run: Run, path: Path): Path {
 }
 
 type Run = {
-  readonly walk: NftWalk
+  readonly walk: NftChainTrace
   readonly frame: Frame
   readonly rule: Rule
-  readonly next: Path[]
-  readonly live: Path[]
-  readonly done: Path[]
+  readonly next: TraceBranch[]
+  readonly live: TraceBranch[]
+  readonly done: TraceBranch[]
 }
 
-function placeOf({ walk, frame, rule }: Run, conditions: readonly Answered[]): NftPlace {
+function placeOf({ walk, frame, rule }: Run, conditions: readonly AssumedCondition[]): NftRuleSite {
   return {
     world: walk.world,
     hook: walk.hook,
@@ -225,7 +229,7 @@ function isOpen(frame: Frame, chain: Chain): boolean {
 }
 
 /** A rule whose statements all held and none of which led elsewhere is a hop too. */
-function noteRule(run: Run, part: Part): Path {
+function noteRule(run: Run, part: Part): TraceBranch {
   const did = run.rule.statements
     .map(didOf)
     .filter((text) => text !== '')
@@ -251,7 +255,7 @@ function didOf(statement: Statement): string {
   }
 }
 
-function tagHop(path: Path, part: Part): Path {
+function tagHop(path: TraceBranch, part: Part): TraceBranch {
   const { log } = path
   if (log === undefined || part.conditions.length === 0 || log.hop.when !== undefined) return path
   return { ...path, log: { hop: { ...log.hop, when: part.conditions }, earlier: log.earlier } }

@@ -1,34 +1,34 @@
 /** The answers that the outcomes of a walk rest on, as the tree they were given in: which outcomes a set of answers leaves. */
 import { bitsOf, prefixOf, printPrefix } from '#base/prefix'
-import type { Answered, Question } from '../condition'
+import type { AssumedCondition, Condition } from '../condition'
 import type { Outcome } from '../hooks/trace-hooks'
-import { answerUnder } from '../print/print-conditions'
-import type { Answers } from '../trace-branch'
+import { conditionValue } from '../print/print-conditions'
+import type { AssumptionList } from '../trace-branch'
 
 /** One outcome with the answers of its path that are not the usual ones, oldest first. */
 export type Leaf = {
   readonly outcome: Outcome
   readonly share: number
-  readonly unusual: readonly Answered[]
+  readonly unusual: readonly AssumedCondition[]
   readonly classKey: string
   /** Its place among the leaves in the tree's order. */
   readonly order: number
   /** All answers of its path, oldest first; made when asked for. */
-  readonly answers: readonly Answered[]
+  readonly answers: readonly AssumedCondition[]
 }
 
 /** One answer, with the leaves below it: those from `from` to before `to`. */
 type Node = {
-  readonly answered: Answered
+  readonly answered: AssumedCondition
   readonly children: Node[]
   readonly outcomes: Outcome[]
   from: number
   to: number
 }
 
-type Asked = { readonly question: Question; readonly nodes: Node[] }
+type Asked = { readonly question: Condition; readonly nodes: Node[] }
 
-export type AnswerTree = {
+export type ConditionTree = {
   /** In the order of the walk. */
   readonly leaves: readonly Leaf[]
   readonly rank: ReadonlyMap<Outcome, number>
@@ -37,12 +37,12 @@ export type AnswerTree = {
   readonly classes: ReadonlyMap<string, readonly Leaf[]>
   readonly asked: ReadonlyMap<string, Asked>
   /** Questions about a source range, by the range. */
-  readonly ranges: ReadonlyMap<string, Question>
+  readonly ranges: ReadonlyMap<string, Condition>
   /** Questions about interfaces and source ports, of which one may settle another. */
-  readonly wide: readonly Question[]
+  readonly wide: readonly Condition[]
 }
 
-export function buildAnswerTree(outcomes: readonly Outcome[]): AnswerTree {
+export function buildConditionTree(outcomes: readonly Outcome[]): ConditionTree {
   const roots = growNodes(outcomes)
   const leaves: Leaf[] = []
   const asked = new Map<string, Asked>()
@@ -52,7 +52,7 @@ export function buildAnswerTree(outcomes: readonly Outcome[]): AnswerTree {
   const ranked = [...leaves].sort((a, b) => (rank.get(a.outcome) ?? 0) - (rank.get(b.outcome) ?? 0))
   for (const leaf of ranked) append(classes, leaf.classKey, leaf)
   const questions = [...asked.values()].map((entry) => entry.question)
-  const ranges = new Map<string, Question>()
+  const ranges = new Map<string, Condition>()
   for (const question of questions) {
     if (question.subject.kind === 'source-in') ranges.set(printPrefix(question.subject.prefix), question)
   }
@@ -66,15 +66,15 @@ type Roots = { readonly children: Node[]; readonly outcomes: Outcome[] }
 
 function growNodes(outcomes: readonly Outcome[]): Roots {
   const roots: Roots = { children: [], outcomes: [] }
-  const nodes = new Map<Answers, Node>()
+  const nodes = new Map<AssumptionList, Node>()
   for (const outcome of outcomes) {
     const newest = outcome.path.answers
     if (newest === undefined) {
       roots.outcomes.push(outcome)
       continue
     }
-    const fresh: Answers[] = []
-    let entry: Answers | undefined = newest
+    const fresh: AssumptionList[] = []
+    let entry: AssumptionList | undefined = newest
     for (; entry !== undefined && !nodes.has(entry); entry = entry.earlier) fresh.push(entry)
     let above: Roots = (entry === undefined ? undefined : nodes.get(entry)) ?? roots
     for (const answers of fresh.reverse()) {
@@ -91,7 +91,7 @@ function growNodes(outcomes: readonly Outcome[]): Roots {
 /** Depth first without recursion: a path may rest on thousands of answers. */
 function numberLeaves(roots: Roots, leaves: Leaf[], asked: Map<string, Asked>): void {
   for (const outcome of roots.outcomes) leaves.push(leafOf(outcome, [], leaves.length))
-  type Visit = { readonly node: Node; readonly unusual: readonly Answered[]; next: number }
+  type Visit = { readonly node: Node; readonly unusual: readonly AssumedCondition[]; next: number }
   for (const root of roots.children) {
     const stack: Visit[] = [enter(root, [])]
     for (let top = stack.at(-1); top !== undefined; top = stack.at(-1)) {
@@ -104,7 +104,7 @@ function numberLeaves(roots: Roots, leaves: Leaf[], asked: Map<string, Asked>): 
     }
   }
 
-  function enter(node: Node, above: readonly Answered[]): Visit {
+  function enter(node: Node, above: readonly AssumedCondition[]): Visit {
     const { answered } = node
     const unusual = answered.answer === answered.question.usual ? above : [...above, answered]
     node.from = leaves.length
@@ -116,7 +116,7 @@ function numberLeaves(roots: Roots, leaves: Leaf[], asked: Map<string, Asked>): 
   }
 }
 
-function leafOf(outcome: Outcome, unusual: readonly Answered[], order: number): Leaf {
+function leafOf(outcome: Outcome, unusual: readonly AssumedCondition[], order: number): Leaf {
   return {
     outcome,
     share: outcome.path.share,
@@ -124,14 +124,14 @@ function leafOf(outcome: Outcome, unusual: readonly Answered[], order: number): 
     classKey: classKeyOf(unusual),
     order,
     get answers() {
-      const answers: Answered[] = []
+      const answers: AssumedCondition[] = []
       for (let entry = outcome.path.answers; entry !== undefined; entry = entry.earlier) answers.push(entry)
       return answers.reverse()
     },
   }
 }
 
-export function classKeyOf(unusual: readonly Answered[]): string {
+export function classKeyOf(unusual: readonly AssumedCondition[]): string {
   return unusual
     .map((one) => one.question.key)
     .sort()
@@ -145,23 +145,23 @@ function append<T>(map: Map<string, T[]>, key: string, value: T): void {
 }
 
 /** The unusual answers that hold when `given` is assumed: those, and what they settle. */
-export type Assumed = ReadonlyMap<string, Answered>
+export type Assumed = ReadonlyMap<string, AssumedCondition>
 
-export function assumedUnder(tree: AnswerTree, given: readonly Answered[]): Assumed {
+export function assumedUnder(tree: ConditionTree, given: readonly AssumedCondition[]): Assumed {
   const assumed = new Map(given.map((one) => [one.question.key, one]))
   for (const { question, answer } of given) {
     const { subject } = question
     if (subject.kind === 'source-in' && answer) addWiderRanges(tree, question, assumed)
     if (!wideKinds.has(subject.kind)) continue
     for (const other of tree.wide) {
-      const value = assumed.has(other.key) ? undefined : answerUnder(given, other)
+      const value = assumed.has(other.key) ? undefined : conditionValue(given, other)
       if (value !== undefined && value !== other.usual) assumed.set(other.key, { question: other, answer: value })
     }
   }
   return assumed
 }
 
-function addWiderRanges(tree: AnswerTree, { subject }: Question, assumed: Map<string, Answered>): void {
+function addWiderRanges(tree: ConditionTree, { subject }: Condition, assumed: Map<string, AssumedCondition>): void {
   if (subject.kind !== 'source-in') return
   const { ip, length } = subject.prefix
   for (let wider = Math.min(length, bitsOf(ip.family)) - 1; wider >= 0; wider--) {
@@ -171,7 +171,7 @@ function addWiderRanges(tree: AnswerTree, { subject }: Question, assumed: Map<st
 }
 
 /** The leaves that a packet may end in when the assumed answers hold and all others are the usual ones. */
-export function consistentLeaves(tree: AnswerTree, assumed: Assumed): readonly Leaf[] {
+export function consistentLeaves(tree: ConditionTree, assumed: Assumed): readonly Leaf[] {
   const entries = [...assumed.values()]
   const members =
     entries.length <= 6
@@ -182,7 +182,7 @@ export function consistentLeaves(tree: AnswerTree, assumed: Assumed): readonly L
 }
 
 /** The leaves that the difference between two sets of assumptions can reach; undefined when those are many. */
-export function touchedLeaves(tree: AnswerTree, a: Assumed, b: Assumed): ReadonlySet<Leaf> | undefined {
+export function touchedLeaves(tree: ConditionTree, a: Assumed, b: Assumed): ReadonlySet<Leaf> | undefined {
   const touched = new Set<Leaf>()
   for (const key of new Set([...a.keys(), ...b.keys()])) {
     if (a.get(key)?.answer === b.get(key)?.answer) continue
@@ -199,7 +199,7 @@ export function touchedLeaves(tree: AnswerTree, a: Assumed, b: Assumed): Readonl
 
 const mostTouched = 64
 
-export function isConsistent(tree: AnswerTree, leaf: Leaf, assumed: Assumed): boolean {
+export function isConsistent(tree: ConditionTree, leaf: Leaf, assumed: Assumed): boolean {
   if (!leaf.unusual.every((one) => assumed.get(one.question.key)?.answer === one.answer)) return false
   for (const { question, answer } of assumed.values()) {
     for (const node of tree.asked.get(question.key)?.nodes ?? []) {
@@ -209,7 +209,7 @@ export function isConsistent(tree: AnswerTree, leaf: Leaf, assumed: Assumed): bo
   return true
 }
 
-function subsetsOf(entries: readonly Answered[]): readonly (readonly Answered[])[] {
+function subsetsOf(entries: readonly AssumedCondition[]): readonly (readonly AssumedCondition[])[] {
   const count = 2 ** entries.length
   return Array.from({ length: count }, (_, bits) => entries.filter((_one, index) => (bits >> index) & 1))
 }

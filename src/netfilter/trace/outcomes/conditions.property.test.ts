@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest'
 import type { Trace } from '#model/trace'
 import { fuzzFactor } from '../../../../test/random/random'
 import { clusterCases, rulesetCases } from '../../../../test/random/traced-cases'
-import { type RulesetTraceInput, traceRuleset, walkEveryPath } from '../trace-ruleset'
+import { type RulesetTraceInput, traceAllBranches, traceRuleset } from '../trace-ruleset'
 import { groupOutcomes } from './group-outcomes'
-import { judge } from './group-verdict'
+import { groupVerdict } from './group-verdict'
 
 const clusters = clusterCases(4 * fuzzFactor, 10)
 const rulesets = rulesetCases(4 * fuzzFactor, 10)
@@ -53,7 +53,7 @@ describe('shares', () => {
   test('of all paths apart add up to 1 for each set of answers', () => {
     for (const { seed, packets, input } of allCases) {
       for (const packet of packets) {
-        const { main, others } = groupOutcomes(walkEveryPath(input(packet)))
+        const { main, others } = groupOutcomes(traceAllBranches(input(packet)))
         for (const { leaves } of [main, ...others]) {
           const sum = leaves.reduce((total, { share }) => total + share, 0)
           expect(sum, `seed ${seed}: ${JSON.stringify(packet)}`).toBeCloseTo(1, 6)
@@ -65,7 +65,7 @@ describe('shares', () => {
 
 /** A rule that translates a share of the packets leaves the rest as they are: those have no target of their own. */
 function isPartlyUntranslated(input: RulesetTraceInput): boolean {
-  const paths = walkEveryPath(input)
+  const paths = traceAllBranches(input)
   return paths.some(({ path }) => path.fields.isDnat) && paths.some(({ path }) => !path.fields.isDnat)
 }
 
@@ -74,9 +74,9 @@ test('joining paths whose packets came out the same changes no answer', () => {
     for (const packet of packets) {
       // Of rules about everything there are too many ways for a packet of which nothing is known.
       for (const asked of isCluster ? [input(packet), withoutSource(input(packet))] : [input(packet)]) {
-        const apart = groupOutcomes(walkEveryPath(asked))
+        const apart = groupOutcomes(traceAllBranches(asked))
         const trace = traceRuleset(asked).value
-        const { verdict, targets } = judge(apart.main.leaves, { untouched: () => undefined })
+        const { verdict, targets } = groupVerdict(apart.main.leaves, { untouched: () => undefined })
         const at = `seed ${seed}: ${JSON.stringify(packet)}`
         const isDecided = trace.verdict.because[0].code !== 'trace.undecided'
         if (isDecided) expect(trace.verdict.kind, at).toBe(verdict.kind)

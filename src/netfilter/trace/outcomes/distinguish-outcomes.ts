@@ -1,13 +1,13 @@
 /** What else must be true of a packet for one outcome and not another: a rule passed over leaves no condition behind. */
 
-import type { Answered } from '../condition'
-import { answerUnder } from '../print/print-conditions'
+import type { AssumedCondition } from '../condition'
+import { conditionValue } from '../print/print-conditions'
 import { type Leaf, targetOf } from './group-outcomes'
 
 /** Leaves by the answers they rest on and by where they were sent: what another endpoint meets is no condition of this one. */
 export type LeafIndex = ReadonlyMap<string, readonly Leaf[]>
 
-export function indexByAnswer(leaves: readonly Leaf[]): LeafIndex {
+export function indexByCondition(leaves: readonly Leaf[]): LeafIndex {
   const index = new Map<string, Leaf[]>()
   for (const leaf of leaves) {
     for (const one of leaf.answers) {
@@ -24,10 +24,14 @@ export function indexByAnswer(leaves: readonly Leaf[]): LeafIndex {
  * The conditions, and with them those answers about the sender without which one of the others could be meant too. What
  * is asked of the node is told elsewhere, and the usual answer of what the rules remember goes without saying.
  */
-export function tellApart(leaf: Leaf, conditions: readonly Answered[], others: LeafIndex): readonly Answered[] {
+export function distinguishOutcomes(
+  leaf: Leaf,
+  conditions: readonly AssumedCondition[],
+  others: LeafIndex,
+): readonly AssumedCondition[] {
   const all = [...conditions]
   for (const one of leaf.answers) {
-    if (!aboutSender.has(one.question.subject.kind) || answerUnder(all, one.question) !== undefined) continue
+    if (!aboutSender.has(one.question.subject.kind) || conditionValue(all, one.question) !== undefined) continue
     const opposite = others.get(keyOf(leaf, one, !one.answer)) ?? []
     if (opposite.some((other) => mayBe(other, all))) all.push(one)
   }
@@ -36,10 +40,10 @@ export function tellApart(leaf: Leaf, conditions: readonly Answered[], others: L
 
 const aboutSender: ReadonlySet<string> = new Set(['source-in', 'source-port', 'in-interface'])
 
-function keyOf(leaf: Leaf, { question }: Answered, answer: boolean): string {
+function keyOf(leaf: Leaf, { question }: AssumedCondition, answer: boolean): string {
   return `${targetOf(leaf) ?? ''} ${answer} ${question.key}`
 }
 
-function mayBe(leaf: Leaf, conditions: readonly Answered[]): boolean {
-  return leaf.answers.every(({ question, answer }) => (answerUnder(conditions, question) ?? answer) === answer)
+function mayBe(leaf: Leaf, conditions: readonly AssumedCondition[]): boolean {
+  return leaf.answers.every(({ question, answer }) => (conditionValue(conditions, question) ?? answer) === answer)
 }

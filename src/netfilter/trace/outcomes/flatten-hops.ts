@@ -2,12 +2,12 @@
 import type { Hop } from '#model/trace'
 import { describeRule, textOfRule } from '../hooks/hop-rule'
 import { printConditions } from '../print/print-conditions'
-import type { HopEvent, Log, Path } from '../trace-branch'
+import type { HopEvent, HopLog, TraceBranch } from '../trace-branch'
 
-type Branching = { readonly hop: HopEvent; share: number; readonly children: Map<Log, Branching> }
+type Branching = { readonly hop: HopEvent; share: number; readonly children: Map<HopLog, Branching> }
 
-export function flattenHops(paths: readonly Path[]): readonly Hop[] {
-  const roots = new Map<Log, Branching>()
+export function flattenHops(paths: readonly TraceBranch[]): readonly Hop[] {
+  const roots = new Map<HopLog, Branching>()
   for (const path of paths) {
     let level = roots
     for (const log of oldestFirst(path.log)) {
@@ -29,8 +29,8 @@ export function flattenHops(paths: readonly Path[]): readonly Hop[] {
   return hops
 }
 
-function oldestFirst(log: Log | undefined): readonly Log[] {
-  const logs: Log[] = []
+function oldestFirst(log: HopLog | undefined): readonly HopLog[] {
+  const logs: HopLog[] = []
   for (let entry = log; entry !== undefined; entry = entry.earlier) logs.push(entry)
   return logs.reverse()
 }

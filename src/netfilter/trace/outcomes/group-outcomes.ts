@@ -1,12 +1,12 @@
 /** Sorts the outcomes of a walk by what was assumed on the way: the main answer, and those that differ from it. */
 
-import type { Answered } from '../condition'
+import type { AssumedCondition } from '../condition'
 import { printTarget } from '../hooks/nat-range'
 import type { Outcome } from '../hooks/trace-hooks'
 import {
-  type AnswerTree,
   assumedUnder,
-  buildAnswerTree,
+  buildConditionTree,
+  type ConditionTree,
   classKeyOf,
   consistentLeaves,
   isConsistent,
@@ -18,7 +18,7 @@ export type { Leaf } from './condition-tree'
 
 /** Leaves whose assumptions lead to one answer; `whens` are the assumptions, the main group's first one is empty. */
 export type Group = {
-  readonly whens: readonly (readonly Answered[])[]
+  readonly whens: readonly (readonly AssumedCondition[])[]
   readonly leaves: readonly Leaf[]
   readonly own: readonly Leaf[]
 }
@@ -29,8 +29,8 @@ const mostGroups = 200
 export type Grouped = { readonly main: Group; readonly others: readonly Group[]; readonly unlisted: number }
 
 export function groupOutcomes(outcomes: readonly Outcome[]): Grouped {
-  const tree = buildAnswerTree(outcomes)
-  const own = new Map<string, { unusual: readonly Answered[]; leaves: Leaf[] }>()
+  const tree = buildConditionTree(outcomes)
+  const own = new Map<string, { unusual: readonly AssumedCondition[]; leaves: Leaf[] }>()
   for (const members of tree.classes.values()) {
     const unusual = rootOf(members[0]?.unusual ?? [], tree)
     const key = classKeyOf(unusual)
@@ -51,7 +51,7 @@ export function groupOutcomes(outcomes: readonly Outcome[]): Grouped {
 }
 
 /** Drops assumptions, the latest first, as long as that changes no answer: what remains is what matters. */
-function rootOf(unusual: readonly Answered[], tree: AnswerTree): readonly Answered[] {
+function rootOf(unusual: readonly AssumedCondition[], tree: ConditionTree): readonly AssumedCondition[] {
   let current = unusual
   for (let at = unusual.length - 1; at >= 0; at--) {
     const dropped = unusual[at]
@@ -62,7 +62,11 @@ function rootOf(unusual: readonly Answered[], tree: AnswerTree): readonly Answer
 }
 
 /** Where few leaves tell two sets of assumptions apart, only those are compared. */
-function isSameAnswer(tree: AnswerTree, more: readonly Answered[], fewer: readonly Answered[]): boolean {
+function isSameAnswer(
+  tree: ConditionTree,
+  more: readonly AssumedCondition[],
+  fewer: readonly AssumedCondition[],
+): boolean {
   const [a, b] = [assumedUnder(tree, more), assumedUnder(tree, fewer)]
   const touched = touchedLeaves(tree, a, b)
   if (touched === undefined) return answerGiven(tree, more) === answerGiven(tree, fewer)
@@ -74,9 +78,9 @@ function isSameAnswer(tree: AnswerTree, more: readonly Answered[], fewer: readon
   return [...sums.values()].every((sum) => Math.abs(sum) < 1e-9)
 }
 
-const answerCache = new WeakMap<AnswerTree, Map<string, string>>()
+const answerCache = new WeakMap<ConditionTree, Map<string, string>>()
 
-function answerGiven(tree: AnswerTree, given: readonly Answered[]): string {
+function answerGiven(tree: ConditionTree, given: readonly AssumedCondition[]): string {
   let cache = answerCache.get(tree)
   if (cache === undefined) {
     cache = new Map()
@@ -112,12 +116,12 @@ export function targetOf(leaf: Leaf): string | undefined {
   return fields.isDnat ? printTarget(fields.destination, fields.destinationPort) : undefined
 }
 
-type Joined = { whens: (readonly Answered[])[]; readonly own: Leaf[] }
+type Joined = { whens: (readonly AssumedCondition[])[]; readonly own: Leaf[] }
 
 /** Assumptions that lead to one answer are one group, the fewest first. */
 function joinEqual(
-  tree: AnswerTree,
-  entries: readonly { readonly unusual: readonly Answered[]; readonly leaves: readonly Leaf[] }[],
+  tree: ConditionTree,
+  entries: readonly { readonly unusual: readonly AssumedCondition[]; readonly leaves: readonly Leaf[] }[],
 ): readonly Omit<Group, 'leaves'>[] {
   const joined = new Map<string, Joined>()
   for (const { unusual, leaves } of entries) {
@@ -135,9 +139,9 @@ function joinEqual(
 }
 
 /** A condition that holds with more assumptions than another of the list needs says nothing new. */
-function withoutWider(whens: readonly (readonly Answered[])[]): readonly (readonly Answered[])[] {
+function withoutWider(whens: readonly (readonly AssumedCondition[])[]): readonly (readonly AssumedCondition[])[] {
   const keys = new Set(whens.map(classKeyOf))
-  const isWider = (when: readonly Answered[]): boolean =>
+  const isWider = (when: readonly AssumedCondition[]): boolean =>
     when.length > 1 &&
     when.length <= 6 &&
     when.some(

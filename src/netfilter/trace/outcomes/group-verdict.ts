@@ -2,21 +2,21 @@
 import { containsPrefix, hostPrefix } from '#base/prefix'
 import { countOf } from '#base/text'
 import type { Masquerade, Reason, Target, Verdict } from '#model/trace'
-import type { Answered } from '../condition'
-import { asksDestination, commentOf, type HopRule, textOfRule } from '../hooks/hop-rule'
+import type { AssumedCondition } from '../condition'
+import { commentOf, type HopRule, matchesOnDestination, textOfRule } from '../hooks/hop-rule'
 import { printConditions } from '../print/print-conditions'
-import type { Log } from '../trace-branch'
-import { indexByAnswer, tellApart } from './distinguish-outcomes'
+import type { HopLog } from '../trace-branch'
+import { distinguishOutcomes, indexByCondition } from './distinguish-outcomes'
 import { roundShare } from './flatten-hops'
 import { type Leaf, targetOf } from './group-outcomes'
 
 /** What the caller knows of the destination, told where no rule took the packet. */
 export type Notes = { readonly untouched: () => string | undefined }
 
-export type Judged = { readonly verdict: Verdict; readonly targets: readonly Target[] }
+export type GroupVerdict = { readonly verdict: Verdict; readonly targets: readonly Target[] }
 
 /** A connection that is stopped in part is told by the worst of its ends. */
-export function judge(leaves: readonly Leaf[], notes: Notes): Judged {
+export function groupVerdict(leaves: readonly Leaf[], notes: Notes): GroupVerdict {
   const targets = sumTargets(leaves)
   const of = (kind: Leaf['outcome']['kind']): readonly Leaf[] => leaves.filter((leaf) => leaf.outcome.kind === kind)
   const unknown = of('unknown')
@@ -123,26 +123,29 @@ function untranslatedShare(leaves: readonly Leaf[]): number {
 }
 
 /** Of the nat rules the packet met, the first that asked for its destination; else the one that translated it. */
-function firstServiceRule(log: Log | undefined): HopRule | undefined {
+function firstServiceRule(log: HopLog | undefined): HopRule | undefined {
   const rules: HopRule[] = []
   for (let entry = log; entry !== undefined; entry = entry.earlier) {
     const { hop } = entry
     if (hop.rule !== undefined && (hop.hook === 'PREROUTING' || hop.hook === 'OUTPUT')) rules.unshift(hop.rule)
   }
-  return rules.find(asksDestination) ?? rules.at(-1)
+  return rules.find(matchesOnDestination) ?? rules.at(-1)
 }
 
 /** Each reason once: what must be true beside what is `given`, and the rule that asks for it; the usual packet's first. */
-export function sourceTranslations(leaves: readonly Leaf[], given: readonly Answered[] = []): readonly Masquerade[] {
-  const isGiven = (one: Answered): boolean =>
+export function sourceTranslations(
+  leaves: readonly Leaf[],
+  given: readonly AssumedCondition[] = [],
+): readonly Masquerade[] {
+  const isGiven = (one: AssumedCondition): boolean =>
     given.some((other) => other.question.key === one.question.key && other.answer === one.answer)
   const delivered = leaves.filter((leaf) => leaf.outcome.kind === 'delivered')
-  const kept = indexByAnswer(delivered.filter((leaf) => leaf.outcome.path.sourceNat === undefined))
+  const kept = indexByCondition(delivered.filter((leaf) => leaf.outcome.path.sourceNat === undefined))
   const entries = new Map<string, Translated>()
   for (const leaf of delivered.sort((a, b) => a.unusual.length - b.unusual.length)) {
     const nat = leaf.outcome.path.sourceNat
     if (nat === undefined) continue
-    const conditions = tellApart(leaf, [...given, ...nat.conditions], kept)
+    const conditions = distinguishOutcomes(leaf, [...given, ...nat.conditions], kept)
     const open = conditions.filter((one) => !isGiven(one))
     const text = printConditions(open)
     const rule = textOfRule(nat.rule) ?? ''
@@ -160,7 +163,7 @@ export function sourceTranslations(leaves: readonly Leaf[], given: readonly Answ
 }
 
 /** The only condition is that the source is the address which the packet is sent to. */
-function isHairpin({ outcome }: Leaf, conditions: readonly Answered[]): boolean {
+function isHairpin({ outcome }: Leaf, conditions: readonly AssumedCondition[]): boolean {
   const target = hostPrefix(outcome.path.fields.destination)
   return (
     conditions.every(({ question }) => question.subject.kind === 'source-in') &&

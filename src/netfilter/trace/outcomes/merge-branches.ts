@@ -1,17 +1,17 @@
 /** Rejoins the parts of a path that left a rule with the same packet: what some of them met becomes conditional hops. */
 
-import type { Answered } from '../condition'
-import type { HopEvent, Log, Path } from '../trace-branch'
+import type { AssumedCondition } from '../condition'
+import type { HopEvent, HopLog, TraceBranch } from '../trace-branch'
 
-export function isSamePacket(a: Path, b: Path): boolean {
+export function isSamePacket(a: TraceBranch, b: TraceBranch): boolean {
   if (a.fields === b.fields) return a.markCause === b.markCause
   if (a.markCause !== b.markCause) return false
-  const keys = Object.keys(a.fields) as (keyof Path['fields'])[]
+  const keys = Object.keys(a.fields) as (keyof TraceBranch['fields'])[]
   return keys.every((key) => a.fields[key] === b.fields[key])
 }
 
 /** Only for parts that are all of `before`, each with its packet unchanged. */
-export function mergeParts(before: Path, parts: readonly Path[]): Path {
+export function mergeParts(before: TraceBranch, parts: readonly TraceBranch[]): TraceBranch {
   let log = before.log
   for (const part of parts) {
     const when = newAnswers(before, part)
@@ -22,14 +22,14 @@ export function mergeParts(before: Path, parts: readonly Path[]): Path {
   return { ...before, log }
 }
 
-function newAnswers(before: Path, part: Path): readonly Answered[] {
-  const added: Answered[] = []
+function newAnswers(before: TraceBranch, part: TraceBranch): readonly AssumedCondition[] {
+  const added: AssumedCondition[] = []
   for (let entry = part.answers; entry !== undefined && entry !== before.answers; entry = entry.earlier)
     added.unshift(entry)
   return added
 }
 
-function hopsSince(since: Log | undefined, log: Log | undefined): readonly HopEvent[] {
+function hopsSince(since: HopLog | undefined, log: HopLog | undefined): readonly HopEvent[] {
   const hops: HopEvent[] = []
   for (let entry = log; entry !== undefined && entry !== since; entry = entry.earlier) hops.unshift(entry.hop)
   return hops

@@ -13,7 +13,7 @@ export function randomFrom(seed: number): () => number {
 }
 
 /** Counts by address, in the order of `targets`; what no target takes is under `other`. */
-export function drawConnections(
+export function sampleConnections(
   targets: readonly Target[],
   other: string,
   draw: { readonly count: number; readonly seed: number },

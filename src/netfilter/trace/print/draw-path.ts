@@ -1,9 +1,9 @@
 /** A walk as a Mermaid sequence diagram: a lifeline for each program of each node, arrows where the packet goes on. */
 import { plainText } from '#base/text'
-import type { Leg, Walk, WalkPlace } from '#model/path'
+import type { PacketPath, PathLeg, PathLocation } from '#model/path'
 import { packetText } from './print-path'
 
-export function drawWalk({ request, reply }: Walk): string {
+export function drawPath({ request, reply }: PacketPath): string {
   const legs = reply === undefined ? [request] : [request, reply]
   const lines: string[] = ['sequenceDiagram']
   const names = new Map<string, string>()
@@ -18,12 +18,16 @@ export function drawWalk({ request, reply }: Walk): string {
   return `${lines.join('\n')}\n`
 }
 
-function lifeline({ node, device, hook, program }: WalkPlace): string {
+function lifeline({ node, device, hook, program }: PathLocation): string {
   const where = node ?? 'outside'
   return `${where}: ${program ?? device ?? hook}`
 }
 
-function drawLeg({ steps, verdict, drop }: Leg, names: ReadonlyMap<string, string>, title: string): readonly string[] {
+function drawLeg(
+  { steps, verdict, drop }: PathLeg,
+  names: ReadonlyMap<string, string>,
+  title: string,
+): readonly string[] {
   const lines: string[] = []
   let last: string | undefined
   let sent = steps[0]?.packet
@@ -37,8 +41,8 @@ function drawLeg({ steps, verdict, drop }: Leg, names: ReadonlyMap<string, strin
   }
   if (last === undefined) return lines
   const number = drop === undefined ? '' : ` ${drop.number} ${drop.name}`
-  const fate = `${verdict.kind.toUpperCase()}${number}: ${verdict.because[0].sentence}`
-  return [...lines, `  ${last}${verdict.kind === 'allowed' ? '->>' : '--x'}${last}: ${safe(fate)}`]
+  const outcome = `${verdict.kind.toUpperCase()}${number}: ${verdict.because[0].sentence}`
+  return [...lines, `  ${last}${verdict.kind === 'allowed' ? '->>' : '--x'}${last}: ${safe(outcome)}`]
 }
 
 /** What Mermaid would read as its own: ends of statements, entities, comments and tags. */

@@ -1,26 +1,29 @@
 /** Conditions as a sentence, without those that another one already says. */
 
-import { type Answered, textOf } from '../condition'
-import { answerOf, assume, emptyPath } from '../trace-branch'
+import { type AssumedCondition, conditionText } from '../condition'
+import { assume, assumedValue, emptyBranch } from '../trace-branch'
 
 /** `the source is inside 10.244.0.0/16 and it comes in through eth0`; empty text when there is none. */
-export function printConditions(conditions: readonly Answered[]): string {
+export function printConditions(conditions: readonly AssumedCondition[]): string {
   const unique = conditions.filter((one, index) => conditions.findIndex((other) => isSame(one, other)) === index)
   const needed = unique.filter((one) => !unique.some((other) => !isSame(one, other) && implies(other, one)))
-  return needed.map(textOf).join(' and ')
+  return needed.map(conditionText).join(' and ')
 }
 
-function isSame(a: Answered, b: Answered): boolean {
+function isSame(a: AssumedCondition, b: AssumedCondition): boolean {
   return a.question.key === b.question.key && a.answer === b.answer
 }
 
-function implies(given: Answered, then: Answered): boolean {
-  return answerOf(assume(emptyPath, given.question, given.answer), then.question) === then.answer
+function implies(given: AssumedCondition, then: AssumedCondition): boolean {
+  return assumedValue(assume(emptyBranch, given.question, given.answer), then.question) === then.answer
 }
 
 /** What a set of answers says to a question; undefined when it leaves it open. */
-export function answerUnder(given: readonly Answered[], question: Answered['question']): boolean | undefined {
-  let path = emptyPath
+export function conditionValue(
+  given: readonly AssumedCondition[],
+  question: AssumedCondition['question'],
+): boolean | undefined {
+  let path = emptyBranch
   for (const one of given) path = assume(path, one.question, one.answer)
-  return answerOf(path, question)
+  return assumedValue(path, question)
 }

@@ -2,11 +2,11 @@
 import { type ObjectRef, type Origin, printOrigin, printRef } from '#base/finding'
 import { field, fitText, paint, type TerminalStyle, type Tone, wrap } from '#base/terminal'
 import { plainText } from '#base/text'
-import type { HeaderChange, Leg, StateRow, Walk, WalkPacket, WalkPlace, WalkStep } from '#model/path'
+import type { HeaderChange, PacketPath, PathLeg, PathLocation, PathPacket, PathStep, StateRow } from '#model/path'
 import type { Reason, VerdictKind } from '#model/trace'
 import { printShare } from './print-trace'
 
-export type WalkPrinting = TerminalStyle & {
+export type PathPrintOptions = TerminalStyle & {
   /** `business/a → business/svc/server:80`. */
   readonly title: string
   readonly notes: readonly string[]
@@ -14,7 +14,7 @@ export type WalkPrinting = TerminalStyle & {
   readonly isWide: boolean
 }
 
-export function printWalk(walk: Walk, style: WalkPrinting): string {
+export function printPath(walk: PacketPath, style: PathPrintOptions): string {
   const { request, reply } = walk
   const parts = [
     printLeg(request, style.title, style),
@@ -25,7 +25,7 @@ export function printWalk(walk: Walk, style: WalkPrinting): string {
   return parts.filter((part) => part !== '').join('\n')
 }
 
-function printLeg(leg: Leg, title: string, style: WalkPrinting): string {
+function printLeg(leg: PathLeg, title: string, style: PathPrintOptions): string {
   const { verdict, drop, steps } = leg
   const [first, ...rest] = verdict.because
   const node = steps.at(-1)?.at.node
@@ -83,7 +83,7 @@ function placeText({ object, path, origin }: Place): string {
 }
 
 /** Where the datapath chooses: all of them, and which one the steps follow. */
-function printTargets({ targets, steps }: Leg): string {
+function printTargets({ targets, steps }: PathLeg): string {
   if (targets.length < 2) return ''
   const passed = new Set(steps.map(({ packet }) => packet.destination))
   const followed = targets.find(({ address }) => passed.has(address))
@@ -97,7 +97,7 @@ function printTargets({ targets, steps }: Leg): string {
 }
 
 /** Steps by node. The short form keeps those that decide, change the packet, or leave the node. */
-function printSteps(steps: readonly WalkStep[], style: WalkPrinting): string {
+function printSteps(steps: readonly PathStep[], style: PathPrintOptions): string {
   const lines: string[] = []
   for (const [index, step] of steps.entries()) {
     const [last, next] = [steps[index - 1], steps[index + 1]]
@@ -125,13 +125,13 @@ function printSteps(steps: readonly WalkStep[], style: WalkPrinting): string {
   return asText(lines)
 }
 
-function placeLine({ device, hook, program }: WalkPlace): string {
+function placeLine({ device, hook, program }: PathLocation): string {
   const where = device === undefined ? hook : `${device}, ${hook}`
   return program === undefined ? where : `${where}: ${program}`
 }
 
 /** Rules and map entries stay on one line. */
-function detailLines(step: WalkStep, style: TerminalStyle, margin: number): readonly string[] {
+function detailLines(step: PathStep, style: TerminalStyle, margin: number): readonly string[] {
   const wrapped = (text: string): readonly string[] =>
     fitText(style, ' '.repeat(margin) + plainText(text))
       .split('\n')
@@ -161,7 +161,7 @@ function changeLines(changes: readonly HeaderChange[]): readonly string[] {
 }
 
 /** `TCP 10.244.1.10:43210 → 10.96.0.50:80, identity 1001, in VXLAN 192.168.1.10 → 192.168.1.11`. */
-export function packetText({ protocol, source, destination, about, mark, identity, wrappedIn }: WalkPacket): string {
+export function packetText({ protocol, source, destination, about, mark, identity, wrappedIn }: PathPacket): string {
   return [
     `${protocol} ${source} → ${destination}`,
     about === undefined ? '' : `about ${about}`,
@@ -173,11 +173,11 @@ export function packetText({ protocol, source, destination, about, mark, identit
     .join(', ')
 }
 
-function isSamePacket(a: WalkPacket | undefined, b: WalkPacket): boolean {
+function isSamePacket(a: PathPacket | undefined, b: PathPacket): boolean {
   return a === undefined || packetText(a) === packetText(b)
 }
 
-function printState({ before, after }: Walk, style: TerminalStyle): string {
+function printState({ before, after }: PacketPath, style: TerminalStyle): string {
   if (before.length + after.length === 0) return ''
   const isThere = (row: StateRow, rows: readonly StateRow[]): boolean =>
     rows.some((one) => one.node === row.node && one.table === row.table && one.row === row.row)
@@ -199,6 +199,6 @@ function printState({ before, after }: Walk, style: TerminalStyle): string {
 }
 
 /** The walk as JSON prints it: what is absent is left out. */
-export function walkJson({ datapath, request, reply, before, after }: Walk): Omit<Walk, 'findings'> {
+export function pathJson({ datapath, request, reply, before, after }: PacketPath): Omit<PacketPath, 'findings'> {
   return { datapath, request, ...(reply !== undefined && { reply }), before, after }
 }
