@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { type CheckRequest, type CheckResult, queryCheck, runSteps } from '#query/check/check'
 import { type Change, prepareChange, queryChange, type Replay, replayFlows } from '#query/check/check-change'
+import { queryUnits } from '#query/check/check-units'
 import { sourceFindings } from '#sources/findings'
 import { readSources, sourceAt } from '#sources/read-from'
 import { progressOf } from '#sources/read-text'
@@ -10,17 +11,20 @@ import type { CommandContext } from '../command'
 import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../input/flow-source'
 import { type ContextFlags, contextOf, readQueryObjects } from '../input/read-context'
 import { readNodeDumps } from '../input/read-inputs'
+import { refuseBoth } from '../input/read-inputs-objects'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, asCidrs, asNamespace, asText, collect } from '../options'
 import { addEngineOptions } from '../policy/engine-options'
 import { printReport } from '../print-report'
 import { printCheck, printCheckMarkdown } from './print-check'
 import { printSarif } from './print-sarif'
+import { hasNestedUnits, readTree } from './read-tree'
 
 type CheckFlags = ContextFlags &
   FlowSourceFlags &
   CheckRequest & {
     readonly apply?: readonly string[]
+    readonly base?: string
     readonly ruleset?: readonly string[]
     readonly output: 'text' | 'wide' | 'json' | 'yaml' | 'sarif' | 'md'
   }
@@ -44,6 +48,11 @@ export function addCheck(program: Command, { io, end }: CommandContext): void {
       '--apply <path>',
       'Report what these manifests would change, without applying them; may repeat',
       collect(asText),
+    )
+    .addOption(
+      new Option('--base <path>', 'Report what changed since this older tree, including deletions')
+        .argParser(asText)
+        .conflicts(['apply', 'ruleset']),
     )
   addEngineOptions(addFlowSourceOptions(command))
     .option('--ignore <code[=ns/name]>', 'Suppress a finding; either part can end in *; may repeat', collect(asText))
@@ -88,6 +97,15 @@ async function runCheck(io: Io, flags: CheckFlags): Promise<CheckResult> {
   }
   const progress = progressOf(reading)
   const onProgress = (message: string): void => progress.tell(() => message)
+  const [root, ...others] = flags.from ?? []
+  if (flags.base !== undefined && (root === undefined || others.length > 0))
+    throw new Failure('usage.bad-argument', '--base requires exactly one --from, which names the new tree')
+  const isTree = root !== undefined && others.length === 0 && flags.apply === undefined && flags.ruleset === undefined
+  if (isTree && (flags.base !== undefined || (await hasNestedUnits(root)))) {
+    refuseBoth(flags)
+    const base = flags.base === undefined ? undefined : await readTree(io, flags.base, flags)
+    return runSteps(queryUnits(await readTree(io, root, flags), flags, base), onProgress)
+  }
   const manifests =
     flags.apply &&
     (await readSources(

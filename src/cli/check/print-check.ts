@@ -24,7 +24,10 @@ export function printCheck(result: CheckResult, style: ProblemStyle): string {
     .slice(0, -1)
   const hidden = findings.length - shown.length
   const noun = hidden === result.summary.notes ? 'note' : 'more finding'
-  const footer = [...remarks(result), ...(hidden === 0 ? [] : [`Use -o wide for ${countOf(hidden, noun)}.`])]
+  const footer = [
+    ...remarks(result, style.isWide),
+    ...(hidden === 0 ? [] : [`Use -o wide for ${countOf(hidden, noun)}.`]),
+  ]
   const sections = [
     field(style, `${verdict}  `.padEnd(7), [summaryOf(result)], tone),
     ...shown.map((problem) => problemLines(problem, style)),
@@ -93,6 +96,8 @@ function summaryOf({ summary: { errors, warnings }, checked, change }: CheckResu
     ...(errors > 0 ? [countOf(errors, 'error')] : []),
     ...(warnings > 0 ? [countOf(warnings, 'warning')] : []),
   ])
+  if (problems === '' && Object.values(checked).every((total) => total === 0))
+    return 'Nothing was examined: the input has no Services, pods, policies or routes'
   if (change !== undefined)
     return `The change adds ${problems || 'no problems'}, and affects ${countOf(change.connections.length, 'connection')}`
   const scope = [
@@ -104,9 +109,21 @@ function summaryOf({ summary: { errors, warnings }, checked, change }: CheckResu
   return `${problems || 'No problems'} in ${listOf(scope)}`
 }
 
-function remarks({ assumptions, summary, checked, change }: CheckResult): readonly string[] {
+function remarks(result: CheckResult, isWide = false): readonly string[] {
+  const { assumptions, summary, checked, change, units, skippedKinds = [] } = result
   const lines = assumptions.map((text) => `Assumed: ${text}.`)
   if (summary.suppressed > 0) lines.push(`Suppressed: ${countOf(summary.suppressed, 'finding')}.`)
+  if (skippedKinds.length > 0) lines.push(`Skipped kinds: ${listOf(skippedKinds, isWide ? skippedKinds.length : 6)}.`)
+  if (units !== undefined) {
+    const names = listOf(units.checked, isWide ? units.checked.length : 3)
+    if (names !== '') lines.push(`Checked ${countOf(units.checked.length, 'unit')}: ${names}.`)
+    const shown = isWide ? units.skipped : units.skipped.slice(0, 3)
+    lines.push(...shown.map(({ name, reason }) => `Not checked: ${name}: ${reason}`))
+    if (shown.length < units.skipped.length)
+      lines.push(`Not checked: ${countOf(units.skipped.length - shown.length, 'more unit')} (see -o wide).`)
+    if (change?.existing) lines.push(`Not shown: ${countOf(change.existing, 'existing problem')} (run without --base).`)
+    return lines
+  }
   if (change === undefined)
     return checked.rulesets > 0 ? lines : [...lines, 'Not checked: node rules (add --ruleset NODE=FILE).']
   const { flows, existing } = change

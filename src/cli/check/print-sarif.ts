@@ -1,8 +1,10 @@
 /** Prints the errors and warnings of `check` as SARIF 2.1.0. */
 import { isAbsolute, relative, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { type Finding, printRef } from '#base/finding'
+import { type Finding, type FindingTable, printRef } from '#base/finding'
 import type { CheckResult } from '#query/check/check'
+import { meaningOf } from '#query/check/known-codes'
+import { sourceFindings } from '#sources/findings'
 import { version } from '../version'
 import { headline } from './print-problem'
 
@@ -18,7 +20,7 @@ export function printSarif({ findings }: CheckResult, fallbackPath: string | und
     message: { text: `${headline(problem)}. Fix: ${problem.hint}.`.replaceAll('](', '\\](') },
     locations: [locationOf(problem, fallbackPath)],
   }))
-  const driver = { name: 'Portolan', version, rules: codes.map((id) => ({ id })) }
+  const driver = { name: 'Portolan', version, rules: codes.map(ruleOf) }
   const log = {
     $schema: 'https://json.schemastore.org/sarif-2.1.0.json',
     version: '2.1.0',
@@ -27,13 +29,27 @@ export function printSarif({ findings }: CheckResult, fallbackPath: string | und
   return `${JSON.stringify(log, undefined, 2)}\n`
 }
 
+/** GitHub code scanning requires all three descriptions. */
+function ruleOf(id: string): object {
+  const sources: FindingTable = sourceFindings
+  const text = meaningOf(id) ?? sources[id]?.meaning ?? id
+  return {
+    id,
+    shortDescription: { text: text.split('. ')[0] },
+    fullDescription: { text },
+    help: { text: `${text} To suppress this finding, add --ignore ${id}.` },
+  }
+}
+
 function locationOf({ origin, object }: Finding, fallbackPath: string | undefined): object {
   const own = origin === undefined || /^-$|^cluster .*: /.test(origin.file) ? undefined : origin
   const path = own?.file ?? fallbackPath ?? '-'
   return {
-    ...(path !== '-' && {
-      physicalLocation: { artifactLocation: { uri: uriOf(path) }, region: { startLine: own?.line ?? 1 } },
-    }),
+    // GitHub rejects a log in which any result lacks a physical location.
+    physicalLocation: {
+      artifactLocation: { uri: path === '-' ? 'input' : uriOf(path) },
+      region: { startLine: own?.line ?? 1 },
+    },
     ...(object !== undefined && { logicalLocations: [{ fullyQualifiedName: printRef(object), kind: 'resource' }] }),
   }
 }

@@ -25,7 +25,12 @@ import { asProblem, type Found, findProblems, type Steps } from './find-problems
 import { removedPorts } from './removed-ports'
 import { indexObjects } from './suppression'
 
-export type Change = { readonly before: Context; readonly after: Context }
+export type Change = {
+  readonly before: Context
+  readonly after: Context
+  /** Adjusts the severity of each finding before the two sides are compared. */
+  readonly weigh?: (context: Context, found: Found) => Found
+}
 
 export function prepareChange(context: Context, manifests: ParsedText, namespace = context.namespace): Change {
   const applied = applyObjects(context.cluster, manifests, namespace)
@@ -75,9 +80,10 @@ export function replayFlows({ before, after }: Change, directory: Directory = em
   }
 }
 
-export function* queryChange({ before, after }: Change, request: CheckRequest, replay?: Replay): Steps<CheckResult> {
-  const old = yield* findProblems(before)
-  const next = yield* findProblems(after)
+export function* queryChange(change: Change, request: CheckRequest, replay?: Replay): Steps<CheckResult> {
+  const { before, after, weigh = (_context, found) => found } = change
+  const old = (yield* findProblems(before)).map((one) => weigh(before, one))
+  const next = (yield* findProblems(after)).map((one) => weigh(after, one))
   yield 'comparing connections'
   const recorded = changesPodIdentity(before, after) ? undefined : replay?.recorded
   const { connections, closed } = changedConnections(before, after, recorded)

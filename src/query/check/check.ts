@@ -31,6 +31,13 @@ export type CheckResult = {
   readonly summary: Readonly<Record<'errors' | 'warnings' | 'notes' | 'suppressed', number>>
   readonly checked: Readonly<Record<'services' | 'pods' | 'policies' | 'routes' | 'rulesets', number>>
   readonly assumptions: readonly string[]
+  /** The kinds in the input that Portolan does not read. Set only if nothing was examined. */
+  readonly skippedKinds?: readonly string[]
+  /** The deployable units of a repository. */
+  readonly units?: {
+    readonly checked: readonly string[]
+    readonly skipped: readonly { readonly name: string; readonly reason: string }[]
+  }
   readonly change?: {
     readonly resolved: readonly Problem[]
     /** The number of errors and warnings that exist both before and after the change. */
@@ -73,8 +80,16 @@ export function summarize(
       .flatMap((map) => [...map.values()])
       .filter(({ meta }) => namespace === undefined || [namespace, ''].includes(meta.namespace)).length
   const hasFailed = findings.some((one) => !isGap(one) && severityRank[one.severity] <= severityRank[failOn])
+  const checked = {
+    services: size(cluster.services),
+    pods: size(cluster.pods),
+    policies: size(cluster.networkPolicies, cluster.tierPolicies, cluster.ciliumPolicies, cluster.trafficPolicies),
+    routes: size(cluster.routes),
+    rulesets: context.rules.length,
+  }
+  const isEmpty = Object.values(checked).every((total) => total === 0)
   return {
-    status: hasFailed ? 'failed' : findings.some(isGap) ? 'unknown' : 'ok',
+    status: hasFailed ? 'failed' : isEmpty || findings.some(isGap) ? 'unknown' : 'ok',
     findings,
     summary: {
       errors: count('error'),
@@ -82,13 +97,8 @@ export function summarize(
       notes: count('info'),
       suppressed: mergeProblems(found.filter(isSuppressed)).length,
     },
-    checked: {
-      services: size(cluster.services),
-      pods: size(cluster.pods),
-      policies: size(cluster.networkPolicies, cluster.tierPolicies, cluster.ciliumPolicies, cluster.trafficPolicies),
-      routes: size(cluster.routes),
-      rulesets: context.rules.length,
-    },
+    checked,
+    ...(isEmpty && { skippedKinds: [...cluster.skippedKinds.keys()].sort() }),
     assumptions: coverageOf(context, []).assumptions,
   }
 }

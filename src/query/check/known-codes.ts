@@ -3,6 +3,7 @@
 import { findingCodes as verify } from '#analysis/drift/findings'
 import { lintFindings } from '#analysis/policy/findings'
 import { findingCodes as explain } from '#analysis/service/findings'
+import type { FindingTable } from '#base/finding'
 import { trafficPolicyFindings } from '#bpf/traffic-policy/findings'
 import { mapsFindings } from '#cilium/maps/findings'
 import { findingCodes as dns } from '#dns/findings'
@@ -16,7 +17,7 @@ import { findingCodes as slices } from '#services/endpointslices/findings'
 import { findingCodes as services } from '#services/plan/findings'
 import { queryFindings } from '../findings'
 
-export const knownCodes: readonly string[] = [
+const tables: readonly FindingTable[] = [
   mapsFindings,
   dns,
   slices,
@@ -32,4 +33,10 @@ export const knownCodes: readonly string[] = [
   verify,
   lintFindings,
   queryFindings,
-].flatMap(Object.keys)
+]
+
+export const knownCodes: readonly string[] = tables.flatMap(Object.keys)
+
+export function meaningOf(code: string): string | undefined {
+  return tables.find((table) => code in table)?.[code]?.meaning
+}

@@ -3,16 +3,33 @@
 import type { Finding } from '#base/finding'
 import { listOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
+import { refOf } from '#model/meta'
 import { isHeadless, type Service } from '#model/service'
 import { queryFinding } from '../findings'
 
 export function removedPorts(before: Cluster, after: Cluster): readonly Finding[] {
-  return [...after.services].flatMap(([key, service]) => {
-    const old = before.services.get(key)
-    if (old === undefined || !isProxied(old) || !isProxied(service)) return []
+  return [...before.services].flatMap(([key, old]) => {
+    const service = after.services.get(key)
+    if (service === undefined) {
+      return queryFinding('change.service-port-removed', {
+        object: refOf(old.meta),
+        origin: old.meta.origin,
+        message: 'the Service is deleted or renamed, so clients could no longer connect to it',
+        hint: 'move the clients first, or keep the Service',
+      })
+    }
+    if (!isProxied(old) || !isProxied(service)) return []
     const kept = portsOf(service)
     const removed = portsOf(old).filter((port) => !kept.includes(port))
     if (isExposed(old) && !isExposed(service)) removed.push(`its ${old.type} addresses`)
+    for (const { nodePort, protocol } of isExposed(service) && !old.meta.assumed.some(isNodePortPath)
+      ? old.ports
+      : []) {
+      const isKept = service.ports.some((port) => port.nodePort === nodePort && port.protocol === protocol)
+      // An omitted nodePort keeps its value when the manifest is applied.
+      if (nodePort !== 0 && !isKept && !service.meta.assumed.some(isNodePortPath))
+        removed.push(`node port ${nodePort}/${protocol}`)
+    }
     if (removed.length === 0) return []
     const { namespace, name, origin } = service.meta
     return queryFinding('change.service-port-removed', {
@@ -27,6 +44,10 @@ export function removedPorts(before: Cluster, after: Cluster): readonly Finding[
 /** Clients of other Services connect directly, whichever ports the Service lists. */
 function isProxied(service: Service): boolean {
   return service.type !== 'ExternalName' && !isHeadless(service)
+}
+
+function isNodePortPath(path: string): boolean {
+  return path.endsWith('nodePort')
 }
 
 function isExposed({ type }: Service): boolean {

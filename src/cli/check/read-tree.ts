@@ -1,0 +1,36 @@
+/** Reads a directory tree as the deployable units that `check` evaluates. */
+import { dirname, resolve } from 'node:path'
+import { buildCluster } from '#manifests/build-cluster'
+import type { Tree, UnitContext } from '#query/check/check-units'
+import { sourceAt } from '#sources/read-from'
+import { kindOfPath, progressOf, type ReadOptions } from '#sources/read-text'
+import { findUnits } from '#sources/repository/find-units'
+import { type Repository, readRepository } from '#sources/repository/read-repository'
+import { type ContextFlags, contextOf } from '../input/read-context'
+import type { Io } from '../io'
+
+/** Whether the path is a directory with a kustomization or a chart below its top level. */
+export async function hasNestedUnits(path: string): Promise<boolean> {
+  if (path === '-' || (await kindOfPath(path)) !== 'folder') return false
+  const { roots } = await findUnits(path)
+  return roots.length > 0 && roots.every(({ file }) => resolve(dirname(file)) !== resolve(path))
+}
+
+export async function readTree(io: Io, path: string, flags: ContextFlags): Promise<Tree> {
+  const options = { stdin: io.stdin, say: (text: string): void => io.err(`${text}\n`), namespace: flags.namespace }
+  const { units, skipped } = await readUnits(path, options)
+  const contexts: UnitContext[] = []
+  for (const { name, text } of units) {
+    const { value: cluster, findings } = buildCluster(text.value, { gaps: text.gaps ?? [] })
+    const objects = { cluster, findings: [...text.findings, ...findings], namespace: 'default' }
+    contexts.push({ name, context: await contextOf(io, flags, { objects }) })
+  }
+  return { units: contexts, skipped }
+}
+
+async function readUnits(path: string, options: ReadOptions): Promise<Repository> {
+  const progress = progressOf(options)
+  if (path !== '-' && (await kindOfPath(path)) === 'folder')
+    return readRepository(await findUnits(path), { directory: path, options, progress })
+  return { units: [{ name: '.', text: await sourceAt(path, options)(progress) }], skipped: [] }
+}

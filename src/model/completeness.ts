@@ -1,0 +1,39 @@
+/** How much of a cluster the input shows, per kind and namespace. */
+import type { Cluster } from './cluster'
+import { canHide } from './gap'
+import type { Meta } from './meta'
+
+/**
+ * - `complete`: the objects come from an API server, so an absent object does not exist.
+ * - `partial`: the input is a set of manifests, so an absent object can come from elsewhere.
+ * - `unread`: a coverage gap can hide objects of the kind.
+ */
+export type Completeness = 'complete' | 'partial' | 'unread'
+
+/** Omit `namespace` for a cluster-scoped kind, or for all namespaces. */
+export function completenessOf(cluster: Cluster, kind: string, namespace?: string): Completeness {
+  for (const gap of cluster.gaps.values()) if (canHide(gap, [kind], namespace)) return 'unread'
+  const exported = exportedNamespaces(cluster).get(kind)
+  // An export that includes kube-system is assumed to cover all namespaces.
+  const isCovered = ['', 'kube-system', namespace ?? ''].some((name) => exported?.has(name))
+  return isCovered ? 'complete' : 'partial'
+}
+
+type Exported = ReadonlyMap<string, ReadonlySet<string>>
+
+const cache = new WeakMap<Cluster, Exported>()
+
+/** Only an API server assigns UIDs. */
+function exportedNamespaces(cluster: Cluster): Exported {
+  const known = cache.get(cluster)
+  if (known !== undefined) return known
+  const { skippedKinds: _kinds, gaps: _gaps, podCreators: _creators, ...maps } = cluster
+  const exported = new Map<string, Set<string>>()
+  const add = ({ kind, namespace, uid, assumed }: Meta): void => {
+    if (uid !== undefined && !assumed.includes('*'))
+      exported.set(kind, (exported.get(kind) ?? new Set()).add(namespace))
+  }
+  for (const map of Object.values(maps)) for (const { meta } of map.values()) add(meta)
+  cache.set(cluster, exported)
+  return exported
+}

@@ -1,0 +1,71 @@
+/** Finds the deployable units of a directory tree: leaf kustomizations, charts and plain manifests. */
+import { readFile } from 'node:fs/promises'
+import { basename, dirname, join, resolve, sep } from 'node:path'
+import { parseYaml } from '#manifests/text/parse-yaml'
+import { isRecord, type RawRecord } from '#manifests/text/raw-object'
+import { splitYaml } from '#manifests/text/split-yaml'
+import { listDirectory } from '../list-directory'
+import { isRenderRoot } from '../render-directory'
+
+/** `file` is a kustomization or a Chart.yaml. `blocker` is the reason why it must not be rendered. */
+export type RenderRoot = { readonly file: string; readonly blocker?: string }
+
+export type Layout = {
+  readonly roots: readonly RenderRoot[]
+  readonly plainFiles: readonly string[]
+  /** The manifest files that a kustomization includes, directly or through its bases. */
+  readonly sourcesOf: (root: string) => readonly string[]
+}
+
+const vendored = /(?:^|[\\/])(?:node_modules|vendor|testdata)[\\/]/
+const remote = /^(?:[a-z+]+:\/\/|git@|git::|(?:github|gitlab)\.com[/:]|bitbucket\.org[/:])/
+
+export async function findUnits(directory: string): Promise<Layout> {
+  const { files, ignored } = await listDirectory(directory)
+  const prefix = join(directory, 'x').length - 1
+  const isOwn = (file: string): boolean => !vendored.test(file.slice(prefix))
+  const markers = [...files, ...ignored].filter((file) => isRenderRoot(file) && isOwn(file))
+  const charts = markers.filter((file) => basename(file) === 'Chart.yaml')
+  const isInChart = (file: string): boolean => charts.some((chart) => chart !== file && isBeside(chart, file))
+  const specs = new Map<string, RawRecord>()
+  for (const file of markers) if (!isInChart(file)) specs.set(file, await readSpec(file))
+  const kustomizations = [...specs.keys()].filter((file) => !charts.includes(file))
+  const byDirectory = new Map(kustomizations.map((file) => [resolve(dirname(file)), file]))
+  const referencesOf = (file: string): readonly string[] =>
+    ['resources', 'bases', 'components', 'generators', 'transformers']
+      .flatMap((key) => specs.get(file)?.[key])
+      .filter((entry) => typeof entry === 'string')
+      .map((entry) => (remote.test(entry) ? entry : join(dirname(file), entry)))
+  const closureOf = (file: string): readonly string[] => {
+    const found = new Set([file])
+    for (const one of found) for (const path of referencesOf(one)) found.add(byDirectory.get(resolve(path)) ?? path)
+    return [...found].slice(1)
+  }
+  const included = new Set(kustomizations.flatMap(closureOf))
+  const roots = [...specs]
+    .filter(([file, { kind, type }]) => !included.has(file) && kind !== 'Component' && type !== 'library')
+    .map(([file]): RenderRoot => {
+      const url = closureOf(file).find((path) => remote.test(path))
+      return url === undefined ? { file } : { file, blocker: `it includes ${url}, and Portolan downloads nothing` }
+    })
+  // A file in the directory of a kustomization can be a patch, which is not a whole object.
+  const isKustomized = (file: string): boolean =>
+    included.has(file) || kustomizations.some((one) => isBeside(one, file))
+  return {
+    roots,
+    plainFiles: files.filter((file) => isOwn(file) && !isRenderRoot(file) && !isInChart(file) && !isKustomized(file)),
+    sourcesOf: (root) => closureOf(root).filter((path) => !specs.has(path) && !remote.test(path)),
+  }
+}
+
+/** Whether `file` is in the directory of `marker`, or below it. */
+function isBeside(marker: string, file: string): boolean {
+  return resolve(file).startsWith(`${resolve(dirname(marker))}${sep}`)
+}
+
+/** An unreadable file has no references. The tool that renders it reports the cause. */
+async function readSpec(file: string): Promise<RawRecord> {
+  const [document] = splitYaml(await readFile(file, 'utf8').catch(() => ''))
+  const parsed = document && parseYaml(document)
+  return parsed !== undefined && 'value' in parsed && isRecord(parsed.value) ? parsed.value : {}
+}
