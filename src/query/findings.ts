@@ -28,9 +28,18 @@ export const queryFindings = {
     meaning:
       'After the change, network policy denies connections to a workload that it allows now. An error if pods lose cluster DNS.',
   },
+  'check.backend-blocked': {
+    severity: 'warning',
+    meaning: 'NetworkPolicy keeps the ingress controller from reaching the backend of a route.',
+  },
+  'check.selector-typo': {
+    severity: 'warning',
+    meaning: 'A Service selects no pod, and its selector differs from the labels of a pod by one character.',
+  },
   'change.service-port-removed': {
     severity: 'warning',
-    meaning: 'The change removes a Service port, or turns a NodePort or LoadBalancer Service into a ClusterIP Service.',
+    meaning:
+      'The change removes a Service, a port or a node port, or turns a NodePort or LoadBalancer Service into a ClusterIP Service.',
   },
   'change.traffic-denied': {
     severity: 'error',

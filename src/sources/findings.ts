@@ -7,6 +7,10 @@ export const sourceFindings = {
     meaning: 'A file in a directory cannot be read, and is skipped; the others are used.',
   },
   'source.rendered': { severity: 'info', meaning: 'A directory was rendered with kubectl kustomize or helm template.' },
+  'source.unresolved-variable': {
+    severity: 'info',
+    meaning: 'An object in a repository has a variable without a value, and is not checked.',
+  },
   'source.foreign-file': {
     severity: 'warning',
     meaning: 'A file in a directory is empty or contains no Kubernetes objects, and is skipped.',

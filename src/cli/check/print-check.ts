@@ -115,6 +115,8 @@ function remarks(result: CheckResult, isWide = false): readonly string[] {
   if (summary.suppressed > 0) lines.push(`Suppressed: ${countOf(summary.suppressed, 'finding')}.`)
   if (skippedKinds.length > 0) lines.push(`Skipped kinds: ${listOf(skippedKinds, isWide ? skippedKinds.length : 6)}.`)
   if (units !== undefined) {
+    const templates = result.findings.filter(({ code }) => code === 'source.unresolved-variable').length
+    if (templates > 0) lines.push(`Not checked: ${countOf(templates, 'object')} with unresolved variables.`)
     const names = listOf(units.checked, isWide ? units.checked.length : 3)
     if (names !== '') lines.push(`Checked ${countOf(units.checked.length, 'unit')}: ${names}.`)
     const shown = isWide ? units.skipped : units.skipped.slice(0, 3)

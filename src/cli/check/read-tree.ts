@@ -1,5 +1,6 @@
 /** Reads a directory tree as the deployable units that `check` evaluates. */
-import { dirname, resolve } from 'node:path'
+import { existsSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { buildCluster } from '#manifests/build-cluster'
 import type { Tree, UnitContext } from '#query/check/check-units'
 import { sourceAt } from '#sources/read-from'
@@ -9,9 +10,10 @@ import { type Repository, readRepository } from '#sources/repository/read-reposi
 import { type ContextFlags, contextOf } from '../input/read-context'
 import type { Io } from '../io'
 
-/** Whether the path is a directory with a kustomization or a chart below its top level. */
+/** Whether the path is the root of a Git repository, or has a kustomization or a chart below its top level. */
 export async function hasNestedUnits(path: string): Promise<boolean> {
   if (path === '-' || (await kindOfPath(path)) !== 'folder') return false
+  if (existsSync(join(path, '.git'))) return true
   const { roots } = await findUnits(path)
   return roots.length > 0 && roots.every(({ file }) => resolve(dirname(file)) !== resolve(path))
 }

@@ -60,7 +60,22 @@ export function parseYaml(document: YamlDocument): { readonly value: unknown } |
   try {
     return { value: load(document.text, { schema, ...limits }) }
   } catch (error) {
-    return explain(document, error)
+    return loadUnderIndented(document.text) ?? explain(document, error)
+  }
+}
+
+/** A quoted value that spans lines, from the line of its key to the closing quote. */
+const quotedValue = /^( *(?:- +)*)[\w./-]+: +(?:"(?:[^"\\]|\\[\s\S])*"|'(?:[^']|'')*')/gm
+
+/** kubectl lets a quoted string continue in any column. Leading spaces are not part of the value, so more can be added. */
+function loadUnderIndented(text: string): { readonly value: unknown } | undefined {
+  try {
+    const indented = text.replace(quotedValue, (whole, indent: string) =>
+      whole.replaceAll('\n', `\n${' '.repeat(indent.length + 1)}`),
+    )
+    return indented === text ? undefined : { value: load(indented, { schema, ...limits }) }
+  } catch {
+    return undefined
   }
 }
 

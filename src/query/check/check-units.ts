@@ -1,12 +1,14 @@
 /** Checks the deployable units of a repository separately, and reports a finding that several units share once. */
 import type { Problem } from '#analysis/service/group-by-cause'
 import { severityRank } from '#analysis/service/group-by-cause'
+import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { type Context, createContext } from '../context'
 import { withEngineOf } from '../policy/diff'
 import { type CheckRequest, type CheckResult, isGap, summarize } from './check'
 import { queryChange } from './check-change'
-import { findProblems, type Steps } from './find-problems'
+import { type Found, findProblems, type Steps } from './find-problems'
+import { indexObjects } from './suppression'
 import { weighAbsence } from './weigh-absence'
 
 export type UnitContext = { readonly name: string; readonly context: Context }
@@ -36,7 +38,13 @@ export function* queryUnits(tree: Tree, request: CheckRequest, base?: Tree): Ste
     }
     const old = base.units.find((one) => isPair || one.name === name)?.context
     const before = withEngineOf(old ?? createContext({ cluster: empty.cluster }, context.options), context)
-    results.push(yield* queryChange({ before, after: context, weigh: weighAbsence }, request))
+    // If a reference of an existing object stops matching, the change is the cause.
+    const existing = indexObjects(before.cluster)
+    const weigh = (side: Context, found: Found): Found =>
+      found.problem.object !== undefined && existing.has(printRef(found.problem.object))
+        ? found
+        : weighAbsence(side, found)
+    results.push(yield* queryChange({ before, after: context, weigh }, request))
   }
   const findings = distinct(results.flatMap((result) => result.findings))
   const sum = (count: (result: CheckResult) => number): number => results.reduce((all, one) => all + count(one), 0)

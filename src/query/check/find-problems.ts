@@ -11,6 +11,7 @@ import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { listOf } from '#base/text'
 import { proxySettingsOf } from '#kube-proxy/node/node-iptables'
+import { completenessOf } from '#model/completeness'
 import { canHide } from '#model/gap'
 import { keyOf, type Meta, refOf, selects } from '#model/meta'
 import type { Pod } from '#model/pod'
@@ -22,6 +23,9 @@ import { operatorGaps } from '../coverage/object-gaps'
 import { queryFinding } from '../findings'
 import { queryLint } from '../policy/lint'
 import { diagnoseService } from '../service/explain'
+
+import { blockedBackends } from './blocked-backends'
+import { isTypoOf } from './weigh-absence'
 
 /** `service` is the Service whose check found the problem. */
 export type Found = { readonly problem: Problem; readonly service?: Meta }
@@ -36,7 +40,7 @@ export function* findProblems(context: Context, namespace?: string): Steps<reado
   const lint = lintFindings(context)
   const general = [context, ...context.rules, proxySettingsOf(cluster)].flatMap(({ findings }) => findings)
   const routes = [...cluster.routes.values()].flatMap((route) => checkRoute(cluster, route))
-  const found: Found[] = [...general, ...lint, ...routes, ...deletedServices(context)]
+  const found: Found[] = [...general, ...lint, ...routes, ...blockedBackends(cluster), ...deletedServices(context)]
     .filter(({ object }) => isInScope(object?.namespace))
     .map((finding) => ({ problem: asProblem(finding) }))
   const hasUnseenClients = new Set(
@@ -118,6 +122,8 @@ function checkService(context: Context, service: Service, hasUnseenClients: bool
     .filter(({ code }) => idle === undefined || !noPodCodes.includes(code))
     .map((problem): Problem => (isExpected(problem) ? { ...problem, severity: 'info', related: [] } : problem))
   if (idle !== undefined) {
+    const typo = selectorTypo(context, service)
+    if (typo !== undefined) return [...problems, asProblem(typo)]
     const hint = 'run the check on the cluster while the pods are running'
     return [
       ...problems,
@@ -135,6 +141,24 @@ function checkService(context: Context, service: Service, hasUnseenClients: bool
     )
   }
   return [...problems, ...gaps.map(asProblem)]
+}
+
+/** An operator may create the pods, but a selector that nearly matches a workload is more likely misspelled. */
+function selectorTypo({ cluster }: Context, { meta, selector }: Service): Finding | undefined {
+  if (selector === undefined) return undefined
+  const near = [...cluster.workloads.values()].find(
+    (one) => one.meta.namespace === meta.namespace && isTypoOf(selector, one.template.labels),
+  )
+  return (
+    near &&
+    queryFinding('check.selector-typo', {
+      object: refOf(meta),
+      origin: meta.origin,
+      path: 'spec.selector',
+      message: `the selector matches no pod, and differs by one character from the pod labels of ${printRef(refOf(near.meta))}`,
+      hint: 'correct the selector or the labels of the pods',
+    })
+  )
 }
 
 const noPodCodes = [
@@ -163,6 +187,13 @@ function whyNoPods(context: Context, service: Service): string | undefined {
       : 'the Service has no selector, and the manifests have no endpoints for it'
   }
   if (selectedPods(cluster, service).some(({ phase }) => phase !== 'Succeeded')) return undefined
+  if (
+    meta.namespace === 'kube-system' &&
+    meta.uid === undefined &&
+    selector.component?.startsWith('kube-') &&
+    completenessOf(cluster, 'Pod', meta.namespace) === 'partial'
+  )
+    return 'the cluster provides the control plane pods'
   const workload = idleWorkloads(context)
     .get(meta.namespace)
     ?.find(({ template }) => selects(selector, template.labels))

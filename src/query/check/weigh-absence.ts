@@ -23,24 +23,34 @@ function severityOf({ cluster }: Context, { problem, service: meta }: Found): Pr
   if (code === 'endpointslices.no-pods-read') return 'info'
   const neighbors = (): readonly Labels[] =>
     [...cluster.pods.values()].filter((pod) => pod.meta.namespace === namespace).map((pod) => pod.meta.labels)
+  // Label keys that no pod of the input uses are usually set by an operator.
+  const sharesKey = (selector: Labels): boolean =>
+    neighbors().some((labels) => Object.keys(selector).some((key) => key in labels))
   const service = meta && cluster.services.get(keyOf(meta))
   if (service?.selector !== undefined && selectedPods(cluster, service).length === 0) {
     const { selector } = service
     const isTypo = neighbors().some((labels) => isTypoOf(selector, labels))
-    if (code === 'check.not-verified') return undefined
-    if (noPods.includes(code) && !isTypo) return neighbors().length === 0 ? 'info' : 'warning'
+    if (noPods.includes(code) && !isTypo)
+      return !sharesKey(selector) || namespace === 'kube-system' ? 'info' : 'warning'
   }
+  if (code === 'explain.policy-denies-all' && problem.severity === 'error') return 'warning'
   if (unmatched.includes(code)) {
     const policy = object?.kind === 'NetworkPolicy' && cluster.networkPolicies.get(`${namespace}/${object.name}`)
-    const isSubject = code === 'policy.selects-nothing' && path.endsWith('podSelector')
-    if (policy && isSubject && neighbors().some((labels) => isTypoOf(policy.podSelector.matchLabels, labels)))
-      return 'warning'
-    return neighbors().length === 0 || object?.kind !== 'NetworkPolicy' ? 'info' : undefined
+    if (!policy) return 'info'
+    const peer = [...policy.ingress, ...policy.egress].flatMap(({ peers }) => peers).find((one) => one.path === path)
+    const selector = (peer?.kind === 'selectors' ? peer.podSelector : policy.podSelector)?.matchLabels ?? {}
+    if (neighbors().some((labels) => isTypoOf(selector, labels))) return 'warning'
+    return code === 'policy.selects-nothing' && sharesKey(selector) ? undefined : 'info'
   }
   if (code === 'route.backend-missing' && object !== undefined) {
     const route = cluster.routes.get(`${object.kind} ${namespace}/${object.name}`)
     const backend = route?.backends.find((one) => one.path === path)
-    if (![...cluster.services.values()].some((one) => one.meta.namespace === backend?.namespace)) return 'info'
+    const names = [...cluster.services.values()].flatMap(({ meta }) =>
+      meta.namespace === backend?.namespace ? meta.name : [],
+    )
+    if (names.length === 0) return 'info'
+    if (backend !== undefined && names.some((name) => isOneEditApart(name, backend.name))) return 'error'
+    return problem.severity === 'info' ? undefined : 'warning'
   }
   return undefined
 }

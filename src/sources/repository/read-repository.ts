@@ -10,12 +10,16 @@ import { sourceFinding } from '../findings'
 import type { Progress } from '../progress'
 import { type ReadOptions, readPath } from '../read-text'
 import { renderDirectory } from '../render-directory'
+import { applyGitOps } from './apply-gitops'
 import type { Layout, RenderRoot } from './find-units'
 
 /** `name` is relative to the tree, so that the units of two trees can be paired. */
 export type Unit = { readonly name: string; readonly text: ParsedText }
 export type SkippedUnit = { readonly name: string; readonly reason: string }
 export type Repository = { readonly units: readonly Unit[]; readonly skipped: readonly SkippedUnit[] }
+
+/** Go templates, and the placeholders of envsubst and sed scripts. */
+const placeholder = /\{\{|\$\{|@[A-Z_]+@/
 
 type Reader = { readonly directory: string; readonly options: ReadOptions; readonly progress: Progress }
 type File = { readonly path: string; readonly text: ParsedText }
@@ -34,7 +38,7 @@ export async function readRepository(layout: Layout, reader: Reader): Promise<Re
   for (const path of layout.plainFiles) files.push({ path, text: await readManifest(path, reader) })
   const used = files.filter(({ text }) => text.value.length + text.findings.length > 0)
   return {
-    units: [...plainUnits(used, reader.directory), ...results.filter((one) => 'text' in one)],
+    units: applyGitOps([...plainUnits(used, reader.directory), ...results.filter((one) => 'text' in one)]),
     skipped: results.filter((one) => 'reason' in one),
   }
 }
@@ -72,11 +76,15 @@ async function readManifest(path: string, { options, progress }: Reader): Promis
     const { decoded } = await readPath(path, options, progress)
     if (decoded.kind !== 'text') return nothing
     const { text } = decoded
-    if (!/^[\s{]*"?apiVersion"?:/m.test(text) || !/\bkind"?:/.test(text) || text.includes('ENC[AES256_GCM'))
+    if (
+      !/^[\s{]*"?apiVersion"?:/m.test(text) ||
+      !/\bkind"?:\s*["']?[A-Z]/.test(text) ||
+      text.includes('ENC[AES256_GCM')
+    )
       return nothing
     const parsed = parseManifestText(text, path)
     const isBroken = ({ code }: Finding): boolean => code === 'manifest.broken-document'
-    if (text.includes('{{') && (parsed.refusal !== undefined || parsed.findings.some(isBroken))) return nothing
+    if (placeholder.test(text) && (parsed.refusal !== undefined || parsed.findings.some(isBroken))) return nothing
     if (parsed.refusal?.reason === 'broken') return unreadable(parsed.refusal.message)
     return { ...parsed, findings: parsed.findings.filter(isBroken) }
   } catch (error) {

@@ -10,11 +10,12 @@ import type { Pod } from '#model/pod'
 import type { Service } from '#model/service'
 import { decide } from '#policy/evaluate/decide'
 import { classOf } from '#policy/evaluate/prepare-policies'
-import type { CompiledPolicy } from '#policy/rules/policy-rule'
+import type { CompiledPolicy, PeerMatch } from '#policy/rules/policy-rule'
 import { lintFinding } from '../findings'
 import type { LintContext, PodClass } from './lint-context'
 
 const protocols = ['UDP', 'TCP'] as const
+const dnsNamespaces: readonly string[] = ['kube-system', 'openshift-dns']
 const dnsLabel = 'k8s-app'
 const dnsNames: readonly string[] = ['kube-dns', 'coredns']
 
@@ -82,7 +83,7 @@ type Asked = {
   readonly protocol: (typeof protocols)[number]
 }
 
-/** Without DNS pods in the input, any rule for port 53 or for a port named after DNS is enough. */
+/** Without DNS pods in the input, any rule for port 53 or for a port named after DNS is enough, if a peer can be in the DNS namespace. */
 function reachesDns({ world: policyIndex }: LintContext, { subject, policies, targets, protocol }: Asked): boolean {
   if (targets.length > 0) {
     return targets.some(
@@ -91,10 +92,13 @@ function reachesDns({ world: policyIndex }: LintContext, { subject, policies, ta
         'denied',
     )
   }
+  const mayBeDns = (peer: PeerMatch): boolean =>
+    peer.kind !== 'pods' || !('name' in peer.namespaces) || dnsNamespaces.includes(peer.namespaces.name)
   return policies.some(({ rules }) =>
     rules.some(
-      ({ action, ports }) =>
+      ({ action, ports, peers }) =>
         action === 'allow' &&
+        (peers === 'any' || peers.some(mayBeDns)) &&
         (ports === 'any' ||
           ports.some(
             (port) =>

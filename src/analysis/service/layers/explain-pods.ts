@@ -111,6 +111,9 @@ function namedPort({ service, input }: ServiceView, live: readonly Pod[], at: nu
   const found = live.filter((pod) => !lacking.includes(pod))
   const message = `targetPort ${wanted} resolves in ${listOf(found.map(({ meta }) => meta.name))} but not in ${names}, which get no traffic on port ${port.port}`
   const finding = explainFinding('explain.target-port-in-some-pods', { about, path, message, evidence, hint, causeId })
+  // A Job that shares the labels of a server is not meant to get its traffic.
+  if (lacking.every((pod) => /^(?:Cron)?Job$/.test(ownerOf(input.cluster, pod).kind)))
+    return [{ ...finding, severity: 'info' }]
   // A pod that is not ready gets no traffic anyway.
   return [
     lacking.some((pod) => pod.isReady && pod.meta.deletionTimestamp === undefined)
