@@ -139,6 +139,18 @@ test('a quoted string can continue in the column of its key', () => {
   expect(value.configMaps.get('default/a')?.meta.annotations).toEqual({ note: 'one two' })
 })
 
+test('a misspelled Service port field is reported', () => {
+  const { findings } = parseCluster(service().replace('port: 80,', 'port: 80, protocoll: UDP,'))
+  expect(findings.map(({ code }) => code)).toContain('manifest.unknown-field')
+})
+
+test('a list can close in the column of its key', () => {
+  const { value } = parseCluster(
+    'apiVersion: v1\nkind: Service\nmetadata: {name: a}\nspec:\n  ports: [\n    {port: 80},\n  ]\n',
+  )
+  expect(value.services.get('default/a')?.ports).toMatchObject([{ port: 80 }])
+})
+
 test('a kind is complete only in the namespaces that were exported', () => {
   const { value } = parseCluster(service().replace('name: web,', 'name: web, uid: a,'))
   expect(completenessOf(value, 'Service', 'shop')).toBe('complete')

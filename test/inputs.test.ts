@@ -100,9 +100,11 @@ test.each([
   const root = dirname(file(`${name}.d/prod/${name}`, ''))
   file(`${name}.d/prod/app.yaml`, yaml)
   vi.stubEnv('PATH', directory)
-  for (const path of [root, dirname(root)]) {
-    expect(await runWords(['check', '-f', path])).toMatchObject({ code: 2, err: expect.stringContaining(command) })
-  }
+  expect(await runWords(['check', '-f', root])).toMatchObject({ code: 2, err: expect.stringContaining(command) })
+  expect(await runWords(['check', '-f', dirname(root), '-o', 'json'])).toMatchObject({
+    code: 3,
+    out: expect.stringContaining(command),
+  })
 })
 
 test('input text stays text in CSV, Markdown and a terminal', async () => {

@@ -1,4 +1,5 @@
 /** The ports of a Service: numbers, names and targets, and whether the API server could tell them apart. */
+import { isOneEditApart } from '#base/one-edit-apart'
 import { describeValue } from '#manifests/text/raw-object'
 import type { ServicePort } from '#model/service'
 import {
@@ -44,7 +45,9 @@ const specFields =
 function checkFieldNames(fields: Fields, known: readonly string[]): void {
   const fold = (name: string): string => name.toLowerCase().replaceAll(/[-_]|s$/g, '')
   for (const key in fields.values) {
-    const meant = known.includes(key) ? undefined : known.find((name) => fold(name) === fold(key))
+    const meant = known.includes(key)
+      ? undefined
+      : known.find((name) => fold(name) === fold(key) || isOneEditApart(name, key))
     if (meant !== undefined)
       report(fields, key, {
         code: 'manifest.unknown-field',

@@ -67,12 +67,15 @@ export function parseYaml(document: YamlDocument): { readonly value: unknown } |
 /** A quoted value that spans lines, from the line of its key to the closing quote. */
 const quotedValue = /^( *(?:- +)*)[\w./-]+: +(?:"(?:[^"\\]|\\[\s\S])*"|'(?:[^']|'')*')/gm
 
+/** A list or map whose closing bracket is in the column of its key. */
+const bracketedValue = /^(( *)[\w./-]+: +[[{] *\n(?:\2 .*\n)*)(\2[\]}])/gm
+
 /** kubectl lets a quoted string continue in any column. Leading spaces are not part of the value, so more can be added. */
 function loadUnderIndented(text: string): { readonly value: unknown } | undefined {
   try {
-    const indented = text.replace(quotedValue, (whole, indent: string) =>
-      whole.replaceAll('\n', `\n${' '.repeat(indent.length + 1)}`),
-    )
+    const indented = text
+      .replace(quotedValue, (whole, indent: string) => whole.replaceAll('\n', `\n${' '.repeat(indent.length + 1)}`))
+      .replace(bracketedValue, '$1 $3')
     return indented === text ? undefined : { value: load(indented, { schema, ...limits }) }
   } catch {
     return undefined

@@ -1,6 +1,7 @@
 /** In manifests, an absent object can come from elsewhere. It is a fault only if the input suggests a mistake. */
 import { selectedPods } from '#analysis/service/cluster-index'
 import type { Problem } from '#analysis/service/group-by-cause'
+import { isOneEditApart } from '#base/one-edit-apart'
 import { completenessOf } from '#model/completeness'
 import { keyOf, type Labels } from '#model/meta'
 import type { Context } from '../context'
@@ -60,14 +61,4 @@ export function isTypoOf(selector: Labels, labels: Labels): boolean {
   const [missed, ...others] = Object.entries(selector).filter(([key, value]) => labels[key] !== value)
   if (missed === undefined || others.length > 0) return false
   return Object.entries(labels).some((pair) => isOneEditApart(missed.join('='), pair.join('=')))
-}
-
-/** One insertion, deletion, replacement or transposition. Names that differ only in digits are distinct on purpose. */
-function isOneEditApart(a: string, b: string): boolean {
-  if (a.replaceAll(/\d/g, '') === b.replaceAll(/\d/g, '')) return false
-  let at = 0
-  while (at < a.length && a[at] === b[at]) at++
-  const [x, y] = [a.slice(at), b.slice(at)]
-  const isSwap = x[0] === y[1] && x[1] === y[0] && x.slice(2) === y.slice(2)
-  return isSwap || x.slice(1) === y.slice(1) || x.slice(1) === y || x === y.slice(1)
 }
