@@ -56,5 +56,7 @@ function denialOf(cluster: Cluster, { meta, hostNetwork }: Pod): string | undefi
     return !namespaces.some(({ name, assumed }) => values.includes(name) && !assumed.includes('*'))
   }
   const isOpen = policies.some(({ ingress }) => ingress.some(({ peers }) => peers.length === 0 || peers.some(mayAllow)))
-  return isOpen ? undefined : `NetworkPolicy ${keyOf(first.meta)} isolates its pods, and no rule allows another namespace`
+  return isOpen
+    ? undefined
+    : `NetworkPolicy ${keyOf(first.meta)} isolates its pods, and no rule allows another namespace`
 }

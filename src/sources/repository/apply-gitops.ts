@@ -71,7 +71,9 @@ function withoutTemplates(unit: Unit): Unit {
   const isTemplate = ({ kind, value }: RawObject): boolean => {
     const spec = /^Service$|Policy$|CIDRGroup$/.test(kind) ? [value.spec, value.specs] : []
     const backends = kind === 'Ingress' || kind.endsWith('Route') ? withoutHosts(value.spec) : ''
-    return JSON.stringify([at(value, 'metadata', 'name'), at(value, 'metadata', 'namespace'), spec, backends]).includes('${')
+    return JSON.stringify([at(value, 'metadata', 'name'), at(value, 'metadata', 'namespace'), spec, backends]).includes(
+      '${',
+    )
   }
   const notes = unit.text.value.filter(isTemplate).map(({ kind, value, origin }) =>
     sourceFinding('source.unresolved-variable', {
