@@ -25,7 +25,7 @@ import { queryLint } from '../policy/lint'
 import { diagnoseService } from '../service/explain'
 
 import { blockedBackends } from './blocked-backends'
-import { isTypoOf } from './weigh-absence'
+import { isTypoOf } from './is-typo-of'
 
 /** `service` is the Service whose check found the problem. */
 export type Found = { readonly problem: Problem; readonly service?: Meta }

@@ -6,6 +6,7 @@ import { completenessOf } from '#model/completeness'
 import { keyOf, type Labels } from '#model/meta'
 import type { Context } from '../context'
 import type { Found } from './find-problems'
+import { isTypoOf } from './is-typo-of'
 
 const noPods = ['explain.no-endpoints', 'explain.name-without-answer', 'endpointslices.no-pods']
 const unmatched = ['policy.selects-nothing', 'policy.peer-matches-nothing']
@@ -54,11 +55,4 @@ function severityOf({ cluster }: Context, { problem, service: meta }: Found): Pr
     return problem.severity === 'info' ? undefined : 'warning'
   }
   return undefined
-}
-
-/** The selector would match but for a small misspelling of one key or value. */
-export function isTypoOf(selector: Labels, labels: Labels): boolean {
-  const [missed, ...others] = Object.entries(selector).filter(([key, value]) => labels[key] !== value)
-  if (missed === undefined || others.length > 0) return false
-  return Object.entries(labels).some((pair) => isOneEditApart(missed.join('='), pair.join('=')))
 }
