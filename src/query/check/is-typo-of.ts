@@ -1,3 +1,4 @@
+/** Recognizes a selector that misses a set of labels by one character. */
 import { isOneEditApart } from '#base/one-edit-apart'
 import type { Labels } from '#model/meta'
 
