@@ -4,7 +4,7 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { isRecord, type RawObject } from '#manifests/text/raw-object'
 import { sourceFinding } from '../findings'
-import type { Unit } from './read-repository'
+import type { Unit } from './find-units'
 
 type Target = {
   readonly path: string

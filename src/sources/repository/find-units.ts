@@ -1,6 +1,7 @@
 /** Finds the deployable units of a directory tree: leaf kustomizations, charts and plain manifests. */
 import { readFile } from 'node:fs/promises'
 import { basename, dirname, join, resolve, sep } from 'node:path'
+import type { ParsedText } from '#manifests/parse-text'
 import { parseYaml } from '#manifests/text/parse-yaml'
 import { isRecord, type RawRecord } from '#manifests/text/raw-object'
 import { splitYaml } from '#manifests/text/split-yaml'
@@ -9,6 +10,9 @@ import { isRenderRoot } from '../render-directory'
 
 /** `file` is a kustomization or a Chart.yaml. `blocker` is the reason why it must not be rendered. */
 export type RenderRoot = { readonly file: string; readonly blocker?: string }
+
+/** `name` is relative to the tree, so that the units of two trees can be paired. */
+export type Unit = { readonly name: string; readonly text: ParsedText }
 
 export type Layout = {
   readonly roots: readonly RenderRoot[]

@@ -11,10 +11,8 @@ import type { Progress } from '../progress'
 import { type ReadOptions, readPath } from '../read-text'
 import { renderDirectory } from '../render-directory'
 import { applyGitOps } from './apply-gitops'
-import type { Layout, RenderRoot } from './find-units'
+import type { Layout, RenderRoot, Unit } from './find-units'
 
-/** `name` is relative to the tree, so that the units of two trees can be paired. */
-export type Unit = { readonly name: string; readonly text: ParsedText }
 export type SkippedUnit = { readonly name: string; readonly reason: string }
 export type Repository = { readonly units: readonly Unit[]; readonly skipped: readonly SkippedUnit[] }
 
