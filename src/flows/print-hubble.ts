@@ -2,8 +2,8 @@
 
 import { parseEndpoint, printIp } from '#base/ip'
 import type { PacketPath, PathLeg, PathPacket, PathStep } from '#model/path'
+import { hubbleDropName } from './hubble-drop-names'
 import { icmpSummary } from './icmp-summary'
-import { hubbleDropName } from './recorded-flow-hubble'
 
 /** Whom an address belongs to, as flow.proto's Endpoint tells it. */
 export type HubbleEnd = {

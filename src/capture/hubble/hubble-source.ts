@@ -4,9 +4,10 @@ import { join } from 'node:path'
 import { LRUCache } from 'lru-cache'
 import { canonicalIp } from '#base/ip'
 import { plainText } from '#base/text'
-import { isHubbleRow, readHubbleRow } from '#flows/file/hubble-row'
-import { isRow, type Row, type RowReading, rowIn, textIn } from '#flows/file/row'
+import { observedFlowOf } from '#flows/file/hubble-row'
+import { isRow, type RowReading } from '#flows/file/row'
 import { isHostName } from '#flows/flow-detail'
+import { decodeHubbleEntry, type HubbleEndpoint, type HubbleEvent, isHubbleRow } from '#flows/hubble-event'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { ObservedFlow } from '#flows/observed-flow'
 import type { CaptureClock } from '../capture-clock'
@@ -38,9 +39,11 @@ export function openHubbleSource({ path, spool, clock, health }: Options): FlowS
       lost.hubble_unreadable += 1
       return
     }
-    const dropped = Number(rowIn(entry, 'lost_events')?.num_events_lost)
-    if (Number.isInteger(dropped) && dropped > 0) lost.hubble_lost += Math.min(dropped, 1e9)
-    const flow = readHubbleRow(entry, reading)
+    const decoded = decodeHubbleEntry(entry, reading)
+    if (decoded?.kind === 'lost') lost.hubble_lost += decoded.count
+    if (decoded?.kind !== 'event') return
+    const { event } = decoded
+    const flow = observedFlowOf(event, reading)
     if (flow === undefined) return
     const key = [
       flow.direction,
@@ -54,7 +57,7 @@ export function openHubbleSource({ path, spool, clock, health }: Options): FlowS
     ].join()
     if (flow.lastSeen - (counted.get(key) ?? 0) < repeatMicros) return
     counted.set(key, flow.lastSeen)
-    const observation = observe(flow, rowIn(entry, 'flow') ?? entry, clock.fromWall(flow.lastSeen))
+    const observation = observe(flow, event, clock.fromWall(flow.lastSeen))
     if (observation === undefined) lost.hubble_unreadable += 1
     else batch.add(observation)
   }
@@ -88,29 +91,26 @@ export function openHubbleSource({ path, spool, clock, health }: Options): FlowS
 }
 
 /** Undefined if a field would make the broker reject the whole report. */
-function observe(flow: ObservedFlow, row: Row, time: Instant): Observation | undefined {
+function observe(flow: ObservedFlow, event: HubbleEvent, time: Instant): Observation | undefined {
   const { direction, protocol } = flow
   const pod = namespacedName(flow.pod)
   const [address, peer] = [canonicalIp(flow.pod.address ?? ''), canonicalIp(flow.peerAddress ?? '')]
   if (pod === undefined || address === undefined || peer === undefined) return undefined
   if (!/^\w{1,16}$/.test(protocol) || time < 0 || time > 4e15) return undefined
   const decision = flow.decision === 'ALLOW' || flow.decision === 'AUDIT' ? flow.decision : 'DROP'
-  const isDenied = /^POLICY_DEN(Y|IED)$/.test(textIn(row, 'drop_reason_desc') ?? '')
+  const isDenied = /^POLICY_DEN(Y|IED)$/.test(event.dropReason ?? '')
   const dropped = isDenied ? 'denied' : 'unanswered'
   return {
     pod: { ...pod, address },
     direction,
     protocol,
-    peer: (direction === 'INGRESS' ? proxiedIdentity(rowIn(row, 'source')) : undefined) ?? peer,
+    peer: (direction === 'INGRESS' ? proxiedIdentity(event.source) : undefined) ?? peer,
     decision,
     time,
     port: (direction === 'EGRESS' ? flow.peerPort : flow.ownPort) ?? undefined,
     failure: decision === 'DROP' ? dropped : undefined,
-    rule:
-      decision === 'ALLOW'
-        ? undefined
-        : denyingPolicy(row[direction === 'EGRESS' ? 'egress_denied_by' : 'ingress_denied_by']),
-    service: namespacedName(rowIn(row, 'destination_service')),
+    rule: decision === 'ALLOW' ? undefined : denyingPolicy(event),
+    service: namespacedName(event.service),
     backend: undefined,
     dnsName: flow.detail?.dnsName,
     connections: 1,
@@ -121,24 +121,22 @@ function observe(flow: ObservedFlow, row: Row, time: Instant): Observation | und
 }
 
 /** Cilium's L7 proxy sends from a node address with the client's identity. The broker would resolve that address to the node. */
-function proxiedIdentity(source: Row | undefined): string | undefined {
-  if (textIn(source, 'pod_name') !== null || !Array.isArray(source?.labels)) return undefined
-  const isPod = source.labels.some(
-    (label) => typeof label === 'string' && label.startsWith('k8s:io.kubernetes.pod.namespace='),
-  )
-  return isPod ? `identity-${typeof source.identity === 'number' ? source.identity : 0}` : undefined
+function proxiedIdentity({ pod, labels, identity = 0 }: HubbleEndpoint): string | undefined {
+  const hasPodIdentity = labels.some((label) => label.startsWith('k8s:io.kubernetes.pod.namespace='))
+  return pod === null && hasPodIdentity ? `identity-${identity}` : undefined
 }
 
-function namespacedName(row: Row | undefined): { readonly namespace: string; readonly name: string } | undefined {
-  const [namespace, name] = [textIn(row, 'namespace') ?? '', textIn(row, 'name') ?? '']
+function namespacedName(
+  given: HubbleEvent['service'],
+): { readonly namespace: string; readonly name: string } | undefined {
+  const [namespace, name] = [given?.namespace ?? '', given?.name ?? '']
   return isHostName(namespace) && /^[!-~]{1,253}$/.test(name) ? { namespace, name } : undefined
 }
 
-function denyingPolicy(policies: unknown): string | undefined {
-  const policy: unknown = Array.isArray(policies) ? policies[0] : undefined
-  if (!isRow(policy)) return undefined
-  const name = [textIn(policy, 'namespace'), textIn(policy, 'name')].filter((part) => part !== null).join('/')
-  return plainText(`${textIn(policy, 'kind') ?? 'policy'} ${name}`).slice(0, 600)
+function denyingPolicy({ deniedBy }: HubbleEvent): string | undefined {
+  if (deniedBy === undefined) return undefined
+  const name = [deniedBy.namespace, deniedBy.name].filter((part) => part !== null).join('/')
+  return plainText(`${deniedBy.kind ?? 'policy'} ${name}`).slice(0, 600)
 }
 
 function readPosition(file: string | undefined): FilePosition | undefined {

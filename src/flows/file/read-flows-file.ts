@@ -6,11 +6,12 @@
 import type { Finding, Parsed } from '#base/finding'
 import { isShellLine } from '#base/shell-line'
 import { type FlowFindingCode, flowFinding } from '../findings'
+import { decodeHubbleEntry, type HubbleEvent, isHubbleRow } from '../hubble-event'
 import type { ObservedFlow } from '../observed-flow'
-import { type RecordedFlow, readRecordedFlow, settleReplies } from '../recorded-flow-hubble'
+import { type RecordedFlow, recordedFlowOf, settleReplies } from '../recorded-flow-hubble'
 import { isBrokerRow, readBrokerRow } from './broker-row'
-import { isHubbleRow, readHubbleRow } from './hubble-row'
-import { isRow, type Row, type RowReading } from './row'
+import { observedFlowOf } from './hubble-row'
+import { isRow, type Row, type RowReading, skipRow } from './row'
 
 export type RowsFileReader<T> = {
   readonly add: (chunk: string) => readonly T[]
@@ -29,8 +30,10 @@ export function readFlowsFile(text: string, file = 'flows'): Parsed<readonly Obs
 
 /** Hubble's flows as packets: where each was seen, by whom it was dropped, replies among them. */
 export function readHubbleFile(text: string, file = 'flows'): Parsed<readonly RecordedFlow[]> {
-  const read: ReadRow<RecordedFlow> = (row, line, reading) =>
-    isHubbleRow(row) ? readRecordedFlow(row, line, reading) : unknown(reading)
+  const read: ReadRow<RecordedFlow> = (row, line, reading) => {
+    const event = readEvent(row, reading)
+    return event && recordedFlowOf(event, line, reading)
+  }
   const { value, findings } = readWhole(rowsFileReader(file, read), text)
   return { value: settleReplies(value), findings }
 }
@@ -66,9 +69,16 @@ type Reading = {
 }
 
 export function flowsFileReader(file: string): FlowsFileReader {
-  return rowsFileReader(file, (row, _, reading) =>
-    isBrokerRow(row) ? readBrokerRow(row, reading) : isHubbleRow(row) ? readHubbleRow(row, reading) : unknown(reading),
-  )
+  return rowsFileReader(file, (row, _, reading) => {
+    if (isBrokerRow(row)) return readBrokerRow(row, reading)
+    const event = readEvent(row, reading)
+    return event && observedFlowOf(event, reading)
+  })
+}
+
+function readEvent(row: Row, reading: RowReading): HubbleEvent | undefined {
+  const entry = isHubbleRow(row) ? decodeHubbleEntry(row, reading) : unknown(reading)
+  return entry && (entry.kind === 'event' ? entry.event : skipRow(reading))
 }
 
 function rowsFileReader<T>(file: string, read: ReadRow<T>): RowsFileReader<T> {

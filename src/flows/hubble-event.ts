@@ -1,0 +1,151 @@
+/** The only decoder of Hubble's JSON (flow/flow.proto of Cilium 1.18), with or without the wrapping `{"flow": …}`. */
+import { instantIn, isRow, lacks, portIn, type Row, type RowReading, rowIn, textIn, workloadOf } from './file/row'
+import { hubbleDropName } from './hubble-drop-names'
+import type { Instant } from './instant'
+import type { Workload } from './ip-owner'
+
+export const hubbleVerdicts = ['FORWARDED', 'DROPPED', 'ERROR', 'AUDIT', 'REDIRECTED', 'TRACED', 'TRANSLATED'] as const
+export type HubbleVerdict = (typeof hubbleVerdicts)[number]
+
+export type HubbleEndpoint = {
+  readonly address: string | null
+  readonly port: number | null
+  /** Only endpoints on the observing node have an endpoint ID. */
+  readonly isLocal: boolean
+  readonly identity: number | undefined
+  readonly namespace: string | null
+  readonly pod: string | null
+  readonly uid: string | null
+  readonly workload: Workload | null
+  readonly labels: readonly string[]
+}
+
+type Named = { readonly namespace: string | null; readonly name: string | null }
+
+export type HubbleEvent = {
+  /** `socket` events come from the socket load balancer, and `request` events from the L7 proxy. */
+  readonly layer: 'packet' | 'socket' | 'request'
+  readonly time: Instant | undefined
+  readonly node: string | null
+  readonly verdict: HubbleVerdict
+  /** The name in flow.proto, such as `POLICY_DENIED`. */
+  readonly dropReason: string | undefined
+  /** The key in `l4`, with `ICMP` for `ICMPv4`. */
+  readonly protocol: string
+  readonly icmp: { readonly type: number; readonly code: number } | undefined
+  /** Undefined if the event has no TCP flags. */
+  readonly isSyn: boolean | undefined
+  readonly source: HubbleEndpoint
+  readonly destination: HubbleEndpoint
+  readonly direction: 'INGRESS' | 'EGRESS' | undefined
+  /** Undefined for drops, and for events before the conntrack lookup. */
+  readonly isReply: boolean | undefined
+  /** Such as `TO_ENDPOINT`. Undefined for policy verdicts and drops. */
+  readonly point: string | undefined
+  /** 1 for a drop, 4 for a trace and 5 for a policy verdict. */
+  readonly eventType: number | undefined
+  readonly service: Named | undefined
+  readonly dnsName: string | undefined
+  readonly deniedBy: (Named & { readonly kind: string | null }) | undefined
+  readonly socketCookie: string | undefined
+}
+
+export type HubbleEntry =
+  | { readonly kind: 'event'; readonly event: HubbleEvent }
+  | { readonly kind: 'lost'; readonly count: number }
+  /** A status or debug entry, or a flow without a verdict. */
+  | { readonly kind: 'other' }
+
+const otherEntries = ['lost_events', 'node_status', 'agent_event', 'debug_event']
+
+export function isHubbleRow(row: Row): boolean {
+  if (rowIn(row, 'flow') !== undefined || otherEntries.some((name) => name in row)) return true
+  return 'verdict' in row && (rowIn(row, 'source') !== undefined || rowIn(row, 'IP') !== undefined)
+}
+
+/** Undefined for an invalid entry, which is reported to `reading`. */
+export function decodeHubbleEntry(entry: Row, reading: RowReading): HubbleEntry | undefined {
+  const count = Number(rowIn(entry, 'lost_events')?.num_events_lost)
+  if (Number.isInteger(count) && count > 0) return { kind: 'lost', count: Math.min(count, 1e9) }
+  const flow = rowIn(entry, 'flow') ?? entry
+  // VERDICT_UNKNOWN is the protobuf default.
+  if (flow.verdict === undefined || flow.verdict === 'VERDICT_UNKNOWN') return { kind: 'other' }
+  const verdict = hubbleVerdicts.find((one) => one === flow.verdict)
+  if (verdict === undefined) return lacks(`a known verdict (${hubbleVerdicts.join(', ')})`, reading)
+  const [protocol = 'none'] = Object.keys(rowIn(flow, 'l4') ?? {})
+  const header = rowIn(rowIn(flow, 'l4'), protocol) ?? {}
+  const flags = rowIn(header, 'flags')
+  const [direction, point] = [textIn(flow, 'traffic_direction'), textIn(flow, 'trace_observation_point')]
+  const node = textIn(flow, 'node_name') ?? textIn(entry, 'node_name')
+  const [dnsName] = listIn(flow, 'destination_names')
+  const policy = [...listIn(flow, 'egress_denied_by'), ...listIn(flow, 'ingress_denied_by')].find(isRow)
+  const service = rowIn(flow, 'destination_service')
+  const event: HubbleEvent = {
+    layer: flow.Type === 'SOCK' ? 'socket' : flow.Type === 'L7' || flow.l7 !== undefined ? 'request' : 'packet',
+    time: instantIn(flow, 'time') ?? instantIn(entry, 'time'),
+    node: node?.slice(node.lastIndexOf('/') + 1) ?? null,
+    verdict,
+    dropReason: dropReasonOf(flow),
+    protocol: protocol.toUpperCase() === 'ICMPV4' ? 'ICMP' : protocol,
+    // Protobuf omits zero: an echo reply has no type, and most messages have no code.
+    icmp: /^icmp/i.test(protocol)
+      ? { type: numberIn(header, 'type') ?? 0, code: numberIn(header, 'code') ?? 0 }
+      : undefined,
+    isSyn: flags && flags.SYN === true,
+    source: endpointOf(flow, 'source', portIn(header, 'source_port', reading)),
+    destination: endpointOf(flow, 'destination', portIn(header, 'destination_port', reading)),
+    direction: direction === 'INGRESS' || direction === 'EGRESS' ? direction : undefined,
+    isReply: replyOf(flow, flags),
+    point: point === null || point === 'UNKNOWN_POINT' ? undefined : point,
+    eventType: numberIn(rowIn(flow, 'event_type'), 'type'),
+    service: service && namedOf(service),
+    dnsName: typeof dnsName === 'string' ? dnsName : undefined,
+    deniedBy: policy && { ...namedOf(policy), kind: textIn(policy, 'kind') },
+    socketCookie: flow.socket_cookie === undefined ? undefined : JSON.stringify(flow.socket_cookie),
+  }
+  return { kind: 'event', event }
+}
+
+function replyOf(flow: Row, flags: Row | undefined): boolean | undefined {
+  if (typeof flow.is_reply === 'boolean') return flow.is_reply
+  if (flow.reply === true) return true
+  return flags?.SYN === true ? flags.ACK === true : undefined
+}
+
+/** Before Cilium 1.13, a flow has only the number. */
+function dropReasonOf(flow: Row): string | undefined {
+  const name = textIn(flow, 'drop_reason_desc')
+  if (name !== null && name !== 'DROP_REASON_UNKNOWN') return name
+  const number = numberIn(flow, 'drop_reason') ?? numberIn(rowIn(flow, 'event_type'), 'sub_type')
+  return flow.verdict === 'DROPPED' && number !== undefined ? hubbleDropName(number) : undefined
+}
+
+function endpointOf(flow: Row, side: 'source' | 'destination', port: number | null): HubbleEndpoint {
+  const row = rowIn(flow, side)
+  const workload = listIn(row, 'workloads').find(isRow)
+  return {
+    address: textIn(rowIn(flow, 'IP'), side),
+    port,
+    isLocal: Number(row?.ID) > 0,
+    identity: numberIn(row, 'identity'),
+    namespace: textIn(row, 'namespace'),
+    pod: textIn(row, 'pod_name'),
+    uid: textIn(row, 'pod_uid'),
+    workload: workloadOf(textIn(workload, 'kind'), textIn(workload, 'name')),
+    labels: listIn(row, 'labels').filter((label) => typeof label === 'string'),
+  }
+}
+
+function namedOf(row: Row): Named {
+  return { namespace: textIn(row, 'namespace'), name: textIn(row, 'name') }
+}
+
+function listIn(row: Row | undefined, field: string): readonly unknown[] {
+  const value = row?.[field]
+  return Array.isArray(value) ? value : []
+}
+
+function numberIn(row: Row | undefined, field: string): number | undefined {
+  const value = row?.[field]
+  return typeof value === 'number' && Number.isInteger(value) && value >= 0 ? value : undefined
+}
