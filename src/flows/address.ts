@@ -54,3 +54,6 @@ const privateRanges = [
   'fe80::/10',
   'ff00::/8',
 ].flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
+
+/** The peer address of an external client that another node forwarded. Policies see only Cilium's world identity. */
+export const worldAddress = 'world'

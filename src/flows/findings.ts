@@ -29,7 +29,15 @@ export const flowFindings = {
   },
   'flows.passed-over': {
     severity: 'info',
-    meaning: 'Hubble entries that are not new pod connections are skipped: replies, L7 events and lost events.',
+    meaning: 'Hubble entries that are not new pod connections are skipped: replies, L7 events and transit traffic.',
+  },
+  'flows.not-captured': {
+    severity: 'warning',
+    meaning: 'No agent captures a running pod of the workload, so its flows are missing. Run portolan status.',
+  },
+  'flows.partly-captured': {
+    severity: 'warning',
+    meaning: 'Events were lost, an agent was down, or packets bypassed the capture hook, so flows may be missing.',
   },
   'flows.more': { severity: 'warning', meaning: 'More records have the same problem than are listed.' },
 } as const satisfies FindingTable

@@ -1,7 +1,7 @@
 /** Who a flow's peer was, for policies: labels, a Service, a node, the API server, or an address and why it is no more than that. */
 import { parseIp, printIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
-import { canonicalAddress } from './address'
+import { canonicalAddress, worldAddress } from './address'
 import { chooseIpOwner } from './choose-ip-owner'
 import { apiServerName, type DirectoryIndex, findPod, type KnownPod, type KnownService } from './directory'
 import { isUntranslated } from './flow-detail'
@@ -77,6 +77,7 @@ type Asked = Pick<
 /** A stored peer is final. Every other row is looked up at the flow's time, because its peer may have been reported since. */
 export function identifyPeer(index: DirectoryIndex, flow: Asked): PeerIdentity {
   const address = flow.peerAddress === null ? '' : canonicalAddress(flow.peerAddress.trim())
+  if (address === worldAddress) return { kind: 'address', address }
   const why = refusal(address, flow)
   if (why !== undefined) return { kind: 'nobody', why }
   const apiServer = identifyApiServer(index, flow, address)

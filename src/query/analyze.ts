@@ -3,6 +3,7 @@
 import type { Finding, Parsed } from '#base/finding'
 import type { Directory } from '#flows/directory'
 import { readFlowsFile } from '#flows/file/read-flows-file'
+import { createHubbleJoin } from '#flows/join-hubble-events'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { buildCluster } from '#manifests/build-cluster'
 import { manifestFinding } from '#manifests/findings'
@@ -166,8 +167,10 @@ function parseManifests(manifests: readonly TextInput[]): Parsed<Cluster> {
 
 function runOnFlows<Outcome>(query: FlowQuery<Outcome>, { flows }: FlowInputs): Outcome {
   if (flows === undefined) throw badRequest('flows is required')
-  const files = flows.filter((one) => 'text' in one).map(({ name, text }) => readFlowsFile(text, name))
+  const join = createHubbleJoin()
+  const files = flows.filter((one) => 'text' in one).map(({ name, text }) => readFlowsFile(text, name, join))
   for (const { value } of files) query.add(value)
+  query.add(join.take())
   query.add(flows.filter((one): one is ObservedFlow => !('text' in one)))
   return query.finish(files.flatMap(({ findings }) => findings))
 }

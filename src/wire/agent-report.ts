@@ -1,5 +1,6 @@
 /** The report that an agent posts every second, and the agent status that the broker serves. */
 import Type, { type Static } from 'typebox'
+import { uncapturedReasons } from '#flows/capture-gaps'
 import { flowFailures } from '#flows/flow-detail'
 import { word } from './schema-parts'
 
@@ -63,6 +64,21 @@ const AgentState = Type.Object({
   queuedReports: count('Reports waiting to be sent'),
   lost: Type.Record(Type.String(), count('Events'), { description: 'Events lost since the agent started, by reason' }),
   problems: Type.Array(text('A condition that makes capture incomplete'), { maxItems: 20 }),
+  hook: Type.Optional(word(['tcx', 'clsact'], 'How the capture programs are attached')),
+  startedAt: Type.Optional(time('When the agent started')),
+  uncaptured: Type.Optional(
+    Type.Array(
+      Type.Object({
+        namespace: name('Namespace'),
+        name: name('Pod name'),
+        reason: word(uncapturedReasons, 'Why the pod is not captured'),
+      }),
+      { maxItems: 1000, description: 'Running pods whose traffic is not recorded, or only in part' },
+    ),
+  ),
+  repliesBypassHook: Type.Optional(
+    Type.Boolean({ description: 'The network plugin can deliver packets without passing the capture hook' }),
+  ),
 })
 
 const NodeReport = Type.Object({
@@ -104,6 +120,12 @@ const AgentRecord = Type.Object({
   secondsSinceReport: Type.Number(),
   clockOffsetSeconds: Type.Number({ description: 'The correction applied to the times that the agent reports' }),
   ...AgentState.properties,
+  lastOutage: Type.Optional(
+    Type.Object(
+      { from: count('Unix microseconds'), until: count('Unix microseconds') },
+      { description: 'The last period of more than 30 seconds in which no agent ran on the node' },
+    ),
+  ),
 })
 
 export const AgentList = Type.Object({ items: Type.Array(AgentRecord) })

@@ -4,6 +4,7 @@
  */
 
 import { nameOfWorkload } from '#analysis/policy/audit/flow-endpoints'
+import { worldAddress } from '#flows/address'
 import { dnsPort } from '#flows/identify-peer'
 import type { Instant } from '#flows/instant'
 import type { LocalEndpoint, PeerEndpoint } from '#flows/intern-endpoints'
@@ -15,7 +16,7 @@ import { type Target, workloadKeyOf } from './choose-targets'
 import { fqdnRules } from './fqdn-rules'
 import { connectionsOf, type FlowCollector, type ObservedConnection } from './gather-flows'
 import { peerOfLocalEndpoint, rulesOfPeer, serviceWithoutBackends } from './peer-rules'
-import { addRule, portText, type RuleDraft, type RuleDrafts } from './rule-draft'
+import { addRule, type PolicyPort, portText, type RuleDraft, type RuleDrafts } from './rule-draft'
 import type { PodInventory } from './select-pods'
 import { unselectableNote } from './unattributed-peers'
 
@@ -37,6 +38,8 @@ export type TargetRules = {
   readonly partlyKnown: Set<string>
   /** The IPs that rules allow in place of a pod or Service, with notes about their owners. */
   readonly unattributed: Map<string, Set<string>>
+  /** The addresses that were denied on each ingress port, by `port/protocol`. */
+  readonly deniedClients: Map<string, Set<string>>
   /** The egress ports that carry DNS queries, as `port/protocol`. */
   readonly dnsPorts: Set<string>
   /** Of what became rules. */
@@ -67,6 +70,7 @@ export function collectRules(
       untold: new Set(),
       partlyKnown: new Set(),
       unattributed: new Map(),
+      deniedClients: new Map(),
       dnsPorts: new Set(),
     }),
   )
@@ -77,6 +81,13 @@ export function collectRules(
     else {
       addOwn(collecting, fact, usesFqdns)
       addMirrored(collecting, fact)
+    }
+  }
+  if (surroundings.kind === 'ciliumnetworkpolicy') {
+    for (const { protocol, connection } of gathering.pings.values()) {
+      const echo = [{ protocol, port: protocol === 'ICMP' ? 8 : 128 }]
+      addOwn(collecting, connection, false, echo)
+      addMirrored(collecting, connection, echo)
     }
   }
   for (const one of all) for (const drafts of [one.ingress, one.egress]) dropCovered(drafts)
@@ -111,7 +122,12 @@ function policiesForOwn(collecting: Collecting, own: LocalEndpoint): readonly Ta
   return kept
 }
 
-function addOwn(collecting: Collecting, fact: ObservedConnection, usesFqdns: boolean): void {
+function addOwn(
+  collecting: Collecting,
+  fact: ObservedConnection,
+  usesFqdns: boolean,
+  echo?: readonly PolicyPort[],
+): void {
   const { own, peer, isEgress, lastSeen } = fact
   const untold = serviceWithoutBackends(collecting.surroundings, peer.identity, fact)
   const services = [...(fact.services ?? [])]
@@ -123,7 +139,13 @@ function addOwn(collecting: Collecting, fact: ObservedConnection, usesFqdns: boo
     for (const rule of (usesFqdns && fqdnRules(fact)) || rulesOfPeer(collecting.surroundings, peer.identity, fact)) {
       if (isEgress && (fact.servicePort ?? fact.port) === dnsPort)
         for (const port of rule.ports) one.dnsPorts.add(portText(port))
-      addRule(drafts, { ...rule, comments: [...(rule.comments ?? []), ...notes], time: lastSeen, isOwn: true })
+      addRule(drafts, {
+        ...rule,
+        ports: echo ?? rule.ports,
+        comments: [...(rule.comments ?? []), ...notes],
+        time: lastSeen,
+        isOwn: true,
+      })
       if (rule.peer.kind === 'unattributed') noteUnattributed(one, rule.peer, ownerNotes(fact))
       widen(one, fact)
     }
@@ -147,14 +169,14 @@ function widen(rules: TargetRules, { firstSeen, lastSeen }: ObservedConnection):
   rules.lastSeen = Math.max(rules.lastSeen ?? lastSeen, lastSeen)
 }
 
-function addMirrored(collecting: Collecting, fact: ObservedConnection): void {
+function addMirrored(collecting: Collecting, fact: ObservedConnection, echo?: readonly PolicyPort[]): void {
   const { own, peer, isEgress, protocol, port, lastSeen } = fact
   const there = policiesAtPeer(collecting, peer)
   if (there.length === 0) return
   const reporter = peerOfLocalEndpoint(collecting.surroundings, own)
   if (reporter === undefined) return
   const [rule] = peer.identity.kind === 'service' ? rulesOfPeer(collecting.surroundings, peer.identity, fact) : []
-  const ports = rule?.ports ?? [{ protocol, port }]
+  const ports = echo ?? rule?.ports ?? [{ protocol, port }]
   for (const one of there) {
     addRule(isEgress ? one.ingress : one.egress, { ...reporter, ports, time: lastSeen, isOwn: false })
     if (reporter.peer.kind === 'unattributed')
@@ -223,7 +245,10 @@ function isWider(wider: Selecting, { namespace, labels, set }: Selecting): boole
 }
 
 function addRefused(collecting: Collecting, fact: ObservedConnection): void {
-  for (const { refused } of policiesForOwn(collecting, fact.own)) {
+  const { identity } = fact.peer
+  for (const { refused, deniedClients } of policiesForOwn(collecting, fact.own)) {
+    if (fact.mayBeDenied && !fact.isEgress && identity.kind === 'address' && identity.address !== worldAddress)
+      deniedClients.set(portText(fact), (deniedClients.get(portText(fact)) ?? new Set<string>()).add(identity.address))
     const text = describeRefused(fact)
     const known = refused.get(text) ?? { text, hits: 0, lastSeen: fact.lastSeen }
     known.hits += fact.hits

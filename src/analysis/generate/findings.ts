@@ -47,6 +47,15 @@ export const generateFindings = {
     severity: 'warning',
     meaning: 'The workload has no successful flows, so its policy denies everything.',
   },
+  'generate.capture-incomplete': {
+    severity: 'warning',
+    meaning:
+      'The workload has no recorded flows and its capture is incomplete, so it gets no policy. Run portolan status.',
+  },
+  'generate.public-clients': {
+    severity: 'warning',
+    meaning: 'A rule allows all external clients on a port, because many were recorded or a node hid their addresses.',
+  },
   'generate.host-network': {
     severity: 'warning',
     meaning: 'The workload uses the host network, where pod policies do not apply.',

@@ -30,6 +30,8 @@ export type ObservedConnection = {
   /** Set if the Service is unknown and `port` is the recorded port of its backend. */
   servicePort?: number
   isAllowed: boolean
+  /** Whether a policy may have caused the failure, as opposed to a closed port or a lost reply. */
+  mayBeDenied?: boolean
   datagramPath?: string
   firstSeen: number
   lastSeen: number
@@ -41,6 +43,8 @@ export type ObservedConnection = {
   /** What is known about the owners of an unattributed peer's IP. */
   owners?: Set<string>
 }
+
+export type Ping = { readonly protocol: 'ICMP' | 'ICMPV6'; readonly connection: ObservedConnection }
 
 /** Why no rule can be made of a row. */
 export type SkippedFlows =
@@ -59,6 +63,9 @@ export type FlowCollector = {
   readonly kinds: EndpointKinds
   /** By the kind of the own end, then by all else. */
   readonly facts: Map<number, ObservedConnection>[]
+  /** Successful pings, one for each pair of ends. Only CiliumNetworkPolicy can allow them. */
+  readonly pings: Map<string, Ping>
+  pingFlows: number
   readonly leftOut: Map<SkippedFlows, number>
   readonly contradictions: Contradictions
 }
@@ -69,6 +76,8 @@ export function createFlowCollector(directory: Directory): FlowCollector {
     ends: createEndpointPool(indexDirectory(directory)),
     kinds: newKinds(),
     facts: [],
+    pings: new Map(),
+    pingFlows: 0,
     leftOut: new Map(),
     contradictions: new Map(),
   }
@@ -90,6 +99,7 @@ function gatherFlow(gathering: FlowCollector, flow: ObservedFlow): SkippedFlows 
   // A pod of which nothing can be used was recorded all the same.
   const own = localEndpointOf(ends, flow)
   const protocol = flow.protocol.toUpperCase()
+  if (protocol === 'ICMP' || protocol === 'ICMPV6') return gatherPing(gathering, flow, own, protocol)
   if (!hasPortNumbers(protocol)) return 'protocol'
   const calledPort = connectedPort(flow)
   if (calledPort === undefined) return 'no-port'
@@ -102,6 +112,25 @@ function gatherFlow(gathering: FlowCollector, flow: ObservedFlow): SkippedFlows 
   const direct = lacksSelector(flow, peer.identity) && wasLetThrough(flow) ? flowToBackend(flow) : undefined
   if (direct !== undefined) return gatherBackend(gathering, { flow, direct }, connection)
   addFact(gathering, flow, connection)
+  return undefined
+}
+
+function gatherPing(
+  gathering: FlowCollector,
+  flow: ObservedFlow,
+  own: LocalEndpoint,
+  protocol: Ping['protocol'],
+): SkippedFlows | undefined {
+  const peer = peerEndpointOf(gathering.ends, flow)
+  if (!wasLetThrough(flow) || !['pod', 'host', 'address'].includes(peer.identity.kind)) return 'protocol'
+  const { firstSeen, lastSeen, hits, direction } = flow
+  const key = `${kindOfOwn(gathering.kinds, own)} ${kindOfPeer(gathering.kinds, peer)} ${direction} ${protocol}`
+  const known = gathering.pings.get(key)?.connection ?? flow
+  const times = { firstSeen: Math.min(known.firstSeen, firstSeen), lastSeen: Math.max(known.lastSeen, lastSeen) }
+  // The protocol and port are placeholders, which the rule replaces with the ICMP type.
+  const connection = { own, peer, isEgress: direction === 'EGRESS', protocol: 'TCP', port: 0, isAllowed: true } as const
+  gathering.pings.set(key, { protocol, connection: { ...connection, ...times, hits } })
+  gathering.pingFlows += 1
   return undefined
 }
 
@@ -133,6 +162,7 @@ function gatherBackend(
 
 function addFact(gathering: FlowCollector, flow: ObservedFlow, connection: Connection): ObservedConnection {
   const fact = mergeFact(gathering, flow, connection)
+  if (!fact.isAllowed && (flow.detail?.failure ?? 'denied') === 'denied') fact.mayBeDenied = true
   const { identity } = connection.peer
   const note = identity.kind === 'unattributed' ? ownerNote(gathering.ends.index, flow, identity.address) : undefined
   if (note !== undefined) fact.owners = (fact.owners ?? new Set<string>()).add(note)

@@ -1,6 +1,6 @@
 /** From gathered flows to policies, one for each workload, with the proof that they deny none of the flows they came from. */
 
-import type { Finding, ObjectRef } from '#base/finding'
+import { type Finding, type ObjectRef, printRef } from '#base/finding'
 import { compareText, countOf, listOf } from '#base/text'
 import { allowDns } from './allow-dns'
 import { chooseTargets, type Target, type TargetChoice } from './choose-targets'
@@ -12,6 +12,7 @@ import { hasFqdns } from './fqdn-rules'
 import { connectionsOf, type FlowCollector, observedIndex, type SkippedFlows } from './gather-flows'
 import { type PolicyKind, policyName } from './policy-name'
 import { printPolicy } from './policy-text'
+import { mergePublicClients } from './public-clients'
 import { renderCiliumPolicy } from './render-cilium-policy'
 import { renderNetworkPolicy } from './render-network-policy'
 import { type RuleDraft, unintendedPeersOf } from './rule-draft'
@@ -29,6 +30,8 @@ export type GenerateOptions = {
   readonly allowsDns?: boolean
   /** Allows external peers by their recorded DNS names. Only CiliumNetworkPolicy can express this. */
   readonly usesFqdns?: boolean
+  /** Findings about workloads whose flows are incomplete. */
+  readonly captureGaps?: readonly Finding[]
 }
 
 export type GeneratedPolicy = {
@@ -52,13 +55,22 @@ export type Generated = {
 /** The same for any order in which the flows were gathered. */
 export function generatePolicies(
   gathering: FlowCollector,
-  { kind, choice, allowsDns, usesFqdns }: GenerateOptions,
+  { kind, choice, allowsDns, usesFqdns, captureGaps = [] }: GenerateOptions,
 ): Generated {
   markDroppedDatagrams(connectionsOf(gathering))
   const surroundings = podInventoryOf(observedIndex(gathering), kind)
-  const { targets, findings, known } = chooseTargets(gathering, surroundings, choice)
+  const { targets: chosen, findings, known } = chooseTargets(gathering, surroundings, choice)
+  const gaps = new Map(captureGaps.flatMap((gap) => (gap.object === undefined ? [] : [[printRef(gap.object), gap]])))
+  const gapOf = (target: Target): Finding | undefined => gaps.get(printRef(target))
+  // The absence of flows proves nothing about a workload that was not observed.
+  const isWithheld = (target: Target): boolean => !target.isRecorded && gapOf(target) !== undefined
+  const targets = chosen.filter((target) => !isWithheld(target))
+  const incomplete = [
+    ...chosen.flatMap((target) => gapOf(target) ?? []),
+    ...chosen.filter(isWithheld).map(reportWithheld),
+  ]
   const all = collectRules(gathering, surroundings, targets, usesFqdns === true && kind === 'ciliumnetworkpolicy')
-  const told = all.flatMap((rules) => reportRules(rules, allowsDns === true))
+  const told = all.flatMap((rules) => [...mergePublicClients(rules), ...reportRules(rules, allowsDns === true)])
   allowDns(
     surroundings,
     all.filter(({ egress, dnsPorts }) => allowsDns === true || (hasFqdns(egress) && dnsPorts.size === 0)),
@@ -69,7 +81,10 @@ export function generatePolicies(
     const name = policyName(target)
     // A namespace has no dot, so that no two policies have one file.
     const fileName = `${target.namespace}.${name}.${kind}.yaml`
-    return { namespace: target.namespace, name, target, fileName, text: printPolicy(render(rules)) }
+    const policy = render(rules)
+    const gap = gapOf(target)
+    const header = gap === undefined ? policy.header : [`WARNING: ${gap.message}`, ...policy.header]
+    return { namespace: target.namespace, name, target, fileName, text: printPolicy({ ...policy, header }) }
   })
   const proof = verifyPolicies(
     policies.map(({ text }) => text),
@@ -79,10 +94,15 @@ export function generatePolicies(
   const contradicted = targets.flatMap((target) => contradictionFindings(gathering.contradictions, target))
   return {
     policies,
-    findings: [...findings, ...told, ...unheld, ...contradicted, ...reportLeftOut(gathering)],
+    findings: [...incomplete, ...findings, ...told, ...unheld, ...contradicted, ...reportLeftOut(gathering, kind)],
     proof,
     known,
   }
+}
+
+function reportWithheld({ kind, namespace, name }: Target): Finding {
+  const message = 'it gets no policy, because one without recorded flows would deny all of its traffic'
+  return generateFinding('generate.capture-incomplete', { message, object: { kind, namespace, name } })
 }
 
 /** A policy that holds for none of the pods proves nothing of them. */
@@ -150,7 +170,10 @@ const reasons: Readonly<Record<SkippedFlows, string>> = {
   'link-local': 'with a link-local address',
 }
 
-function reportLeftOut({ leftOut }: FlowCollector): readonly Finding[] {
+function reportLeftOut(gathering: FlowCollector, kind: PolicyKind): readonly Finding[] {
+  const leftOut = new Map(gathering.leftOut)
+  if (kind === 'networkpolicy' && gathering.pingFlows > 0)
+    leftOut.set('protocol', (leftOut.get('protocol') ?? 0) + gathering.pingFlows)
   if (leftOut.size === 0) return []
   const parts = (Object.keys(reasons) as SkippedFlows[]).flatMap((reason) => {
     const count = leftOut.get(reason)

@@ -4,7 +4,15 @@ import type { TargetRules } from './collect-rules'
 import { headerOf, metadataOf } from './describe-target'
 import { hasFqdns } from './fqdn-rules'
 import type { PolicyText, RuleText } from './policy-text'
-import { hostCidr, portText, type RuleDrafts, type RulePeer, type SortedRule, sortRules } from './rule-draft'
+import {
+  hostCidr,
+  type PolicyPort,
+  portText,
+  type RuleDrafts,
+  type RulePeer,
+  type SortedRule,
+  sortRules,
+} from './rule-draft'
 
 export function renderCiliumPolicy(rules: TargetRules): PolicyText {
   const { target } = rules
@@ -17,10 +25,20 @@ export function renderCiliumPolicy(rules: TargetRules): PolicyText {
       description: `Recorded traffic of ${target.kind} ${target.namespace}/${target.name}`,
       endpointSelector: renderSelector(target.selector),
       enableDefaultDeny: { ingress: true, egress: true },
+      ...renderDenials(rules.ingress),
     },
     ingress: renderRules(rules, 'ingress'),
     egress: renderRules(rules, 'egress'),
   }
+}
+
+/** The world entity has no exceptions, so a deny rule keeps out the clients that were denied. */
+function renderDenials(drafts: RuleDrafts): object {
+  const ingressDeny = sortRules(drafts).flatMap(({ peers: [peer], ports }) => {
+    if (peer?.kind !== 'world' || peer.except.length === 0) return []
+    return { fromCIDR: peer.except.map(hostCidr), ...renderPorts(ports, new Set()) }
+  })
+  return ingressDeny.length === 0 ? {} : { ingressDeny }
 }
 
 function renderSelector({ matchLabels, matchExpressions }: LabelSelector): object {
@@ -42,7 +60,7 @@ function ofKubernetes(labels: Readonly<Record<string, string>>): object {
 /** The schema wants a rule where a direction is to be closed, and an empty one allows nothing. */
 function renderRules({ target, ...rules }: TargetRules, direction: 'ingress' | 'egress'): readonly RuleText[] {
   const drafts: RuleDrafts = rules[direction]
-  const sorted = mergeHosts(sortRules(drafts))
+  const sorted = mergeHosts(sortRules(drafts)).flatMap(splitIcmp)
   if (sorted.length === 0) return [{ comments: [], rule: {} }]
   const proxiedPorts = hasFqdns(drafts) ? rules.dnsPorts : new Set<string>()
   return sorted.map((rule) => renderRule(rule, { direction, namespace: target.namespace, proxiedPorts }))
@@ -64,6 +82,15 @@ function mergeHosts(rules: readonly SortedRule[]): readonly SortedRule[] {
   return [...merged.values()]
 }
 
+const isIcmp = ({ protocol }: PolicyPort): boolean => protocol.startsWith('ICMP')
+
+/** Cilium rejects a rule that has both `icmps` and `toPorts`. */
+function splitIcmp(rule: SortedRule): readonly SortedRule[] {
+  return [rule.ports.filter((port) => !isIcmp(port)), rule.ports.filter(isIcmp)]
+    .filter((ports) => ports.length > 0)
+    .map((ports) => ({ ...rule, ports }))
+}
+
 type Place = {
   readonly direction: 'ingress' | 'egress'
   readonly namespace: string
@@ -73,15 +100,19 @@ type Place = {
 
 function renderRule({ peers, ports, comments }: SortedRule, { direction, namespace, proxiedPorts }: Place): RuleText {
   const side = direction === 'ingress' ? 'from' : 'to'
+  return { comments, rule: { ...renderPeers(peers, { side, namespace }), ...renderPorts(ports, proxiedPorts) } }
+}
+
+function renderPorts(ports: readonly PolicyPort[], proxiedPorts: ReadonlySet<string>): object {
+  if (ports.some(isIcmp)) {
+    const fields = ports.map(({ protocol, port }) => ({ family: protocol === 'ICMP' ? 'IPv4' : 'IPv6', type: port }))
+    return { icmps: [{ fields }] }
+  }
   return {
-    comments,
-    rule: {
-      ...renderPeers(peers, { side, namespace }),
-      toPorts: ports.map(({ protocol, port }) => ({
-        ports: [{ port: String(port), protocol }],
-        ...(proxiedPorts.has(portText({ protocol, port })) && { rules: { dns: [{ matchPattern: '*' }] } }),
-      })),
-    },
+    toPorts: ports.map(({ protocol, port }) => ({
+      ports: [{ port: String(port), protocol }],
+      ...(proxiedPorts.has(portText({ protocol, port })) && { rules: { dns: [{ matchPattern: '*' }] } }),
+    })),
   }
 }
 
@@ -100,6 +131,8 @@ function renderPeers(
       }
       return { [`${side}Endpoints`]: [endpoint] }
     }
+    case 'world':
+      return { fromEntities: ['world'] }
     case 'fqdn':
       return { toFQDNs: [{ matchName: first.name }] }
     case 'host':

@@ -38,7 +38,7 @@ function renderRules({ target, ...rules }: TargetRules, direction: 'ingress' | '
 type Place = { readonly direction: 'ingress' | 'egress'; readonly namespace: string }
 
 function renderRule({ peers, ports, comments }: SortedRule, { direction, namespace }: Place): RuleText {
-  const rendered = peers.map((peer) => renderPeer(peer, namespace))
+  const rendered = peers.flatMap((peer) => (peer.kind === 'world' ? renderWorld(peer) : renderPeer(peer, namespace)))
   return {
     comments,
     rule: {
@@ -48,8 +48,18 @@ function renderRule({ peers, ports, comments }: SortedRule, { direction, namespa
   }
 }
 
+/** Some network plugins match pods with an ipBlock, so a rule for public clients excludes the private ranges. */
+function renderWorld({ isPublicOnly, except }: Extract<RulePeer, { kind: 'world' }>): readonly object[] {
+  const privateRanges = ['10.0.0.0/8', '100.64.0.0/10', '172.16.0.0/12', '192.168.0.0/16', 'fc00::/7']
+  const excluded = isPublicOnly ? privateRanges : except.map(hostCidr)
+  return ['0.0.0.0/0', '::/0'].map((cidr) => {
+    const ofFamily = excluded.filter((one) => one.includes(':') === cidr.includes(':'))
+    return { ipBlock: { cidr, ...(ofFamily.length > 0 && { except: ofFamily }) } }
+  })
+}
+
 /** Of another namespace, pods and namespace are one entry: both must match. */
-function renderPeer(peer: RulePeer, namespace: string): object {
+function renderPeer(peer: Exclude<RulePeer, { kind: 'world' }>, namespace: string): object {
   if (peer.kind !== 'pods') return { ipBlock: { cidr: hostCidr(peer.address) } }
   const absent = peer.without.map((key) => ({ key, operator: 'DoesNotExist' }))
   const podSelector = { matchLabels: peer.labels, ...(absent.length > 0 && { matchExpressions: absent }) }

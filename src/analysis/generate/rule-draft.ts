@@ -21,6 +21,8 @@ export type RulePeer =
   | { readonly kind: 'api-server'; readonly address: string }
   | { readonly kind: 'address'; readonly address: string }
   | { readonly kind: 'unattributed'; readonly address: string }
+  /** Clients outside the cluster, except the addresses that were denied. */
+  | { readonly kind: 'world'; readonly isPublicOnly: boolean; readonly except: readonly string[] }
   /** `address` is one of those that the name resolved to. */
   | { readonly kind: 'fqdn'; readonly name: string; readonly address: string }
 
@@ -91,6 +93,8 @@ export function keyOfPeer(peer: RulePeer): string {
   switch (peer.kind) {
     case 'address':
       return `cidr ${peer.address}`
+    case 'world':
+      return `cidr ~ ${peer.isPublicOnly} ${peer.except.join()}`
     case 'fqdn':
       return `fqdn ${peer.name}`
     case 'api-server':

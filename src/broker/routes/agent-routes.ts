@@ -9,7 +9,8 @@ import { ingestLimits } from '../ingest-batch'
 import { readPlacement } from '../read-placement'
 import { reportQueue } from '../report-queue'
 
-export function addAgentRoutes(app: App, { store, clock, settings, metrics, authCluster, hasNode }: Broker): void {
+export function addAgentRoutes(app: App, broker: Broker): void {
+  const { store, clock, settings, metrics, authCluster } = broker
   // A quarter of the pool stays free for queries and background jobs.
   const enqueue = reportQueue(Math.floor(settings.poolSize * 0.75))
   app.post(
@@ -50,13 +51,15 @@ export function addAgentRoutes(app: App, { store, clock, settings, metrics, auth
       config: { access: 'read' },
       schema: { tags: ['v1'], summary: 'List agents with their last reported status', response: { 200: AgentList } },
     },
-    async () => {
-      const now = clock.now()
-      // A deleted node does not count as a failure while it waits for the background job.
-      const agents = (await store.agents.list()).filter((agent) => !isOfDeletedNode({ hasNode }, agent, now))
-      return { items: agents.map((agent) => printAgent(agent, now)) }
-    },
+    async () => ({ items: await listAgents(broker) }),
   )
+}
+
+export async function listAgents({ store, clock, hasNode }: Broker): Promise<AgentRecord[]> {
+  const now = clock.now()
+  // A deleted node does not count as a failure while it waits for the background job.
+  const agents = (await store.agents.list()).filter((agent) => !isOfDeletedNode({ hasNode }, agent, now))
+  return agents.map((agent) => printAgent(agent, now))
 }
 
 function printAgent(agent: StoredAgent, now: Instant): AgentRecord {

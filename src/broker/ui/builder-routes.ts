@@ -41,6 +41,11 @@ export function addBuilderRoutes(app: App, backend: UiBackend, broker: Broker): 
   }
   app.post('/api/v1/builder/review', { config: v1Read, schema: review }, async ({ query, body }, reply) => {
     const recorded = await readFlows(query, reply, { isFresh: false })
-    return recorded === undefined ? reply : reviewPolicy(backend.current().context, recorded, body.yaml)
+    if (recorded === undefined) return reply
+    const result = reviewPolicy(backend.current().context, recorded, body.yaml)
+    const gaps = (recorded.captureGaps ?? []).filter(
+      ({ object }) => `${object?.namespace}/${object?.kind}/${object?.name}` === query.target,
+    )
+    return { ...result, findings: [...gaps, ...result.findings] }
   })
 }

@@ -1,10 +1,12 @@
 /** Reads the flows behind a workload's policy, and keeps them briefly so that an edit needs no database query. */
 import type { FastifyReply } from 'fastify'
 import { Failure } from '#base/failure'
+import { captureGaps } from '#flows/capture-gaps'
 import type { FlowFilter } from '#flows/filter'
 import type { StoredFlow } from '#flows/flow'
 import { prepareFlows, type RecordedFlows } from '#query/builder/recorded-flows'
 import type { Broker } from '../broker'
+import { listAgents } from '../routes/agent-routes'
 import { readTrafficFilter } from './traffic-filter'
 import type { UiBackend } from './ui-backend'
 
@@ -32,7 +34,12 @@ export function workloadFlowReader(backend: UiBackend, broker: Broker): Reader {
     const now = broker.clock.now()
     const cached = cache.get(key)
     if (!isFresh && cached !== undefined && cached.expires > now) return cached.recorded
-    const recorded = prepareFlows(backend.current().context, await readAll(broker, filter), await backend.directory())
+    const directory = await backend.directory()
+    const pods = directory.pods.filter(({ namespace }) => namespace === target.split('/')[0])
+    const recorded = {
+      ...prepareFlows(backend.current().context, await readAll(broker, filter), directory),
+      captureGaps: captureGaps(await listAgents(broker), pods, filter.since),
+    }
     for (const [other, { expires }] of cache) if (expires <= now || cache.size >= maxEntries) cache.delete(other)
     cache.set(key, { expires: now + keepMicros, recorded })
     return recorded

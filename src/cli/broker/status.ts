@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander'
 import { fitText, printTable, type TerminalStyle } from '#base/terminal'
 import { countOf, plainText } from '#base/text'
+import { uncapturedMeanings } from '#flows/capture-gaps'
 import { AgentList, type AgentRecord } from '#wire/agent-report'
 import type { CommandContext } from '../command'
 import { terminalStyle, wrapProse } from '../io'
@@ -39,7 +40,7 @@ function printStatus(agents: readonly AgentRecord[], isWide: boolean, style: Ter
       agent.node,
       agent.health,
       `${printAge(agent.secondsSinceReport)} ago`,
-      agent.source,
+      agent.hook === 'clsact' ? `${agent.source} (clsact)` : agent.source,
       agent.mode,
       agent.pods,
       Object.values(agent.lost).reduce((sum, count) => sum + count, 0),
@@ -55,7 +56,7 @@ function printStatus(agents: readonly AgentRecord[], isWide: boolean, style: Ter
   return [verdict, table, ...(notes.length > 0 ? [fitText(style, notes.join(''))] : [])].join('\n')
 }
 
-function notesOf({ health, problems, lost, clockOffsetSeconds }: AgentRecord): readonly string[] {
+function notesOf({ health, problems, lost, clockOffsetSeconds, uncaptured = [] }: AgentRecord): readonly string[] {
   if (health === 'silent')
     return [
       "no recent report; check the agent's pod and log on this node. If the node was deleted, it stays listed for a day unless the broker runs with --watch-cluster",
@@ -64,6 +65,7 @@ function notesOf({ health, problems, lost, clockOffsetSeconds }: AgentRecord): r
   const skew = Math.round(Math.abs(clockOffsetSeconds))
   return [
     ...problems,
+    ...uncaptured.map((pod) => `${pod.namespace}/${pod.name} is not captured: ${uncapturedMeanings[pod.reason]}`),
     ...(losses.length > 0 ? [`lost since the agent started: ${losses.join(', ')}`] : []),
     ...(skew > 1
       ? [

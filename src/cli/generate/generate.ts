@@ -22,7 +22,7 @@ type GenerateFlags = FlowSourceFlags &
     readonly outputDir?: string
     readonly force?: true
     readonly allowDns?: true
-    readonly fqdn?: true
+    readonly fqdn?: boolean
   }
 
 const kinds: Readonly<Record<PolicyKind, string>> = {
@@ -54,7 +54,9 @@ function addKind(
       end(await runGenerate(io, kind, { workload, flags }))
     })
   if (kind === 'ciliumnetworkpolicy')
-    command.option('--fqdn', 'Allow external peers by the DNS names that pods resolved')
+    command
+      .option('--fqdn', 'Allow external peers by the DNS names that pods resolved (default)')
+      .option('--no-fqdn', 'Allow external peers by their recorded addresses')
 }
 
 type Asked = { readonly workload: string | undefined; readonly flags: GenerateFlags }

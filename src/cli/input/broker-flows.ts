@@ -3,10 +3,12 @@
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { countOf } from '#base/text'
+import { captureGaps } from '#flows/capture-gaps'
 import type { Directory } from '#flows/directory'
 import { flowsFileReader } from '#flows/file/read-flows-file'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { progressOf } from '#sources/read-text'
+import { AgentList, type AgentRecord } from '#wire/agent-report'
 import { parseFlowQuery, type Query } from '#wire/flow-query'
 import { type BrokerClient, openClient } from '../broker/broker-client'
 import { readBrokerDirectory } from '../broker/broker-directory'
@@ -36,6 +38,13 @@ export async function openBrokerFlows(
   const client = openClient(flags)
   const query = queryOf(flags, namespace)
   const path = isAddedUp === true ? 'connections' : 'flows'
+  const sourceOf = (directory: Directory, read: FlowSource['read']): FlowSource => ({
+    directory,
+    async read(take) {
+      const pods = directory.pods.filter((pod) => namespace === undefined || pod.namespace === namespace)
+      return [...(await read(take)), ...captureGaps(await readAgents(client), pods, sinceOf(flags))]
+    },
+  })
   if (needsOnlyRelatedPods && namespace !== undefined) {
     const flows: ObservedFlow[] = []
     const isTooMany = (): boolean => flows.length > maxBufferedFlows
@@ -51,10 +60,24 @@ export async function openBrokerFlows(
         take(flows)
         return findings
       }
-      return { directory: await readBrokerDirectory(client, { namespace, flows }), read }
+      return sourceOf(await readBrokerDirectory(client, { namespace, flows }), read)
     }
   }
-  return { directory: await readBrokerDirectory(client), read: (take) => readBroker(io, client, { path, query, take }) }
+  return sourceOf(await readBrokerDirectory(client), (take) => readBroker(io, client, { path, query, take }))
+}
+
+/** Empty for a broker without agents, and for a user who may read only some namespaces. */
+async function readAgents(client: BrokerClient): Promise<readonly AgentRecord[]> {
+  try {
+    return (await client.getJson('/api/v1/agents', AgentList)).items
+  } catch (error) {
+    if (error instanceof Failure && error.code === 'broker.refused') return []
+    throw error
+  }
+}
+
+function sinceOf({ since }: TimeRange): number | undefined {
+  return parseFlowQuery(since === undefined ? {} : { since }, Date.now() * 1000).filter.since
 }
 
 const maxBufferedFlows = 5000

@@ -4,6 +4,7 @@ import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { emptyDirectory } from '#flows/directory'
 import { flowsFileReader } from '#flows/file/read-flows-file'
+import { createHubbleJoin } from '#flows/join-hubble-events'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { readChunks } from '#sources/read-chunks'
 import type { Io } from '../io'
@@ -77,8 +78,11 @@ async function readFiles(
   take: (flows: readonly ObservedFlow[]) => void,
 ): Promise<readonly Finding[]> {
   const findings: Finding[] = []
+  // Each node has its own export, so the events of one connection can be in several files.
+  const join = createHubbleJoin()
   for (const file of files) {
-    const reader = flowsFileReader(file)
+    const reader = flowsFileReader(file, join)
+    const joinedBefore = join.flowCount()
     let count = 0
     let isBlank = true
     for await (const chunk of readChunks(file, { stdin: io.stdin, say: (sentence) => io.err(`${sentence}\n`) })) {
@@ -94,9 +98,10 @@ async function readFiles(
       take(flows)
     }
     const found = reader.end()
-    refuseForeign(file, { count, isBlank, found })
+    refuseForeign(file, { count: count + join.flowCount() - joinedBefore, isBlank, found })
     findings.push(...found)
   }
+  take(join.take())
   return findings
 }
 

@@ -1,5 +1,6 @@
 /** Rows of the broker: as `/api/v1/flows` prints them, and as the compatible paths do. */
 import type { Direction, PeerOutcome } from '../flow'
+import { flowFailures } from '../flow-detail'
 import type { PeerKind, RejectionReason } from '../ip-owner'
 import type { ObservedFlow, ObservedPeer } from '../observed-flow'
 import {
@@ -78,17 +79,20 @@ function detailIn(row: Row, reading: RowReading): Pick<ObservedFlow, 'detail'> {
   const named = dnsDetail(rowIn(row, 'peer')?.dnsName)
   const [node, backend] = [textIn(row, 'node'), rowIn(row, 'backend')]
   if (node === null) return named
-  if (backend === undefined) return { detail: { ...named.detail, node } }
+  const failure = flowFailures.find((one) => one === row.failure)
+  const common = { ...named.detail, node, ...(failure && { failure }) }
+  if (backend === undefined) return { detail: common }
   const endpoint = { address: textIn(backend, 'address') ?? '', port: portIn(backend, 'port', reading) ?? 0 }
   const owner = rowIn(backend, 'workload')
   const workload = workloadOf(textIn(owner, 'kind'), textIn(owner, 'name'))
   const pod = { namespace: textIn(backend, 'namespace'), name: textIn(backend, 'name'), workload }
-  return { detail: { ...named.detail, node, backend: { ...endpoint, ...pod } } }
+  return { detail: { ...common, backend: { ...endpoint, ...pod } } }
 }
 
-/** A count that no sum would still be exact with is none. */
+/** Accepts a quoted number, because JSON exporters quote 64-bit integers. */
 function hitsIn({ hits }: Row): number {
-  return Number.isSafeInteger(hits) && Number(hits) >= 1 ? Math.min(Number(hits), mostHits) : 1
+  const count = typeof hits === 'string' && /^\s*\d+\s*$/.test(hits) ? Number(hits) : hits
+  return Number.isSafeInteger(count) && Number(count) >= 1 ? Math.min(Number(count), mostHits) : 1
 }
 
 const mostHits = 1_000_000_000_000

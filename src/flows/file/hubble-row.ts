@@ -1,5 +1,7 @@
 /** A Hubble event as a flow of the pod at which it was observed. */
 
+import { parseIp } from '#base/ip'
+import { addressRange, worldAddress } from '../address'
 import type { PeerOutcome } from '../flow'
 import type { HubbleEndpoint, HubbleEvent, HubbleVerdict } from '../hubble-event'
 import { podLabels, podOfIdentity } from '../identity-labels'
@@ -13,7 +15,16 @@ export function observedFlowOf(event: HubbleEvent, reading: RowReading): Observe
   if (event.isReply === true || event.layer !== 'packet' || decision === undefined) return skipRow(reading)
   if (time === undefined) return lacks('its time', reading)
   const direction = directionOf(event)
-  if (direction === undefined) return skipRow(reading)
+  if (direction === undefined) {
+    const isMasked =
+      event.eventType === undefined && event.point === undefined && (source.pod ?? destination.pod) !== null
+    return isMasked
+      ? lacks('traffic_direction, which the export’s field mask must include,', reading)
+      : skipRow(reading)
+  }
+  // The packet is leaving a node that only forwards it, and the destination's node has not evaluated it yet.
+  if (direction === 'INGRESS' && !destination.isLocal && transitPoints.includes(event.point)) return skipRow(reading)
+  if (event.icmp !== undefined && !echoRequests.includes(event.icmp.type)) return skipRow(reading)
   const [own, peer] = direction === 'EGRESS' ? [source, destination] : [destination, source]
   if (own.pod === null) return skipRow(reading)
   const { namespace, uid, address, workload } = own
@@ -27,12 +38,30 @@ export function observedFlowOf(event: HubbleEvent, reading: RowReading): Observe
     direction,
     protocol,
     ownPort: own.port,
-    peerAddress: peer.address,
+    peerAddress: direction === 'INGRESS' && isForwarded(event) ? worldAddress : peer.address,
     peerPort: peer.port,
     decision,
     ...peerOf(peer),
     ...(direction === 'EGRESS' && dnsDetail(event.dnsName)),
   }
+}
+
+const transitPoints: readonly (string | undefined)[] = ['TO_OVERLAY', 'TO_NETWORK']
+const echoRequests = [8, 128]
+
+/**
+ * A node that forwards an external client to a backend on another node replaces the source with its own router address,
+ * and sends the world identity. A CIDR rule for that address never matches. The address comes from the pod network,
+ * which is assumed to be the /16 (IPv6: /48) of the destination pod.
+ */
+function isForwarded({ source, destination }: HubbleEvent): boolean {
+  if (source.labels.length === 0 || !source.labels.every((label) => label.startsWith('reserved:world'))) return false
+  const [from, to] = [source, destination].map(({ address }) => {
+    const ip = parseIp(address ?? '')
+    const [first = 0, second = 0] = ip?.words ?? []
+    return ip?.family === 'ipv4' ? `${first >>> 16}` : `${first} ${second >>> 16}`
+  })
+  return from === to && addressRange(source.address) === 'private'
 }
 
 const decisions: Readonly<Partial<Record<HubbleVerdict, string>>> = {

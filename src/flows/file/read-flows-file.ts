@@ -5,8 +5,10 @@
 
 import type { Finding, Parsed } from '#base/finding'
 import { isShellLine } from '#base/shell-line'
+import { countOf } from '#base/text'
 import { type FlowFindingCode, flowFinding } from '../findings'
 import { decodeHubbleEntry, type HubbleEvent, isHubbleRow } from '../hubble-event'
+import { createHubbleJoin, type HubbleJoin } from '../join-hubble-events'
 import type { ObservedFlow } from '../observed-flow'
 import { type RecordedFlow, recordedFlowOf, settleReplies } from '../recorded-flow-hubble'
 import { isBrokerRow, readBrokerRow } from './broker-row'
@@ -23,9 +25,11 @@ export type RowsFileReader<T> = {
 
 export type FlowsFileReader = RowsFileReader<ObservedFlow>
 
-/** The whole text at once. */
-export function readFlowsFile(text: string, file = 'flows'): Parsed<readonly ObservedFlow[]> {
-  return readWhole(flowsFileReader(file), text)
+/** With `join`, the caller takes the Hubble flows from it after the last file. */
+export function readFlowsFile(text: string, file = 'flows', join?: HubbleJoin): Parsed<readonly ObservedFlow[]> {
+  const own = createHubbleJoin()
+  const { value, findings } = readWhole(flowsFileReader(file, join ?? own), text)
+  return { value: [...value, ...own.take()], findings }
 }
 
 /** Hubble's flows as packets: where each was seen, by whom it was dropped, replies among them. */
@@ -68,16 +72,31 @@ type Reading = {
   readonly counts: Map<FlowFindingCode, number>
 }
 
-export function flowsFileReader(file: string): FlowsFileReader {
-  return rowsFileReader(file, (row, _, reading) => {
+/** With `join`, Hubble's events go there instead of being returned one by one. */
+export function flowsFileReader(file: string, join?: HubbleJoin): FlowsFileReader {
+  let lost = 0
+  const reader = rowsFileReader(file, (row, _, reading) => {
     if (isBrokerRow(row)) return readBrokerRow(row, reading)
-    const event = readEvent(row, reading)
-    return event && observedFlowOf(event, reading)
+    const event = readEvent(row, reading, (count) => {
+      lost += count
+    })
+    const flow = event && observedFlowOf(event, reading)
+    if (event === undefined || join === undefined) return flow
+    join.add(event, flow)
+    return undefined
   })
+  const lostFinding = (): Finding =>
+    flowFinding('flows.partly-captured', {
+      message: `Hubble lost ${countOf(lost, 'event')}, so connections may be missing`,
+      hint: 'raise hubble-event-queue-size, and record again',
+      origin: { file },
+    })
+  return { ...reader, end: () => [...reader.end(), ...(lost > 0 ? [lostFinding()] : [])] }
 }
 
-function readEvent(row: Row, reading: RowReading): HubbleEvent | undefined {
+function readEvent(row: Row, reading: RowReading, countLost?: (count: number) => void): HubbleEvent | undefined {
   const entry = isHubbleRow(row) ? decodeHubbleEntry(row, reading) : unknown(reading)
+  if (entry?.kind === 'lost') countLost?.(entry.count)
   return entry && (entry.kind === 'event' ? entry.event : skipRow(reading))
 }
 

@@ -20,6 +20,7 @@ type Inputs = {
   readonly directory: DirectoryIndex
   readonly manifests: readonly RawObject[]
   readonly flows: readonly ObservedFlow[]
+  readonly captureGaps?: readonly Finding[]
 }
 
 export type Draft = {
@@ -31,9 +32,13 @@ export type Draft = {
 
 /** `workload` is `namespace/Kind/name`. */
 export function draftPolicy(inputs: Inputs, workload: string, kind: PolicyKind): Draft {
-  const query = queryGenerate(inputs.context, { kind, workload, allowDns: true }, inputs.directory)
+  const query = queryGenerate(
+    inputs.context,
+    { kind, workload, allowDns: true, fqdn: kind === 'ciliumnetworkpolicy' },
+    inputs.directory,
+  )
   query.add(inputs.flows)
-  const { result, findings } = query.finish([])
+  const { result, findings } = query.finish(inputs.captureGaps ?? [])
   const [policy] = result.policies
   if (policy === undefined) {
     const reason =

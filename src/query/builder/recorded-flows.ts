@@ -2,6 +2,7 @@
 
 import type { Pair } from '#analysis/policy/audit/denials'
 import { createFlowEvaluator, pairsOf } from '#analysis/policy/audit/evaluate-flow'
+import type { Finding } from '#base/finding'
 import type { DirectoryIndex } from '#flows/directory'
 import type { EndpointPool } from '#flows/intern-endpoints'
 import type { ObservedFlow } from '#flows/observed-flow'
@@ -32,6 +33,8 @@ export type RecordedFlows = {
   readonly groups: readonly FlowGroup[]
   readonly directory: DirectoryIndex
   readonly ends: EndpointPool
+  /** The workloads whose flows are incomplete. */
+  readonly captureGaps?: readonly Finding[]
 }
 
 type Names = Omit<FlowSummary, 'connections'>

@@ -44,7 +44,8 @@ export function queryAudit(
       const audit = reportAudit(state)
       const { all, denied, unknown, groups, unknowns } = audit
       const coverage = coverageOf(context, [...(unknown.flows > 0 ? gaps : []), ...flowGaps(context, parseFindings)])
-      const isUnknown = !coverage.complete || (all.flows > 0 && unknown.flows === all.flows)
+      const isBlind = parseFindings.some(({ code }) => code === 'flows.not-captured')
+      const isUnknown = isBlind || !coverage.complete || (all.flows > 0 && unknown.flows === all.flows)
       return {
         result: { ...audit, groups: groups.map(withTimes), unknowns: unknowns.map(withTimes), coverage },
         status: denied.flows > 0 ? 'failed' : isUnknown ? 'unknown' : 'ok',

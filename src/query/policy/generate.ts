@@ -11,6 +11,7 @@ import { createFlowEvaluator, evaluateFlowEndpoints } from '#analysis/policy/aud
 import type { Finding } from '#base/finding'
 import { countOf, listOf } from '#base/text'
 import { ciliumSemantics } from '#cilium/policy/semantics'
+import { isCaptureGap } from '#flows/capture-gaps'
 import type { Directory } from '#flows/directory'
 import { emptyDirectory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
@@ -36,7 +37,7 @@ export type GenerateRequest = {
   readonly namespace?: string | undefined
   readonly allNamespaces?: boolean | undefined
   readonly allowDns?: boolean | undefined
-  /** Allows external peers by their recorded DNS names. Requires the kind `ciliumnetworkpolicy`. */
+  /** Allows external peers by their recorded DNS names. Requires the kind `ciliumnetworkpolicy`, where it is the default. */
   readonly fqdn?: boolean | undefined
 }
 
@@ -68,13 +69,15 @@ export function queryGenerate(
         kind: request.kind,
         choice,
         allowsDns: request.allowDns === true,
-        usesFqdns: request.fqdn === true,
+        usesFqdns: request.fqdn ?? request.kind === 'ciliumnetworkpolicy',
+        captureGaps: parseFindings.filter(isCaptureGap),
       })
       const { held, ...proof } = generated.proof
       const isOtherEngine = request.kind === 'networkpolicy' && context.environment.policyEngine.value === 'cilium'
       const counts = isOtherEngine ? proveUnderCilium(context, gathering, generated) : { denied: 0 }
       const findings = [
-        ...parseFindings,
+        // The generator reports the capture gaps of the chosen workloads.
+        ...parseFindings.filter((finding) => !isCaptureGap(finding) || finding.object === undefined),
         ...generated.findings,
         ...(counts.denied === 0
           ? []
@@ -93,9 +96,10 @@ export function queryGenerate(
       const gaps = context.gaps.filter((gap) =>
         policies.some(({ namespace }) => hidesPods(gap, namespace) || canHide(gap, ['Service'], namespace)),
       )
+      const isBlind = findings.some(({ code }) => code === 'flows.not-captured')
       return {
         result: { policies, proof: { ...proof, ...counts }, findings, coverage: coverageOf(context, gaps) },
-        status: counts.denied > 0 || proof.faults.length > 0 ? 'failed' : gaps.length > 0 ? 'unknown' : 'ok',
+        status: counts.denied > 0 || proof.faults.length > 0 ? 'failed' : gaps.length > 0 || isBlind ? 'unknown' : 'ok',
         findings: [...context.findings.filter(({ severity }) => severity === 'error'), ...gaps.map(gapFinding)],
         generated,
       }
@@ -157,6 +161,8 @@ export function refuseNone({ namespace, kind, name }: TargetChoice, { policies, 
     const next = told.find(({ hint }) => hint !== undefined)?.hint ?? 'give the pods a stable label'
     throw new QueryError('usage.not-found', `cannot generate a policy (see the findings above); ${next}`)
   }
+  if (findings.some(({ code }) => code === 'generate.capture-incomplete'))
+    throw new QueryError('usage.not-found', 'cannot generate a policy without recorded flows; fix the capture first')
   const near = known.filter((one) => namespace === undefined || one.startsWith(`${namespace}/`))
   const names = near.length > 0 ? near : known
   const heard =

@@ -39,6 +39,10 @@ export async function listAgents(session: Session): Promise<readonly StoredAgent
   return rows
 }
 
+const throughMicros = '(extract(epoch from a.reported_through) * 1000000)::int8'
+/** A rollout restarts an agent in less time than this. */
+const outageMicros = 30_000_000
+
 /** Returns false for a report that is already stored. The row lock serializes concurrent retries. */
 async function advanceAgent(session: Session, { node, report, now, clockOffset, state }: AgentPost): Promise<boolean> {
   const cidrs = report.node?.podCidrs.flatMap((cidr) => parsePrefix(cidr)?.prefix ?? []).map(printPrefix)
@@ -50,7 +54,11 @@ async function advanceAgent(session: Session, { node, report, now, clockOffset, 
       on conflict (node) do update set stream = excluded.stream, sequence = excluded.sequence,
         reported_through = greatest(a.reported_through, excluded.reported_through),
         last_report = excluded.last_report, clock_offset = excluded.clock_offset,
-        pending_addresses = excluded.pending_addresses, state = excluded.state,
+        pending_addresses = excluded.pending_addresses, 
+        state = (excluded.state - 'lastOutage') || jsonb_strip_nulls(jsonb_build_object('lastOutage', case
+          when a.stream <> excluded.stream and a.reported_through > 'epoch'::timestamptz + interval '1 year'
+            and $10::int8 - ${throughMicros} > ${outageMicros}
+          then jsonb_build_object('from', ${throughMicros}, 'until', $10::int8) else a.state -> 'lastOutage' end)),
         pod_cidrs = case when $8::text is null then a.pod_cidrs else excluded.pod_cidrs end
       where a.stream <> excluded.stream or a.sequence < excluded.sequence
       returning node`,
@@ -64,6 +72,7 @@ async function advanceAgent(session: Session, { node, report, now, clockOffset, 
       arrayText(canonicalAddresses(report.pendingAddresses)),
       cidrs === undefined ? null : arrayText(cidrs),
       jsonText(state),
+      state.startedAt === undefined ? null : Math.min(state.startedAt + clockOffset, now),
     ],
   })
   return rows.length > 0

@@ -1,0 +1,46 @@
+/** Replaces the rules for past visitors of a public port with one rule, because the next visitor has another address. */
+import type { Finding } from '#base/finding'
+import { compareText, listOf } from '#base/text'
+import { addressRange, worldAddress } from '#flows/address'
+import type { TargetRules } from './collect-rules'
+import { generateFinding } from './findings'
+import { addRule, keyOfPeer, type RuleDraft } from './rule-draft'
+
+/** Fewer clients are more likely to be an allow list. */
+const minPublicClients = 5
+
+export function mergePublicClients({ target, ingress, deniedClients }: TargetRules): readonly Finding[] {
+  const clients = [...ingress.values()].filter(isExternal)
+  const ports = new Map(clients.flatMap((draft) => [...draft.ports].map(([text, { port }]) => [text, port] as const)))
+  const opened: string[] = []
+  for (const [text, port] of ports) {
+    const callers = clients.filter((draft) => draft.ports.has(text))
+    const addresses = callers.map(addressOf)
+    const denied = [...(deniedClients.get(text) ?? [])].filter((one) => !addresses.includes(one)).sort(compareText)
+    const isForwarded = addresses.includes(worldAddress)
+    // A denied client shows that the port is restricted on purpose.
+    if (!isForwarded && (callers.length < minPublicClients || denied.length > 0)) continue
+    for (const draft of callers) draft.ports.delete(text)
+    const comment = isForwarded
+      ? 'every external client: another node forwarded these connections, and the client’s address was lost'
+      : 'every public client'
+    const time = callers.reduce((newest, draft) => Math.max(newest, draft.newest), 0)
+    const peer = { kind: 'world', isPublicOnly: !isForwarded, except: denied } as const
+    addRule(ingress, { peer, ports: [port], comments: [comment], time, isOwn: true })
+    opened.push(text)
+  }
+  for (const draft of clients) if (draft.ports.size === 0) ingress.delete(keyOfPeer(draft.peer))
+  if (opened.length === 0) return []
+  const { kind, namespace, name } = target
+  const message = `its policy opens ${listOf(opened.sort(compareText))} to clients outside the cluster that were not recorded`
+  const hint = 'if only known clients may connect, replace the rule with their CIDRs'
+  return [generateFinding('generate.public-clients', { message, hint, object: { kind, namespace, name } })]
+}
+
+function addressOf({ peer }: RuleDraft): string {
+  return peer.kind === 'address' ? peer.address : ''
+}
+
+function isExternal(draft: RuleDraft): boolean {
+  return addressOf(draft) === worldAddress || addressRange(addressOf(draft)) === 'internet'
+}

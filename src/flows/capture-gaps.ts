@@ -1,0 +1,82 @@
+/** The workloads whose recorded flows may be incomplete, according to the agents of their nodes. */
+import type { Finding } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { listOf } from '#base/text'
+import type { KnownPod } from './directory'
+import { flowFinding } from './findings'
+import { type Instant, printInstant } from './instant'
+
+export const uncapturedReasons = ['no-interface', 'attach-failed', 'secondary-interface'] as const
+export type UncapturedReason = (typeof uncapturedReasons)[number]
+
+export const uncapturedMeanings: Readonly<Record<UncapturedReason, string>> = {
+  'no-interface': 'it has no veth on the node (macvlan, ipvlan, netkit or SR-IOV)',
+  'attach-failed': 'the capture programs cannot be attached to its interface',
+  'secondary-interface': 'it has an interface whose address is not in status.podIPs',
+}
+
+/** The part of an agent's status that describes its coverage. */
+export type AgentCoverage = {
+  readonly node: string
+  readonly health: 'ok' | 'degraded' | 'silent'
+  readonly source: 'bpf' | 'hubble' | 'none'
+  readonly lost: Readonly<Record<string, number>>
+  readonly uncaptured?: readonly { namespace: string; name: string; reason: UncapturedReason }[]
+  readonly repliesBypassHook?: boolean
+  readonly lastOutage?: { readonly from: Instant; readonly until: Instant }
+}
+
+/** `isBlind`: nothing is recorded at the pod now. */
+type Gap = { readonly isBlind: boolean; readonly reason: string }
+
+/** These losses affect only the detail of a flow, or traffic that belongs to no pod or predates the agent. */
+const harmlessLosses = ['ring_full', 'conntrack_failed', 'unknown_direction', 'unknown_pod', 'denials_dropped']
+
+/** One finding for each workload. An outage that ended before `since` is ignored. */
+export function captureGaps(
+  agents: readonly AgentCoverage[],
+  pods: readonly KnownPod[],
+  since: Instant = 0,
+): readonly Finding[] {
+  // Without agents, the flows come from a sender whose coverage is unknown.
+  if (agents.length === 0) return []
+  const byNode = new Map(agents.map((agent) => [agent.node, agent]))
+  const affected = pods.flatMap((pod) => {
+    if (pod.isDead || pod.isHostNetwork || pod.nodeName === null || pod.addresses.length === 0) return []
+    const object = { namespace: pod.namespace, ...(pod.workload ?? { kind: 'Pod', name: pod.name }) }
+    return gapsOf(pod, byNode.get(pod.nodeName), since).map((gap) => ({ ...gap, object }))
+  })
+  const byWorkload = groupBy(affected, ({ object }) => `${object.namespace}/${object.kind}/${object.name}`)
+  return [...byWorkload.values()].flatMap((gaps) => {
+    const [first] = gaps
+    if (first === undefined) return []
+    const code = gaps.some(({ isBlind }) => isBlind) ? 'flows.not-captured' : 'flows.partly-captured'
+    const message = `its recorded flows are incomplete: ${listOf([...new Set(gaps.map(({ reason }) => reason))], 3)}`
+    return [flowFinding(code, { message, object: first.object, hint: 'check the agents with portolan status' })]
+  })
+}
+
+export function isCaptureGap({ code }: Finding): boolean {
+  return code === 'flows.not-captured' || code === 'flows.partly-captured'
+}
+
+function gapsOf({ namespace, name, nodeName }: KnownPod, agent: AgentCoverage | undefined, since: Instant): Gap[] {
+  if (agent === undefined) return [{ isBlind: true, reason: `node ${nodeName} has no agent` }]
+  const subject = `the agent on ${nodeName}`
+  if (agent.health === 'silent') return [{ isBlind: true, reason: `${subject} is not reporting` }]
+  if (agent.source === 'none') return [{ isBlind: true, reason: `${subject} cannot capture flows` }]
+  const gaps: Gap[] = []
+  const why = agent.uncaptured?.find((pod) => pod.namespace === namespace && pod.name === name)?.reason
+  if (why !== undefined)
+    gaps.push({ isBlind: true, reason: `pod ${name} is not captured (${uncapturedMeanings[why]})` })
+  if (agent.repliesBypassHook === true)
+    gaps.push({ isBlind: false, reason: `some packets bypass the capture hook on ${nodeName}` })
+  const lost = Object.entries(agent.lost).filter(([reason, count]) => count > 0 && !harmlessLosses.includes(reason))
+  if (lost.length > 0)
+    gaps.push({ isBlind: false, reason: `${subject} lost events (${lost.map(([reason]) => reason).join(', ')})` })
+  if (agent.lastOutage !== undefined && agent.lastOutage.until > since) {
+    const [from, until] = [agent.lastOutage.from, agent.lastOutage.until].map(printInstant)
+    gaps.push({ isBlind: false, reason: `${subject} was down from ${from} to ${until}` })
+  }
+  return gaps
+}
