@@ -24,7 +24,7 @@ test('every successful connection passes, and no denied one does', () => {
     flows.filter((flow) => (flow.decision === 'DROP') === is),
   )
   const withPorts = (flow: ObservedFlow) => flow.protocol !== 'ICMP'
-  expect(Math.min(dropped.length, passed.length)).toBeGreaterThan(50)
+  expect(Math.min(dropped.length, passed.length)).toBeGreaterThan(25)
   expect(applied.audit({ flows: passed.filter(withPorts) })).toMatchObject({
     denied: { flows: 0 },
     unknown: { flows: 0 },

@@ -6,6 +6,12 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 logLevel: info
+# Leave UIDs to OpenShift. Helm detects it when it can reach the cluster.
+openshift: false
+
+networkPolicy:
+  # Allow the broker's and the controller's traffic in a namespace with default deny.
+  enabled: false
 
 tokens:
   # A Secret with the keys read, ingest and admin. By default the chart generates one and keeps it across upgrades.
@@ -24,13 +30,20 @@ agent:
   resources:
     requests: { cpu: 50m, memory: 160Mi }
     limits: { memory: 512Mi }
+  # Overrides for startup, liveness and readiness, such as {startup: {failureThreshold: 300}}.
+  probes: {}
   extraArgs: []
   extraEnv: []
   podAnnotations: {}
   priorityClassName: ""
   nodeSelector: { kubernetes.io/os: linux }
   tolerations: [{ operator: Exists }]
-  affinity: {}
+  # Fargate nodes cannot run a DaemonSet.
+  affinity:
+    nodeAffinity:
+      requiredDuringSchedulingIgnoredDuringExecution:
+        nodeSelectorTerms:
+          - matchExpressions: [{ key: eks.amazonaws.com/compute-type, operator: NotIn, values: [fargate] }]
 
 enforcement:
   # Apply TrafficPolicy to pods that have the portolan.dev/attachment annotation.
@@ -52,6 +65,8 @@ controller:
   resources:
     requests: { cpu: 20m, memory: 128Mi }
     limits: { memory: 512Mi }
+  # Overrides for startup, liveness and readiness, such as {startup: {failureThreshold: 300}}.
+  probes: {}
   extraArgs: []
   extraEnv: []
   podAnnotations: {}
@@ -82,6 +97,8 @@ broker:
     # A Secret that holds a postgres:// URL. By default the broker uses its embedded database.
     existingSecret: ""
     key: url
+    # A Secret that is mounted at /database-ca. Add sslrootcert=/database-ca/ca.crt to the URL.
+    caSecret: ""
     # Shard flows over Citus workers. The URL must lead to the coordinator.
     distribute: false
   # The volume of the embedded database. helm uninstall keeps it.
@@ -102,6 +119,8 @@ broker:
   resources:
     requests: { cpu: 250m, memory: 768Mi }
     limits: { memory: 2Gi }
+  # Overrides for startup, liveness and readiness, such as {startup: {failureThreshold: 300}}.
+  probes: {}
   extraArgs: []
   extraEnv: []
   podAnnotations: {}

@@ -19,7 +19,7 @@ export const lossReasons = [
 ] as const
 export type LossReason = (typeof lossReasons)[number]
 
-type Component = 'source' | 'attach' | 'conntrack' | 'cilium' | 'spool' | 'broker' | 'api' | 'node'
+type Component = 'source' | 'attach' | 'conntrack' | 'bypass' | 'uncaptured' | 'spool' | 'broker' | 'api' | 'node'
 
 export type CaptureHealth = {
   readonly lost: Record<LossReason, number>

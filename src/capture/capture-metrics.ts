@@ -15,6 +15,7 @@ export function printCaptureMetrics(state: AgentState, sentFlows: number): strin
     ['flows_sent_total', 'counter', 'Flows that the broker acknowledged.', { '': sentFlows }],
     ['queued_reports', 'gauge', 'Reports waiting to be sent to the broker.', { '': state.queuedReports }],
     ['interfaces', 'gauge', 'Pod interfaces under capture.', { '': state.interfaces }],
+    ['uncaptured_pods', 'gauge', 'Running pods whose traffic is not recorded.', { '': state.uncaptured?.length ?? 0 }],
     ['pods', 'gauge', 'Running pods on this node.', { '': state.pods }],
     [
       'problems',

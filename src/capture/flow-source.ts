@@ -1,6 +1,6 @@
 /** The interface of a flow source, and the batch in which equal flows are added up until the next report. */
 import { type Instant, microsPerSecond } from '#flows/instant'
-import type { ReportedFlow } from '#wire/agent-report'
+import type { AgentState, ReportedFlow } from '#wire/agent-report'
 
 export type FlowSource = {
   /** Adds what happened since the last call. The final call also adds traffic that would otherwise wait. */
@@ -9,6 +9,7 @@ export type FlowSource = {
   readonly refresh?: () => void
   /** Called once the collected flows are in the spool. */
   readonly commit?: () => void
+  readonly coverage?: () => Pick<AgentState, 'hook' | 'uncaptured' | 'repliesBypassHook'>
   readonly interfaceCount: () => number
   readonly close: () => void
 }

@@ -17,7 +17,7 @@ import { openHubbleSource } from './hubble/hubble-source'
 import { type Denials, openPacketSource } from './packets/packet-source'
 import { createPodTable } from './pods/pod-table'
 import { type NodeFacts, readNode, withGatewayAddresses } from './pods/read-node'
-import { watchPods } from './pods/watch-pods'
+import { mayShapeTraffic, watchPods } from './pods/watch-pods'
 
 export type CaptureOptions = {
   readonly node: string
@@ -52,12 +52,14 @@ export function startCapture(options: CaptureOptions): RunningCapture {
   const { node, client, hubbleFile, enforcement } = options
   const [clock, health, pods, batch] = [startClock(), createHealth(options.log), createPodTable(), createFlowBatch()]
   const spool = openSpool(options.spool, health)
+  const startedAt = clock.now()
   const stream = randomUUID()
   const sender = startSender({ node, stream, post: options.post, spool, clock, health, state })
   const informer = watchPods({ node, client, pods, clock, beforeNewAddress: () => source?.refresh?.() })
   const due = { source: 0, node: 0, allPods: 0, report: 0 }
   let source: FlowSource | undefined
   let nodeFacts: NodeFacts | undefined
+  let hadPods = false
   let sequence = 0
   let isStopping = false
 
@@ -72,6 +74,8 @@ export function startCapture(options: CaptureOptions): RunningCapture {
       queuedReports: sender.queuedReports(),
       lost: health.lost,
       problems: health.problems(),
+      startedAt,
+      ...source?.coverage?.(),
     }
   }
 
@@ -86,6 +90,7 @@ export function startCapture(options: CaptureOptions): RunningCapture {
       clock,
       health,
       nodeAddresses,
+      mayShapeTraffic: () => mayShapeTraffic(informer),
       denials: enforcement,
     })
   }
@@ -94,6 +99,9 @@ export function startCapture(options: CaptureOptions): RunningCapture {
   async function collect(now: Instant): Promise<void> {
     if (now < due.source) return
     try {
+      // Without TCX, the pods decide which interfaces are safe to attach to.
+      if (informer.hasSynced() && !hadPods) source?.refresh?.()
+      hadPods = informer.hasSynced()
       source ??= openSource()
       await source.collect(batch, isStopping)
       if (hubbleFile === undefined) health.setProblem('source', undefined)

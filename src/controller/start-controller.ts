@@ -4,7 +4,12 @@
  */
 import type { Logger } from 'pino'
 import { Failure } from '#base/failure'
-import { type ConditionOptions, computeConditions, type ObjectConditions } from '#enforce/compute-conditions'
+import {
+  type ConditionOptions,
+  computeConditions,
+  type ObjectConditions,
+  type Replica,
+} from '#enforce/compute-conditions'
 import { mergeStatuses } from '#enforce/merge-status'
 import type { ObjectsRead, Watch } from '#sources/watch-source'
 import { type ConditionPatch, printConditionPatch } from '#wire/condition-patch'
@@ -19,6 +24,9 @@ export type ControllerClock = {
 
 export type ControllerOptions = ConditionOptions & {
   readonly store: ObjectStore
+  readonly watchReplicas?:
+    | ((changed: () => void) => { readonly read: () => readonly Replica[]; readonly close: () => void })
+    | undefined
   readonly clock: ControllerClock
   readonly log: Pick<Logger, 'info' | 'warn' | 'error'>
 }
@@ -34,7 +42,7 @@ const resyncMs = 5 * 60_000
 const firstRetryMs = 1000
 const longestRetryMs = 60_000
 
-export function startController({ store, clock, log, ...options }: ControllerOptions): Controller {
+export function startController({ store, clock, log, watchReplicas, ...options }: ControllerOptions): Controller {
   let objects: ObjectsRead | undefined
   let running: Promise<void> | undefined
   let isAgain = false
@@ -61,7 +69,7 @@ export function startController({ store, clock, log, ...options }: ControllerOpt
       return
     }
     const now = clock.now()
-    const survey = computeConditions(objects.cluster, now, options)
+    const survey = computeConditions(objects.cluster, now, { ...options, replicas: replicas?.read() })
     const failed = await writeAll(survey.objects.filter(({ isChanged }) => isChanged))
     const moments = [...(survey.nextAt === undefined ? [] : [survey.nextAt]), ...(failed ? [now + retryMs] : [])]
     retryMs = failed ? Math.min(2 * retryMs, longestRetryMs) : firstRetryMs
@@ -93,6 +101,7 @@ export function startController({ store, clock, log, ...options }: ControllerOpt
     objects = { ...objects, cluster: mergeStatuses(objects.cluster, { nodes: [], conditions: [patch] }) }
   }
 
+  const replicas = watchReplicas?.(wake)
   const watch: Watch = store.watch({
     take(read) {
       objects = read
@@ -116,6 +125,7 @@ export function startController({ store, clock, log, ...options }: ControllerOpt
       cancelTimer()
       cancelResync()
       watch.close()
+      replicas?.close()
       await settled()
       cancelTimer()
     },

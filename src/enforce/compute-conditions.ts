@@ -12,6 +12,7 @@ import {
   type InstalledFacts,
   installedCondition,
   type NodeEntry,
+  staleAfterMs,
   staleDeadline,
 } from './condition-installed'
 import {
@@ -43,7 +44,16 @@ export type TrafficObjects = Pick<
   'trafficPolicies' | 'trafficPolicyBindings' | 'vpcAttachments' | 'edgeServices'
 >
 
+/** A running pod that names an attachment, as `namespace/name`. `startedAt` is in milliseconds since the epoch. */
+export type Replica = {
+  readonly attachment: string
+  readonly node: string
+  readonly startedAt: number
+  readonly isAgentDown: boolean
+}
+
 export type ConditionOptions = {
+  readonly replicas?: readonly Replica[] | undefined
   /** False if the agents run without TrafficPolicy. */
   readonly trafficPolicy?: boolean
 }
@@ -77,7 +87,7 @@ export function computeConditions(
       const staleAt = entry && staleDeadline(entry)
       if (staleAt !== undefined && staleAt > now) moments.push(staleAt)
     }
-    const facts = worstNode(nodes)
+    const facts = worstNode([...nodes, ...unreportedReplicas(binding, nodes[0], options.replicas ?? [])])
     const winner = losers.get(keyOf(binding.meta))
     return dated('TrafficPolicyBinding', binding, evaluateBinding(binding, { resolve, facts, winner, cluster }))
   })
@@ -164,6 +174,20 @@ function factsOf(
     .map((entry) => ({ ...facts, node: entry.node, entry }))
   // Pods stay under policy while the attachment is missing, or its status names no pod.
   return node === undefined && replicas.length > 0 ? replicas : [facts, ...replicas]
+}
+
+/** An entry does not cover a pod that started after the last heartbeat of an agent that is now down. */
+function unreportedReplicas(
+  { status }: TrafficPolicyBinding,
+  facts: InstalledFacts | undefined,
+  replicas: readonly Replica[],
+): readonly InstalledFacts[] {
+  return replicas.flatMap(({ attachment, node, startedAt, isAgentDown }) => {
+    if (attachment !== facts?.attachment) return []
+    const entry = entryOf(status?.nodes ?? [], node)
+    const heartbeat = ((entry && staleDeadline(entry)) ?? 0) - staleAfterMs
+    return entry === undefined || (isAgentDown && startedAt > heartbeat) ? { ...facts, node, entry: undefined } : []
+  })
 }
 
 /** The binding is enforcing only if every node is. */

@@ -6,13 +6,12 @@ import type { KnownPod } from './directory'
 import { flowFinding } from './findings'
 import { type Instant, printInstant } from './instant'
 
-export const uncapturedReasons = ['no-interface', 'attach-failed', 'secondary-interface'] as const
+export const uncapturedReasons = ['no-interface', 'attach-failed'] as const
 export type UncapturedReason = (typeof uncapturedReasons)[number]
 
 export const uncapturedMeanings: Readonly<Record<UncapturedReason, string>> = {
   'no-interface': 'it has no veth on the node (macvlan, ipvlan, netkit or SR-IOV)',
   'attach-failed': 'the capture programs cannot be attached to its interface',
-  'secondary-interface': 'it has an interface whose address is not in status.podIPs',
 }
 
 /** The part of an agent's status that describes its coverage. */
@@ -29,8 +28,8 @@ export type AgentCoverage = {
 /** `isBlind`: nothing is recorded at the pod now. */
 type Gap = { readonly isBlind: boolean; readonly reason: string }
 
-/** These losses affect only the detail of a flow, or traffic that belongs to no pod or predates the agent. */
-const harmlessLosses = ['ring_full', 'conntrack_failed', 'unknown_direction', 'unknown_pod', 'denials_dropped']
+/** These losses affect only the detail of a flow, or traffic that predates the agent. */
+const harmlessLosses = ['ring_full', 'conntrack_failed', 'unknown_direction', 'denials_dropped']
 
 /** One finding for each workload. An outage that ended before `since` is ignored. */
 export function captureGaps(

@@ -19,6 +19,8 @@ type Connection = {
   firstSeen: Instant
   lastSeen: Instant
   isDropped: boolean
+  /** The client's node, if it recorded a SYN. */
+  synNode?: string | null
   hasArrived: boolean
   readonly flows: ObservedFlow[]
 }
@@ -29,6 +31,8 @@ const maxGapMicros = 120 * microsPerSecond
 export function createHubbleJoin(): HubbleJoin {
   const connections = new Map<string, Connection[]>()
   let flowCount = 0
+  /** An export can be filtered, and then the absence of a reply proves nothing. */
+  const nodesWithReplies = new Set<string | null | undefined>()
 
   function connectionOf(key: string, time: Instant): Connection {
     const all = connections.get(key) ?? []
@@ -48,7 +52,9 @@ export function createHubbleJoin(): HubbleJoin {
       const isDropped = event.verdict === 'DROPPED' || event.verdict === 'ERROR'
       if (isDropped) connection.isDropped ||= event.isReply !== true
       else connection.hasArrived ||= provesArrival(event) || flow?.direction === 'INGRESS'
+      if (event.isReply === true && event.protocol === 'TCP') nodesWithReplies.add(event.node)
       if (flow === undefined) return
+      if (event.isSyn === true && flow.direction === 'EGRESS') connection.synNode = event.node
       flowCount += 1
       const { flows } = connection
       const at = flows.findIndex((one) => isSameRecord(one, flow))
@@ -65,8 +71,10 @@ export function createHubbleJoin(): HubbleJoin {
     take() {
       const all = [...connections.values()].flat()
       connections.clear()
-      return all.flatMap(({ flows, isDropped, hasArrived }) =>
-        isDropped && !hasArrived ? flows.map((flow) => ({ ...flow, decision: 'DROP' })) : flows,
+      return all.flatMap(({ flows, isDropped, hasArrived, synNode }) =>
+        (isDropped || nodesWithReplies.has(synNode)) && !hasArrived
+          ? flows.map((flow) => ({ ...flow, decision: 'DROP' }))
+          : flows,
       )
     },
   }
@@ -84,6 +92,10 @@ export function provesArrival({ isReply, isSyn }: HubbleEvent): boolean {
 }
 
 function isSameRecord(one: ObservedFlow, other: ObservedFlow): boolean {
-  const isSameEnds = one.pod.name === other.pod.name && one.peer?.name === other.peer?.name
+  const isSameEnds =
+    one.pod.name === other.pod.name &&
+    one.peer?.name === other.peer?.name &&
+    one.peer?.entity === other.peer?.entity &&
+    one.outcome?.kind === other.outcome?.kind
   return isSameEnds && one.direction === other.direction && one.decision === other.decision
 }

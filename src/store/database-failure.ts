@@ -7,6 +7,11 @@ export function errorCode(error: unknown): string {
   return typeof code === 'string' ? code : ''
 }
 
+export function violatedConstraint(error: unknown): string | undefined {
+  const name = error instanceof Error && 'constraint' in error ? error.constraint : undefined
+  return typeof name === 'string' ? name : undefined
+}
+
 const networkCodes = [
   'ECONNREFUSED',
   'ECONNRESET',

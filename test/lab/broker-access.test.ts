@@ -314,12 +314,23 @@ describeLab('broker access with Kubernetes tokens', () => {
       expect(await ownerOf('10.7.0.5')).toBe(next.uid)
     })
 
-    test('keeps a deleted predecessor and its flows from a backlog', async () => {
-      const current = await runPod('late-0', 'node-b', '10.7.0.6', 20)
-      await fromB({ pods: [current] })
-      const pods = [{ ...current, uid: 'earlier', startedAt: ago(60) }]
-      expect(await fromA({ pods, flows: [flowOf('late-0', 40)] })).toMatchObject({ rejected: 0 })
-      expect([await ownerOf('10.7.0.6', 40), await ownerOf('10.7.0.6')]).toEqual(['earlier', current.uid])
+    test('keeps a pod that was deleted before its report arrived, with its flows', async () => {
+      const brief = await runPod('brief', 'node-a', '10.7.0.6', 60)
+      await remove('brief')
+      await expect.poll(() => fromA({ pods: [brief], flows: [flowOf('brief', 40)] })).toMatchObject({ rejected: 0 })
+      expect(await ownerOf('10.7.0.6', 40)).toBe(brief.uid)
+    })
+
+    test('rejects an invented pod, and a flow whose UID is not that of its pod', async () => {
+      const [victim, own] = [
+        await runPod('victim', 'node-b', '10.7.0.8', 60),
+        await runPod('own', 'node-a', '10.7.1.8', 60),
+      ]
+      const flow = flowOf('victim', 1)
+      const flows = ['made-up', own.uid].map((uid) => ({ ...flow, pod: { ...flow.pod, uid } }))
+      const invented = { ...victim, uid: 'made-up', addresses: ['203.0.113.66'] }
+      expect(await fromA({ pods: [own, invented], flows })).toMatchObject({ rejected: 2 })
+      expect(await ownerOf('203.0.113.66')).toBeUndefined()
     })
   })
 
@@ -341,7 +352,7 @@ describeLab('broker access with Kubernetes tokens', () => {
     await report([])
     await lab.stopApiServer()
     expect(await report([{ ...pod, uid: 'contested' }])).toBe(503)
-    expect(await report([{ ...pod, uid: 'free', name: 'free', addresses: ['10.7.1.7'] }])).toBe(200)
+    expect(await report([])).toBe(200)
     expect([await status('flows', unseen), await status('flows', staticToken)]).toEqual([503, 200])
   })
 })

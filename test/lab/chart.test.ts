@@ -100,6 +100,26 @@ describeLab('the chart', () => {
     expect(await lab.apply(objects.filter(({ kind }) => kind !== 'PodMonitor'))).toContain('portolan-agent configured')
   })
 
+  test('supports OpenShift, a database CA, probe overrides and a default-deny namespace', async () => {
+    const objects = await render(
+      'openshift=true,networkPolicy.enabled=true,broker.database.caSecret=ca,agent.probes.startup.failureThreshold=300',
+    )
+    expect(JSON.stringify(objects)).not.toContain('65532')
+    expect(podSpec(objects, 'broker').volumes).toContainEqual({ name: 'database-ca', secret: { secretName: 'ca' } })
+    expect(podSpec(objects, 'agent').containers[0].startupProbe).toMatchObject({
+      failureThreshold: 300,
+      periodSeconds: 2,
+    })
+    expect(await lab.apply(objects.filter(({ kind }) => kind === 'NetworkPolicy'))).toContain('portolan-broker created')
+  })
+
+  test('rolls back from PostgreSQL to the embedded database', async () => {
+    const helm = (...args: string[]) => lab.hub.run(['helm', '--namespace=back', ...args])
+    await helm('install', 'back', chartPath, '--create-namespace', '--skip-crds')
+    await helm('upgrade', 'back', chartPath, '--set=broker.database.existingSecret=db')
+    expect(await helm('rollback', 'back', '1')).toContain('success')
+  })
+
   test('accepts a numeric image tag and an unquoted mode: off', async () => {
     const input = 'image: {tag: 20261225}\nenforcement: {enabled: true, mode: off}'
     const fromFile = loadAll(await lab.hub.run(['helm', 'template', 'portolan', chartPath, '--values=-'], { input }))

@@ -1,5 +1,5 @@
 /** Runs a node's CNI chain with cnitool, as a container runtime would. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Json } from './control-plane'
 import type { Lab } from './lab'
@@ -11,6 +11,7 @@ const configPath = (lab: Lab, node: string): string => join(lab.hostPath(node, '
 export function writeCniConfig(lab: Lab, name: string): void {
   const type = lab.node(name).wiring === 'bridge' ? 'bridge' : 'ptp'
   const plugin = { type, isGateway: true, ipam: { type: 'static', routes: [{ dst: '0.0.0.0/0' }] } }
+  symlinkSync(join(lab.binaries.cniPath, type), join(lab.hostPath(name, '/opt/cni/bin'), type))
   writeFileSync(configPath(lab, name), JSON.stringify({ cniVersion: '1.0.0', name: 'lab', plugins: [plugin] }))
 }
 

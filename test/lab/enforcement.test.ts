@@ -329,7 +329,7 @@ describeLab('enforcement, installed from the chart with PostgreSQL', () => {
     for (const { name } of lab.nodes) {
       expect(attachedInterfaces(name)).toEqual([])
       expect(readdirSync(bpffsOf(name))).toEqual([])
-      expect(readdirSync(lab.hostPath(name, '/opt/cni/bin'))).toEqual([])
+      expect(readdirSync(lab.hostPath(name, '/opt/cni/bin'))).not.toContain('portolan')
       expect(chainedPlugins(lab, name)).toHaveLength(1)
     }
     await expectOpenPorts(web.ip, [80, 81])

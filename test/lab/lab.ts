@@ -50,6 +50,7 @@ export async function startLab(options: LabOptions = {}): Promise<Lab> {
   const bpffs = new Map<string, BpffsFolder>()
 
   function hostPath(name: string, path: string): string {
+    if (path === '/usr') return path
     if (path === '/sys/fs/bpf') {
       const mounted = bpffs.get(name) ?? createBpffsFolder()
       bpffs.set(name, mounted)

@@ -87,8 +87,10 @@ template:
 {{- define "portolan.restrictedContext" -}}
 securityContext:
   runAsNonRoot: true
+  {{- if include "portolan.setsUser" . }}
   runAsUser: 65532
   runAsGroup: 65532
+  {{- end }}
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true
   seccompProfile: {type: RuntimeDefault}
@@ -111,18 +113,18 @@ securityContext:
   capabilities: {drop: [ALL], add: [BPF, NET_ADMIN, PERFMON{{ if . }}, DAC_OVERRIDE{{ end }}]}
 {{- end -}}
 
+{{/* Takes the values that override the defaults, by probe. */}}
 {{- define "portolan.probes" -}}
-startupProbe:
-  httpGet: {path: /livez, port: http}
-  periodSeconds: 2
-  failureThreshold: 60
-livenessProbe:
-  httpGet: {path: /livez, port: http}
-  timeoutSeconds: 5
-  failureThreshold: 6
-readinessProbe:
-  httpGet: {path: /healthz, port: http}
-  timeoutSeconds: 5
+{{- $set := . | default dict -}}
+{{- $live := dict "path" "/livez" "port" "http" -}}
+startupProbe: {{ mergeOverwrite (dict "httpGet" $live "periodSeconds" 2 "failureThreshold" 60) ($set.startup | default dict) | toJson }}
+livenessProbe: {{ mergeOverwrite (dict "httpGet" $live "timeoutSeconds" 5 "failureThreshold" 6) ($set.liveness | default dict) | toJson }}
+readinessProbe: {{ mergeOverwrite (dict "httpGet" (dict "path" "/healthz" "port" "http") "timeoutSeconds" 5) ($set.readiness | default dict) | toJson }}
+{{- end -}}
+
+{{/* OpenShift assigns the UID and fsGroup from the namespace's range. */}}
+{{- define "portolan.setsUser" -}}
+{{- if not (or .Values.openshift (.Capabilities.APIVersions.Has "security.openshift.io/v1")) }}true{{ end -}}
 {{- end -}}
 
 {{/* The bpffs is mounted outside /sys, where the default AppArmor profile denies writes. */}}
@@ -137,6 +139,7 @@ readinessProbe:
 {{- define "portolan.enforcementMounts" -}}
 - {name: bpffs, mountPath: /host/bpf, mountPropagation: HostToContainer}
 {{- if .Values.enforcement.cni.enabled }}
+- {name: usr, mountPath: /host/usr, readOnly: true}
 - {name: cni-conf, mountPath: /host/cni/conf}
 - {name: cni-bin, mountPath: /host/cni/bin}
 {{- end }}

@@ -62,13 +62,16 @@ spec:
             {{- if .Values.broker.tls.existingSecret }}
             - {name: NODE_EXTRA_CA_CERTS, value: /broker-ca/ca.crt}
             {{- end }}
+            {{- if and $enforces $enforcement.cni.enabled }}
+            - {name: PORTOLAN_HOST_ROOT, value: /host}
+            {{- end }}
             {{- range .Values.agent.extraEnv }}
             - {{ toJson . }}
             {{- end }}
           ports:
             - {name: http, containerPort: {{ int .Values.agent.port }}}
           resources: {{ toJson .Values.agent.resources }}
-          {{- include "portolan.probes" . | nindent 10 }}
+          {{- include "portolan.probes" .Values.agent.probes | nindent 10 }}
           {{- include "portolan.agentContext" (and $enforces $enforcement.cni.enabled) | nindent 10 }}
           volumeMounts:
             {{- if .Values.broker.tls.existingSecret }}
@@ -102,6 +105,7 @@ spec:
         {{- if or $enforcement.enabled $enforcement.cleanup }}
         - {name: bpffs, hostPath: {path: {{ quote $enforcement.bpffs }}, type: Directory}}
         {{- if $enforcement.cni.enabled }}
+        - {name: usr, hostPath: {path: /usr, type: Directory}}
         - {name: cni-conf, hostPath: {path: {{ quote $enforcement.cni.confDir }}, type: Directory}}
         - {name: cni-bin, hostPath: {path: {{ quote $enforcement.cni.binDir }}, type: Directory}}
         {{- end }}

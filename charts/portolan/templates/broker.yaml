@@ -17,10 +17,15 @@ metadata:
 spec:
   replicas: {{ int $broker.replicas }}
   # Only one process can open the embedded database.
-  strategy: {type: {{ ternary "Recreate" "RollingUpdate" $embedded }}}
+  {{- if $embedded }}
+  strategy: {type: Recreate}
+  {{- else }}
+  # Helm can remove rollingUpdate in a rollback only if it owns these fields.
+  strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 25%, maxUnavailable: 25%}}
+  {{- end }}
   {{- include "portolan.podTemplate" (list . "broker") | nindent 2 }}
       automountServiceAccountToken: {{ or $broker.readCluster $broker.kubernetesAuth }}
-      securityContext: {fsGroup: 65532, fsGroupChangePolicy: OnRootMismatch}
+      securityContext: { {{- if include "portolan.setsUser" . }}fsGroup: 65532, {{ end }}fsGroupChangePolicy: OnRootMismatch}
       containers:
         - name: broker
           {{- include "portolan.image" . | nindent 10 }}
@@ -71,18 +76,18 @@ spec:
             - {name: http, containerPort: 8090}
           resources: {{ toJson $broker.resources }}
           # A schema migration can take minutes.
-          startupProbe:
-            tcpSocket: {port: http}
-            periodSeconds: 5
-            failureThreshold: 360
-          livenessProbe:
-            tcpSocket: {port: http}
-          readinessProbe:
-            httpGet: {path: /health, port: http, scheme: HTTP{{ if .Values.broker.tls.existingSecret }}S{{ end }}}
-            timeoutSeconds: 5
+          {{- $probes := $broker.probes | default dict }}
+          {{- $port := dict "port" "http" }}
+          {{- $health := dict "path" "/health" "port" "http" "scheme" (ternary "HTTP" "HTTPS" (empty $broker.tls.existingSecret)) }}
+          startupProbe: {{ mergeOverwrite (dict "tcpSocket" $port "periodSeconds" 5 "failureThreshold" 360) ($probes.startup | default dict) | toJson }}
+          livenessProbe: {{ mergeOverwrite (dict "tcpSocket" $port) ($probes.liveness | default dict) | toJson }}
+          readinessProbe: {{ mergeOverwrite (dict "httpGet" $health "timeoutSeconds" 5) ($probes.readiness | default dict) | toJson }}
           {{- include "portolan.restrictedContext" . | nindent 10 }}
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
+            {{- if $broker.database.caSecret }}
+            - {name: database-ca, mountPath: /database-ca, readOnly: true}
+            {{- end }}
             {{- if .Values.broker.tls.existingSecret }}
             - {name: tls, mountPath: /tls, readOnly: true}
             {{- end }}
@@ -91,6 +96,9 @@ spec:
             {{- end }}
       volumes:
         - {name: tmp, emptyDir: {}}
+        {{- with $broker.database.caSecret }}
+        - {name: database-ca, secret: {secretName: {{ quote . }}}}
+        {{- end }}
         {{- if .Values.broker.tls.existingSecret }}
         - {name: tls, secret: {secretName: {{ quote .Values.broker.tls.existingSecret }}}}
         {{- end }}

@@ -29,7 +29,7 @@ spec:
           ports:
             - {name: http, containerPort: 9180}
           resources: {{ toJson .Values.controller.resources }}
-          {{- include "portolan.probes" . | nindent 10 }}
+          {{- include "portolan.probes" .Values.controller.probes | nindent 10 }}
           {{- include "portolan.restrictedContext" . | nindent 10 }}
       {{- if .Values.broker.tls.existingSecret }}
           volumeMounts:

@@ -44,6 +44,9 @@ metadata:
   {{- include "portolan.clusterMetadata" (list . "controller") | nindent 2 }}
 rules:
   - {apiGroups: [""], resources: [services], verbs: [list, watch]}
+  {{- if .Values.enforcement.enabled }}
+  - {apiGroups: [""], resources: [pods], verbs: [list, watch]}
+  {{- end }}
   - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch]}
   - apiGroups: [portolan.dev]
     resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices]
@@ -133,13 +136,14 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: "system:
 subjects:
   - {kind: ServiceAccount, name: {{ $name }}-broker, namespace: {{ quote .Release.Namespace }}}
 ---
-# The broker looks up a pod or node when two agents claim the same name or address.
+# The broker checks the pods and addresses that an agent reports.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   {{- include "portolan.clusterMetadata" (list . "broker-claims") | nindent 2 }}
 rules:
   - {apiGroups: [""], resources: [pods, nodes], verbs: [get]}
+  - {apiGroups: [""], resources: [pods], verbs: [list, watch]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

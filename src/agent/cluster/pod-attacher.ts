@@ -1,7 +1,7 @@
 /** Attaches the datapath to the interfaces of annotated pods, and detaches it when a pod opts out. */
 import { Failure } from '#base/failure'
 import type { HeldInterface } from '#kernel/datapath/datapath'
-import { type PodNetwork, readPodNetwork } from '#kernel/netlink/pod-interface'
+import { type PodNetwork, readPodNetwork, redirectingPlugins } from '#kernel/netlink/pod-interface'
 import { listInterfaces, type NetworkInterface } from '#kernel/netlink/rtnetlink'
 import { reasonOf } from '#sources/system-error'
 import type { AgentLog } from '../agent-log'
@@ -27,12 +27,6 @@ type Pass = {
   readonly redirectingPlugin: string | undefined
   readonly findLink: (pod: LocalPod) => NetworkInterface | undefined
 }
-
-/** Devices of CNI plugins that can deliver packets with bpf_redirect_peer, which skips the host side of a pod's veth. */
-const redirectingPlugins: ReadonlyMap<string, string> = new Map([
-  ['cilium_host', 'Cilium'],
-  ['bpfin.cali', 'Calico in eBPF mode'],
-])
 
 export function openPodAttacher(datapath: KernelDatapath, place: KernelLocation, log: AgentLog): PodAttacher {
   const native = place.native()

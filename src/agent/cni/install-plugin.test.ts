@@ -14,6 +14,7 @@ function createNode(config = JSON.stringify(primary)) {
   onTestFinished(() => rmSync(directory, { recursive: true }))
   const file = join(directory, '10-pods.conflist')
   writeFileSync(file, config)
+  writeFileSync(join(directory, 'ptp'), '')
   const run = (input: string, command = 'ADD') => {
     const { status, stdout } = spawnSync('/bin/sh', [join(directory, 'portolan')], {
       input,
@@ -31,6 +32,14 @@ test('installing twice adds one entry, and removing restores the configuration',
   installPlugin(node)
   expect(JSON.parse(node.config()).plugins).toMatchObject([{ type: 'ptp' }, { type: 'portolan' }])
   removePlugin(node)
+  expect(JSON.parse(node.config())).toEqual(primary)
+})
+
+test('the installer refuses a node that cannot run the plugin, and removes an earlier entry', () => {
+  const node = createNode()
+  installPlugin(node)
+  expect(() => installPlugin({ ...node, hostRoot: node.confDir })).toThrow('the node has no sh, awk')
+  expect(() => installPlugin({ ...node, binDir: join(node.binDir, 'other') })).toThrow('has no ptp plugin')
   expect(JSON.parse(node.config())).toEqual(primary)
 })
 

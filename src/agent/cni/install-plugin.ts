@@ -1,5 +1,5 @@
 /** Adds the chained plugin to the node's CNI configuration, and removes it. */
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, lstatSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { Failure } from '#base/failure'
 import { isRecord, type RawRecord } from '#manifests/text/raw-object'
@@ -7,18 +7,23 @@ import { parseJson } from '#sources/cluster/request'
 import { annotationsCapability, printPluginScript } from './plugin-script'
 
 /** `runDir` must have the same path on the host and in the agent's container. */
-export type CniDirectories = { readonly confDir: string; readonly binDir: string; readonly runDir: string }
+export type CniDirectories = {
+  readonly confDir: string
+  readonly binDir: string
+  readonly runDir: string
+  /** Where the node's root directory is visible. Only its /usr is read. */
+  readonly hostRoot?: string | undefined
+}
 
 type ConfigList = RawRecord & { readonly plugins: readonly unknown[] }
 
 const pluginName = 'portolan'
+const scriptTools = ['sh', 'awk', 'cat', 'mv', 'rm', 'sleep']
 const isOurs = (plugin: unknown): boolean => isRecord(plugin) && plugin.type === pluginName
 
 /** Idempotent. Returns the configuration file if it was changed. */
-export function installPlugin({ confDir, binDir, runDir }: CniDirectories): string | undefined {
-  const binary = join(binDir, pluginName)
-  const script = printPluginScript(resolve(runDir))
-  if (!existsSync(binary) || readFileSync(binary, 'utf8') !== script) replaceFile(binary, script, 0o755)
+export function installPlugin(directories: CniDirectories): string | undefined {
+  const { confDir, binDir, runDir } = directories
   // Container runtimes use the first file by name.
   const [path] = configFiles(confDir)
   if (path === undefined) throw new Failure('usage.not-found', `${confDir} has no network configuration yet`)
@@ -26,10 +31,30 @@ export function installPlugin({ confDir, binDir, runDir }: CniDirectories): stri
   if (config === undefined) {
     throw new Failure('input.unreadable', `${path} is not a valid plugin list (.conflist), which chaining requires`)
   }
+  const reason = whyUnusable(config, directories)
+  if (reason !== undefined) {
+    // An entry that the runtime cannot run would stop every new pod on the node.
+    removePlugin(directories)
+    throw new Failure('usage.not-found', `the plugin is not installed, because ${reason}`)
+  }
+  const binary = join(binDir, pluginName)
+  const script = printPluginScript(resolve(runDir))
+  if (!existsSync(binary) || readFileSync(binary, 'utf8') !== script) replaceFile(binary, script, 0o755)
   if (config.plugins.some(isOurs)) return undefined
   const entry = { type: pluginName, capabilities: { [annotationsCapability]: true } }
   writeConfigList(path, { ...config, plugins: [...config.plugins, entry] })
   return path
+}
+
+function whyUnusable({ plugins: [first] }: ConfigList, { binDir, hostRoot = '/' }: CniDirectories): string | undefined {
+  const type = isRecord(first) ? String(first.type) : ''
+  // A link can point outside the mounted directory, so its presence is enough.
+  const exists = (...parts: string[]): boolean => lstatSync(join(...parts), { throwIfNoEntry: false }) !== undefined
+  if (type === 'cilium-cni') return 'Cilium restores its own configuration and can bypass the policy'
+  if (!exists(binDir, type))
+    return `${binDir} has no ${type} plugin, so the runtime uses another directory; set enforcement.cni.binDir`
+  const missing = scriptTools.filter((tool) => !exists(hostRoot, 'usr/bin', tool) && !exists(hostRoot, 'bin', tool))
+  return missing.length > 0 ? `the node has no ${missing.join(', ')}; set enforcement.cni.enabled=false` : undefined
 }
 
 export function removePlugin({ confDir, binDir }: CniDirectories): void {

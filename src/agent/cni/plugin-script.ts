@@ -34,7 +34,10 @@ run_dir='${runDir.replaceAll("'", String.raw`'\''`)}'
 config=$(cat)
 
 case $CNI_COMMAND in
-  VERSION) echo '{"cniVersion":"1.0.0","supportedVersions":["0.3.0","0.3.1","0.4.0","1.0.0","1.1.0"]}'; exit ;;
+  VERSION)
+    version=1.0.0
+    for one in 0.3.0 0.3.1 0.4.0 1.1.0; do case $config in *\"$one\"*) version=$one ;; esac; done
+    echo '{"cniVersion":"'$version'","supportedVersions":["0.3.0","0.3.1","0.4.0","1.0.0","1.1.0"]}'; exit ;;
   ADD) ;;
   *) exit 0 ;;
 esac

@@ -23,12 +23,15 @@ const namespacesAtOnce = 16
 
 export function kubernetesAuth(client: ClusterClient, listNamespaces: ListNamespaces, clock: Clock): IdentifyCaller {
   const known = new LRUCache<string, Caller>({ max: 20_000, ttl: cacheMs, perf: { now: () => clock.now() / 1000 } })
+  // Separate, so that invalid tokens cannot evict valid ones.
+  const invalid = new LRUCache<string, true>({ max: 20_000, ttl: cacheMs, perf: { now: () => clock.now() / 1000 } })
   const pending = new Map<string, Promise<Caller | undefined>>()
   const review = async (key: string, token: string): Promise<Caller | undefined> => {
     try {
       const user = (await authenticate(client, token, [audience])) ?? (await authenticate(client, token, []))
       const caller = user && (await authorize(client, user, listNamespaces))
-      known.set(key, caller)
+      if (caller === undefined) invalid.set(key, true)
+      else known.set(key, caller)
       return caller
     } finally {
       pending.delete(key)
@@ -37,7 +40,7 @@ export function kubernetesAuth(client: ClusterClient, listNamespaces: ListNamesp
   return async (token) => {
     const key = createHash('sha256').update(token).digest('base64')
     const found = known.get(key) ?? pending.get(key)
-    if (found !== undefined) return found
+    if (found !== undefined || invalid.has(key)) return found
     if (pending.size >= maxPendingReviews)
       throw new Failure('cluster.unreachable', 'too many token reviews are in progress')
     pending.set(key, review(key, token))

@@ -3,6 +3,7 @@ import { type Instant, printInstant } from '#flows/instant'
 import type { StoredAgent } from '#store/agents/agent-store'
 import { AgentList, AgentParams, type AgentRecord, AgentReport, ReportReceipt } from '#wire/agent-report'
 import type { App } from '../app'
+import { startReportVerifier } from '../auth/verify-report'
 import type { Broker } from '../broker'
 import { isOfDeletedNode, secondsSinceReport, silentAfterSeconds } from '../deleted-nodes'
 import { ingestLimits } from '../ingest-batch'
@@ -13,6 +14,8 @@ export function addAgentRoutes(app: App, broker: Broker): void {
   const { store, clock, settings, metrics, authCluster } = broker
   // A quarter of the pool stays free for queries and background jobs.
   const enqueue = reportQueue(Math.floor(settings.poolSize * 0.75))
+  const verifier = authCluster && startReportVerifier(authCluster)
+  app.addHook('onClose', async () => verifier?.close())
   app.post(
     '/api/v1/agents/:node/reports',
     {
@@ -32,8 +35,10 @@ export function addAgentRoutes(app: App, broker: Broker): void {
       const { report, stored, merged, bad } = await enqueue(async () => {
         const post = { node, report: sent, state, clockOffset, now, limits: ingestLimits(settings) }
         const report =
-          authCluster && caller?.node !== undefined
-            ? await store.agents.keepOwnPods(post, (owner) => readPlacement(authCluster, owner))
+          authCluster && verifier && caller?.node !== undefined
+            ? await store.agents.keepOwnPods({ ...post, report: await verifier.verify(node, sent) }, (owner) =>
+                readPlacement(authCluster, owner),
+              )
             : sent
         return { report, ...(await store.agents.report({ ...post, report })) }
       })
@@ -41,7 +46,7 @@ export function addAgentRoutes(app: App, broker: Broker): void {
       metrics.flowRows.inc({ outcome: 'merged' }, merged)
       const rejected = bad.length + sent.flows.length - report.flows.length
       metrics.flowRows.inc({ outcome: 'refused' }, rejected)
-      const reason = bad[0] ? `${bad[0].field}: ${bad[0].message}` : 'the pod runs on another node'
+      const reason = bad[0] ? `${bad[0].field}: ${bad[0].message}` : 'the pod is not known to run on this node'
       return { time: now, rejected, ...(rejected > 0 && { reason }) }
     },
   )

@@ -35,3 +35,40 @@ test.each([
   source.close()
   expect(batch.take()).toMatchObject([{ pod: { name: 'api' }, port: 80, peer }])
 })
+
+test('a connection gets its Service from socket events, and a SYN without a reply is not allowed', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'portolan-hubble-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const [path, batch, health] = [join(directory, 'events.log'), createFlowBatch(), createHealth(console)]
+  appendFileSync(path, '')
+  const source = openHubbleSource({ path, spool: undefined, clock: startClock(), health })
+  await source.collect(batch, false)
+  const write = (from: number, to: number, more = {}) => {
+    const flow = {
+      time: '2026-09-10T11:00:00Z',
+      verdict: 'FORWARDED',
+      traffic_direction: 'EGRESS',
+      IP: { source: '10.0.0.1', destination: '10.0.0.2' },
+      l4: { TCP: { source_port: from, destination_port: to, flags: { SYN: true } } },
+      source: { namespace: 'shop', pod_name: 'web' },
+      ...more,
+    }
+    appendFileSync(path, `${JSON.stringify({ flow })}\n`)
+  }
+  const socket = { Type: 'SOCK', socket_cookie: '7' }
+  write(0, 80, { ...socket, verdict: 'TRACED', destination_service: { namespace: 'shop', name: 'api' } })
+  write(0, 8080, { ...socket, verdict: 'TRANSLATED' })
+  for (const port of [40_000, 40_001]) {
+    write(port, 8080)
+    write(8080, port, { is_reply: true, IP: { source: '10.0.0.2', destination: '10.0.0.1' } })
+  }
+  write(40_002, 5432)
+  write(40_003, 5433, { traffic_direction: undefined })
+  await source.collect(batch, false)
+  source.close()
+  expect(batch.take()).toMatchObject([
+    { port: 8080, decision: 'ALLOW', service: { name: 'api' }, starts: [0, 0] },
+    { port: 5432, decision: 'DROP', failure: 'unanswered' },
+  ])
+  expect(health.lost.hubble_unreadable).toBe(1)
+})

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { LRUCache } from 'lru-cache'
 import { canonicalIp } from '#base/ip'
 import { plainText } from '#base/text'
+import { worldAddress } from '#flows/address'
 import { observedFlowOf } from '#flows/file/hubble-row'
 import { isRow, type RowReading } from '#flows/file/row'
 import { isHostName } from '#flows/flow-detail'
@@ -13,6 +14,7 @@ import type { ObservedFlow } from '#flows/observed-flow'
 import type { CaptureClock } from '../capture-clock'
 import { type CaptureHealth, messageOf } from '../capture-health'
 import type { FlowBatch, FlowSource, Observation } from '../flow-source'
+import { createConnectionMemory } from './connection-memory'
 import { type FilePosition, followFile } from './follow-file'
 
 type Options = {
@@ -31,6 +33,7 @@ export function openHubbleSource({ path, spool, clock, health }: Options): FlowS
   const follower = followFile(path, readPosition(positionFile), () => lost.hubble_lost++)
   const counted = new LRUCache<string, Instant>({ max: 65_536 })
   const reading: RowReading = { tell: (code) => code === 'flows.not-a-flow' && lost.hubble_unreadable++ }
+  const memory = createConnectionMemory()
   let committed: string | undefined
 
   function takeLine(line: string, batch: FlowBatch): void {
@@ -43,6 +46,7 @@ export function openHubbleSource({ path, spool, clock, health }: Options): FlowS
     if (decoded?.kind === 'lost') lost.hubble_lost += decoded.count
     if (decoded?.kind !== 'event') return
     const { event } = decoded
+    memory.note(event)
     const flow = observedFlowOf(event, reading)
     if (flow === undefined) return
     const key = [
@@ -57,15 +61,16 @@ export function openHubbleSource({ path, spool, clock, health }: Options): FlowS
     ].join()
     if (flow.lastSeen - (counted.get(key) ?? 0) < repeatMicros) return
     counted.set(key, flow.lastSeen)
-    const observation = observe(flow, event, clock.fromWall(flow.lastSeen))
+    const observation = observe(flow, { ...event, service: memory.serviceOf(event) }, clock.fromWall(flow.lastSeen))
     if (observation === undefined) lost.hubble_unreadable += 1
-    else batch.add(observation)
+    else if (!memory.hold(event, observation)) batch.add(observation)
   }
 
   return {
-    async collect(batch) {
+    async collect(batch, isFinal) {
       try {
         follower.read((line) => takeLine(line, batch))
+        memory.release(batch, clock.now(), isFinal)
         health.setProblem('source', undefined)
       } catch (error) {
         health.setProblem(
@@ -94,7 +99,10 @@ export function openHubbleSource({ path, spool, clock, health }: Options): FlowS
 function observe(flow: ObservedFlow, event: HubbleEvent, time: Instant): Observation | undefined {
   const { direction, protocol } = flow
   const pod = namespacedName(flow.pod)
-  const [address, peer] = [canonicalIp(flow.pod.address ?? ''), canonicalIp(flow.peerAddress ?? '')]
+  const [address, peer] = [
+    canonicalIp(flow.pod.address ?? ''),
+    flow.peerAddress === worldAddress ? worldAddress : canonicalIp(flow.peerAddress ?? ''),
+  ]
   if (pod === undefined || address === undefined || peer === undefined) return undefined
   if (!/^\w{1,16}$/.test(protocol) || time < 0 || time > 4e15) return undefined
   const decision = flow.decision === 'ALLOW' || flow.decision === 'AUDIT' ? flow.decision : 'DROP'

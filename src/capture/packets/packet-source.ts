@@ -28,6 +28,7 @@ export type PacketSourceOptions = {
   readonly clock: CaptureClock
   readonly health: CaptureHealth
   readonly nodeAddresses: () => readonly string[]
+  readonly mayShapeTraffic: () => boolean
   readonly denials: Denials | undefined
 }
 
@@ -39,7 +40,10 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
   const interfaces = watchPodInterfaces({ ...options, tap })
   const table = createConnectionTable(health)
   const names = createDnsNames()
-  const report = createReporter(options.pods, names, health)
+  const report = createReporter(options.pods, names, health, {
+    isBypassed: interfaces.isBypassed,
+    addresses: options.nodeAddresses,
+  })
   const earlierLostDenials = denials?.lostDenials() ?? 0
   let conntrack: Conntrack | undefined
   let unmatched: readonly Sample[] = []
@@ -115,6 +119,11 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
       countLosses()
     },
     refresh: interfaces.refresh,
+    coverage: () => ({
+      hook: tap.attachment,
+      uncaptured: interfaces.uncaptured(),
+      repliesBypassHook: interfaces.isBypassed(),
+    }),
     interfaceCount: interfaces.count,
     close() {
       interfaces.close()

@@ -1,24 +1,34 @@
 /** Keeps the capture programs attached to the host side of every pod veth, whichever CNI plugin created it. */
 import { readFileSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
+import { countOf } from '#base/text'
 import { type Instant, microsPerSecond } from '#flows/instant'
+import { isFilterFirst } from '#kernel/capture/attach-filter'
 import type { PacketTap } from '#kernel/capture/packet-tap'
 import type { Native } from '#kernel/native'
+import { type PodNetwork, readPodNetwork, redirectingPlugins } from '#kernel/netlink/pod-interface'
 import { listInterfaces, watchLinks } from '#kernel/netlink/rtnetlink'
+import type { AgentState } from '#wire/agent-report'
 import type { CaptureClock } from '../capture-clock'
 import { type CaptureHealth, messageOf } from '../capture-health'
-import type { PodInterface } from '../pods/pod-table'
+import type { Claim, PodInterface, PodTable } from '../pods/pod-table'
 
 export type PodInterfaces = {
   /** Also finds an interface that was just removed. */
   readonly get: (index: number) => PodInterface | undefined
   readonly refresh: () => void
   readonly refreshWhenDue: () => void
+  readonly uncaptured: () => Uncaptured
+  readonly isBypassed: () => boolean
   readonly count: () => number
   readonly close: () => void
 }
 
+type Uncaptured = NonNullable<AgentState['uncaptured']>
+
 type Options = {
+  readonly pods: PodTable
+  readonly mayShapeTraffic: () => boolean
   readonly native: Native
   readonly tap: PacketTap
   readonly clock: CaptureClock
@@ -29,10 +39,16 @@ type Options = {
 type Entry = PodInterface & { attachedAt: Instant; detach?: (() => void) | undefined }
 
 const refreshMicros = 10 * microsPerSecond
-/** The bandwidth CNI plugin fails if the veth already has a clsact qdisc, so the CNI chain gets time to finish. */
-const clsactDelayMicros = 2 * microsPerSecond
+/** A lookup behind a bridge needs neighbor discovery first, so a pod counts as uncaptured only after this time. */
+const graceMicros = 5 * microsPerSecond
 
-export function watchPodInterfaces({ native, tap, clock, health, nodeAddresses }: Options): PodInterfaces {
+export function watchPodInterfaces({ native, tap, clock, health, ...options }: Options): PodInterfaces {
+  const { nodeAddresses, pods, mayShapeTraffic } = options
+  const foundLinks = new WeakMap<Claim, number>()
+  /** Interfaces whose filters may have been removed or displaced. */
+  const changed = new Set<number>()
+  let uncaptured: Uncaptured = []
+  let plugin: string | undefined
   const entries = new Map<number, Entry>()
   let dueAt = 0
   let scheduled: NodeJS.Immediate | undefined
@@ -58,13 +74,21 @@ export function watchPodInterfaces({ native, tap, clock, health, nodeAddresses }
       if (entry.removedAt !== undefined && (veths.has(index) || now - entry.removedAt > refreshMicros))
         entries.delete(index)
     }
+    const links = findLinks(now)
+    const podLinks = new Set(links.values())
+    // The bandwidth plugin fails if the veth has a clsact qdisc. A pod's IP in the API proves that its CNI chain is done.
+    const mustWait = tap.attachment === 'clsact' && mayShapeTraffic()
     let problem: string | undefined
     for (const [index, name] of veths) {
       const entry = entries.get(index) ?? { createdAt, attachedAt: now }
       entries.set(index, entry)
+      if (entry.detach !== undefined && changed.has(index) && !isIntact(index)) {
+        entry.detach()
+        entry.detach = undefined
+      }
       if (entry.detach !== undefined) continue
-      if (tap.attachment === 'clsact' && now < entry.createdAt + clsactDelayMicros) {
-        dueAt = Math.min(dueAt, entry.createdAt + clsactDelayMicros)
+      if (mustWait && !podLinks.has(index)) {
+        dueAt = Math.min(dueAt, now + microsPerSecond / 2)
         continue
       }
       try {
@@ -74,12 +98,47 @@ export function watchPodInterfaces({ native, tap, clock, health, nodeAddresses }
         problem ??= `cannot capture on ${name}: ${messageOf(error)}`
       }
     }
+    changed.clear()
     health.setProblem('attach', problem)
-    const hasCilium = all.some(({ name }) => name === 'cilium_host')
-    health.setProblem(
-      'cilium',
-      hasCilium ? 'Cilium bypasses the capture hooks for some traffic; use --hubble-file' : undefined,
+    plugin = all.map(({ name }) => redirectingPlugins.get(name)).find(Boolean)
+    const remedy = all.some(({ name }) => name === 'cilium_host') ? '; use --hubble-file' : ''
+    health.setProblem('bypass', plugin && `${plugin} bypasses the capture hooks for some traffic${remedy}`)
+    uncaptured = listUncaptured(links, now)
+    const count = countOf(uncaptured.length, 'running pod')
+    health.setProblem('uncaptured', uncaptured.length > 0 ? `no flows are recorded for ${count}` : undefined)
+  }
+
+  function isIntact(index: number): boolean {
+    return (
+      tap.attachment === 'tcx' || (isFilterFirst(native, index, 'ingress') && isFilterFirst(native, index, 'egress'))
     )
+  }
+
+  /** The interface index of each running pod that has sent no packet yet, if the node's routes show one. */
+  function findLinks(now: Instant): ReadonlyMap<Claim, number | undefined> {
+    const silent = pods.running().filter(({ pod, link }) => !pod.hostNetwork && link === undefined)
+    let network: PodNetwork | undefined
+    for (const claim of silent) {
+      if (foundLinks.has(claim)) continue
+      network ??= readPodNetwork(native)
+      const link = claim.pod.addresses.map(network.byIp).find(Boolean)
+      if (link !== undefined) foundLinks.set(claim, link.index)
+      else if (now - claim.seenAt < graceMicros) dueAt = Math.min(dueAt, now + 2 * microsPerSecond)
+    }
+    return new Map(silent.map((claim) => [claim, foundLinks.get(claim)]))
+  }
+
+  function listUncaptured(links: ReturnType<typeof findLinks>, now: Instant): Uncaptured {
+    const indexes = [...links.values()]
+    const attached = [...entries.values()].filter(({ removedAt }) => removedAt === undefined).length
+    // Some plugins, such as those with Open vSwitch, have no route to a pod's veth. Enough veths explain the idle pods.
+    const hasEnoughVeths = attached >= pods.running().filter(({ link }) => link !== undefined).length + indexes.length
+    return [...links].slice(0, 1000).flatMap(([{ pod, seenAt }, index]): Uncaptured => {
+      const entry = entries.get(index ?? 0)
+      if (now - seenAt < graceMicros || entry?.detach || entry?.removedAt || (index === undefined && hasEnoughVeths))
+        return []
+      return [{ namespace: pod.namespace, name: pod.name, reason: entry ? 'attach-failed' : 'no-interface' }]
+    })
   }
 
   function refresh(): void {
@@ -101,7 +160,10 @@ export function watchPodInterfaces({ native, tap, clock, health, nodeAddresses }
 
   const startWatch = (): ReturnType<typeof watchLinks> =>
     watchLinks(native, (event) => {
-      if (event.kind === 'unhooked' || (event.kind === 'there' && entries.get(event.link.index)?.detach)) return
+      if (event.kind === 'there' && entries.get(event.link.index)?.detach) return
+      if (event.kind === 'unhooked' && (tap.attachment === 'tcx' || !entries.get(event.index)?.detach)) return
+      if (event.kind === 'unhooked') changed.add(event.index)
+      if (event.kind === 'lost') for (const index of entries.keys()) changed.add(index)
       hasOverflowed ||= event.kind === 'lost'
       scheduled ??= setImmediate(refresh)
     })
@@ -114,6 +176,8 @@ export function watchPodInterfaces({ native, tap, clock, health, nodeAddresses }
     refreshWhenDue() {
       if (scheduled !== undefined || clock.now() >= dueAt) refresh()
     },
+    uncaptured: () => uncaptured,
+    isBypassed: () => plugin !== undefined,
     count: () => [...entries.values()].filter(({ detach }) => detach !== undefined).length,
     close() {
       clearImmediate(scheduled)

@@ -23,6 +23,9 @@ import type { DnsNames } from './dns-names'
 
 export type ReportPass = { readonly batch: FlowBatch; readonly now: Instant; readonly isFinal: boolean }
 
+/** `isBypassed`: the network plugin can deliver replies without passing the capture hook. */
+type ReportingNode = { readonly isBypassed: () => boolean; readonly addresses: () => readonly string[] }
+
 const ownerTimeoutMicros = 120 * microsPerSecond
 const updateIntervalMicros = 10 * microsPerSecond
 const hourMicros = 3600 * microsPerSecond
@@ -37,6 +40,7 @@ export function createReporter(
   pods: PodTable,
   names: DnsNames,
   { lost }: CaptureHealth,
+  node: ReportingNode = { isBypassed: () => false, addresses: () => [] },
 ): (connection: Connection, pass: ReportPass) => boolean {
   const failures = new LRUCache<string, FailureEvidence & { readonly outcome: Outcome }>({ max: 4096 })
   /** Answered connections with and without a conntrack entry. */
@@ -65,14 +69,17 @@ export function createReporter(
       if (failure !== undefined && failure.at > (recent?.at ?? 0)) failures.set(target, { ...failure, outcome })
       return outcome
     }
-    if (outcome === 'silent') return outcomes.unanswered
+    // A TCP client's ACK proves an answer even if the reply is not seen. Datagrams have no such proof.
+    const mayBeAnswered = node.isBypassed() && direction === 'EGRESS' && tupleProtocol(tuple) !== ipProtocols.tcp
+    if (outcome === 'silent' && !mayBeAnswered) return outcomes.unanswered
     // ICMP errors and denial events are rate limited, so most datagrams to a closed port get neither.
     if (recent !== undefined && startedAt - recent.at < failureMemoryMicros) {
       connection.failure = recent
       return recent.outcome
     }
     // conntrack confirms an entry only for a packet that passed the node's firewall.
-    const isDropped = direction === 'EGRESS' && conntrack === 'absent' && answered.tracked > 20 * answered.untracked
+    const isDropped =
+      !mayBeAnswered && direction === 'EGRESS' && conntrack === 'absent' && answered.tracked > 20 * answered.untracked
     return isDropped ? outcomes.unanswered : (connection.denial ?? outcomes.allowed)
   }
 
@@ -104,7 +111,13 @@ export function createReporter(
     // The map is built from hourly counts, so a long connection counts once in each hour with traffic.
     const isNewHour = Math.floor(time / hourMicros) !== Math.floor(connection.reportedAt / hourMicros)
     if (!isSame || isNewHour) connection.opens = Math.max(1, connection.opens)
-    batch.add(observe(connection, { owner, address, direction, outcome, time }))
+    const flow = observe(connection, { owner, address, direction, outcome, time })
+    // IPVS makes each ClusterIP a local address, so the node's own requests to a Service come from that address.
+    const isFromNode = direction === 'INGRESS' && flow.peer === flow.service?.address
+    const nodeAddress = isFromNode
+      ? node.addresses().find((one) => one.includes(':') === address.includes(':'))
+      : undefined
+    batch.add(nodeAddress === undefined || node.addresses().includes(flow.peer) ? flow : { ...flow, peer: nodeAddress })
     connection.reported = outcome
     connection.reportedAt = time
     connection.opens = connection.packets = connection.bytes = 0

@@ -54,6 +54,7 @@ export type PodTable = {
   /** `pending`: the API may still report the pod. `foreign`: the interface's pod does not have this address. */
   readonly ownerOf: (origin: PacketOrigin, now: Instant) => Claim | 'pending' | 'foreign'
   readonly runningCount: () => number
+  readonly running: () => readonly Claim[]
   /** The changes since the last commit, or every pod. `hasAllPods` is false while a workload lookup is in progress. */
   readonly changes: (now: Instant, wantsAll: boolean) => PodChanges
 }
@@ -186,6 +187,7 @@ export function createPodTable(): PodTable {
       if (pending.size < maxPendingAddresses) pending.add(origin.address)
       return 'pending'
     },
+    running: () => [...claims].filter((claim) => endOf(claim) === undefined),
     runningCount: () => [...claims].filter((claim) => endOf(claim) === undefined).length,
     changes(now, wantsAll) {
       for (const claim of claims) {

@@ -80,3 +80,14 @@ export function watchPods({ node, client, pods, clock, beforeNewAddress }: Optio
   })
   return informer
 }
+
+/** Whether the bandwidth plugin may still add an ingress qdisc for some pod. True if the pods are not known. */
+export function mayShapeTraffic(informer: Informer): boolean {
+  if (!informer.hasSynced() || informer.error() !== undefined) return true
+  return [...informer.objects.values()].some((object) => {
+    const { metadata, status } = object as ApiPod
+    const isShaped = metadata.annotations?.['kubernetes.io/egress-bandwidth'] !== undefined
+    // A running pod can get a new sandbox at any time.
+    return isShaped && status?.phase !== 'Succeeded' && status?.phase !== 'Failed'
+  })
+}

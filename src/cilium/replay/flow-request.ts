@@ -1,6 +1,6 @@
 /** The packet that a recorded flow tells of, as it would go between the objects now; of an answer the request that it answers. */
 
-import { familyOf, type Ip, parseIp, printIp } from '#base/ip'
+import { familyOf, type Ip, parseIp, printEndpoint, printIp } from '#base/ip'
 import { podOfIdentity } from '#flows/identity-labels'
 import type { RecordedEndpoint, RecordedFlow } from '#flows/recorded-flow-hubble'
 import type { Cluster } from '#model/cluster'
@@ -19,6 +19,8 @@ export function pathQueryOfFlow(cluster: Cluster, flow: RecordedFlow): PathQuery
   const isIcmp = protocol === 'ICMP' || protocol === 'ICMPv6'
   const isTurned = isReply === true && !isIcmp
   const [from, to] = isReply ? [destination, source] : [source, destination]
+  const forwarded = isReply || isIcmp ? undefined : forwardedQuery(cluster, flow, to)
+  if (forwarded !== undefined) return forwarded
   return {
     source: from,
     destination: to,
@@ -31,6 +33,50 @@ export function pathQueryOfFlow(cluster: Cluster, flow: RecordedFlow): PathQuery
       from.node === undefined &&
       node !== undefined &&
       cluster.nodes.has(node) && { entryNode: node }),
+  }
+}
+
+/** The world identity with a node's router address: that node forwarded an external client of a node port. */
+function forwardedQuery(
+  { ciliumNodes, nodes, services }: Cluster,
+  flow: RecordedFlow,
+  { pod }: PathEndpoint,
+): PathQuery | undefined {
+  const { source, destination, protocol, sourcePort, port } = flow
+  if (pod === undefined || !source.labels.some((label) => label.startsWith('reserved:world'))) return undefined
+  const name = [...ciliumNodes.values()].find(({ addresses }) =>
+    addresses.some(({ address }) => address === source.address),
+  )?.meta.name
+  const node = nodes.get(name ?? '')
+  const family = familyOf(source.address)
+  const entry = parseIp((node && nodeIps(node).find((one) => familyOf(one) === family)) ?? '')
+  // The client's address is lost, so one from a documentation range represents it.
+  const client = parseIp(family === 'ipv4' ? '192.0.2.254' : '2001:db8::fe')
+  const nodePort = [...services.values()]
+    .filter(
+      ({ meta, selector, externalTrafficPolicy }) =>
+        meta.namespace === pod.meta.namespace &&
+        externalTrafficPolicy !== 'Local' &&
+        selector &&
+        matchesSelector({ matchLabels: selector, matchExpressions: [] }, pod.meta.labels),
+    )
+    .flatMap(({ ports }) => ports)
+    .filter(
+      (one) =>
+        one.protocol === protocol && one.nodePort && (one.targetPort === port || typeof one.targetPort === 'string'),
+    )
+    .sort((a, b) => Number(b.targetPort === port) - Number(a.targetPort === port))[0]?.nodePort
+  if (name === undefined || entry === undefined || client === undefined || !nodePort) return undefined
+  const backend = printEndpoint(destination.address, port)
+  return {
+    source: { ip: client },
+    destination: { ip: entry, node: name },
+    protocol,
+    sourcePort,
+    port: nodePort,
+    entryNode: name,
+    backend,
+    isReplyWanted: false,
   }
 }
 

@@ -26,7 +26,9 @@ export function addCniOptions(command: Command): Command {
 }
 
 export function cniDirectories({ cniConfDir, cniBinDir, cniRunDir }: CniFlags): CniDirectories | undefined {
-  return cniConfDir === undefined ? undefined : { confDir: cniConfDir, binDir: cniBinDir, runDir: cniRunDir }
+  return cniConfDir === undefined
+    ? undefined
+    : { confDir: cniConfDir, binDir: cniBinDir, runDir: cniRunDir, hostRoot: process.env.PORTOLAN_HOST_ROOT }
 }
 
 export function asListen(text: string): Listen {

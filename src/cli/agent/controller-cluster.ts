@@ -10,6 +10,7 @@ import { openClusterStore } from '#controller/cluster-store'
 import { type Election, electLeader } from '#controller/elect-leader'
 import { type BrokerTarget, reportServices } from '#controller/report-services'
 import { startController } from '#controller/start-controller'
+import { watchReplicas } from '#controller/watch-replicas'
 import type { ClusterClient } from '#sources/cluster/client'
 import { addProcessMetrics } from '#sources/process-metrics'
 import { brokerToken, parseBrokerUrl } from '../broker/broker-address'
@@ -37,7 +38,15 @@ export async function runInCluster(io: Io, client: ClusterClient, flags: LeaderF
     log,
     lead() {
       const store = openClusterStore(client, log)
-      const controller = startController({ store, clock: systemClock, log, trafficPolicy: flags.trafficPolicy })
+      const controller = startController({
+        store,
+        clock: systemClock,
+        log,
+        trafficPolicy: flags.trafficPolicy,
+        watchReplicas: flags.trafficPolicy
+          ? (changed) => watchReplicas(client, changed, (text) => log.warn(text))
+          : undefined,
+      })
       const services = broker && reportServices({ client, broker, log })
       return () => {
         services?.stop()

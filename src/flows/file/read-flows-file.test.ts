@@ -95,7 +95,7 @@ describe('the shapes of rows', () => {
 
   test('Hubble’s, wrapped and bare', () => {
     const { value } = readFlowsFile(lines(hubble, hubble.flow))
-    expect(value[0]).toEqual(value[1])
+    expect(value).toEqual(readFlowsFile(lines(hubble.flow)).value)
     expect(value[0]).toMatchObject({
       direction: 'INGRESS',
       decision: 'ALLOW',
@@ -230,9 +230,9 @@ describe('files that are not whole', () => {
     [1e15, 1_000_000_000_000],
     [-5, 1],
     [2.5, 1],
-    ['7', 1],
+    ['7', 7],
     [7, 7],
-  ])('of %s sightings %i are counted', (hits, counted) => {
+  ])('hits of %j count as %i', (hits, counted) => {
     expect(readFlowsFile(lines({ ...record, hits })).value[0]?.hits).toBe(counted)
   })
 })
@@ -254,7 +254,8 @@ describe('layouts', () => {
 
   test('chunks may end anywhere (seed 7)', () => {
     const text = `${lines(row)}${JSON.stringify(record).slice(0, 60)}\n${pretty}\n${lines({ ...row, pod_name: 'a"}{\\' })}`
-    const whole = readFlowsFile(text)
+    const atOnce = flowsFileReader('flows')
+    const whole = { value: atOnce.add(text), findings: atOnce.end() }
     fc.assert(
       fc.property(fc.array(fc.nat(text.length), { maxLength: 6 }), (cuts) => {
         const reader = flowsFileReader('flows')

@@ -1,6 +1,7 @@
 /** The way onto a hook for kernels before 6.6: a clsact queueing discipline and a filter that tc(8) puts there. */
 import { spawnSync } from 'node:child_process'
 import { Failure } from '#base/failure'
+import { ownFilterHandles } from '../netlink/rtnetlink'
 import type { Hook } from './links'
 
 /** Ours alone, so that other filters of the hook stay what they are. */
@@ -9,28 +10,42 @@ const place = ['prio', '1', 'handle', '0x7070']
 /** In the calling thread's network namespace, which a child inherits. */
 export function attachByClsact(interfaceName: string, hook: Hook, pinPath: string): void {
   tc(['qdisc', 'replace', 'dev', interfaceName, 'clsact'], (why) =>
-    /must match existing|Exclusivity|File exists/.test(why)
-      ? `; ${interfaceName} has an ingress qdisc that conflicts with clsact; remove it (tc qdisc delete dev ${interfaceName} ingress)`
+    /must match existing|Exclusivity|File exists|Invalid qdisc name/.test(why)
+      ? `; ${interfaceName} has an ingress qdisc that conflicts with clsact, as the bandwidth plugin adds for egress-bandwidth; remove it (tc qdisc delete dev ${interfaceName} ingress)`
       : '',
   )
+  // Within one priority the newest filter runs first, and a replaced filter keeps its position.
+  if (isDisplaced(listFilters(interfaceName, hook))) detachByClsact(interfaceName, hook)
   const program = ['bpf', 'direct-action', 'object-pinned', pinPath]
   tc(['filter', 'replace', 'dev', interfaceName, hook, 'protocol', 'all', ...place, ...program])
 }
 
 /** Whether our filter is there and runs that program: an interface made anew under its name has none. */
 export function hasFilter(interfaceName: string, hook: Hook, programId: number): boolean {
-  return filterProgram(interfaceName, hook) === programId
+  const filters = listFilters(interfaceName, hook)
+  return filters.find(isOurs)?.options?.prog?.id === programId && !isDisplaced(filters)
+}
+
+const isOurs = ({ options }: Filter): boolean => options?.handle === place.at(-1)
+
+/** Another program's filter runs before ours, and can end the chain. */
+function isDisplaced(filters: readonly Filter[]): boolean {
+  const before = filters.slice(0, Math.max(0, filters.findIndex(isOurs)))
+  return before.some(({ options }) => options !== undefined && !ownFilterHandles.includes(Number(options.handle)))
 }
 
 /** The id of the program in our place; undefined where there is no filter in it. */
 export function filterProgram(interfaceName: string, hook: Hook): number | undefined {
+  return listFilters(interfaceName, hook).find(isOurs)?.options?.prog?.id
+}
+
+function listFilters(interfaceName: string, hook: Hook): readonly Filter[] {
   const done = spawnSync('tc', ['-j', 'filter', 'show', 'dev', interfaceName, hook], {
     encoding: 'utf8',
     env: environment,
   })
-  if (done.status !== 0 || done.stdout.trim() === '') return undefined
-  const filters = JSON.parse(done.stdout) as readonly Filter[]
-  return filters.find(({ options }) => options?.handle === place.at(-1))?.options?.prog?.id
+  if (done.status !== 0 || done.stdout.trim() === '') return []
+  return JSON.parse(done.stdout) as readonly Filter[]
 }
 
 type Filter = { readonly options?: { readonly handle?: string; readonly prog?: { readonly id?: number } } }

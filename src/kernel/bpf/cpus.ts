@@ -10,10 +10,15 @@ export function possibleCpus(): number {
   return known
 }
 
-/** A list such as `0-3,8`: the last number counts, holes have slots too. */
+/** Counts a list such as `0-3,8`. The kernel packs per-CPU values, so a gap has no slot. */
 export function countCpus(list: string): number {
-  const numbers = list.match(/\d+/g)?.map(Number) ?? []
-  return Math.max(...numbers, 0) + 1
+  const sizes = [...list.matchAll(/(\d+)(?:-(\d+))?/g)].map(
+    ([, first, last = first]) => Number(last) - Number(first) + 1,
+  )
+  return Math.max(
+    1,
+    sizes.reduce((sum, size) => sum + size, 0),
+  )
 }
 
 function readList(): string {

@@ -1,14 +1,16 @@
 /** Attaches a capture program as a clsact filter, for kernels without TCX. Netlink takes a descriptor, so no pin is needed. */
 import { closeSync } from 'node:fs'
+import { Failure } from '#base/failure'
 import { succeed } from '../bpf/bpf-sys'
 import type { Hook } from '../bpf/links'
 import { numberKey } from '../bpf/maps'
 import type { LoadedProgram } from '../bpf/programs'
 import type { Native } from '../native'
 import { netlinkAttribute, netlinkFlags, netlinkMessage } from '../netlink/netlink-message'
+import { dumpTable, ownFilterHandles } from '../netlink/rtnetlink'
 
 /** From linux/rtnetlink.h and linux/pkt_cls.h. */
-const messageTypes = { newQdisc: 36, newFilter: 44, deleteFilter: 45 } as const
+const messageTypes = { newQdisc: 36, newFilter: 44, deleteFilter: 45, getFilter: 46 } as const
 const parents = { clsact: 0xfffffff1, ingress: 0xfffffff2, egress: 0xfffffff3 } as const
 const bpfOptions = { fd: 6, name: 7, flags: 8 } as const
 const directAction = 1
@@ -24,7 +26,10 @@ export function attachFilter(native: Native, interfaceIndex: number, hook: Hook,
   ]
   // Without the replace flag, this fails rather than remove another program's ingress qdisc.
   const qdisc = header(0xffff0000, parents.clsact, 0, 'clsact')
-  succeed(request(native, messageTypes.newQdisc, netlinkFlags.create, qdisc), 'adding a clsact qdisc')
+  const added = request(native, messageTypes.newQdisc, netlinkFlags.create, qdisc)
+  if (added === -22)
+    throw new Failure('kernel.in-use', 'it has an ingress qdisc, which the bandwidth plugin adds for egress-bandwidth')
+  succeed(added, 'adding a clsact qdisc')
   const filter = header(filterHandle, parents[hook], filterInfo, 'bpf')
   const options = netlinkAttribute(2, [
     netlinkAttribute(bpfOptions.fd, numberKey(program.fd)),
@@ -34,6 +39,15 @@ export function attachFilter(native: Native, interfaceIndex: number, hook: Hook,
   const flags = netlinkFlags.create | netlinkFlags.replace
   succeed(request(native, messageTypes.newFilter, flags, [...filter, options]), `adding an ${hook} filter`)
   return () => void request(native, messageTypes.deleteFilter, 0, filter)
+}
+
+/** Whether the capture filter is attached, and no other program's filter runs before it. */
+export function isFilterFirst(native: Native, interfaceIndex: number, hook: Hook): boolean {
+  const header = Buffer.concat([0, interfaceIndex, 0, parents[hook], 0].map(numberKey))
+  // The entry with handle 0 describes a priority, not a filter.
+  const handles = dumpTable(native, messageTypes.getFilter, header).map((body) => body.readUInt32LE(8))
+  const at = handles.indexOf(filterHandle)
+  return at >= 0 && handles.slice(0, at).every((handle) => handle === 0 || ownFilterHandles.includes(handle))
 }
 
 /** Returns 0 or the negative errno. */

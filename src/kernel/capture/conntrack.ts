@@ -34,10 +34,11 @@ export type Conntrack = {
 /** From linux/netfilter/nfnetlink_conntrack.h. */
 const netlinkNetfilter = 12
 const getEntry = 0x101
-const entryAttributes = { original: 1, reply: 2, status: 3 } as const
+const entryAttributes = { original: 1, reply: 2, zone: 18 } as const
 const tupleAttributes = { addresses: 1, transport: 2 } as const
 const transportAttributes = { protocol: 1, sourcePort: 2, destinationPort: 3 } as const
-const statusBits = { snat: 0x10, dnat: 0x20 } as const
+const zoneBytes = 8
+const zoneRefreshMs = 10_000
 const attributesStart = netlinkHeaderBytes + 4
 const enoent = 2
 /** The responses to one batch must fit the socket's default receive buffer. */
@@ -56,7 +57,7 @@ type Lookups = {
 export function openConntrack(native: Native): Conntrack {
   const socket = native.netlinkSocket(0, netlinkNetfilter)
   if (typeof socket === 'number') throw kernelFailure(-socket, 'opening a conntrack netlink socket')
-  const requests = Buffer.alloc(batchSize * ipv6.template.length)
+  const requests = Buffer.alloc(batchSize * (ipv6.template.length + zoneBytes))
   const response = Buffer.alloc(8192)
   const view = new DataView(response.buffer, response.byteOffset)
 
@@ -85,27 +86,63 @@ export function openConntrack(native: Native): Conntrack {
     }
   }
 
+  const send = (lookups: Lookups, wanted: ConntrackResult, zone: number): void => {
+    const { tuples, results } = lookups
+    for (let next = 0; next < tuples.length; ) {
+      let end = 0
+      for (let count = 0; count < batchSize && next < tuples.length; next++) {
+        if (results[next] !== wanted) continue
+        const start = end
+        end = writeRequest(requests, end, tuples[next] as Tuple, next)
+        if (zone !== 0) {
+          end += netlinkAttribute(entryAttributes.zone, Buffer.from([zone >> 8, zone & 255])).copy(requests, end)
+          requests.writeUInt32LE(end - start, start)
+        }
+        count++
+      }
+      if (end === 0) break
+      socket.send(requests.subarray(0, end))
+      receive(lookups)
+    }
+  }
+  let zones: readonly number[] = []
+  let zonesDueAt = 0
+
   return {
     lookUp(tuples) {
       const results = tuples.map((): ConntrackResult => 'failed')
       const byPorts = new Map(
         tuples.map((tuple, index) => [portPair(tuplePort(tuple, 'local'), tuplePort(tuple, 'remote')), index]),
       )
-      for (let next = 0; next < tuples.length; ) {
-        let end = 0
-        for (let count = 0; count < batchSize && next < tuples.length; next++) {
-          if (results[next] !== 'failed') continue
-          end = writeRequest(requests, end, tuples[next] as Tuple, next)
-          count++
-        }
-        if (end === 0) break
-        socket.send(requests.subarray(0, end))
-        receive({ tuples, results, byPorts })
+      const lookups = { tuples, results, byPorts }
+      send(lookups, 'failed', 0)
+      if (!results.includes('absent')) return results
+      if (performance.now() > zonesDueAt) {
+        zones = readZones(native)
+        zonesDueAt = performance.now() + zoneRefreshMs
       }
+      for (const zone of zones) send(lookups, 'absent', zone)
       return results
     },
     close: () => closeSync(socket.fd),
   }
+}
+
+/** Up to 16 zones other than 0, from a sample of the table. A full dump would stall the agent on a busy node. */
+function readZones(native: Native): readonly number[] {
+  const socket = native.netlinkSocket(0, netlinkNetfilter)
+  if (typeof socket === 'number') return []
+  const [zones, bytes] = [new Set<number>(), Buffer.alloc(32_768)]
+  socket.send(netlinkMessage(getEntry, 0x300, [Buffer.alloc(4)]))
+  for (let count = 0, length = 1; count < 16 && length > 0; count++) {
+    length = socket.receive(bytes)
+    for (let at = 0; at + attributesStart < length; at += Math.max(16, bytes.readUInt32LE(at))) {
+      const found = findAttribute(bytes, at + attributesStart, at + bytes.readUInt32LE(at), entryAttributes.zone)
+      if (found >= 0) zones.add(bytes.readUInt16BE(found))
+    }
+  }
+  closeSync(socket.fd)
+  return [...zones].slice(0, 16)
 }
 
 type FamilyFields = Readonly<Record<'family' | 'size' | 'source' | 'destination', number>>
@@ -173,12 +210,16 @@ function parseResponse(bytes: Buffer, view: DataView, family: Family): ParsedEnt
   const attribute = (type: number): number => findAttribute(bytes, attributesStart, bytes.readUInt32LE(0), type)
   const original = parseDirection(bytes, attribute(entryAttributes.original), family)
   const reply = parseDirection(bytes, attribute(entryAttributes.reply), family)
-  const statusAt = attribute(entryAttributes.status)
-  if (original.source < 0 || reply.source < 0 || statusAt < 0) return 'failed'
-  const status = bytes.readUInt32BE(statusAt)
+  if (original.source < 0 || reply.source < 0) return 'failed'
   const address = (at: number): string => readAddress(view, at, family.size)
-  const client = status & statusBits.snat ? address(original.source) : undefined
-  if ((status & statusBits.dnat) === 0) return { original, reply, client, dnat: undefined }
+  // IPVS translates without setting the NAT status bits, so the tuples decide.
+  const differs = (one: number, other: number): boolean => {
+    for (let at = 0; at < family.size; at += 4) if (view.getInt32(one + at) !== view.getInt32(other + at)) return true
+    return false
+  }
+  const client = differs(original.source, reply.destination) ? address(original.source) : undefined
+  const isDnat = differs(original.destination, reply.source) || original.destinationPort !== reply.sourcePort
+  if (!isDnat) return { original, reply, client, dnat: undefined }
   const service = { address: address(original.destination), port: original.destinationPort }
   const backend = { address: address(reply.source), port: reply.sourcePort }
   return { original, reply, client, dnat: { service, backend } }

@@ -124,3 +124,9 @@ function ipBytes(text: string): Buffer | undefined {
   const ip = parseIp(text)
   return ip && Buffer.from(ip.words.map((word) => word.toString(16).padStart(8, '0')).join(''), 'hex')
 }
+
+/** Devices of CNI plugins that can deliver packets with bpf_redirect_peer, which skips the host side of a pod's veth. */
+export const redirectingPlugins: ReadonlyMap<string, string> = new Map([
+  ['cilium_host', 'Cilium'],
+  ['bpfin.cali', 'Calico in eBPF mode'],
+])

@@ -22,7 +22,7 @@ export type NetworkInterface = {
 
 export type LinkEvent =
   | { readonly kind: 'there' | 'gone'; readonly link: NetworkInterface }
-  /** A filter or a queueing discipline was taken off it. */
+  /** A filter or qdisc was removed, or another program added a filter, which may now run first. */
   | { readonly kind: 'unhooked'; readonly index: number }
   | { readonly kind: 'lost' }
 
@@ -33,7 +33,10 @@ const error = 2
 const done = 3
 const requestAndDump = 0x301
 const deleteQdisc = 37
+const newFilter = 44
 const deleteFilter = 45
+/** The handles of the enforcement and capture filters. */
+export const ownFilterHandles = [0x7070, 0x7071]
 /** RTMGRP_LINK and RTMGRP_TC. */
 const watchedGroups = 1 | 8
 const linkAttributes = { name: 3, master: 10, info: 18, peerNamespace: 37 } as const
@@ -48,11 +51,13 @@ export function listInterfaces(native: Native): readonly NetworkInterface[] {
   return dumpTable(native, getLink, 0).map(parseLink)
 }
 
-/** Sends an RTM_GET* dump request for one address family (0 for all), and returns the message bodies. */
-export function dumpTable(native: Native, type: number, family: number): readonly Buffer[] {
+/** Sends an RTM_GET* dump request for one address family (0 for all) or with a given header, and returns the message bodies. */
+export function dumpTable(native: Native, type: number, family: number | Buffer): readonly Buffer[] {
   const socket = openSocket(native, 0)
   try {
-    socket.send(netlinkMessage(type, requestAndDump, [Buffer.alloc(16).fill(family, 0, 1)]))
+    socket.send(
+      netlinkMessage(type, requestAndDump, [typeof family === 'number' ? Buffer.alloc(16).fill(family, 0, 1) : family]),
+    )
     const found: Buffer[] = []
     const buffer = Buffer.alloc(1 << 16)
     const end = performance.now() + 5000
@@ -92,7 +97,9 @@ export function watchLinks(native: Native, take: (event: LinkEvent) => void): { 
         if (type === newLink) take({ kind: 'there', link: parseLink(body) })
         if (type === deleteLink) take({ kind: 'gone', link: parseLink(body) })
         // The index stands behind the family in the header of both.
-        if (type === deleteQdisc || type === deleteFilter) take({ kind: 'unhooked', index: body.readInt32LE(4) })
+        const isForeignFilter = type === newFilter && !ownFilterHandles.includes(body.readUInt32LE(8))
+        if (isForeignFilter || type === deleteQdisc || type === deleteFilter)
+          take({ kind: 'unhooked', index: body.readInt32LE(4) })
       }
     }
   })

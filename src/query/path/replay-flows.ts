@@ -78,9 +78,9 @@ function oncePerCause(checked: readonly Checked[]): readonly Finding[] {
   )
 }
 
-function keyOf({ source, destination, protocol, port, entryNode, isReplyWanted }: PathQuery): string {
+function keyOf({ source, destination, protocol, port, entryNode, backend, isReplyWanted }: PathQuery): string {
   const ends = [source, destination].map(({ ip, pod }) => `${printIp(ip)} ${pod?.meta.namespace}/${pod?.meta.name}`)
-  return [...ends, protocol, port, entryNode, isReplyWanted].join(' ')
+  return [...ends, protocol, port, entryNode, backend, isReplyWanted].join(' ')
 }
 
 /** A problem is a blocked packet, or a recorded verdict that differs from the computed one. */

@@ -69,10 +69,13 @@ export async function keepOwnPods(engine: Engine, post: SentReport, read: ReadPl
 
   /** Ingest gives a flow without a UID to the pod with its name that started last. */
   async function isOwnFlow({ pod, time }: ReportedFlow): Promise<boolean> {
-    if (pod.uid !== undefined) return !byUid.get(pod.uid)?.is_foreign
+    if (pod.uid !== undefined) {
+      const owner = byUid.get(pod.uid)
+      return owner !== undefined && !owner.is_foreign && keyOf(owner) === keyOf(pod)
+    }
     const named = byName.get(keyOf(pod)) ?? []
     const instance = named.find(({ started_at }) => (started_at ?? 0) <= time + clockOffset) ?? named.at(-1)
-    return !instance?.is_foreign || (await placementOf(pod))?.node === node
+    return (instance !== undefined && !instance.is_foreign) || (await placementOf(pod))?.node === node
   }
 
   const pods: ReportedPod[] = []

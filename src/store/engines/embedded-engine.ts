@@ -113,7 +113,10 @@ function settle(pending: Map<number, Pending>, message: WorkerResult): void {
   const one = pending.get(message.id)
   pending.delete(message.id)
   if (message.kind === 'rows') one?.resolve({ rows: message.rows, affected: message.affected })
-  else one?.reject(asFailure(new DatabaseError(message.message, message.code)))
+  else
+    one?.reject(
+      asFailure(Object.assign(new DatabaseError(message.message, message.code), { constraint: message.constraint })),
+    )
 }
 
 /** In a checkout the thread runs from its source: a first line loads the loader that the tests and the tools run by. */

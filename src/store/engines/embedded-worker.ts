@@ -1,6 +1,7 @@
 /** The thread that runs the embedded database, so that a long statement does not stop the broker from answering. */
 import { inspect } from 'node:util'
 import { parentPort, workerData } from 'node:worker_threads'
+import { violatedConstraint } from '../database-failure'
 import { openPglite } from './open-pglite'
 import { statementRunner } from './pglite-statements'
 import type { WorkerRequest, WorkerResponse, WorkerStart } from './worker-messages'
@@ -22,7 +23,7 @@ try {
     try {
       answer({ kind: 'rows', id: question.id, ...(await run(question.statement)) })
     } catch (error) {
-      answer({ kind: 'error', id: question.id, ...describeError(error) })
+      answer({ kind: 'error', id: question.id, ...describeError(error), constraint: violatedConstraint(error) })
     }
   }
   let previous = Promise.resolve()

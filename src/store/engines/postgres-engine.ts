@@ -1,10 +1,11 @@
 /** PostgreSQL by a pool of connections. */
 
-import { Client, type ClientBase, Pool, type PoolClient, types } from 'pg'
+import { Client, type ClientBase, type ClientConfig, Pool, type PoolClient, types } from 'pg'
 import { Failure } from '#base/failure'
 import { asFailure } from '../database-failure'
 import { columnParsers } from './column-parsers'
 import { type Engine, inTransaction, type QueryResult, type Session, type Statement } from './engine'
+import { type TlsMode, tlsModeOf } from './tls-mode'
 
 export type PostgresOptions = {
   readonly database: string
@@ -21,7 +22,7 @@ type Connections = {
   readonly suspect: WeakSet<PoolClient>
 }
 
-type WatchedPool = Connections & { readonly pool: Pool; readonly deadlineMillis: number }
+type WatchedPool = Connections & { readonly pool: Pool; readonly tls: TlsMode; readonly deadlineMillis: number }
 
 /** Lets the server's own statement timeout fire first. */
 const graceMillis = 3000
@@ -68,9 +69,10 @@ function openPool(
   connections: Connections,
   extraSettings: readonly string[] = [],
 ): WatchedPool {
+  const tls = tlsModeOf(database)
   const pool = new Pool({
     ...socketOptions,
-    connectionString: database,
+    ...tls.config,
     max,
     idleTimeoutMillis: 60_000,
     application_name: 'portolan',
@@ -88,7 +90,7 @@ function openPool(
     client.on('error', () => undefined)
     client.on('end', () => connections.open.delete(client))
   })
-  return { ...connections, pool, deadlineMillis: statementTimeoutMillis && statementTimeoutMillis + graceMillis }
+  return { ...connections, pool, tls, deadlineMillis: statementTimeoutMillis && statementTimeoutMillis + graceMillis }
 }
 
 /** An orderly close would wait for a server that may never respond. */
@@ -104,25 +106,33 @@ function statementsOn(pool: WatchedPool): Engine['bulk'] {
 }
 
 /** A connection of its own that waits for notifications; `onLost` is called once when it breaks. */
-export async function openListener(
+export function openListener(
   database: string,
+  channel: string,
+  on: Parameters<typeof listen>[2],
+): ReturnType<typeof listen> {
+  return tlsModeOf(database).connect((config) => listen(config, channel, on))
+}
+
+async function listen(
+  config: ClientConfig,
   channel: string,
   on: { readonly payload: (text: string) => void; readonly lost: () => void },
 ): Promise<{ readonly close: () => Promise<void> }> {
-  const client = new Client({ connectionString: database, ...socketOptions, query_timeout: 5000 })
+  const client = new Client({ ...config, ...socketOptions, query_timeout: 5000 })
   let isClosing = false
   const lose = (): void => {
     if (isClosing) return
     isClosing = true
     on.lost()
   }
-  client.on('error', lose)
-  client.on('end', lose)
+  client.on('error', () => undefined)
   client.on('notification', (message) => on.payload(message.payload ?? ''))
   try {
     await client.connect()
     // Set here, because an application_name in the URL overrides the client option.
     await client.query(`set application_name = '${listenerName}'; listen ${channel}`)
+    client.on('error', lose).on('end', lose)
   } catch (error) {
     isClosing = true
     await client.end().catch(() => undefined)
@@ -184,9 +194,13 @@ async function withClient<Result>(pool: WatchedPool, work: (session: Session) =>
   }
 }
 
-async function checkOut({ pool, suspect }: WatchedPool): Promise<PoolClient> {
+async function checkOut({ pool, tls, suspect }: WatchedPool): Promise<PoolClient> {
   for (;;) {
-    const client = await pool.connect().catch((error: unknown) => {
+    const connecting = tls.connect((config) => {
+      Object.assign(pool.options, config)
+      return pool.connect()
+    })
+    const client = await connecting.catch((error: unknown) => {
       const failure = asFailure(error)
       throw failure instanceof Failure
         ? failure

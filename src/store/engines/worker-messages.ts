@@ -16,4 +16,10 @@ export type WorkerResponse =
   | { readonly kind: 'opened' }
   | { readonly kind: 'not-opened'; readonly message: string; readonly code: string }
   | { readonly kind: 'rows'; readonly id: number; readonly rows: readonly unknown[]; readonly affected: number }
-  | { readonly kind: 'error'; readonly id: number; readonly message: string; readonly code: string }
+  | {
+      readonly kind: 'error'
+      readonly id: number
+      readonly message: string
+      readonly code: string
+      readonly constraint: string | undefined
+    }

@@ -6,7 +6,7 @@ import { addressRange, canonicalAddress } from '#flows/address'
 import { checkFlow } from '#flows/check-flow'
 import type { BadRow, IncomingFlow } from '#flows/flow'
 import { type Instant, printDay } from '#flows/instant'
-import { errorCode, isBadValue, isWorthRetrying } from '../database-failure'
+import { errorCode, isBadValue, isWorthRetrying, violatedConstraint } from '../database-failure'
 import { arrayText, type Engine, type Session, type Statement } from '../engines/engine'
 import { hashUuid, jsonOrNull } from '../name-sets'
 import { ensureDays } from '../schema/partitions'
@@ -253,12 +253,13 @@ function blankToNull(text: string | null): string | null {
   return text === null || text.trim() === '' ? null : text
 }
 
+/** A failed CHECK has the same SQLSTATE, but names its constraint. */
 function isMissingPartition(error: unknown): boolean {
-  return errorCode(error) === '23514' && error instanceof Error && error.message.includes('no partition')
+  return errorCode(error) === '23514' && violatedConstraint(error) === undefined
 }
 
 function isKeyTaken(error: unknown): boolean {
-  return errorCode(error) === '23505' && error instanceof Error && error.message.includes('ingest_batches')
+  return errorCode(error) === '23505' && violatedConstraint(error)?.startsWith('ingest_batches') === true
 }
 
 /** Violations that are about the batch as a whole, and better the next time. */

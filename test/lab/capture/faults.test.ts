@@ -158,12 +158,26 @@ describeLab('flow capture under faults', () => {
     expect((await tc('filter', 'show', ...hook)).match(/handle 0x7071/g)).toHaveLength(1)
     await client.send('tcp', server.ip, 8080)
     await recorded('pod=default/client&protocol=TCP').toEqual(bothEnds('client', 6))
+    const handles = () => expect.poll(async () => (await tc('filter', 'show', ...hook)).match(/handle \w+/g), patiently)
+    await tc('filter', 'add', ...hook, 'prio', '1', 'handle', '1', 'bpf', 'da', 'bytecode', '1,6 0 0 0')
+    await handles().toEqual(['handle 0x7071', 'handle 0x1'])
+    await tc('qdisc', 'del', 'dev', client.hostInterface, 'clsact')
+    await handles().toEqual(['handle 0x7071'])
     // A classic BPF program that returns TC_ACT_SHOT.
     await tc('filter', 'add', ...hook, 'prio', '2', 'bpf', 'da', 'bytecode', '1,6 0 0 2')
     expect(await client.send('tcp', server.ip, 82, { timeoutMs: 500 })).toBe('timeout')
     await restartAgent()
     expect(await tc('filter', 'show', ...hook)).not.toContain('0x7071')
     expect(await client.send('tcp', server.ip, 82, { timeoutMs: 500 })).toBe('timeout')
+  })
+
+  test('a running pod without a veth is listed as not captured', async () => {
+    const pod = await lab.addPod({ name: 'macvlan', node: 'a', wire: async () => '' })
+    const uncaptured = [{ name: 'macvlan', reason: 'no-interface' }]
+    await expect
+      .poll(async () => (await recorder.agents())[0], patiently)
+      .toMatchObject({ health: 'degraded', uncaptured })
+    await pod.delete()
   })
 
   test('a kernel that refuses the programs shows in the status, and pods are still reported', async () => {

@@ -1,0 +1,17 @@
+{{- if (.Values.networkPolicy).enabled }}
+{{- range $component, $port := dict "broker" 8090 "controller" 9180 }}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "portolan.metadata" (list $ $component) | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "portolan.selector" (list $ $component) | nindent 6 }}
+  policyTypes: [Ingress, Egress]
+  # Agents connect from node IPs, which no selector matches. The same holds for the API server and the database.
+  ingress: [{ports: [{port: {{ $port }}, protocol: TCP}]}]
+  egress: [{}]
+{{- end }}
+{{- end }}

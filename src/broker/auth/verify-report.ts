@@ -1,0 +1,85 @@
+/** Reduces the report of an agent with a Kubernetes token to the pods that the API server has shown on its node. */
+import { LRUCache } from 'lru-cache'
+import { Failure } from '#base/failure'
+import { addressRange, canonicalAddresses } from '#flows/address'
+import type { Labels } from '#flows/ip-owner'
+import { explainBadName } from '#manifests/kinds/names'
+import type { ClusterClient } from '#sources/cluster/client'
+import { type ApiObject, startInformer } from '#sources/cluster/informer'
+import type { NodeReport, ReportedPod } from '#wire/agent-report'
+
+export type ReportVerifier = {
+  readonly verify: (node: string, report: NodeReport) => Promise<NodeReport>
+  readonly close: () => void
+}
+
+type PodOrNode = ApiObject & {
+  readonly metadata: { readonly labels?: Labels; readonly ownerReferences?: readonly { readonly name: string }[] }
+  readonly spec?: { readonly nodeName?: string; readonly podCIDRs?: string[] }
+  readonly status?: {
+    readonly podIPs?: readonly { readonly ip: string }[]
+    readonly addresses?: readonly { readonly address: string }[]
+  }
+}
+
+type SeenPod = Pick<ReportedPod, 'namespace' | 'name' | 'labels' | 'addresses'> & {
+  readonly node: string | undefined
+  readonly owners: readonly string[]
+}
+
+export function startReportVerifier(client: ClusterClient): ReportVerifier {
+  /** By UID. Deleted pods stay, because a report can arrive after its pod is gone. */
+  const seen = new LRUCache<string, SeenPod>({ max: 200_000 })
+
+  function remember(object: ApiObject): void {
+    const { metadata, spec, status } = object as PodOrNode
+    const { namespace = '', name, uid, labels = {}, ownerReferences = [] } = metadata
+    const ips = [...(seen.get(uid)?.addresses ?? []), ...(status?.podIPs ?? []).map(({ ip }) => ip)]
+    const owners = ownerReferences.map((owner) => owner.name)
+    seen.set(uid, { namespace, name, labels, owners, node: spec?.nodeName, addresses: [...canonicalAddresses(ips)] })
+  }
+  const informer = startInformer(client, { path: '/api/v1/pods', upsert: remember, delete: remember, error: () => {} })
+
+  function confirm(node: string, pod: ReportedPod): ReportedPod | undefined {
+    const real = seen.get(pod.uid)
+    if (real?.node !== node || real.namespace !== pod.namespace || real.name !== pod.name) return undefined
+    if (!canonicalAddresses(pod.addresses).every((address) => real.addresses.includes(address))) return undefined
+    const { workload, ...rest } = pod
+    // The names of a ReplicaSet and of a CronJob's Job are the workload's name with one suffix.
+    const isOwner = real.owners.some((owner) => [owner, owner.replace(/-[^-]+$/, '')].includes(workload?.name ?? ''))
+    return { ...rest, labels: real.labels, ...(workload && isOwner && { workload }) }
+  }
+
+  /** The agent's watch can be ahead of the broker's. */
+  async function lookUp(node: string, pod: ReportedPod): Promise<ReportedPod | undefined> {
+    if (explainBadName('Pod', pod.name) || explainBadName('Namespace', pod.namespace)) return undefined
+    const found = await client.get(`/api/v1/namespaces/${pod.namespace}/pods/${pod.name}`)
+    if (found !== undefined) remember(found as ApiObject)
+    const confirmed = confirm(node, pod)
+    if (confirmed === undefined && found === undefined && informer.hasSynced() && informer.error() !== undefined)
+      throw new Failure('cluster.unreachable', `cannot verify pod ${pod.namespace}/${pod.name}: ${informer.error()}`)
+    return confirmed
+  }
+
+  async function confirmNode(name: string, claimed: NonNullable<NodeReport['node']>): Promise<typeof claimed> {
+    const real = (await client.get(`/api/v1/nodes/${name}`)) as PodOrNode | undefined
+    const listed = canonicalAddresses((real?.status?.addresses ?? []).map(({ address }) => address))
+    // The Node does not list its private gateway and tunnel addresses.
+    const addresses = canonicalAddresses(claimed.addresses).filter(
+      (address) => listed.includes(address) || addressRange(address) === 'private',
+    )
+    return { ...claimed, addresses, podCidrs: real?.spec?.podCIDRs ?? [] }
+  }
+
+  return {
+    async verify(node, report) {
+      const pods: ReportedPod[] = []
+      for (const pod of report.pods) {
+        const confirmed = confirm(node, pod) ?? (await lookUp(node, pod))
+        if (confirmed !== undefined) pods.push(confirmed)
+      }
+      return { ...report, pods, ...(report.node && { node: await confirmNode(node, report.node) }) }
+    },
+    close: informer.close,
+  }
+}
