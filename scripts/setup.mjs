@@ -13,6 +13,7 @@ const systemPackages = [
   'buildah',
   'chromium',
   'conntrack',
+  'containerd',
   'fonts-liberation',
   'gcc',
   'iperf3',
@@ -26,6 +27,7 @@ const systemPackages = [
   'nftables',
   'openssl',
   'postgresql',
+  'runc',
   'tcpdump',
   'tcpreplay',
 ]

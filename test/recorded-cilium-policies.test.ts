@@ -2,9 +2,12 @@
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
+import { captureGaps } from '#flows/capture-gaps'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { readFlowsFile } from '#flows/file/read-flows-file'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { analyze } from '#query/analyze'
+import { analyze, parseInputs } from '#query/analyze'
+import { queryGenerate } from '#query/policy/generate'
 
 const read = (name: string) => gunzipSync(readFileSync(`test/recordings/cilium/${name}.gz`)).toString()
 const items = JSON.parse(read('objects.json')).items.filter(
@@ -52,4 +55,31 @@ test('forwarded node port clients get the world entity, and pings get an ICMP ru
   expect(text).toMatch(/fromEntities:\n +- world/)
   expect(text).not.toContain('10.244.2.186')
   expect(text).toContain('icmps:')
+})
+
+test('many public clients become one rule, unless one was denied on that port', () => {
+  const visit = flows.find(
+    ({ pod, direction, ownPort }) => pod.name.startsWith('web-') && direction === 'INGRESS' && ownPort === 8080,
+  ) as ObservedFlow
+  const visits = [1, 2, 3, 4, 5, 6].map((host) => ({
+    ...visit,
+    peer: null,
+    peerAddress: `203.0.113.${host}`,
+    decision: 'ALLOW',
+  }))
+  const textOf = (recorded: readonly ObservedFlow[]) =>
+    analyze({}).generate({ kind: 'networkpolicy', namespace: 'shop', flows: recorded }).policies[0]?.text
+  expect(textOf(visits)?.match(/cidr: .*/g)).toEqual(['cidr: 0.0.0.0/0', 'cidr: ::/0'])
+  expect(
+    textOf([...visits.slice(1), { ...(visits[0] as ObservedFlow), decision: 'DROP' }])?.match(/\/32/g),
+  ).toHaveLength(5)
+})
+
+test('a workload without flows gets no deny-all policy if its agent is silent', () => {
+  const context = parseInputs({ manifests: [objects] })
+  const agents = ['node-a', 'node-b'].map((node) => ({ node, health: 'silent', source: 'bpf', lost: {} }) as const)
+  const gaps = captureGaps(agents, directoryOfCluster(context.cluster).pods)
+  const { result, status } = queryGenerate(context, { kind: 'networkpolicy', workload: 'data/sts/db' }).finish(gaps)
+  expect([status, result.policies]).toEqual(['unknown', []])
+  expect(result.findings.map(({ code }) => code)).toEqual(['flows.not-captured', 'generate.capture-incomplete'])
 })

@@ -59,7 +59,6 @@ export function startCapture(options: CaptureOptions): RunningCapture {
   const due = { source: 0, node: 0, allPods: 0, report: 0 }
   let source: FlowSource | undefined
   let nodeFacts: NodeFacts | undefined
-  let hadPods = false
   let sequence = 0
   let isStopping = false
 
@@ -99,9 +98,6 @@ export function startCapture(options: CaptureOptions): RunningCapture {
   async function collect(now: Instant): Promise<void> {
     if (now < due.source) return
     try {
-      // Without TCX, the pods decide which interfaces are safe to attach to.
-      if (informer.hasSynced() && !hadPods) source?.refresh?.()
-      hadPods = informer.hasSynced()
       source ??= openSource()
       await source.collect(batch, isStopping)
       if (hubbleFile === undefined) health.setProblem('source', undefined)

@@ -296,3 +296,14 @@ test.each([
   const enforcing = conditions.find(({ type }) => type === 'Enforcing')
   expect(`${enforcing?.reason}: ${enforcing?.message}`).toMatch(expected)
 })
+
+test.each([
+  ['on a node without an entry', 'n2', -1000, true, 'False'],
+  ['that started after its agent went down', 'n1', 1000, true, 'False'],
+  ['that started before its agent went down', 'n1', -1000, true, 'True'],
+  ['whose agent is running', 'n1', 1000, false, 'True'],
+])('with a replica %s, Enforcing follows the replica', (_, node, offset, isAgentDown, status) => {
+  const replicas = [{ attachment: 'tenant/web-0', node, startedAt: start + offset, isAgentDown }]
+  const { objects } = computeConditions(world({ entries: [entry({})] }), start + 2000, { replicas })
+  expect(objects.flatMap(({ conditions }) => conditions).find(({ type }) => type === 'Enforcing')?.status).toBe(status)
+})

@@ -143,7 +143,8 @@ describeKernel('interfaces that change under an agent', () => {
     ['a filter of one hook', 'filter del dev i6 ingress prio 1'],
     ['that of the other hook', 'filter del dev i6 egress prio 1'],
     ['the clsact queueing discipline', 'qdisc del dev i6 clsact'],
-  ])('where another hand takes off %s, it is put back at once, and what was denied is denied', async (_, line) => {
+    ['an accepting filter in front', 'filter add dev i6 egress prio 1 handle 1 bpf da bytecode 1,6\t0\t0\t0'],
+  ])('the agent restores its filters after another program changes them: %s', async (_, line) => {
     node.faults.add('no-tcx')
     files.write(objects({ closed: 'i6' }))
     node.attach('i6')

@@ -1,12 +1,13 @@
 import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { mustRun } from '../kernel/run-command'
-import { isOnPath } from './binaries'
+import { chartPath } from './chart'
 import { imageFiles } from './container'
 import { describeLab } from './describe-lab'
-import { checkout } from './lab'
+import { type KubeletNode, kubeletApiServerFlags, startKubelet } from './kubelet'
+import { checkout, type Lab, startLab } from './lab'
 
 /** A base image of this machine's Node.js and a few tools, so no registry is needed. */
 function copyBase(root: string) {
@@ -30,25 +31,82 @@ function copyApp(root: string) {
   mustRun(['env', '-C', checkout, 'cp', '-r', '--parents', ...paths, root])
 }
 
-describeLab('the Containerfile', () => {
-  test.skipIf(!isOnPath('buildah'))('builds an image that runs as non-root with production dependencies only', () => {
-    const directory = mkdtempSync(join(tmpdir(), 'portolan-image-'))
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
-    const storage = [`--root=${directory}/store`, `--runroot=${directory}/run`, '--storage-driver=vfs']
-    const buildah = (...args: string[]) => mustRun(['buildah', ...storage, ...args]).trim()
-    const base = buildah('from', 'scratch')
-    copyBase(buildah('mount', base))
-    buildah('commit', '--rm', base, 'localhost/base')
-    copyApp(join(directory, 'build/app'))
-    const inputs = ['--build-arg=BASE_IMAGE=localhost/base', `--build-context=build=${directory}/build`]
-    const file = `--file=${join(checkout, 'Containerfile')}`
-    buildah('build', '--isolation=chroot', '--pull-never', ...inputs, file, '--tag=portolan', `${directory}/build`)
+/** Returns the archives of the Containerfile's image and of a pause image. */
+async function buildImages(lab: Lab, directory: string): Promise<string[]> {
+  const storage = [`--root=${directory}/store`, `--runroot=${directory}/run`, '--storage-driver=vfs']
+  const buildah = async (...args: string[]) => (await lab.hub.run(['buildah', ...storage, ...args])).trim()
+  const base = await buildah('from', 'scratch')
+  copyBase(await buildah('mount', base))
+  await buildah('commit', '--rm', base, 'localhost/base')
+  copyApp(join(directory, 'build/app'))
+  const inputs = ['--build-arg=BASE_IMAGE=localhost/base', `--build-context=build=${directory}/build`]
+  const [file, tag] = [
+    `--file=${join(checkout, 'Containerfile')}`,
+    `--tag=docker-archive:${directory}/portolan.tar:localhost/portolan:lab`,
+  ]
+  await buildah('build', '--isolation=chroot', '--pull-never', ...inputs, file, tag, `${directory}/build`)
+  const pause = await buildah('from', 'scratch')
+  mustRun(
+    ['gcc', '-static', '-xc', '-', '-o', `${await buildah('mount', pause)}/pause`],
+    'int pause(void); int main() { for (;;) pause(); }',
+  )
+  await buildah('config', '--entrypoint=["/pause"]', pause)
+  await buildah('commit', pause, `docker-archive:${directory}/pause.tar:localhost/pause:latest`)
+  return [`${directory}/portolan.tar`, `${directory}/pause.tar`]
+}
 
-    const { Entrypoint } = JSON.parse(buildah('inspect', '--type=image', 'portolan')).OCIv1.config
-    const container = buildah('from', '--pull-never', 'portolan')
-    const run = (...command: string[]) => buildah('run', '--isolation=chroot', container, '--', ...command)
-    expect(run(...Entrypoint, '--help')).toMatch(/agent.*controller.*broker/s)
-    expect(run('portolan', 'endpoints', '--from', '/app/samples/shop')).toContain('web')
-    expect(run('node', '-p', 'require("/app/node_modules/koffi") && process.getuid()')).toBe('65532')
+describeLab('the image and the chart on a real kubelet', () => {
+  let lab: Lab
+  let node: KubeletNode
+  let directory: string
+  const kubectl = (...args: string[]) => lab.kubectl(['--namespace=portolan', ...args])
+  const inBroker = (...command: string[]) => kubectl('exec', 'deployment/portolan-broker', '--', ...command)
+
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), 'portolan-image-'))
+    lab = await startLab({ apiServerFlags: kubeletApiServerFlags })
+    node = await startKubelet(lab, await buildImages(lab, directory))
+    const term = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: [node.name] }] }
+    const spec = {
+      capacity: { storage: '10Gi' },
+      accessModes: ['ReadWriteOnce'],
+      local: { path: '/var/lib/volume' },
+      nodeAffinity: { required: { nodeSelectorTerms: [term] } },
+    }
+    await lab.apply([{ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'local' }, spec }])
+    // The agent needs BPF, which a user namespace does not have.
+    const values = '--set=image.tag=lab,image.pullPolicy=Never,agent.nodeSelector.bpf=available'
+    const install = [
+      'install',
+      'portolan',
+      chartPath,
+      '--namespace=portolan',
+      '--create-namespace',
+      values,
+      '--wait',
+      '--timeout=3m',
+    ]
+    await lab.hub.run(['helm', ...install]).catch(async (cause) => {
+      throw new Error(`${await kubectl('get', 'events')}\n${node.logs()}`, { cause })
+    })
+  }, 600_000)
+  afterAll(async () => {
+    await node?.stop()
+    await lab?.stop()
+    rmSync(directory, { recursive: true, force: true })
+  })
+
+  test('the broker runs as non-root, with its database on the volume', async () => {
+    const facts = 'require("/app/node_modules/koffi") && [process.getuid(), fs.existsSync("/data/database")].join(" ")'
+    expect(await inBroker('node', '-p', facts)).toBe('65532 true\n')
+  })
+
+  test('the image has the CLI and the samples', async () => {
+    expect(await inBroker('portolan', 'endpoints', '--from', '/app/samples/shop')).toContain('web')
+  })
+
+  test('the controller reaches the API through its Service and takes the Lease', async () => {
+    const holder = () => kubectl('get', 'lease', 'portolan-controller', '--output=jsonpath={.spec.holderIdentity}')
+    await expect.poll(holder, { timeout: 60_000 }).toContain('portolan-controller-')
   })
 })

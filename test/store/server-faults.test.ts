@@ -45,6 +45,11 @@ describePostgres('PostgreSQL faults', (opened) => {
     expect(await allFlows(store)).toMatchObject([{ hits: 8 }])
   })
 
+  test('sslmode=prefer falls back to plain text', async () => {
+    const store = await open(`${(await createDatabase()).url()}?sslmode=prefer`)
+    expect(await ingest(store, [flow])).toMatchObject({ stored: 1 })
+  })
+
   test('an unusable URL is an error that names the fix', async () => {
     await expect(open('postgres://u@127.0.0.1:1,127.0.0.1:2/flows')).rejects.toMatchObject({
       code: 'usage.bad-argument',

@@ -70,6 +70,8 @@ export function watchPods({ node, client, pods, clock, beforeNewAddress }: Optio
     path: '/api/v1/pods',
     fieldSelector: `spec.nodeName=${node}`,
     upsert: (pod) => upsert(pod as ApiPod),
+    // Without TCX, the pods decide which interfaces are safe to attach to.
+    synced: beforeNewAddress,
     delete(pod) {
       upsert(pod as ApiPod)
       pods.finish(pod.metadata.uid, clock.now())

@@ -170,7 +170,9 @@ function endFinding(recorded: RecordedEndpoint, end: Row, { cluster, flow, side,
       `${packetText(flow)}: the ${side} was ${recorded.namespace}/${was}, but its address now belongs to ${holder}`,
     )
   }
-  if (isNode(recorded.identity) && isNode(end.identity)) return []
+  // A node that forwards an external client sends the world identity from its own address.
+  const isWorld = recorded.labels.some((label) => label.startsWith('reserved:world'))
+  if ((isNode(recorded.identity) || (isWorld && side === 'source')) && isNode(end.identity)) return []
   const labels = labelsOf(end)
   const differing =
     recorded.labels.length === 0 || labels.length === 0

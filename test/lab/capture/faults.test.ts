@@ -172,7 +172,8 @@ describeLab('flow capture under faults', () => {
   })
 
   test('a running pod without a veth is listed as not captured', async () => {
-    const pod = await lab.addPod({ name: 'macvlan', node: 'a', wire: async () => '' })
+    lab.node('a').configure(['link add no-veth type bridge'])
+    const pod = await lab.addPod({ name: 'macvlan', node: 'a', wire: async () => 'no-veth' })
     const uncaptured = [{ name: 'macvlan', reason: 'no-interface' }]
     await expect
       .poll(async () => (await recorder.agents())[0], patiently)
