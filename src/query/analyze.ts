@@ -18,6 +18,7 @@ import type { ReportedGap } from './coverage/coverage'
 import { reportGaps } from './coverage/coverage'
 import type { Environment } from './environment/detect-environment'
 import { datapaths } from './environment/detect-environment'
+import { policyEngineNames } from './environment/policy-engines'
 import type { PathRequest, PathResult } from './path/path'
 import { queryPath } from './path/path'
 import type { AuditResult } from './policy/audit'
@@ -124,7 +125,7 @@ export function parseInputs({ manifests, cluster, rulesets = [], ...options }: I
   if (manifests !== undefined && cluster !== undefined)
     throw badRequest('specify either manifests or cluster, not both')
   checkChoice('datapath', options.datapath, datapaths)
-  checkChoice('semantics', options.semantics, ['k8s', 'cilium'])
+  checkChoice('semantics', options.semantics, policyEngineNames)
   checkChoice('cilium', options.cilium, ciliumVersions)
   checkChoice('slices', options.slices, ['computed', 'input'])
   checkChoice('layout', options.layout, ['1.31', '1.34', '1.36'])

@@ -7,12 +7,15 @@ import { compileKubernetesPolicies } from '#policy/rules/compile-kubernetes-poli
 import type { NamespaceMatch, PeerMatch, PodsMatch } from '#policy/rules/policy-rule'
 
 export function namedPods({ cluster, policies, semantics }: PolicyIndex): readonly PodsMatch[] {
-  const kubernetes = semantics.name === 'k8s' ? policies : compileKubernetesPolicies(cluster)
+  const kubernetes = semantics.usesLabelSelectors ? policies : compileKubernetesPolicies(cluster)
   const known = new Set(policies.map(({ source: { object } }) => `${object.kind} ${object.namespace}/${object.name}`))
   const ofKubernetes = kubernetes
     .filter(({ source: { object } }) => known.has(`${object.kind} ${object.namespace}/${object.name}`))
     .flatMap(({ rules }) => rules.flatMap(({ peers }) => (peers === 'any' ? [] : peers.flatMap(podsIn))))
-  const ofCilium = semantics.name === 'k8s' ? [] : [...cluster.ciliumPolicies.values()].flatMap(endpointsIn)
+  const ofCilium =
+    semantics.ownPolicies(cluster) === cluster.ciliumPolicies
+      ? [...cluster.ciliumPolicies.values()].flatMap(endpointsIn)
+      : []
   return [...ofKubernetes, ...ofCilium]
 }
 

@@ -7,7 +7,7 @@ import type { PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { lintFinding } from './findings'
 
 export function noteAssumedAddresses({ cluster, policies, semantics }: PolicyIndex): readonly Finding[] {
-  if (semantics.name !== 'k8s') return []
+  if (!semantics.seesAddressOf('pod')) return []
   const pods = [...cluster.pods.values()]
     .filter(({ meta: { assumed } }) => assumed.includes('*') || assumed.includes('status.podIPs'))
     .flatMap(({ meta, podIPs }) => podIPs.flatMap((text) => parseIp(text) ?? []).map((ip) => ({ meta, ip })))

@@ -1,13 +1,14 @@
-/** Policies that the semantics asked for leave out. */
+/** Reports the Cilium policies that the selected policy engine ignores. */
 import type { Finding } from '#base/finding'
 import { countOf } from '#base/text'
-import type { Cluster } from '#model/cluster'
 import { refOf } from '#model/meta'
+import type { PolicyIndex } from '#policy/evaluate/policy-index'
 import { lintFinding } from './findings'
 
-export function noteSemantics({ ciliumPolicies }: Cluster, semantics: 'k8s' | 'cilium'): readonly Finding[] {
+export function noteSemantics({ cluster, semantics }: PolicyIndex): readonly Finding[] {
+  const { ciliumPolicies } = cluster
   const [first] = ciliumPolicies.values()
-  if (semantics === 'cilium' || first === undefined) return []
+  if (semantics.ownPolicies(cluster) === ciliumPolicies || first === undefined) return []
   const count = countOf(ciliumPolicies.size, 'Cilium policy does', 'Cilium policies do')
   const source = { object: refOf(first.meta), origin: first.meta.origin }
   const message = `${count} not apply, because Kubernetes semantics ignore ${ciliumPolicies.size === 1 ? 'it' : 'them'}`

@@ -2,16 +2,14 @@
 import { type Finding, printRef } from '#base/finding'
 import { sha256Hex } from '#base/hash'
 import { listOf } from '#base/text'
-import { ciliumSemantics } from '#cilium/policy/semantics'
 import { buildCluster } from '#manifests/build-cluster'
 import { type ParseError as ManifestRefusal, parseManifestText } from '#manifests/parse-text'
 import { isRecord, type RawObject } from '#manifests/text/raw-object'
+import { policyEngineNames, policyEngines } from '#query/environment/policy-engines'
 import type { AuditObject } from '#store/audit/audit-store'
 import type { FieldError } from '#wire/problem'
-import { ciliumVersionOf } from './policy-indexes'
+import { parseSemantics } from './policy-indexes'
 
-const kubernetesKinds = ['NetworkPolicy', 'AdminNetworkPolicy', 'BaselineAdminNetworkPolicy', 'ClusterNetworkPolicy']
-const ciliumKinds = ['NetworkPolicy', 'CiliumNetworkPolicy', 'CiliumClusterwideNetworkPolicy']
 /** What policies read beside pods. */
 const contextKinds = ['Namespace', 'CiliumCIDRGroup']
 const namespacedKinds = ['NetworkPolicy', 'CiliumNetworkPolicy']
@@ -24,8 +22,8 @@ export function readAuditManifests(body: unknown, semantics: string): ReadManife
   const { value: raw, findings, refusal } = parseManifestText(text, 'body')
   if (refusal !== undefined) return refused([{ field: 'body', message: whyRefused(refusal) }])
   const built = buildCluster(raw)
-  const cilium = ciliumVersionOf(semantics)
-  const agent = cilium === undefined ? [] : ciliumSemantics(built.value, { version: cilium }).findings
+  const { engine, options } = parseSemantics(semantics)
+  const agent = engine.create(built.value, options).findings
   const errors = [
     ...raw.flatMap((object) => wrongKind(object, semantics)),
     ...twice(raw),
@@ -68,21 +66,20 @@ export function isAuditPolicy({ semantics }: Pick<AuditObject, 'semantics'>): bo
 }
 
 function wrongKind({ kind, value }: RawObject, semantics: string): readonly FieldError[] {
-  const isCilium = ciliumVersionOf(semantics) !== undefined
-  const known = isCilium ? ciliumKinds : kubernetesKinds
+  const { engine } = parseSemantics(semantics)
+  const known = ['NetworkPolicy', ...engine.policyKinds]
   if ([...known, ...contextKinds].includes(kind)) return []
   const field = [kind, textIn(value, 'name') ?? '', 'kind'].filter((part) => part !== '').join(' ')
-  const others = isCilium ? kubernetesKinds : ciliumKinds
-  if (!others.includes(kind)) {
+  const other = policyEngineNames.find((name) => policyEngines[name].policyKinds.includes(kind))
+  if (other === undefined) {
     return [
       { field, message: `must be a policy (${listOf(known)}), or ${listOf(contextKinds)} that a policy refers to` },
     ]
   }
-  const remedy = isCilium ? 'semantics=k8s' : 'semantics=cilium'
   return [
     {
       field,
-      message: `is not evaluated under ${isCilium ? 'Cilium' : 'Kubernetes'} semantics; send it with ${remedy}`,
+      message: `is not evaluated under ${engine.title} semantics; send it with semantics=${other}`,
     },
   ]
 }

@@ -1,24 +1,30 @@
-/** From objects in audit mode to worlds that flows are judged in: one for each way of reading policies. */
+/** Compiles the objects in audit mode into one policy index per engine and version. */
 
-import { ciliumSemantics } from '#cilium/policy/semantics'
+import type { CiliumOptions } from '#cilium/policy/options'
 import { buildCluster } from '#manifests/build-cluster'
 import { type CiliumVersion, ciliumVersions, defaultCiliumVersion } from '#model/cilium-version'
-import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
 import { type PolicyIndex, preparePolicies } from '#policy/evaluate/prepare-policies'
+import {
+  type PolicyEngine,
+  type PolicyEngineRow,
+  policyEngineNames,
+  policyEngines,
+} from '#query/environment/policy-engines'
 import type { AuditObject } from '#store/audit/audit-store'
 
-export const semanticsNames = ['k8s', 'cilium'] as const
-
-/** `k8s`, or `cilium-1.18`. */
-export function semanticsText(semantics: (typeof semanticsNames)[number] = 'k8s', version?: CiliumVersion): string {
-  return semantics === 'k8s' ? 'k8s' : `cilium-${version ?? defaultCiliumVersion}`
+/** The stored name of an engine and its version: `k8s` or `cilium-1.18`. */
+export function semanticsText(name: PolicyEngine = 'k8s', version: CiliumVersion = defaultCiliumVersion): string {
+  return policyEngines[name].usesCiliumSettings ? `${name}-${version}` : name
 }
 
-export function ciliumVersionOf(semantics: string): CiliumVersion | undefined {
-  return ciliumVersions.find((version) => semantics === `cilium-${version}`)
+/** The inverse of `semanticsText`. */
+export function parseSemantics(text: string): { readonly engine: PolicyEngineRow; readonly options: CiliumOptions } {
+  const name = policyEngineNames.find((one) => text.startsWith(one)) ?? 'k8s'
+  const version = ciliumVersions.find((one) => text === `${name}-${one}`)
+  return { engine: policyEngines[name], options: version === undefined ? {} : { version } }
 }
 
-/** Of policies of one semantics, and of what they read. */
+/** Uses the policies of one engine, and the objects that all engines share. */
 export function policyIndexOf(objects: readonly AuditObject[], semantics: string): PolicyIndex {
   const own = objects.filter((object) => object.semantics === semantics || object.semantics === '')
   const raw = own.map(({ kind, manifest }) => ({
@@ -28,8 +34,8 @@ export function policyIndexOf(objects: readonly AuditObject[], semantics: string
     origin: { file: 'audit' },
   }))
   const { value: cluster } = buildCluster(raw)
-  const version = ciliumVersionOf(semantics)
+  const { engine, options } = parseSemantics(semantics)
   return preparePolicies(cluster, {
-    semantics: version === undefined ? kubernetesSemantics : ciliumSemantics(cluster, { version }),
+    semantics: engine.create(cluster, options).semantics,
   })
 }

@@ -1,7 +1,9 @@
 /** Policies in audit mode, under /api/v1: put, read, removed, and what they have come to. */
+
 import type { FastifyReply } from 'fastify'
 import Type from 'typebox'
 import { ciliumVersions } from '#model/cilium-version'
+import { policyEngineNames } from '#query/environment/policy-engines'
 import type { AuditKey, AuditObjects, StoredAuditObject } from '#store/audit/audit-store'
 import {
   AuditPolicyList,
@@ -14,7 +16,7 @@ import { Problem } from '#wire/problem'
 import { word } from '#wire/schema-parts'
 import type { App } from '../app'
 import { isAuditPolicy, type ReadManifests, readAuditManifests } from '../audit/audit-manifests'
-import { semanticsNames, semanticsText } from '../audit/policy-indexes'
+import { semanticsText } from '../audit/policy-indexes'
 import type { Broker } from '../broker'
 import { sendProblem, yamlTypes } from '../http/send-problem'
 import { closedQuery, v1Read } from './v1-parameters'
@@ -23,7 +25,7 @@ const tags = ['v1']
 const config = { access: 'admin' as const }
 
 export const semanticsParameters = {
-  semantics: Type.Optional(word(semanticsNames, 'Policy semantics. Defaults to k8s')),
+  semantics: Type.Optional(word(policyEngineNames, 'Policy semantics. Defaults to k8s')),
   cilium: Type.Optional(word(ciliumVersions, 'with semantics=cilium: its version, 1.18 when absent')),
 }
 

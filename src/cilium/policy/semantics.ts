@@ -53,6 +53,14 @@ export function ciliumSemantics(cluster: Cluster, options: CiliumOptions = {}): 
   const casesOf = rememberLast((directionRules: DirectionRules) => casesIn(directionRules, identities))
   return {
     name: 'cilium',
+    description: 'Cilium enforces them',
+    ownPolicies: ({ ciliumPolicies }) => ciliumPolicies,
+    hasTiers: false,
+    hasEntities: true,
+    usesLabelSelectors: false,
+    allowsUnselected: false,
+    // toServices and named egress ports refer to other objects.
+    dependsOnOtherObjects: true,
     settings,
     identities,
     findings: compilation.findings,

@@ -5,6 +5,7 @@ import { parseDnsCache } from '#cilium/policy/dns-cache'
 import type { CiliumOptions } from '#cilium/policy/options'
 import type { Context, QueryOptions, TextInput } from '#query/context'
 import { createContext } from '#query/context'
+import { policyEngines } from '#query/environment/policy-engines'
 import type { NodeDump } from '#query/trace/node-dump'
 import { readText } from '#sources/read-text'
 import type { Io } from '../io'
@@ -29,7 +30,8 @@ export async function readContext(io: Io, flags: ContextFlags, wanted: ObjectSel
 }
 
 export function readQueryObjects(io: Io, flags: ContextFlags, wanted: ObjectSelection): Promise<Objects> {
-  const unneeded = flags.semantics === 'k8s' ? [...ciliumAgents, ...ciliumRoutes, 'ConfigMap/cilium-config'] : []
+  const skipsCilium = flags.semantics !== undefined && !policyEngines[flags.semantics].usesCiliumSettings
+  const unneeded = skipsCilium ? [...ciliumAgents, ...ciliumRoutes, 'ConfigMap/cilium-config'] : []
   const targets = [...(wanted.targets ?? []), flags.namespace && `${flags.namespace}/`]
   return readObjects(io, flags, { ...wanted, targets, without: [...(wanted.without ?? []), ...unneeded] })
 }

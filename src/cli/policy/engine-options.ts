@@ -1,13 +1,14 @@
 /** The options that select and configure the policy engine. */
 
 import { type Command, Option } from 'commander'
+import { policyEngineNames } from '#query/environment/policy-engines'
 import { ciliumVersionOption } from '../maps/cilium-version-option'
 import { addCoverageOption } from '../options'
 
 export function addEngineOptions(command: Command): Command {
   return addCoverageOption(command)
     .addOption(
-      new Option('--semantics <which>', 'Policy engine (default: detected, else k8s)').choices(['k8s', 'cilium']),
+      new Option('--semantics <which>', 'Policy engine (default: detected, else k8s)').choices(policyEngineNames),
     )
     .addOption(ciliumVersionOption(command))
     .addOption(

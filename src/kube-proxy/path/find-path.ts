@@ -284,7 +284,7 @@ function findingsOf(
           ),
         ]
       : []),
-    ...(cluster.ciliumPolicies.size > 0 && policies.semantics.name !== 'cilium'
+    ...(cluster.ciliumPolicies.size > 0 && policies.semantics.ownPolicies(cluster) !== cluster.ciliumPolicies
       ? [
           kubeProxyPathFinding(
             'path.cilium-policies',

@@ -1,4 +1,4 @@
-/** Label indexes that skip policies and rules which cannot match a pod. They apply under Kubernetes semantics only. */
+/** Label indexes that skip policies and rules which cannot match a pod. */
 import { groupBy } from '#base/group-by'
 import type { CompiledPolicy } from '#policy/rules/policy-rule'
 import type { EndpointClass } from './endpoint'
@@ -16,7 +16,7 @@ export function candidatePolicies(
 ): readonly NumberedPolicy[] {
   const all = numberedPolicies.get(policyIndex) ?? [...policyIndex.policies.entries()]
   numberedPolicies.set(policyIndex, all)
-  if (policyIndex.semantics.name !== 'k8s' || kind !== 'pod') return all
+  if (!policyIndex.semantics.usesLabelSelectors || kind !== 'pod') return all
   const index =
     policyIndexes.get(policyIndex) ??
     groupBy(all, ([, { subject }]) =>
@@ -39,7 +39,7 @@ export function candidateRules(
   rules: readonly NumberedRule[],
   { kind, labels }: EndpointClass,
 ): readonly NumberedRule[] {
-  if (rules.length < minIndexedRules || policyIndex.semantics.name !== 'k8s' || kind !== 'pod') return rules
+  if (rules.length < minIndexedRules || !policyIndex.semantics.usesLabelSelectors || kind !== 'pod') return rules
   const index =
     ruleIndexes.get(rules) ??
     groupBy(rules.entries(), ([, { peers }]) => {

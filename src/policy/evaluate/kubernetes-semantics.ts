@@ -10,6 +10,13 @@ import type { Semantics } from './semantics'
 
 export const kubernetesSemantics: Semantics = {
   name: 'k8s',
+  description: 'Kubernetes defines them',
+  ownPolicies: ({ tierPolicies }) => tierPolicies,
+  hasTiers: true,
+  hasEntities: false,
+  usesLabelSelectors: true,
+  allowsUnselected: true,
+  dependsOnOtherObjects: false,
   compile: compileKubernetesPolicies,
   distinguish: (endpoint) => (endpoint.kind === 'entity' ? endpoint.name : ''),
   seesAddressOf: (kind) => kind !== 'entity',

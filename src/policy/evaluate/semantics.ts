@@ -64,7 +64,22 @@ export type ExplainedDecision = {
 }
 
 export type Semantics = {
-  readonly name: 'k8s' | 'cilium'
+  /** For messages. Code checks the capabilities below instead. */
+  readonly name: string
+  /** Completes "3 policies, as …". */
+  readonly description: string
+  /** The policies that apply in addition to NetworkPolicies. */
+  readonly ownPolicies: (cluster: Cluster) => Cluster['tierPolicies'] | Cluster['ciliumPolicies']
+  /** The first matching rule of the highest tier decides. Otherwise rules have no order, and a deny rule wins. */
+  readonly hasTiers: boolean
+  /** The API server is matched as an entity and not by its address. */
+  readonly hasEntities: boolean
+  /** Compiled policies select pods with Kubernetes label selectors, so they can be indexed by label. */
+  readonly usesLabelSelectors: boolean
+  /** A direction that no policy selects is always allowed, so the matrix can skip it. */
+  readonly allowsUnselected: boolean
+  /** A policy can depend on objects other than its pods, for example on a Service. */
+  readonly dependsOnOtherObjects: boolean
   /** Every policy that counts, in the order in which it is met. */
   readonly compile: (cluster: Cluster) => readonly CompiledPolicy[]
   /** What tells parties apart beside namespace, labels and named ports: the class of two parties with one key is one. */

@@ -88,8 +88,7 @@ function affectedPods(before: Context, after: Context): ReadonlySet<string> {
   const affected = new Set<string>()
   for (const context of [before, after]) {
     const { base } = policiesOf(context)
-    // toServices and named egress ports make a Cilium policy depend on other objects.
-    const dependsOnOthers = base.semantics.name === 'cilium'
+    const dependsOnOthers = base.semantics.dependsOnOtherObjects
     for (const [key, pod] of context.cluster.pods) {
       const subject = classOf(base, { kind: 'pod', pod })
       const policies = (['ingress', 'egress'] as const).flatMap(

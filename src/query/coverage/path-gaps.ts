@@ -8,10 +8,11 @@ import type { PacketPath, PathEndpoint, PathLeg, PathQuery } from '#model/path'
 import { endpointOfIp } from '#policy/evaluate/classify'
 import type { Endpoint } from '#policy/evaluate/endpoint'
 import type { Context } from '../context'
+import { datapathTable } from '../path/datapaths'
 import { evaluateConnection, policiesOf } from '../policy/policies'
 import { statusOf } from '../report'
 import { withGaps } from './coverage'
-import { destinationGaps, isBrokenConfig, isGapOfPod, ownerGaps } from './object-gaps'
+import { destinationGaps, isGapOfPod, ownerGaps } from './object-gaps'
 import { decisiveRuleGaps } from './rule-gaps'
 
 export function coverPath(
@@ -22,7 +23,7 @@ export function coverPath(
   const { request, reply, ...rest } = walk
   const gaps = [
     ...destinationGaps(context, question.destination.ip, question.port),
-    ...(walk.datapath === 'cilium' ? ciliumGaps(context, question) : []),
+    ...datapathTable[walk.datapath].gaps(context, question),
     ...(question.source.node === undefined ? ownerGaps(context.gaps, question.source.ip) : []),
     ...nodeGaps(context, question, request),
     ...policyGaps(context, question, request),
@@ -38,14 +39,6 @@ export function coverPath(
 
 function unknownLeg({ drop, ...leg }: PathLeg, gaps: readonly Gap[]): PathLeg {
   return { ...leg, verdict: withGaps(leg.verdict, gaps) }
-}
-
-function ciliumGaps({ gaps }: Context, { destination }: PathQuery): readonly Gap[] {
-  const kinds =
-    destination.pod === undefined && destination.node === undefined
-      ? ['CiliumEgressGatewayPolicy', 'CiliumLocalRedirectPolicy']
-      : []
-  return gaps.filter((gap) => isBrokenConfig(gap, 'cilium-config') || canHide(gap, kinds))
 }
 
 /** Broken objects of the nodes and pods that the packet travels between. */

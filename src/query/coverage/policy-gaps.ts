@@ -1,6 +1,5 @@
 /** Makes a policy decision unknown exactly where a gap could change it. Every policy query evaluates through this. */
 
-import { settingsOf } from '#cilium/policy/options'
 import { policiesUsingNamespaceLabels } from '#manifests/assume/report-missing-namespaces'
 import type { Cluster } from '#model/cluster'
 import type { Gap } from '#model/gap'
@@ -8,21 +7,21 @@ import { canHide, coversNamespace } from '#model/gap'
 import type { LabelSelector } from '#model/selector'
 import { matchesSelector } from '#model/selector'
 import type { Endpoint, EndpointClass } from '#policy/evaluate/endpoint'
-import { evaluateTiers } from '#policy/evaluate/evaluate-tiers'
 import type { Decision } from '#policy/evaluate/result'
 import type { ConnectionPoint, DirectionRules, RuleAtPort, Semantics } from '#policy/evaluate/semantics'
 import type { Context } from '../context'
+import { type DirectionDecision, type PolicyEngineRow, policyEngines } from '../environment/policy-engines'
 import { gapReason } from './coverage'
 import { isBrokenConfig, isGapOfPod, ownerGaps } from './object-gaps'
-
-const tierKinds = ['AdminNetworkPolicy', 'BaselineAdminNetworkPolicy', 'ClusterNetworkPolicy']
-const ciliumKinds = ['CiliumNetworkPolicy', 'CiliumClusterwideNetworkPolicy']
 
 /** Whether the gap could hide a policy that the engine of the cluster enforces. */
 export function hidesPolicy({ environment: { policyEngine } }: Context, gap: Gap): boolean {
   if (gap.policy !== undefined || canHide(gap, ['NetworkPolicy'])) return true
-  if (policyEngine.value === 'cilium') return canHide(gap, ciliumKinds)
-  return canHide(gap, tierKinds) || (policyEngine.source !== 'option' && canHide(gap, ciliumKinds))
+  const engine = policyEngines[policyEngine.value]
+  // The engine may have been detected as Kubernetes only because another engine's policies could not be read.
+  const engines =
+    engine === policyEngines.k8s && policyEngine.source !== 'option' ? Object.values(policyEngines) : [engine]
+  return engines.some(({ policyKinds }) => canHide(gap, policyKinds))
 }
 
 /** `onGap` receives each gap that makes an explained decision unknown. */
@@ -36,9 +35,12 @@ export function coverSemantics(context: Context, base: Semantics, onGap: (gap: G
     at: ConnectionPoint,
     decision: Decision,
   ): readonly Gap[] =>
-    gapsOf(directionRules).filter((gap) => canChange(gap, { directionRules, rules, at, decision }, base))
+    gapsOf(directionRules).filter((gap) =>
+      canChange(gap, { directionRules, rules, at, decision }, policyEngines[context.environment.policyEngine.value]),
+    )
   return {
     ...base,
+    allowsUnselected: false,
     distinguish: (endpoint, ip) =>
       `${base.distinguish(endpoint, ip)} ${endpointGaps(gaps, endpoint).map((gap) => ids.get(gap))}`,
     directionText: (directionRules) =>
@@ -70,8 +72,8 @@ function endpointGaps(gaps: readonly Gap[], endpoint: Endpoint): readonly Gap[] 
 
 function directionGaps(context: Context): (directionRules: DirectionRules) => readonly Gap[] {
   const { cluster, gaps, environment } = context
-  const isCilium = environment.policyEngine.value === 'cilium'
-  const hasHostPolicies = isCilium && settingsOf(cluster).hasHostFirewall
+  const engine = policyEngines[environment.policyEngine.value]
+  const hasHostPolicies = engine.appliesToNodes(cluster)
   const policyGaps = gaps.filter((gap) => hidesPolicy(context, gap))
   const labelUsers = policiesUsingNamespaceLabels(cluster)
   const hasPolicies =
@@ -86,14 +88,15 @@ function directionGaps(context: Context): (directionRules: DirectionRules) => re
       ),
     )
     if (labelUsers.some(({ namespace }) => namespace === '')) found.push(...namespaceGaps(context, subject))
-    if (isCilium) found.push(...gaps.filter((gap) => isBrokenConfig(gap, 'cilium-config')))
+    for (const name of engine.configMaps) found.push(...gaps.filter((gap) => isBrokenConfig(gap, name)))
     if (policies.length === 0) return found
     found.push(...endpointGaps(gaps, peer.endpoint))
     const usesLabels = policies.some(({ source: { object } }) =>
       labelUsers.some(({ name, namespace }) => name === object.name && namespace === (object.namespace ?? '')),
     )
     if (usesLabels) found.push(...namespaceGaps(context, peer))
-    if (isCilium && peer.kind === 'address') found.push(...gaps.filter((gap) => canHide(gap, ['CiliumCIDRGroup'])))
+    if (peer.kind === 'address')
+      for (const kind of engine.addressKinds) found.push(...gaps.filter((gap) => canHide(gap, [kind])))
     return found
   }
   const cache = new WeakMap<DirectionRules, readonly Gap[]>()
@@ -120,7 +123,8 @@ function namespaceGaps({ gaps, cluster }: Context, { namespace }: EndpointClass)
 function selectsSubject(cluster: Cluster, gap: Gap, { namespace, labels, namespaceLabels }: EndpointClass): boolean {
   if (namespace === undefined) return canHide(gap, ['CiliumClusterwideNetworkPolicy'])
   const isClusterWide =
-    gap.policy?.isClusterWide === true || canHide(gap, [...tierKinds, 'CiliumClusterwideNetworkPolicy'])
+    gap.policy?.isClusterWide === true ||
+    canHide(gap, [...policyEngines.k8s.policyKinds, 'CiliumClusterwideNetworkPolicy'])
   if (!isClusterWide && !coversNamespace(gap, namespace)) return false
   const mayMatchNamespace = (selector: LabelSelector): boolean => {
     const keys = [...Object.keys(selector.matchLabels), ...selector.matchExpressions.map(({ key }) => key)]
@@ -134,15 +138,8 @@ function selectsSubject(cluster: Cluster, gap: Gap, { namespace, labels, namespa
   )
 }
 
-type Decided = {
-  readonly directionRules: DirectionRules
-  readonly rules: readonly RuleAtPort[]
-  readonly at: ConnectionPoint
-  readonly decision: Decision
-}
-
-/** NetworkPolicies are additive: one more cannot revoke an explicit allow or override a higher tier. */
-function canChange(gap: Gap, { directionRules, rules, at, decision }: Decided, { name }: Semantics): boolean {
+function canChange(gap: Gap, decided: DirectionDecision, engine: PolicyEngineRow): boolean {
+  const { directionRules, at, decision } = decided
   if (gap.policy?.isTcpOnly === true && at.protocol !== 'TCP') return false
   if (gap.policy?.isDenyOnly === true) return decision !== 'denied'
   // A policy with an unknown field is still evaluated, so the rule that decided can be its own.
@@ -150,13 +147,5 @@ function canChange(gap: Gap, { directionRules, rules, at, decision }: Decided, {
     ({ source: { object } }) => object.kind === gap.kind && object.name === gap.name,
   )
   if (isEvaluated || decision === 'unknown') return true
-  if (name === 'cilium') {
-    if (gap.kind !== 'NetworkPolicy' && !ciliumKinds.includes(gap.kind ?? '')) return true
-    if (decision === 'denied') return !rules.some(({ rule, isCertain }) => isCertain && rule.action === 'deny')
-    return gap.kind !== 'NetworkPolicy' || !directionRules.policies.some(({ isolates }) => isolates)
-  }
-  if (gap.kind !== 'NetworkPolicy' && gap.kind !== 'BaselineAdminNetworkPolicy') return true
-  const { normal, baseline, isDefault } = evaluateTiers(directionRules, rules, at)
-  if (normal !== undefined) return gap.kind === 'NetworkPolicy' && decision === 'denied'
-  return baseline !== undefined || isDefault
+  return engine.canGapChange(gap, decided)
 }

@@ -13,10 +13,10 @@ import { refOf } from '#model/meta'
 import type { Container, NetworkComponent } from '#model/pod'
 import type { ProxyMode, ProxySettings } from '#services/plan/proxy-settings'
 import type { NodeDump } from '../trace/node-dump'
+import type { PolicyEngine } from './policy-engines'
 
 export const datapaths = ['cilium', 'iptables', 'nftables'] as const
 export type Datapath = (typeof datapaths)[number]
-export type PolicyEngine = 'k8s' | 'cilium'
 
 export type Detected<T> = {
   readonly value: T

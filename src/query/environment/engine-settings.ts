@@ -1,10 +1,19 @@
 /** The settings that the detected environment gives to the kube-proxy and Cilium models. */
+
 import type { Finding } from '#base/finding'
 import type { CiliumOptions } from '#cilium/policy/options'
 import { proxySettingsOf } from '#kube-proxy/node/node-iptables'
-import type { ProxySettings } from '#services/plan/proxy-settings'
+import type { ProxyMode, ProxySettings } from '#services/plan/proxy-settings'
 import type { Context } from '../context'
 import { queryFinding } from '../findings'
+import { policyEngines } from './policy-engines'
+
+/** The mode whose rules Portolan computes for each kube-proxy mode. IPVS has no renderer. */
+export const modeledProxyMode: Readonly<Record<ProxyMode, 'iptables' | 'nftables'>> = {
+  iptables: 'iptables',
+  nftables: 'nftables',
+  ipvs: 'iptables',
+}
 
 /** The renderers apply these on top of the kube-proxy ConfigMap. */
 export function proxySettings({ cluster, environment, options }: Context): Partial<ProxySettings> {
@@ -40,11 +49,14 @@ export function unusedOptions(flags: Readonly<Record<string, unknown>>, conditio
 
 /** Whether NodeLocal DNSCache answers on the node. Cilium translates a ClusterIP before the cache can see it. */
 export function isNodeLocalDns({ environment }: Context, address: string): boolean {
-  return environment.policyEngine.value !== 'cilium' && environment.nodeLocalDns.value.includes(address)
+  return (
+    !policyEngines[environment.policyEngine.value].bypassesNodeLocalDns &&
+    environment.nodeLocalDns.value.includes(address)
+  )
 }
 
 export function unusedCiliumOptions({ environment, options }: Context): readonly Finding[] {
-  if (environment.policyEngine.value === 'cilium') return []
+  if (policyEngines[environment.policyEngine.value].usesCiliumSettings) return []
   return unusedOptions(
     { '--cilium': options.cilium, '--enforcement': options.enforcement, '--dns-cache': options.dnsCache },
     'under Kubernetes policy semantics',

@@ -15,9 +15,9 @@ import type { Context } from '../context'
 import { perContext } from '../context'
 import { slicesOf } from '../environment/endpoint-slices'
 import { ciliumOptions, proxySettings, unusedCiliumOptions, unusedOptions } from '../environment/engine-settings'
+import { policyEngines } from '../environment/policy-engines'
 import { policiesOf } from '../policy/policies'
 import { badRequest } from '../query-error'
-import { requireNode } from '../targets/require-node'
 import type { GivenState } from './kube-proxy-state'
 import { parseKubeProxyState } from './kube-proxy-state'
 
@@ -36,20 +36,6 @@ export type PathFinder = {
   readonly findings: readonly Finding[]
 }
 
-export function createPathFinder(context: Context, request: PathFinderRequest): PathFinder {
-  const { cluster, rules, environment } = context
-  for (const node of request.devices?.keys() ?? []) requireNode(cluster, node, '--device')
-  for (const { node } of request.state ?? []) requireNode(cluster, node, '--state')
-  for (const { node, files } of rules) {
-    if (node === undefined) throw badRequest(`--ruleset ${files[0]} does not specify a node; use NODE=FILE`)
-    requireNode(cluster, node, '--ruleset')
-  }
-  const { value: datapath } = environment.datapath
-  const pathFinder =
-    datapath === 'cilium' ? ciliumPathFinder(context, request) : kubeProxyPathFinder(context, request, datapath)
-  return { ...pathFinder, findings: [...context.findings, ...slicesOf(context).findings, ...pathFinder.findings] }
-}
-
 function prepareNet(context: Context, devices?: PathFinderRequest['devices']): CiliumNetwork {
   return prepareCilium(context.cluster, {
     slices: slicesOf(context).value,
@@ -60,14 +46,14 @@ function prepareNet(context: Context, devices?: PathFinderRequest['devices']): C
 
 const sharedNet = perContext(prepareNet)
 
-function ciliumPathFinder(context: Context, { state: given = [], devices }: PathFinderRequest): PathFinder {
+export function ciliumPathFinder(context: Context, { state: given = [], devices }: PathFinderRequest): PathFinder {
   const { environment, options, rules } = context
   if (rules.length > 0) {
     throw badRequest(
       `--ruleset has no effect on the Cilium datapath (${environment.datapath.evidence ?? 'selected by an option'}); add --datapath iptables or nftables, or remove it`,
     )
   }
-  if (options.semantics === 'k8s')
+  if (options.semantics !== undefined && !policyEngines[options.semantics].usesCiliumSettings)
     throw badRequest('the Cilium datapath always uses Cilium policy semantics; remove --semantics')
   const net = devices === undefined ? sharedNet(context) : prepareNet(context, devices)
   return {

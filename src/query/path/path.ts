@@ -8,6 +8,7 @@ import type { Coverage } from '../coverage/coverage'
 import { coverageOf } from '../coverage/coverage'
 import { lookUp } from '../coverage/object-gaps'
 import { coverPath } from '../coverage/path-gaps'
+import { modeledProxyMode } from '../environment/engine-settings'
 import type { Report } from '../report'
 import { statusOf } from '../report'
 import { readEndpoints } from '../targets/packet-endpoints'
@@ -15,8 +16,8 @@ import { relatedFindings } from '../targets/related-findings'
 import { requireNode } from '../targets/require-node'
 import type { ProtocolName } from '../targets/target-syntax'
 import { parseProtocol } from '../targets/target-syntax'
+import { createPathFinder, datapathTable } from './datapaths'
 import type { PathFinder, PathFinderRequest } from './path-finder'
-import { createPathFinder, kubeProxyPathFinder } from './path-finder'
 
 export type PathRequest = PathFinderRequest & {
   readonly source: string
@@ -74,12 +75,12 @@ export function queryPath(context: Context, request: PathRequest): PathReport {
 
 function noteDatapath(context: Context, question: PathQuery, { request }: PacketPath): readonly string[] {
   const { datapath, kubeProxyMode } = context.environment
-  if (datapath.value !== 'cilium' && kubeProxyMode.value === 'ipvs') {
+  if (datapathTable[datapath.value].usesKubeProxy && modeledProxyMode[kubeProxyMode.value] !== kubeProxyMode.value) {
     return [`kube-proxy in IPVS mode (${kubeProxyMode.evidence}) routes as in iptables mode. IPVS is not modeled`]
   }
   if (datapath.source !== 'default') return []
   const assumption = 'the Cilium datapath, because the input shows neither Cilium nor kube-proxy'
-  const { verdict } = kubeProxyPathFinder(context, {}, 'iptables').walk({ ...question, isReplyWanted: false }).request
+  const { verdict } = datapathTable.iptables.pathFinder(context, {}).walk({ ...question, isReplyWanted: false }).request
   if (statusOf([verdict]) === statusOf([request.verdict])) return [`${assumption} (see --datapath)`]
   return [`${assumption}. With --datapath iptables the verdict is ${verdict.kind}`]
 }

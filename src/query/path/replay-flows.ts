@@ -14,8 +14,8 @@ import type { Context, TextInput } from '../context'
 import { coverPath } from '../coverage/path-gaps'
 import { QueryError } from '../query-error'
 import type { Report, Status } from '../report'
+import { createPathFinder } from './datapaths'
 import type { PathFinderRequest } from './path-finder'
-import { createPathFinder } from './path-finder'
 
 export type ReplayRequest = PathFinderRequest & { readonly flows: TextInput; readonly time: string }
 

@@ -24,6 +24,7 @@ import type { Coverage } from '../coverage/coverage'
 import { coverageOf, gapFinding } from '../coverage/coverage'
 import { hidesPods } from '../coverage/object-gaps'
 import { ciliumOptions } from '../environment/engine-settings'
+import { policyEngines } from '../environment/policy-engines'
 import { queryFinding } from '../findings'
 import { badRequest, QueryError } from '../query-error'
 import type { Report } from '../report'
@@ -73,7 +74,8 @@ export function queryGenerate(
         captureGaps: parseFindings.filter(isCaptureGap),
       })
       const { held, ...proof } = generated.proof
-      const isOtherEngine = request.kind === 'networkpolicy' && context.environment.policyEngine.value === 'cilium'
+      const isOtherEngine =
+        request.kind === 'networkpolicy' && policyEngines[context.environment.policyEngine.value].usesCiliumSettings
       const counts = isOtherEngine ? proveUnderCilium(context, gathering, generated) : { denied: 0 }
       const findings = [
         // The generator reports the capture gaps of the chosen workloads.

@@ -3,13 +3,11 @@
 import { lintPolicies } from '#analysis/policy/lint/lint-policies'
 import type { Finding, Severity } from '#base/finding'
 import { lintTrafficPolicies } from '#bpf/traffic-policy/lint-traffic-policies'
-import type { Cluster } from '#model/cluster'
 import { trafficPolicyGapKind } from '#model/pod-attachment'
 import type { Context } from '../context'
 import { gapFinding } from '../coverage/coverage'
 import { hidesPods } from '../coverage/object-gaps'
 import { hidesPolicy } from '../coverage/policy-gaps'
-import type { PolicyEngine } from '../environment/detect-environment'
 import { isNodeLocalDns } from '../environment/engine-settings'
 import type { Report } from '../report'
 import { policiesOf, policyFindings } from './policies'
@@ -37,7 +35,10 @@ export function queryLint(context: Context): Report<readonly Finding[]> & { read
     result: [...problems, ...gaps.map(gapFinding)].sort((a, b) => rank[a.severity] - rank[b.severity]),
     status: problems.some(({ severity }) => severity !== 'info') ? 'failed' : gaps.length > 0 ? 'unknown' : 'ok',
     findings: findings.filter((finding) => !isAboutPolicies(finding)),
-    policyCount: countPolicies(cluster, environment.policyEngine.value),
+    policyCount:
+      cluster.networkPolicies.size +
+      policiesOf(context).base.semantics.ownPolicies(cluster).size +
+      cluster.trafficPolicies.size,
   }
 }
 
@@ -47,11 +48,4 @@ const policyKinds = /Policy$|^CiliumCIDRGroup$|^TrafficPolicyBinding$|^Edge|^VPC
 
 function isAboutPolicies({ code, object }: Finding): boolean {
   return code.startsWith('policy.') || (object !== undefined && policyKinds.test(object.kind))
-}
-
-/** Those that the semantics know; traffic policies are no matter of theirs. */
-function countPolicies(cluster: Cluster, semantics: PolicyEngine): number {
-  const { networkPolicies, tierPolicies, ciliumPolicies, trafficPolicies } = cluster
-  const others = semantics === 'k8s' ? tierPolicies : ciliumPolicies
-  return networkPolicies.size + others.size + trafficPolicies.size
 }

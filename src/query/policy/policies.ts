@@ -2,11 +2,9 @@
 
 import { noteSemantics } from '#analysis/policy/note-semantics'
 import type { Finding } from '#base/finding'
-import { ciliumSemantics } from '#cilium/policy/semantics'
 import type { Gap } from '#model/gap'
 import type { EndpointConnection } from '#policy/evaluate/endpoint'
 import { evaluate } from '#policy/evaluate/evaluate'
-import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
 import type { PolicyIndex } from '#policy/evaluate/policy-index'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
 import type { PolicyResult } from '#policy/evaluate/result'
@@ -14,6 +12,7 @@ import type { Context } from '../context'
 import { perContext } from '../context'
 import { coverSemantics } from '../coverage/policy-gaps'
 import { ciliumOptions } from '../environment/engine-settings'
+import { policyEngines } from '../environment/policy-engines'
 import { badRequest } from '../query-error'
 
 export type Policies = {
@@ -29,9 +28,7 @@ export type Policies = {
 
 export const policiesOf = perContext((context): Policies => {
   const { cluster, environment, gaps } = context
-  const cilium =
-    environment.policyEngine.value === 'cilium' ? ciliumSemantics(cluster, ciliumOptions(context)) : undefined
-  const semantics = cilium ?? kubernetesSemantics
+  const { semantics, findings } = policyEngines[environment.policyEngine.value].create(cluster, ciliumOptions(context))
   const base = preparePolicies(cluster, { semantics })
   const used = new Set<Gap>()
   return {
@@ -40,7 +37,7 @@ export const policiesOf = perContext((context): Policies => {
       gaps.length === 0
         ? base
         : preparePolicies(cluster, { semantics: coverSemantics(context, semantics, (gap) => used.add(gap)) }),
-    findings: cilium?.findings ?? [],
+    findings,
     track: (run) => {
       used.clear()
       return { value: run(), gaps: [...used] }
@@ -50,15 +47,15 @@ export const policiesOf = perContext((context): Policies => {
 
 /** The diagnostics of a policy query. Findings about Services and pod readiness do not affect policies. */
 export function policyFindings(context: Context): readonly Finding[] {
-  const { cluster, environment, options, findings } = context
-  const engine = environment.policyEngine.value
+  const { environment, options, findings } = context
+  const engine = policyEngines[environment.policyEngine.value]
   const given = { '--cilium': options.cilium, '--enforcement': options.enforcement, '--dns-cache': options.dnsCache }
   const [flag] = Object.entries(given).find(([, value]) => value !== undefined) ?? []
-  if (engine !== 'cilium' && flag !== undefined)
+  if (!engine.usesCiliumSettings && flag !== undefined)
     throw badRequest(`${flag} applies only to Cilium; add --semantics cilium, or omit it`)
   return [
     ...findings.filter(({ code }) => !/^service\.|^pod\.no-ready-condition$/.test(code)),
-    ...noteSemantics(cluster, engine),
+    ...noteSemantics(policiesOf(context).base),
     ...policiesOf(context).findings,
   ]
 }

@@ -14,6 +14,7 @@ import { workloadKey } from '#model/workload'
 import type { Endpoint } from '#policy/evaluate/endpoint'
 import { familiesOf, isTerminated } from '#policy/evaluate/endpoint-facts'
 import { ownerOf } from '#policy/evaluate/pod-owner'
+import { type PolicyEngine, policyEngines } from '../environment/policy-engines'
 import { badRequest, QueryError } from '../query-error'
 import { kindOf } from './kind-aliases'
 import { internetAddresses, isInternet } from './target-syntax'
@@ -41,7 +42,7 @@ export type PolicyTarget =
 
 export type TargetOptions = {
   readonly cluster: Cluster
-  readonly semantics: 'k8s' | 'cilium'
+  readonly semantics: PolicyEngine
   readonly namespace: string
   /** The other end's namespace, where a name without one is looked for first. */
   readonly home?: string
@@ -92,9 +93,9 @@ function parseWord(text: string, setting: TargetOptions): PolicyTarget {
   const ip = canonicalIp(text)
   if (ip !== undefined) return addressEnd(setting, ip)
   if (looksLikeIp) throw badRequest(`${setting.flag}: ${explainBadIp(text)}`)
-  if (isInternet(text) && !(isEntity(text) && setting.semantics === 'cilium')) return internetEnd(setting)
+  if (isInternet(text) && !(isEntity(text) && policyEngines[setting.semantics].hasEntities)) return internetEnd(setting)
   if (!isEntity(text)) return podEnd(setting, `${namespaceFor(setting, text)}/${text}`)
-  if (setting.semantics === 'cilium') return single(text, { kind: 'entity', name: text })
+  if (policyEngines[setting.semantics].hasEntities) return single(text, { kind: 'entity', name: text })
   throw badRequest(`${setting.flag} ${text} is a Cilium entity; add --semantics cilium, or name ${forms}`)
 }
 

@@ -22,7 +22,7 @@ import type { ProxySettings } from '#services/plan/proxy-settings'
 import type { Context } from '../context'
 import { lookUp } from '../coverage/object-gaps'
 import { slicesOf } from '../environment/endpoint-slices'
-import { proxySettings } from '../environment/engine-settings'
+import { modeledProxyMode, proxySettings } from '../environment/engine-settings'
 import { badRequest } from '../query-error'
 import { requireNode } from '../targets/require-node'
 import type { NodeDump } from './node-dump'
@@ -66,7 +66,7 @@ export function traceRules(context: Context, request: NodeRequest, families: rea
       assumed: [],
     }
   }
-  const mode = context.environment.kubeProxyMode.value === 'nftables' ? 'nftables' : 'iptables'
+  const mode = modeledProxyMode[context.environment.kubeProxyMode.value]
   const parts = families.map((family) =>
     computeFamily(context, { mode, family, ...(node.name !== undefined && { node: node.name }) }),
   )

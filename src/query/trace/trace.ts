@@ -19,6 +19,7 @@ import type { Coverage } from '../coverage/coverage'
 import { coverageOf, withGaps } from '../coverage/coverage'
 import { destinationGaps } from '../coverage/object-gaps'
 import { decisiveRuleGaps } from '../coverage/rule-gaps'
+import { datapathTable } from '../path/datapaths'
 import type { Report } from '../report'
 import { statusOf } from '../report'
 import { relatedFindings } from '../targets/related-findings'
@@ -159,7 +160,7 @@ function coverTrace(
   const { datapath, kubeProxyMode } = context.environment
   const isCilium =
     dump === undefined &&
-    datapath.value === 'cilium' &&
+    !datapathTable[datapath.value].usesKubeProxy &&
     datapath.source === 'input' &&
     kubeProxyMode.source === 'default'
   const coverage = coverageOf(

@@ -312,7 +312,7 @@ function apiServerPlaces(
 ): readonly AuditDestination[] {
   const place = backendPort(isService ? apiServerTarget(index, at) : at.port, at)
   const notes = { name: 'the API server', namespace: '', hasAllLabels: true, hasPorts: true }
-  if (policyIndex.semantics.name === 'cilium') {
+  if (policyIndex.semantics.hasEntities) {
     return [{ endpoint: auditEndpoint(policyIndex, { kind: 'entity', name: 'kube-apiserver' }, notes), ...place }]
   }
   const behind = isService ? [...index.apiServers.keys()] : [address]

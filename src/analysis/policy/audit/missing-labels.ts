@@ -9,9 +9,7 @@ import type { AuditEndpoint } from './flow-endpoints'
 export type PoliciesNeedingLabels = { readonly namespace: string; readonly sentence: string }
 
 export function policiesNeedingLabels({ cluster, semantics }: PolicyIndex): readonly PoliciesNeedingLabels[] {
-  const { networkPolicies, tierPolicies, ciliumPolicies } = cluster
-  const own = semantics.name === 'cilium' ? ciliumPolicies : tierPolicies
-  return [...networkPolicies.values(), ...own.values()].flatMap((policy) => {
+  return [...cluster.networkPolicies.values(), ...semantics.ownPolicies(cluster).values()].flatMap((policy) => {
     const [key] = [...selectorKeys(policy)].filter(isNotKept)
     if (key === undefined) return []
     const { kind, namespace, name } = policy.meta

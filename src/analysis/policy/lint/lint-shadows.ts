@@ -42,7 +42,7 @@ export function idleRules({ world: policyIndex }: Pick<LintContext, 'world'>): r
     const policies = policyIndex.policies.filter((policy) => policy.direction === direction)
     const rules = policies.flatMap((policy) => policy.rules.map((rule): PlacedRule => ({ policy, rule })))
     const index = indexBySubject(rules)
-    const isTiered = policyIndex.semantics.name === 'k8s'
+    const isTiered = policyIndex.semantics.hasTiers
     return rules.flatMap((one, place) => {
       const found = isTiered ? idleInTiers(one, { place, rules, index, policies }) : idleInCilium(one, { place, index })
       return found === undefined ? [] : [found]

@@ -2,7 +2,6 @@
 import { groupBy } from '#base/group-by'
 import type { EndpointClass } from '#policy/evaluate/endpoint'
 import { familiesOf, isOnHost } from '#policy/evaluate/endpoint-facts'
-import { kubernetesSemantics } from '#policy/evaluate/kubernetes-semantics'
 import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { policiesFor } from '#policy/evaluate/select-rules'
 import type { Direction, PeerMatch } from '#policy/rules/policy-rule'
@@ -34,8 +33,7 @@ export function pairRows(
     const [first] = workload.members
     const endpoint = classOf(policyIndex, first)
     const isOpen = (direction: Direction): boolean =>
-      policyIndex.semantics === kubernetesSemantics &&
-      policiesFor(policyIndex, direction, endpoint).policies.length === 0
+      policyIndex.semantics.allowsUnselected && policiesFor(policyIndex, direction, endpoint).policies.length === 0
     const families = familiesOf(policyIndex.cluster, first).join()
     return {
       workload,
@@ -75,7 +73,7 @@ function connection(classConnections: ClassConnections, source: End, target: End
 
 /** A superset of the targets that a source can reach. */
 function candidateTargets(policyIndex: PolicyIndex, ends: readonly End[]): (source: End) => readonly End[] {
-  if (policyIndex.semantics !== kubernetesSemantics) return () => ends
+  if (!policyIndex.semantics.allowsUnselected || !policyIndex.semantics.usesLabelSelectors) return () => ends
   const peersOf = peerFinder(policyIndex, ends)
   const onHost = ends.filter((end) => end.isOnHost)
   const unrestricted: End[] = []

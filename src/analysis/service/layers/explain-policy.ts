@@ -33,8 +33,10 @@ export function explainPolicy(view: ServiceView): Layer {
     ({ object, message }) => `${object === undefined ? '' : `${printRef(object)}: `}${message}`,
   )
   const routes = routesOf(cluster, view.service, view.slices.used).filter(({ backends }) => backends.length > 0)
-  const reader = policyIndex.semantics.name === 'cilium' ? 'Cilium enforces them' : 'Kubernetes defines them'
-  const read = counts === '' ? 'the input has no policy that Portolan can evaluate' : `${counts}, as ${reader}`
+  const read =
+    counts === ''
+      ? 'the input has no policy that Portolan can evaluate'
+      : `${counts}, as ${policyIndex.semantics.description}`
   if (routes.length === 0) {
     return {
       layer: 'policy',

@@ -1,0 +1,53 @@
+/** The table of datapaths. To add a datapath, implement a `PathFinder` and add a row here. */
+
+import type { Gap } from '#model/gap'
+import { canHide } from '#model/gap'
+import type { PathQuery } from '#model/path'
+import type { Context } from '../context'
+import { isBrokenConfig } from '../coverage/object-gaps'
+import type { Datapath } from '../environment/detect-environment'
+import { slicesOf } from '../environment/endpoint-slices'
+import { badRequest } from '../query-error'
+import { requireNode } from '../targets/require-node'
+import { ciliumPathFinder, kubeProxyPathFinder, type PathFinder, type PathFinderRequest } from './path-finder'
+
+export type DatapathRow = {
+  readonly usesKubeProxy: boolean
+  readonly pathFinder: (context: Context, request: PathFinderRequest) => PathFinder
+  /** The gaps in the datapath's own configuration that could change the path. */
+  readonly gaps: (context: Context, query: PathQuery) => readonly Gap[]
+}
+
+export const datapathTable: Readonly<Record<Datapath, DatapathRow>> = {
+  cilium: { usesKubeProxy: false, pathFinder: ciliumPathFinder, gaps: ciliumGaps },
+  iptables: {
+    usesKubeProxy: true,
+    pathFinder: (context, request) => kubeProxyPathFinder(context, request, 'iptables'),
+    gaps: () => [],
+  },
+  nftables: {
+    usesKubeProxy: true,
+    pathFinder: (context, request) => kubeProxyPathFinder(context, request, 'nftables'),
+    gaps: () => [],
+  },
+}
+
+export function createPathFinder(context: Context, request: PathFinderRequest): PathFinder {
+  const { cluster, rules, environment } = context
+  for (const node of request.devices?.keys() ?? []) requireNode(cluster, node, '--device')
+  for (const { node } of request.state ?? []) requireNode(cluster, node, '--state')
+  for (const { node, files } of rules) {
+    if (node === undefined) throw badRequest(`--ruleset ${files[0]} does not specify a node; use NODE=FILE`)
+    requireNode(cluster, node, '--ruleset')
+  }
+  const pathFinder = datapathTable[environment.datapath.value].pathFinder(context, request)
+  return { ...pathFinder, findings: [...context.findings, ...slicesOf(context).findings, ...pathFinder.findings] }
+}
+
+function ciliumGaps({ gaps }: Context, { destination }: PathQuery): readonly Gap[] {
+  const kinds =
+    destination.pod === undefined && destination.node === undefined
+      ? ['CiliumEgressGatewayPolicy', 'CiliumLocalRedirectPolicy']
+      : []
+  return gaps.filter((gap) => isBrokenConfig(gap, 'cilium-config') || canHide(gap, kinds))
+}
