@@ -109,7 +109,11 @@ function chooseSeed() {
 function runProject({ project, filters, env }) {
   say(`\n── ${project} tests`)
   const report = join(folder, `${project}.json`)
-  const output = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`]
+  const output = [
+    flags.has('--fast') ? '--reporter=dot' : '--reporter=default',
+    '--reporter=json',
+    `--outputFile.json=${report}`,
+  ]
   const args = ['run', `--project=${project}`, '--passWithNoTests', ...output, ...filters]
   const code = runShown('node_modules/.bin/vitest', args, env)
   return readCounts(report, code)
