@@ -25,7 +25,7 @@ afterEach(async () => {
 const objects = [attachment('web', { device: 'eth1' }), binding('web', { egress: 'ping' }), policy('ping')]
 const heartbeat = (): string | undefined => world.entry('tenant/web')?.heartbeatTime
 
-test('53: in a quiet hour the only writes are heartbeats, one each, five minutes apart', async () => {
+test('in a quiet hour the only writes are heartbeats, one each, five minutes apart', async () => {
   world.kernel.attach('eth1')
   await world.set(objects)
   await world.start({ mode: 'enforce' })
@@ -107,7 +107,7 @@ test('a restarted agent goes on from what it wrote: no write, and no transition'
   expect([world.writes.length, heartbeat()]).toEqual([2, '2026-10-15T12:05:00Z'])
 })
 
-test('63: the entry goes when the attachment leaves the node, and when its binding is another one of that name', async () => {
+test('the entry goes when the attachment leaves the node, and when its binding is another one of that name', async () => {
   world.kernel.attach('eth1')
   await world.set(objects)
   await world.start({ mode: 'enforce' })
@@ -167,7 +167,7 @@ test('a datapath that can be opened later is: what was failed is applied then', 
   expect(world.entry('tenant/web')).toMatchObject({ mode: 'Enforce', egress: { state: 'Applied' } })
 })
 
-test('35: a mode that cannot be read is Unknown, and one that this version does not know', async () => {
+test('a mode that cannot be read is Unknown, and one that this version does not know', async () => {
   world.kernel.attach('eth1')
   await world.set(objects)
   await world.start({ open: () => ({ ...world.kernel.open(), mode: () => undefined }) })
@@ -175,7 +175,7 @@ test('35: a mode that cannot be read is Unknown, and one that this version does 
   expect(world.agent().view().mode).toBe('unknown')
 })
 
-test('44: a row that cannot be read is left out of the view and counted; the others are told', async () => {
+test('a row that cannot be read is left out of the view and counted; the others are told', async () => {
   world.kernel.attach('eth1')
   await world.set(objects)
   await world.start({

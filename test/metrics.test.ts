@@ -122,7 +122,7 @@ describe('the server', () => {
     )
   })
 
-  test('46: 27,200 series of 100 interfaces reach the scraper, each with its own count', async () => {
+  test('27,200 series of 100 interfaces reach the scraper, each with its own count', async () => {
     const families = await scrape(await start({ view: () => bigView(100, 64) }))
     const own = metricFamilies.flatMap(({ name }) => families.get(name)?.samples ?? [])
     expect(own).toHaveLength(27_200 + 6)

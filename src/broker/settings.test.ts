@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { retentionOf } from './background-jobs'
 import { numberSettings, readSettings } from './settings'
 
-test('39: an interval below the floor is the floor, blanks are trimmed, and what is no number is the default', () => {
+test('an interval below the floor is the floor, blanks are trimmed, and what is no number is the default', () => {
   const read = (text: string) => readSettings({ PEER_LATE_RESOLVE_INTERVAL_SECS: text })
   expect(read('1').settings.lateResolveIntervalSeconds).toBe(5)
   expect(read(' 120\n').settings.lateResolveIntervalSeconds).toBe(120)
@@ -24,7 +24,7 @@ test('a flag beats the environment, and its warning names the flag', () => {
   expect(warnings[0]).toMatch(/^--stale-alive is 99999999999, outside/)
 })
 
-test('42: dead pods are kept as long as verdicts, and for a week where no verdicts are kept', () => {
+test('dead pods are kept as long as verdicts, and for a week where no verdicts are kept', () => {
   const { settings } = readSettings({})
   expect(retentionOf(settings)).toMatchObject({ flowDays: 14, podDays: 30 })
   expect(retentionOf({ ...settings, verdictRetentionDays: 0 }).podDays).toBe(7)

@@ -124,7 +124,7 @@ function run(text: string) {
   return { ...memory, controller, moveTo: (time: number) => moveTo(time, controller.settled) }
 }
 
-test('61: with no event both conditions go Stale at the very moment a heartbeat is 25 minutes old', async () => {
+test('with no event both conditions go Stale at the very moment a heartbeat is 25 minutes old', async () => {
   const { writes, controller, moveTo } = run(world())
   await controller.settled()
   expect(writes).toEqual(['TrafficPolicyBinding web-0 True/Installed True/Enforcing'])
@@ -149,7 +149,7 @@ test('heartbeats alone cause no write, for as long as they come', async () => {
   await controller.stop()
 })
 
-test('57 and 63: an edit, and an attachment that changes its node, are answered at once', async () => {
+test('an edit, and an attachment that changes its node, are answered at once', async () => {
   const { writes, change, controller } = run(world())
   await controller.settled()
   change(world({ generation: 4 }))
@@ -166,7 +166,7 @@ test('57 and 63: an edit, and an attachment that changes its node, are answered 
   await controller.stop()
 })
 
-test('62: one that starts anew over the same objects writes nothing', async () => {
+test('one that starts anew over the same objects writes nothing', async () => {
   const first = run(world())
   await first.controller.settled()
   await first.controller.stop()
@@ -202,7 +202,7 @@ test('a write that fails is tried again, and dated when it is made', async () =>
   await controller.stop()
 })
 
-test('52: from objects that were read in part nothing is concluded', async () => {
+test('from objects that were read in part nothing is concluded', async () => {
   const { writes, change, controller } = run(world())
   await controller.settled()
   change(`${head}kind: VPCAttachment\nmetadata: {namespace: tenant, name: web-1}\n`, true)

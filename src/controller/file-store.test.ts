@@ -98,7 +98,7 @@ test('the conditions of an object that is gone go too, and a half-written or for
   expect(existsSync(broken)).toBe(true)
 })
 
-test('52: of a file that is broken in part nothing is concluded, and nothing is dropped', async () => {
+test('of a file that is broken in part nothing is concluded, and nothing is dropped', async () => {
   const place = setUp()
   run(place)
   await until(() => enforcingOf(place.status), 'False/Pending')

@@ -164,7 +164,7 @@ describe.each(cases)('case %s', (_, given, installed, enforcing, message) => {
     expect(conditions.find(({ type }) => type === 'Enforcing')?.message).toMatch(message)
   })
 
-  test('62: a controller that starts anew says the same, and has nothing to write', () => {
+  test('a controller that starts anew says the same, and has nothing to write', () => {
     const left = written(cluster, start)
     expect(computeConditions(left, start).objects.map(({ isChanged }) => isChanged)).toEqual([false, false])
     const { nextAt = start + 1 } = computeConditions(left, start)
@@ -174,7 +174,7 @@ describe.each(cases)('case %s', (_, given, installed, enforcing, message) => {
   })
 })
 
-test('61: a heartbeat of 24 min 59 s is fresh, one of 25 min 0 s is stale, and the moment is known before', () => {
+test('a heartbeat of 24 min 59 s is fresh, one of 25 min 0 s is stale, and the moment is known before', () => {
   const cluster = written(world({ entries: [entry({})] }), start)
   const last = start + staleAfterMs - 1000
   expect(shortOf(bindingOf(cluster, last).conditions, 'Installed', 'Enforcing')).toEqual([
@@ -253,7 +253,7 @@ test('of two bindings of one attachment the older counts, and the other has a Co
   ])
 })
 
-test('58: a status that cannot be read is no missing node: the condition says what is wrong with it, and where', () => {
+test('a status that cannot be read is no missing node: the condition says what is wrong with it, and where', () => {
   const attachment = `${head}kind: VPCAttachment\nmetadata: {namespace: tenant, name: web-0}\n`
   const binding = `${head}kind: TrafficPolicyBinding\nmetadata: {namespace: tenant, name: web-0}\nspec: {vpcAttachmentRef: {name: web-0}}\n`
   const evaluator = (status: string, ofBinding = '') => {

@@ -61,7 +61,7 @@ test('a binding that the API server would have refused says why, once for each o
   expect(told[0]).toContain('vpcAttachmentRef')
 })
 
-test('68: an EdgeService without policies is Default; with one of its own namespace, Resolved', () => {
+test('an EdgeService without policies is Default; with one of its own namespace, Resolved', () => {
   expect(conditionsOf('EdgeService', service(''))).toEqual([
     'TrafficPolicyResolved True/Default: ingress: the built-in policy default-deny-all; egress: the built-in policy default-deny-all',
   ])
@@ -69,7 +69,7 @@ test('68: an EdgeService without policies is Default; with one of its own namesp
   expect(conditionsOf('EdgeService', named, policy('from-vpc'))[0]).toMatch(/^TrafficPolicyResolved True\/Resolved: /)
 })
 
-test('65: a policy of the provider’s namespace does not count', () => {
+test('a policy of the provider’s namespace does not count', () => {
   const named = service(', trafficPolicy: {egressPolicyRef: {name: from-vpc}}')
   expect(conditionsOf('EdgeService', named, policy('from-vpc', undefined, 'provider'))).toEqual([
     'TrafficPolicyResolved False/PolicyNotFound: ingress: the built-in policy default-deny-all; egress: there is no TrafficPolicy tenant/from-vpc; create it, or correct the reference',

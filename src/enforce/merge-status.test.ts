@@ -24,7 +24,7 @@ const condition = (type: string, status: 'True' | 'False') => ({
   message: '',
 })
 
-test('64: entries of two nodes are both there, sorted, and neither removes the other', () => {
+test('entries of two nodes are both there, sorted, and neither removes the other', () => {
   const nodes = [entry('n2', '01'), entry('n1', '02')]
   expect(merged(binding(''), { nodes })?.nodes?.map(({ node }) => node)).toEqual(['n1', 'n2'])
 })

@@ -50,7 +50,7 @@ const rule = (name: string, rest: Partial<RuleView> = {}): RuleView => ({
   ...rest,
 })
 
-test('1: the built-in policy has its deny-all at 0, each direction under its UID', () => {
+test('the built-in policy has its deny-all at 0, each direction under its UID', () => {
   const builtIn = {
     policyUid: 'builtin:default-deny-all:v1',
     generation: 1,
@@ -75,7 +75,7 @@ test('1: the built-in policy has its deny-all at 0, each direction under its UID
   })
 })
 
-test('35: an unknown mode is 1 for unknown and 0 for the other four; and each mode is alone', () => {
+test('an unknown mode is 1 for unknown and 0 for the other four; and each mode is alone', () => {
   for (const mode of nodeModes) {
     const samples = samplesOf('mode', view([], { mode }))
     expect(samples).toHaveLength(5)
@@ -84,7 +84,7 @@ test('35: an unknown mode is 1 for unknown and 0 for the other four; and each mo
   }
 })
 
-test('37 to 40: a series is told by interface, direction, policy UID, rule and action, and not by generation or place', () => {
+test('a series is told by interface, direction, policy UID, rule and action, and not by generation or place', () => {
   const keyOf = (of: DirectionView) =>
     samplesOf('rule_hits_total', view([held([of])])).map(({ labels }) => JSON.stringify(labels))
   const [before] = keyOf(direction([rule('http', { hits: 10n })]))
@@ -98,7 +98,7 @@ test('37 to 40: a series is told by interface, direction, policy UID, rule and a
   )
 })
 
-test('42: an interface that is not reconciled yet, or adopted without being readable, has no rule series at all', () => {
+test('an interface that is not reconciled yet, or adopted without being readable, has no rule series at all', () => {
   const adopted = { policyUid: 'u1', generation: 7 }
   expect(samplesOf('rule_hits_total', view([]))).toEqual([])
   expect(samplesOf('rule_hits_total', view([held([direction([], { installed: adopted })])]))).toEqual([])
@@ -113,7 +113,7 @@ test('a policy whose object is not known is told by its UID alone, and never by 
   expect(namesOf('builtin:default-deny-all:v1')).toEqual(['default-deny-all'])
 })
 
-test('44: an unreadable row is missing, the others are there, and it is counted', () => {
+test('an unreadable row is missing, the others are there, and it is counted', () => {
   const rows: readonly RuleView[] = [{ name: 'lost', action: 'deny' }, rule('http', { hits: 3n, bytes: 180n })]
   const of = view([held([direction(rows)])], { counterReadErrors: 1 })
   expect(samplesOf('rule_hits_total', of).map(({ labels, value }) => [labels.rule, value])).toEqual([['http', 3]])
@@ -133,7 +133,7 @@ test('a direction with nothing bound has its fallback counts, and one whose row 
   expect(counts.every(({ labels }) => labels.direction === 'egress')).toBe(true)
 })
 
-test('46: 100 interfaces of 64 rules both ways have 27,200 series, and the node itself six', () => {
+test('100 interfaces of 64 rules both ways have 27,200 series, and the node itself six', () => {
   const rules = Array.from({ length: 64 }, (_, at) => rule(`rule-${at}`))
   const both = (['ingress', 'egress'] as const).map((one) => direction(rules, { direction: one }))
   const many = Array.from({ length: 100 }, (_, at) => held(both, { attachment: `web-${at}`, interface: `web${at}` }))
@@ -147,7 +147,7 @@ test('46: 100 interfaces of 64 rules both ways have 27,200 series, and the node 
   })
 })
 
-test('70: counters of an edge link carry the attachment’s namespace and name, the service’s VPC and the host link', () => {
+test('counters of an edge link carry the attachment’s namespace and name, the service’s VPC and the host link', () => {
   const edge = held([direction([rule('dns')])], {
     kind: 'EdgeAttachment',
     namespace: 'provider',

@@ -47,12 +47,12 @@ describe('the flow key', () => {
   const keyed: KeyedFlow = { ...flow, pod: { ...flow.pod, uid: 'u1' }, peer }
   const key = (change: Partial<KeyedFlow>): string => flowKeyText({ ...keyed, ...change })
 
-  test('case 22: another holder of the same address is another flow', () => {
+  test('another holder of the same address is another flow', () => {
     expect(key({ peer: { ...peer, uid: 'u3' } })).not.toBe(key({}))
     expect(key({ peer: null })).not.toBe(key({}))
   })
 
-  test('case 28: the port of the client is no part of it, the protocol is', () => {
+  test('the port of the client is no part of it, the protocol is', () => {
     expect(key({ ownPort: 40_001 })).toBe(key({ ownPort: 40_002 }))
     const ingress = { direction: 'INGRESS', ownPort: 53 } as const
     expect(key({ ...ingress, peerPort: 1 })).toBe(key({ ...ingress, peerPort: 2 }))

@@ -55,25 +55,25 @@ function chosen(holders: readonly IpOwner[], time: string): string | null {
 describe('the guard', () => {
   const late = pod('autobrr', '2026-08-04T09:12:41')
 
-  test('case 1: a holder that started after the flow is never the one', () => {
+  test('a holder that started after the flow is never the one', () => {
     expect(chosen([late], '2026-07-23T10:00:00')).toBeNull()
   })
 
-  test('case 2: a holder may have started in the very moment of the flow, not a second later', () => {
+  test('a holder may have started in the very moment of the flow, not a second later', () => {
     expect(chosen([late], '2026-08-04T09:12:41')).toBe('pod autobrr')
     expect(chosen([late], '2026-08-04T09:12:40')).toBeNull()
   })
 
-  test('case 3: a living holder whose start is unknown is never the one', () => {
+  test('a living holder whose start is unknown is never the one', () => {
     expect(chosen([pod('ghost', null)], '2026-12-01T00:00:00')).toBeNull()
   })
 
-  test('case 6: a dead holder must have been seen at the time of the flow or later', () => {
+  test('a dead holder must have been seen at the time of the flow or later', () => {
     expect(chosen([dead('gone', '2026-07-01T00:00:00', '2026-07-23T09:59:59')], '2026-07-23T10:00:00')).toBeNull()
     expect(chosen([dead('gone', '2026-07-01T00:00:00', '2026-07-23T10:00:00')], '2026-07-23T10:00:00')).toBe('pod gone')
   })
 
-  test('case 7: a dead holder that was never seen is never the one', () => {
+  test('a dead holder that was never seen is never the one', () => {
     expect(chosen([dead('gone', '2026-07-01T00:00:00', null)], '2026-07-23T10:00:00')).toBeNull()
   })
 
@@ -87,12 +87,12 @@ describe('the guard', () => {
 })
 
 describe('the order', () => {
-  test('case 4: the living before the dead, although the dead one started later', () => {
+  test('the living before the dead, although the dead one started later', () => {
     const holders = [dead('old', '2026-09-02T00:00:00', '2026-09-10T00:00:00'), pod('new', '2026-08-01T00:00:00')]
     expect(chosen(holders, '2026-09-03T00:00:00')).toBe('pod new')
   })
 
-  test('case 5: of the dead, the newest start that is not after the flow', () => {
+  test('of the dead, the newest start that is not after the flow', () => {
     const holders = [
       pod('today', '2026-08-04T00:00:00'),
       dead('first', '2026-07-01T00:00:00', '2026-08-01T00:00:00'),
@@ -102,28 +102,28 @@ describe('the order', () => {
     expect(chosen(holders, '2026-07-23T10:00:00')).toBe('pod second')
   })
 
-  test('case 8: what is equal in all else is ordered by namespace and name', () => {
+  test('what is equal in all else is ordered by namespace and name', () => {
     const holders = ['b', 'a', 'c'].map((name) => pod(name, '2026-07-01T00:00:00'))
     expect(chosen(holders, '2026-07-23T10:00:00')).toBe('pod a')
     const other = pod('z', '2026-07-01T00:00:00', { namespace: 'cache' })
     expect(chosen([...holders, other], '2026-07-23T10:00:00')).toBe('pod z')
   })
 
-  test('case 9: a pod that the guard rejects leaves the Service its place', () => {
+  test('a pod that the guard rejects leaves the Service its place', () => {
     expect(chosen([pod('late', '2026-08-04T00:00:00'), service('db')], '2026-07-23T10:00:00')).toBe('service db')
   })
 
-  test('case 10: a dead pod that the guard lets through comes before a Service', () => {
+  test('a dead pod that the guard lets through comes before a Service', () => {
     const holders = [service('db'), dead('gone', '2026-07-01T00:00:00', '2026-07-24T00:00:00')]
     expect(chosen(holders, '2026-07-23T10:00:00')).toBe('pod gone')
   })
 
-  test('case 13: a host-network pod stands for its node', () => {
+  test('a host-network pod stands for its node', () => {
     const holder = pod('proxy-x', '2026-07-01T00:00:00', { isHostNetwork: true })
     expect(chosen([holder], '2026-07-23T10:00:00')).toBe('node proxy-x')
   })
 
-  test('case 14: of three host-network pods the newest start wins, then the name, in whatever order they come', () => {
+  test('of three host-network pods the newest start wins, then the name, in whatever order they come', () => {
     const host = { isHostNetwork: true } as const
     const holders = [
       pod('a', '2026-07-01T00:00:00', host),
@@ -154,7 +154,7 @@ describe('the order', () => {
 })
 
 describe('Services', () => {
-  test('case 11: a Service alone is the one, at any time when its creation is not known', () => {
+  test('a Service alone is the one, at any time when its creation is not known', () => {
     expect(chosen([service('db')], '1999-01-01T00:00:00')).toBe('service db')
   })
 
@@ -167,7 +167,7 @@ describe('Services', () => {
 })
 
 describe('what is not resolved', () => {
-  test('case 12: an address that nobody held is told from one whose holders are rejected', () => {
+  test('an address that nobody held is told from one whose holders are rejected', () => {
     expect(chooseIpOwner([], at('2026-07-23T10:00:00'))).toEqual({ kind: 'never-held' })
   })
 

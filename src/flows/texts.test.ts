@@ -19,7 +19,7 @@ describe('addresses', () => {
     ['::ffff:ffff:ffff', '255.255.255.255'],
     ['2001:db8::ffff:1:2', '2001:db8::ffff:1:2'],
     ['10.0.0.1', '10.0.0.1'],
-  ])('cases 16 and 17: %s is %s', (text, canonical) => {
+  ])('%s is %s', (text, canonical) => {
     expect(canonicalAddress(text)).toBe(canonical)
   })
 
@@ -33,7 +33,7 @@ describe('addresses', () => {
     '10.0.0.1 ',
     '::ffff:010.0.0.1',
     '1:2:3',
-  ])('case 18: %j is no address and stays as it is', (text) => {
+  ])('%j is no address and stays as it is', (text) => {
     expect(canonicalAddress(text)).toBe(text)
     expect(addressRange(text)).toBe('not-an-address')
   })
@@ -55,7 +55,7 @@ describe('addresses', () => {
     ])
   })
 
-  test('cases 64 and 65: private and public', () => {
+  test('private and public', () => {
     for (const text of [
       '10.1.2.3',
       '172.31.0.1',
@@ -75,7 +75,7 @@ describe('addresses', () => {
 })
 
 describe('instants', () => {
-  test('case 23: an offset, Z and nothing at all', () => {
+  test('an offset, Z and nothing at all', () => {
     const wanted = Date.parse('2026-07-23T10:00:00Z') * 1000
     for (const text of [
       '2026-07-23T12:00:00+02:00',
@@ -94,7 +94,7 @@ describe('instants', () => {
     '2026-02-29T00:00:00',
     '2026-07-23T24:00:00',
     '',
-  ])('case 24: %j is no time', (text) => {
+  ])('%j is no time', (text) => {
     expect(parseInstant(text)).toBeUndefined()
   })
 
@@ -166,7 +166,7 @@ describe('owners', () => {
   })
 })
 
-test('case 62: labels of a revision, a replica or a place are not stable', () => {
+test('labels of a revision, a replica or a place are not stable', () => {
   const labels = {
     tier: 'front',
     app: 'web',

@@ -9,7 +9,7 @@ const broken: PolicyFields = { rules: [{ ...echo, name: 'Bad Name' }] }
 export function agentLifeSuite(makeKernel: () => NodeKernel): void {
   const { world, device, web, bind, egress, ingress, state, goes, start, restart } = oneInterface(makeKernel)
 
-  test('31 to 33 and 36: audit passes and counts as enforce does; a mode that changes is told within five minutes', async () => {
+  test('audit passes and counts as enforce does; a mode that changes is told within five minutes', async () => {
     await start([web(), bind({}), policy('ping')])
     const denied = async (mode: 'audit' | 'off' | 'enforce'): Promise<boolean> => {
       await restartIn(mode)
@@ -35,7 +35,7 @@ export function agentLifeSuite(makeKernel: () => NodeKernel): void {
     expect(egress().hits?.['deny-all deny']).toBe(2)
   })
 
-  test('41: an interface made anew with its name and index inherits nothing and counts from zero', async () => {
+  test('an interface made anew with its name and index inherits nothing and counts from zero', async () => {
     const objects = [web(), bind({ egress: 'ping', ingress: 'ping' }), policy('ping')]
     await start(objects)
     expect(goes('egress')).toBe(true)
@@ -56,7 +56,7 @@ export function agentLifeSuite(makeKernel: () => NodeKernel): void {
     ).toEqual([])
   })
 
-  test('41: also where nobody heard that it went: deleted and attached again between two looks', async () => {
+  test('also where nobody heard that it went: deleted and attached again between two looks', async () => {
     const objects = [web(), bind({ egress: 'ping', ingress: 'ping' }), policy('ping')]
     await start(objects)
     expect(goes('egress')).toBe(true)
@@ -68,7 +68,7 @@ export function agentLifeSuite(makeKernel: () => NodeKernel): void {
     expect(goes('egress')).toBe(true)
   })
 
-  test('42: after a restart nothing is published that is there, and before the first pass nothing is told', async () => {
+  test('after a restart nothing is published that is there, and before the first pass nothing is told', async () => {
     const objects = [web(), bind({ egress: 'ping', ingress: 'ping' }), policy('ping')]
     await start(objects)
     expect(goes('egress')).toBe(true)
@@ -84,7 +84,7 @@ export function agentLifeSuite(makeKernel: () => NodeKernel): void {
     expect(world().writes.length).toBe(writes)
   })
 
-  test('43: other entries for the same generation are another compiler’s: their rules start at zero', async () => {
+  test('other entries for the same generation are another compiler’s: their rules start at zero', async () => {
     const objects = (fields: PolicyFields) => [web(), bind({ egress: 'ping', ingress: 'ping' }), policy('ping', fields)]
     await start(objects({}))
     expect(goes('egress')).toBe(true)
@@ -93,7 +93,7 @@ export function agentLifeSuite(makeKernel: () => NodeKernel): void {
     expect(goes('egress')).toBe(true)
   })
 
-  test('47 and 50: without its own pin what is bound counts as empty, goes on deciding, and is published anew', async () => {
+  test('without its own pin what is bound counts as empty, goes on deciding, and is published anew', async () => {
     const objects = [web(), bind({ egress: 'ping', ingress: 'ping' }), policy('ping')]
     await start(objects)
     expect(goes('egress')).toBe(true)
@@ -137,7 +137,7 @@ export function agentLifeSuite(makeKernel: () => NodeKernel): void {
     expect(egress().hits).toEqual({ 'echo allow': 1 })
   })
 
-  test('48 and 49: stray pins go at the first pass, later ones five minutes after the sweep before', async () => {
+  test('stray pins go at the first pass, later ones five minutes after the sweep before', async () => {
     world().kernel.strayPin('stray')
     await start([web()])
     expect(world().kernel.pins()).not.toContain('stray')
@@ -150,7 +150,7 @@ export function agentLifeSuite(makeKernel: () => NodeKernel): void {
     expect(world().kernel.pins()).not.toContain('stray')
   })
 
-  test('51: what no attachment claims is unbound within five minutes, and its entry vanishes at once', async () => {
+  test('what no attachment claims is unbound within five minutes, and its entry vanishes at once', async () => {
     await start([web(), bind({ egress: 'ping', ingress: 'ping' }), policy('ping')])
     expect(goes('egress')).toBe(true)
     const count = world().kernel.pins().length
@@ -161,7 +161,7 @@ export function agentLifeSuite(makeKernel: () => NodeKernel): void {
     expect(world().kernel.pins().length).toBe(count - 2)
   })
 
-  test('52: before the objects were read nothing is unbound, and of a part of them nothing is concluded', async () => {
+  test('before the objects were read nothing is unbound, and of a part of them nothing is concluded', async () => {
     const objects = [web(), bind({ egress: 'ping', ingress: 'ping' }), policy('ping')]
     await start(objects)
     await world().stop()

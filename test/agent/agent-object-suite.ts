@@ -8,7 +8,7 @@ import { attachment, binding, echo, edgeAttachment, edgeService, policy, rest } 
 export function agentObjectSuite(makeKernel: () => NodeKernel): void {
   const { world, device, web, bind, egress, ingress, state, goes, start } = oneInterface(makeKernel)
 
-  test('37 to 40 and 45: counts go on through edits of matches and order, and start anew for all else', async () => {
+  test('counts go on through edits of matches and order, and start anew for all else', async () => {
     let generation = 0
     const give = async (rules: Parameters<typeof policy>[1] = {}, name = 'ping'): Promise<void> => {
       generation += 1
@@ -54,7 +54,7 @@ export function agentObjectSuite(makeKernel: () => NodeKernel): void {
   const edge = (fields = {}): RawRecord => edgeAttachment('link', 'dns', { device: device(), ...fields })
   const both = { ingress: 'ping', egress: 'ping' }
 
-  test('65: a policy of the provider’s namespace is none of the service’s: nothing is bound, and it is counted', async () => {
+  test('a policy of the provider’s namespace is none of the service’s: nothing is bound, and it is counted', async () => {
     await start([edge(), edgeService('dns', both), policy('ping', { namespace: 'provider' })])
     expect([egress().uid, ingress().uid]).toEqual([undefined, undefined])
     expect(goes()).toBe(false)
@@ -91,7 +91,7 @@ export function agentObjectSuite(makeKernel: () => NodeKernel): void {
     expect(goes()).toBe(false)
   })
 
-  test('66: an edge link that is no longer admitted is unbound both ways, and bound again when it is', async () => {
+  test('an edge link that is no longer admitted is unbound both ways, and bound again when it is', async () => {
     const others = [edgeService('dns', both), policy('ping')]
     await start([edge(), ...others])
     expect([goes('egress'), goes('ingress')]).toEqual([true, true])
@@ -112,7 +112,7 @@ export function agentObjectSuite(makeKernel: () => NodeKernel): void {
     ['is another one of its name', edgeService('dns', { ...both, uid: 'another' })],
     ['grants another provider', edgeService('dns', { ...both, provider: 'resolver' })],
     ['does not exist', edgeService('other', both)],
-  ])('67: an edge link whose service %s is unbound both ways', async (_, changed) => {
+  ])('an edge link whose service %s is unbound both ways', async (_, changed) => {
     const link = edge({ serviceUid: 'uid-service-dns' })
     await start([link, edgeService('dns', both), policy('ping')])
     expect(goes()).toBe(true)
@@ -122,7 +122,7 @@ export function agentObjectSuite(makeKernel: () => NodeKernel): void {
     expect(goes()).toBe(true)
   })
 
-  test('68 to 70: the service’s policies, or the built-in one; its VPC and the attachment’s names; and no status', async () => {
+  test('the service’s policies, or the built-in one; its VPC and the attachment’s names; and no status', async () => {
     await start([edge(), edgeService('dns')])
     expect([egress().uid, ingress().uid]).toEqual([builtIn, builtIn])
     const other = `${device()}e`

@@ -17,7 +17,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
       .kernel.pins()
       .map((name) => Number(name.split('-').at(-1)))
 
-  test('1: without a binding both directions have the built-in policy, counted from zero', async () => {
+  test('without a binding both directions have the built-in policy, counted from zero', async () => {
     await start([web()])
     expect(ingress()).toEqual({ uid: builtIn, generation: 1, hits: { 'deny-all deny': 0 }, unavailable: 0 })
     expect(egress()).toMatchObject({ uid: builtIn, hits: { 'deny-all deny': 0 } })
@@ -27,7 +27,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     expect(world().writes).toEqual([])
   })
 
-  test('2: a direction with a reference has its policy, one without the built-in, and both say so', async () => {
+  test('a direction with a reference has its policy, one without the built-in, and both say so', async () => {
     await start([web(), bind({ egress: 'ping' }), policy('ping', { generation: 7 })])
     expect(world().entry('tenant/web')).toMatchObject({
       node: 'n1',
@@ -43,7 +43,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     expect([goes('egress'), goes('ingress')]).toEqual([true, false])
   })
 
-  test('3 to 5: a policy that is missing denies and is pending, at once applied when it comes, unbound when it goes', async () => {
+  test('a policy that is missing denies and is pending, at once applied when it comes, unbound when it goes', async () => {
     const objects = [web(), bind({ ingress: 'lost', egress: 'ping' }), policy('ping')]
     await start(objects)
     expect(state('ingress')).toMatchObject({
@@ -63,7 +63,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     expect(goes('ingress')).toBe(false)
   })
 
-  test('6: an edit that does not compile leaves the generation before in force, and says so', async () => {
+  test('an edit that does not compile leaves the generation before in force, and says so', async () => {
     const objects = (fields: PolicyFields) => [web(), bind({ ingress: 'ping', egress: 'ping' }), policy('ping', fields)]
     await start(objects({ generation: 7 }))
     await world().set(objects({ generation: 8, ...broken }))
@@ -76,7 +76,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     expect(egress().hits).toEqual({ 'echo allow': 1 })
   })
 
-  test('7, 8 and 12: one that does not compile keeps nothing of another policy, nor of another one of its name', async () => {
+  test('one that does not compile keeps nothing of another policy, nor of another one of its name', async () => {
     await start([web(), bind({ egress: 'ping' }), policy('ping', broken)])
     expect(state('egress')?.state).toBe('Failed')
     expect(state('egress')?.policy).toBeUndefined()
@@ -93,7 +93,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     expect(goes('egress')).toBe(false)
   })
 
-  test('9: a rebind for which there are no rows unbinds: the other policy’s grants are never kept', async () => {
+  test('a rebind for which there are no rows unbinds: the other policy’s grants are never kept', async () => {
     const many = policy('many', { rules: tooMany })
     await start([web(), bind({ egress: 'ping', ingress: 'ping' }), policy('ping'), many])
     expect(goes('egress')).toBe(true)
@@ -105,7 +105,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     expect(goes('egress')).toBe(false)
   })
 
-  test('10: an update for which there are no rows leaves the generation before, and goes through when there are', async () => {
+  test('an update for which there are no rows leaves the generation before, and goes through when there are', async () => {
     const objects = (fields: PolicyFields) => [web(), bind({ egress: 'ping', ingress: 'ping' }), policy('ping', fields)]
     await start(objects({ generation: 7 }))
     await world().set(objects({ generation: 8, rules: [echo, ...tooMany] }))
@@ -116,7 +116,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     expect(egress().hits).toEqual({ 'echo allow': 1, 'rest deny': 0 })
   })
 
-  test('10: rows that another direction frees let the very generation through at the next pass', async () => {
+  test('rows that another direction frees let the very generation through at the next pass', async () => {
     const big = policy('big', { rules: tooMany.slice(0, 12) })
     const objects = (fields: PolicyFields, ingress: string) => [
       web(),
@@ -134,7 +134,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     expect(Object.keys(egress().hits ?? {})).toHaveLength(16)
   })
 
-  test('25: whichever of a rule’s entries a packet meets, the rule’s one row counts it once', async () => {
+  test('whichever of a rule’s entries a packet meets, the rule’s one row counts it once', async () => {
     const match = { protocols: ['ICMP'], sources: ['192.0.2.0/24', '10.0.0.0/8'], icmp: [{ type: 0 }, { type: 8 }] }
     await start([
       web(),
@@ -145,14 +145,14 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     expect(egress().hits).toEqual({ 'echo allow': 2, 'rest deny': 0 })
   })
 
-  test('26: a policy without rules is Applied, and denies everything', async () => {
+  test('a policy without rules is Applied, and denies everything', async () => {
     await start([web(), bind({ egress: 'none', ingress: 'none' }), policy('none', { rules: [] })])
     expect(state('egress')).toMatchObject({ state: 'Applied', policy: { uid: 'uid-none' } })
     expect([goes('egress'), goes('ingress')]).toEqual([false, false])
     expect(egress()).toMatchObject({ hits: {}, unavailable: 0 })
   })
 
-  test('30: one policy on the ingress of one interface and the egress of another has counters for each', async () => {
+  test('one policy on the ingress of one interface and the egress of another has counters for each', async () => {
     const other = `${device()}s`
     world().kernel.attach(other)
     const elsewhere = [attachment('other', { device: other }), binding('other', { egress: 'ping', ingress: 'in' })]
@@ -163,7 +163,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     world().kernel.unlink(other)
   })
 
-  test('11: a tenant’s own object of the reserved name is nothing, the controller’s is the built-in policy', async () => {
+  test('a tenant’s own object of the reserved name is nothing, the controller’s is the built-in policy', async () => {
     const own = policy('default-deny-all', { rules: [{ name: 'deny-all', action: 'Deny' }] })
     await start([web(), bind({ egress: 'default-deny-all' }), own])
     expect(state('egress')).toMatchObject({
@@ -197,7 +197,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     expect(egress().uid).toBe(builtIn)
   })
 
-  test('13: a link that comes later is pending, published at once when it is heard of, and within 5 s when it is not', async () => {
+  test('a link that comes later is pending, published at once when it is heard of, and within 5 s when it is not', async () => {
     const [heard, unheard] = [`${device()}a`, `${device()}b`]
     const objects = [
       attachment('a', { device: heard }),
@@ -220,7 +220,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     for (const name of [heard, unheard]) world().kernel.unlink(name)
   })
 
-  test('14 and 15: without an agent a new interface denies, and another node’s attachment is none of this one’s', async () => {
+  test('without an agent a new interface denies, and another node’s attachment is none of this one’s', async () => {
     await start([])
     await world().stop()
     expect(goes('egress')).toBe(false)
@@ -234,7 +234,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
   })
 
   test.each(['failed-create', 'failed-fill', 'failed-pin', 'failed-swap'] as const)(
-    '17: an update that fails at a step (%s) leaves what was, and goes through 5 s later',
+    'an update that fails at a step (%s) leaves what was, and goes through 5 s later',
     async (fault) => {
       const objects = (fields: PolicyFields) => [
         web(),
@@ -275,7 +275,7 @@ export function agentSuite(makeKernel: () => NodeKernel): void {
     world().kernel.unlink(other)
   })
 
-  test('17: a swap of two that fails after the first is tried apart, and both go through', async () => {
+  test('a swap of two that fails after the first is tried apart, and both go through', async () => {
     const objects = (fields: PolicyFields) => [web(), bind({ egress: 'ping', ingress: 'ping' }), policy('ping', fields)]
     await start(objects({ generation: 1 }))
     world().kernel.faults.add('half-swap')

@@ -7,7 +7,7 @@ import { describeBroker } from './engines'
 import { flowPost, podPost, servicePost } from './messages'
 
 describeBroker({ settings: { flowRetentionDays: 3650 } }, (broker) => {
-  test('23: at is understood with an offset, in UTC, and without either', async () => {
+  test('at is understood with an offset, in UTC, and without either', async () => {
     await broker().send(
       '/pod/spec',
       podPost({ name: 'case-23', ip: '10.2.0.23', start: '2026-07-23T10:00:00Z', seen: '2026-09-10T11:59:00' }),
@@ -19,7 +19,7 @@ describeBroker({ settings: { flowRetentionDays: 3650 } }, (broker) => {
     expect((await broker().get('/pod/ip/10.2.0.23?at=2026-07-23T09:59:59')).status).toBe(404)
   })
 
-  test('24: at that is no time is 400 with a text, and a blank one is none', async () => {
+  test('at that is no time is 400 with a text, and a blank one is none', async () => {
     await broker().send('/pod/spec', podPost({ name: 'case-24', ip: '10.2.0.24', seen: '2026-09-10T11:59:00' }))
     for (const at of ['yesterday', '2026-07-23', '1690000000', '2026-13-01T00:00:00']) {
       const response = await broker().get(`/pod/ip/10.2.0.24?at=${at}`)
@@ -31,7 +31,7 @@ describeBroker({ settings: { flowRetentionDays: 3650 } }, (broker) => {
     }
   })
 
-  test('25: nobody that passes is 404 with the words that clients look for', async () => {
+  test('nobody that passes is 404 with the words that clients look for', async () => {
     await broker().send(
       '/pod/spec',
       podPost({ name: 'case-25', ip: '10.2.0.25', start: '2026-08-04T00:00:00Z', seen: '2026-09-10T11:59:00' }),
@@ -40,7 +40,7 @@ describeBroker({ settings: { flowRetentionDays: 3650 } }, (broker) => {
     expect([response.status, await response.text()]).toEqual([404, 'No data found'])
   })
 
-  test('26: a batch of 100 with 90 repeats is 10 new flows', async () => {
+  test('a batch of 100 with 90 repeats is 10 new flows', async () => {
     const batch = Array.from({ length: 100 }, (_, index) =>
       flowPost({
         pod: 'p26',
@@ -54,7 +54,7 @@ describeBroker({ settings: { flowRetentionDays: 3650 } }, (broker) => {
     expect(await broker().send('/pod/traffic/batch', [])).toBe(0)
   })
 
-  test('27: repeats in a batch that differ only in uuid and time are one row that counts them', async () => {
+  test('repeats in a batch that differ only in uuid and time are one row that counts them', async () => {
     const times = ['2026-09-10T10:00:05', '2026-09-10T10:00:01', '2026-09-10T10:00:09.5']
     const batch = times.map((time) => flowPost({ pod: 'p27', peer: '203.0.113.27', time }))
     expect(await broker().send('/pod/traffic/batch', batch)).toBe(1)
@@ -63,7 +63,7 @@ describeBroker({ settings: { flowRetentionDays: 3650 } }, (broker) => {
     expect(items).toMatchObject([{ hits: 3, firstSeen: '2026-09-10T10:00:01Z', lastSeen: '2026-09-10T10:00:09.500Z' }])
   })
 
-  test('28: the client’s own port tells no flows apart; TCP and UDP on one port are two flows', async () => {
+  test('the client’s own port tells no flows apart; TCP and UDP on one port are two flows', async () => {
     const egress = {
       pod: 'p28',
       type: 'EGRESS' as const,
@@ -82,7 +82,7 @@ describeBroker({ settings: { flowRetentionDays: 3650 } }, (broker) => {
     expect(rows.every((row) => row.traffic_in_out_port === '53')).toBe(true)
   })
 
-  test('29: limit is kept within 1 and 20000, and must be a whole number', async () => {
+  test('limit is kept within 1 and 20000, and must be a whole number', async () => {
     expect(await broker().read('/pod/traffic?limit=-5')).toHaveLength(1)
     expect(((await broker().read('/pod/traffic?limit=999999')) as unknown[]).length).toBeGreaterThan(1)
     for (const limit of ['abc', '5.5', '']) {
@@ -92,7 +92,7 @@ describeBroker({ settings: { flowRetentionDays: 3650 } }, (broker) => {
     }
   })
 
-  test('30: a pod is marked dead by the address it has, and by no other', async () => {
+  test('a pod is marked dead by the address it has, and by no other', async () => {
     await broker().send(
       '/pod/spec',
       podPost({ name: 'case-30', ip: '10.2.0.30', start: '2026-08-04T00:00:00Z', seen: '2026-09-10T11:59:00' }),
@@ -113,7 +113,7 @@ describeBroker({ settings: { flowRetentionDays: 3650 } }, (broker) => {
     expect(await broker().read('/pod/name/again')).toMatchObject({ pod_ip: '10.2.0.61', is_dead: false })
   })
 
-  test('31: a Service without an address is answered and not stored', async () => {
+  test('a Service without an address is answered and not stored', async () => {
     for (const ip of ['None', '', ' ']) {
       const response = await broker().post('/svc/spec', servicePost({ name: 'case-31', ip }))
       expect(response.status).toBe(200)

@@ -68,7 +68,7 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
   const post = (rows: readonly FlowWords[]): Promise<number> =>
     given().send<number>('/pod/traffic/batch', rows.map(flowPost))
 
-  test('70: a flow is judged by the pod it was stamped with, allowed and denied', async () => {
+  test('a flow is judged by the pod it was stamped with, allowed and denied', async () => {
     const broker = given()
     await postPods(broker)
     const { items, generation } = await put(broker, policiesPath, webFromFrontend)
@@ -138,7 +138,7 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
     )
   })
 
-  test('32: verdicts of a cluster-scoped policy have the empty namespace; a new policy is tried on the last day’s flows', async () => {
+  test('verdicts of a cluster-scoped policy have the empty namespace; a new policy is tried on the last day’s flows', async () => {
     const broker = given()
     const before = await summaryOf(broker)
     await put(broker, `${policiesPath}/-/no-other`, clusterWide)

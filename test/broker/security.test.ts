@@ -28,7 +28,7 @@ describe('with tokens', () => {
 
   const batch = [flowPost({ peer: '203.0.113.1', time: '2026-09-10T11:00:00' })]
 
-  test('33: a read token may not post, no token gets 401, and health is open', async () => {
+  test('a read token may not post, no token gets 401, and health is open', async () => {
     const read = await broker.post('/pod/traffic/batch', batch, bearer(secrets.read))
     expect([read.status, await read.json()]).toMatchObject([403, { code: 'not-allowed' }])
     const none = await broker.post('/pod/traffic/batch', batch)
@@ -55,7 +55,7 @@ describe('with tokens', () => {
     ])
   })
 
-  test('33: however a path is written, its own scope counts', async () => {
+  test('however a path is written, its own scope counts', async () => {
     for (const path of [
       '/pod/traffic/%62atch',
       '/pod/traffic/batch?x=1',

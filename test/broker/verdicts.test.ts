@@ -9,7 +9,7 @@ import { openBroker } from './running-broker'
 const found = findPostgres()
 
 test.skipIf(!found.ok)(
-  '32: an empty namespace is cluster-scoped, an empty verdict is any, an unknown one is 400',
+  'an empty namespace is cluster-scoped, an empty verdict is any, an unknown one is 400',
   async () => {
     const server = await createDatabase()
     const broker = await openBroker({ database: server.url() })
@@ -44,7 +44,7 @@ test.skipIf(!found.ok)(
   },
 )
 
-test('32: until policies are in audit mode there are none', async () => {
+test('until policies are in audit mode there are none', async () => {
   const broker = await openBroker({})
   expect(await broker.read('/audit/verdicts')).toEqual([])
   await broker.stop()

@@ -197,7 +197,7 @@ describeKernel('an agent’s process', () => {
     expect(agent.output()).toMatch(new RegExp(`"faults":"${fault}"`))
   })
 
-  test('34: on a kernel that cannot, what is asked for is Unsupported, and traffic that nothing is attached to is forwarded', async () => {
+  test('on a kernel that cannot, what is asked for is Unsupported, and traffic that nothing is attached to is forwarded', async () => {
     const pair = createPair()
     bringUp(pair.host, pair.workload)
     const other = agentFiles()
@@ -223,7 +223,7 @@ describeKernel('an agent’s process', () => {
     other.remove()
   })
 
-  test('16: a route reflector refuses traffic policy, also by the environment, and runs without', async () => {
+  test('a route reflector refuses traffic policy, also by the environment, and runs without', async () => {
     const refused = start(['--role', 'route-reflector'], { environment: { GALACTIC_ROUTER_TRAFFIC_POLICY: 'true' } })
     expect(await refused.ended).toBe(2)
     expect(refused.output()).toMatch(/^portolan: a route reflector forwards no packets/m)

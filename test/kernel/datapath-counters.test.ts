@@ -68,7 +68,7 @@ describeKernel('publications, counters and pins', () => {
   const egress = () => ({ slot: lab.held.slot, direction: 'egress' }) as const
   const count = (rule: number): number => hitsOf(lab, 'egress', rule)
 
-  test('37 to 40 and 45: a row belongs to policy, name and action; where a rule stands and what it matches is no matter', () => {
+  test('a row belongs to policy, name and action; where a rule stands and what it matches is no matter', () => {
     bind('u1', [echo])
     expect(pings(lab.workload, hostIp)).toBe(true)
     expect(count(0)).toBe(3)
@@ -89,7 +89,7 @@ describeKernel('publications, counters and pins', () => {
     expect(count(0), '40: another policy with equal rules').toBe(0)
   })
 
-  test('41: an interface made anew has a new token, inherits nothing and counts from zero', () => {
+  test('an interface made anew has a new token, inherits nothing and counts from zero', () => {
     const { host, workload } = createPair()
     const request = { name: 'host0', namespacePath: `/run/netns/${host}`, side: 'host' } as const
     const first = lab.datapath.attach(request)
@@ -111,7 +111,7 @@ describeKernel('publications, counters and pins', () => {
     removeNamespaces([host, workload])
   })
 
-  test('42 and 43: after a restart the content bound is told, so that equal content is adopted and other is not', () => {
+  test('after a restart the content bound is told, so that equal content is adopted and other is not', () => {
     bind('u3', [echo])
     expect(pings(lab.workload, hostIp)).toBe(true)
     lab.datapath.close()
@@ -127,12 +127,12 @@ describeKernel('publications, counters and pins', () => {
     expect(hasSameContent(found, { ...found, entries: [...found.entries, ...found.entries] })).toBe(false)
   })
 
-  test('44: a row that cannot be read is none, not zero', () => {
+  test('a row that cannot be read is none, not zero', () => {
     expect(lab.datapath.readRule(1 << 24)).toBeUndefined()
     expect(lab.datapath.readRule(0)).toBeDefined()
   })
 
-  test('48 and 49: stray pins go at the first sweep, and then only five minutes after the sweep before', () => {
+  test('stray pins go at the first sweep, and then only five minutes after the sweep before', () => {
     const bpf = openBpf()
     const pins = join(lab.folder.path, `v${datapathVersion}`, 'tp_snapshots')
     const stray = (): void => {
@@ -151,7 +151,7 @@ describeKernel('publications, counters and pins', () => {
     expect(pings(lab.workload, hostIp)).toBe(true)
   })
 
-  test('47 and 50: a pin of the right name that holds another snapshot is no matching pin, and verdicts stay', () => {
+  test('a pin of the right name that holds another snapshot is no matching pin, and verdicts stay', () => {
     bind('u4', [echo])
     const pins = join(lab.folder.path, `v${datapathVersion}`, 'tp_snapshots')
     const [mine = '', others = ''] = ['egress', 'ingress'].map((way) =>
@@ -174,7 +174,7 @@ describeKernel('publications, counters and pins', () => {
     expect(readdirSync(pins)).toHaveLength(2)
   })
 
-  test('17: a swap of many that fails after the first leaves every one of them as it was', () => {
+  test('a swap of many that fails after the first leaves every one of them as it was', () => {
     bind('u5', [echo])
     const before = (['ingress', 'egress'] as const).map((direction) =>
       lab.datapath.published({ ...egress(), direction }),

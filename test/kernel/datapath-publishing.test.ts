@@ -46,7 +46,7 @@ describeKernel('publishing into the datapath', () => {
   afterEach(() => active.clear())
   afterAll(() => lab.close())
 
-  test('18: 400 swaps under 100,000 packets: none is decided by a mixture of two policies, and both are met', async () => {
+  test('400 swaps under 100,000 packets: none is decided by a mixture of two policies, and both are met', async () => {
     // One matches early, the other late: who begins in the late one and ends in the early one matches nothing.
     const early: TestPolicy = {
       uid: 'early',

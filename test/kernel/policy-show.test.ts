@@ -66,7 +66,7 @@ describeKernel('policy show', () => {
     return runWords([...words, ...more])
   }
 
-  test('75 and 76: hits of each rule, the fallback counts, and nothing bound the other way', async () => {
+  test('hits of each rule, the fallback counts, and nothing bound the other way', async () => {
     expect(pings(lab.workload, hostIp)).toBe(true)
     expect(pings(lab.workload, hostIp6)).toBe(true)
     const before = readdirSync(lab.folder.path, { recursive: true }).sort()
@@ -93,7 +93,7 @@ describeKernel('policy show', () => {
     expect(readdirSync(lab.folder.path, { recursive: true }).sort()).toEqual(before)
   })
 
-  test('75: names until the cluster’s policy is edited, numbers then, and names again once it is installed', async () => {
+  test('names until the cluster’s policy is edited, numbers then, and names again once it is installed', async () => {
     expect((await show()).out).toMatch(/^ {2}ping \(#0\) {2}allow {3}3 {5}294\n {2}six \(#1\) {3}deny {4}3 /m)
     writeFileSync(file, objects(8, 'echo'))
     const edited = await show()

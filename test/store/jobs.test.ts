@@ -6,7 +6,7 @@ import { allFlows, at, day, egress, ingest, noon, peerOf, putPod, second } from 
 const window = { windowSeconds: 600 }
 
 describeStores('deduplication', (opened) => {
-  test('case 26: of 100 rows, 90 of them repetitions, 10 are new', async () => {
+  test('of 100 rows, 90 of them repetitions, 10 are new', async () => {
     const { store } = opened()
     const rows = Array.from({ length: 100 }, (_, index) => egress(`10.0.1.${index % 10}`, noon + index))
     expect(await ingest(store, rows)).toEqual({ stored: 10, merged: 90, bad: [], isReplay: false })
@@ -14,7 +14,7 @@ describeStores('deduplication', (opened) => {
     expect((await allFlows(store)).map(({ hits }) => hits)).toEqual(Array(10).fill(20))
   })
 
-  test('case 27: rows that differ in id and time alone are one, with the first time and the last', async () => {
+  test('rows that differ in id and time alone are one, with the first time and the last', async () => {
     const { store } = opened()
     const ids = ['00000000-0000-4000-8000-000000000001', '00000000-0000-4000-8000-000000000002']
     const rows = [
@@ -27,7 +27,7 @@ describeStores('deduplication', (opened) => {
     expect(row).toMatchObject({ id: ids[0], hits: 6, firstSeen: noon, lastSeen: noon + second })
   })
 
-  test('case 28: the port of the client does not tell flows apart, the protocol and the day do', async () => {
+  test('the port of the client does not tell flows apart, the protocol and the day do', async () => {
     const { store } = opened()
     const udp = { protocol: 'UDP', peerPort: 53 }
     await ingest(store, [
@@ -98,7 +98,7 @@ describeStores('deduplication', (opened) => {
 })
 
 describeStores('the late pass', (opened) => {
-  test('cases 34 and 35: a pod reported later is the peer when it started before, and stays out when it did not', async () => {
+  test('a pod reported later is the peer when it started before, and stays out when it did not', async () => {
     const { store } = opened()
     await ingest(store, [egress('10.0.1.1', noon), egress('10.0.1.2', noon)])
     await putPod(store, 'shop/early', '10.0.1.1', { startedAt: noon, now: noon + 30 * second })
@@ -118,7 +118,7 @@ describeStores('the late pass', (opened) => {
     expect([peerOf(late), late?.outcome]).toMatchObject([null, { kind: 'rejected', reason: 'started-after' }])
   })
 
-  test('case 36: a row of exactly the age of the window is tried again, one a second older never', async () => {
+  test('a row of exactly the age of the window is tried again, one a second older never', async () => {
     const { store } = opened()
     await ingest(store, [egress('10.0.1.1', noon - 600 * second), egress('10.0.1.2', noon - 601 * second)])
     await putPod(store, 'shop/a', '10.0.1.1')
@@ -127,7 +127,7 @@ describeStores('the late pass', (opened) => {
     expect((await allFlows(store)).map(peerOf)).toEqual(['pod shop/a', null])
   })
 
-  test('case 37: rows that never resolve, however many, keep none waiting', async () => {
+  test('rows that never resolve, however many, keep none waiting', async () => {
     const { store } = opened()
     await ingest(store, [egress('10.0.1.1', noon - 100 * second)])
     for (let batch = 0; batch < 21; batch++) {
@@ -141,7 +141,7 @@ describeStores('the late pass', (opened) => {
     expect(peerOf((await allFlows(store)).at(-1))).toBe('pod shop/a')
   })
 
-  test('case 38: a stamped row is left alone, whatever became of the pods', async () => {
+  test('a stamped row is left alone, whatever became of the pods', async () => {
     const { store } = opened()
     await putPod(store, 'shop/a', '10.0.1.1')
     await ingest(store, [egress('10.0.1.1', noon)])
@@ -152,7 +152,7 @@ describeStores('the late pass', (opened) => {
     expect(await allFlows(store)).toEqual(before)
   })
 
-  test('case 39: a window of 0 is no pass', async () => {
+  test('a window of 0 is no pass', async () => {
     const { store } = opened()
     await ingest(store, [egress('10.0.1.1', noon)])
     await putPod(store, 'shop/a', '10.0.1.1')
@@ -173,7 +173,7 @@ describeStores('the late pass', (opened) => {
 })
 
 describeStores('sweep and deaths', (opened) => {
-  test('case 40: 901 s of silence are death, 899 are not; the next report revives; last seen is left alone', async () => {
+  test('901 s of silence are death, 899 are not; the next report revives; last seen is left alone', async () => {
     const { store } = opened()
     await putPod(store, 'shop/silent', '10.0.1.1', { now: noon - 901 * second })
     await putPod(store, 'shop/quiet', '10.0.1.2', { now: noon - 899 * second })
@@ -189,7 +189,7 @@ describeStores('sweep and deaths', (opened) => {
     expect((await store.podAt('10.0.1.1', noon))?.name).toBe('silent')
   })
 
-  test('case 30: mark_dead with an address that is not the pod’s changes nothing, nor does a blank name', async () => {
+  test('mark_dead with an address that is not the pod’s changes nothing, nor does a blank name', async () => {
     const { store } = opened()
     await putPod(store, 'shop/a', '10.0.1.1')
     expect(await store.markDead({ name: 'a', address: '10.0.1.9' }, noon)).toBe(0)
@@ -198,7 +198,7 @@ describeStores('sweep and deaths', (opened) => {
     expect(await store.markDead({ name: 'a', address: '::ffff:10.0.1.1' }, noon)).toBe(1)
   })
 
-  test('case 31: a Service without an address is not stored', async () => {
+  test('a Service without an address is not stored', async () => {
     const { store } = opened()
     const post = { namespace: 'shop', name: 'headless', isComplete: true }
     for (const address of ['None', '', ' ']) {
@@ -236,7 +236,7 @@ describeStores('retention', (opened) => {
   const old = noon - 60 * day
   const keep = { flowDays: 14, podDays: 30 }
 
-  test('case 41: the old row of a living pod stays, until a newer one says the same of the same workload', async () => {
+  test('the old row of a living pod stays, until a newer one says the same of the same workload', async () => {
     const { store } = opened()
     const workload = { kind: 'StatefulSet', name: 'db' }
     await putPod(store, 'shop/web', '10.0.0.1', { startedAt: old - day })
@@ -281,7 +281,7 @@ describeStores('retention', (opened) => {
     expect(await allFlows(store)).toEqual([])
   })
 
-  test('case 42: a pod dead for 31 days is deleted, with 30 to keep; one dead for 29 stays, as does any with 0', async () => {
+  test('a pod dead for 31 days is deleted, with 30 to keep; one dead for 29 stays, as does any with 0', async () => {
     const { store } = opened()
     for (const days of [31, 29]) {
       await putPod(store, `shop/dead-${days}`, `10.0.2.${days}`, { startedAt: noon - 40 * day, now: noon - days * day })
@@ -306,7 +306,7 @@ describeStores('retention', (opened) => {
 })
 
 describeStores('who held an address', (opened) => {
-  test('cases 23 and 25: podAt is guarded by its time; without one it is who has the address, or had it last', async () => {
+  test('podAt is guarded by its time; without one it is who has the address, or had it last', async () => {
     const { store } = opened()
     await putPod(store, 'shop/a', '10.0.1.1', { startedAt: at('2026-07-23T10:00:00') })
     expect((await store.podAt('10.0.1.1', at('2026-07-23T12:00:00+02:00')))?.name).toBe('a')

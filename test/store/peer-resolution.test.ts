@@ -6,7 +6,7 @@ import { describeStores } from './describe-stores'
 import { allFlows, at, day, egress, ingest, noon, peerOf, putPod, putService, second, stamped } from './fixtures'
 
 describeStores('stamping at ingest', (opened) => {
-  test('cases 1 and 2: never a pod that started after the flow; the very moment is allowed', async () => {
+  test('never a pod that started after the flow; the very moment is allowed', async () => {
     const { store } = opened()
     await putPod(store, 'media/autobrr', '10.0.0.9', { startedAt: at('2026-08-04T09:12:41'), now: at('2026-08-05') })
     expect(await stamped(store, egress('10.0.0.9', '2026-07-23T10:00:00'))).toBeNull()
@@ -36,13 +36,13 @@ describeStores('stamping at ingest', (opened) => {
     ).toEqual(['blue primary 1', 'blue replica 1', 'green new 1', 'green old 1', 'green primary 2'])
   })
 
-  test('case 3: a living pod whose start is unknown is never the peer', async () => {
+  test('a living pod whose start is unknown is never the peer', async () => {
     const { store } = opened()
     await putPod(store, 'shop/ghost', '10.0.0.9', { startedAt: null })
     expect(await stamped(store, egress('10.0.0.9', noon))).toBeNull()
   })
 
-  test('case 4: the living pod before a dead one that started later', async () => {
+  test('the living pod before a dead one that started later', async () => {
     const { store } = opened()
     await putPod(store, 'shop/old', '10.0.0.9', { startedAt: at('2026-09-02'), now: at('2026-09-10') })
     await store.markDead({ name: 'old' }, at('2026-09-10'))
@@ -50,7 +50,7 @@ describeStores('stamping at ingest', (opened) => {
     expect(await stamped(store, egress('10.0.0.9', '2026-09-03T00:00:00'))).toBe('pod shop/new')
   })
 
-  test('case 5: of the dead, the newest start that is not after the flow', async () => {
+  test('of the dead, the newest start that is not after the flow', async () => {
     const { store } = opened()
     const starts = { first: '2026-07-01', second: '2026-07-23T09:00:00', third: '2026-07-30' }
     for (const [name, start] of Object.entries(starts)) {
@@ -61,7 +61,7 @@ describeStores('stamping at ingest', (opened) => {
     expect(await stamped(store, egress('10.0.0.9', '2026-07-23T10:00:00'))).toBe('pod shop/second')
   })
 
-  test('case 6: a dead pod must have been seen, or died, at the time of the flow or later', async () => {
+  test('a dead pod must have been seen, or died, at the time of the flow or later', async () => {
     const { store } = opened()
     await putPod(store, 'shop/gone', '10.0.0.9', { now: at('2026-07-23T09:59:59') })
     await store.passes.sweepStale(at('2026-07-23T11:00:00'), { staleSeconds: 900 })
@@ -79,7 +79,7 @@ describeStores('stamping at ingest', (opened) => {
     expect([gone?.lastSeen, gone?.diedAt]).toEqual([at('2026-07-23T09:59:20'), at('2026-07-23T10:00:00')])
   })
 
-  test('cases 8 and 14: equals are ordered by namespace and name; host-network pods by start first', async () => {
+  test('equals are ordered by namespace and name; host-network pods by start first', async () => {
     const { store } = opened()
     for (const path of ['shop/b', 'cache/z', 'shop/a']) await putPod(store, path, '10.0.0.9')
     expect(await stamped(store, egress('10.0.0.9', noon))).toBe('pod cache/z')
@@ -90,7 +90,7 @@ describeStores('stamping at ingest', (opened) => {
     expect(await stamped(store, egress('192.168.0.5', noon))).toBe('node kube-system/b')
   })
 
-  test('cases 9 and 11: where the guard rejects the pod, the Service; its workload is null and its uid its own', async () => {
+  test('where the guard rejects the pod, the Service; its workload is null and its uid its own', async () => {
     const { store } = opened()
     await putPod(store, 'shop/late', '10.96.0.9', { startedAt: at('2026-08-04'), now: at('2026-08-04') })
     await putService(store, 'shop/db', '10.96.0.9', { uid: 's1', selector: { app: 'db' } })
@@ -106,7 +106,7 @@ describeStores('stamping at ingest', (opened) => {
     })
   })
 
-  test('case 10: a dead pod that the guard lets through comes before the Service', async () => {
+  test('a dead pod that the guard lets through comes before the Service', async () => {
     const { store } = opened()
     await putPod(store, 'shop/gone', '10.96.0.9')
     await store.markDead({ name: 'gone' }, noon)
@@ -114,7 +114,7 @@ describeStores('stamping at ingest', (opened) => {
     expect(await stamped(store, egress('10.96.0.9', noon))).toBe('pod shop/gone')
   })
 
-  test('case 12: nobody is null, all of it, and the answer says why', async () => {
+  test('nobody is null, all of it, and the answer says why', async () => {
     const { store } = opened()
     await putPod(store, 'shop/late', '10.0.0.9', { startedAt: at('2026-08-04'), now: at('2026-08-04') })
     await ingest(store, [egress('10.0.0.8', noon), egress('10.0.0.9', noon - second)])
@@ -126,7 +126,7 @@ describeStores('stamping at ingest', (opened) => {
     ])
   })
 
-  test('case 13: a host-network pod stands for its node, by the name of the pod', async () => {
+  test('a host-network pod stands for its node, by the name of the pod', async () => {
     const { store } = opened()
     const workload = { kind: 'DaemonSet', name: 'proxy' }
     await putPod(store, 'kube-system/proxy-x', '192.168.0.5', { isHostNetwork: true, workload, uid: 'u5' })
@@ -134,7 +134,7 @@ describeStores('stamping at ingest', (opened) => {
     expect((await allFlows(store))[0]?.peer).toMatchObject({ kind: 'node', name: 'proxy-x', uid: 'u5', workload })
   })
 
-  test('cases 16 to 18: addresses in any spelling; what is no address is stored as it is', async () => {
+  test('addresses in any spelling; what is no address is stored as it is', async () => {
     const { store } = opened()
     await putPod(store, 'shop/dual', '10.0.0.9', { addresses: ['10.0.0.9', 'FD00::9'] })
     await putPod(store, 'shop/one', '10.0.0.10')
@@ -149,14 +149,14 @@ describeStores('stamping at ingest', (opened) => {
     })
   })
 
-  test('case 19: an empty uid is none', async () => {
+  test('an empty uid is none', async () => {
     const { store } = opened()
     await putPod(store, 'shop/db-0', '10.0.0.9', { uid: '' })
     await ingest(store, [egress('10.0.0.9', noon)])
     expect((await allFlows(store))[0]?.peer?.uid).toBeNull()
   })
 
-  test('case 20: a pod that comes again under its name leaves the stamp, uid and labels, as they were', async () => {
+  test('a pod that comes again under its name leaves the stamp, uid and labels, as they were', async () => {
     const { store } = opened()
     await putPod(store, 'shop/db-0', '10.0.0.9', { uid: 'old', labels: { app: 'db', 'pod-template-hash': 'x' } })
     await ingest(store, [egress('10.0.0.9', noon)])
@@ -172,7 +172,7 @@ describeStores('stamping at ingest', (opened) => {
     expect((await allFlows(store))[0]?.peer).toMatchObject({ uid: 'new', labels: { app: 'other' } })
   })
 
-  test('case 21: one name in two namespaces is two pods, and both are peers', async () => {
+  test('one name in two namespaces is two pods, and both are peers', async () => {
     const { store } = opened()
     await putPod(store, 'shop/web-0', '10.0.0.8')
     await putPod(store, 'cache/web-0', '10.0.0.9')
@@ -180,7 +180,7 @@ describeStores('stamping at ingest', (opened) => {
     expect(await stamped(store, egress('10.0.0.9', noon))).toBe('pod cache/web-0')
   })
 
-  test('case 22: a recycled address with a new owner is a new flow', async () => {
+  test('a recycled address with a new owner is a new flow', async () => {
     const { store } = opened()
     await putPod(store, 'shop/a', '10.0.0.9', { now: at('2026-07-23T09:00:00') })
     await ingest(store, [egress('10.0.0.9', '2026-07-23T08:00:00')])

@@ -70,7 +70,7 @@ test.each([
   expect(findings.map((finding) => finding.code)).toContain(code)
 })
 
-test('P5: an empty dump with the warning about the other variant says where the rules are', () => {
+test('an empty dump with the warning about the other variant says where the rules are', () => {
   const text =
     '# Warning: iptables-legacy tables present, use iptables-legacy-save to see them\n*filter\n:INPUT ACCEPT [0:0]\nCOMMIT\n'
   const [finding] = recognizeNode(parseSave(text, 'x')).filter((one) => one.code === 'ruleset.other-variant')

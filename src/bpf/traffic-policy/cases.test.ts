@@ -57,16 +57,16 @@ function decide(spec: string, given: Given): Decision {
 const http =
   '{rules: [{name: http, action: Allow, match: {paths: [Private], protocols: [TCP], destinationPorts: [{from: 80}]}}]}'
 
-test('19: the packet of the rule is allowed by it, and the policy is one compiled entry', () => {
+test('the packet of the rule is allowed by it, and the policy is one compiled entry', () => {
   expect(decide(http, { path: 'Private' })).toEqual({ verdict: 'allow', reason: 'rule', rule: 0 })
   expect(compile(http).entries).toHaveLength(1)
 })
 
-test('20: another destination port is denied by no rule', () => {
+test('another destination port is denied by no rule', () => {
   expect(decide(http, { path: 'Private', destinationPort: 81 })).toEqual({ verdict: 'deny', reason: 'no_match' })
 })
 
-test('21: a rule with a path never takes unclassified traffic, and one without takes any', () => {
+test('a rule with a path never takes unclassified traffic, and one without takes any', () => {
   expect(decide(http, {})).toEqual({ verdict: 'deny', reason: 'no_match' })
   const any = '{rules: [{name: any, action: Allow}]}'
   for (const path of ['unclassified', 'Private', 'Internet', 'VIP', 'Service', 'Edge'] as const) {
@@ -75,7 +75,7 @@ test('21: a rule with a path never takes unclassified traffic, and one without t
   }
 })
 
-test('22: the first rule that matches decides', () => {
+test('the first rule that matches decides', () => {
   const deny = '{name: bad, action: Deny, match: {sources: [10.0.0.0/24]}}'
   const allow = '{name: any, action: Allow}'
   const denyFirst = `{rules: [${deny}, ${allow}]}`
@@ -86,14 +86,14 @@ test('22: the first rule that matches decides', () => {
   }
 })
 
-test('23: 64 rules are taken, 65 refused', () => {
+test('64 rules are taken, 65 refused', () => {
   const rules = (count: number): string =>
     `{rules: [${Array.from({ length: count }, (_, at) => `{name: rule-${at}, action: Deny, match: {sources: [10.0.${at}.0/24]}}`).join(', ')}]}`
   expect(compile(rules(64)).rules).toHaveLength(64)
   expect(refusals(rules(65))).toEqual(['spec.rules: it has 65 items, but the maximum is 64'])
 })
 
-test('24: two rules of one name are refused', () => {
+test('two rules of one name are refused', () => {
   expect(refusals('{rules: [{name: a, action: Deny}, {name: b, action: Deny}, {name: a, action: Allow}]}')).toEqual([
     'spec.rules[2].name: rule "a": the name "a" is used by an earlier rule',
   ])
@@ -102,7 +102,7 @@ test('24: two rules of one name are refused', () => {
 const six =
   '{rules: [{name: six, action: Allow, match: {sources: [10.0.0.0/24, 10.0.1.0/24], destinationPorts: [{from: 80}, {from: 443}, {from: 8000, to: 8080}]}}]}'
 
-test('25: two sources and three ports are six entries, in a fixed order, of one rule with one counter row', () => {
+test('two sources and three ports are six entries, in a fixed order, of one rule with one counter row', () => {
   const { entries, rules } = compile(six)
   expect(rules).toEqual([{ name: 'six', action: 'allow' }])
   expect(entries.map(({ source, destinationPorts }) => `${source?.ip.words[0]} ${destinationPorts?.from}`)).toEqual(
@@ -118,12 +118,12 @@ test('25: two sources and three ports are six entries, in a fixed order, of one 
   expect(decide(six, { protocol: 'sctp' }).verdict).toBe('allow')
 })
 
-test('26: an empty list of rules is valid and denies everything', () => {
+test('an empty list of rules is valid and denies everything', () => {
   expect(compile('{rules: []}')).toMatchObject({ rules: [], entries: [] })
   expect(decide('{rules: []}', {})).toEqual({ verdict: 'deny', reason: 'no_match' })
 })
 
-test('28: one corrupted entry makes the deciders disagree, and both answers are told', () => {
+test('one corrupted entry makes the deciders disagree, and both answers are told', () => {
   const { spec = { rules: [] } } = policyOf(http)
   const compiled = compile(http)
   const [entry] = compiled.entries
@@ -140,7 +140,7 @@ test('28: one corrupted entry makes the deciders disagree, and both answers are 
   })
 })
 
-test('29: without state a later fragment misses an allow of ports, and meets a deny of ports or a rule without', () => {
+test('without state a later fragment misses an allow of ports, and meets a deny of ports or a rule without', () => {
   const tcp80 = (action: string): string =>
     `{name: web, action: ${action}, match: {protocols: [TCP], destinationPorts: [{from: 80}]}}`
   const broad = '{name: broad, action: Allow, match: {protocols: [TCP]}}'
@@ -154,12 +154,12 @@ test('29: without state a later fragment misses an allow of ports, and meets a d
   expect(decide(stateless(udp, broad), fragment)).toEqual({ verdict: 'allow', reason: 'rule', rule: 1 })
 })
 
-test('29: with state a later fragment passes by its first one only', () => {
+test('with state a later fragment passes by its first one only', () => {
   const fragment: Given = { isLaterFragment: true }
   expect(decide('{rules: [{name: any, action: Allow}]}', fragment)).toEqual({ verdict: 'deny', reason: 'fragment' })
 })
 
-test('30: one policy bound twice makes two snapshots, with counters of their own and the same content but for direction', () => {
+test('one policy bound twice makes two snapshots, with counters of their own and the same content but for direction', () => {
   const place = { token: 1n, binding: 1, publication: 1 }
   const ingress = buildSnapshot(compile(six), { ...place, direction: 'ingress', counterRows: [4] })
   const egress = buildSnapshot(compile(six), { ...place, token: 2n, direction: 'egress', counterRows: [9] })
@@ -192,17 +192,17 @@ test('the built-in policy compiles to what is built in', () => {
 
 const client = { source: '64:ff9b::cb00:7107', destination: 'fd00::2' }
 
-test('71: a rule for IPv4 sources does not match the client of an IPv4 VIP', () => {
+test('a rule for IPv4 sources does not match the client of an IPv4 VIP', () => {
   const rule = '{rules: [{name: a, action: Allow, match: {sources: [203.0.113.0/24]}}]}'
   expect(decide(rule, client)).toEqual({ verdict: 'deny', reason: 'no_match' })
 })
 
-test('72: a rule for the translated sources does', () => {
+test('a rule for the translated sources does', () => {
   const rule = '{rules: [{name: a, action: Allow, match: {sources: ["64:ff9b::cb00:7100/120"]}}]}'
   expect(decide(rule, client)).toEqual({ verdict: 'allow', reason: 'rule', rule: 0 })
 })
 
-test('73 and 74: the client is of the family IPv6', () => {
+test('the client is of the family IPv6', () => {
   const rule = (family: string): string => `{rules: [{name: a, action: Allow, match: {ipFamily: ${family}}}]}`
   expect(decide(rule('IPv4'), client)).toEqual({ verdict: 'deny', reason: 'no_match' })
   expect(decide(rule('IPv6'), client)).toEqual({ verdict: 'allow', reason: 'rule', rule: 0 })

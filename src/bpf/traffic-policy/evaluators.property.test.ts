@@ -14,7 +14,7 @@ import { printSnapshot } from './print-snapshot'
 // A failure prints its seed and the smallest policy and packet that show it; PORTOLAN_SEED repeats a run.
 const seed = seedOfRun()
 
-test('27: for 10,000 random policies and packets, policy and entries agree on verdict, reason and rule', () => {
+test('for 10,000 random policies and packets, policy and entries agree on verdict, reason and rule', () => {
   const met = { rule: 0, no_match: 0, fragment: 0, unsupported: 0, over: 0 }
   fc.assert(
     fc.property(arbitrarySpec, fc.array(arbitraryPacket, { minLength: 1, maxLength: 3 }), (spec, packets) => {

@@ -52,7 +52,7 @@ test.each([
   expect(told(text)).toEqual([])
 })
 
-test('M20: the row as JSON has its addresses swapped and its ports in network order', () => {
+test('the row as JSON has its addresses swapped and its ports in network order', () => {
   const bytes = (text: string) => text.split('.').map(Number)
   const row = (daddr: string, saddr: string) => ({
     Key: {
@@ -73,7 +73,7 @@ test('M20: the row as JSON has its addresses swapped and its ports in network or
   ])
 })
 
-test('M20: the row as bytes, as bpftool dumps its map', () => {
+test('the row as bytes, as bpftool dumps its map', () => {
   const dump = (saddr: string) =>
     `key:\n0a f4 01 0a ${saddr} 1f 90 a8 ca 06 00\nvalue:\n${'00 '.repeat(44)}e9 03 00 00 ${'00 '.repeat(8)}\nFound 1 element\n`
   expect(isStateDump({ file: 'cilium_ct4_global', text: dump('0a f4 01 14') })).toBe(true)
@@ -85,7 +85,7 @@ test('M20: the row as bytes, as bpftool dumps its map', () => {
   ])
 })
 
-test('M23: of two pods with one port towards one destination the second may not keep it', () => {
+test('of two pods with one port towards one destination the second may not keep it', () => {
   const kept = pair('10.244.1.10:40000', '192.168.1.10:40000', '8.8.8.8:443')
   expect(told(kept + pair('10.244.1.20:40000', '192.168.1.10:52417', '8.8.8.8:443'))).toEqual([])
   expect(told(kept + nat('TCP OUT 10.244.1.20:40000 -> 8.8.8.8:443 XLATE_SRC 192.168.1.10:40000'))).toEqual([

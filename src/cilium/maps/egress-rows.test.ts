@@ -6,13 +6,13 @@ import { node, type Raw } from '../../../test/policy/policy-objects'
 const name = 'cilium_egress_gw_policy_v4'
 const gateway = node('node-gw', '192.168.1.20', { egress: 'true' })
 
-test('M12: an excluded range has 40 bits and the gateway 0.0.0.1', () => {
+test('an excluded range has 40 bits and the gateway 0.0.0.1', () => {
   const found = askMaps([gateway, egressPolicy()]).row(name, '10.244.1.10 10.0.0.0/8')
   expect([hex(found?.keyBytes), hex(found?.valueBytes)]).toEqual(['280000000af4010a0a000000', '0000000000000001'])
   expect(found?.value).toBe('0.0.0.0 Excluded CIDR')
 })
 
-test('E1: on the pod’s node the row has the gateway and no egress address, on the gateway both', () => {
+test('on the pod’s node the row has the gateway and no egress address, on the gateway both', () => {
   const onSource = askMaps([gateway, egressPolicy()]).row(name, '10.244.1.10 0.0.0.0/0')
   const onGateway = askMaps([gateway, egressPolicy()], { node: 'node-gw' }).row(name, '10.244.1.10 0.0.0.0/0')
   expect(hex(onSource?.keyBytes)).toBe('200000000af4010a00000000')
@@ -20,7 +20,7 @@ test('E1: on the pod’s node the row has the gateway and no egress address, on 
   expect(hex(onGateway?.valueBytes)).toBe('cb00710ac0a80114')
 })
 
-test('E2: what is excluded has a row of its own for each pod', () => {
+test('what is excluded has a row of its own for each pod', () => {
   expect(askMaps([gateway, egressPolicy()]).texts(name)).toEqual([
     '10.244.1.10 0.0.0.0/0 → 0.0.0.0 192.168.1.20',
     '10.244.1.10 10.0.0.0/8 → 0.0.0.0 Excluded CIDR',
@@ -29,13 +29,13 @@ test('E2: what is excluded has a row of its own for each pod', () => {
   ])
 })
 
-test('E3: a pod inside the cluster is left to its identity, which no row tells', () => {
+test('a pod inside the cluster is left to its identity, which no row tells', () => {
   const { texts, row } = askMaps([gateway, egressPolicy({ excludedCIDRs: [] })])
   expect(texts(name)).toHaveLength(2)
   expect(row('cilium_ipcache_v2', '10.244.2.30/32')?.value).toContain('identity=1003 ')
 })
 
-test('E4: without a gateway rows say so, and traffic is dropped', () => {
+test('without a gateway rows say so, and traffic is dropped', () => {
   const { texts, codes } = askMaps([egressPolicy()])
   expect(texts(name)[0]).toBe('10.244.1.10 0.0.0.0/0 → 0.0.0.0 Not Found')
   expect(codes).toContain('maps.egress-no-gateway')
@@ -49,20 +49,20 @@ test('a gateway without an address of IPv4 is none, and that is what is said', (
   expect(told?.message).toContain('node-gw, the selected gateway, has no IPv4 InternalIP')
 })
 
-test('E5: the egress address is listed on the gateway alone', () => {
+test('the egress address is listed on the gateway alone', () => {
   const listed = (at: string) => askMaps([gateway, egressPolicy()], { node: at }).map(name).json?.()
   const row = { SourceIP: '10.244.1.10', DestCIDR: '0.0.0.0/0', GatewayIP: '192.168.1.20' }
   expect(listed('node-a')).toMatchObject([{ ...row, EgressIP: '0.0.0.0' }, {}, {}, {}])
   expect(listed('node-gw')).toMatchObject([{ ...row, EgressIP: '203.0.113.10' }, {}, {}, {}])
 })
 
-test('E6: of several nodes the first by name is the gateway for all', () => {
+test('of several nodes the first by name is the gateway for all', () => {
   const nodes = [node('gw-b', '192.168.1.31', { egress: 'true' }), node('gw-a', '192.168.1.30', { egress: 'true' })]
   const { texts } = askMaps([...nodes, egressPolicy({ excludedCIDRs: [] })])
   expect(texts(name).map((text) => text.split(' ').at(-1))).toEqual(['192.168.1.30', '192.168.1.30'])
 })
 
-test('E7: an address that no device of the gateway has is 0.0.0.0 in its row', () => {
+test('an address that no device of the gateway has is 0.0.0.0 in its row', () => {
   const devices = new Map([['eth0', ['192.168.1.20']]])
   const { texts, codes } = askMaps([gateway, egressPolicy()], { node: 'node-gw', devices })
   expect(texts(name)[0]).toBe('10.244.1.10 0.0.0.0/0 → 0.0.0.0 192.168.1.20')
@@ -73,14 +73,14 @@ test('E7: an address that no device of the gateway has is 0.0.0.0 in its row', (
   )
 })
 
-test('E8: an interface and an address together are refused, and no row comes of it', () => {
+test('an interface and an address together are refused, and no row comes of it', () => {
   const spec = { egressGateway: { nodeSelector: {}, interface: 'eth1', egressIP: '203.0.113.10' } }
   const { texts, codes } = askMaps([gateway, egressPolicy(spec)])
   expect(texts(name)).toEqual([])
   expect(codes).toContain('maps.egress-invalid')
 })
 
-test('E9: native routing changes no row', () => {
+test('native routing changes no row', () => {
   const config = { ...worldConfig, 'routing-mode': 'native', 'ipv4-native-routing-cidr': '0.0.0.0/0' }
   expect(askMaps([gateway, egressPolicy()], { config }).texts(name)).toEqual(
     askMaps([gateway, egressPolicy()]).texts(name),

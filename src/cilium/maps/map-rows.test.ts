@@ -23,26 +23,26 @@ function ingressOfB(spec: object, options: Parameters<typeof askMaps>[1] = {}) {
   return { ...asked, rows, name }
 }
 
-test('M1: a key for TCP 8080 of identity 1001', () => {
+test('a key for TCP 8080 of identity 1001', () => {
   const { rows } = ingressOfB(ports({ port: '8080', protocol: 'TCP' }))
   expect(rows.map(({ keyBytes }) => hex(keyBytes))).toEqual(['40000000e9030000' + '00061f90'])
   expect(rows[0]?.source).toMatchObject({ object: { kind: 'CiliumNetworkPolicy', name: 'b' }, path: 'spec.ingress[0]' })
 })
 
-test('M2: eight ports are one key of 61 bits, whose value says 21', () => {
+test('eight ports are one key of 61 bits, whose value says 21', () => {
   const { rows } = ingressOfB(ports({ port: '8080', endPort: 8087, protocol: 'TCP' }))
   expect(rows.map(({ keyBytes }) => hex(keyBytes))).toEqual(['3d000000e9030000' + '00061f90'])
   expect((rows[0]?.valueBytes[2] ?? 0) >> 3).toBe(21)
 })
 
-test('M3: egress that is not enforced is one key of 40 bits', () => {
+test('egress that is not enforced is one key of 40 bits', () => {
   const { map, name } = ingressOfB(ports({ port: '8080', protocol: 'TCP' }))
   const last = map(name).rows.at(-1)
   expect(hex(last?.keyBytes)).toBe('280000000000000001000000')
   expect(hex(last?.valueBytes)).toBe('0000000000000000')
 })
 
-test('M4: the type of ICMP stands where a port would', () => {
+test('the type of ICMP stands where a port would', () => {
   const spec = {
     ...toServer,
     ingress: [{ fromEntities: ['world'], icmps: [{ fields: [{ type: 8, family: 'IPv4' }] }] }],
@@ -61,17 +61,17 @@ test.each([
   expect(rows.map(({ keyBytes }) => `${hex(keyBytes).slice(0, 2)}…${hex(keyBytes).slice(20)}`)).toEqual(wanted)
 })
 
-test('M6: all ports but 0 are sixteen keys, all ports are one of 48 bits', () => {
+test('all ports but 0 are sixteen keys, all ports are one of 48 bits', () => {
   expect(ingressOfB(ports({ port: '1', endPort: 65535, protocol: 'TCP' })).rows).toHaveLength(16)
   const { rows } = ingressOfB(ports({ port: '0', endPort: 65535, protocol: 'TCP' }))
   expect(rows.map(({ keyBytes }) => keyBytes[0])).toEqual([48])
 })
 
-test('M8: a port without protocol is three keys', () => {
+test('a port without protocol is three keys', () => {
   expect(ingressOfB(ports({ port: '80' })).rows.map(({ keyBytes }) => keyBytes[9])).toEqual([6, 17, 132])
 })
 
-test('M9: two identities and a range of eight prefixes are sixteen keys', () => {
+test('two identities and a range of eight prefixes are sixteen keys', () => {
   const peers = [client, { matchLabels: { ver: 'v2' } }]
   const spec = {
     ...toServer,
@@ -85,14 +85,14 @@ const withRanges = [
   { ...node('node-a', '192.168.1.10'), spec: { podCIDRs: ['10.244.1.0/24'] } },
 ]
 
-test('M10: a /24 is stored as 56 bits', () => {
+test('a /24 is stored as 56 bits', () => {
   const { row } = askMaps(withRanges)
   expect(hex(row('cilium_ipcache_v2', '10.244.2.0/24')?.keyBytes)).toBe(
     `3800000000000001${'0af40200'}${'0'.repeat(24)}`,
   )
 })
 
-test('M11: everything else is the world, at 32 bits', () => {
+test('everything else is the world, at 32 bits', () => {
   const found = askMaps([]).row('cilium_ipcache_v2', '0.0.0.0/0')
   expect([hex(found?.keyBytes).slice(0, 8), found?.value.startsWith('identity=2 ')]).toEqual(['20000000', true])
 })
@@ -114,7 +114,7 @@ test('a pod’s row of cilium_lxc has its number and identity', () => {
   expect(hex(found?.valueBytes.subarray(32, 36))).toBe('e9030000')
 })
 
-test('M13: a source range counts the service before the prefix', () => {
+test('a source range counts the service before the prefix', () => {
   const earlier = service('a/one', { clusterIP: '10.96.0.1' })
   const { texts, map } = askMaps([earlier, balanced({ loadBalancerSourceRanges: ['198.51.100.0/24'] })])
   expect(texts('cilium_lb4_source_range')).toEqual(['198.51.100.0/24 (5) → '])
@@ -130,7 +130,7 @@ function balanced(spec: object): ReturnType<typeof service> {
   return { ...service('business/server', { type: 'LoadBalancer', ports, ...spec } as never), status }
 }
 
-test('M14: a Service with two backends is three rows, two backends and one row of reverse NAT', () => {
+test('a Service with two backends is three rows, two backends and one row of reverse NAT', () => {
   const { texts, row } = askMaps([service('business/server', {})])
   expect(texts('cilium_lb4_services_v2')).toEqual([
     '10.96.0.50:80/TCP (0) → 0.0.0.0:0 (1) (0) [ClusterIP, non-routable]',
@@ -146,13 +146,13 @@ test('M14: a Service with two backends is three rows, two backends and one row o
   expect(hex(row('cilium_lb4_backends_v3', '1')?.valueBytes)).toBe('0af401141f90060000000000')
 })
 
-test('M14: before 1.17 keys hold no protocol, and all slots stand under one address', () => {
+test('before 1.17 keys hold no protocol, and all slots stand under one address', () => {
   const { texts, map } = askMaps([service('business/server', {})], { version: '1.16' })
   expect(texts('cilium_lb4_services_v2')[1]).toBe('10.96.0.50:80 → 10.244.1.20:8080 (1) (1)')
   expect(map('cilium_lb4_services_v2').rows.map(({ keyBytes }) => keyBytes[8])).toEqual([0, 0, 0])
 })
 
-test('M15: a backend that is not ready has neither slot nor row', () => {
+test('a backend that is not ready has neither slot nor row', () => {
   const unready = {
     apiVersion: 'v1',
     kind: 'Pod',
@@ -173,7 +173,7 @@ function countIn(master: { readonly valueBytes: Uint8Array } | undefined): numbe
 
 const nodePort = { type: 'NodePort', ports: [{ port: 80, targetPort: 8080, nodePort: 30080 }] }
 
-test('M16: a node port is met at the cluster address, the surrogate and each address of the node', () => {
+test('a node port is met at the cluster address, the surrogate and each address of the node', () => {
   const { maps } = askMaps([service('business/server', nodePort)])
   expect(maps.lb.services.map(({ type, revNat }) => `${type} ${revNat}`)).toEqual([
     'ClusterIP 1',
@@ -187,7 +187,7 @@ test('M16: a node port is met at the cluster address, the surrogate and each add
   ])
 })
 
-test('M17: traffic from outside and inside has rows of its own where the policies differ', () => {
+test('traffic from outside and inside has rows of its own where the policies differ', () => {
   const { texts, row } = askMaps([service('business/server', { ...nodePort, externalTrafficPolicy: 'Local' })])
   const [outside, inside] = ['', '/i'].map((scope) =>
     row('cilium_lb4_services_v2', `192.168.1.10:30080/TCP${scope} (0)`),
@@ -207,7 +207,7 @@ test('M17: traffic from outside and inside has rows of its own where the policie
   ])
 })
 
-test('M18: a plain ClusterIP is not routable, unless it is asked for', () => {
+test('a plain ClusterIP is not routable, unless it is asked for', () => {
   const flags = (config: object) =>
     askMaps([service('business/server', {})], { config: { ...worldConfig, ...config } }).texts(
       'cilium_lb4_services_v2',
@@ -216,7 +216,7 @@ test('M18: a plain ClusterIP is not routable, unless it is asked for', () => {
   expect(flags({ 'bpf-lb-external-clusterip': 'true' })).toContain('[ClusterIP]')
 })
 
-test('M19: affinity of 600 seconds stands in the frontend’s row, and each backend is a member', () => {
+test('affinity of 600 seconds stands in the frontend’s row, and each backend is a member', () => {
   const affinity = { sessionAffinity: 'ClientIP', sessionAffinityConfig: { clientIP: { timeoutSeconds: 600 } } }
   const { row, map } = askMaps([service('business/server', affinity)])
   const master = row('cilium_lb4_services_v2', '10.96.0.50:80/TCP (0)')
@@ -234,7 +234,7 @@ test('a load balancer’s address has a row for ports that no Service has, from 
   expect(rows('1.18').filter((text) => text.includes('ANY'))).toEqual([])
 })
 
-test('P13 and P14: the value of a redirection has its proxy’s port, and port 0 is the protocol alone', () => {
+test('the value of a redirection has its proxy’s port, and port 0 is the protocol alone', () => {
   const http = { ports: [{ port: '80', protocol: 'TCP' }], rules: { http: [{ method: 'GET' }] } }
   const plain = { ports: [{ port: '80', protocol: 'TCP' }] }
   const rules = [http, plain].map((one) => ({ fromEndpoints: [client], toPorts: [one] }))
@@ -247,7 +247,7 @@ test('P13 and P14: the value of a redirection has its proxy’s port, and port 0
   ])
 })
 
-test('M29: the entry beyond the map’s size is told, and left out', () => {
+test('the entry beyond the map’s size is told, and left out', () => {
   const prefixes = Array.from({ length: 90 }, (_, index) => `198.18.${index}.0/24`)
   const port = (index: number): object => ({ port: String(2 * index + 1), protocol: 'TCP' })
   const groups = Array.from({ length: 5 }, (_, group) => ({
@@ -260,7 +260,7 @@ test('M29: the entry beyond the map’s size is told, and left out', () => {
   expect(codes).toContain('maps.policy-map-full')
 })
 
-test('I19: the first prefix of a policy has 16777217', () => {
+test('the first prefix of a policy has 16777217', () => {
   const { row } = askMaps([cnp('business/a', { ...toServer, ingress: [{ fromCIDR: ['198.51.100.0/24'] }] } as never)])
   expect(row('cilium_ipcache_v2', '198.51.100.0/24')?.value).toContain('identity=16777217 ')
 })

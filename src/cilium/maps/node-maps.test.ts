@@ -43,7 +43,7 @@ test('an API server on another node has identity 7, one outside a prefix of its 
   expect(outside?.value).toContain('identity=16777217 ')
 })
 
-test('I20: in a dual stack each family has its own world', () => {
+test('in a dual stack each family has its own world', () => {
   const config = { ...worldConfig, 'enable-ipv6': 'true' }
   const { row } = askMaps([], { config })
   expect(row('cilium_ipcache_v2', '0.0.0.0/0')?.value).toContain('identity=9 ')
@@ -137,7 +137,7 @@ test('a host port is met at every address of the node', () => {
   ])
 })
 
-test('N4: without a list the masquerade agent has its defaults, and link-local addresses unless they are masked', () => {
+test('without a list the masquerade agent has its defaults, and link-local addresses unless they are masked', () => {
   const config = { ...worldConfig, 'enable-ip-masq-agent': 'true' }
   const agent = (text: string): Raw => ({
     apiVersion: 'v1',
@@ -156,7 +156,7 @@ test('N4: without a list the masquerade agent has its defaults, and link-local a
   expect(askMaps([agent('{')], { config }).codes).toContain('maps.bad-config')
 })
 
-test('M27 and M28: sizes and seeds with which the agent does not start are told', () => {
+test('sizes and seeds with which the agent does not start are told', () => {
   const codes = (config: object) => askMaps([], { config: { ...worldConfig, ...config } }).codes
   expect(codes({ 'bpf-lb-maglev-table-size': '1000' })).toContain('maps.bad-config')
   expect(codes({ 'bpf-lb-maglev-hash-seed': 'AAAAAAAAAAAAAAAAAAAAAA==' })).toContain('maps.bad-config')
@@ -189,7 +189,7 @@ test('true and false are written in each way that Go reads; tunnel is an option 
   expect([old.maps.settings.isTunnel, old.codes]).toEqual([true, expect.arrayContaining(['maps.old-config'])])
 })
 
-test('S17: services with the same backends have the same Maglev table, and a ClusterIP none', () => {
+test('services with the same backends have the same Maglev table, and a ClusterIP none', () => {
   const nodePort = (port: number) => ({ type: 'NodePort', ports: [{ port: 80, targetPort: 8080, nodePort: port }] })
   const services = [
     service('business/one', { ...nodePort(30080) }),
@@ -202,7 +202,7 @@ test('S17: services with the same backends have the same Maglev table, and a Clu
   expect(maps.maglev[0]?.table).toEqual(maps.maglev[1]?.table)
 })
 
-test('S3: a Service without endpoints has a row with count 0, and is told', () => {
+test('a Service without endpoints has a row with count 0, and is told', () => {
   const { texts, codes } = askMaps([service('business/none', { selector: { app: 'nobody' } })])
   expect(texts('cilium_lb4_services_v2')).toEqual([
     '10.96.0.50:80/TCP (0) → 0.0.0.0:0 (1) (0) [ClusterIP, non-routable]',

@@ -7,41 +7,38 @@ import { node, type Raw } from '../../../test/policy/policy-objects'
 
 const versions = ['1.16', '1.17', '1.18', '1.19'] as const
 
-test.each(versions)(
-  'E1: %s: the packet goes to the gateway in the tunnel, and is translated there alone',
-  (version) => {
-    const found = preparePath([egressPolicy()], { version }).walk('A', '8.8.8.8:443', { sourcePort: 34567 })
-    expect([found.outcome, found.back]).toEqual(['allowed', 'allowed'])
-    expect([found.end, found.backEnd]).toEqual(['203.0.113.10:34567 → 8.8.8.8:443', '8.8.8.8:443 → 10.244.1.10:34567'])
-    const outer = found.walk.request.steps.find(({ did }) => did === 'encapsulated')
-    expect(outer?.packet.wrappedIn).toBe('VXLAN 192.168.1.10 → 192.168.1.20:8472')
-    const program = version === '1.16' || version === '1.17' ? 'cil_from_container' : 'cil_to_netdev'
-    expect(outer?.at.program).toBe(program)
-    expect(found.rows('node-a').some((row) => row.includes('XLATE'))).toBe(false)
-    expect(found.rows('node-gw')[0]).toContain('XLATE_SRC 203.0.113.10:34567')
-  },
-)
+test.each(versions)('%s: the packet goes to the gateway in the tunnel, and is translated there alone', (version) => {
+  const found = preparePath([egressPolicy()], { version }).walk('A', '8.8.8.8:443', { sourcePort: 34567 })
+  expect([found.outcome, found.back]).toEqual(['allowed', 'allowed'])
+  expect([found.end, found.backEnd]).toEqual(['203.0.113.10:34567 → 8.8.8.8:443', '8.8.8.8:443 → 10.244.1.10:34567'])
+  const outer = found.walk.request.steps.find(({ did }) => did === 'encapsulated')
+  expect(outer?.packet.wrappedIn).toBe('VXLAN 192.168.1.10 → 192.168.1.20:8472')
+  const program = version === '1.16' || version === '1.17' ? 'cil_from_container' : 'cil_to_netdev'
+  expect(outer?.at.program).toBe(program)
+  expect(found.rows('node-a').some((row) => row.includes('XLATE'))).toBe(false)
+  expect(found.rows('node-gw')[0]).toContain('XLATE_SRC 203.0.113.10:34567')
+})
 
-test('E1: the tunnel is taken with native routing, too', () => {
+test('the tunnel is taken with native routing, too', () => {
   const { walk, end } = preparePath([egressPolicy()], { config: nativeConfig }).walk('A', '8.8.8.8:443')
   expect(walk.request.steps.find(({ did }) => did === 'encapsulated')?.packet.identity).toBe(1001)
   expect(end).toBe('203.0.113.10:43210 → 8.8.8.8:443')
 })
 
-test('E2: an excluded destination leaves with the node’s address', () => {
+test('an excluded destination leaves with the node’s address', () => {
   const found = preparePath([egressPolicy()]).walk('A', '10.1.2.3:443')
   expect(found.end).toBe('192.168.1.10:43210 → 10.1.2.3:443')
   expect(found.said('the policy excludes this CIDR')).toBeDefined()
 })
 
-test('E3: what is inside the cluster never goes to the gateway', () => {
+test('what is inside the cluster never goes to the gateway', () => {
   const all = egressPolicy({ excludedCIDRs: [] })
   const found = preparePath([all]).walk('A', 'C:8080')
   expect([found.outcome, found.end]).toEqual(['allowed', '10.244.1.10:43210 → 10.244.2.30:8080'])
   expect(found.walk.request.steps.some(({ at }) => at.node === 'node-gw')).toBe(false)
 })
 
-test('E4: without a gateway the traffic is dropped with 194, and the policy is named', () => {
+test('without a gateway the traffic is dropped with 194, and the policy is named', () => {
   const none = egressPolicy({ egressGateway: { nodeSelector: { matchLabels: { egress: 'none' } } } })
   const found = preparePath([none]).walk('A', '8.8.8.8:443')
   expect(found.outcome).toBe('194')
@@ -52,26 +49,26 @@ test('E4: without a gateway the traffic is dropped with 194, and the policy is n
   expect(found.walk.findings.map(({ code }) => code)).toContain('maps.egress-no-gateway')
 })
 
-test('E6: of two nodes that match, the first by name is the gateway', () => {
+test('of two nodes that match, the first by name is the gateway', () => {
   const other = node('gw-a', '192.168.1.19', { egress: 'true' })
   const { walk } = preparePath([other, egressPolicy()]).walk('A', '8.8.8.8:443')
   expect(walk.request.steps.find(({ did }) => did === 'encapsulated')?.packet.wrappedIn).toContain('192.168.1.19')
 })
 
-test('E7: an address that no device of the gateway has is 204 there', () => {
+test('an address that no device of the gateway has is 204 there', () => {
   const devices = new Map([['node-gw', new Map([['eth1', ['198.51.100.200']]])]])
   const found = preparePath([egressPolicy()], { devices }).walk('A', '8.8.8.8:443')
   expect([found.outcome, found.walk.request.steps.at(-1)?.at.node]).toEqual(['204', 'node-gw'])
 })
 
-test('E9: the gateway comes before the native range', () => {
+test('the gateway comes before the native range', () => {
   const config = { ...nativeConfig, 'ipv4-native-routing-cidr': '8.0.0.0/8' }
   expect(preparePath([egressPolicy()], { config }).walk('A', '8.8.8.8:443').end).toBe(
     '203.0.113.10:43210 → 8.8.8.8:443',
   )
 })
 
-test('E10: policy is asked before the gateway', () => {
+test('policy is asked before the gateway', () => {
   const only80 = cnp('business/client', {
     endpointSelector: { matchLabels: { app: 'client' } },
     egress: [{ toEntities: ['world'], toPorts: [{ ports: [{ port: '80', protocol: 'TCP' }] }] }],
@@ -134,7 +131,7 @@ test.each(['1.17', '1.18'] as const)(
   },
 )
 
-test('H3: a rule of HTTP sends the connection through the proxy, which policy then passes over', () => {
+test('a rule of HTTP sends the connection through the proxy, which policy then passes over', () => {
   const http = cnp('business/server', {
     endpointSelector: { matchLabels: { app: 'server' } },
     ingress: [

@@ -4,7 +4,7 @@ import { egressPolicy } from '../../../test/cilium/build-maps'
 import { askedIp, nativeConfig, preparePath } from '../../../test/cilium/find-path'
 import { newState, putNat } from './state-tables'
 
-test('N1: to the internet the pod leaves as its node, and its port is kept', () => {
+test('to the internet the pod leaves as its node, and its port is kept', () => {
   const { outcome, back, end, backEnd, rows } = preparePath([]).walk('A', '8.8.8.8:443', { sourcePort: 34567 })
   expect([outcome, back]).toEqual(['allowed', 'allowed'])
   expect([end, backEnd]).toEqual(['192.168.1.10:34567 → 8.8.8.8:443', '8.8.8.8:443 → 10.244.1.10:34567'])
@@ -14,7 +14,7 @@ test('N1: to the internet the pod leaves as its node, and its port is kept', () 
   ])
 })
 
-test('N1: a port below the range is drawn anew, and one that is taken is tried again', () => {
+test('a port below the range is drawn anew, and one that is taken is tried again', () => {
   const low = preparePath([]).walk('A', '8.8.8.8:443', { sourcePort: 20000 })
   const drawn = Number(/192\.168\.1\.10:(\d+) →/.exec(low.end)?.[1])
   expect(drawn).toBeGreaterThanOrEqual(32768)
@@ -22,12 +22,12 @@ test('N1: a port below the range is drawn anew, and one that is taken is tried a
   expect(low.backEnd).toBe('8.8.8.8:443 → 10.244.1.10:20000')
 })
 
-test('N1: until 1.16 HostLocal stands where NeedsCT does since', () => {
+test('until 1.16 HostLocal stands where NeedsCT does since', () => {
   const { rows } = preparePath([], { version: '1.16' }).walk('A', '8.8.8.8:443')
   expect(rows('node-a')[1]).toContain('HostLocal=0')
 })
 
-test('M23 and M24: of two pods with one port the second gets another one towards the same server, and keeps it towards another', () => {
+test('of two pods with one port the second gets another one towards the same server, and keeps it towards another', () => {
   const state = newState('1.18')
   const { walk } = preparePath([])
   expect(walk('A', '8.8.8.8:443', { sourcePort: 40000 }, state).end).toBe('192.168.1.10:40000 → 8.8.8.8:443')
@@ -39,11 +39,11 @@ test('M23 and M24: of two pods with one port the second gets another one towards
   expect(walk('B', '8.8.4.4:443', { sourcePort: 40000 }, state).end).toBe('192.168.1.10:40000 → 8.8.4.4:443')
 })
 
-test('N2: to another node through which a tunnel runs the pod is masqueraded', () => {
+test('to another node through which a tunnel runs the pod is masqueraded', () => {
   expect(preparePath([]).walk('A', 'node-b:443').end).toBe('192.168.1.10:43210 → 192.168.1.11:443')
 })
 
-test('N3: with native routing it keeps its address', () => {
+test('with native routing it keeps its address', () => {
   const found = preparePath([], { config: nativeConfig }).walk('A', 'node-b:443')
   expect([found.end, found.back]).toEqual(['10.244.1.10:43210 → 192.168.1.11:443', 'allowed'])
   expect(found.said('the destination is a node')).toBeDefined()
@@ -60,19 +60,19 @@ function masqConfig(config: string) {
   }
 }
 
-test('N4: with ip-masq-agent private ranges keep the pod’s address', () => {
+test('with ip-masq-agent private ranges keep the pod’s address', () => {
   const { walk } = preparePath([], { config: agent })
   expect(walk('A', '172.20.0.1:80').end).toBe('10.244.1.10:43210 → 172.20.0.1:80')
   expect(walk('A', '8.8.8.8:80').end).toBe('192.168.1.10:43210 → 8.8.8.8:80')
 })
 
-test('N5: and so do the ranges of documentation', () => {
+test('and so do the ranges of documentation', () => {
   expect(preparePath([], { config: agent }).walk('A', '203.0.113.99:80').end).toBe(
     '10.244.1.10:43210 → 203.0.113.99:80',
   )
 })
 
-test('N6: link-local destinations keep it unless the agent masks them', () => {
+test('link-local destinations keep it unless the agent masks them', () => {
   expect(preparePath([], { config: agent }).walk('A', '169.254.169.254:80').end).toBe(
     '10.244.1.10:43210 → 169.254.169.254:80',
   )
@@ -80,13 +80,13 @@ test('N6: link-local destinations keep it unless the agent masks them', () => {
   expect(masked.walk('A', '169.254.169.254:80').end).toBe('192.168.1.10:43210 → 169.254.169.254:80')
 })
 
-test('N7: an answer to the outside keeps the pod’s address', () => {
+test('an answer to the outside keeps the pod’s address', () => {
   const { back, backEnd, said } = preparePath([], { config: nativeConfig }).walk('198.51.100.7', 'B:8080')
   expect([back, backEnd]).toEqual(['allowed', '10.244.1.20:8080 → 198.51.100.7:43210'])
   expect(said('it is a reply from an endpoint')).toBeDefined()
 })
 
-test('N8: once all ports towards one server are taken, connections are dropped with 167', () => {
+test('once all ports towards one server are taken, connections are dropped with 167', () => {
   const state = newState('1.18')
   const node = state.of('node-a')
   const ends = {
@@ -106,13 +106,13 @@ test('N8: once all ports towards one server are taken, connections are dropped w
   expect(walk('A', '8.8.8.8:80', {}, state).outcome).toBe('allowed')
 })
 
-test('N9: what answers no translated connection goes to the host, and is no drop', () => {
+test('what answers no translated connection goes to the host, and is no drop', () => {
   const found = preparePath([]).walk('8.8.8.8', '192.168.1.10:40500', { sourcePort: 443 })
   expect([found.outcome, found.points.at(-1)]).toEqual(['allowed', 'to-host'])
   expect(found.said('no NAT entry: the packet is unchanged')).toBeDefined()
 })
 
-test('N10: below the range nothing is looked for', () => {
+test('below the range nothing is looked for', () => {
   const found = preparePath([]).walk('8.8.8.8', '192.168.1.10:22')
   expect([found.outcome, found.points.at(-1)]).toEqual(['allowed', 'to-host'])
   expect(found.said('skipped reverse NAT')).toBeDefined()

@@ -12,7 +12,7 @@ const onlyServer = cnp('business/client', {
   egress: [{ toEndpoints: [{ matchLabels: { app: 'server' } }] }],
 })
 
-test('D1: on one node the packet goes from endpoint to endpoint, with a row of each end and none of SNAT', () => {
+test('on one node the packet goes from endpoint to endpoint, with a row of each end and none of SNAT', () => {
   const { outcome, back, points, rows, end, backEnd } = preparePath([]).walk('A', 'B:8080')
   expect([outcome, back]).toEqual(['allowed', 'allowed'])
   expect(points).toEqual(['from-endpoint', 'to-endpoint'])
@@ -24,7 +24,7 @@ test('D1: on one node the packet goes from endpoint to endpoint, with a row of e
 })
 
 test.each(['1.16', '1.17', '1.18', '1.19'] as const)(
-  'D2: %s: to another node it goes through the tunnel with identity 1001',
+  '%s: to another node it goes through the tunnel with identity 1001',
   (version) => {
     const { walk, outcome, back, points, rows } = preparePath([], { version }).walk('A', 'C:8080')
     expect([outcome, back]).toEqual(['allowed', 'allowed'])
@@ -38,14 +38,14 @@ test.each(['1.16', '1.17', '1.18', '1.19'] as const)(
   },
 )
 
-test('D2: by Geneve where the tunnel is one', () => {
+test('by Geneve where the tunnel is one', () => {
   const { walk } = preparePath([], { config: { 'tunnel-protocol': 'geneve' } }).walk('A', 'C:8080')
   expect(walk.request.steps.find(({ did }) => did === 'encapsulated')?.packet.wrappedIn).toBe(
     'Geneve 192.168.1.10 → 192.168.1.11:6081',
   )
 })
 
-test('D3: with native routing the other node knows the sender by its address', () => {
+test('with native routing the other node knows the sender by its address', () => {
   const { outcome, back, points, said, walk } = preparePath([], { config: nativeConfig }).walk('A', 'C:8080')
   expect([outcome, back]).toEqual(['allowed', 'allowed'])
   expect(points).toEqual(['from-endpoint', 'to-network', 'from-network', 'to-endpoint'])
@@ -54,7 +54,7 @@ test('D3: with native routing the other node knows the sender by its address', (
   expect(said('kept the source')).toBeDefined()
 })
 
-test('D4: a pod that the ipcache lacks is judged as world, and denied', () => {
+test('a pod that the ipcache lacks is judged as world, and denied', () => {
   const isC = ({ metadata, kind }: Raw): boolean =>
     (kind === 'Pod' && (metadata as Raw).name === 'c') ||
     (kind === 'CiliumIdentity' && (metadata as Raw).name === '1003')
@@ -65,13 +65,13 @@ test('D4: a pod that the ipcache lacks is judged as world, and denied', () => {
   expect(preparePath([onlyServer]).walk('A', 'C:8080').outcome).toBe('allowed')
 })
 
-test('D5: a source that is not the pod’s is dropped with 132', () => {
+test('a source that is not the pod’s is dropped with 132', () => {
   const { outcome, walk } = preparePath([]).walk('A', 'B:8080', { as: '10.9.9.9' })
   expect(outcome).toBe('132')
   expect(walk.request.drop?.name).toBe('Invalid source ip')
 })
 
-test('D6: UDP to the port of the tunnel is dropped with 170, whatever policies say', () => {
+test('UDP to the port of the tunnel is dropped with 170, whatever policies say', () => {
   const { walk } = preparePath([])
   expect(walk('A', 'node-b:8472', { protocol: 'UDP' }).outcome).toBe('170')
   expect(walk('A', 'node-b:8472', { protocol: 'TCP' }).outcome).toBe('allowed')
@@ -80,7 +80,7 @@ test('D6: UDP to the port of the tunnel is dropped with 170, whatever policies s
   )
 })
 
-test('D7: a packet in the tunnel that claims to be a host is dropped with 171', () => {
+test('a packet in the tunnel that claims to be a host is dropped with 171', () => {
   const { net } = preparePath([])
   const node = net.node('node-b')
   if (node === undefined) throw new Error('no node-b')
@@ -117,7 +117,7 @@ test('D7: a packet in the tunnel that claims to be a host is dropped with 171', 
   expect([arrive(1), arrive(), arrive(1001)]).toEqual(['171', '147', 'deliver'])
 })
 
-test('D8: an address of the node’s own range that nobody has leaves the pod and is dropped at the host with 151', () => {
+test('an address of the node’s own range that nobody has leaves the pod and is dropped at the host with 151', () => {
   const { outcome, walk, points } = preparePath([]).walk('A', '10.244.1.99:8080')
   expect(outcome).toBe('151')
   expect(points).toEqual(['from-endpoint', 'from-host'])

@@ -40,7 +40,7 @@ test.each([
   ['lists of bytes', [10, 244, 1, 10], [10, 244, 1, 20]],
   ['texts', '10.244.1.10', '10.244.1.20'],
   ['base64', 'CvQBCg==', 'CvQBFA=='],
-])('M20: JSON keys have swapped addresses and ports in network order: %s', (_, daddr, saddr) => {
+])('JSON keys have swapped addresses and ports in network order: %s', (_, daddr, saddr) => {
   const key = {
     DestAddr: daddr,
     SourceAddr: saddr,
@@ -57,7 +57,7 @@ test.each([
   })
 })
 
-test('M22: JSON of NAT is read in the order of the packet', () => {
+test('JSON of NAT is read in the order of the packet', () => {
   const key = {
     DestAddr: [8, 8, 8, 8],
     SourceAddr: [10, 244, 1, 10],

@@ -24,7 +24,7 @@ const fromClient = serverPolicy({ fromEndpoints: [{ matchLabels: { app: 'client'
 const fromWorld = serverPolicy({ fromEntities: ['world'], toPorts: ports })
 const fromCluster = serverPolicy({ fromEntities: ['cluster'], toPorts: ports })
 
-test('S1: a Service leaves a SERVICE row and a row with RevNAT, and the answer comes from the Service', () => {
+test('a Service leaves a SERVICE row and a row with RevNAT, and the answer comes from the Service', () => {
   const { outcome, back, rows, end, backEnd, walk } = preparePath([server, fromClient]).walk('A', '10.96.0.50:80', toC)
   expect([outcome, back]).toEqual(['allowed', 'allowed'])
   expect(rows('node-a')).toEqual([
@@ -38,7 +38,7 @@ test('S1: a Service leaves a SERVICE row and a row with RevNAT, and the answer c
   ])
 })
 
-test('P34: through a Service policy sees the port of the backend, by packet and by socket, so that a rule for the Service’s denies', () => {
+test('through a Service policy sees the port of the backend, by packet and by socket, so that a rule for the Service’s denies', () => {
   const to = (port: string): Raw =>
     cnp('business/client', {
       endpointSelector: { matchLabels: { app: 'client' } },
@@ -54,14 +54,14 @@ test('P34: through a Service policy sees the port of the backend, by packet and 
   }
 })
 
-test('P37: the answer of a pod that may send nothing passes, as its connection is known', () => {
+test('the answer of a pod that may send nothing passes, as its connection is known', () => {
   const silent = cnp('business/server', { endpointSelector: { matchLabels: { app: 'server' } }, egress: [{}] })
   const { walk } = preparePath([silent])
   const found = walk('A', 'B:8080')
   expect([found.outcome, found.back, walk('B', 'A:8080').outcome]).toEqual(['allowed', 'allowed', '133'])
 })
 
-test('S2: by sockets there is no SERVICE row, RevNAT is 0, and the packet goes to the backend from the start', () => {
+test('by sockets there is no SERVICE row, RevNAT is 0, and the packet goes to the backend from the start', () => {
   const config = { 'bpf-lb-sock-hostns-only': 'false' }
   const { rows, back, said, walk } = preparePath([server], { config }).walk('A', '10.96.0.50:80', toB)
   expect(rows('node-a')).toEqual([
@@ -76,7 +76,7 @@ test('S2: by sockets there is no SERVICE row, RevNAT is 0, and the packet goes t
   ])
 })
 
-test('S2: sockets translate UDP at sendmsg, and leave SCTP to the packet', () => {
+test('sockets translate UDP at sendmsg, and leave SCTP to the packet', () => {
   const config = { 'bpf-lb-sock-hostns-only': 'false' }
   const both = service('business/server', {
     ports: [
@@ -92,7 +92,7 @@ test('S2: sockets translate UDP at sendmsg, and leave SCTP to the packet', () =>
   expect(walk('A', '10.96.0.50:55', { protocol: 'SCTP' }).outcome).toBe('154')
 })
 
-test('S3: a Service without endpoints is 158, rejected or dropped as the node is set', () => {
+test('a Service without endpoints is 158, rejected or dropped as the node is set', () => {
   const none = service('business/server', { selector: { app: 'nobody' } })
   const rejected = preparePath([none]).walk('A', '10.96.0.50:80')
   expect([rejected.outcome, rejected.walk.request.verdict.kind]).toEqual(['158', 'rejected'])
@@ -102,7 +102,7 @@ test('S3: a Service without endpoints is 158, rejected or dropped as the node is
   expect([atSocket.outcome, atSocket.walk.request.drop]).toEqual(['rejected', undefined])
 })
 
-test('S4: a port that the Service has not is no frontend for a pod: the packet goes on to the world', () => {
+test('a port that the Service has not is no frontend for a pod: the packet goes on to the world', () => {
   const { outcome, said, end } = preparePath([server]).walk('A', '10.96.0.50:81')
   expect(outcome).toBe('allowed')
   expect(said('identity 2 (world)')).toBeDefined()
@@ -116,13 +116,13 @@ const balancer = service(
 )
 const withAddress: Raw = { ...balancer, status: { loadBalancer: { ingress: [{ ip: '192.0.2.80' }] } } }
 
-test('S5: a port that no Service has at a load balancer’s address is 158 from outside', () => {
+test('a port that no Service has at a load balancer’s address is 158 from outside', () => {
   const at = { entryNode: 'node-a' }
   expect(preparePath([withAddress], { version: '1.19' }).walk(client, '192.0.2.80:81', at).outcome).toBe('158')
   expect(preparePath([withAddress], { version: '1.18' }).walk(client, '192.0.2.80:81', at).outcome).toBe('unknown')
 })
 
-test('S6: a ClusterIP is not for the outside: 174', () => {
+test('a ClusterIP is not for the outside: 174', () => {
   expect(preparePath([server]).walk(client, '10.96.0.50:80', { entryNode: 'node-a' }).outcome).toBe('174')
   const config = { 'bpf-lb-external-clusterip': 'true' }
   expect(preparePath([server], { config }).walk(client, '10.96.0.50:80', { entryNode: 'node-a', ...toB }).outcome).toBe(
@@ -130,7 +130,7 @@ test('S6: a ClusterIP is not for the outside: 174', () => {
   )
 })
 
-test('S7: from outside the source ranges 177, and from inside the cluster allowed', () => {
+test('from outside the source ranges 177, and from inside the cluster allowed', () => {
   const { walk } = preparePath([withAddress])
   const at = { entryNode: 'node-a', ...toB }
   expect(walk(client, '192.0.2.80:80', at).outcome).toBe('177')
@@ -147,7 +147,7 @@ test('S7: from outside the source ranges 177, and from inside the cluster allowe
   ])
 })
 
-test('S8: a pod that reaches itself through a Service does so as 169.254.42.1, past policies that deny all', () => {
+test('a pod that reaches itself through a Service does so as 169.254.42.1, past policies that deny all', () => {
   const denyAll = serverPolicy({})
   const { outcome, back, walk, backEnd, rows } = preparePath([server, denyAll]).walk('B', '10.96.0.50:80', toB)
   expect([outcome, back]).toEqual(['allowed', 'allowed'])
@@ -170,7 +170,7 @@ function without(name: string): readonly Raw[] {
   return pathWorld.filter(({ kind, metadata }) => !(kind === 'Pod' && (metadata as Raw).name === name))
 }
 
-test('S9: a connection stays with its backend while that one ends, and new ones go elsewhere', () => {
+test('a connection stays with its backend while that one ends, and new ones go elsewhere', () => {
   const state = newState('1.18')
   preparePath([server]).walk('A', '10.96.0.50:80', toB, state)
   const later = preparePath([server, endingB], { world: without('b') })
@@ -180,7 +180,7 @@ test('S9: a connection stays with its backend while that one ends, and new ones 
   expect(later.walk('A', '10.96.0.50:80', {}).end).toBe('10.244.1.10:43210 → 10.244.2.30:8080')
 })
 
-test('S10: a connection whose backend is gone gets another one', () => {
+test('a connection whose backend is gone gets another one', () => {
   const state = newState('1.18')
   preparePath([server]).walk('A', '10.96.0.50:80', toC, state)
   const again = preparePath([server], { world: without('c') }).walk('A', '10.96.0.50:80', {}, state)
@@ -188,7 +188,7 @@ test('S10: a connection whose backend is gone gets another one', () => {
   expect(again.said('is gone: another one is chosen')).toBeDefined()
 })
 
-test('S11: through a node port to a pod of the node policy sees the world, and its rule for clients denies it', () => {
+test('through a node port to a pod of the node policy sees the world, and its rule for clients denies it', () => {
   const denied = preparePath([nodePort, fromClient]).walk(client, '192.168.1.10:30080', { sourcePort: 50000, ...toB })
   expect(denied.outcome).toBe('133')
   expect(denied.walk.request.verdict.because[0].sentence).toContain('from world (identity 2)')
@@ -200,7 +200,7 @@ test('S11: through a node port to a pod of the node policy sees the world, and i
   ])
 })
 
-test('S12: by SNAT and native routing the backend’s node sees a remote node, which `cluster` holds', () => {
+test('by SNAT and native routing the backend’s node sees a remote node, which `cluster` holds', () => {
   const found = preparePath([nodePort, fromCluster], { config: nativeConfig }).walk(client, '192.168.1.10:30080', {
     sourcePort: 50000,
     ...toC,
@@ -211,7 +211,7 @@ test('S12: by SNAT and native routing the backend’s node sees a remote node, w
   expect(found.said('from remote-node (identity 6)')).toBeDefined()
 })
 
-test('S13: by SNAT through the tunnel it sees the world, which `cluster` does not hold', () => {
+test('by SNAT through the tunnel it sees the world, which `cluster` does not hold', () => {
   const found = preparePath([nodePort, fromCluster]).walk(client, '192.168.1.10:30080', { sourcePort: 50000, ...toC })
   expect(found.outcome).toBe('133')
   expect(found.walk.request.verdict.because[0].sentence).toContain('from world')
@@ -220,7 +220,7 @@ test('S13: by SNAT through the tunnel it sees the world, which `cluster` does no
   expect(open.backEnd).toBe('192.168.1.10:30080 → 198.51.100.7:50000')
 })
 
-test('S14: by DSR the backend sees the client, and answers it itself', () => {
+test('by DSR the backend sees the client, and answers it itself', () => {
   const config = { ...nativeConfig, 'bpf-lb-mode': 'dsr' }
   const asked = { sourcePort: 50000, ...toC }
   expect(preparePath([nodePort, fromCluster], { config }).walk(client, '192.168.1.10:30080', asked).outcome).toBe('133')
@@ -234,7 +234,7 @@ test('S14: by DSR the backend sees the client, and answers it itself', () => {
   expect(open.rows('node-b')[0]).toContain('DSR')
 })
 
-test('S14: by Geneve the address travels in an option, with a tunnel of Geneve too, and not with one of VXLAN', () => {
+test('by Geneve the address travels in an option, with a tunnel of Geneve too, and not with one of VXLAN', () => {
   const config = { 'bpf-lb-mode': 'dsr', 'bpf-lb-dsr-dispatch': 'geneve', 'tunnel-protocol': 'geneve' }
   const asked = { sourcePort: 50000, ...toC }
   const open = preparePath([nodePort, fromWorld], { config }).walk(client, '192.168.1.10:30080', asked)
@@ -248,7 +248,7 @@ test('S14: by Geneve the address travels in an option, with a tunnel of Geneve t
   expect(refused.outcome).toBe('unknown')
 })
 
-test('S15: hybrid sends TCP by DSR and UDP by SNAT', () => {
+test('hybrid sends TCP by DSR and UDP by SNAT', () => {
   const config = { ...nativeConfig, 'bpf-lb-mode': 'hybrid' }
   const both = service('business/server', {
     type: 'NodePort',
@@ -264,7 +264,7 @@ test('S15: hybrid sends TCP by DSR and UDP by SNAT', () => {
   )
 })
 
-test('S16: with affinity a client gets the same backend again, and another one when that is gone', () => {
+test('with affinity a client gets the same backend again, and another one when that is gone', () => {
   const sticky = service('business/server', { sessionAffinity: 'ClientIP' })
   const state = newState('1.18')
   const net = preparePath([sticky])
@@ -278,7 +278,7 @@ test('S16: with affinity a client gets the same backend again, and another one w
 
 const maglev = { 'bpf-lb-algorithm': 'maglev', 'bpf-lb-maglev-table-size': '251' }
 
-test('S17: by Maglev a client’s tuple chooses the same backend at two node ports of one number', () => {
+test('by Maglev a client’s tuple chooses the same backend at two node ports of one number', () => {
   const { walk } = preparePath([nodePort], { config: { ...maglev, ...nativeConfig } })
   const chosen = (sourcePort: number, at: string): string | undefined =>
     walk(client, `${at}:30080`, { sourcePort }).walk.request.targets[0]?.address

@@ -141,7 +141,7 @@ test('without kube-proxy replacement node ports are not Cilium’s', () => {
   expect(walk('A', '10.96.0.50:80').said('found the Service')).toBeDefined()
 })
 
-test('P36: an established connection is asked about policy all the same', () => {
+test('an established connection is asked about policy all the same', () => {
   const state = newState('1.18')
   expect(preparePath([]).walk('A', 'B:8080', {}, state).outcome).toBe('allowed')
   const closed = cnp('business/server', { endpointSelector: { matchLabels: { app: 'server' } }, ingress: [{}] })
@@ -160,7 +160,7 @@ test('a connection that closes begins anew', () => {
   expect(preparePath([]).walk('A', 'B:8080', {}, state).said('conntrack lookup: NEW')).toBeDefined()
 })
 
-test('P19: an error of ICMP about a known connection passes as RELATED, and frag-needed always', () => {
+test('an error of ICMP about a known connection passes as RELATED, and frag-needed always', () => {
   const closed = cnp('business/server', {
     endpointSelector: { matchLabels: { app: 'server' } },
     ingress: [{}],
@@ -185,7 +185,7 @@ test('with the host firewall the node’s own policy judges what is for it', () 
   expect(preparePath([host]).walk('198.51.100.7', '192.168.1.10:22').outcome).toBe('allowed')
 })
 
-test('P38: where peers must authenticate the answer is unknown until they have', () => {
+test('where peers must authenticate the answer is unknown until they have', () => {
   const auth = cnp('business/server', {
     endpointSelector: { matchLabels: { app: 'server' } },
     ingress: [{ fromEndpoints: [{ matchLabels: { app: 'client' } }], authentication: { mode: 'required' } }],
@@ -361,7 +361,7 @@ test.each(Object.entries(modes))('%s: every client is answered from where it sen
   expect(count).toBeGreaterThan(45)
 })
 
-test('P27: with policy-audit-mode what policy would drop goes on, and is told', () => {
+test('with policy-audit-mode what policy would drop goes on, and is told', () => {
   const closed = cnp('business/server', { endpointSelector: { matchLabels: { app: 'server' } }, ingress: [{}] })
   const found = preparePath([closed], { config: { 'policy-audit-mode': 'true' } }).walk('A', 'B:8080')
   expect([found.outcome, found.said('verdict AUDIT')]).toEqual(['allowed', expect.stringContaining('audit')])

@@ -10,7 +10,7 @@ const keysOf = (rows: ReturnType<typeof preparePath>['walk'] extends (...args: n
   rows.walk.after.filter(({ isNew }) => isNew).map(({ node, table, row, key }) => ({ node, table, row, key }))
 const spaced = (text: string): string => text.replace(/(..)(?=.)/g, '$1 ')
 
-test('M20 and M21: the rows of a connection differ in the last byte, and have their addresses swapped', () => {
+test('the rows of a connection differ in the last byte, and have their addresses swapped', () => {
   const rows = keysOf(preparePath([]).walk('A', 'B:8080')).filter(({ row }) => row.startsWith('TCP'))
   expect(rows.map(({ key }) => key)).toEqual([
     spaced('0af4010a0af401141f90a8ca0600'),
@@ -22,7 +22,7 @@ test('M20 and M21: the rows of a connection differ in the last byte, and have th
   ])
 })
 
-test('M22: the rows of a translation stand as the packets do, with the port that was kept', () => {
+test('the rows of a translation stand as the packets do, with the port that was kept', () => {
   const rows = keysOf(preparePath([]).walk('A', '8.8.8.8:443', { sourcePort: 34567 }))
   expect(rows.filter(({ table }) => table === 'cilium_snat_v4_external').map(({ row, key }) => [row, key])).toEqual([
     [

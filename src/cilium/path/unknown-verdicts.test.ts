@@ -55,7 +55,7 @@ test('where kube-proxy is not replaced its rules decide, and what they do is unk
   expect(walk('A', '192.168.1.10:22').outcome).toBe('allowed')
 })
 
-test('S4: to a port that the ClusterIP does not have a packet goes on, and nobody is known to answer', () => {
+test('to a port that the ClusterIP does not have a packet goes on, and nobody is known to answer', () => {
   const found = preparePath([server]).walk('A', '10.96.0.50:81').walk.request.verdict
   expect(found.kind).toBe('allowed')
   expect(found.because.map(({ sentence }) => sentence)).toContain(

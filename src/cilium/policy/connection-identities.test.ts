@@ -39,20 +39,20 @@ describe('numbers', () => {
     pod('x/other', { app: 'web' }, { serviceAccountName: 'robot' }),
   ]
 
-  test('I1: pods with the same labels, namespace and service account have one identity', () => {
+  test('pods with the same labels, namespace and service account have one identity', () => {
     expect(numberOf(twins, 'x/one')).toBe(numberOf(twins, 'x/two'))
     expect(numberOf(twins, 'x/one')).not.toBe(numberOf(twins, 'x/other'))
   })
 
-  test('I2: pod-template-hash is no part of it', () => {
+  test('pod-template-hash is no part of it', () => {
     expect(numberOf(twins, 'x/hashed')).toBe(numberOf(twins, 'x/one'))
   })
 
-  test('I3: batch.kubernetes.io/job-name is part of it', () => {
+  test('batch.kubernetes.io/job-name is part of it', () => {
     expect(numberOf(twins, 'x/job')).not.toBe(numberOf(twins, 'x/one'))
   })
 
-  test('I4: a new label of the namespace changes the identity of each of its pods', () => {
+  test('a new label of the namespace changes the identity of each of its pods', () => {
     const labelsOf = (labels: Raw): readonly (readonly string[])[] => {
       const asked = askCilium([namespace('x', labels), pod('x/one', { app: 'web' }), pod('x/two', { app: 'db' })])
       return ['x/one', 'x/two'].map((name) => {
@@ -65,7 +65,7 @@ describe('numbers', () => {
     expect(labelsOf({ tier: 'gold' }).every((own) => own.includes(added))).toBe(true)
   })
 
-  test('I5: with labels=k8s:app an env label makes no identity of its own', () => {
+  test('with labels=k8s:app an env label makes no identity of its own', () => {
     const pods = [namespace('x'), pod('x/bare'), pod('x/prod', { env: 'prod' }), pod('x/web', { app: 'web' })]
     const options = { labels: 'k8s:app' }
     expect(numberOf(pods, 'x/prod', options)).toBe(numberOf(pods, 'x/bare', options))
@@ -73,13 +73,13 @@ describe('numbers', () => {
     expect(numberOf(pods, 'x/prod')).not.toBe(numberOf(pods, 'x/bare'))
   })
 
-  test('C15: numbers of CiliumIdentity objects win, and other sets are numbered from 256 in order', () => {
+  test('numbers of CiliumIdentity objects win, and other sets are numbered from 256 in order', () => {
     expect(numberOf(exampleWorld, 'A')).toBe(1001)
     expect(numberOf(exampleWorld, 'D')).toBe(1004)
     expect(numberOf([namespace('x'), pod('x/one', { app: 'a' }), pod('x/two', { app: 'b' })], 'x/one')).toBe(256)
   })
 
-  test('C41: in a mesh a cluster numbers from its id on, and its pods have its name', () => {
+  test('in a mesh a cluster numbers from its id on, and its pods have its name', () => {
     const config = (data: Raw): Raw => ({
       apiVersion: 'v1',
       kind: 'ConfigMap',
@@ -102,12 +102,12 @@ describe('numbers', () => {
     expect(asked.at('ingress', '8.8.8.8', 'x/two', 'TCP 80')).toBe('133')
   })
 
-  test('I19: the first identity of a prefix is 16777217', () => {
+  test('the first identity of a prefix is 16777217', () => {
     const policy = cnp('business/p', { ...server, ingress: [{ fromCIDR: ['203.0.113.0/24'] }] })
     expect(numberOf([...exampleWorld, policy], '203.0.113.9')).toBe(16777217)
   })
 
-  test('C16: a pod that is still initialising has identity 5', () => {
+  test('a pod that is still initialising has identity 5', () => {
     const endpoint = {
       apiVersion: 'cilium.io/v2',
       kind: 'CiliumEndpoint',
@@ -119,11 +119,11 @@ describe('numbers', () => {
 })
 
 describe('selectors', () => {
-  test('I6: a selector without namespace means the policy’s own', () => {
+  test('a selector without namespace means the policy’s own', () => {
     expect(reaching(from({ matchLabels: { app: 'client' } }))).toEqual(['A', 'host'])
   })
 
-  test('I7: a namespace that is named replaces it', () => {
+  test('a namespace that is named replaces it', () => {
     const labels = { app: 'client', 'k8s:io.kubernetes.pod.namespace': 'other' }
     expect(reaching(from({ matchLabels: labels }))).toEqual(['D', 'host'])
   })
@@ -138,12 +138,12 @@ describe('selectors', () => {
     expect(reaching(policy, { version })).toEqual(expected)
   })
 
-  test('I9: {} in a clusterwide policy means every pod, and no node, host or world', () => {
+  test('{} in a clusterwide policy means every pod, and no node, host or world', () => {
     const policy = ccnp('p', { ...server, ingress: [{ fromEndpoints: [{}] }] })
     expect(reaching(policy, { allowsLocalhost: false })).toEqual(['A', 'C', 'D'])
   })
 
-  test('I10: an empty namespaceSelector means every pod, and neither world nor nodes', () => {
+  test('an empty namespaceSelector means every pod, and neither world nor nodes', () => {
     const policy = networkPolicy('business/p', {
       podSelector: { matchLabels: { app: 'server' } },
       ingress: [{ from: [{ namespaceSelector: {} }] }],
@@ -151,7 +151,7 @@ describe('selectors', () => {
     expect(reaching(policy, { allowsLocalhost: false })).toEqual(['A', 'C', 'D'])
   })
 
-  test('I11: both selectors of one peer are ANDed, those of two peers are ORed', () => {
+  test('both selectors of one peer are ANDed, those of two peers are ORed', () => {
     const namespaceSelector = { matchLabels: { team: 'blue' } }
     const podSelector = { matchLabels: { app: 'client' } }
     const of = (...peers: readonly Raw[]): Raw =>
@@ -160,17 +160,17 @@ describe('selectors', () => {
     expect(reaching(of({ namespaceSelector }, { podSelector }))).toEqual(['A', 'D', 'host'])
   })
 
-  test('I12: fromCIDR never matches a pod', () => {
+  test('fromCIDR never matches a pod', () => {
     expect(reaching(cnp('business/p', { ...server, ingress: [{ fromCIDR: ['10.244.2.30/32'] }] }))).toEqual(['host'])
   })
 
-  test('I13: fromCIDR matches a node only with policy-cidr-match-mode=nodes', () => {
+  test('fromCIDR matches a node only with policy-cidr-match-mode=nodes', () => {
     const policy = cnp('business/p', { ...server, ingress: [{ fromCIDR: ['192.168.1.0/24'] }] })
     expect(reaching(policy)).toEqual(['host'])
     expect(reaching(policy, { cidrMatchesNodes: true })).toEqual(['node-b', 'host'])
   })
 
-  test('I14: toEntities world matches an address that has an identity of its prefix', () => {
+  test('toEntities world matches an address that has an identity of its prefix', () => {
     const objects = [
       ...exampleWorld,
       cnp('business/p', { endpointSelector: { matchLabels: { app: 'client' } }, egress: [{ toEntities: ['world'] }] }),
@@ -181,7 +181,7 @@ describe('selectors', () => {
     expect(asked.at('egress', 'A', '8.8.8.8', 'TCP 443')).toBe('allowed')
   })
 
-  test('I15: the entity cluster holds pods, nodes, health, ingress and an API server outside, and not the world', () => {
+  test('the entity cluster holds pods, nodes, health, ingress and an API server outside, and not the world', () => {
     const apiServer = {
       apiVersion: 'v1',
       kind: 'Endpoints',
@@ -199,7 +199,7 @@ describe('selectors', () => {
     expect(asked.at('egress', 'A', '203.0.113.6', 'TCP 443')).toBe('133')
   })
 
-  test('I16: remote-node matches the API server on another node', () => {
+  test('remote-node matches the API server on another node', () => {
     const apiServer = {
       apiVersion: 'v1',
       kind: 'Endpoints',
@@ -211,24 +211,24 @@ describe('selectors', () => {
     expect(reaching(policy, {}, [apiServer])).toEqual(['node-b', 'remote-node', 'host'])
   })
 
-  test('I17: NotIn matches where the key is absent', () => {
+  test('NotIn matches where the key is absent', () => {
     const policy = from({ matchExpressions: [{ key: 'ver', operator: 'NotIn', values: ['v2'] }] })
     expect(reaching(policy)).toEqual(['A', 'host'])
   })
 
-  test('I18: a reserved: key gets no namespace', () => {
+  test('a reserved: key gets no namespace', () => {
     const policy = from({ matchLabels: { 'reserved:host': '' } })
     expect(reaching(policy, { allowsLocalhost: false })).toEqual(['host'])
   })
 
-  test('C38: reserved.host and $host are short for reserved:host, and k8s.app is a key as it stands', () => {
+  test('reserved.host and $host are short for reserved:host, and k8s.app is a key as it stands', () => {
     for (const key of ['reserved.host', '$host']) {
       expect(reaching(from({ matchLabels: { [key]: '' } }), { allowsLocalhost: false })).toEqual(['host'])
     }
     expect(reaching(from({ matchLabels: { 'k8s.app': 'client' } }), { allowsLocalhost: false })).toEqual([])
   })
 
-  test('C39: a key of a source that nobody has is no fault: it selects nothing, and the rest of the policy counts', () => {
+  test('a key of a source that nobody has is no fault: it selects nothing, and the rest of the policy counts', () => {
     const policy = cnp('business/p', {
       ...server,
       ingress: [{ fromEndpoints: [{ matchLabels: { 'foo:app': 'client' } }] }, { fromEntities: ['remote-node'] }],
@@ -237,7 +237,7 @@ describe('selectors', () => {
     expect(askCilium([...exampleWorld, policy]).findings).toEqual([])
   })
 
-  test('I20: with two families fromEntities world makes keys for 2, 9 and 10', () => {
+  test('with two families fromEntities world makes keys for 2, 9 and 10', () => {
     const policy = cnp('business/p', {
       endpointSelector: { matchLabels: { app: 'client' } },
       ingress: [{ fromEntities: ['world'] }],
@@ -251,7 +251,7 @@ describe('selectors', () => {
     ])
   })
 
-  test('C17: a source of an address that CiliumNode tells to be a router is a node', () => {
+  test('a source of an address that CiliumNode tells to be a router is a node', () => {
     const router = {
       apiVersion: 'cilium.io/v2',
       kind: 'CiliumNode',

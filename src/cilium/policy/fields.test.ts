@@ -23,7 +23,7 @@ function atA(
 }
 
 describe('subjects and sections', () => {
-  test('C20: a CiliumNetworkPolicy selects endpoints of its namespace alone', () => {
+  test('a CiliumNetworkPolicy selects endpoints of its namespace alone', () => {
     for (const version of ciliumVersions) {
       const asked = ask([cnp('other/p', { endpointSelector: {}, ingress: [{}] })], { version })
       expect(asked.at('ingress', 'A', 'D', 'TCP 80')).toBe('133')
@@ -31,7 +31,7 @@ describe('subjects and sections', () => {
     }
   })
 
-  test('C21: another namespace in its endpointSelector is overwritten', () => {
+  test('another namespace in its endpointSelector is overwritten', () => {
     const labels = { app: 'server', 'k8s:io.kubernetes.pod.namespace': 'other' }
     expectAtB(
       [cnp('business/p', { endpointSelector: { matchLabels: labels }, ingress: [{}] })],
@@ -39,7 +39,7 @@ describe('subjects and sections', () => {
     )
   })
 
-  test('C22: egressDeny denies what egress allows', () => {
+  test('egressDeny denies what egress allows', () => {
     for (const version of ciliumVersions) {
       const spec = { ...client, egress: [{ toEntities: ['all'] }], egressDeny: [{ toEntities: ['world'] }] }
       const asked = ask([cnp('business/p', spec)], { version })
@@ -48,7 +48,7 @@ describe('subjects and sections', () => {
     }
   })
 
-  test('C23: description, labels and log change no answer', () => {
+  test('description, labels and log change no answer', () => {
     const spec = {
       ...server,
       description: 'd',
@@ -66,7 +66,7 @@ describe('subjects and sections', () => {
     expect(ask([cnp('business/p', spec)]).findings.filter(({ code }) => code.startsWith('policy.'))).toEqual([])
   })
 
-  test('C24: a clusterwide policy selects by the namespace’s label', () => {
+  test('a clusterwide policy selects by the namespace’s label', () => {
     const labels = { 'k8s:io.cilium.k8s.namespace.labels.team': 'red', app: 'server' }
     expectAtB([ccnp('p', { endpointSelector: { matchLabels: labels }, ingress: [{}] })], [['A', 'TCP 80', '133']])
   })
@@ -85,7 +85,7 @@ describe('peers', () => {
     ['health', ['health']],
     ['none', []],
     ['kube-apiserver', []],
-  ])('C25: the entity %s', (entity, expected) => {
+  ])('the entity %s', (entity, expected) => {
     for (const version of ciliumVersions) {
       const asked = ask([cnp('business/p', { ...client, egress: [{ toEntities: [entity] }] })], { version })
       const found = ['B', '8.8.8.8', 'node-b', 'health'].filter(
@@ -95,7 +95,7 @@ describe('peers', () => {
     }
   })
 
-  test('C26: toServices by the labels of Services', () => {
+  test('toServices by the labels of Services', () => {
     const service = {
       apiVersion: 'v1',
       kind: 'Service',
@@ -122,7 +122,7 @@ describe('peers', () => {
     'example.com': ['203.0.113.3'],
   }).cache
 
-  test('C27: in matchPattern * stands for one label', () => {
+  test('in matchPattern * stands for one label', () => {
     const rows = [
       ['203.0.113.1', 'TCP 1', 'allowed'],
       ['203.0.113.2', 'TCP 1', '133'],
@@ -139,7 +139,7 @@ describe('peers', () => {
     )
   })
 
-  test('C28: **. in front stands for several labels from 1.19 on, and for one before', () => {
+  test('**. in front stands for several labels from 1.19 on, and for one before', () => {
     const element = { toFQDNs: [{ matchPattern: '**.example.com' }] }
     for (const version of ['1.16', '1.17', '1.18'] as const)
       atA(
@@ -160,7 +160,7 @@ describe('peers', () => {
     )
   })
 
-  test('C29: the except of an ipBlock is not allowed', () => {
+  test('the except of an ipBlock is not allowed', () => {
     const spec = {
       podSelector: {},
       ingress: [{ from: [{ ipBlock: { cidr: '203.0.0.0/8', except: ['203.0.113.0/24'] } }] }],
@@ -176,7 +176,7 @@ describe('peers', () => {
 })
 
 describe('ports and what follows', () => {
-  test('C30: SCTP is a protocol as others are, and a rule for TCP does not allow it', () => {
+  test('SCTP is a protocol as others are, and a rule for TCP does not allow it', () => {
     const policy = cnp('business/p', {
       ...server,
       ingress: [{ toPorts: [{ ports: [{ port: '80', protocol: 'SCTP' }] }] }],
@@ -190,7 +190,7 @@ describe('ports and what follows', () => {
     )
   })
 
-  test.each(['VRRP', 'IGMP'])('C31: %s has no ports', (protocol) => {
+  test.each(['VRRP', 'IGMP'])('%s has no ports', (protocol) => {
     const policy = cnp('business/p', { ...server, ingress: [{ toPorts: [{ ports: [{ port: '0', protocol }] }] }] })
     expectAtB(
       [policy],
@@ -209,7 +209,7 @@ describe('ports and what follows', () => {
     ['serverNames', { serverNames: ['a.example.com'] }],
     ['terminatingTLS', { terminatingTLS: { secret: { name: 's' } } }],
     ['originatingTLS', { originatingTLS: { secret: { name: 's' } } }],
-  ])('C32: %s redirects to the proxy, and what it judges is left to it', (kind, more) => {
+  ])('%s redirects to the proxy, and what it judges is left to it', (kind, more) => {
     for (const version of ciliumVersions) {
       if (['kafka', 'l7proto'].includes(kind) && supports(version, 'kafkaAndL7ProtoRemoved')) continue
       const policy = cnp('business/p', { ...server, ingress: [{ ...fromClient, toPorts: [tcp('80', more)] }] })
@@ -221,7 +221,7 @@ describe('ports and what follows', () => {
     }
   })
 
-  test('C33: dns rules and listeners redirect what is sent', () => {
+  test('dns rules and listeners redirect what is sent', () => {
     const dns = { toPorts: [{ ports: [{ port: '53' }], rules: { dns: [{ matchPattern: '*' }] } }] }
     const listener = { toPorts: [tcp('80', { listener: { name: 'l', envoyConfig: { name: 'c' } } })] }
     for (const version of ciliumVersions) {
@@ -234,7 +234,7 @@ describe('ports and what follows', () => {
     }
   })
 
-  test('C34: an empty list of http rules asks nothing of the proxy', () => {
+  test('an empty list of http rules asks nothing of the proxy', () => {
     const policy = cnp('business/p', {
       ...server,
       ingress: [{ ...fromClient, toPorts: [tcp('80', { rules: { http: [] } })] }],
@@ -246,7 +246,7 @@ describe('ports and what follows', () => {
     ).toEqual(['cilium.rule-allows'])
   })
 
-  test('C35: ports of a NetworkPolicy: a number, a range, a name, a protocol without port', () => {
+  test('ports of a NetworkPolicy: a number, a range, a name, a protocol without port', () => {
     const at = (port: Raw): readonly Raw[] => [
       networkPolicy('business/np', { podSelector: {}, ingress: [{ ports: [port] }] }),
     ]
@@ -268,7 +268,7 @@ describe('ports and what follows', () => {
     ])
   })
 
-  test('C36: authentication disabled takes back what a broader rule of the peer demands', () => {
+  test('authentication disabled takes back what a broader rule of the peer demands', () => {
     const required = { ...fromClient, authentication: { mode: 'required' } }
     const disabled = { ...fromClient, toPorts: [tcp('80')], authentication: { mode: 'disabled' } }
     const rows = [
@@ -278,7 +278,7 @@ describe('ports and what follows', () => {
     expectAtB([cnp('business/p', { ...server, ingress: [required, disabled] })], rows, { isAuthenticated: false })
   })
 
-  test('C37: in 1.16 an allowed range hides a denied port in it, and the answer says so', () => {
+  test('in 1.16 an allowed range hides a denied port in it, and the answer says so', () => {
     const range = { ports: [{ port: '20', endPort: 25, protocol: 'TCP' }] }
     const spec = { ...server, ingress: [{ ...fromClient, toPorts: [range] }], ingressDeny: [{ toPorts: [tcp('22')] }] }
     const answer = ask([cnp('business/p', spec)], { version: '1.16' }).answer('ingress', 'A', 'B', 'TCP 22')

@@ -16,22 +16,22 @@ describe.each(ciliumVersions)('what is refused in %s', (version) => {
   const ask = askIn(version)
   const refused = (policy: Raw): boolean => isRefused(policy, { version })
 
-  test('P20: two kinds of peers in one element', () => {
+  test('two kinds of peers in one element', () => {
     expect(refused(cnp('business/p', { ...server, ingress: [{ ...fromClient, fromEntities: ['world'] }] }))).toBe(true)
   })
 
-  test('P21: 41 ports in one toPorts', () => {
+  test('41 ports in one toPorts', () => {
     const ports = Array.from({ length: 41 }, (_, index) => ({ port: String(index + 1) }))
     expect(refused(cnp('business/p', { ...server, ingress: [{ toPorts: [{ ports }] }] }))).toBe(true)
     expect(refused(cnp('business/p', { ...server, ingress: [{ toPorts: [{ ports: ports.slice(1) }] }] }))).toBe(false)
   })
 
-  test('P23: an except outside its cidr', () => {
+  test('an except outside its cidr', () => {
     const set = [{ cidr: '10.0.0.0/8', except: ['192.168.0.0/16'] }]
     expect(refused(cnp('business/p', { ...server, ingress: [{ fromCIDRSet: set }] }))).toBe(true)
   })
 
-  test('P24: http on UDP, http with port 0, and dns on ingress', () => {
+  test('http on UDP, http with port 0, and dns on ingress', () => {
     const http = { rules: { http: [{}] } }
     const udp = { ports: [{ port: '80', protocol: 'UDP' }], ...http }
     const dns = { ports: [{ port: '53', protocol: 'UDP' }], rules: { dns: [{ matchPattern: '*' }] } }
@@ -41,7 +41,7 @@ describe.each(ciliumVersions)('what is refused in %s', (version) => {
     expect(refused(cnp('business/p', { ...server, egress: [{ toPorts: [dns] }] }))).toBe(false)
   })
 
-  test('P42: nodeSelector in a CiliumNetworkPolicy; in a clusterwide one it holds for host endpoints alone', () => {
+  test('nodeSelector in a CiliumNetworkPolicy; in a clusterwide one it holds for host endpoints alone', () => {
     const spec = { nodeSelector: {}, ingress: [{ toPorts: [tcp('22')] }] }
     expect(refused(cnp('business/p', spec))).toBe(true)
     const asked = ask([ccnp('p', spec)], { hasHostFirewall: true })
@@ -66,7 +66,7 @@ describe.each(ciliumVersions)('destinations in %s', (version) => {
     return found[0] ?? ''
   }
 
-  test('P22: a CIDRSet without its except, and never a pod', () => {
+  test('a CIDRSet without its except, and never a pod', () => {
     const policy = egress({ toCIDRSet: [{ cidr: '10.0.0.0/8', except: ['10.1.0.0/16'] }] })
     expect(atA([policy], '10.1.2.3', 'TCP 80')).toBe('133')
     expect(atA([policy], '10.2.3.4', 'TCP 80')).toBe('allowed')
@@ -80,7 +80,7 @@ describe.each(ciliumVersions)('destinations in %s', (version) => {
     spec: { clusterIP: '10.96.0.50', selector: { app: 'server' }, ports: [{ port: 80, targetPort: 8080 }] },
   }
 
-  test('P33: toServices of a Service with selector allows its pods on any port', () => {
+  test('toServices of a Service with selector allows its pods on any port', () => {
     const policy = egress({ toServices: [{ k8sService: { serviceName: 'svc', namespace: 'business' } }] })
     for (const version of ['1.17', '1.18', '1.19'] as const) {
       expect(atA([service, policy], 'B', 'TCP 8080', { version })).toBe('allowed')
@@ -91,7 +91,7 @@ describe.each(ciliumVersions)('destinations in %s', (version) => {
     expect(atA([policy], 'B', 'TCP 8080')).toBe('unknown')
   })
 
-  test('C4: toServices of a Service without selector allows the addresses of its endpoints', () => {
+  test('toServices of a Service without selector allows the addresses of its endpoints', () => {
     const { selector: _, ...spec } = service.spec
     const slice = {
       apiVersion: 'discovery.k8s.io/v1',
@@ -107,7 +107,7 @@ describe.each(ciliumVersions)('destinations in %s', (version) => {
     expect(atA(objects, '203.0.113.8', 'TCP 1')).toBe('133')
   })
 
-  test('P34: policies see the port of the backend, not that of the Service', () => {
+  test('policies see the port of the backend, not that of the Service', () => {
     const policy = egress({ toEndpoints: [{ matchLabels: { app: 'server' } }], toPorts: [tcp('80')] })
     expect(atA([service, policy], 'B', 'TCP 8080')).toBe('133')
   })
@@ -115,13 +115,13 @@ describe.each(ciliumVersions)('destinations in %s', (version) => {
   const dnsRule = { toPorts: [{ ports: [{ port: '53', protocol: 'UDP' }], rules: { dns: [{ matchPattern: '*' }] } }] }
   const named = { toFQDNs: [{ matchName: 'api.example.com' }] }
 
-  test('P35: without a DNS rule a name is never learned: the destination stays the world', () => {
+  test('without a DNS rule a name is never learned: the destination stays the world', () => {
     const answer = ask([egress(named)]).answer('egress', 'A', '203.0.113.7', 'TCP 443')
     expect(answer.decision).toBe('denied')
     expect(answer.because.map(({ code }) => code)).toEqual(['cilium.drop-133', 'cilium.names-not-learned'])
   })
 
-  test('C5: with a DNS rule and without a cache the answer is unknown, with a cache it is known', () => {
+  test('with a DNS rule and without a cache the answer is unknown, with a cache it is known', () => {
     const policy = cnp('business/p', { ...client, egress: [dnsRule, named] })
     expect(atA([policy], '203.0.113.7', 'TCP 443')).toBe('unknown')
     const dnsCache = parseDnsCache([{ fqdn: 'api.example.com.', ips: ['203.0.113.7'] }]).cache
@@ -129,7 +129,7 @@ describe.each(ciliumVersions)('destinations in %s', (version) => {
     expect(atA([policy], '203.0.113.8', 'TCP 443', { dnsCache })).toBe('133')
   })
 
-  test('C6: a CiliumCIDRGroup stands for its ranges, by name and by labels, in both API versions', () => {
+  test('a CiliumCIDRGroup stands for its ranges, by name and by labels, in both API versions', () => {
     const group = (version: string): Raw => ({
       apiVersion: `cilium.io/${version}`,
       kind: 'CiliumCIDRGroup',
@@ -150,20 +150,20 @@ describe.each(ciliumVersions)('destinations in %s', (version) => {
     for (const inside of ['B', 'C', 'node-b', 'health']) expect(atA([byName], inside, 'TCP 443')).toBe('133')
   })
 
-  test('C7: toGroups is unknown, as AWS alone knows the addresses', () => {
+  test('toGroups is unknown, as AWS alone knows the addresses', () => {
     expect(atA([egress({ toGroups: [{ aws: { securityGroupsIds: ['sg-1'] } }] })], '203.0.113.7', 'TCP 443')).toBe(
       'unknown',
     )
   })
 
-  test('C8: a range of every address means the world, and never pods or nodes', () => {
+  test('a range of every address means the world, and never pods or nodes', () => {
     const policy = egress({ toCIDR: ['0.0.0.0/0'] })
     expect(atA([policy], '8.8.8.8', 'TCP 443')).toBe('allowed')
     expect(atA([policy], 'B', 'TCP 443')).toBe('133')
     expect(atA([policy], 'node-b', 'TCP 443')).toBe('133')
   })
 
-  test('C9: toNodes selects nodes by their labels, with enable-node-selector-labels', () => {
+  test('toNodes selects nodes by their labels, with enable-node-selector-labels', () => {
     const policy = egress({ toNodes: [{ matchLabels: { 'kubernetes.io/hostname': 'b' } }] })
     const [, , ...rest] = exampleWorld
     const labelled = {
@@ -178,7 +178,7 @@ describe.each(ciliumVersions)('destinations in %s', (version) => {
     expect(isRefused(policy, { version })).toBe(true)
   })
 
-  test('C10: an empty list of peers selects nobody, an absent one everybody', () => {
+  test('an empty list of peers selects nobody, an absent one everybody', () => {
     expect(atA([egress({ toEndpoints: [], toPorts: [tcp('80')] })], 'B', 'TCP 80')).toBe('133')
     expect(atA([egress({ toEntities: [] })], 'B', 'TCP 80')).toBe('133')
     expect(atA([egress({ toPorts: [tcp('80')] })], 'B', 'TCP 80')).toBe('allowed')
@@ -198,15 +198,15 @@ describe.each(ciliumVersions)('NetworkPolicy and the tiers in %s', (version) => 
     return [at('ingress', name, 'B'), at('egress', 'B', name)]
   }
 
-  test('P28: policyTypes [Egress] alone leaves ingress open', () => {
+  test('policyTypes [Egress] alone leaves ingress open', () => {
     expect(both([np({ policyTypes: ['Egress'] })], 'A')).toEqual(['allowed', '133'])
   })
 
-  test('P29: a spec with a podSelector alone closes ingress', () => {
+  test('a spec with a podSelector alone closes ingress', () => {
     expect(both([np({})], 'A')).toEqual(['133', 'allowed'])
   })
 
-  test('P30: ingress: [{}] allows all, nodes and the world as well', () => {
+  test('ingress: [{}] allows all, nodes and the world as well', () => {
     expectAtB(
       [np({ ingress: [{}] })],
       [
@@ -217,7 +217,7 @@ describe.each(ciliumVersions)('NetworkPolicy and the tiers in %s', (version) => 
     )
   })
 
-  test('P31: an empty from is any peer', () => {
+  test('an empty from is any peer', () => {
     expectAtB(
       [np({ ingress: [{ from: [] }] })],
       [
@@ -227,7 +227,7 @@ describe.each(ciliumVersions)('NetworkPolicy and the tiers in %s', (version) => 
     )
   })
 
-  test('P32: an ipBlock selects no pod', () => {
+  test('an ipBlock selects no pod', () => {
     const policy = np({ ingress: [{ from: [{ ipBlock: { cidr: '10.244.0.0/16' } }] }] })
     expectAtB([policy], [['A', 'TCP 80', '133']])
     // Kubernetes' own meaning, which other plugins follow.
@@ -242,12 +242,12 @@ describe.each(ciliumVersions)('NetworkPolicy and the tiers in %s', (version) => 
     expect(evaluate(policyIndex, { source, target, protocol: 'TCP', port: 80 }).ingress.decision).toBe('allowed')
   })
 
-  test('C11: rules count even where policyTypes does not list their direction', () => {
+  test('rules count even where policyTypes does not list their direction', () => {
     const policy = np({ policyTypes: ['Ingress'], egress: [{ to: [{ podSelector: {} }] }] })
     expect(ask([policy]).at('egress', 'B', '8.8.8.8', 'TCP 80')).toBe('133')
   })
 
-  test('C12: no policy of the tiers is read, and that is said', () => {
+  test('no policy of the tiers is read, and that is said', () => {
     const admin = {
       apiVersion: 'policy.networking.k8s.io/v1alpha1',
       kind: 'AdminNetworkPolicy',

@@ -12,7 +12,7 @@ const other = (port: number): Raw =>
   pod('other/e', { app: 'e' }, { ip: '10.244.2.50', nodeName: 'node-b', ports: [{ name: 'web', containerPort: port }] })
 
 describe.each(ciliumVersions.filter((one) => !supports(one, 'namedPortsPerPeer')))(
-  'C40: names of ports at egress in %s',
+  'names of ports at egress in %s',
   (version) => {
     const ask = askIn(version)
     const egressOf = (map: readonly string[]): readonly string[] => map.filter((line) => line.includes('Egress'))

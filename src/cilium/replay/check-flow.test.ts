@@ -52,7 +52,7 @@ function seen(net: Net, text: string, isReplyWanted = false) {
 const denied = { verdict: 'DROPPED', drop_reason_desc: 'POLICY_DENIED', event_type: { type: 1, sub_type: 133 } }
 
 describe('what a walk would be seen as', () => {
-  test('H1: a policy of defaults drops 133, with a verdict of policy before it', () => {
+  test('a policy of defaults drops 133, with a verdict of policy before it', () => {
     const { rows } = seen(netOf([p2]), line('c', 'b', denied))
     const [verdict, drop] = rows.slice(-2).map(({ flow }) => flow)
     expect(verdict).toMatchObject({ verdict: 'DROPPED', event_type: { type: 5 }, traffic_direction: 'INGRESS' })
@@ -66,7 +66,7 @@ describe('what a walk would be seen as', () => {
     })
   })
 
-  test('H2: a deny rule drops 181', () => {
+  test('a deny rule drops 181', () => {
     const deny = toServer({ ingressDeny: [{ ...fromClient, ...port8080 }], enableDefaultDeny: { ingress: false } })
     const { rows } = seen(netOf([deny]), line('a', 'b', denied))
     expect(rows.at(-1)?.flow).toMatchObject({
@@ -76,7 +76,7 @@ describe('what a walk would be seen as', () => {
     })
   })
 
-  test('H3: a rule of layer 7 redirects to the proxy, whose port is told', () => {
+  test('a rule of layer 7 redirects to the proxy, whose port is told', () => {
     const http = { toPorts: [{ ports: [{ port: '8080', protocol: 'TCP' }], rules: { http: [{ method: 'GET' }] } }] }
     const { rows } = seen(netOf([toServer({ ingress: [{ ...fromClient, ...http }] })]), line('a', 'b', denied))
     const verdict = rows.find(({ flow }) => flow.verdict === 'REDIRECTED')?.flow
@@ -84,7 +84,7 @@ describe('what a walk would be seen as', () => {
     expect(verdict?.proxy_port).toBeGreaterThanOrEqual(10_000)
   })
 
-  test('P27: in audit mode the verdict is AUDIT, of a match with none, and the packet goes on', () => {
+  test('in audit mode the verdict is AUDIT, of a match with none, and the packet goes on', () => {
     const config = {
       apiVersion: 'v1',
       kind: 'ConfigMap',

@@ -118,7 +118,7 @@ async function show(
   return { out, err, code }
 }
 
-test('75 and 76: rules by name while cluster and snapshot agree; with nothing bound, why, and what was denied', async () => {
+test('rules by name while cluster and snapshot agree; with nothing bound, why, and what was denied', async () => {
   const { out, code } = await show(objects(), nodeOf({ ingress, egress }))
   expect(out).toBe(`attachment  VPCAttachment tenant/web-0
 node        n1
@@ -157,14 +157,14 @@ test('the networks that give its packets a path class are those of the interface
   expect(await told(9)).toMatch(/^paths {7}by networks of VPC 9: none are set$/m)
 })
 
-test('75: after an edit that is not installed yet, rules by number', async () => {
+test('after an edit that is not installed yet, rules by number', async () => {
   const { out } = await show(objects({ generation: 8 }), nodeOf({ ingress, egress }))
   expect(out).toContain('tenant/web, generation 7 of 8, publication 12')
   expect(out).toMatch(/^ {2}#0 {4}allow/m)
   expect(out).not.toContain('http')
 })
 
-test('75: an edit of a text without generations is seen by the rule that it renamed', async () => {
+test('an edit of a text without generations is seen by the rule that it renamed', async () => {
   const renamed = objects({ rules: '[{name: web-http, action: Allow}, {name: rest, action: Deny}]' })
   const { out } = await show(renamed, nodeOf({ ingress, egress }))
   expect(out).toMatch(/^ {2}#0 {9}allow/m)

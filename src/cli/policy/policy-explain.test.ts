@@ -45,7 +45,7 @@ const corrupted: ExplainParts = {
   },
 }
 
-test('28: a corrupted entry ends with exit code 4 and both answers', async () => {
+test('a corrupted entry ends with exit code 4 and both answers', async () => {
   const { out, err, code } = await explainWith(corrupted, words('Private'))
   expect(code).toBe(4)
   expect(out).toBe(`policy               tenant/web
@@ -58,7 +58,7 @@ compiled entries     5
   expect(err).toContain('this is a bug in Portolan')
 })
 
-test('28: the same as JSON', async () => {
+test('the same as JSON', async () => {
   const { out, code } = await explainWith(corrupted, [...words('Private'), '-o', 'json'])
   expect(code).toBe(4)
   expect(JSON.parse(out).deciders).toEqual([
@@ -80,7 +80,7 @@ test('a third decider is asked where the machine offers one, and must agree too'
   expect(out).toContain('by kernel            deny, rule, http (#0)')
 })
 
-test('77: a policy in a file needs no cluster and no datapath', async () => {
+test('a policy in a file needs no cluster and no datapath', async () => {
   const { out, code } = await explainWith({}, words('Private'))
   expect(code).toBe(0)
   expect(out).toBe(`policy            tenant/web

@@ -84,7 +84,7 @@ describe('dnsConfig', () => {
     })
   })
 
-  test('L17: ndots:2 replaces 5', () => {
+  test('ndots:2 replaces 5', () => {
     expect(confOf({ dnsConfig: config({ options: [{ name: 'ndots', value: '2' }] }) }).options).toEqual(['ndots:2'])
   })
 
@@ -99,7 +99,7 @@ describe('dnsConfig', () => {
 })
 
 describe('limits', () => {
-  test('L16: of 40 search domains the first 32 stay, with the kubelet’s words', () => {
+  test('of 40 search domains the first 32 stay, with the kubelet’s words', () => {
     const searches = Array.from({ length: 40 }, (_, index) => `d${index}.example`)
     const { value, findings } = form({ dnsConfig: config({ searches }) })
     expect(value.conf.searches).toEqual([...cluster.searches, ...searches].slice(0, 32))

@@ -33,22 +33,22 @@ describe('the order of names', () => {
       (domain) => `${name}.${domain}`,
     )
 
-  test('L2: too few dots, so the search list first and the name itself last', () => {
+  test('too few dots, so the search list first and the name itself last', () => {
     expect(namesOf('glibc', 'web.shop')).toEqual([...expanded('web.shop'), 'web.shop.'])
     expect(namesOf('musl', 'web.shop')).toEqual([...expanded('web.shop'), 'web.shop.'])
   })
 
-  test('L5: with enough dots glibc tries the name and then the list, musl the name alone', () => {
+  test('with enough dots glibc tries the name and then the list, musl the name alone', () => {
     expect(namesOf('glibc', 'a.b.c.d.e.org')).toEqual(['a.b.c.d.e.org.', ...expanded('a.b.c.d.e.org')])
     expect(namesOf('musl', 'a.b.c.d.e.org')).toEqual(['a.b.c.d.e.org.'])
   })
 
-  test('L4: a closing dot leaves nothing to search', () => {
+  test('a closing dot leaves nothing to search', () => {
     expect(namesOf('glibc', 'web.')).toEqual(['web.'])
     expect(namesOf('musl', 'web.')).toEqual(['web.'])
   })
 
-  test('L14: a root in the search list stands for the name itself, which is then not asked again', () => {
+  test('a root in the search list stands for the name itself, which is then not asked again', () => {
     expect(namesOf('glibc', 'web', 'search corp.example . other.example\noptions ndots:5\n')).toEqual([
       'web.corp.example.',
       'web.',
@@ -65,7 +65,7 @@ describe('the order of names', () => {
 })
 
 describe('what the libraries read', () => {
-  test('L13: the last search line counts, options add up', () => {
+  test('the last search line counts, options add up', () => {
     const text = 'search a.example b.example\nsearch c.example\noptions ndots:3 timeout:2\noptions attempts:4 ndots:2\n'
     for (const libc of ['glibc', 'musl'] as const) {
       expect(readResolverSettings(text, libc)).toMatchObject({
@@ -94,7 +94,7 @@ describe('what the libraries read', () => {
     expect(readResolverSettings(text, 'glibc').nameservers).toEqual(['10.0.0.1', '::1', '10.0.0.2'])
   })
 
-  test('L12: musl ignores a search line of 255 characters and says nothing', () => {
+  test('musl ignores a search line of 255 characters and says nothing', () => {
     const line = (length: number): string => `search ${'d'.repeat(length - 7)}`
     expect(readResolverSettings(`${line(254)}\n`, 'musl')).toMatchObject({ isSearchIgnored: false })
     expect(readResolverSettings(`${line(255)}\n`, 'musl')).toMatchObject({ search: [], isSearchIgnored: true })

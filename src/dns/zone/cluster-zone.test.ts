@@ -71,13 +71,13 @@ const isNoData = (reply: Reply): boolean =>
   reply.rcode === 'NOERROR' && reply.answers.length === 0 && reply.authority.length === 1
 
 describe('the zone that CoreDNS serves', () => {
-  test('D1: a ClusterIP Service has its address, kept for five seconds', () => {
+  test('a ClusterIP Service has its address, kept for five seconds', () => {
     expect(ask('web').answers).toEqual([
       { type: 'A', name: 'web.shop.svc.cluster.local.', ttl: 5, address: '10.96.10.1' },
     ])
   })
 
-  test('D2: the other family is an answer without records, with the SOA', () => {
+  test('the other family is an answer without records, with the SOA', () => {
     const reply = ask('web', 'AAAA')
     expect(isNoData(reply)).toBe(true)
     expect(reply.authority.map(printRecordData)).toEqual([
@@ -111,18 +111,18 @@ describe('the zone that CoreDNS serves', () => {
     expect([reply.rcode, reply.answers.length, reply.authority.length]).toEqual(['NXDOMAIN', 0, 1])
   })
 
-  test('D7: the names of a namespace, of svc and of the zone exist and hold nothing', () => {
+  test('the names of a namespace, of svc and of the zone exist and hold nothing', () => {
     for (const name of ['shop.svc.cluster.local.', 'svc.cluster.local.', 'cluster.local.', 'pod.cluster.local.']) {
       expect(isNoData(ask(name)), name).toBe(true)
     }
   })
 
-  test('D9, D10: a headless Service has its ready endpoints alone, each with a name of its own', () => {
+  test('a headless Service has its ready endpoints alone, each with a name of its own', () => {
     expect(dataOf(ask('db'))).toEqual(['10.244.1.20'])
     expect(dataOf(ask('db-0.db'))).toEqual(['10.244.1.20'])
   })
 
-  test('D12: a headless Service without a ready endpoint does not exist, whatever is asked', () => {
+  test('a headless Service without a ready endpoint does not exist, whatever is asked', () => {
     const none = objects.filter((object) => object !== objects[13])
     for (const type of ['A', 'AAAA', 'SRV', 'TXT', 'MX', 'HTTPS']) {
       expect(ask('db', type, { objects: none }).rcode, type).toBe('NXDOMAIN')
@@ -130,7 +130,7 @@ describe('the zone that CoreDNS serves', () => {
     expect(ask('db', 'A', { objects: none }).because).toContain('its only endpoint is not ready (db-1 not ready)')
   })
 
-  test('D13: an ExternalName is a CNAME, and what it names is asked outside', () => {
+  test('an ExternalName is a CNAME, and what it names is asked outside', () => {
     const reply = ask('ext')
     expect(dataOf(reply)).toEqual(['www.example.org.'])
     expect(reply.forwarded).toEqual({ name: 'www.example.org.', to: ['/etc/resolv.conf'] })
@@ -144,7 +144,7 @@ describe('the zone that CoreDNS serves', () => {
     expect(isNoData(ask('round'))).toBe(true)
   })
 
-  test('D15: a Service of two families has one SRV record of weight 50, with both addresses', () => {
+  test('a Service of two families has one SRV record of weight 50, with both addresses', () => {
     const reply = ask('ds', 'SRV')
     expect(dataOf(reply)).toEqual(['0 50 80 ds.shop.svc.cluster.local.'])
     expect(reply.additional.map(printRecordData)).toEqual(['10.96.0.9', 'fd00::9'])
@@ -164,11 +164,11 @@ describe('the zone that CoreDNS serves', () => {
     expect(ask('20.2.244.10.in-addr.arpa.', 'PTR').rcode).toBe('NXDOMAIN')
   })
 
-  test('D18: endpoints of a ClusterIP Service have names too', () => {
+  test('endpoints of a ClusterIP Service have names too', () => {
     expect(dataOf(ask('10-244-1-9.web'))).toEqual(['10.244.1.9'])
   })
 
-  test('D19: pod names follow the option pods', () => {
+  test('pod names follow the option pods', () => {
     const pod = '10-244-1-9.shop.pod.cluster.local.'
     const other = '10-244-1-99.shop.pod.cluster.local.'
     const insecure = { text: kubernetes('pods insecure') }
@@ -183,24 +183,24 @@ describe('the zone that CoreDNS serves', () => {
     expect(dataOf(ask('fd00--1.shop.pod.cluster.local.', 'AAAA', insecure))).toEqual(['fd00::1'])
   })
 
-  test('D20: the version of the specification is a TXT record', () => {
+  test('the version of the specification is a TXT record', () => {
     const [record] = ask('dns-version.cluster.local.', 'TXT').answers
     expect(record).toEqual({ type: 'TXT', name: 'dns-version.cluster.local.', ttl: 28800, text: '1.1.0' })
   })
 
-  test('D22: the answer has the case of the question', () => {
+  test('the answer has the case of the question', () => {
     const [record] = ask('WEB.Shop.svc.cluster.LOCAL.').answers
     expect(record).toMatchObject({ name: 'WEB.Shop.svc.cluster.LOCAL.', address: '10.96.10.1' })
     expect(dataOf(ask('WEB.Shop.svc.cluster.LOCAL.', 'SRV'))).toEqual(['0 100 80 web.shop.svc.cluster.LOCAL.'])
   })
 
-  test('D23: a Service without endpoints has its address, unless empty Services are ignored', () => {
+  test('a Service without endpoints has its address, unless empty Services are ignored', () => {
     expect(dataOf(ask('void'))).toEqual(['10.96.20.3'])
     const text = kubernetes('ignore empty_service')
     expect([ask('void', 'A', { text }).rcode, dataOf(ask('web', 'A', { text }))]).toEqual(['NXDOMAIN', ['10.96.10.1']])
   })
 
-  test('D24: six endpoints share a weight of 100, rounded down', () => {
+  test('six endpoints share a weight of 100, rounded down', () => {
     const weights = dataOf(ask('six', 'SRV')).map((data) => data.split(' ')[1])
     expect(weights).toEqual(['16', '16', '16', '16', '16', '16'])
   })

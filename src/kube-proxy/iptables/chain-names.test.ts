@@ -43,7 +43,7 @@ test('own names have the same prefixes and sixteen hex digits, and fit the kerne
   expect(isServiceChain(cluster)).toBe(true)
 })
 
-test('H7: a chain of the old form with a trailing colon is known again', () => {
+test('a chain of the old form with a trailing colon is known again', () => {
   const service = serviceOf('default/nginx', { ports: [portOf(80)] })
   const owners = indexChainOwners([service])
   expect(chainOwner(owners, 'KUBE-SVC-4N57TFCL4MD7ZTDA')).toMatchObject({ service, isOldForm: true })

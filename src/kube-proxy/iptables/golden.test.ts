@@ -21,21 +21,21 @@ const plan = planServices(g1, slices, {
   settings: { detectLocal: { kind: 'ClusterCIDR', cidrs: [g1ClusterCidr] } },
 })
 
-test('R1: what kube-proxy feeds iptables-restore', () => {
+test('what kube-proxy feeds iptables-restore', () => {
   expect(printRestore(renderIptables(plan.value).tables)).toBe(golden('g1.restore.txt'))
 })
 
-test('R2: what iptables-save prints afterwards', () => {
+test('what iptables-save prints afterwards', () => {
   const saved = savedRuleset(renderIptables(plan.value))
   expect(printSave(saved, { date: '<date>' })).toBe(golden('g1.save.txt'))
 })
 
-test('R2: the legacy variant lists tables in another order and names itself less', () => {
+test('the legacy variant lists tables in another order and names itself less', () => {
   const saved = savedRuleset(renderIptables(plan.value), 'legacy')
   expect(printSave(saved, { date: '<date>' })).toBe(golden('g1.save-legacy.txt'))
 })
 
-test('R1: the same from the manifests of the scenario', () => {
+test('the same from the manifests of the scenario', () => {
   const cluster = parseCluster(golden('g1.yaml')).value
   const { value } = planServices(cluster, buildEndpointSlices(cluster).value, {
     family: 'ipv4',

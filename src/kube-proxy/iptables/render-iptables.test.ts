@@ -83,11 +83,11 @@ describe('Services without rules', () => {
       'the headless label',
       serviceOf('shop/web', { ...web, meta: { labels: { 'service.kubernetes.io/headless': '' } } }),
     ],
-  ])('R3: %s', (_, service) => {
+  ])('%s', (_, service) => {
     expect(having(render({ services: [service], slices: [slice(local)] }).restore, 'shop/web')).toEqual([])
   })
 
-  test('R4: a slice with the headless label does not count', () => {
+  test('a slice with the headless label does not count', () => {
     const hidden = sliceOf('shop/web-1', 'web', {
       meta: { labels: { 'service.kubernetes.io/headless': '' } },
       ports: [slicePortOf(8080)],
@@ -106,20 +106,20 @@ describe('masquerading of traffic to the cluster IP', () => {
   const marks = (settings: Partial<ProxySettings>): string[] =>
     having(render({ ...given, settings }).restore, `-A ${chain.svc} `).filter((line) => line.includes('cluster IP'))
 
-  test('R5: masqueradeAll', () => {
+  test('masqueradeAll', () => {
     expect(marks({ ...byCidr, masqueradeAll: true })).toEqual([
       `-A ${chain.svc} -m comment --comment "shop/web cluster IP" -m tcp -p tcp -d 10.96.0.7 --dport 80 -j KUBE-MARK-MASQ`,
     ])
   })
 
-  test('R6: without a way to tell local traffic there is no mark and no rule for pods', () => {
+  test('without a way to tell local traffic there is no mark and no rule for pods', () => {
     expect(marks({})).toEqual([])
     expect(
       having(render({ services: [balancedLocal], slices: [slice(local)], settings: {} }).restore, 'pod traffic'),
     ).toEqual([])
   })
 
-  test('R7: bridge interface', () => {
+  test('bridge interface', () => {
     const settings: Partial<ProxySettings> = { detectLocal: { kind: 'BridgeInterface', name: 'cbr0' } }
     expect(marks(settings)[0]).toMatch(/--dport 80 ! -i cbr0 -j KUBE-MARK-MASQ$/)
     expect(render({ ...given, settings }).save).toContain(
@@ -127,7 +127,7 @@ describe('masquerading of traffic to the cluster IP', () => {
     )
   })
 
-  test('R8: interface prefix, also for pod traffic', () => {
+  test('interface prefix, also for pod traffic', () => {
     const settings: Partial<ProxySettings> = { detectLocal: { kind: 'InterfaceNamePrefix', prefix: 'veth' } }
     expect(marks(settings)[0]).toContain('! -i veth+ -j')
     const { restore } = render({ services: [balancedLocal], slices: [slice(local)], settings })
@@ -140,7 +140,7 @@ describe('masquerading of traffic to the cluster IP', () => {
 })
 
 describe('traffic policy Local', () => {
-  test('R9: no local endpoint: dropped from outside, served from the node', () => {
+  test('no local endpoint: dropped from outside, served from the node', () => {
     const { restore } = render({ services: [balancedLocal], slices: [slice(remote)] })
     expect(having(restore, `-A ${chain.ext} `)).toEqual([
       `-A ${chain.ext} -m comment --comment "pod traffic for shop/web external destinations" -s 10.244.0.0/16 -j ${chain.svc}`,
@@ -156,7 +156,7 @@ describe('traffic policy Local', () => {
     expect(having(restore, chain.svl)).toEqual([])
   })
 
-  test('R10: no endpoint at all: refused everywhere, no nat chains, the health check port still open', () => {
+  test('no endpoint at all: refused everywhere, no nat chains, the health check port still open', () => {
     const { restore } = render({ services: [balancedLocal] })
     const verdicts = having(restore, 'has no endpoints')
     expect(verdicts.map((line) => line.split(' ')[1])).toEqual([
@@ -170,7 +170,7 @@ describe('traffic policy Local', () => {
     )
   })
 
-  test('R11: internal Local with a local endpoint: only the local chain', () => {
+  test('internal Local with a local endpoint: only the local chain', () => {
     const { restore } = render({
       services: [{ ...web, internalTrafficPolicy: 'Local' }],
       slices: [slice(local, remote)],
@@ -180,7 +180,7 @@ describe('traffic policy Local', () => {
     expect(having(restore, ':KUBE-SEP-')).toEqual([':KUBE-SEP-WLSS255UV4TZ6REW - [0:0]'])
   })
 
-  test('R12: internal Local with a node port and remote endpoints', () => {
+  test('internal Local with a node port and remote endpoints', () => {
     const service: Service = {
       ...web,
       type: 'NodePort',
@@ -194,7 +194,7 @@ describe('traffic policy Local', () => {
     expect(restore).toContain(`-A ${chain.ext} -j ${chain.svc}`)
   })
 
-  test('R13: a health check port has no effect with policy Cluster', () => {
+  test('a health check port has no effect with policy Cluster', () => {
     const { restore } = render({
       services: [{ ...balancedLocal, externalTrafficPolicy: 'Cluster' }],
       slices: [slice(local)],
@@ -202,7 +202,7 @@ describe('traffic policy Local', () => {
     expect(having(restore, 'health check node port')).toEqual([])
   })
 
-  test('R31: ready endpoints elsewhere and a draining one here', () => {
+  test('ready endpoints elsewhere and a draining one here', () => {
     const here = endpointOf('10.244.1.9', { nodeName: 'node-a', conditions: draining })
     const { restore } = render({ services: [balancedLocal], slices: [slice(here, remote)] })
     expect(having(restore, `-A ${chain.svc} `).filter((line) => line.includes('->'))).toMatchObject([
@@ -218,24 +218,24 @@ describe('load balancer source ranges', () => {
   const firewallRules = (service: Service, node = nodeA): string[] =>
     having(render({ services: [service], slices: [slice(local)], node }).restore, `-A ${firewall} `)
 
-  test('R14: the node is outside the range', () => {
+  test('the node is outside the range', () => {
     expect(firewallRules(withRanges('203.0.113.0/25'))).toEqual([
       `-A ${firewall} -m comment --comment "shop/web loadbalancer IP" -s 203.0.113.0/25 -j ${chain.ext}`,
       `-A ${firewall} -m comment --comment "other traffic to shop/web will be dropped by KUBE-PROXY-FIREWALL"`,
     ])
   })
 
-  test('R15: the node is inside a range', () => {
+  test('the node is inside a range', () => {
     expect(firewallRules(withRanges('192.168.50.0/24'))).toContain(
       `-A ${firewall} -m comment --comment "shop/web loadbalancer IP" -s 198.51.100.20 -j ${chain.ext}`,
     )
   })
 
-  test('R16: no address of the load balancer yet', () => {
+  test('no address of the load balancer yet', () => {
     expect(firewallRules({ ...withRanges('203.0.113.0/25'), loadBalancerIngress: [] })).toEqual([])
   })
 
-  test('R17: no endpoints', () => {
+  test('no endpoints', () => {
     const { restore } = render({ services: [withRanges('203.0.113.0/25')] })
     expect(having(restore, firewall)).toEqual([])
     expect(having(restore, '-A KUBE-PROXY-FIREWALL')).toEqual([])
@@ -245,7 +245,7 @@ describe('load balancer source ranges', () => {
     expect(firewallRules(withRanges('2001:db8::/32'))).toEqual([])
   })
 
-  test('R28: an ingress with a hostname, or in mode Proxy, has no rules', () => {
+  test('an ingress with a hostname, or in mode Proxy, has no rules', () => {
     const ingress = [
       { hostname: 'x', ipMode: 'VIP' as const },
       { ip: '198.51.100.20', ipMode: 'Proxy' as const },
@@ -255,7 +255,7 @@ describe('load balancer source ranges', () => {
   })
 })
 
-test('R18: affinity asks every endpoint first', () => {
+test('affinity asks every endpoint first', () => {
   const { restore } = render({ services: [{ ...web, affinitySeconds: 600 }], slices: [slice(local, remote)] })
   const balancing = having(restore, `-A ${chain.svc} `).slice(1)
   expect(balancing.map((line) => / -m (recent|statistic)/.exec(line)?.[1])).toEqual([
@@ -275,7 +275,7 @@ describe('node ports', () => {
   const given = { services: [nodePort], slices: [slice(local)] }
   const tail = 'kubernetes service nodeports; NOTE: this must be the last rule in this chain'
 
-  test('R19: chosen addresses', () => {
+  test('chosen addresses', () => {
     const { restore, save } = render({ ...given, settings: { ...byCidr, nodePortAddresses: ['192.168.50.0/24'] } })
     expect(having(restore, 'addrtype')).toEqual([])
     expect(save).toContain(`-A KUBE-SERVICES -d 192.168.50.11/32 -m comment --comment "${tail}" -j KUBE-NODEPORTS`)
@@ -292,7 +292,7 @@ describe('node ports', () => {
     expect(without.codes).toEqual([])
   })
 
-  test('R20: no node ports on loopback', () => {
+  test('no node ports on loopback', () => {
     const { restore, save } = render({ ...given, settings: { ...byCidr, localhostNodePorts: false } })
     expect(save).toContain(
       `-A KUBE-SERVICES ! -d 127.0.0.0/8 -m comment --comment "${tail}" -m addrtype --dst-type LOCAL -j KUBE-NODEPORTS`,
@@ -300,7 +300,7 @@ describe('node ports', () => {
     expect(having(restore, 'KUBE-FIREWALL')).toEqual([])
   })
 
-  test('R22: with nfacct', () => {
+  test('with nfacct', () => {
     const { restore, save } = render({ ...given, settings: { ...byCidr, nfacct: true } })
     expect(having(restore, '-A KUBE-NODEPORTS')).toEqual([
       `-A KUBE-NODEPORTS -m comment --comment shop/web -m tcp -p tcp -d 127.0.0.0/8 --dport 31080 -m nfacct --nfacct-name localhost_nps_accepted_pkts -j ${chain.ext}`,
@@ -313,7 +313,7 @@ describe('node ports', () => {
   })
 })
 
-test('R21: IPv6', () => {
+test('IPv6', () => {
   const services = [
     serviceOf('shop/web', {
       type: 'NodePort',
@@ -338,12 +338,12 @@ test('R21: IPv6', () => {
   expect(having(save, 'DNAT')[0]).toContain('--to-destination [fd00:10:244:1::9]:8080')
 })
 
-test('R23: no rule for INVALID where conntrack is liberal', () => {
+test('no rule for INVALID where conntrack is liberal', () => {
   const { restore } = render({ services: [], settings: { conntrackTcpBeLiberal: true } })
   expect(having(restore, 'INVALID')).toEqual([])
 })
 
-test('R24: above 1000 endpoints the comments of endpoints go, the others stay', () => {
+test('above 1000 endpoints the comments of endpoints go, the others stay', () => {
   const endpoints = Array.from({ length: 1001 }, (_, at) => endpointOf(`10.244.${at >> 8}.${at & 255}`))
   const { restore } = render({ services: [web], slices: [slice(...endpoints)] })
   expect(having(restore, ' -> ')).toEqual([])
@@ -353,7 +353,7 @@ test('R24: above 1000 endpoints the comments of endpoints go, the others stay', 
   expect(having(smaller.restore, ' -> ')).toHaveLength(1000)
 })
 
-test('R25: sctp', () => {
+test('sctp', () => {
   const voip = serviceOf('shop/voip', { ports: [portOf(5060, { name: 'sig', protocol: 'SCTP' })] })
   const slices = [
     sliceOf('shop/voip-1', 'voip', {
@@ -367,7 +367,7 @@ test('R25: sctp', () => {
   )
 })
 
-test('R26: chains of endpoints that are gone are flushed and deleted before the last rule', () => {
+test('chains of endpoints that are gone are flushed and deleted before the last rule', () => {
   const previousChains = ['KUBE-SEP-OLD', 'KUBE-SEP-WLSS255UV4TZ6REW', 'KUBE-SERVICES', 'DOCKER']
   const { restore, save } = render({ services: [web], slices: [slice(local)], previousChains })
   expect(having(restore, 'KUBE-SEP-OLD')).toEqual([':KUBE-SEP-OLD - [0:0]', '-X KUBE-SEP-OLD'])
@@ -376,7 +376,7 @@ test('R26: chains of endpoints that are gone are flushed and deleted before the 
   expect(having(save, 'KUBE-SEP-OLD')).toEqual([])
 })
 
-test('R27: each family of a dual-stack Service has its own address and endpoints', () => {
+test('each family of a dual-stack Service has its own address and endpoints', () => {
   const dual = serviceOf('shop/web', { clusterIPs: ['10.96.0.9', 'fd00::9'], ports: [portOf(80)] })
   const six = sliceOf('shop/web-6', 'web', {
     addressType: 'IPv6',
@@ -396,24 +396,24 @@ describe('which endpoints', () => {
   const balancing = (slices: readonly EndpointSlice[], node = nodeA): string[] =>
     having(render({ services: [web], slices, node }).restore, ' -> ').map((line) => / -> (\S+)"/.exec(line)?.[1] ?? '')
 
-  test('H9: endpoints are sorted as text', () => {
+  test('endpoints are sorted as text', () => {
     const slices = [slice(endpointOf('10.0.0.2'), endpointOf('10.0.0.10'), endpointOf('10.0.0.9'))]
     expect(balancing(slices)).toEqual(['10.0.0.10:8080', '10.0.0.2:8080', '10.0.0.9:8080'])
   })
 
-  test('R29: nothing is ready and two are draining', () => {
+  test('nothing is ready and two are draining', () => {
     const slices = [
       slice(endpointOf('10.0.0.2', { conditions: draining }), endpointOf('10.0.0.3', { conditions: draining })),
     ]
     expect(balancing(slices)).toEqual(['10.0.0.2:8080', '10.0.0.3:8080'])
   })
 
-  test('R30: terminating without serving is no endpoint', () => {
+  test('terminating without serving is no endpoint', () => {
     const slices = [slice(endpointOf('10.0.0.2', { conditions: { ready: false, serving: false, terminating: true } }))]
     expect(having(render({ services: [web], slices }).restore, 'has no endpoints')[0]).toMatch(/-j REJECT$/)
   })
 
-  test('R32: zone hints keep traffic in the zone, unless one endpoint has none', () => {
+  test('zone hints keep traffic in the zone, unless one endpoint has none', () => {
     const node = { ...nodeA, labels: { 'topology.kubernetes.io/zone': 'b' } }
     const a = endpointOf('10.0.0.1', { forZones: ['a'] })
     const b = endpointOf('10.0.0.2', { forZones: ['b'] })
@@ -429,19 +429,19 @@ describe('which endpoints', () => {
     expect(balancing([slice(here, near)], { ...node, name: 'node-d' })).toEqual(['10.0.0.1:8080', '10.0.0.2:8080'])
   })
 
-  test('R33: the same endpoint in two slices has one chain', () => {
+  test('the same endpoint in two slices has one chain', () => {
     const twice = [slice(local), { ...slice(local), meta: { ...slice().meta, name: 'web-2' } }]
     expect(having(render({ services: [web], slices: twice }).restore, ':KUBE-SEP-')).toHaveLength(1)
   })
 
-  test('R34: a slice port without a number is no port', () => {
+  test('a slice port without a number is no port', () => {
     const slices = [sliceOf('shop/web-1', 'web', { ports: [{ name: '', protocol: 'TCP' }], endpoints: [local] })]
     const { restore, codes } = render({ services: [web], slices })
     expect(having(restore, 'has no endpoints')).toHaveLength(1)
     expect(codes).toContain('services.slice-port-without-number')
   })
 
-  test('R35: a slice port of another name is no port, and that is told', () => {
+  test('a slice port of another name is no port, and that is told', () => {
     const service = serviceOf('shop/web', { ports: [portOf(80, { name: 'web' })] })
     const slices = [sliceOf('shop/web-1', 'web', { ports: [slicePortOf(8080, { name: 'http' })], endpoints: [local] })]
     const { restore, codes } = render({ services: [service], slices })

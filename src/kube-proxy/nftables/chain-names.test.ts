@@ -27,7 +27,7 @@ test.each([
   expect(serviceChains(port).cluster).toBe(name)
 })
 
-test('H2: the protocol is part of the name', () => {
+test('the protocol is part of the name', () => {
   expect(serviceChains(portOf('shop/web', 'udp')).cluster).toMatch(/^service-[A-Z2-7]{8}-shop\/web\/udp\/$/)
   expect(serviceChains(portOf('shop/web', 'udp')).cluster).not.toContain('452DNVGS')
 })
@@ -62,7 +62,7 @@ describe('endpoints', () => {
     expect(affinitySet(endpointChain(port, endpoint))).toBe(`affinity-${base}`)
   })
 
-  test('H8: a base that is too long is cut to 240 characters, and says so', () => {
+  test('a base that is too long is cut to 240 characters, and says so', () => {
     const port = portOf(`${'n'.repeat(63)}/${'s'.repeat(63)}`, 'sctp', 'p'.repeat(63))
     const chain = endpointChain(port, { ip: 'fd00:1111:2222:3333:4444:5555:6666:7777', port: 65535 })
     const base = chain.slice('endpoint-'.length)

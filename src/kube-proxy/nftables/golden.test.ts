@@ -15,11 +15,11 @@ function golden(name: string): string {
   return readFileSync(new URL(`../../../test/golden/nftables-${name}`, import.meta.url), 'utf8')
 }
 
-test('N1: G1 as kube-proxy 1.34 has it', () => {
+test('G1 as kube-proxy 1.34 has it', () => {
   expect(printList(rulesetOf([g1Table('1.34')]))).toBe(golden('g1.list.txt'))
 })
 
-test('N2: G1 in the layouts before and after', () => {
+test('G1 in the layouts before and after', () => {
   expect(printList(rulesetOf([g1Table('1.31')]))).toBe(golden('g1-1.31.list.txt'))
   expect(printList(rulesetOf([g1Table('1.36')]))).toBe(golden('g1-1.36.list.txt'))
 })
@@ -29,7 +29,7 @@ test('G1 as JSON and as a script', () => {
   expect(printScript(rulesetOf([g1Table('1.34')]))).toBe(golden('g1.script.txt'))
 })
 
-describe('N14: IPv6 with affinity, and node ports on every address', () => {
+describe('IPv6 with affinity, and node ports on every address', () => {
   const listed = printList(rulesetOf([ipv6Table('1.34')]))
 
   test('the fragments are there', () => {

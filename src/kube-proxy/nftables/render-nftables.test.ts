@@ -139,7 +139,7 @@ describe('what is there whatever Services exist', () => {
     ])
   })
 
-  test('N5: neighbouring ranges of cluster IPs are one, those of the other family do not count', () => {
+  test('neighbouring ranges of cluster IPs are one, those of the other family do not count', () => {
     const { rules, table } = render({ serviceCidrs: ['10.96.0.0/16', '10.97.0.0/16', 'fd00:10:96::/112'] })
     expect(rules('cluster-ips-check')?.[1]).toBe(
       'ip daddr { 10.96.0.0/15 } drop comment "Drop traffic to unallocated ClusterIPs"',
@@ -156,7 +156,7 @@ describe('node ports', () => {
     expect(render({ node, settings }).elements('nodeport-ips')).toEqual(['10.0.0.5', '192.168.50.11'])
   })
 
-  test('N7: every address', () => {
+  test('every address', () => {
     const { table, rules } = render({ settings: { ...byCidr, nodePortAddresses: ['0.0.0.0/0'] } })
     expect(table.sets.has('nodeport-ips')).toBe(false)
     expect(rules('services')?.[1]).toBe(
@@ -174,7 +174,7 @@ describe('node ports', () => {
     expect(render({ services: [balanced] }).codes).toEqual([])
   })
 
-  test('N4: entries stand in the order in which the kernel lists them', () => {
+  test('entries stand in the order in which the kernel lists them', () => {
     const ports = [257, 2, 1].map((nodePort) => portOf(nodePort, { name: `p${nodePort}`, nodePort }))
     const slicePorts = ports.map(({ name }) => slicePortOf(8080, { name }))
     const service: Service = { ...web, type: 'NodePort', ports }
@@ -247,7 +247,7 @@ describe('a Service with endpoints', () => {
     )
   })
 
-  test('N8: affinity', () => {
+  test('affinity', () => {
     const { rules, table } = render({ ...given, services: [{ ...web, affinitySeconds: 10800 }] })
     const set = localChain.replace('endpoint-', 'affinity-')
     const named = table.sets.get(set)
@@ -298,7 +298,7 @@ describe('traffic from outside', () => {
     expect(rules(chains.local)).toEqual([`numgen random mod 1 vmap { 0 : goto ${localChain} }`])
   })
 
-  test('N10: policy Local with endpoints elsewhere only', () => {
+  test('policy Local with endpoints elsewhere only', () => {
     const { rules, elements, table } = render({ services: [balancedLocal], slices: [slice(remote)] })
     expect(elements('service-ips')).toEqual([
       `10.96.0.7 . tcp . 80 : goto ${chains.svc}`,
@@ -314,7 +314,7 @@ describe('traffic from outside', () => {
     expect(table.chains.has(chains.local)).toBe(false)
   })
 
-  test('N6: source ranges', () => {
+  test('source ranges', () => {
     const one = render({ services: [ranged], slices: [slice(local)] })
     expect(one.rules(chains.firewall)).toEqual(['ip saddr != 203.0.113.0/25 drop'])
     expect(one.elements('firewall-ips')).toEqual([`198.51.100.20 . tcp . 80 : goto ${chains.firewall}`])
@@ -324,7 +324,7 @@ describe('traffic from outside', () => {
     ])
   })
 
-  test('N9: without endpoints the firewall is there all the same', () => {
+  test('without endpoints the firewall is there all the same', () => {
     const { rules, elements, table } = render({ services: [ranged] })
     expect(elements('firewall-ips')).toEqual([`198.51.100.20 . tcp . 80 : goto ${chains.firewall}`])
     expect(rules(chains.firewall)).toHaveLength(1)

@@ -31,7 +31,7 @@ test('addresses ascend by number, not by text', () => {
   ])
 })
 
-test('N3: the low byte of the port leads, then its high byte, the protocol, and the address from its end', () => {
+test('the low byte of the port leads, then its high byte, the protocol, and the address from its end', () => {
   const keys = keyed(
     ['10.96.0.1', 'tcp', 443],
     ['10.96.20.4', 'tcp', 6379],
@@ -52,7 +52,7 @@ test('N3: the low byte of the port leads, then its high byte, the protocol, and 
   ])
 })
 
-test('N4: of ports with one low byte the smaller high byte is first', () => {
+test('of ports with one low byte the smaller high byte is first', () => {
   const keys = keyed(['tcp', 257], ['tcp', 2], ['tcp', 1], ['udp', 1])
   expect(keysOf(sortElements(keys, ['inet_proto', 'inet_service']))).toEqual([
     'tcp . 1',

@@ -80,7 +80,7 @@ describe('the golden scenario', () => {
     expect(trace.masquerade.map((entry) => entry.condition)).toEqual(source === 'kept' ? [] : ['always'])
   })
 
-  test('T2: a pod that reaches itself is masqueraded, and only then', () => {
+  test('a pod that reaches itself is masqueraded, and only then', () => {
     const trace = ask({ from: '10.244.1.9', to: '10.96.10.1:80' })
     expect(addresses(trace)).toEqual(web)
     const marked = trace.hops.filter((hop) => hop.at.chain === 'KUBE-MARK-MASQ' && hop.at.line !== undefined)
@@ -89,7 +89,7 @@ describe('the golden scenario', () => {
     expect(trace.masquerade.map((entry) => entry.condition)).toEqual(['it is sent to 10.244.1.9:8080'])
   })
 
-  test('T24: a client that is remembered goes where it went before', () => {
+  test('a client that is remembered goes where it went before', () => {
     const trace = ask({ from: outside, to: '192.168.50.11:31443' })
     expect(trace.branches?.map((branch) => [branch.when, branch.targets])).toEqual([
       [
@@ -103,20 +103,20 @@ describe('the golden scenario', () => {
     ])
   })
 
-  test('T29: the other protocol has no rule', () => {
+  test('the other protocol has no rule', () => {
     const trace = ask({ from: pod, to: '10.96.10.1:80', proto: 'udp' })
     expect(trace.verdict.kind).toBe('allowed')
     expect(trace.targets).toEqual([])
   })
 
-  test('T30: one port number, two protocols, two Services ports', () => {
+  test('one port number, two protocols, two Services ports', () => {
     const udp = ask({ from: pod, to: '10.96.0.10:53', proto: 'udp' })
     const tcp = ask({ from: pod, to: '10.96.0.10:53', proto: 'tcp' })
     expect(udp.verdict.because[0].sentence).toContain('kube-system/kube-dns:dns cluster IP')
     expect(tcp.verdict.because[0].sentence).toContain('kube-system/kube-dns:dns-tcp cluster IP')
   })
 
-  test('T31: a chain that is missing from the dump makes the answer unknown and is named', () => {
+  test('a chain that is missing from the dump makes the answer unknown and is named', () => {
     const text = g1
       .split('\n')
       .filter((line) => !line.includes(':KUBE-SVC-E3') && !line.startsWith('-A KUBE-SVC-E3'))
@@ -208,7 +208,7 @@ describe('real-life forms', () => {
     expect(ask({ text, to: '10.96.20.3:80', from: pod }).verdict.kind).toBe('rejected')
   })
 
-  test('P10: the order of tables changes nothing', () => {
+  test('the order of tables changes nothing', () => {
     const tables = g1.split(/(?<=^COMMIT\n# Completed on .*\n)/m)
     expect(tables).toHaveLength(3)
     const text = [...tables].reverse().join('')

@@ -127,7 +127,7 @@ describe('conformance', () => {
     expect(reached(updated, 'TCP 80')).toEqual(pairsWhere((from, to) => to !== 'x/a' || from === 'x/b'))
   })
 
-  test('18: labels count as they are now: what loses them loses access, or is isolated no more', () => {
+  test('labels count as they are now: what loses them loses access, or is isolated no more', () => {
     const from = [
       { namespaceSelector: { matchLabels: { ns2: 'updated' } }, podSelector: { matchLabels: { pod2: 'on' } } },
     ]

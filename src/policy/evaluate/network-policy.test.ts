@@ -28,7 +28,7 @@ function ask(...policies: readonly Raw[]) {
 
 const forWeb = (spec: Raw): Raw => networkPolicy('x/p', { podSelector: { matchLabels: web }, ...spec })
 
-describe('1–2: policyTypes and empty rules', () => {
+describe('policyTypes and empty rules', () => {
   test('without policyTypes and egress a policy isolates for ingress alone', () => {
     const asked = ask(forWeb({}))
     expect(asked.may('y/client', 'x/web', 'TCP 80')).toBe('no')
@@ -65,7 +65,7 @@ describe('1–2: policyTypes and empty rules', () => {
   })
 })
 
-describe('3–6: peers and ports', () => {
+describe('peers and ports', () => {
   test.each([
     ['from: [] is any source', { ingress: [{ from: [], ports: [{ port: 80 }] }] }, 'y/client', 'TCP 80', 'yes'],
     ['also outside the cluster', { ingress: [{ from: [], ports: [{ port: 80 }] }] }, '8.8.8.8', 'TCP 80', 'yes'],
@@ -162,7 +162,7 @@ describe('3–6: peers and ports', () => {
     expect(ask(forWeb(spec)).may(source, 'x/web', connection)).toBe(expected)
   })
 
-  test('16: NotIn and DoesNotExist match where the key is absent', () => {
+  test('NotIn and DoesNotExist match where the key is absent', () => {
     const from = (expression: Raw): Raw =>
       forWeb({ ingress: [{ from: [{ namespaceSelector: {}, podSelector: { matchExpressions: [expression] } }] }] })
     const notIn = ask(from({ key: 'app', operator: 'NotIn', values: ['client'] }))
@@ -173,7 +173,7 @@ describe('3–6: peers and ports', () => {
     expect(absent.may('y/client', 'x/web', 'TCP 80')).toBe('no')
   })
 
-  test('6: what NetworkPolicies do to ICMP is undefined upstream, and where none selects the pod it passes', () => {
+  test('what NetworkPolicies do to ICMP is undefined upstream, and where none selects the pod it passes', () => {
     const asked = ask(forWeb({ ingress: [{}] }))
     expect(asked.may('y/client', 'x/web', 'ICMP 8')).toBe('unknown')
     expect(sentencesOf(asked.answer('y/client', 'x/web', 'ICMP 8').ingress)).toContain('upstream does not define')
@@ -182,7 +182,7 @@ describe('3–6: peers and ports', () => {
   })
 })
 
-describe('8: named ports', () => {
+describe('named ports', () => {
   const named = (name: string, protocol = 'TCP'): Raw =>
     networkPolicy('x/p', { podSelector: {}, ingress: [{ ports: [{ port: name, protocol }] }] })
 
@@ -216,7 +216,7 @@ describe('8: named ports', () => {
   })
 })
 
-describe('9: ipBlock', () => {
+describe('ipBlock', () => {
   const from = (cidr: string, except: readonly string[] = []): Raw =>
     forWeb({ ingress: [{ from: [{ ipBlock: { cidr, except } }] }] })
 
@@ -271,10 +271,10 @@ describe('9: ipBlock', () => {
   })
 })
 
-describe('10–18: what policies never do, and what surrounds them', () => {
+describe('what policies never do, and what surrounds them', () => {
   const closed = networkPolicy('x/deny', { podSelector: {}, policyTypes: ['Ingress', 'Egress'] })
 
-  test('10: a node reaches its own pods and they it, whatever policies say; another node does not', () => {
+  test('a node reaches its own pods and they it, whatever policies say; another node does not', () => {
     const asked = ask(closed)
     expect(asked.may('node n1', 'x/web', 'TCP 80')).toBe('yes')
     expect(asked.may('x/web', 'node n1', 'TCP 80')).toBe('yes')
@@ -282,7 +282,7 @@ describe('10–18: what policies never do, and what surrounds them', () => {
     expect(sentencesOf(asked.answer('node n1', 'x/web', 'TCP 80').ingress)).toContain('on one node')
   })
 
-  test('10: of a pod without a node it is unknown', () => {
+  test('of a pod without a node it is unknown', () => {
     const asked = askPolicies([
       ...policyIndex,
       pod('x/loose', {}, { nodeName: undefined, ip: null, phase: 'Pending' }),
@@ -291,19 +291,19 @@ describe('10–18: what policies never do, and what surrounds them', () => {
     expect(asked.may('node n1', 'x/loose', 'TCP 80')).toBe('unknown')
   })
 
-  test('10: a pod cannot block itself', () => {
+  test('a pod cannot block itself', () => {
     const asked = ask(closed)
     expect(asked.may('x/web', 'x/web', 'TCP 80')).toBe('yes')
     expect(asked.may('x/web', 'x/other', 'TCP 80')).toBe('no')
   })
 
-  test('11: replies are told to be allowed', () => {
+  test('replies are told to be allowed', () => {
     expect(ask(closed).answer('y/client', 'y/bare', 'TCP 80').notes.join()).toContain(
       'replies to an allowed connection',
     )
   })
 
-  test('12: policies add up', () => {
+  test('policies add up', () => {
     const one = networkPolicy('x/one', { podSelector: {}, ingress: [{ ports: [{ port: 81 }] }] })
     const two = networkPolicy('x/two', { podSelector: {}, ingress: [{ ports: [{ port: 80 }] }] })
     const asked = ask(one, two)
@@ -315,7 +315,7 @@ describe('10–18: what policies never do, and what surrounds them', () => {
     expect(asked.answer('y/client', 'x/web', 'TCP 80').ingress.rules.map(({ object }) => object.name)).toEqual(['two'])
   })
 
-  test('13: a host-networked pod counts as its node, and the answer says that this is undefined', () => {
+  test('a host-networked pod counts as its node, and the answer says that this is undefined', () => {
     const host = pod('x/host', web, { hostNetwork: true, nodeName: 'n2', ip: '192.168.1.2' })
     const asked = askPolicies([...policyIndex, host, closed])
     expect(asked.may('y/client', 'x/host', 'TCP 80')).toBe('yes')
@@ -328,7 +328,7 @@ describe('10–18: what policies never do, and what surrounds them', () => {
     expect(elsewhere.answer('y/client', 'x/host', 'TCP 80').ingress.others[0]?.why).toBe('it is for namespace y, not x')
   })
 
-  test('13: as a source it is matched by the ranges of its node, not by its labels', () => {
+  test('as a source it is matched by the ranges of its node, not by its labels', () => {
     const host = pod('x/host', { app: 'client' }, { hostNetwork: true, nodeName: 'n2', ip: '192.168.1.2' })
     const byLabel = forWeb({ ingress: [{ from: [{ podSelector: {} }] }] })
     const byRange = forWeb({ ingress: [{ from: [{ ipBlock: { cidr: '192.168.1.0/24' } }] }] })
@@ -336,13 +336,13 @@ describe('10–18: what policies never do, and what surrounds them', () => {
     expect(askPolicies([...policyIndex, host, byRange]).may('x/host', 'x/web', 'TCP 80')).toBe('yes')
   })
 
-  test('15: a pod that has ended holds no address', () => {
+  test('a pod that has ended holds no address', () => {
     const asked = askPolicies([...policyIndex, pod('x/done', {}, { phase: 'Succeeded' })])
     expect(asked.answer('y/client', 'x/done', 'TCP 80').allowed).toBe(false)
     expect(sentencesOf(asked.answer('x/done', 'x/web', 'TCP 80').egress)).toContain('has no IP address')
   })
 
-  test('17: both sides must allow', () => {
+  test('both sides must allow', () => {
     const egress = networkPolicy('y/p', { podSelector: {}, egress: [{ ports: [{ port: 80 }] }] })
     const ingress = forWeb({ ingress: [{ ports: [{ port: 80 }, { port: 81 }] }] })
     const asked = ask(egress, ingress)

@@ -37,13 +37,13 @@ describe('trafficDistribution', () => {
       }),
     ).value[0]?.endpoints
 
-  test('E17: PreferClose points a ready endpoint at its own zone', () => {
+  test('PreferClose points a ready endpoint at its own zone', () => {
     expect(build('PreferClose')).toMatchObject([{ zone: 'b', forZones: ['b'] }, { zone: 'b' }])
     expect(build('PreferClose')?.[1]).not.toHaveProperty('forZones')
     expect(build('PreferSameZone')?.[0]).not.toHaveProperty('forNodes')
   })
 
-  test('E18: PreferSameNode points it at its node as well', () => {
+  test('PreferSameNode points it at its node as well', () => {
     expect(build('PreferSameNode')?.[0]).toMatchObject({ forZones: ['b'], forNodes: ['node-b'] })
   })
 

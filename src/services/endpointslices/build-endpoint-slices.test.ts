@@ -53,11 +53,11 @@ const sizesByName = (slices: readonly EndpointSlice[]): Record<string, number> =
   Object.fromEntries(slices.map(({ meta, endpoints }) => [meta.name, endpoints.length]))
 
 describe('which pods', () => {
-  test('E1: 250 pods fill slices of 100', () => {
+  test('250 pods fill slices of 100', () => {
     expect(sizes(build({ pods: pods(250) }))).toEqual([100, 100, 50])
   })
 
-  test('E2: a selector that matches nothing leaves one empty slice', () => {
+  test('a selector that matches nothing leaves one empty slice', () => {
     const [slice, ...more] = build({})
     expect(more).toEqual([])
     expect(slice).toMatchObject({ endpoints: [], ports: [], addressType: 'IPv4' })
@@ -71,7 +71,7 @@ describe('which pods', () => {
     expect(codes({ pods: [podOf('bank/web')] })).toEqual(['endpointslices.no-pods', 'endpointslices.no-pods'])
   })
 
-  test('E3: finished pods and pods without an address are not included', () => {
+  test('finished pods and pods without an address are not included', () => {
     const excluded = [
       podOf('shop/a', { phase: 'Succeeded' }),
       podOf('shop/b', { phase: 'Failed' }),
@@ -85,7 +85,7 @@ describe('which pods', () => {
     expect(build({ pods: others })[0]?.endpoints).toEqual([])
   })
 
-  test('E15: a pod whose Node does not exist is left out and told', () => {
+  test('a pod whose Node does not exist is left out and told', () => {
     const pod = podOf('shop/web-0', { nodeName: 'gone' })
     const { value, findings } = buildEndpointSlices(
       clusterOf({ services: [web], nodes: [nodeOf('node-a')], pods: [pod] }),
@@ -94,7 +94,7 @@ describe('which pods', () => {
     expect(findings.map(({ code }) => code)).toEqual(['endpointslices.node-missing'])
   })
 
-  test('E15: with publishNotReadyAddresses it is included, without a zone', () => {
+  test('with publishNotReadyAddresses it is included, without a zone', () => {
     const endpoint = endpointOfPod(podOf('shop/web-0', { nodeName: 'gone' }), {
       ...web,
       publishNotReadyAddresses: true,
@@ -109,7 +109,7 @@ describe('which pods', () => {
     expect(findings.map(({ code }) => code)).toEqual(['endpointslices.node-unknown'])
   })
 
-  test('E16: a node without the zone label gives no zone, one with it does', () => {
+  test('a node without the zone label gives no zone, one with it does', () => {
     expect(endpointOfPod(podOf('shop/web-0'))).not.toHaveProperty('zone')
     const zoned = nodeOf('node-a', { meta: { labels: { 'topology.kubernetes.io/zone': 'b' } } })
     expect(build({ pods: [podOf('shop/web-0')], nodes: [zoned] })[0]?.endpoints[0]?.zone).toBe('b')
@@ -120,12 +120,12 @@ describe('conditions', () => {
   const deleted = { deletionTimestamp: '2026-01-01T00:00:00Z' }
   const publishing = { ...web, publishNotReadyAddresses: true }
 
-  test('E4: pending with an address', () => {
+  test('pending with an address', () => {
     const endpoint = endpointOfPod(podOf('shop/web-0', { phase: 'Pending', isReady: false }))
     expect(endpoint?.conditions).toEqual({ ready: false, serving: false, terminating: false })
   })
 
-  test('E5: ready and being deleted', () => {
+  test('ready and being deleted', () => {
     expect(endpointOfPod(podOf('shop/web-0', { meta: deleted }))?.conditions).toEqual({
       ready: false,
       serving: true,
@@ -133,12 +133,12 @@ describe('conditions', () => {
     })
   })
 
-  test('E6: publishNotReadyAddresses raises ready and not serving', () => {
+  test('publishNotReadyAddresses raises ready and not serving', () => {
     const endpoint = endpointOfPod(podOf('shop/web-0', { isReady: false }), publishing)
     expect(endpoint?.conditions).toEqual({ ready: true, serving: false, terminating: false })
   })
 
-  test('E7: publishNotReadyAddresses keeps a terminating pod ready', () => {
+  test('publishNotReadyAddresses keeps a terminating pod ready', () => {
     const endpoint = endpointOfPod(podOf('shop/web-0', { meta: deleted }), publishing)
     expect(endpoint?.conditions).toEqual({ ready: true, serving: true, terminating: true })
   })
@@ -150,7 +150,7 @@ describe('ports', () => {
     { name: 'main', ports: [{ name, containerPort, protocol }] },
   ]
 
-  test('E8: pods with different numbers for one name are in different slices', () => {
+  test('pods with different numbers for one name are in different slices', () => {
     const a = podOf('shop/a', { containers: withPort('http', 8080), podIPs: ['10.244.1.1'] })
     const b = podOf('shop/b', { containers: withPort('http', 9090), podIPs: ['10.244.1.2'] })
     const slices = build({ services: [named], pods: [a, b] })
@@ -160,7 +160,7 @@ describe('ports', () => {
     ])
   })
 
-  test('E9: a name with another protocol is no port, and the pod is in a slice without it', () => {
+  test('a name with another protocol is no port, and the pod is in a slice without it', () => {
     const dns = { ...web, ports: [portOf(53, { name: 'dns', protocol: 'UDP', targetPort: 'dns' })] }
     const pod = podOf('shop/dns-0', { containers: withPort('dns', 53, 'TCP') })
     const { value, findings } = buildEndpointSlices(
@@ -170,7 +170,7 @@ describe('ports', () => {
     expect(findings[0]?.message).toBe('port 53/UDP: its port "dns" is TCP and the Service uses UDP (dns-0)')
   })
 
-  test('E10: a sidecar init container has ports, an ordinary init container has none', () => {
+  test('a sidecar init container has ports, an ordinary init container has none', () => {
     const init = { name: 'side', ports: [{ name: 'http', containerPort: 8080, protocol: 'TCP' as const }] }
     const sidecar = podOf('shop/a', { initContainers: [{ ...init, restartPolicy: 'Always' }] })
     expect(build({ services: [named], pods: [sidecar] })[0]?.ports).toEqual([
@@ -179,7 +179,7 @@ describe('ports', () => {
     expect(build({ services: [named], pods: [podOf('shop/a', { initContainers: [init] })] })[0]?.ports).toEqual([])
   })
 
-  test('E25: a headless Service without ports has endpoints without ports', () => {
+  test('a headless Service without ports has endpoints without ports', () => {
     const headless = serviceOf('shop/web', { selector, clusterIPs: ['None'] })
     expect(build({ services: [headless], pods: pods(2) })).toMatchObject([{ ports: [], endpoints: [{}, {}] }])
   })
@@ -191,7 +191,7 @@ describe('ports', () => {
 })
 
 describe('families, labels, names', () => {
-  test('E11: dual stack makes one slice a family', () => {
+  test('dual stack makes one slice a family', () => {
     const dual = serviceOf('shop/web', { selector, clusterIPs: ['10.96.0.9', 'fd00::9'], ports: [portOf(80)] })
     const slices = build({ services: [dual], pods: [podOf('shop/a', { podIPs: ['10.244.1.9', 'fd00:10:244:1::9'] })] })
     expect(
@@ -202,7 +202,7 @@ describe('families, labels, names', () => {
     ])
   })
 
-  test('E12: labels of a headless Service', () => {
+  test('labels of a headless Service', () => {
     const headless = serviceOf('shop/db', { selector, clusterIPs: ['None'], meta: { labels: { app: 'x' }, uid: 'u1' } })
     expect(build({ services: [headless] })[0]?.meta).toMatchObject({
       labels: {
@@ -216,7 +216,7 @@ describe('families, labels, names', () => {
     })
   })
 
-  test('E13: a reserved label on the Service is ignored', () => {
+  test('a reserved label on the Service is ignored', () => {
     const labels = { 'endpointslice.kubernetes.io/managed-by': 'me' }
     const { value, findings } = buildEndpointSlices(
       clusterOf({ services: [{ ...web, meta: { ...web.meta, labels } }] }),
@@ -225,7 +225,7 @@ describe('families, labels, names', () => {
     expect(findings.map(({ code }) => code)).toContain('endpointslices.reserved-label')
   })
 
-  test('E14: the hostname is told to the Service that is the subdomain, and to no other', () => {
+  test('the hostname is told to the Service that is the subdomain, and to no other', () => {
     const pod = podOf('shop/db-0', { hostname: 'db-0', subdomain: 'db' })
     expect(endpointOfPod(pod, serviceOf('shop/db', { selector }))?.hostname).toBe('db-0')
     expect(endpointOfPod(pod, serviceOf('shop/other', { selector }))).not.toHaveProperty('hostname')
@@ -259,19 +259,19 @@ describe('slices that are there already', () => {
     expect(build({ pods: pods(100), slices: existing })).toEqual(existing)
   })
 
-  test('E20: a rest goes whole into the fullest slice that can take it', () => {
+  test('a rest goes whole into the fullest slice that can take it', () => {
     const existing = [written('web-aaaaa', pods(80)), written('web-bbbbb', pods(90, 80))]
     expect(sizesByName(build({ pods: pods(185), slices: existing }))).toEqual({ 'web-aaaaa': 95, 'web-bbbbb': 90 })
   })
 
-  test('E21: a rest that no slice can take whole gets a new one', () => {
+  test('a rest that no slice can take whole gets a new one', () => {
     const existing = [written('web-aaaaa', pods(80)), written('web-bbbbb', pods(90, 80))]
     const slices = build({ pods: pods(200), slices: existing })
     expect(sizes(slices).sort()).toEqual([30, 80, 90])
     expect(sizesByName(slices)).toMatchObject({ 'web-aaaaa': 80, 'web-bbbbb': 90 })
   })
 
-  test('E22: a slice that is written anyway is filled first', () => {
+  test('a slice that is written anyway is filled first', () => {
     const existing = [written('web-aaaaa', pods(62)), written('web-bbbbb', pods(61, 62))]
     const changed = pods(163).map((pod, at) => (at === 0 ? { ...pod, isReady: false } : pod))
     expect(sizesByName(build({ pods: changed, slices: existing }))).toEqual({ 'web-aaaaa': 100, 'web-bbbbb': 63 })
@@ -314,7 +314,7 @@ describe('mirrored Endpoints', () => {
     ],
   })
 
-  test('E23: a slice with the ready condition alone', () => {
+  test('a slice with the ready condition alone', () => {
     const [slice, ...more] = build({ services: [ext], endpoints: [endpoints()] })
     expect(more).toEqual([])
     expect(slice?.meta.labels).toMatchObject({ 'endpointslice.kubernetes.io/managed-by': mirrorName })
@@ -326,7 +326,7 @@ describe('mirrored Endpoints', () => {
     ])
   })
 
-  test('E24: none when the Endpoints ask to be skipped, or the Service has a selector', () => {
+  test('none when the Endpoints ask to be skipped, or the Service has a selector', () => {
     const skipped = endpoints({ 'endpointslice.kubernetes.io/skip-mirror': 'true' })
     expect(build({ services: [ext], endpoints: [skipped] })).toEqual([])
     const selecting = build({ services: [{ ...ext, selector }], endpoints: [endpoints()] })

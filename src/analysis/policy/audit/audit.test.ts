@@ -68,11 +68,11 @@ const nobody = {
 } as const
 
 describe('the stamped identity decides', () => {
-  test('70: a policy that allows app=frontend allows the flow that was stamped with a frontend pod', () => {
+  test('a policy that allows app=frontend allows the flow that was stamped with a frontend pod', () => {
     expect(kindOf(start(fromFrontend), flow())).toBe('allowed')
   })
 
-  test('70: and whoever has the address today is of no matter', () => {
+  test('and whoever has the address today is of no matter', () => {
     const today = {
       namespace: 'shop',
       name: 'other',

@@ -31,11 +31,11 @@ const deny = (at: PolicyKey, more: Partial<PolicyEntry> = {}): PolicyEntry => al
 const http = { redirect: { parser: 'http', priority: 101 } }
 
 describe('keys', () => {
-  test('M1: ingress from 1001 to TCP 8080', () => {
+  test('ingress from 1001 to TCP 8080', () => {
     expect(hex(key(1001, 6, 8080, 24))).toBe('40 00 00 00 e9 03 00 00 00 06 1f 90')
   })
 
-  test('M2: ports 8080 to 8087 are one key of prefix length 61, and lpm_prefix_length 21', () => {
+  test('ports 8080 to 8087 are one key of prefix length 61, and lpm_prefix_length 21', () => {
     const [prefix, ...more] = portPrefixes({ from: 8080, to: 8087 })
     expect(more).toEqual([])
     const range = key(1001, 6, prefix?.port ?? 0, 8 + (prefix?.bits ?? 0))
@@ -43,13 +43,13 @@ describe('keys', () => {
     expect([prefixLength(range), range.length]).toEqual([61, 21])
   })
 
-  test('M3: egress to anyone', () => {
+  test('egress to anyone', () => {
     const all: PolicyKey = { direction: 'egress', identity: 0, protocol: 0, port: 0, length: 0 }
     expect(hex(all)).toBe('28 00 00 00 00 00 00 00 01 00 00 00')
     expect(prefixLength(all)).toBe(40)
   })
 
-  test('M4: ICMP echo request from the world', () => {
+  test('ICMP echo request from the world', () => {
     expect(hex(key(2, 1, 8, 24))).toBe('40 00 00 00 02 00 00 00 00 01 00 08')
   })
 })
@@ -58,11 +58,11 @@ describe('ports', () => {
   const printed = (from: number, to: number): readonly string[] =>
     portPrefixes({ from, to }).map(({ port, bits }) => `${port}/${bits}`)
 
-  test('M5: 8080 to 8090 are three keys', () => {
+  test('8080 to 8090 are three keys', () => {
     expect(printed(8080, 8090)).toEqual(['8080/13', '8088/15', '8090/16'])
   })
 
-  test('M6: 1 to 65535 are 16 keys, 0 to 65535 is every port', () => {
+  test('1 to 65535 are 16 keys, 0 to 65535 is every port', () => {
     expect(printed(1, 65535)).toHaveLength(16)
     expect(printed(0, 65535)).toEqual(['0/0'])
     expect(prefixLength(key(0, 6, 0, 8))).toBe(48)
@@ -90,14 +90,14 @@ describe('ports', () => {
       .filter((line) => line.includes(' 1001 '))
   }
 
-  test('M7: an endPort below the port is the port alone in a CiliumNetworkPolicy, and refused in a NetworkPolicy', () => {
+  test('an endPort below the port is the port alone in a CiliumNetworkPolicy, and refused in a NetworkPolicy', () => {
     expect(portsOf([{ port: '8100', endPort: 8090, protocol: 'TCP' }])).toEqual(['Allow Ingress 1001 8100/TCP'])
     const spec = { podSelector: {}, ingress: [{ ports: [{ port: 8100, endPort: 8090 }] }] }
     const { findings } = askCilium([...exampleWorld, networkPolicy('business/p', spec)])
     expect(findings.map(({ code }) => code)).toContain('policy.refused')
   })
 
-  test('M8: a port without protocol is three keys', () => {
+  test('a port without protocol is three keys', () => {
     expect(portsOf([{ port: '80' }])).toEqual([
       'Allow Ingress 1001 80/SCTP',
       'Allow Ingress 1001 80/TCP',
@@ -105,7 +105,7 @@ describe('ports', () => {
     ])
   })
 
-  test('M9: two peers and ports 80 to 443 are 16 keys', () => {
+  test('two peers and ports 80 to 443 are 16 keys', () => {
     const peers = [{ matchLabels: { app: 'client' } }, { matchLabels: { ver: 'v2' } }]
     const ports = [{ port: '80', endPort: 443, protocol: 'TCP' }]
     const policy = cnp('business/p', { ...server, ingress: [{ fromEndpoints: peers, toPorts: [{ ports }] }] })
@@ -119,12 +119,12 @@ describe('ports', () => {
 describe('lookups', () => {
   const packet = packetKey({ direction: 'ingress', identity: 1001, protocol: 6, port: 8080 })
 
-  test('P39: in 1.17 the stronger redirection is chosen before the longer or the own entry', () => {
+  test('in 1.17 the stronger redirection is chosen before the longer or the own entry', () => {
     const map = buildPolicyMap([allow(key(1001, 0, 0, 0)), allow(key(0, 6, 8080, 24), http)], '1.17')
     expect(lookUpPolicy(map, packet)?.chosen.redirect?.parser).toBe('http')
   })
 
-  test('P40: in 1.19 a better priority wins even over a deny', () => {
+  test('in 1.19 a better priority wins even over a deny', () => {
     const entries = [deny(key(1001, 6, 8080, 24), { priority: 1 }), allow(key(1001, 6, 8080, 24))]
     const map = buildPolicyMap(entries, '1.19')
     expect(lookUpPolicy(map, packet)?.chosen.isDeny).toBe(false)

@@ -118,20 +118,20 @@ describe('refused by the API server', () => {
   })
 })
 
-test('A30: a field that the CRD does not know is dropped, and told with its place', () => {
+test('a field that the CRD does not know is dropped, and told with its place', () => {
   expect(found(ingress({ fromEndpoint: [{}] }))).toEqual(['policy.unknown-field spec.ingress[0].fromEndpoint'])
   expect(found(cnp('x/p', { ...all, ingressdeny: [{}], ingress: [{}] }))).toEqual([
     'policy.unknown-field spec.ingressdeny',
   ])
 })
 
-test('A31: a name of ICMP of the other family stands in the cluster, and the agent cannot read it', () => {
+test('a name of ICMP of the other family stands in the cluster, and the agent cannot read it', () => {
   expect(found(ingress({ icmps: [{ fields: [{ type: 'PacketTooBig' }] }] }))).toEqual([
     'policy.not-enforced spec.ingress[0].icmps[0].fields[0].type',
   ])
 })
 
-test('A32: neither spec nor specs is taken by the API server, and enforces nothing', () => {
+test('neither spec nor specs is taken by the API server, and enforces nothing', () => {
   const { spec: _, ...policy } = ingress({})
   expect(found(policy)).toEqual(['policy.not-enforced spec'])
 })
@@ -235,7 +235,7 @@ describe('refused by the agent', () => {
     expect(found(policy)).toEqual([`policy.agent-refuses ${path}`])
   })
 
-  test('G40: host bits, an octal port and a bare address are taken', () => {
+  test('host bits, an octal port and a bare address are taken', () => {
     expect(found(ingress({ fromCIDR: ['10.1.2.3/8', '10.0.0.1'], ...ports({ port: '0777' }) }))).toEqual([])
   })
 

@@ -32,7 +32,7 @@ function statementsOf(...expr: readonly Json[]): readonly Statement[] | undefine
 
 const flags = { payload: { protocol: 'tcp', field: 'flags' } }
 
-test('N11: G1 is the same as JSON and as text', () => {
+test('G1 is the same as JSON and as text', () => {
   const [json, list] = [read(golden('g1.json.txt')), parseNftList(golden('g1.list.txt'), 'list')]
   expect(json.findings).toEqual([])
   expect(plainRuleset(json.ruleset, 'json')).toEqual(plainRuleset(list.ruleset, 'json'))

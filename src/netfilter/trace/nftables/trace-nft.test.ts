@@ -87,18 +87,18 @@ describe.each(Object.entries(texts))('the golden scenario, layout %s', (layout, 
     expect(trace.masquerade.map((entry) => entry.condition)).toEqual(source === 'kept' ? [] : ['always'])
   })
 
-  test('T2: a pod that reaches itself is masqueraded, and only then', () => {
+  test('a pod that reaches itself is masqueraded, and only then', () => {
     const trace = ask({ text, from: '10.244.1.9', to: '10.96.10.1:80' })
     expect(trace.targets.map((target) => target.address)).toEqual(web)
     expect(trace.masquerade.map((entry) => entry.condition)).toEqual(['it is sent to 10.244.1.9:8080'])
   })
 
-  test('T10: a node port on the loopback address is not handled', () => {
+  test('a node port on the loopback address is not handled', () => {
     const trace = ask({ text, from: '127.0.0.1', to: '127.0.0.1:31080' })
     expect([trace.verdict.kind, trace.targets]).toEqual(['allowed', []])
   })
 
-  test('T29: the other protocol is rejected', () => {
+  test('the other protocol is rejected', () => {
     expect(ask({ text, from: pod, to: '10.96.10.1:80', proto: 'udp' }).verdict.kind).toBe('rejected')
   })
 
@@ -108,7 +108,7 @@ describe.each(Object.entries(texts))('the golden scenario, layout %s', (layout, 
     expect(trace.masquerade[0]?.condition).toBe('the source is outside 10.244.0.0/16')
   })
 
-  test('T24: a client that is remembered goes where it went before', () => {
+  test('a client that is remembered goes where it went before', () => {
     const trace = ask({ text, from: outside, to: '192.168.50.11:31443' })
     const listed = trace.branches?.map((branch) => branch.targets.map((target) => target.address)) ?? []
     expect(layout === 'A' || layout === 'B' || layout === 'C').toBe(true)
