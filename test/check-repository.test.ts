@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { buildCluster } from '#manifests/build-cluster'
 import { parseCluster } from '#manifests/parse-cluster'
 import { completenessOf } from '#model/completeness'
-import { type CheckResult, runSteps } from '#query/check/check'
+import { type CheckResult, queryCheck, runSteps } from '#query/check/check'
 import { queryUnits, type Tree } from '#query/check/check-units'
 import { createContext } from '#query/context'
 import { progressOf } from '#sources/read-text'
@@ -84,7 +84,7 @@ test('alternatives stay apart, and a remote base does not stop the other units',
     'remote/kustomization.yaml': 'resources: ["https://example.invalid/base"]',
   })
   expect(codes(result)).toEqual([])
-  expect(result.units).toMatchObject({ checked: ['a.yaml', 'b.yaml'], skipped: [{ name: 'remote' }] })
+  expect(result.units).toMatchObject({ checked: ['plain manifests', 'b.yaml'], skipped: [{ name: 'remote' }] })
 })
 
 test('a repository with nothing to examine is unknown', async () => {
@@ -156,4 +156,120 @@ test('a kind is complete only in the namespaces that were exported', () => {
   expect(completenessOf(value, 'Service', 'shop')).toBe('complete')
   expect(completenessOf(value, 'Service', 'other')).toBe('partial')
   expect(completenessOf(value, 'Pod', 'shop')).toBe('partial')
+})
+
+const flux = (name: string, spec: string): string =>
+  object('kustomize.toolkit.fluxcd.io/v1', 'Kustomization', name, spec)
+const remoteRelease = (name: string): string =>
+  object(
+    'helm.toolkit.fluxcd.io/v2',
+    'HelmRelease',
+    name,
+    '{chart: {spec: {chart: a, sourceRef: {kind: HelmRepository}}}}',
+  )
+
+test('a repository whose units are mostly skipped is unknown', async () => {
+  const result = await check({ 'a.yaml': web + service() + remoteRelease('db') + remoteRelease('cache') })
+  expect(result).toMatchObject({ status: 'unknown', units: { isMostlySkipped: true } })
+  expect(result.units?.skipped.map(({ name }) => name)).toEqual(['HelmRelease shop/db', 'HelmRelease shop/cache'])
+})
+
+test('a release note is not a manifest, but a manifest with broken YAML is an error', async () => {
+  const note = 'apiVersion: release-notes/v2\nkind: bug-fix\nnotes: ["kind: Gateway is fixed"]\n'
+  expect(codes(await check({ 'a.yaml': web + service(), 'note.yaml': note }))).toEqual([])
+  expect((await check({ 'a.yaml': web, 'b.yaml': service().replace('}]}', '') })).status).toBe('failed')
+})
+
+test('directories that Flux deploys to one cluster are checked together, with its namespace and variables', async () => {
+  const entry = (app: string): string =>
+    flux('pods', '{path: ./pods, targetNamespace: live}') +
+    flux('services', `{path: ./services/, targetNamespace: live, postBuild: {substitute: {APP: ${app}}}}`)
+  const result = await check({
+    'clusters/prod/apps.yaml': entry('wbe'),
+    'clusters/test/apps.yaml': entry('web'),
+    'pods/web.yaml': web,
+    'services/web.yaml': service(`"\${APP}"`),
+  })
+  expect(result.units?.checked).toEqual(['clusters/prod', 'clusters/test'])
+  expect(result.findings.filter(({ severity }) => severity === 'error')).toMatchObject([
+    { code: 'explain.no-endpoints', object: { namespace: 'live', name: 'web' } },
+  ])
+})
+
+test('Flux Kustomizations that deploy each other are checked once', async () => {
+  const result = await check({
+    'a/a.yaml': flux('b', '{path: b}') + web,
+    'b/b.yaml': flux('a', '{path: a}') + service(),
+  })
+  expect(result).toMatchObject({ status: 'ok', checked: { services: 1, pods: 1 } })
+})
+
+test('one alternative file does not separate the other files of its directory', async () => {
+  const result = await check({ 'service.yaml': service('wbe'), 'web.yaml': web, 'web-v2.yaml': web })
+  expect(codes(result)).toEqual(['explain.no-endpoints'])
+})
+
+test('a selector that misses the workload of the same name is an error', async () => {
+  expect((await check({ 'a.yaml': web + service('frontend') })).status).toBe('failed')
+})
+
+test('a finding in several copies of a manifest is reported once', async () => {
+  const { findings } = await check({ 'a.yaml': web + service('wbe'), 'b.yaml': web + service('wbe') })
+  expect(findings.filter(({ severity }) => severity === 'error').map(({ evidence }) => evidence.at(-1))).toEqual([
+    expect.stringMatching(/^also in .*b\.yaml$/),
+  ])
+})
+
+test.each([
+  ['one undeclared target port is a warning', '{name: a, port: 81}', ['explain.target-port-undeclared']],
+  ['several undeclared target ports are notes', '{name: a, port: 81}, {name: b, port: 82}', []],
+])('%s', async (_title, ports, expected) => {
+  const pods = web.replace('[{name: web}]', '[{name: web, ports: [{containerPort: 80}]}]')
+  const text = pods + object('v1', 'Service', 'web', `{selector: {app: web}, ports: [${ports}]}`)
+  expect(codes(await check({ 'a.yaml': text }))).toEqual(expected)
+})
+
+test('a DeploymentConfig provides the pods of a Service', () => {
+  const config = web.replace('apps/v1', 'apps.openshift.io/v1').replace('Deployment', 'DeploymentConfig')
+  expect(codes(runSteps(queryCheck(createContext({ cluster: parseCluster(config + service()).value }))))).toEqual([])
+})
+
+const shop = web + service()
+const mail = shop.replaceAll('web', 'mail').replace('30080', '30025')
+
+test.each([
+  ['a deleted unit', { 'a/a.yaml': shop }, ['change.service-port-removed']],
+  ['a deleted alternative', { 'b/a.yaml': shop + mail }, []],
+  ['a renamed unit', { 'a/a.yaml': shop, 'c/a.yaml': shop + mail }, []],
+  ['a Service that moves to another unit', { 'a/a.yaml': shop + mail, 'b/a.yaml': shop }, []],
+])('comparison of several units for %s', async (_title, files, expected) => {
+  expect(codes(await check(files, { 'a/a.yaml': shop, 'b/a.yaml': shop + mail }))).toEqual(expected)
+})
+
+test('an unchanged unit without pods passes a comparison', async () => {
+  expect((await check({ 'a.yaml': service() }, { 'a.yaml': service() })).status).toBe('ok')
+})
+
+test('a restriction that separates the pods of a DaemonSet opens no connection', async () => {
+  const node = (name: string, ip: string): string =>
+    `---\napiVersion: v1\nkind: Node\nmetadata: {name: ${name}}\nstatus: {addresses: [{type: InternalIP, address: ${ip}}], conditions: [{type: Ready, status: "True"}]}\n`
+  const agent = web.replaceAll('web', 'agent').replace('Deployment', 'DaemonSet')
+  const base = [
+    ...['a', 'b', 'c'].map((name, index) => node(name, `10.0.0.${index + 1}`)),
+    web,
+    agent.replace('containers:', 'hostNetwork: true, containers:'),
+  ].join('')
+  const rule = policy('{podSelector: {matchLabels: {app: web}}, ingress: [{from: [{ipBlock: {cidr: 10.0.0.2/32}}]}]}')
+  const { connections = [] } = (await check({ 'a.yaml': base + rule }, { 'a.yaml': base })).change ?? {}
+  expect(connections.filter(({ src }) => src.endsWith('[Pod]'))).not.toEqual([])
+  expect(connections.filter(({ change }) => change === 'added')).toEqual([])
+})
+
+test.each([
+  [service().replace('port: 80,', 'port: 80, containerPort: 80,'), 'spec.ports[0].containerPort'],
+  [web.replace('{name: web}]', '{name: web, port: []}]'), 'spec.template.spec.containers[0].port'],
+  [web.replace('containers:', 'hostnetwork: true, newFeature: true, containers:'), 'spec.template.spec.hostnetwork'],
+  [object('networking.k8s.io/v1', 'Ingress', 'web', '{rules: [{paths: []}]}'), 'spec.rules[0].paths'],
+])('unknown field %#', (text, path) => {
+  expect(parseCluster(text).findings.filter(({ code }) => code === 'manifest.unknown-field')).toMatchObject([{ path }])
 })

@@ -23,6 +23,7 @@ import { podCreatorOf } from './gaps/pod-creator'
 import { type KindRow, kinds } from './kinds'
 import { type Reading, rootFields } from './kinds/fields'
 import { parseMeta } from './kinds/meta'
+import { checkFieldNames } from './kinds/unknown-fields'
 import type { RawObject } from './text/raw-object'
 
 /**
@@ -95,6 +96,8 @@ export function addObject(object: RawObject, draft: Draft): void {
   }
   if (apiVersion === '') draft.findings.push(noApiVersion(object, reading))
   row.add(root, meta, draft)
+  // An API server has validated an object that has a UID, and can be newer than Portolan.
+  if (meta.uid === undefined) checkFieldNames(root)
   if (kind === 'Pod' || kind === 'Service' || kind === 'Namespace') checkIndentation(root)
   if (kind.endsWith('NetworkPolicy')) checkPolicyMetadata(root)
   addGap(draft, attachedPodsGap(object, meta.namespace, draft.gaps))

@@ -24,7 +24,7 @@ export const manifestFindings = {
   },
   'manifest.unknown-field': {
     severity: 'warning',
-    meaning: 'A Service has a misspelled field, which the API server drops or rejects.',
+    meaning: 'A manifest has an unknown or misspelled field, which the API server drops or rejects.',
   },
   'manifest.no-kind': { severity: 'error', meaning: 'An object without a kind is skipped.' },
   'manifest.no-name': { severity: 'error', meaning: 'An object without metadata.name is skipped.' },

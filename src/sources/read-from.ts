@@ -14,6 +14,7 @@ import { listDirectory, manifestFileName } from './list-directory'
 import type { Progress } from './progress'
 import { kindOfPath, megabytes, membersOf, progressOf, type Read, type ReadOptions, readPath } from './read-text'
 import { isRenderRoot, refuseUnrendered, renderDirectory } from './render-directory'
+import { findUnits } from './repository/find-units'
 
 /** Where objects come from. Files and folders are such sources; a live API can be one. */
 export type ObjectSource = (progress: Progress) => Promise<ParsedText>
@@ -83,7 +84,11 @@ async function readDirectory(directory: string, options: ReadOptions, progress: 
   const all = [...files, ...ignored]
   const root = all.findLast((file) => isRenderRoot(file) && relative(directory, file) === basename(file))
   if (root !== undefined) return renderDirectory(root, options.namespace)
-  refuseUnrendered(directory, all, 'name the ones that you deploy')
+  if (all.some(isRenderRoot)) {
+    // Bases, components and subcharts are not candidates.
+    const leaves = (await findUnits(directory)).roots.map(({ file }) => file)
+    refuseUnrendered(directory, leaves.length > 0 ? leaves : all, 'name the ones that you deploy')
+  }
   const texts: ParsedText[] = []
   for (const file of files) texts.push(parseMember(await readPath(file, options, progress), progress))
   return joinFiles(directory, texts, ignored)

@@ -25,11 +25,35 @@ export function refuseUnrendered(name: string, files: readonly string[], nextSte
   )
 }
 
+export type Release = {
+  readonly name: string
+  readonly valueFiles: readonly string[]
+  /** YAML or JSON. It overrides the files. */
+  readonly values: string
+  readonly parameters: readonly { readonly name: string; readonly value: string; readonly isString: boolean }[]
+}
+
+/** `summary` is the cause in one line, for a list of units. */
+export class RenderFailure extends Failure {
+  readonly summary: string
+
+  constructor(message: string, summary: string, cause: unknown) {
+    super('input.unreadable', message, cause)
+    this.summary = summary
+  }
+}
+
+export class EmptyOutput extends Failure {
+  constructor(message: string) {
+    super('input.not-objects', message)
+  }
+}
+
 /** `root` is the path of the kustomization or of Chart.yaml. */
-export async function renderDirectory(root: string, namespace = 'default'): Promise<ParsedText> {
+export async function renderDirectory(root: string, namespace = 'default', given?: Release): Promise<ParsedText> {
   const directory = dirname(root)
   const release =
-    basename(resolve(directory))
+    (given?.name ?? basename(resolve(directory)))
       .toLowerCase()
       .slice(0, 53)
       .match(/[a-z\d]+/g)
@@ -41,20 +65,26 @@ export async function renderDirectory(root: string, namespace = 'default'): Prom
   const quoted = /^[\w./-]+$/.test(directory) ? directory : `'${directory.replaceAll("'", "'\\''")}'`
   const command = [tool, ...args, quoted].join(' ')
   // An absolute path cannot be mistaken for a flag or a remote repository.
-  const { stdout } = await promisify(execFile)(tool, [...args, resolve(directory)], {
+  const running = promisify(execFile)(tool, [...args, resolve(directory), ...(given ? valueFlags(given) : [])], {
     env: { ...process.env, HELM_NO_PLUGINS: '1', KUBERC: 'off' },
     maxBuffer: maxInputBytes,
     timeout: timeoutSeconds * 1000,
-  }).catch((error: { readonly stderr?: string; readonly killed?: boolean }) => {
+  })
+  // The tool can exit before it reads its input. Its exit status reports the cause.
+  running.child.stdin?.on('error', () => undefined).end(given?.values)
+  const { stdout } = await running.catch((error: { readonly stderr?: string; readonly killed?: boolean }) => {
     const reason =
       error.killed === true ? `no result after ${timeoutSeconds} s` : error.stderr?.trim() || reasonOf(error)
     const message =
       codeOf(error) === 'ENOENT'
         ? `${directory} must be rendered, but ${tool} is not on the PATH; run ${command} and pass its output to --from`
         : `${command} failed: ${plainText(reason.slice(-1000).replaceAll(/\s+/g, ' '))}`
-    throw new Failure('input.unreadable', message, error)
+    const summary = codeOf(error) === 'ENOENT' ? `${tool} is not on the PATH` : `${tool} failed: ${shorten(reason)}`
+    throw new RenderFailure(message, summary, error)
   })
   const parsed = parseManifestText(stdout, `output of ${command}`)
+  if (parsed.refusal?.reason === 'empty')
+    throw new EmptyOutput(`the output of ${command} cannot be used: ${parsed.refusal.message}`)
   if (parsed.refusal !== undefined)
     throw new Failure('input.not-objects', `the output of ${command} cannot be used: ${parsed.refusal.message}`)
   const note = sourceFinding('source.rendered', {
@@ -66,4 +96,27 @@ export async function renderDirectory(root: string, namespace = 'default'): Prom
     value: parsed.value.map((object) => ({ ...object, origin: { file: root } })),
     findings: [note, ...parsed.findings],
   }
+}
+
+function valueFlags({ valueFiles, parameters }: Release): readonly string[] {
+  return [
+    ...valueFiles.map((file) => `--values=${resolve(file)}`),
+    '--values=-',
+    ...parameters.map(({ name, value, isString }) => {
+      const escaped = value.startsWith('{') ? value : value.replaceAll(/(?<!\\),/g, '\\,')
+      return `--set${isString ? '-string' : ''}=${name}=${escaped}`
+    }),
+  ]
+}
+
+/** Both tools print warnings first, and wrap the cause in context, so the end is the useful part. */
+function shorten(stderr: string): string {
+  const [, dependencies] = /missing in charts\/ directory: (.*)/.exec(stderr) ?? []
+  if (dependencies !== undefined) return plainText(`run helm dependency build to download ${dependencies}`)
+  const text = stderr
+    .replace(/^[\s\S]*?(?:^Error: |"command failed" err=)/m, '')
+    .replace(/Use --debug flag.*/, '')
+    .replaceAll(/\s+/g, ' ')
+    .replaceAll(/^["< ]+|["> ]+$/g, '')
+  return plainText(text.length > 160 ? `...${text.slice(-160).replace(/^\S* /, ' ')}` : text)
 }

@@ -91,7 +91,14 @@ function describeChange({ before, after, ...ends }: MatrixChange): MatrixChange 
   }
 }
 
-function summaryOf({ summary: { errors, warnings }, checked, change }: CheckResult): string {
+function summaryOf(result: CheckResult): string {
+  const { skipped = [], isMostlySkipped, newlySkipped = 0 } = result.units ?? {}
+  if (newlySkipped > 0)
+    return `${countsOf(result)}, but it leaves ${countOf(newlySkipped, 'unit')} that cannot be checked`
+  return isMostlySkipped ? `${countsOf(result)}; most units (${skipped.length}) cannot be checked` : countsOf(result)
+}
+
+function countsOf({ summary: { errors, warnings }, checked, change }: CheckResult): string {
   const problems = listOf([
     ...(errors > 0 ? [countOf(errors, 'error')] : []),
     ...(warnings > 0 ? [countOf(warnings, 'warning')] : []),
@@ -117,8 +124,12 @@ function remarks(result: CheckResult, isWide = false): readonly string[] {
   if (units !== undefined) {
     const templates = result.findings.filter(({ code }) => code === 'source.unresolved-variable').length
     if (templates > 0) lines.push(`Not checked: ${countOf(templates, 'object')} with unresolved variables.`)
-    const names = listOf(units.checked, isWide ? units.checked.length : 3)
+    const names = listOf(
+      units.checked.map((name) => (name === '.' ? 'the root directory' : name)),
+      isWide ? units.checked.length : 3,
+    )
     if (names !== '') lines.push(`Checked ${countOf(units.checked.length, 'unit')}: ${names}.`)
+    if (units.removed?.length) lines.push(`Removed: ${listOf(units.removed, isWide ? units.removed.length : 3)}.`)
     const shown = isWide ? units.skipped : units.skipped.slice(0, 3)
     lines.push(...shown.map(({ name, reason }) => `Not checked: ${name}: ${reason}`))
     if (shown.length < units.skipped.length)

@@ -9,7 +9,7 @@ const configurationKind =
 export function podCreatorOf({ kind, apiVersion, value }: RawObject): PodCreator | undefined {
   const isCustom = /\..*\//.test(apiVersion) && !apiVersion.includes('.k8s.io/') && !configurationKind.test(kind)
   const { metadata, spec } = value
-  if (!isCustom && kind !== 'ReplicationController') return undefined
+  if (!isCustom && kind !== 'ReplicationController' && kind !== 'DeploymentConfig') return undefined
   // A resource with a UID comes from a cluster, whose export lists the real pods.
   if (!isRecord(metadata) || typeof metadata.name !== 'string' || metadata.uid !== undefined) return undefined
   const namespace = typeof metadata.namespace === 'string' ? metadata.namespace : 'default'

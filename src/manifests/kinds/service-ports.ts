@@ -1,5 +1,4 @@
 /** The ports of a Service: numbers, names and targets, and whether the API server could tell them apart. */
-import { isOneEditApart } from '#base/one-edit-apart'
 import { describeValue } from '#manifests/text/raw-object'
 import type { ServicePort } from '#model/service'
 import {
@@ -19,8 +18,6 @@ import type { Writable } from './writable'
 
 export function parseServicePorts(spec: Fields, needsPorts: boolean): readonly Writable<ServicePort>[] {
   const entries = mapsAt(spec, 'ports')
-  checkFieldNames(spec, specFields)
-  for (const entry of entries) checkFieldNames(entry, portFields)
   const ports = entries.flatMap((entry) => parsePort(entry) ?? [])
   if (needsPorts && entries.length === 0) {
     report(spec, 'ports', {
@@ -31,30 +28,6 @@ export function parseServicePorts(spec: Fields, needsPorts: boolean): readonly W
   }
   if (ports.length > 1) checkApart(spec, ports)
   return ports
-}
-
-const portFields = ['name', 'port', 'targetPort', 'nodePort', 'protocol', 'appProtocol']
-const specFields =
-  `type selector ports clusterIP clusterIPs ipFamilies ipFamilyPolicy externalIPs externalName sessionAffinity
-  sessionAffinityConfig externalTrafficPolicy internalTrafficPolicy trafficDistribution publishNotReadyAddresses
-  healthCheckNodePort loadBalancerIP loadBalancerClass loadBalancerSourceRanges allocateLoadBalancerNodePorts`.split(
-    /\s+/,
-  )
-
-/** A newer Kubernetes release can add fields, so only a variant spelling of a known field is reported. */
-function checkFieldNames(fields: Fields, known: readonly string[]): void {
-  const fold = (name: string): string => name.toLowerCase().replaceAll(/[-_]|s$/g, '')
-  for (const key in fields.values) {
-    const meant = known.includes(key)
-      ? undefined
-      : known.find((name) => fold(name) === fold(key) || isOneEditApart(name, key))
-    if (meant !== undefined)
-      report(fields, key, {
-        code: 'manifest.unknown-field',
-        message: `unknown field ${key} is ignored`,
-        hint: `rename it to ${meant}`,
-      })
-  }
 }
 
 function parsePort(entry: Fields): Writable<ServicePort> | undefined {

@@ -1,8 +1,9 @@
 /** The connections that a change opens or closes. Only the workloads that it can affect are compared. */
 
-import { buildMatrix } from '#analysis/policy/matrix/build-matrix'
+import { buildMatrix, streamMatrix } from '#analysis/policy/matrix/build-matrix'
 import { diffMatrices, type MatrixChange } from '#analysis/policy/matrix/diff-matrices'
 import type { Matrix, WorkloadEndpoint } from '#analysis/policy/matrix/matrix'
+import { separatePodsOf } from '#analysis/policy/matrix/workload-endpoints'
 import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { countOf, listOf } from '#base/text'
@@ -27,8 +28,9 @@ export function changedConnections(
   const affected = affectedPods(before, after)
   const involving = ({ members }: WorkloadEndpoint): boolean =>
     members.some((endpoint) => endpoint.kind === 'pod' && affected.has(keyOf(endpoint.pod.meta)))
+  const separatePods = separatePodsOf([before, after].flatMap((side) => streamMatrix(policiesOf(side).world).workloads))
   const sideOf = (context: Context): Side & { readonly matrix: Matrix } => {
-    const matrix = buildMatrix(policiesOf(context).world, { involving })
+    const matrix = buildMatrix(policiesOf(context).world, { involving, separatePods })
     return { context, matrix, workloads: new Map(matrix.workloads.map((end) => [end.name, end])) }
   }
   const [old, next] = [sideOf(before), sideOf(after)]

@@ -30,6 +30,8 @@ export type Change = {
   readonly after: Context
   /** Adjusts the severity of each finding before the two sides are compared. */
   readonly weigh?: (context: Context, found: Found) => Found
+  /** Services that another unit now defines. */
+  readonly moved?: ReadonlySet<string>
 }
 
 export function prepareChange(context: Context, manifests: ParsedText, namespace = context.namespace): Change {
@@ -91,7 +93,7 @@ export function* queryChange(change: Change, request: CheckRequest, replay?: Rep
   const audit = replay?.audit
   const effects = [
     ...closed,
-    ...removedPorts(before.cluster, after.cluster),
+    ...removedPorts(before.cluster, after.cluster, change.moved),
     ...(replay === undefined ? [] : trafficFindings(after, replay)),
   ]
   const found = [

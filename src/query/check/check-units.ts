@@ -3,15 +3,16 @@ import type { Problem } from '#analysis/service/group-by-cause'
 import { severityRank } from '#analysis/service/group-by-cause'
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { listOf } from '#base/text'
 import { type Context, createContext } from '../context'
 import { withEngineOf } from '../policy/diff'
 import { type CheckRequest, type CheckResult, isGap, summarize } from './check'
 import { queryChange } from './check-change'
-import { type Found, findProblems, type Steps } from './find-problems'
+import { asProblem, type Found, findProblems, type Steps } from './find-problems'
+import { gainedServices, pairUnits, servicesLostWith, type UnitContext } from './pair-units'
 import { indexObjects } from './suppression'
 import { weighAbsence } from './weigh-absence'
 
-export type UnitContext = { readonly name: string; readonly context: Context }
 export type Tree = {
   readonly units: readonly UnitContext[]
   readonly skipped: NonNullable<CheckResult['units']>['skipped']
@@ -20,10 +21,10 @@ export type Tree = {
 /** With `base`, the result has only what the change from `base` to `tree` introduces. */
 export function* queryUnits(tree: Tree, request: CheckRequest, base?: Tree): Steps<CheckResult> {
   const results: CheckResult[] = []
-  const empty = createContext({})
-  // Two trees of one unit each are the same deployment, whatever their layout.
-  const isPair = base?.units.length === 1 && tree.units.length === 1 && tree.skipped.length + base.skipped.length === 0
-  for (const { name, context } of tree.units) {
+  const pairs = pairUnits(tree.units, base?.units ?? [])
+  const moved = gainedServices(tree.units, pairs)
+  for (const unit of tree.units) {
+    const { name, context } = unit
     yield `checking ${name}`
     if (base === undefined) {
       const found = yield* findProblems(context, request.namespace)
@@ -36,17 +37,29 @@ export function* queryUnits(tree: Tree, request: CheckRequest, base?: Tree): Ste
       )
       continue
     }
-    const old = base.units.find((one) => isPair || one.name === name)?.context
-    const before = withEngineOf(old ?? createContext({ cluster: empty.cluster }, context.options), context)
+    const before = withEngineOf(pairs.get(unit)?.context ?? createContext({}, context.options), context)
     // If a reference of an existing object stops matching, the change is the cause.
     const existing = indexObjects(before.cluster)
-    const weigh = (side: Context, found: Found): Found =>
-      found.problem.object !== undefined && existing.has(printRef(found.problem.object))
-        ? found
-        : weighAbsence(side, found)
-    results.push(yield* queryChange({ before, after: context, weigh }, request))
+    const weigh = (side: Context, found: Found): Found => {
+      const { object } = found.problem
+      const isExisting = object !== undefined && existing.has(printRef(object))
+      return isExisting && !isGap(found.problem) ? found : weighAbsence(side, found)
+    }
+    results.push(yield* queryChange({ before, after: context, weigh, moved }, request))
   }
-  const findings = distinct(results.flatMap((result) => result.findings))
+  const newlySkipped = tree.skipped.filter(({ name }) => base?.skipped.every((one) => one.name !== name))
+  const paired = new Set(pairs.values())
+  const removed = (base?.units ?? []).filter(
+    (old) => !paired.has(old) && !newlySkipped.some(({ name }) => name === old.name),
+  )
+  const removals = removed.map((old) =>
+    summarize(
+      old.context,
+      servicesLostWith(old, tree.units).map((finding) => ({ problem: asProblem(finding) })),
+      request,
+    ),
+  )
+  const findings = distinct([...results, ...removals].flatMap((result) => result.findings))
   const sum = (count: (result: CheckResult) => number): number => results.reduce((all, one) => all + count(one), 0)
   const count = (severity: Problem['severity']): number => findings.filter((one) => one.severity === severity).length
   const checked = {
@@ -56,29 +69,43 @@ export function* queryUnits(tree: Tree, request: CheckRequest, base?: Tree): Ste
     routes: sum(({ checked }) => checked.routes),
     rulesets: 0,
   }
-  const isBrokenByChange = tree.skipped.some(({ name }) => base?.units.some((one) => one.name === name))
+  const examined = results.filter((result) => Object.values(result.checked).some((size) => size > 0)).length
+  const isMostlySkipped = tree.skipped.length > examined
   const isUnknown =
-    isBrokenByChange ||
-    findings.some((one) => isGap(one) && one.severity !== 'info') ||
-    Object.values(checked).every((size) => size === 0)
+    examined === 0 ||
+    isMostlySkipped ||
+    newlySkipped.length > 0 ||
+    findings.some((one) => isGap(one) && one.severity !== 'info')
+  const hasFailed = [...results, ...removals].some(({ status }) => status === 'failed')
   return {
-    status: results.some(({ status }) => status === 'failed') ? 'failed' : isUnknown ? 'unknown' : 'ok',
+    status: hasFailed ? 'failed' : isUnknown ? 'unknown' : 'ok',
     findings,
     summary: {
       errors: count('error'),
       warnings: count('warning'),
       notes: count('info'),
-      suppressed: sum(({ summary }) => summary.suppressed),
+      suppressed: [...results, ...removals].reduce((all, { summary }) => all + summary.suppressed, 0),
     },
     checked,
     assumptions: [...new Set(results.flatMap(({ assumptions }) => assumptions))],
-    skippedKinds: [...new Set(results.flatMap(({ skippedKinds = [] }) => skippedKinds))].sort(),
-    units: { checked: tree.units.map(({ name }) => name), skipped: tree.skipped },
+    ...(examined === 0 && {
+      skippedKinds: [...new Set(results.flatMap(({ skippedKinds = [] }) => skippedKinds))].sort(),
+    }),
+    units: {
+      checked: tree.units.map(({ name }) => name),
+      skipped: [...new Set([...newlySkipped, ...tree.skipped])],
+      isMostlySkipped,
+      ...(base !== undefined && { removed: removed.map(({ name }) => name), newlySkipped: newlySkipped.length }),
+    },
     ...(base !== undefined && {
       change: {
         resolved: distinct(results.flatMap(({ change }) => change?.resolved ?? [])),
         existing: sum(({ change }) => change?.existing ?? 0),
-        connections: results.flatMap(({ change }) => change?.connections ?? []),
+        connections: [
+          ...new Map(
+            results.flatMap(({ change }) => change?.connections ?? []).map((one) => [JSON.stringify(one), one]),
+          ).values(),
+        ],
       },
     }),
   }
@@ -89,5 +116,12 @@ function distinct(problems: readonly Problem[]): readonly Problem[] {
   const sorted = problems.toSorted((a, b) => severityRank[a.severity] - severityRank[b.severity])
   const keyOf = ({ code, origin, object, path, message }: Problem): string =>
     JSON.stringify([code, origin, path, object === undefined ? message : [object.kind, object.name]])
-  return [...groupBy(sorted, keyOf).values()].map(([first]) => first)
+  const bySource = [...groupBy(sorted, keyOf).values()].map(([first]) => first)
+  // Generated install files repeat the objects of their sources.
+  const copyKey = (one: Problem): string =>
+    one.object === undefined ? keyOf(one) : JSON.stringify([one.code, one.object, one.path, one.message])
+  return [...groupBy(bySource, copyKey).values()].map(([first, ...copies]) => {
+    const files = [...new Set(copies.flatMap(({ origin }) => origin?.file ?? []))]
+    return files.length === 0 ? first : { ...first, evidence: [...first.evidence, `also in ${listOf(files, 3)}`] }
+  })
 }

@@ -37,6 +37,12 @@ export type CheckResult = {
   readonly units?: {
     readonly checked: readonly string[]
     readonly skipped: readonly { readonly name: string; readonly reason: string }[]
+    /** The skipped units outnumber those with something to examine, so the result is not `ok`. */
+    readonly isMostlySkipped: boolean
+    /** The units that only the base has. */
+    readonly removed?: readonly string[]
+    /** The number of skipped units that the base does not skip. They are first in `skipped`. */
+    readonly newlySkipped?: number
   }
   readonly change?: {
     readonly resolved: readonly Problem[]

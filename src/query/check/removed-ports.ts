@@ -7,17 +7,20 @@ import { refOf } from '#model/meta'
 import { isHeadless, type Service } from '#model/service'
 import { queryFinding } from '../findings'
 
-export function removedPorts(before: Cluster, after: Cluster): readonly Finding[] {
+export function deletedService({ meta }: Service): Finding {
+  return queryFinding('change.service-port-removed', {
+    object: refOf(meta),
+    origin: meta.origin,
+    message: 'the Service is deleted or renamed, so clients could no longer connect to it',
+    hint: 'move the clients first, or keep the Service',
+  })
+}
+
+/** `moved` are the Services that are now defined elsewhere. */
+export function removedPorts(before: Cluster, after: Cluster, moved?: ReadonlySet<string>): readonly Finding[] {
   return [...before.services].flatMap(([key, old]) => {
     const service = after.services.get(key)
-    if (service === undefined) {
-      return queryFinding('change.service-port-removed', {
-        object: refOf(old.meta),
-        origin: old.meta.origin,
-        message: 'the Service is deleted or renamed, so clients could no longer connect to it',
-        hint: 'move the clients first, or keep the Service',
-      })
-    }
+    if (service === undefined) return moved?.has(key) ? [] : deletedService(old)
     if (!isProxied(old) || !isProxied(service)) return []
     const kept = portsOf(service)
     const removed = portsOf(old).filter((port) => !kept.includes(port))

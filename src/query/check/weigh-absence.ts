@@ -32,10 +32,25 @@ function severityOf({ cluster }: Context, { problem, service: meta }: Found): Pr
   if (service?.selector !== undefined && selectedPods(cluster, service).length === 0) {
     const { selector } = service
     const isTypo = neighbors().some((labels) => isTypoOf(selector, labels))
-    if (noPods.includes(code) && !isTypo)
+    // A Service is almost always meant for the workload of the same name.
+    const hasNamesake = [...cluster.workloads.values()].some((one) => keyOf(one.meta) === keyOf(service.meta))
+    if (noPods.includes(code) && !isTypo && !hasNamesake)
       return !sharesKey(selector) || namespace === 'kube-system' ? 'info' : 'warning'
   }
-  if (code === 'explain.policy-denies-all' && problem.severity === 'error') return 'warning'
+  if (code === 'explain.policy-denies-all' && problem.severity !== 'info') {
+    const hasNoClients = service !== undefined && selectedPods(cluster, service).length === cluster.pods.size
+    return hasNoClients ? 'info' : 'warning'
+  }
+  if (code === 'explain.target-port-undeclared' && service !== undefined) {
+    const declared = selectedPods(cluster, service).flatMap(({ containers }) =>
+      containers.flatMap(({ ports }) => ports),
+    )
+    const undeclared = service.ports
+      .map(({ targetPort }) => targetPort)
+      .filter((port) => typeof port === 'number' && !declared.some(({ containerPort }) => containerPort === port))
+    // Declaring a port is optional. One omission suggests a mistake, and several suggest a habit.
+    if (new Set(undeclared).size > 1) return 'info'
+  }
   if (unmatched.includes(code)) {
     const policy = object?.kind === 'NetworkPolicy' && cluster.networkPolicies.get(`${namespace}/${object.name}`)
     if (!policy) return 'info'
@@ -52,6 +67,8 @@ function severityOf({ cluster }: Context, { problem, service: meta }: Found): Pr
     )
     if (names.length === 0) return 'info'
     if (backend !== undefined && names.some((name) => isOneEditApart(name, backend.name))) return 'error'
+    // A chart that is not rendered can create the Service.
+    if (cluster.skippedKinds.has('HelmRelease')) return 'info'
     return problem.severity === 'info' ? undefined : 'warning'
   }
   return undefined

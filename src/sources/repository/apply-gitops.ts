@@ -1,48 +1,13 @@
-/** Applies the target namespace and substitutions of Flux Kustomizations and Argo CD Applications to their units. */
-import { posix } from 'node:path'
+/** Applies the target namespace and substitutions of Flux and Argo CD objects to the units that they deploy. */
 import { printRef } from '#base/finding'
-import { groupBy } from '#base/group-by'
+import { kinds } from '#manifests/kinds'
 import { isRecord, type RawObject } from '#manifests/text/raw-object'
 import { sourceFinding } from '../findings'
 import type { Unit } from './find-units'
+import { at, type Target } from './targets'
 
-type Target = {
-  readonly path: string
-  readonly namespace: unknown
-  /** Flux replaces the namespace of every object. Argo CD only fills in a missing one. */
-  readonly overrides: boolean
-  readonly variables: unknown
-}
-
-export function applyGitOps(units: readonly Unit[]): readonly Unit[] {
-  const targets = groupBy(
-    units.flatMap(({ text }) => text.value.flatMap(targetOf)),
-    ({ path }) => path,
-  )
-  return units.flatMap((unit) => {
-    const variants = [...new Map(targets.get(unit.name)?.map((one) => [JSON.stringify(one), one])).values()]
-    if (variants.length === 0) return withoutTemplates(unit)
-    return variants.map((target, index) => {
-      const value = unit.text.value.map((object) => deploy(object, target))
-      const name = index === 0 ? unit.name : `${unit.name} (${index + 1})`
-      return withoutTemplates({ name, text: { ...unit.text, value } })
-    })
-  })
-}
-
-function targetOf({ kind, apiVersion, value }: RawObject): readonly Target[] {
-  const isFlux = kind === 'Kustomization' && apiVersion.startsWith('kustomize.toolkit.fluxcd.io/')
-  if (!isFlux && !(kind === 'Application' && apiVersion.startsWith('argoproj.io/'))) return []
-  const path = isFlux ? at(value, 'spec', 'path') : at(value, 'spec', 'source', 'path')
-  if (typeof path !== 'string') return []
-  return [
-    {
-      path: posix.join('.', path, '.').replace(/\/$/, ''),
-      namespace: isFlux ? at(value, 'spec', 'targetNamespace') : at(value, 'spec', 'destination', 'namespace'),
-      overrides: isFlux,
-      variables: at(value, 'spec', 'postBuild', 'substitute'),
-    },
-  ]
+export function applyTarget({ name, text }: Unit, target: Target): Unit {
+  return { name, text: { ...text, value: text.value.map((object) => deploy(object, target)) } }
 }
 
 const variable = /\$\{(\w+)(?::?[=-]([^}]*))?\}/g
@@ -60,17 +25,18 @@ function deploy(object: RawObject, { namespace, overrides, variables }: Target):
   const value = overrides ? substitute(object.value) : object.value
   if (!isRecord(value) || !isRecord(value.metadata)) return object
   const isMoved =
-    typeof namespace === 'string' &&
+    namespace !== undefined &&
     !/^Namespace$|Cluster|Admin/.test(object.kind) &&
     (overrides || value.metadata.namespace === undefined)
   return { ...object, value: isMoved ? { ...value, metadata: { ...value.metadata, namespace } } : value }
 }
 
 /** A variable in a field that Portolan evaluates has its value only at deploy time, so the object is not evaluated. */
-function withoutTemplates(unit: Unit): Unit {
+export function withoutTemplates(unit: Unit): Unit {
   const isTemplate = ({ kind, value }: RawObject): boolean => {
     const spec = /^Service$|Policy$|CIDRGroup$/.test(kind) ? [value.spec, value.specs] : []
     const backends = kind === 'Ingress' || kind.endsWith('Route') ? withoutHosts(value.spec) : ''
+    if (!kinds.has(kind)) return false
     return JSON.stringify([at(value, 'metadata', 'name'), at(value, 'metadata', 'namespace'), spec, backends]).includes(
       '${',
     )
@@ -88,8 +54,4 @@ function withoutTemplates(unit: Unit): Unit {
 
 function withoutHosts(spec: unknown): string | undefined {
   return JSON.stringify(at(spec, 'rules'), (key, value: unknown) => (key === 'host' ? undefined : value))
-}
-
-function at(value: unknown, ...keys: readonly string[]): unknown {
-  return keys.reduce((parent, key) => (isRecord(parent) && Object.hasOwn(parent, key) ? parent[key] : undefined), value)
 }

@@ -14,6 +14,9 @@ export type RenderRoot = { readonly file: string; readonly blocker?: string }
 /** `name` is relative to the tree, so that the units of two trees can be paired. */
 export type Unit = { readonly name: string; readonly text: ParsedText }
 
+export type SkippedUnit = { readonly name: string; readonly reason: string }
+export type Repository = { readonly units: readonly Unit[]; readonly skipped: readonly SkippedUnit[] }
+
 export type Layout = {
   readonly roots: readonly RenderRoot[]
   readonly plainFiles: readonly string[]
@@ -21,7 +24,7 @@ export type Layout = {
   readonly sourcesOf: (root: string) => readonly string[]
 }
 
-const vendored = /(?:^|[\\/])(?:node_modules|vendor|testdata)[\\/]/
+const vendored = /(?:^|[\\/])(?:node_modules|vendor|testdata|test-?fixtures|fixtures)[\\/]/
 const remote = /^(?:[a-z+]+:\/\/|git@|git::|(?:github|gitlab)\.com[/:]|bitbucket\.org[/:])/
 
 export async function findUnits(directory: string): Promise<Layout> {

@@ -1,6 +1,7 @@
 /** Reads each deployable unit of a directory tree. A unit that cannot be read does not stop the others. */
+import { statSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { dirname, relative } from 'node:path'
+import { basename, dirname, join, relative, sep } from 'node:path'
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { groupBy } from '#base/group-by'
@@ -9,18 +10,20 @@ import { isRecord, type RawObject } from '#manifests/text/raw-object'
 import { sourceFinding } from '../findings'
 import type { Progress } from '../progress'
 import { type ReadOptions, readPath } from '../read-text'
-import { renderDirectory } from '../render-directory'
-import { applyGitOps } from './apply-gitops'
-import type { Layout, RenderRoot, Unit } from './find-units'
-
-export type SkippedUnit = { readonly name: string; readonly reason: string }
-export type Repository = { readonly units: readonly Unit[]; readonly skipped: readonly SkippedUnit[] }
+import { EmptyOutput, RenderFailure, renderDirectory } from '../render-directory'
+import { withoutTemplates } from './apply-gitops'
+import type { Layout, RenderRoot, Repository, SkippedUnit, Unit } from './find-units'
+import { followTargets } from './follow-targets'
+import type { Target } from './targets'
 
 /** Go templates, and the placeholders of envsubst and sed scripts. */
 const placeholder = /\{\{|\$\{|@[A-Z_]+@/
 
+/** A document of another tool, such as a release note, can have these keys too, but not metadata. */
+const yamlObject = [/^\s*["']?apiVersion["']?:/m, /\bkind["']?:\s*["']?[A-Z]/, /^\s*["']?(?:metadata|items)["']?:/m]
+const jsonObject = [/\bapiVersion"?\s*:/, /\bkind"?\s*:\s*["']?[A-Z]/, /\b(?:metadata|items)"?\s*:/]
+
 type Reader = { readonly directory: string; readonly options: ReadOptions; readonly progress: Progress }
-type File = { readonly path: string; readonly text: ParsedText }
 
 export async function readRepository(layout: Layout, reader: Reader): Promise<Repository> {
   const results: (Unit | SkippedUnit)[] = []
@@ -32,20 +35,57 @@ export async function readRepository(layout: Layout, reader: Reader): Promise<Re
     }
   }
   await Promise.all(Array.from({ length: Math.min(8, availableParallelism()) }, work))
-  const files: File[] = []
-  for (const path of layout.plainFiles) files.push({ path, text: await readManifest(path, reader) })
-  const used = files.filter(({ text }) => text.value.length + text.findings.length > 0)
-  return {
-    units: applyGitOps([...plainUnits(used, reader.directory), ...results.filter((one) => 'text' in one)]),
-    skipped: results.filter((one) => 'reason' in one),
+  const files: Unit[] = []
+  for (const path of layout.plainFiles) {
+    const text = await readManifest(path, reader)
+    if (text.value.length + text.findings.length > 0) files.push({ name: nameOf(path, reader), text })
+  }
+  const { units, skipped } = await followTargets({
+    rendered: results,
+    files,
+    isDirectory: (path) => kindInside(path, reader) === 'directory',
+    renderRelease: (target) => {
+      const chart = layout.roots.find(
+        ({ file }) => basename(file) === 'Chart.yaml' && nameOf(dirname(file), reader) === target.path,
+      )
+      return chart && target.release && render(chart, layout, reader, target)
+    },
+  })
+  return { units: units.map(withoutTemplates), skipped }
+}
+
+function nameOf(path: string, { directory }: Reader): string {
+  return relative(directory, path).replaceAll(sep, '/') || '.'
+}
+
+/** A path from a manifest must not leave the repository. */
+function kindInside(path: string, { directory }: Reader): 'directory' | 'file' | undefined {
+  if (path.split(/[\\/]/).includes('..')) return undefined
+  try {
+    return statSync(join(directory, path)).isDirectory() ? 'directory' : 'file'
+  } catch {
+    return undefined
   }
 }
 
-async function render({ file, blocker }: RenderRoot, layout: Layout, reader: Reader): Promise<Unit | SkippedUnit> {
-  const name = relative(reader.directory, dirname(file)) || '.'
+async function render(
+  { file, blocker }: RenderRoot,
+  layout: Layout,
+  reader: Reader,
+  target?: Target,
+): Promise<Unit | SkippedUnit> {
+  const name = target?.owner ?? nameOf(dirname(file), reader)
   if (blocker !== undefined) return { name, reason: blocker }
+  const valueFiles = target?.release?.valueFiles ?? []
+  // Helm splits the argument of --values at commas.
+  const missing = valueFiles.find((path) => path.includes(',') || kindInside(path, reader) !== 'file')
+  if (missing !== undefined) return { name, reason: `its value file ${missing} is not in the repository` }
+  const release = target?.release && {
+    ...target.release,
+    valueFiles: valueFiles.map((path) => join(reader.directory, path)),
+  }
   try {
-    const text = await renderDirectory(file, reader.options.namespace)
+    const text = await renderDirectory(file, target?.namespace ?? reader.options.namespace, release)
     const sources: RawObject[] = []
     for (const path of layout.sourcesOf(file)) sources.push(...(await readManifest(path, reader)).value)
     const byName = groupBy(sources, (object) => `${object.kind} ${metadataOf(object).name}`)
@@ -55,7 +95,9 @@ async function render({ file, blocker }: RenderRoot, layout: Layout, reader: Rea
     })
     return { name, text: { ...text, value, findings: text.findings.filter(({ severity }) => severity !== 'info') } }
   } catch (error) {
-    if (error instanceof Failure) return { name, reason: error.message }
+    if (error instanceof EmptyOutput) return { name, text: { value: [], findings: [] } }
+    if (error instanceof Failure)
+      return { name, reason: error instanceof RenderFailure ? error.summary : error.message }
     throw error
   }
 }
@@ -75,8 +117,7 @@ async function readManifest(path: string, { options, progress }: Reader): Promis
     if (decoded.kind !== 'text') return nothing
     const { text } = decoded
     if (
-      !/^[\s{]*"?apiVersion"?:/m.test(text) ||
-      !/\bkind"?:\s*["']?[A-Z]/.test(text) ||
+      !(/^\s*[[{]/.test(text) ? jsonObject : yamlObject).every((pattern) => pattern.test(text)) ||
       text.includes('ENC[AES256_GCM')
     )
       return nothing
@@ -89,41 +130,6 @@ async function readManifest(path: string, { options, progress }: Reader): Promis
     if (error instanceof Failure) return unreadable(error.message)
     throw error
   }
-}
-
-/** Files are one unit unless two of them define the same object. Then they are alternatives, split by directory. */
-function plainUnits(files: readonly File[], directory: string, name = '.'): readonly Unit[] {
-  if (files.length === 0) return []
-  const keys = files.flatMap(({ text }) => [...new Set(text.value.filter(isNetworkObject).map(identityOf))])
-  if (files.length === 1 || new Set(keys).size === keys.length) {
-    const texts = files.map(({ text }) => text)
-    const text = {
-      value: texts.flatMap(({ value }) => value),
-      findings: texts.flatMap(({ findings }) => findings),
-      gaps: texts.flatMap(({ gaps = [] }) => gaps),
-    }
-    return [{ name: name === '.' ? 'plain manifests' : name, text }]
-  }
-  const depth = name === '.' ? 0 : name.split('/').length
-  const partsOf = ({ path }: File): readonly string[] => relative(directory, path).split(/[\\/]/)
-  const isFlat = files.every((file) => partsOf(file).length <= depth + 1)
-  const groups = groupBy(files, (file) =>
-    partsOf(file).length <= depth + 1 && !isFlat
-      ? name
-      : partsOf(file)
-          .slice(0, depth + 1)
-          .join('/'),
-  )
-  return [...groups].flatMap(([child, own]) => plainUnits(own, directory, child))
-}
-
-function isNetworkObject({ kind }: RawObject): boolean {
-  return /(?:^Service|^Pod|Deployment|Set|Job|Policy|Ingress|Route|Namespace|ConfigMap)$/.test(kind)
-}
-
-function identityOf(object: RawObject): string {
-  const { namespace = 'default', name } = metadataOf(object)
-  return `${object.kind} ${namespace}/${name}`
 }
 
 function metadataOf({ value: { metadata } }: RawObject): { readonly namespace?: unknown; readonly name?: unknown } {

@@ -23,6 +23,8 @@ export type MatrixOptions = {
   readonly exposure?: boolean
   /** Skips the pairs of workloads in which neither passes this test. */
   readonly involving?: (workload: WorkloadEndpoint) => boolean
+  /** Lists the pods of an owner separately if one of them is in this set of `NAMESPACE/NAME` keys. */
+  readonly separatePods?: ReadonlySet<string>
   /** Adds Ingress and Gateway API routes as sources, with the backends in these slices. */
   readonly routeSlices?: readonly EndpointSlice[]
 }
@@ -40,10 +42,14 @@ export function streamMatrix(policyIndex: PolicyIndex, options: MatrixOptions = 
   const lanes = classConnections(policyIndex)
   const families: readonly Family[] = options.ipv6 === true ? ['ipv4', 'ipv6'] : ['ipv4']
   const ranges = outsideRanges(policyIndex)
-  const workloads = workloadEndpoints(policyIndex.cluster, lanes, () =>
-    families.flatMap((family) =>
-      ranges.all(family).map(({ example }) => lanes.classOf({ kind: 'address', ip: example })),
-    ),
+  const workloads = workloadEndpoints(
+    policyIndex.cluster,
+    lanes,
+    () =>
+      families.flatMap((family) =>
+        ranges.all(family).map(({ example }) => lanes.classOf({ kind: 'address', ip: example })),
+      ),
+    options.separatePods,
   )
   const involved = new Set(options.involving === undefined ? workloads : workloads.filter(options.involving))
   function* batches(): Generator<readonly MatrixRow[]> {

@@ -1,6 +1,7 @@
 /** The workloads of a matrix: pods of one owner together where labels and policies agree on them, else each by itself. */
 import { compareText } from '#base/text'
 import type { Cluster } from '#model/cluster'
+import { keyOf } from '#model/meta'
 import type { Pod } from '#model/pod'
 import type { Endpoint } from '#policy/evaluate/endpoint'
 import { isTerminated } from '#policy/evaluate/endpoint-facts'
@@ -15,6 +16,7 @@ export function workloadEndpoints(
   cluster: Cluster,
   classConnections: ClassConnections,
   others: () => readonly number[],
+  separatePods?: ReadonlySet<string>,
 ): readonly WorkloadEndpoint[] {
   const groups = groupPods(cluster)
   let known: ReadonlySet<number> | undefined
@@ -26,8 +28,17 @@ export function workloadEndpoints(
     return known
   }
   return groups
-    .flatMap((group) => endsOf(group, { classConnections, classes }))
+    .flatMap((group) => endsOf(group, { classConnections, classes }, separatePods))
     .sort((a, b) => compareText(a.name, b.name))
+}
+
+/** The pods that are listed by their own name. Two matrices are comparable only if both list them that way. */
+export function separatePodsOf(workloads: readonly WorkloadEndpoint[]): ReadonlySet<string> {
+  return new Set(
+    workloads.flatMap(({ name, members: [first] }) =>
+      first.kind === 'pod' && name === nameOf({ ...first.pod.meta, kind: 'Pod' }) ? keyOf(first.pod.meta) : [],
+    ),
+  )
 }
 
 function groupPods(cluster: Cluster): readonly Group[] {
@@ -52,9 +63,14 @@ function nameOf({ kind, namespace, name }: PodOwner): string {
 
 type Comparison = { readonly classConnections: ClassConnections; readonly classes: () => ReadonlySet<number> }
 
-function endsOf({ owner, pods, labels }: Group, comparison: Comparison): readonly WorkloadEndpoint[] {
+function endsOf(
+  { owner, pods, labels }: Group,
+  comparison: Comparison,
+  separatePods?: ReadonlySet<string>,
+): readonly WorkloadEndpoint[] {
   const { namespace } = owner
-  const isOne = labels.size === 1 && areAlike(pods, comparison)
+  const isOne =
+    labels.size === 1 && !pods.some(({ meta }) => separatePods?.has(keyOf(meta))) && areAlike(pods, comparison)
   if (isOne) return [{ kind: 'workload', name: nameOf(owner), namespace, members: endpointsOf(pods) }]
   return pods.map((pod) => ({
     kind: 'workload',

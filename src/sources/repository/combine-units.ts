@@ -1,0 +1,51 @@
+/** Combines sets of objects into units. Two sets that define the same object are alternatives, and stay apart. */
+import { groupBy } from '#base/group-by'
+import type { RawObject } from '#manifests/text/raw-object'
+import type { Unit } from './find-units'
+import { at } from './targets'
+
+/** Each file is a unit that is named by its path. Alternatives are split by directory first. */
+export function combineFiles(files: readonly Unit[], directory = ''): readonly Unit[] {
+  const name = directory || 'plain manifests'
+  const depth = directory === '' ? 0 : directory.split('/').length
+  const childOf = (file: Unit): string => {
+    const parts = file.name.split('/')
+    return parts.length <= depth + 1 ? directory : parts.slice(0, depth + 1).join('/')
+  }
+  const combined = combine(files, name)
+  if (combined.length <= 1 || files.every((file) => childOf(file) === directory)) return combined
+  return [...groupBy(files, childOf)].flatMap(([child, own]) => combineFiles(own, child))
+}
+
+/** The first result is called `name`, and has every part that fits. The largest parts have priority. */
+export function combine(parts: readonly Unit[], name: string): readonly Unit[] {
+  const taken = new Set<string>()
+  const apart = new Set<Unit>()
+  for (const part of parts.toSorted((a, b) => b.text.value.length - a.text.value.length)) {
+    const keys = part.text.value.filter(({ kind }) => exclusiveKind.test(kind)).map(identityOf)
+    if (keys.some((key) => taken.has(key))) apart.add(part)
+    else for (const key of keys) taken.add(key)
+  }
+  const texts = parts.filter((part) => !apart.has(part)).map(({ text }) => text)
+  if (texts.length === 0) return []
+  const objects = texts.flatMap(({ value }) => value)
+  const isShared = ({ kind }: RawObject): boolean => kind === 'Namespace' || kind === 'ConfigMap'
+  const labelCount = ({ value }: RawObject): number => Object.keys(at(value, 'metadata', 'labels') ?? {}).length
+  const shared = [...groupBy(objects.filter(isShared), identityOf).values()].map((copies) =>
+    copies.reduce((best, one) => (labelCount(one) > labelCount(best) ? one : best)),
+  )
+  const text = {
+    value: [...shared, ...objects.filter((object) => !isShared(object))],
+    findings: texts.flatMap(({ findings }) => findings),
+    gaps: texts.flatMap(({ gaps = [] }) => gaps),
+  }
+  return [{ name, text }, ...parts.filter((part) => apart.has(part))]
+}
+
+/** Parts of one deployment often repeat a Namespace or a ConfigMap, but not these kinds. */
+const exclusiveKind =
+  /^(?:Service|Pod|Deployment|Endpoints|EndpointSlice|Ingress|Kustomization|HelmRelease|Application)$|(?:Set|Job|Policy|Route)$/
+
+function identityOf({ kind, value }: RawObject): string {
+  return `${kind} ${at(value, 'metadata', 'namespace') ?? 'default'}/${at(value, 'metadata', 'name')}`
+}

@@ -1,0 +1,93 @@
+/** Follows Flux and Argo CD objects from each entry point, and combines what they deploy to one cluster. */
+import { posix } from 'node:path'
+import { groupBy } from '#base/group-by'
+import { applyTarget } from './apply-gitops'
+import { combine, combineFiles } from './combine-units'
+import type { Repository, SkippedUnit, Unit } from './find-units'
+import { type Target, targetsOf } from './targets'
+
+export type Parts = {
+  /** Kustomizations, and charts with their default values. */
+  readonly rendered: readonly (Unit | SkippedUnit)[]
+  /** Plain manifests, one per file. */
+  readonly files: readonly Unit[]
+  readonly isDirectory: (path: string) => boolean
+  /** Returns undefined if the target is not a chart. */
+  readonly renderRelease: (target: Target) => Promise<Unit | SkippedUnit> | undefined
+}
+
+type Part = Unit | SkippedUnit
+
+export async function followTargets(parts: Parts): Promise<Repository> {
+  const all = [...parts.rendered, ...parts.files]
+  const targetsIn = (part: Part): readonly Target[] => ('text' in part ? part.text.value.flatMap(targetsOf) : [])
+  const targeted = new Set(
+    all.flatMap((part) => targetsIn(part).flatMap((target) => partsAt(parts, target).filter((one) => one !== part))),
+  )
+  const reached = new Set<Part>()
+  const units: Unit[] = []
+  const skipped = new Map<string, SkippedUnit>()
+
+  const follow = async (entry: Part): Promise<void> => {
+    if ('reason' in entry) {
+      skipped.set(entry.name, entry)
+      return
+    }
+    const deployed = [{ cluster: '', unit: entry }]
+    const seen = new Set<string>()
+    for (const { unit } of deployed) {
+      for (const target of targetsIn(unit)) {
+        // The owner's namespace can change on each pass through a cycle, but takes finitely many values.
+        const key = JSON.stringify(target)
+        if (seen.has(key)) continue
+        seen.add(key)
+        const own = partsAt(parts, target)
+        for (const part of own) reached.add(part)
+        for (const part of await resolve(parts, target, own)) {
+          if ('reason' in part) skipped.set(part.name, part)
+          else if (part !== entry) deployed.push({ cluster: target.cluster, unit: applyTarget(part, target) })
+        }
+      }
+    }
+    for (const [cluster, own] of groupBy(deployed, (one) => one.cluster)) {
+      const name = cluster === '' ? entry.name : `${entry.name} on ${cluster}`
+      units.push(
+        ...combine(
+          own.map(({ unit }) => unit),
+          name,
+        ),
+      )
+    }
+  }
+
+  const isEntry = (part: Part): boolean => !targeted.has(part)
+  for (const entry of [...combineFiles(parts.files.filter(isEntry)), ...parts.rendered.filter(isEntry)])
+    await follow(entry)
+  // Parts that deploy each other have no entry point.
+  for (const part of targeted) if (!reached.has(part)) await follow(part)
+  return { units: withUniqueNames(units), skipped: [...skipped.values()] }
+}
+
+/** A path of `.` usually refers to another repository or an OCI artifact, so it matches only a kustomization or chart. */
+function partsAt({ rendered, files }: Parts, { path, isRecursive, overrides }: Target): readonly Part[] {
+  const exact = rendered.filter(({ name }) => name === path)
+  if (exact.length > 0 || path === undefined || path === '.') return exact
+  const isBelow = ({ name }: Part): boolean =>
+    isRecursive ? name.startsWith(`${path}/`) : posix.dirname(name) === path
+  return [...files.filter(isBelow), ...(overrides ? rendered.filter(isBelow) : [])]
+}
+
+async function resolve(parts: Parts, target: Target, own: readonly Part[]): Promise<readonly Part[]> {
+  const { owner: name, path, blocker } = target
+  if (path === undefined) return [{ name, reason: 'its chart is not in the repository' }]
+  if (!parts.isDirectory(path)) return [{ name, reason: `${path} is not in the repository` }]
+  if (blocker !== undefined) return [{ name, reason: blocker }]
+  const release = await parts.renderRelease(target)
+  return release === undefined ? own : [release]
+}
+
+function withUniqueNames(units: readonly Unit[]): readonly Unit[] {
+  return [...groupBy(units, ({ name }) => name).values()].flatMap((same) =>
+    same.map((unit, index) => (index === 0 ? unit : { ...unit, name: `${unit.name} (${index + 1})` })),
+  )
+}

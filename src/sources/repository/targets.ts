@@ -1,0 +1,121 @@
+/** Reads what a Flux Kustomization, a HelmRelease or an Argo CD Application deploys. */
+import { posix } from 'node:path'
+import { isRecord, type RawObject } from '#manifests/text/raw-object'
+import type { Release } from '../render-directory'
+
+export type Target = {
+  /** The object that deploys it, such as `HelmRelease shop/web`. */
+  readonly owner: string
+  /** Relative to the repository. Absent for a chart from a registry. */
+  readonly path: string | undefined
+  /** Empty for the cluster that runs the controller. */
+  readonly cluster: string
+  readonly namespace: string | undefined
+  /** A Flux Kustomization replaces every namespace and substitutes variables. The others fill in a missing namespace. */
+  readonly overrides: boolean
+  readonly variables?: unknown
+  readonly isRecursive: boolean
+  /** Its value files are relative to the repository. */
+  readonly release?: Release
+  /** The reason why the repository does not determine the result. */
+  readonly blocker?: string
+}
+
+export function targetsOf({ kind, apiVersion, value }: RawObject): readonly Target[] {
+  const name = textAt(value, 'metadata', 'name') ?? ''
+  const namespace = textAt(value, 'metadata', 'namespace')
+  const source = { owner: `${kind} ${namespace ? `${namespace}/` : ''}${name}`, name, namespace, spec: value.spec }
+  if (kind === 'Kustomization' && apiVersion.startsWith('kustomize.toolkit.fluxcd.io/')) return [kustomization(source)]
+  if (kind === 'HelmRelease' && apiVersion.startsWith('helm.toolkit.fluxcd.io/')) return [helmRelease(source)]
+  return kind === 'Application' && apiVersion.startsWith('argoproj.io/') ? application(source) : []
+}
+
+type Source = {
+  readonly owner: string
+  readonly name: string
+  readonly namespace: string | undefined
+  readonly spec: unknown
+}
+
+function kustomization({ owner, spec }: Source): Target {
+  return {
+    owner,
+    path: normalize(textAt(spec, 'path') ?? '.'),
+    cluster: textAt(spec, 'kubeConfig', 'secretRef', 'name') ?? '',
+    namespace: textAt(spec, 'targetNamespace'),
+    overrides: true,
+    variables: at(spec, 'postBuild', 'substitute'),
+    isRecursive: true,
+  }
+}
+
+function helmRelease({ owner, name, namespace, spec }: Source): Target {
+  const chart = at(spec, 'chart', 'spec')
+  const targetNamespace = textAt(spec, 'targetNamespace')
+  return {
+    owner,
+    path: at(chart, 'sourceRef', 'kind') === 'GitRepository' ? normalize(textAt(chart, 'chart') ?? '.') : undefined,
+    cluster: textAt(spec, 'kubeConfig', 'secretRef', 'name') ?? '',
+    namespace: targetNamespace ?? namespace,
+    overrides: false,
+    isRecursive: false,
+    release: {
+      name: textAt(spec, 'releaseName') ?? (targetNamespace === undefined ? name : `${targetNamespace}-${name}`),
+      valueFiles: listAt(chart, 'valuesFiles').map((file) => normalize(String(file))),
+      values: JSON.stringify(at(spec, 'values') ?? {}),
+      parameters: [],
+    },
+    ...(listAt(spec, 'valuesFrom').length > 0 && { blocker: 'Portolan does not read valuesFrom' }),
+  }
+}
+
+const ownCluster = ['in-cluster', 'https://kubernetes.default.svc']
+
+function application({ owner, name, spec }: Source): readonly Target[] {
+  const cluster = textAt(spec, 'destination', 'server') ?? textAt(spec, 'destination', 'name') ?? ''
+  return [at(spec, 'source'), ...listAt(spec, 'sources')].flatMap((source) => {
+    const path = textAt(source, 'path')
+    if (path === undefined && at(source, 'chart') === undefined) return []
+    const helm = at(source, 'helm')
+    const values = at(helm, 'valuesObject')
+    // `$NAME/` is the root of another source, which is assumed to be this repository.
+    const locate = (file: string): string =>
+      normalize(/^[$/]/.test(file) ? file.replace(/^\$[^/]*/, '') : `${path}/${file}`)
+    return {
+      owner,
+      path: path === undefined ? undefined : normalize(path),
+      cluster: ownCluster.includes(cluster) ? '' : cluster,
+      namespace: textAt(spec, 'destination', 'namespace'),
+      overrides: false,
+      isRecursive: at(source, 'directory', 'recurse') === true,
+      release: {
+        name: textAt(helm, 'releaseName') ?? name,
+        valueFiles: listAt(helm, 'valueFiles').map((file) => locate(String(file))),
+        values: values === undefined ? (textAt(helm, 'values') ?? '') : JSON.stringify(values),
+        parameters: listAt(helm, 'parameters').map((one) => ({
+          name: String(at(one, 'name')),
+          value: String(at(one, 'value') ?? ''),
+          isString: at(one, 'forceString') === true,
+        })),
+      },
+    }
+  })
+}
+
+function normalize(path: string): string {
+  return posix.join('.', path, '.').replace(/\/$/, '')
+}
+
+export function at(value: unknown, ...keys: readonly string[]): unknown {
+  return keys.reduce((parent, key) => (isRecord(parent) && Object.hasOwn(parent, key) ? parent[key] : undefined), value)
+}
+
+function textAt(value: unknown, ...keys: readonly string[]): string | undefined {
+  const text = at(value, ...keys)
+  return typeof text === 'string' && text !== '' ? text : undefined
+}
+
+function listAt(value: unknown, key: string): readonly unknown[] {
+  const list = at(value, key)
+  return Array.isArray(list) ? list : []
+}
