@@ -9,11 +9,14 @@ import type { Row } from './print-rows'
 type Usage = { readonly seconds: number; readonly cpuSeconds: number; readonly megabytes: number }
 
 export async function benchCheck(rounds: number, directory: string): Promise<readonly Row[]> {
-  const measure = async (command: string, items: readonly object[]): Promise<Usage> => {
+  const measure = async (command: string, items: readonly object[], base?: readonly object[]): Promise<Usage> => {
     const file = join(directory, 'check.json')
     writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'List', items }, undefined, 4))
+    const baseFile = join(directory, 'base.json')
+    if (base) writeFileSync(baseFile, JSON.stringify({ apiVersion: 'v1', kind: 'List', items: base }))
+    const flags = ['--from', file, ...(base ? ['--base', baseFile] : [])]
     const runs: Usage[] = []
-    for (let round = 0; round < rounds; round++) runs.push(await run([...command.split(' '), '--from', file]))
+    for (let round = 0; round < rounds; round++) runs.push(await run([...command.split(' '), ...flags]))
     const median = (key: keyof Usage): number =>
       runs.map((one) => one[key]).sort((a, b) => a - b)[rounds >> 1] ?? Number.NaN
     return { seconds: median('seconds'), cpuSeconds: median('cpuSeconds'), megabytes: median('megabytes') }
@@ -26,6 +29,18 @@ export async function benchCheck(rounds: number, directory: string): Promise<rea
       '5 s, 600 MB, ratio 12',
       await measure('check -o json', cluster(2000, 5, 1000)),
       await measure('check -o json', cluster(200, 5, 100)),
+    ),
+    row(
+      'check of 500 isolated namespaces, against 50',
+      '600 MB, ratio 12',
+      await measure('check', tenants(500, true)),
+      await measure('check', tenants(50, true)),
+    ),
+    row(
+      'check --base for a rollout of default deny to 500 namespaces, against 50',
+      '600 MB, ratio 12',
+      await measure('check', tenants(500, true), tenants(500, false)),
+      await measure('check', tenants(50, true), tenants(50, false)),
     ),
     // Without Services, endpoints only reads the input.
     row(
@@ -54,6 +69,30 @@ function cluster(services: number, podsPerService: number, policies: number): re
     ...JSON.parse(bigCluster({ services, podsPerService })).items,
     ...Array.from({ length: policies }, (_, index) => policy(index)),
   ]
+}
+
+/** Each namespace has five Services and ten pods. An isolated one allows only DNS and its own pods. */
+function tenants(count: number, isIsolated: boolean): readonly object[] {
+  return Array.from({ length: count }, (_, index) => {
+    const object = (apiVersion: string, kind: string, name: string, spec: object): object => ({
+      apiVersion,
+      kind,
+      metadata: { name, namespace: `t${index}` },
+      spec,
+    })
+    const apps = [...'abcde'].flatMap((app) => {
+      const containers = [{ name: 'app', ports: [{ containerPort: 80 }] }]
+      const template = { metadata: { labels: { app } }, spec: { containers } }
+      return [
+        object('apps/v1', 'Deployment', app, { replicas: 2, selector: { matchLabels: { app } }, template }),
+        object('v1', 'Service', app, { selector: { app }, ports: [{ port: 80 }] }),
+      ]
+    })
+    const own = [{ podSelector: {} }]
+    const dns = { ports: ['UDP', 'TCP'].map((protocol) => ({ port: 53, protocol })) }
+    const spec = { podSelector: {}, ingress: [{ from: own }], egress: [{ to: own }, dns] }
+    return isIsolated ? [...apps, object('networking.k8s.io/v1', 'NetworkPolicy', 'isolate', spec)] : apps
+  }).flat()
 }
 
 const reportUsage = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))'

@@ -2,11 +2,14 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { printCheck } from '#cli/check/print-check'
 import { buildCluster } from '#manifests/build-cluster'
 import { parseCluster } from '#manifests/parse-cluster'
 import { completenessOf } from '#model/completeness'
+import { changedConnections } from '#query/check/changed-connections'
 import { type CheckResult, queryCheck, runSteps } from '#query/check/check'
 import { queryUnits, type Tree } from '#query/check/check-units'
+import { totalOf } from '#query/check/stream-changes'
 import { createContext } from '#query/context'
 import { progressOf } from '#sources/read-text'
 import { findUnits } from '#sources/repository/find-units'
@@ -272,4 +275,26 @@ test.each([
   [object('networking.k8s.io/v1', 'Ingress', 'web', '{rules: [{paths: []}]}'), 'spec.rules[0].paths'],
 ])('unknown field %#', (text, path) => {
   expect(parseCluster(text).findings.filter(({ code }) => code === 'manifest.unknown-field')).toMatchObject([{ path }])
+})
+
+const tenants = (text: string): string =>
+  Array.from({ length: 12 }, (_, index) => text.replaceAll('shop', `t${index}`)).join('')
+const denyIngress = policy('{podSelector: {}}')
+
+test('a large change is summarized by namespace', async () => {
+  const result = await check({ 'a.yaml': tenants(web + denyIngress) }, { 'a.yaml': tenants(web) })
+  const text = printCheck(result, { isWide: false, hasColor: false, width: 100 })
+  expect(text).toContain('affects 144 connections')
+  expect(text).toContain('Connections by namespace\n  t0: 0 opened, 12 closed, 0 changed\n')
+})
+
+test('connections above the listing limit are counted, and each policy is still reported', () => {
+  const contextOf = (text: string) => createContext({ cluster: parseCluster(tenants(text)).value })
+  const { connections, unlisted, closed } = changedConnections(
+    contextOf(web),
+    contextOf(web + denyIngress),
+    undefined,
+    5,
+  )
+  expect([connections.length, totalOf(unlisted), closed.length]).toEqual([5, 139, 12])
 })

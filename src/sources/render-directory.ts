@@ -79,7 +79,7 @@ export async function renderDirectory(root: string, namespace = 'default', given
       codeOf(error) === 'ENOENT'
         ? `${directory} must be rendered, but ${tool} is not on the PATH; run ${command} and pass its output to --from`
         : `${command} failed: ${plainText(reason.slice(-1000).replaceAll(/\s+/g, ' '))}`
-    const summary = codeOf(error) === 'ENOENT' ? `${tool} is not on the PATH` : `${tool} failed: ${shorten(reason)}`
+    const summary = codeOf(error) === 'ENOENT' ? message : `${tool} failed: ${shorten(reason)}`
     throw new RenderFailure(message, summary, error)
   })
   const parsed = parseManifestText(stdout, `output of ${command}`)

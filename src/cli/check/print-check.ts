@@ -6,12 +6,15 @@ import { printDiffMarkdown, printDiffText } from '#analysis/policy/matrix/print-
 import { printOrigin } from '#base/finding'
 import { markdownText } from '#base/markdown'
 import { field, fitText, wrap } from '#base/terminal'
-import { countOf, listOf } from '#base/text'
+import { countOf, listOf, plainText } from '#base/text'
 import type { CheckResult } from '#query/check/check'
+import { countByNamespace, totalOf } from '#query/check/stream-changes'
 import { headline, type ProblemStyle, problemLines, truncate } from './print-problem'
 
 const verdicts = { ok: ['OK', 'good'], failed: ['FAIL', 'bad'], unknown: ['UNKNOWN', 'unsure'] } as const
 const maxProblems = 20
+/** A larger change is summarized by namespace. */
+const maxConnections = 100
 /** Keeps a report small enough for a pull request comment. */
 const maxMarkdownRows = 50
 
@@ -19,7 +22,9 @@ export function printCheck(result: CheckResult, style: ProblemStyle): string {
   const { findings, change, status } = result
   const [verdict, tone] = verdicts[status]
   const shown = style.isWide ? findings : findings.filter(({ severity }) => severity !== 'info').slice(0, maxProblems)
-  const connections = printDiffText(change?.connections.map(describeChange) ?? [])
+  const byNamespace = namespaceLines(result)
+  const isListed = style.isWide || byNamespace.length === 0
+  const connections = printDiffText(isListed ? (change?.connections.map(describeChange) ?? []) : [])
     .split('\n')
     .slice(0, -1)
   const hidden = findings.length - shown.length
@@ -32,6 +37,9 @@ export function printCheck(result: CheckResult, style: ProblemStyle): string {
     field(style, `${verdict}  `.padEnd(7), [summaryOf(result)], tone),
     ...shown.map((problem) => problemLines(problem, style)),
     field(style, 'FIXED  ', truncate(change?.resolved.map(headline) ?? [], 5, style), 'good'),
+    byNamespace.length === 0
+      ? []
+      : ['Connections by namespace', ...truncate(byNamespace, 15, style).map((line) => fitText(style, `  ${line}`))],
     connections.length === 0
       ? []
       : [
@@ -48,6 +56,7 @@ export function printCheck(result: CheckResult, style: ProblemStyle): string {
 
 export function printCheckMarkdown(result: CheckResult): string {
   const { connections = [], resolved = [] } = result.change ?? {}
+  const byNamespace = namespaceLines(result)
   const problems = result.findings.filter(({ severity }) => severity !== 'info')
   const rows = problems.slice(0, maxMarkdownRows).map((problem) => {
     const { severity, hint = '', origin, code } = problem
@@ -74,13 +83,36 @@ export function printCheckMarkdown(result: CheckResult): string {
         .join('\n'),
     ),
     ...section(
+      'Connections by namespace',
+      byNamespace.length,
+      byNamespace
+        .slice(0, maxMarkdownRows)
+        .map((line) => `- ${markdownText(line)}`)
+        .join('\n'),
+    ),
+    ...section(
       'Connections',
-      connections.length,
+      connectionCount(result),
       printDiffMarkdown(connections.slice(0, maxMarkdownRows).map(describeChange)),
     ),
     ...remarks(result).map(markdownText),
   ]
   return `${parts.join('\n\n')}\n`
+}
+
+function connectionCount({ change }: Pick<CheckResult, 'change'>): number {
+  return (change?.connections.length ?? 0) + totalOf(change?.unlisted ?? [])
+}
+
+function namespaceLines({ change }: CheckResult): readonly string[] {
+  if (change === undefined || change.connections.length <= maxConnections) return []
+  const counter = countByNamespace(change.unlisted)
+  for (const one of change.connections) counter.add(one)
+  return counter
+    .result()
+    .map(({ namespace, added, removed, changed }) =>
+      plainText(`${namespace}: ${added} opened, ${removed} closed, ${changed} changed`),
+    )
 }
 
 function describeChange({ before, after, ...ends }: MatrixChange): MatrixChange {
@@ -106,7 +138,7 @@ function countsOf({ summary: { errors, warnings }, checked, change }: CheckResul
   if (problems === '' && Object.values(checked).every((total) => total === 0))
     return 'Nothing was examined: the input has no Services, pods, policies or routes'
   if (change !== undefined)
-    return `The change adds ${problems || 'no problems'}, and affects ${countOf(change.connections.length, 'connection')}`
+    return `The change adds ${problems || 'no problems'}, and affects ${countOf(connectionCount({ change }), 'connection')}`
   const scope = [
     countOf(checked.services, 'Service'),
     countOf(checked.pods, 'pod'),

@@ -1,8 +1,8 @@
 /** The connections that a change opens or closes. Only the workloads that it can affect are compared. */
 
-import { buildMatrix, streamMatrix } from '#analysis/policy/matrix/build-matrix'
-import { diffMatrices, type MatrixChange } from '#analysis/policy/matrix/diff-matrices'
-import type { Matrix, WorkloadEndpoint } from '#analysis/policy/matrix/matrix'
+import { type MatrixStream, streamMatrix } from '#analysis/policy/matrix/build-matrix'
+import type { MatrixChange } from '#analysis/policy/matrix/diff-matrices'
+import type { WorkloadEndpoint } from '#analysis/policy/matrix/matrix'
 import { separatePodsOf } from '#analysis/policy/matrix/workload-endpoints'
 import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
@@ -14,37 +14,71 @@ import { policiesFor } from '#policy/evaluate/select-rules'
 import type { Context } from '../context'
 import { queryFinding } from '../findings'
 import { policiesOf } from '../policy/policies'
-import { type Loss, lostAccess, lostExternalAccess, type Side } from './lost-access'
+import { isDnsServer, type Loss, lostAccess, lostExternalAccess, type Side } from './lost-access'
+import { countByNamespace, type NamespaceChanges, streamChanges } from './stream-changes'
 import { indexObjects } from './suppression'
 
 /** The pods (`NAMESPACE/NAME`) and workloads (`NAMESPACE/KIND/NAME`) that have recorded flows in each direction. */
 export type Recorded = Readonly<Record<'ingress' | 'egress', ReadonlySet<string>>>
 
+/** Further connections are only counted. */
+const maxListed = 100_000
+
+export type ConnectionChanges = {
+  readonly connections: readonly MatrixChange[]
+  readonly unlisted: readonly NamespaceChanges[]
+  readonly closed: readonly Finding[]
+}
+
 export function changedConnections(
   before: Context,
   after: Context,
   recorded?: Recorded,
-): { readonly connections: readonly MatrixChange[]; readonly closed: readonly Finding[] } {
+  limit = maxListed,
+): ConnectionChanges {
   const affected = affectedPods(before, after)
   const involving = ({ members }: WorkloadEndpoint): boolean =>
     members.some((endpoint) => endpoint.kind === 'pod' && affected.has(keyOf(endpoint.pod.meta)))
   const separatePods = separatePodsOf([before, after].flatMap((side) => streamMatrix(policiesOf(side).world).workloads))
-  const sideOf = (context: Context): Side & { readonly matrix: Matrix } => {
-    const matrix = buildMatrix(policiesOf(context).world, { involving, separatePods })
+  const sideOf = (context: Context): Side & { readonly matrix: MatrixStream } => {
+    const matrix = streamMatrix(policiesOf(context).world, { involving, separatePods })
     return { context, matrix, workloads: new Map(matrix.workloads.map((end) => [end.name, end])) }
   }
   const [old, next] = [sideOf(before), sideOf(after)]
-  const connections = diffMatrices(old.matrix, next.matrix)
-  const losses = [
-    ...next.matrix.workloads.filter(involving).flatMap(({ name }) => lostExternalAccess(name, old, next) ?? []),
-    ...connections.flatMap((change) => lostAccess(change, old, next) ?? []),
-  ].filter((loss) => recorded === undefined || !isCovered(loss, next, recorded))
+  const isReported = (loss: Loss): boolean => recorded === undefined || !isCovered(loss, next, recorded)
+  const losses = next.matrix.workloads
+    .filter(involving)
+    .flatMap(({ name }) => lostExternalAccess(name, old, next) ?? [])
+    .filter(isReported)
+  const connections: MatrixChange[] = []
+  const unlisted = countByNamespace()
+  const [sources, targets] = [new Set<string>(), new Set<string>()]
+  for (const changes of streamChanges(old.matrix, next.matrix)) {
+    for (const change of changes) {
+      if (connections.length < limit) connections.push(change)
+      else {
+        unlisted.add(change)
+        // One loss per workload is enough to report it. Each loss of DNS is an error, so all of those are evaluated.
+        if (change.change === 'added' || (targets.has(change.dst) && sources.has(change.src))) continue
+      }
+      const loss = lostAccess(change, old, next)
+      if (loss === undefined || !isReported(loss)) continue
+      losses.push(loss)
+      sources.add(loss.src)
+      if (!isDnsServer(next, loss.dst)) targets.add(loss.dst)
+    }
+  }
+  const counts = unlisted.result()
   const objects = indexObjects(after.cluster)
   const closed = [...groupBy(losses, ({ cause }) => printRef(cause))].map(([key, own]): Finding => {
     const origin = objects.get(key)?.origin
-    return { ...lossFinding(own, recorded !== undefined), object: own[0].cause, ...(origin && { origin }) }
+    return {
+      ...lossFinding(own, recorded !== undefined, counts.length > 0),
+      object: own[0].cause,
+      ...(origin && { origin }),
+    }
   })
-  return { connections, closed }
+  return { connections, unlisted: counts, closed }
 }
 
 /** Flows show whether a connection is in use only if that workload was recorded. They never clear a loss of DNS. */
@@ -58,7 +92,7 @@ function isCovered({ kind, src, dst, direction }: Loss, { context, workloads }: 
   return kind !== 'dns' && (isIn(recorded.ingress, dst) || (direction === 'egress' && isIn(recorded.egress, src)))
 }
 
-function lossFinding(losses: readonly Loss[], hasFlows: boolean): Finding {
+function lossFinding(losses: readonly Loss[], hasFlows: boolean, isPartial: boolean): Finding {
   const names = (some: readonly Loss[], end: 'src' | 'dst'): string =>
     listOf([...new Set(some.map((loss) => loss[end]))], 3)
   const hints = [
@@ -71,7 +105,7 @@ function lossFinding(losses: readonly Loss[], hasFlows: boolean): Finding {
       : 'add --flows or --broker to see which clients connect',
   ]
   const finding = queryFinding('change.connection-closed', {
-    message: `${countOf(losses.length, 'connection')} would be denied, from ${names(losses, 'src')} to ${names(losses, 'dst')}`,
+    message: `${isPartial ? 'at least ' : ''}${countOf(losses.length, 'connection')} would be denied, from ${names(losses, 'src')} to ${names(losses, 'dst')}`,
     hint: hints.join('; '),
   })
   const dns = losses.filter(({ kind }) => kind === 'dns')

@@ -88,7 +88,7 @@ export function* queryChange(change: Change, request: CheckRequest, replay?: Rep
   const next = (yield* findProblems(after)).map((one) => weigh(after, one))
   yield 'comparing connections'
   const recorded = changesPodIdentity(before, after) ? undefined : replay?.recorded
-  const { connections, closed } = changedConnections(before, after, recorded)
+  const { connections, unlisted, closed } = changedConnections(before, after, recorded)
   const [isNew, isResolved] = [isAbsentFrom(old), isAbsentFrom(next)]
   const audit = replay?.audit
   const effects = [
@@ -107,6 +107,7 @@ export function* queryChange(change: Change, request: CheckRequest, replay?: Rep
       resolved: mergeProblems(old.filter((one) => matters(one) && isResolved(one))),
       existing: mergeProblems(next.filter((one) => matters(one) && !isNew(one))).length,
       connections,
+      ...(unlisted.length > 0 && { unlisted }),
       ...(audit !== undefined && {
         flows: { allowed: audit.allowed.flows, denied: audit.denied.flows, unknown: audit.unknown.flows },
       }),

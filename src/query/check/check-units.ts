@@ -10,6 +10,7 @@ import { type CheckRequest, type CheckResult, isGap, summarize } from './check'
 import { queryChange } from './check-change'
 import { asProblem, type Found, findProblems, type Steps } from './find-problems'
 import { gainedServices, pairUnits, servicesLostWith, type UnitContext } from './pair-units'
+import { countByNamespace } from './stream-changes'
 import { indexObjects } from './suppression'
 import { weighAbsence } from './weigh-absence'
 
@@ -76,6 +77,7 @@ export function* queryUnits(tree: Tree, request: CheckRequest, base?: Tree): Ste
     isMostlySkipped ||
     newlySkipped.length > 0 ||
     findings.some((one) => isGap(one) && one.severity !== 'info')
+  const unlisted = countByNamespace(results.flatMap(({ change }) => change?.unlisted ?? [])).result()
   const hasFailed = [...results, ...removals].some(({ status }) => status === 'failed')
   return {
     status: hasFailed ? 'failed' : isUnknown ? 'unknown' : 'ok',
@@ -100,6 +102,7 @@ export function* queryUnits(tree: Tree, request: CheckRequest, base?: Tree): Ste
     ...(base !== undefined && {
       change: {
         resolved: distinct(results.flatMap(({ change }) => change?.resolved ?? [])),
+        ...(unlisted.length > 0 && { unlisted }),
         existing: sum(({ change }) => change?.existing ?? 0),
         connections: [
           ...new Map(

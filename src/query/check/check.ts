@@ -12,6 +12,7 @@ import { QueryError } from '../query-error'
 import type { Status } from '../report'
 import { type Found, findProblems, type Steps } from './find-problems'
 import { knownCodes } from './known-codes'
+import type { NamespaceChanges } from './stream-changes'
 import { suppressor } from './suppression'
 
 export type CheckRequest = {
@@ -49,6 +50,8 @@ export type CheckResult = {
     /** The number of errors and warnings that exist both before and after the change. */
     readonly existing: number
     readonly connections: readonly MatrixChange[]
+    /** Counts of the connections after the first 100,000, which `connections` omits. */
+    readonly unlisted?: readonly NamespaceChanges[]
     /** Counts of recorded flows, without those that are already denied. */
     readonly flows?: Readonly<Record<'allowed' | 'denied' | 'unknown', number>>
   }

@@ -39,10 +39,14 @@ export function lostAccess({ src, dst }: Pick<Loss, 'src' | 'dst'>, old: Side, n
   const isCutOff = hasPorts(was.allowed) && !hasPorts(is.allowed) && !hasPorts(is.unknown)
   if (declared.length === 0 ? !isCutOff || is.pod.hostNetwork : lost.length === 0) return undefined
   // With NodeLocal DNSCache, pods do not connect to the DNS pods.
-  const servesDns =
-    is.pod.meta.labels['k8s-app'] === 'kube-dns' && next.context.environment.nodeLocalDns.value.length === 0
+  const servesDns = isDnsServer(next, dst) && next.context.environment.nodeLocalDns.value.length === 0
   const dnsPort = servesDns ? lost.find(({ protocol }) => protocol === 'UDP') : undefined
   return { src, dst, kind: dnsPort === undefined ? 'workload' : 'dns', ...denialOf(is, dnsPort ?? lost[0] ?? anyPort) }
+}
+
+export function isDnsServer({ workloads }: Side, name: string): boolean {
+  const server = workloads.get(name)?.members[0]
+  return server?.kind === 'pod' && server.pod.meta.labels['k8s-app'] === 'kube-dns'
 }
 
 /** External addresses matter on the ports that a NodePort, a load balancer or an external IP exposes. */

@@ -1,0 +1,127 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import type { CheckResult } from '#query/check/check'
+import { runWords } from '../run-words'
+import { currentRelease, installBinaries } from './binaries'
+import { describeLab } from './describe-lab'
+
+type Files = Readonly<Record<string, string>>
+
+function writeTree(files: Files): string {
+  const directory = mkdtempSync(join(tmpdir(), 'repository-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true })
+    writeFileSync(join(directory, name), text)
+  }
+  return directory
+}
+
+async function check(files: Files, base?: Files): Promise<CheckResult> {
+  const flags = base === undefined ? [] : ['--base', writeTree(base)]
+  return JSON.parse((await runWords(['check', '--from', writeTree(files), ...flags, '-o', 'json'])).out)
+}
+
+const problems = ({ findings }: CheckResult) => findings.filter(({ severity }) => severity !== 'info')
+const object = (apiVersion: string, kind: string, name: string, spec: string): string =>
+  `---\napiVersion: ${apiVersion}\nkind: ${kind}\nmetadata: {name: "${name}"}\nspec: ${spec}\n`
+const app = (name: string, selector: string): string =>
+  object(
+    'apps/v1',
+    'Deployment',
+    name,
+    '{selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web}]}}}',
+  ) + object('v1', 'Service', name, `{selector: {app: "${selector}"}, ports: [{port: 80}]}`)
+const chart = {
+  'chart/Chart.yaml': 'apiVersion: v2\nname: chart\nversion: 1.0.0\n',
+  'chart/values.yaml': 'app: web\n',
+  'chart/typo.yaml': 'app: wbe\n',
+  'chart/templates/app.yaml': app('{{ .Release.Name }}', '{{ .Values.app }}'),
+}
+const helmRelease = (fields: string): string =>
+  object(
+    'helm.toolkit.fluxcd.io/v2',
+    'HelmRelease',
+    'front',
+    `{chart: {spec: {chart: ./chart, sourceRef: {kind: GitRepository}}}, releaseName: front, targetNamespace: shop, ${fields}}`,
+  )
+const application = (helm: string): string =>
+  object(
+    'argoproj.io/v1alpha1',
+    'Application',
+    'front',
+    `{destination: {namespace: shop}, source: {path: chart, helm: ${helm}}}`,
+  )
+
+describeLab('check of a repository with helm and kubectl', () => {
+  beforeAll(async () => {
+    vi.stubEnv('PATH', (await installBinaries(currentRelease)).path)
+  })
+  afterAll(() => {
+    vi.unstubAllEnvs()
+  })
+
+  test('a chart without a release uses its default values', async () => {
+    expect(await check(chart)).toMatchObject({ status: 'ok', checked: { services: 1 } })
+  })
+
+  test.each([
+    ['HelmRelease values', helmRelease('values: {app: wbe}')],
+    ['Application values', application('{values: "app: wbe"}')],
+    ['Application valuesObject', application('{valuesObject: {app: wbe}}')],
+    ['Application valueFiles', application('{valueFiles: [typo.yaml]}')],
+    ['Application parameters', application('{values: "app: web", parameters: [{name: app, value: wbe}]}')],
+  ])('%s are applied, with the release name and namespace', async (_title, release) => {
+    const result = await check({ ...chart, 'release.yaml': release })
+    expect(result.checked.services).toBe(1)
+    expect(problems(result)).toMatchObject([
+      { code: 'explain.no-endpoints', object: { namespace: 'shop', name: 'front' } },
+    ])
+  })
+
+  test.each([
+    ['valuesFrom', helmRelease('valuesFrom: [{kind: Secret, name: values}]')],
+    ['a value file outside the repository', application('{valueFiles: [../../values.yaml]}')],
+  ])('a release with %s is not checked', async (_title, release) => {
+    expect(await check({ ...chart, 'release.yaml': release })).toMatchObject({
+      status: 'unknown',
+      units: { skipped: [{ name: expect.stringContaining('front') }] },
+    })
+  })
+
+  const overlays = {
+    'base/kustomization.yaml': 'resources: [app.yaml]',
+    'base/app.yaml': app('web', 'web'),
+    'prod/kustomization.yaml': 'resources: [../base]\nnamespace: prod',
+  }
+  const staging = { 'staging/kustomization.yaml': 'resources: [../base]\nnamespace: staging' }
+
+  test('a fault in a base is reported once, at its source file', async () => {
+    const result = await check({ ...overlays, ...staging, 'base/app.yaml': app('web', 'wbe') })
+    expect(problems(result)).toMatchObject([{ origin: { file: expect.stringMatching(/base\/app\.yaml$/) } }])
+  })
+
+  test('--base reports the Services of a deleted overlay', async () => {
+    const result = await check(overlays, { ...overlays, ...staging })
+    expect(result.units?.removed).toEqual(['staging'])
+    expect(problems(result)).toMatchObject([{ code: 'change.service-port-removed', object: { namespace: 'staging' } }])
+  })
+
+  test('--base is unknown if the change breaks an overlay', async () => {
+    const broken = { ...overlays, 'staging/kustomization.yaml': 'resources: [missing.yaml]' }
+    expect(await check(broken, { ...overlays, ...staging })).toMatchObject({
+      status: 'unknown',
+      units: { newlySkipped: 1 },
+    })
+  })
+
+  test('other commands name only the leaf kustomizations as candidates', async () => {
+    const directory = writeTree({ ...overlays, ...staging })
+    const { code, err } = await runWords(['explain', 'prod/web', '--from', directory])
+    expect(code).toBe(2)
+    expect(err).toContain(join(directory, 'prod'))
+    expect(err).not.toContain(join(directory, 'base'))
+  })
+})
