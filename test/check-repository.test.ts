@@ -36,9 +36,9 @@ async function treeOf(files: Files): Promise<Tree> {
   })
   return {
     skipped,
-    units: units.map(({ name, text }) => {
+    units: units.map(({ name, text, sources }) => {
       const { value, findings } = buildCluster(text.value)
-      return { name, context: createContext({ cluster: value, findings: [...text.findings, ...findings] }) }
+      return { name, sources, context: createContext({ cluster: value, findings: [...text.findings, ...findings] }) }
     }),
   }
 }
@@ -297,4 +297,9 @@ test('connections above the listing limit are counted, and each policy is still 
     5,
   )
   expect([connections.length, totalOf(unlisted), closed.length]).toEqual([5, 139, 12])
+})
+
+test('each directory of a combined unit counts against the skipped units', async () => {
+  const entry = flux('a', '{path: a}') + flux('b', '{path: b}') + remoteRelease('db') + remoteRelease('cache')
+  expect((await check({ 'entry.yaml': entry, 'a/a.yaml': shop, 'b/b.yaml': mail })).status).toBe('ok')
 })

@@ -23,10 +23,10 @@ export async function readTree(io: Io, path: string, flags: ContextFlags): Promi
   const options = { stdin: io.stdin, say: (text: string): void => io.err(`${text}\n`), namespace: flags.namespace }
   const { units, skipped } = await readUnits(path, options)
   const contexts: UnitContext[] = []
-  for (const { name, text } of units) {
+  for (const { name, text, sources } of units) {
     const { value: cluster, findings } = buildCluster(text.value, { gaps: text.gaps ?? [] })
     const objects = { cluster, findings: [...text.findings, ...findings], namespace: 'default' }
-    contexts.push({ name, context: await contextOf(io, flags, { objects }) })
+    contexts.push({ name, sources, context: await contextOf(io, flags, { objects }) })
   }
   return { units: contexts, skipped }
 }

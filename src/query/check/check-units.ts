@@ -70,7 +70,11 @@ export function* queryUnits(tree: Tree, request: CheckRequest, base?: Tree): Ste
     routes: sum(({ checked }) => checked.routes),
     rulesets: 0,
   }
-  const examined = results.filter((result) => Object.values(result.checked).some((size) => size > 0)).length
+  const examined = results
+    .map(({ checked }, index) =>
+      Object.values(checked).some((size) => size > 0) ? tree.units[index]?.sources || 1 : 0,
+    )
+    .reduce((all, one) => all + one, 0)
   const isMostlySkipped = tree.skipped.length > examined
   const isUnknown =
     examined === 0 ||

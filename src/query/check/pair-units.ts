@@ -4,7 +4,8 @@ import type { Context } from '../context'
 import { deletedService } from './removed-ports'
 import { indexObjects } from './suppression'
 
-export type UnitContext = { readonly name: string; readonly context: Context }
+/** `sources` is the number of directories and releases that the unit combines. The default is 1. */
+export type UnitContext = { readonly name: string; readonly context: Context; readonly sources?: number | undefined }
 
 /** Maps each new unit to the old unit of the same name. A renamed unit gets the old one that shares the most objects. */
 export function pairUnits(

@@ -12,7 +12,12 @@ import { isRenderRoot } from '../render-directory'
 export type RenderRoot = { readonly file: string; readonly blocker?: string }
 
 /** `name` is relative to the tree, so that the units of two trees can be paired. */
-export type Unit = { readonly name: string; readonly text: ParsedText }
+export type Unit = {
+  readonly name: string
+  readonly text: ParsedText
+  /** How many directories and releases with network objects a GitOps entry point combines in it. */
+  readonly sources?: number
+}
 
 export type SkippedUnit = { readonly name: string; readonly reason: string }
 export type Repository = { readonly units: readonly Unit[]; readonly skipped: readonly SkippedUnit[] }

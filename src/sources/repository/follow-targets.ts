@@ -1,6 +1,8 @@
 /** Follows Flux and Argo CD objects from each entry point, and combines what they deploy to one cluster. */
 import { posix } from 'node:path'
 import { groupBy } from '#base/group-by'
+import { kinds } from '#manifests/kinds'
+import type { RawObject } from '#manifests/text/raw-object'
 import { applyTarget } from './apply-gitops'
 import { combine, combineFiles } from './combine-units'
 import type { Repository, SkippedUnit, Unit } from './find-units'
@@ -33,7 +35,7 @@ export async function followTargets(parts: Parts): Promise<Repository> {
       skipped.set(entry.name, entry)
       return
     }
-    const deployed = [{ cluster: '', unit: entry }]
+    const deployed = [{ cluster: '', unit: entry, source: '' }]
     const seen = new Set<string>()
     for (const { unit } of deployed) {
       for (const target of targetsIn(unit)) {
@@ -45,18 +47,20 @@ export async function followTargets(parts: Parts): Promise<Repository> {
         for (const part of own) reached.add(part)
         for (const part of await resolve(parts, target, own)) {
           if ('reason' in part) skipped.set(part.name, part)
-          else if (part !== entry) deployed.push({ cluster: target.cluster, unit: applyTarget(part, target) })
+          else if (part !== entry)
+            deployed.push({ cluster: target.cluster, unit: applyTarget(part, target), source: key })
         }
       }
     }
     for (const [cluster, own] of groupBy(deployed, (one) => one.cluster)) {
       const name = cluster === '' ? entry.name : `${entry.name} on ${cluster}`
-      units.push(
-        ...combine(
-          own.map(({ unit }) => unit),
-          name,
-        ),
+      const [main, ...apart] = combine(
+        own.map(({ unit }) => unit),
+        name,
       )
+      const examined = own.filter(({ unit }) => !apart.includes(unit) && unit.text.value.some(isExamined))
+      if (main !== undefined)
+        units.push({ ...main, sources: new Set(examined.map(({ source }) => source)).size }, ...apart)
     }
   }
 
@@ -84,6 +88,10 @@ async function resolve(parts: Parts, target: Target, own: readonly Part[]): Prom
   if (blocker !== undefined) return [{ name, reason: blocker }]
   const release = await parts.renderRelease(target)
   return release === undefined ? own : [release]
+}
+
+function isExamined({ kind }: RawObject): boolean {
+  return kinds.has(kind) && kind !== 'Namespace' && kind !== 'ConfigMap'
 }
 
 function withUniqueNames(units: readonly Unit[]): readonly Unit[] {
