@@ -178,8 +178,9 @@ test('a repository whose units are mostly skipped is unknown', async () => {
 })
 
 test('a release note is not a manifest, but a manifest with broken YAML is an error', async () => {
-  const note = 'apiVersion: release-notes/v2\nkind: bug-fix\nnotes: ["kind: Gateway is fixed"]\n'
+  const note = 'apiVersion: release-notes/v2\nkind: bug-fix\nnotes: |\n  kind: Gateway\n  metadata: {}\n'
   expect(codes(await check({ 'a.yaml': web + service(), 'note.yaml': note }))).toEqual([])
+  expect((await check({ 'a.yaml': web, 'b.yaml': service().replace('Service', 'service') })).status).toBe('failed')
   expect((await check({ 'a.yaml': web, 'b.yaml': service().replace('}]}', '') })).status).toBe('failed')
 })
 

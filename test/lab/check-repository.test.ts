@@ -117,6 +117,18 @@ describeLab('check of a repository with helm and kubectl', () => {
     })
   })
 
+  test('Flux does not deploy a kustomization below another one twice', async () => {
+    const flux = (name: string, spec: string) => object('kustomize.toolkit.fluxcd.io/v1', 'Kustomization', name, spec)
+    const result = await check({
+      'cluster.yaml': flux('apps', '{path: apps}'),
+      'apps/shop/kustomization.yaml': 'resources: [web.yaml]',
+      'apps/shop/web.yaml': flux('web', '{path: apps/shop/web, targetNamespace: shop}'),
+      'apps/shop/web/kustomization.yaml': 'resources: [app.yaml]',
+      'apps/shop/web/app.yaml': app('web', 'web'),
+    })
+    expect(result).toMatchObject({ status: 'ok', checked: { services: 1 } })
+  })
+
   test('other commands name only the leaf kustomizations as candidates', async () => {
     const directory = writeTree({ ...overlays, ...staging })
     const { code, err } = await runWords(['explain', 'prod/web', '--from', directory])

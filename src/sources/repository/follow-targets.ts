@@ -78,7 +78,10 @@ function partsAt({ rendered, files }: Parts, { path, isRecursive, overrides }: T
   if (exact.length > 0 || path === undefined || path === '.') return exact
   const isBelow = ({ name }: Part): boolean =>
     isRecursive ? name.startsWith(`${path}/`) : posix.dirname(name) === path
-  return [...files.filter(isBelow), ...(overrides ? rendered.filter(isBelow) : [])]
+  // Flux does not search below a directory that has a kustomization.
+  const nested = overrides ? rendered.filter(isBelow) : []
+  const outermost = nested.filter(({ name }) => !nested.some((outer) => name.startsWith(`${outer.name}/`)))
+  return [...files.filter(isBelow), ...outermost]
 }
 
 async function resolve(parts: Parts, target: Target, own: readonly Part[]): Promise<readonly Part[]> {

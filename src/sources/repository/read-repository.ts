@@ -5,6 +5,7 @@ import { basename, dirname, join, relative, sep } from 'node:path'
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { kinds } from '#manifests/kinds'
 import { type ParsedText, parseManifestText } from '#manifests/parse-text'
 import { isRecord, type RawObject } from '#manifests/text/raw-object'
 import { sourceFinding } from '../findings'
@@ -18,10 +19,6 @@ import type { Target } from './targets'
 
 /** Go templates, and the placeholders of envsubst and sed scripts. */
 const placeholder = /\{\{|\$\{|@[A-Z_]+@/
-
-/** A document of another tool, such as a release note, can have these keys too, but not metadata. */
-const yamlObject = [/^\s*["']?apiVersion["']?:/m, /\bkind["']?:\s*["']?[A-Z]/, /^\s*["']?(?:metadata|items)["']?:/m]
-const jsonObject = [/\bapiVersion"?\s*:/, /\bkind"?\s*:\s*["']?[A-Z]/, /\b(?:metadata|items)"?\s*:/]
 
 type Reader = { readonly directory: string; readonly options: ReadOptions; readonly progress: Progress }
 
@@ -116,11 +113,7 @@ async function readManifest(path: string, { options, progress }: Reader): Promis
     const { decoded } = await readPath(path, options, progress)
     if (decoded.kind !== 'text') return nothing
     const { text } = decoded
-    if (
-      !(/^\s*[[{]/.test(text) ? jsonObject : yamlObject).every((pattern) => pattern.test(text)) ||
-      text.includes('ENC[AES256_GCM')
-    )
-      return nothing
+    if (!isManifest(text) || text.includes('ENC[AES256_GCM')) return nothing
     const parsed = parseManifestText(text, path)
     const isBroken = ({ code }: Finding): boolean => code === 'manifest.broken-document'
     if (placeholder.test(text) && (parsed.refusal !== undefined || parsed.findings.some(isBroken))) return nothing
@@ -130,6 +123,21 @@ async function readManifest(path: string, { options, progress }: Reader): Promis
     if (error instanceof Failure) return unreadable(error.message)
     throw error
   }
+}
+
+/** Other tools use these keys too, and their documents can quote manifests. So only the outermost `kind` counts. */
+function isManifest(text: string): boolean {
+  if (!/\bapiVersion["']?\s*:/.test(text) || !/\b(?:metadata|items)["']?\s*:/.test(text)) return false
+  const pattern =
+    /^\s*[[{]/.test(text) || /^(?:--- +)?\{/m.test(text)
+      ? /()\bkind"?\s*:\s*["']?([\w-]+)/g
+      : /^( *)["']?kind["']?:\s*["']?([\w-]+)/gm
+  const found = [...text.matchAll(pattern)].map(([, indent = '', kind = '']) => ({ depth: indent.length, kind }))
+  const outermost = found.reduce((least, { depth }) => Math.min(least, depth), Number.POSITIVE_INFINITY)
+  const known = [...kinds.keys()].map((kind) => kind.toLowerCase())
+  return found.some(
+    ({ depth, kind }) => depth === outermost && (/^[A-Z]/.test(kind) || known.includes(kind.toLowerCase())),
+  )
 }
 
 function metadataOf({ value: { metadata } }: RawObject): { readonly namespace?: unknown; readonly name?: unknown } {
