@@ -1,4 +1,4 @@
-/** Who holds an address of the cluster, and which node a packet for it has to reach. */
+/** Maps each cluster address to its owner and to the node that packets for it must reach. */
 import { familyOf, type Ip, parseIp, printIp } from '#base/ip'
 import { containsIp, type Prefix, parsePrefix } from '#base/prefix'
 import type { Cluster } from '#model/cluster'
@@ -8,12 +8,12 @@ import type { Service } from '#model/service'
 import { isTerminated } from '#policy/evaluate/endpoint-facts'
 
 export type AddressOwner =
-  /** `node` is absent where the input does not tell it. */
+  /** `node` is absent if the input does not specify it. */
   | { readonly kind: 'pod'; readonly pod: Pod; readonly node?: string }
   | { readonly kind: 'node'; readonly node: string }
-  /** In the pod range of a node, and no pod's. */
+  /** An unassigned address in a node's pod CIDR. */
   | { readonly kind: 'range'; readonly node: string; readonly range: string }
-  /** `isProxied`: clients of the cluster are not served here, but by what stands before it. */
+  /** `isProxied`: the load balancer, not kube-proxy, serves in-cluster clients of this address. */
   | { readonly kind: 'service'; readonly service: Service; readonly isProxied: boolean; readonly isClusterIp: boolean }
   | { readonly kind: 'outside' }
 
@@ -51,7 +51,7 @@ export function indexAddressOwners(cluster: Cluster): AddressOwners {
   return { holders, ranges }
 }
 
-/** A host-networked pod is found where its node is. */
+/** A host-network pod resolves to its node. */
 export function ownerOfPod(pod: Pod): AddressOwner {
   if (pod.hostNetwork && pod.nodeName !== undefined) return { kind: 'node', node: pod.nodeName }
   return { kind: 'pod', pod, ...(pod.nodeName !== undefined && { node: pod.nodeName }) }
@@ -64,7 +64,7 @@ export function ownerOfAddress({ holders, ranges }: AddressOwners, ip: Ip): Addr
   return range === undefined ? { kind: 'outside' } : { kind: 'range', node: range.node, range: range.text }
 }
 
-/** The address that other nodes and the world outside see of it: its first InternalIP of the family. */
+/** The node's first InternalIP of the family, which other nodes and external hosts see. */
 export function nodeAddress(node: ClusterNode | undefined, family: Ip['family']): Ip | undefined {
   const text = node === undefined ? undefined : nodeIps(node).find((one) => familyOf(one) === family)
   return text === undefined ? undefined : parseIp(text)

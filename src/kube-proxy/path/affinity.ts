@@ -1,4 +1,4 @@
-/** Clients that nodes remember: `recent` lists of iptables and affinity sets of nftables, as rows that each tool prints. */
+/** Session affinity state: iptables `recent` lists and nftables affinity sets, in each tool's output format. */
 import { parseIp, printIp } from '#base/ip'
 import type { StateRow } from '#model/path'
 import type { Hop } from '#model/trace'
@@ -7,7 +7,7 @@ import type { TransitPacket } from './packet'
 
 export type AffinityState = { readonly answer: (node: string, question: Condition) => boolean | undefined }
 
-/** Of a question about `client`; what is no question about a memory keeps its usual answer. */
+/** Resolves affinity conditions for `client`. Other conditions keep their default value. */
 export function affinityOf(rows: readonly StateRow[], client: TransitPacket): AffinityState {
   const ip = printIp(client.source)
   const held = new Set(rows.filter(({ row }) => ipOwnerOf(row) === ip).map(({ node, table }) => `${node} ${table}`))
@@ -32,7 +32,7 @@ function ipOwnerOf(row: string): string | undefined {
   return ip === undefined ? undefined : printIp(ip)
 }
 
-/** What the rules noted of the client on its way: /proc/net/xt_recent's row, or the set's element. */
+/** The affinity entries that the rules added for the client: a /proc/net/xt_recent line or a set element. */
 export function affinityRows(node: string, hops: readonly Hop[], { source }: TransitPacket): readonly StateRow[] {
   const ip = printIp(source)
   return hops.flatMap(({ rule = '' }) => {

@@ -1,4 +1,4 @@
-/** What NetworkPolicies say at one end of a connection, as a step of its walk. */
+/** Evaluates policy for one direction of a connection and returns it as a path step. */
 
 import type { PathStep } from '#model/path'
 import type { Verdict } from '#model/trace'
@@ -11,7 +11,7 @@ import { createVerdict } from './path-outcome'
 
 export type PolicyStep = { readonly step: PathStep; readonly verdict?: Verdict }
 
-/** `source` and `target` are whom the packet's addresses belong to as this end sees them. */
+/** `source` and `target` own the packet's addresses at this point of the path. */
 export type PolicyCheckInput = {
   readonly direction: 'ingress' | 'egress'
   readonly source: Endpoint

@@ -1,4 +1,4 @@
-/** The source port that a translated connection gets: its own, or one that stands for the kernel's draw. */
+/** Chooses the source port after SNAT. A seeded hash replaces the kernel's random choice. */
 
 import { findTracked, type NodeState } from './node-state'
 import { packetProtocol, replyOf, sourceText, type TransitPacket } from './packet'
@@ -14,8 +14,8 @@ export type SourcePortInput = {
 const tries = 128
 
 /**
- * A port stays unless another connection holds it or the rule asks for a random one; then it is one of its class: below
- * 512, below 1024, or above (nf_nat_core.c nf_nat_l4proto_unique_tuple).
+ * The port is kept unless it is in use or the rule randomizes it. A new port stays in the same range: below 512, below
+ * 1024, or above (nf_nat_l4proto_unique_tuple in nf_nat_core.c).
  */
 export function chooseSourcePort(
   input: SourcePortInput,

@@ -1,4 +1,4 @@
-/** One node's netfilter hooks on the way of a packet: what its rules and its connection tracking make of it. */
+/** Runs a packet through one node's netfilter hooks and conntrack. */
 import { type Ip, parseIp } from '#base/ip'
 import type { ConnectionState } from '#model/packet'
 import type { Hop, Reason, Verdict } from '#model/trace'
@@ -20,12 +20,12 @@ import type { LoadedRules, PathContext } from './path-context'
 export type Crossing = {
   readonly kind: Outcome['kind']
   readonly delivered?: 'forwarded' | 'local' | 'sent'
-  /** Of the packets that came to the node. */
+  /** The fraction of the arriving packets that take this branch. */
   readonly share: number
   readonly hops: readonly Hop[]
-  /** As it leaves the node, or reaches a process of it. */
+  /** The packet as it leaves the node or reaches a local process. */
   readonly after: TransitPacket
-  /** Where the source was replaced: why it is that one. */
+  /** Explains the new source address and port after SNAT. */
   readonly sourceNote?: string
   readonly verdict: () => Verdict
   /** After a drop by the real rules of a node, the rule that came closest to allowing the packet. */
@@ -72,8 +72,8 @@ export function crossNode(input: CrossInput): readonly Crossing[] {
 }
 
 /**
- * Of a tracked connection the rules see the destination that it was given before, and the source that it still has
- * (nf_nat_core.c: destinations change on the way in, sources on the way out).
+ * For a tracked connection, the rules see the translated destination and the original source, because DNAT happens on
+ * input and SNAT on output (nf_nat_core.c).
  */
 function traced(rules: LoadedRules, destination: Ip, { packet: transit, state, node }: CrossInput) {
   const tracked = findTracked(state, node, transit)
@@ -123,7 +123,7 @@ function whyMasked({ rule }: Translation): string {
   return isIptablesRule(rule) ? describeRule(rule) : 'a rule requires it'
 }
 
-/** `sourceNat` tells the rule that set the mark; the last hop is the translation’s own. */
+/** `sourceNat` names the rule that set the mark, so the SNAT rule itself must be found among the hops. */
 function isRandomTail(path: Outcome['path']): boolean {
   for (let entry = path.log; entry !== undefined; entry = entry.earlier) {
     const { rule, action } = entry.hop

@@ -1,4 +1,4 @@
-/** A packet's whole way between kube-proxy nodes and its answer's way back: rules, routing, policies at both ends, state. */
+/** Finds the path of a packet and its reply across kube-proxy nodes, including routing, policy and conntrack. */
 import type { Finding } from '#base/finding'
 import { isSameIp, parseIp, printIp } from '#base/ip'
 import { compareText, countOf } from '#base/text'
@@ -54,7 +54,7 @@ function packetOf({ source, destination, protocol, sourcePort, port, icmpCode, a
   }
 }
 
-/** Of an echo its request. */
+/** An echo packet quoted in an ICMP error is taken to be the request. */
 function innerPacket(about: IcmpInnerPacket): TransitPacket {
   const request = { ICMP: 8, ICMPv6: 128 }[about.protocol as string]
   return request === undefined ? about : { ...about, port: request }
@@ -62,7 +62,7 @@ function innerPacket(about: IcmpInnerPacket): TransitPacket {
 
 type Start =
   | { readonly kind: 'stands'; readonly position: PathPosition; readonly arrival: Arrival['kind'] }
-  /** The pod is the receiver itself. */
+  /** The pod sends to itself. */
   | { readonly kind: 'stays'; readonly outcome: PathOutcome; readonly pod: Pod; readonly node: string }
   | { readonly kind: 'stuck'; readonly outcome: PathOutcome }
 
@@ -123,7 +123,7 @@ function stuck(sentence: string, code = 'path.unknown-node'): Start {
   }
 }
 
-/** Over the loopback interface of the pod: neither the node's rules nor policies see it. */
+/** Neither the node's rules nor policies see traffic on a pod's loopback interface. */
 function keptInPod(pod: Pod, node: string, packet: TransitPacket): PathOutcome {
   const device = keyOf(pod.meta)
   const step: PathStep = {
@@ -229,7 +229,7 @@ function answerStart(context: PathContext, { kind, node }: Arrival, answer: Tran
   }
 }
 
-/** A client takes an answer only from the address that it asked, at the port that it asked from. */
+/** A client accepts a reply only from the address that it connected to, and only on its own source port. */
 function checkAnswer(outcome: PathOutcome, { packet, start }: Pick<Answering, 'packet' | 'start'>): PathOutcome {
   const { arrival } = outcome
   if (arrival === undefined || start.kind !== 'stands') return outcome

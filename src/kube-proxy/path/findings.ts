@@ -1,4 +1,4 @@
-/** What a journey rests on that the input did not tell, and where flows that were recorded say otherwise. */
+/** Finding codes for the assumptions behind a kube-proxy path. */
 import type { Finding, FindingTable } from '#base/finding'
 
 export const kubeProxyPathFindings = {

@@ -1,4 +1,4 @@
-/** A packet from where it stands to where it ends, node after node. */
+/** Follows a packet from node to node until it is delivered or dropped. */
 import { isSameIp, printIp } from '#base/ip'
 import { containsIp } from '#base/prefix'
 import { keyOf } from '#model/meta'
@@ -23,26 +23,26 @@ export type PathProgress = {
   readonly world: PathContext
   readonly state: NodeState
   readonly remembered: readonly StateRow[]
-  /** The one to follow where there is a choice. */
+  /** The backend to follow when the Service has several. */
   readonly backend?: string
 }
 
-/** The packet as it comes to a node: from a pod or a process of it, or off the wire. */
+/** A packet entering a node from a local pod, a local process or the network. */
 export type PathPosition = {
   readonly node: string
   readonly way: PacketOrigin
   readonly packet: TransitPacket
-  /** The pod that sends it, on its own node. */
+  /** The sending pod. Set only on that pod's node. */
   readonly sender?: Pod
   readonly share: number
   readonly steps: readonly PathStep[]
   readonly entries: readonly NodeEntry[]
   readonly noted: readonly StateRow[]
-  /** Nodes that it has crossed. */
+  /** The number of nodes crossed so far. */
   readonly crossed: number
 }
 
-/** A packet that is sent on and on goes in a circle. */
+/** A packet that crosses more nodes than this is in a routing loop. */
 const mostNodes = 8
 
 export function followPacket(walk: PathProgress, position: PathPosition): readonly PathOutcome[] {
@@ -67,8 +67,8 @@ export function followPacket(walk: PathProgress, position: PathPosition): readon
 }
 
 /**
- * Of endpoints that no policy tells apart, behind nodes whose rules do not ask for them, one is walked for all; that is most
- * of what a Service of many pods would cost. Undefined where each is to be walked.
+ * Backends with the same policies and node rules share one result, which keeps large Services fast. Returns undefined if
+ * the backend must be followed separately.
  */
 function alikeKey(
   { world: context, state, remembered, backend }: PathProgress,
@@ -85,7 +85,7 @@ function alikeKey(
   return `${id} ${after.port} ${sourceText(after)} ${place.node === from.node}`
 }
 
-/** What is told of it beside the target is told of the one that was walked. */
+/** Copies the outcome of an equivalent backend, changing only the target and the share. */
 function asAlike(known: PathOutcome, { share }: PathPosition, crossing: Crossing): PathOutcome {
   const { target, ...rest } = known
   const own = target === undefined ? {} : { target: destinationText(crossing.after) }
@@ -127,7 +127,7 @@ function afterNode(walk: PathProgress, position: PathPosition, { crossing, isSpl
   return leaveNode(walk, { position: gone, after: crossing.after, isReplyTracked, mark })
 }
 
-/** A connection is confirmed, and its client noted, once its packet has passed the node's rules. */
+/** The conntrack and affinity entries take effect only after the packet has passed the node's rules. */
 function keep(position: PathPosition, { after, tracked, hops }: Crossing): PathPosition {
   const { node, packet } = position
   return {
@@ -324,7 +324,7 @@ function intoPod(context: PathContext, { position, after, isReplyTracked, mark }
   )
 }
 
-/** A pod that reaches itself is let through as itself, whatever its packet's source has become. */
+/** Policy treats a hairpin connection as coming from the pod itself, even after SNAT. */
 function sourceEndpoint({ policies }: PathContext, { sender, packet }: PathPosition, after: TransitPacket): Endpoint {
   if (sender !== undefined && isSameIp(after.destination, packet.source)) return { kind: 'pod', pod: sender }
   return endpointOfIp(policies, after.source)
@@ -368,7 +368,7 @@ function outside(context: PathContext, { position, after, isReplyTracked, mark }
 
 type Masked = { readonly after: TransitPacket; readonly step: PathStep; readonly entry: NodeEntry }
 
-/** Computed rules are kube-proxy's alone: what hides pods from the world outside is the network plugin's. */
+/** Computed rules cover only kube-proxy, so the network plugin's masquerading of egress traffic is assumed. */
 function assumedMasquerade(context: PathContext, position: PathPosition, after: TransitPacket): Masked | undefined {
   const { node, sender, packet } = position
   const { isComputed } = context.rulesOf(node, packet)

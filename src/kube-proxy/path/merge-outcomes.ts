@@ -1,4 +1,4 @@
-/** All that may become of a packet as one answer: how each part of the connections fares, and one of each kind in full. */
+/** Merges the outcomes of all backends into one result, with the full steps of one outcome per verdict. */
 
 import type { PathLeg, PathStep } from '#model/path'
 import type { Reason, Verdict, VerdictKind } from '#model/trace'
@@ -7,14 +7,14 @@ import type { PathOutcome } from './path-outcome'
 
 export type MergedOutcome = {
   readonly leg: PathLeg
-  /** The one whose answer and state are told: the first that is let through. */
+  /** The outcome whose reply and state are shown: the first allowed one. */
   readonly followed: PathOutcome | undefined
 }
 
-/** The worst of its parts is a connection's verdict. */
+/** From worst to best. The merged verdict is the worst of the outcomes. */
 const worst: readonly VerdictKind[] = ['unknown', 'dropped', 'denied', 'rejected', 'allowed']
 
-/** `backend` is the one to follow where there is a choice. */
+/** `backend` selects the outcome to follow when there are several. */
 export function mergeOutcomes(outcomes: readonly PathOutcome[], backend: string | undefined): MergedOutcome {
   const groups = groupBy(outcomes, ({ verdict }) => `${verdict.kind} ${verdict.because[0].code}`)
   const chosen = groups
@@ -51,7 +51,6 @@ function sumOf(outcomes: readonly PathOutcome[]): number {
   return outcomes.reduce((sum, { share }) => sum + share, 0)
 }
 
-/** What they share is told once. */
 function joinSteps(outcomes: readonly PathOutcome[]): readonly PathStep[] {
   return [...new Set(outcomes.flatMap(({ steps }) => steps))]
 }

@@ -1,4 +1,4 @@
-/** What one node's hooks did to a packet, a step for each hook that it passed. */
+/** Turns the hops of a node's trace into one path step per netfilter hook. */
 
 import type { HeaderChange, PathStep } from '#model/path'
 import type { Hop } from '#model/trace'
@@ -17,7 +17,7 @@ import type { PathContext } from './path-context'
 
 export type HookSteps = { readonly before: readonly PathStep[]; readonly after: readonly PathStep[] }
 
-/** Destinations change on the way in, sources on the way out; `routing` stands between the two. */
+/** DNAT happens before the routing step and SNAT after it. */
 export function netfilterSteps(
   context: PathContext,
   node: string,
@@ -40,7 +40,7 @@ export function netfilterSteps(
   return { before: into, after: out }
 }
 
-/** Its destination is the new one, its source still the old; of the packet that an error carries it is the other way round. */
+/** The packet after DNAT and before SNAT. For the packet quoted in an ICMP error, the roles are reversed. */
 export function isInboundHook(before: TransitPacket, after: TransitPacket): TransitPacket {
   const { destination, port } = after
   if (before.about === undefined || after.about === undefined) return { ...before, destination, port }
@@ -54,7 +54,7 @@ function changesDestination(hook: string): boolean {
   return hook === 'PREROUTING' || hook === 'OUTPUT'
 }
 
-/** The rules' own note of routing is left to the step that tells where the packet goes. */
+/** Skips routing hops, because a separate step reports the route. */
 function groupByHook(hops: readonly Hop[]): readonly HookGroup[] {
   const groups: [string, Hop[]][] = []
   for (const hop of hops) {

@@ -1,4 +1,4 @@
-/** What nodes remember of connections, from given tables and from the walk itself: conntrack's tuples, both ways. */
+/** The conntrack entries of each node, from supplied dumps and from the path so far. */
 import { isSameIp, parseIp, printIp } from '#base/ip'
 import type { StateRow } from '#model/path'
 import { type ConntrackEntry, type ConntrackTuple, printConntrackEntry } from '#netfilter/trace/hooks/conntrack-entry'
@@ -10,11 +10,11 @@ export type NodeEntry = {
   readonly isNew: boolean
 }
 
-/** A tracked packet goes on as its connection's first one did, or back the way that one came. */
+/** A tracked packet gets the translation of its connection's first packet, reversed for a reply. */
 export type Tracked = NodeEntry & {
   readonly isReply: boolean
   readonly translated: TransitPacket
-  /** An error about the connection. */
+  /** The packet is an ICMP error about the connection. */
   readonly isRelated?: boolean
 }
 
@@ -67,8 +67,8 @@ export function findTracked(state: NodeState, node: string, packet: TransitPacke
 }
 
 /**
- * An error goes the way of what would answer the packet inside, and is translated as that would be; it goes to whoever sent that
- * packet, or is nobody's (nf_conntrack_inet_error, nf_nat_icmp_reply_translation).
+ * An ICMP error is translated like a reply to the packet that it quotes. It is related only if it is addressed to that
+ * packet's sender (nf_conntrack_inet_error, nf_nat_icmp_reply_translation).
  */
 function findRelated(state: NodeState, node: string, { about, ...packet }: TransitPacket): Tracked | undefined {
   if (about === undefined || !isSameIp(about.source, packet.destination)) return undefined
@@ -81,7 +81,7 @@ function findRelated(state: NodeState, node: string, { about, ...packet }: Trans
   return { ...found, isRelated: true, translated: after }
 }
 
-/** After a connection's first packet. */
+/** The conntrack entry that a connection's first packet creates. */
 export function firstEntry(node: string, before: TransitPacket, after: TransitPacket): NodeEntry {
   const protocol = packetProtocol(before)
   const state = { tcp: 'SYN_SENT', sctp: 'COOKIE_WAIT' }[protocol as string]
@@ -95,7 +95,7 @@ export function firstEntry(node: string, before: TransitPacket, after: TransitPa
   return { node, entry, isNew: true }
 }
 
-/** After its first answer: a TCP connection is not assured until the client has answered in turn. */
+/** The entry after the first reply. A TCP connection is not assured until the handshake completes. */
 export function repliedEntry(held: NodeEntry): NodeEntry {
   const { protocol, state } = held.entry
   const later = state === 'SYN_SENT' ? 'SYN_RECV' : protocol === 'sctp' ? 'COOKIE_ECHOED' : state

@@ -1,4 +1,4 @@
-/** A packet in flight between nodes: every field known, of ICMP the identifier as source port and the type as port. */
+/** A packet with all fields known. For ICMP, `sourcePort` is the identifier and `port` is the type. */
 import { type Ip, isSameIp, printEndpoint, printIp } from '#base/ip'
 import type { PacketProtocol } from '#model/packet'
 import type { PathPacket, PathProtocol } from '#model/path'
@@ -10,7 +10,7 @@ export type TransitPacket = {
   readonly destination: Ip
   readonly port: number
   readonly icmpCode?: number
-  /** Of an error of ICMP: the packet that it carries. */
+  /** The packet that an ICMP error quotes. */
   readonly about?: TransitPacket
 }
 
@@ -56,17 +56,17 @@ export function describePacket(packet: TransitPacket): string {
   return `${what} ${sourceText(packet)} → ${destinationText(packet)}`
 }
 
-/** Those that connection tracking looks into for the packet that they are about (nf_conntrack_icmpv4_error, _icmpv6_error). */
+/** The ICMP types whose quoted packet conntrack inspects (nf_conntrack_icmpv4_error, nf_conntrack_icmpv6_error). */
 export function isError({ protocol, port }: Pick<TransitPacket, 'protocol' | 'port'>): boolean {
   return protocol === 'ICMP' ? [3, 4, 5, 11, 12].includes(port) : protocol === 'ICMPv6' && port < 128
 }
 
-/** Whether connection tracking takes it for a connection's first packet: of ICMP questions alone (nf_conntrack_proto_icmp.c, _icmpv6.c). */
+/** Whether the packet can create a conntrack entry. For ICMP, only requests can (nf_conntrack_proto_icmp.c and _icmpv6.c). */
 export function maybeFirst(packet: TransitPacket): boolean {
   return !isIcmp(packet) || (packet.protocol === 'ICMP' ? [8, 13, 15, 17] : [128]).includes(packet.port)
 }
 
-/** That fragmentation is needed, where no code of type 3 is told. */
+/** The code of ICMP type 3 defaults to 4, fragmentation needed. */
 export function icmpCodeOf({ protocol, port, icmpCode }: TransitPacket): number {
   return icmpCode ?? (protocol === 'ICMP' && port === 3 ? 4 : 0)
 }
@@ -79,7 +79,7 @@ export function isSameDestination(a: TransitPacket, b: TransitPacket): boolean {
   return isSameIp(a.destination, b.destination) && a.port === b.port
 }
 
-/** What answers it: an echo reply where it is an echo request (8 and 0 of ICMP, 128 and 129 of ICMPv6). */
+/** Swaps the addresses and ports. An echo request becomes an echo reply. */
 export function replyOf(packet: TransitPacket): TransitPacket {
   const { protocol, source, sourcePort, destination, port } = packet
   const back = { protocol, source: destination, destination: source }
@@ -91,5 +91,5 @@ export function hasReply(packet: TransitPacket): boolean {
   return !isIcmp(packet) || answerTypes[packet.port] !== undefined
 }
 
-/** nf_conntrack_proto_icmp.c and nf_conntrack_proto_icmpv6.c, both ways. */
+/** Pairs of ICMP request and reply types (nf_conntrack_proto_icmp.c, nf_conntrack_proto_icmpv6.c). */
 const answerTypes: Readonly<Record<number, number>> = { 8: 0, 0: 8, 13: 14, 14: 13, 128: 129, 129: 128 }

@@ -1,4 +1,4 @@
-/** What a journey needs of a cluster, made once for many packets: rules by node, policies, and who holds which address. */
+/** The cluster state that all paths share: each node's rules, the policies and the IP owners. */
 import type { Finding } from '#base/finding'
 import { type Family, type Ip, printIp } from '#base/ip'
 import type { Prefix } from '#base/prefix'
@@ -20,25 +20,25 @@ import { preparePolicies } from '#policy/evaluate/prepare-policies'
 import type { ProxySettings } from '#services/plan/proxy-settings'
 import { type AddressOwners, indexAddressOwners } from './address-owners'
 
-/** Rules as they were read from a node. */
+/** Rules dumped from a node. */
 export type GivenRules = Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'routes'>
 
 export type PathSettings = {
   readonly cluster: Cluster
   readonly slices: readonly EndpointSlice[]
   readonly datapath: 'iptables' | 'nftables'
-  /** Of nftables mode; left out: 1.34. */
+  /** Applies to nftables mode. Defaults to 1.34. */
   readonly layout?: Layout
-  /** What the user set of kube-proxy; it wins over its ConfigMap. */
+  /** Overrides the kube-proxy ConfigMap. */
   readonly settings: Partial<ProxySettings>
   readonly serviceCidrs?: readonly string[]
-  /** By node: they take the place of the computed ones. */
+  /** Dumped rules by node, which replace the computed ones. */
   readonly rulesets?: ReadonlyMap<string, GivenRules>
-  /** Connections that nodes track already, by node. */
+  /** Existing conntrack entries by node. */
   readonly conntrack?: ReadonlyMap<string, readonly ConntrackEntry[]>
-  /** Clients that nodes remember already: rows of `xt_recent` lists or of affinity sets. */
+  /** Existing entries of `xt_recent` lists or affinity sets. */
   readonly remembered?: readonly StateRow[]
-  /** For what the kernel draws at random: translated ports. */
+  /** Seeds the choice of SNAT source ports. */
   readonly seed: number
   /** Defaults to the policies of the cluster under Kubernetes semantics. */
   readonly policies?: PolicyIndex
@@ -46,7 +46,7 @@ export type PathSettings = {
 
 export type LoadedRules = GivenRules & {
   readonly nodeIps: readonly string[]
-  /** They are kube-proxy's alone, so that what the network plugin adds is not in them. */
+  /** Computed rules contain only kube-proxy's rules, not the network plugin's. */
   readonly isComputed: boolean
   readonly findings: readonly Finding[]
 }
@@ -57,11 +57,11 @@ export type PathContext = {
   readonly setting: PathSettings
   readonly places: AddressOwners
   readonly policies: PolicyIndex
-  /** Destinations that the masquerade agent leaves alone; absent where the input has none. */
+  /** The destinations that ip-masq-agent does not masquerade. Undefined if the input has no such configuration. */
   readonly unmasked: readonly Prefix[] | undefined
-  /** Computed rules are those that a packet to the destination can meet: kube-proxy's for other Services ask for other addresses. */
+  /** Computes rules only for the Services that can match the destination. */
   readonly rulesOf: (node: string, to: RulesRequest) => LoadedRules
-  /** The node's rules are computed, and none of them asks for the destination. */
+  /** Whether the node's rules are computed and none of them matches the destination. */
   readonly isPlain: (node: string, to: RulesRequest) => boolean
 }
 
@@ -89,7 +89,7 @@ export function createPathContext(setting: PathSettings): PathContext {
 
 type Focus = Pick<PathSettings, 'cluster' | 'slices'> & { readonly text: string }
 
-/** The Services that have the address, or the node port where it is a node's; and those that share addresses with pods or nodes. */
+/** Selects the Services that own the address or NodePort, and those that share an address with a pod or node. */
 function focusOf({ cluster, slices }: PathSettings, places: AddressOwners): (to: RulesRequest) => Focus {
   const byAddress = new Map<string, Service[]>()
   const byNodePort = new Map<number, Service[]>()

@@ -1,15 +1,15 @@
-/** How a packet fares, or a part of the connections where a node chooses at random. */
+/** The outcome of a path. Random load balancing gives one outcome per backend. */
 import type { ObjectRef } from '#base/finding'
 import type { PathStep, StateRow } from '#model/path'
 import type { Reason, Verdict, VerdictKind } from '#model/trace'
 import type { NodeEntry } from './node-state'
 import type { TransitPacket } from './packet'
 
-/** Where it came to: a pod, a process of a node, or out of the cluster. */
+/** Where the packet was delivered. */
 export type Arrival = {
   readonly packet: TransitPacket
   readonly node?: string
-  /** `process` is also a host-networked pod’s. */
+  /** `process` includes host-network pods. */
   readonly kind: 'pod' | 'process' | 'outside'
 }
 
@@ -17,12 +17,12 @@ export type PathOutcome = {
   readonly share: number
   readonly steps: readonly PathStep[]
   readonly verdict: Verdict
-  /** `ip:port` where it is delivered or leaves the cluster. */
+  /** The `ip:port` to which the packet is delivered or leaves the cluster. */
   readonly target?: string
   readonly arrival?: Arrival
   readonly entries: readonly NodeEntry[]
   readonly noted: readonly StateRow[]
-  /** No rule of the input hides the pod from the world outside. */
+  /** Masquerading of egress traffic was assumed, because no rule in the input does it. */
   readonly isMasqueradeAssumed?: boolean
 }
 

@@ -1,10 +1,10 @@
-/** A backend that was asked for and that no way leads to. */
+/** Reports a requested backend that no path reaches. */
 import type { Finding } from '#base/finding'
 import { listOf } from '#base/text'
 import type { PacketPath } from '#model/path'
 import { kubeProxyPathFinding } from './findings'
 
-/** Of either datapath's walk: whether the backend that was asked for stood among those that it could go to. */
+/** Works for the paths of every datapath. */
 export function reportUnreachedBackend({ request }: PacketPath, asked: string | undefined): readonly Finding[] {
   const met = request.targets.map(({ address }) => address)
   const isMet = met.includes(asked ?? '') || request.steps.some(({ packet }) => packet.destination === asked)

@@ -1,15 +1,15 @@
-/** Addresses cut by every range that policies name: two addresses in the same piece are in the same ranges. */
+/** Partitions the address space by the CIDRs in policies. All addresses of one atom match the same CIDRs. */
 import { type Family, type Ip, ipFromBigint, ipToBigint } from '#base/ip'
 import { bitsOf, type Prefix, printPrefix } from '#base/prefix'
 
 export type AddressRange = { readonly from: Ip; readonly to: Ip }
 
-/** `id` is that of the innermost range, which tells all the ranges around it; -1 outside of all. */
+/** `id` identifies the innermost CIDR that contains the atom, or is -1 if none does. */
 export type AddressAtom = AddressRange & { readonly id: number }
 
 export type AddressAtoms = { readonly starts: readonly bigint[]; readonly atoms: readonly AddressAtom[] }
 
-/** Ranges either hold one another or are apart, so that one walk over them in order cuts the whole space. */
+/** CIDRs are either nested or disjoint, so one pass in sorted order is enough. */
 export function partitionAddresses(prefixes: readonly Prefix[], family: Family): AddressAtoms {
   const ranges = sortRanges(prefixes, family)
   const cuts: { readonly start: bigint; readonly id: number }[] = [{ start: 0n, id: -1 }]
@@ -32,7 +32,7 @@ export function partitionAddresses(prefixes: readonly Prefix[], family: Family):
 
 type NumberRange = { readonly start: bigint; readonly end: bigint }
 
-/** Outer ranges before those inside them, each once. */
+/** Removes duplicates and puts outer CIDRs before the ones they contain. */
 function sortRanges(prefixes: readonly Prefix[], family: Family): readonly NumberRange[] {
   const own = new Map(prefixes.filter(({ ip }) => ip.family === family).map((prefix) => [printPrefix(prefix), prefix]))
   return [...own.values()]
@@ -43,7 +43,7 @@ function sortRanges(prefixes: readonly Prefix[], family: Family): readonly Numbe
     .sort((a, b) => (a.start === b.start ? Number(b.end > a.end) - Number(b.end < a.end) : a.start < b.start ? -1 : 1))
 }
 
-/** Of cuts at one place the last counts, as it is the innermost range or what is left after it. */
+/** When several boundaries share an address, the last one is the innermost and wins. */
 function buildAtoms(
   cuts: readonly { readonly start: bigint; readonly id: number }[],
   { family, last }: { readonly family: Family; readonly last: bigint },

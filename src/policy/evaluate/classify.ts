@@ -1,4 +1,4 @@
-/** Putting parties into classes: those of one class are matched alike by every policy of the world. */
+/** Groups endpoints into classes that every policy matches in the same way. */
 import { type Family, familyOf, type Ip, printIp } from '#base/ip'
 import { compareText } from '#base/text'
 import type { Labels } from '#model/meta'
@@ -8,7 +8,7 @@ import type { Endpoint, EndpointClass } from './endpoint'
 import { addressesOf, addressOf, isOnHost, isTerminated, namespaceLabelsOf, nodeOf } from './endpoint-facts'
 import type { PolicyIndex } from './policy-index'
 
-/** `family` tells which address of a party with two counts; without it the first does. */
+/** `family` selects the address of a dual-stack endpoint. The default is its first address. */
 export function classOf(policyIndex: PolicyIndex, endpoint: Endpoint, family?: Family): EndpointClass {
   if (endpoint.kind === 'address') return classOfAddress(policyIndex, endpoint)
   const known = policyIndex.memory.endpointIds[family ?? 'any']
@@ -28,7 +28,7 @@ export function classOf(policyIndex: PolicyIndex, endpoint: Endpoint, family?: F
   return found
 }
 
-/** Matrices ask for the same few addresses again and again, for each workload. */
+/** Cached, because a matrix looks up the same few addresses for every workload. */
 function classOfAddress(policyIndex: PolicyIndex, endpoint: Extract<Endpoint, { kind: 'address' }>): EndpointClass {
   const { addressIds } = policyIndex.memory
   const key = printIp(endpoint.ip)
@@ -77,7 +77,7 @@ function describe(policyIndex: PolicyIndex, endpoint: Endpoint, ip: Ip | undefin
   return { ...plain, kind: 'node', labels: node?.meta.labels ?? {}, isNodeKnown: node !== undefined }
 }
 
-/** The piece of address space that a party stands in, where ranges can match it; a party without address has none. */
+/** The address atom of an endpoint. Empty if the engine does not match this kind of endpoint by address. */
 function atomOf({ atoms, semantics }: PolicyIndex, { kind, ip }: Omit<EndpointClass, 'id'>): string {
   if (!semantics.seesAddressOf(kind)) return ''
   if (ip === undefined) return 'none'
@@ -90,7 +90,7 @@ function textOfPort({ name, protocol, port }: NamedPort): string {
 
 const labelTexts = new WeakMap<Labels, string>()
 
-/** Shared between worlds, because the policy builder classifies the same pods after every edit. */
+/** Cached across policy indexes, because the policy builder classifies the same pods after every edit. */
 function textOfLabels(labels: Labels): string {
   const known = labelTexts.get(labels)
   if (known !== undefined) return known
@@ -111,7 +111,7 @@ function fixedKeyOf({
   return `${kind} ${isNodeKnown} ${namespace} ${textOfLabels(labels)}${textOfLabels(namespaceLabels)}${portText}`
 }
 
-/** Who has an address in the cluster: a node before a pod, as host-networked pods share its address, or nobody known. */
+/** Finds the owner of an IP. A node takes precedence over the host-network pods that share its address. */
 export function endpointOfIp(policyIndex: PolicyIndex, ip: Ip): Endpoint {
   const { holders } = policyIndex.memory
   if (holders.size === 0) indexHolders(policyIndex)

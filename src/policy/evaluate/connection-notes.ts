@@ -1,4 +1,4 @@
-/** What holds of a connection as a whole under Kubernetes' semantics. */
+/** Notes that apply to both directions of a connection under Kubernetes semantics. */
 import { describeEndpoint } from './describe-policy'
 import type { EndpointClass } from './endpoint'
 import type { ConnectionPoint } from './semantics'

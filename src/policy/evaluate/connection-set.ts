@@ -1,4 +1,4 @@
-/** The connections that two lanes leave together: ranges of ports by protocol, those allowed and those that are unknown. */
+/** Combines the ingress and egress decisions into allowed and unknown port ranges per protocol. */
 import type { PortRange } from '#base/port-range'
 import type { PolicyProtocol } from '#policy/rules/policy-rule'
 import type { PortSegments, PortTable } from './port-segments'
@@ -7,12 +7,12 @@ import type { Decision } from './result'
 /** Sorted ranges that neither overlap nor touch, by protocol; protocols without any are left out. */
 export type PortRanges = ReadonlyMap<PolicyProtocol, readonly PortRange[]>
 
-/** Of TCP, UDP and SCTP, and of the ports that exist there: 1 to 65535. */
+/** Covers ports 1 to 65535 of TCP, UDP and SCTP. */
 export type ConnectionSet = { readonly allowed: PortRanges; readonly unknown: PortRanges }
 
 const matrixProtocols = ['TCP', 'UDP', 'SCTP'] as const
 
-/** Both must allow; what one denies is denied whatever the other says. */
+/** A port is allowed if both directions allow it, and denied if either denies it. */
 export function joinTables(ingress: PortTable, egress: PortTable): ConnectionSet {
   const allowed = new Map<PolicyProtocol, PortRange[]>()
   const unknown = new Map<PolicyProtocol, PortRange[]>()

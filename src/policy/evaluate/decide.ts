@@ -18,7 +18,7 @@ export function decide(policyIndex: PolicyIndex, connection: ClassConnection): D
   return joinDecisions(atTarget, decisionAt(egress.protocols[protocol], port))
 }
 
-/** Both directions together, over every port of TCP, UDP and SCTP; alike connections share one value. */
+/** Decides both directions for every TCP, UDP and SCTP port. Equal results share one object. */
 export function portsBetween(
   policyIndex: PolicyIndex,
   source: number,

@@ -1,4 +1,4 @@
-/** Parties, selectors, peers and ports in words. */
+/** Describes endpoints, selectors, peers and ports for messages. */
 import { printIp } from '#base/ip'
 import { printPortRange } from '#base/port-range'
 import { printPrefix } from '#base/prefix'
@@ -129,7 +129,7 @@ function describePort(match: PortMatch): string {
     : `${protocol} ${printPortRange(match.range, '-')}`
 }
 
-/** What of a selector labels do not meet, as the end of a sentence; undefined when they meet all. */
+/** Explains which requirement of the selector the labels fail. Undefined if they match. */
 export function explainMismatch({ matchLabels, matchExpressions }: LabelSelector, labels: Labels): string | undefined {
   const told = (key: string): string =>
     Object.hasOwn(labels, key) ? `has ${key}=${labels[key]}` : `has no label ${key}`

@@ -1,4 +1,4 @@
-/** What policies ask of a party: its addresses, its node, its named ports, and whether it is there at all. */
+/** The properties of an endpoint that policies match: addresses, node and namespace labels. */
 import { type Family, familyOf, type Ip, parseIp } from '#base/ip'
 import type { Cluster } from '#model/cluster'
 import { keyOf, type Labels } from '#model/meta'
@@ -9,12 +9,12 @@ export { namedPorts } from '#model/pod'
 
 import type { Endpoint, Locality } from './endpoint'
 
-/** A pod that has run to its end holds no address: what has it now is another one. */
+/** A terminated pod no longer owns its IP, which another pod may have reused. */
 export function isTerminated({ phase }: Pod): boolean {
   return phase === 'Succeeded' || phase === 'Failed'
 }
 
-/** The addresses of a party, its first family first. A host-networked pod has those of its node. */
+/** The primary family comes first. A host-network pod has the addresses of its node. */
 export function addressesOf(cluster: Cluster, endpoint: Endpoint): readonly string[] {
   switch (endpoint.kind) {
     case 'pod':
@@ -36,7 +36,7 @@ function podAddresses(cluster: Cluster, pod: Pod): readonly string[] {
   return node === undefined ? [] : nodeIps(node)
 }
 
-/** The address of the family, or the first of all when none is asked for. */
+/** Returns the first address if `family` is undefined. */
 export function addressOf(cluster: Cluster, endpoint: Endpoint, family: Family | undefined): Ip | undefined {
   if (endpoint.kind === 'address') return endpoint.ip
   const texts = addressesOf(cluster, endpoint)
@@ -50,7 +50,7 @@ export function familiesOf(cluster: Cluster, endpoint: Endpoint): readonly Famil
   return [...new Set(addressesOf(cluster, endpoint).map(familyOf))]
 }
 
-/** Those of the source that the target has too, or may have, where no address of one of them is known; the first one is usual. */
+/** The IP families that both endpoints have, the preferred one first. An endpoint without known addresses may have any. */
 export function commonFamilies(cluster: Cluster, source: Endpoint, target: Endpoint): readonly Family[] {
   const theirs = familiesOf(cluster, target)
   const ours = familiesOf(cluster, source)
@@ -62,7 +62,7 @@ export function commonFamily(cluster: Cluster, source: Endpoint, target: Endpoin
   return commonFamilies(cluster, source, target)[0]
 }
 
-/** Both have addresses, and none of one family: no packet goes between them. */
+/** Whether both endpoints have addresses but no IP family in common. */
 export function shareNoFamily(cluster: Cluster, source: Endpoint, target: Endpoint): boolean {
   return familiesOf(cluster, source).length > 0 && commonFamilies(cluster, source, target).length === 0
 }
@@ -83,7 +83,7 @@ export function namespaceLabelsOf(cluster: Cluster, endpoint: Endpoint): Labels 
   return cluster.namespaces.get(namespace)?.meta.labels ?? { 'kubernetes.io/metadata.name': namespace }
 }
 
-/** Two pods of one node are apart: what a node reaches whatever policies say are its own pods, and they it. */
+/** Two pods on one node are `apart`. Only traffic between a node and its own pods bypasses policy. */
 export function localityOf(source: Endpoint, target: Endpoint): Locality {
   if (isSamePod(source, target)) return 'same-pod'
   if (!isOnHost(source) && !isOnHost(target)) return 'apart'

@@ -1,4 +1,4 @@
-/** The two ends of a connection as policies see them: single parties, and the classes of parties that no policy tells apart. */
+/** The source or destination of a connection, and the classes of endpoints that no policy distinguishes. */
 import type { Family, Ip } from '#base/ip'
 import type { Labels } from '#model/meta'
 import type { ClusterNode } from '#model/node'
@@ -6,14 +6,14 @@ import type { NamedPort, Pod } from '#model/pod'
 import type { PolicyProtocol } from '#policy/rules/policy-rule'
 
 export type Endpoint =
-  /** `namespaceLabels` stands for a namespace that the cluster does not hold, as of a pod that does not exist yet. */
+  /** `namespaceLabels` describes a namespace that is not in the cluster, such as that of a hypothetical pod. */
   | { readonly kind: 'pod'; readonly pod: Pod; readonly namespaceLabels?: Labels }
   | { readonly kind: 'node'; readonly node: ClusterNode }
   | { readonly kind: 'address'; readonly ip: Ip }
   /** One of Cilium's names for a group of identities: `world`, `host`, `kube-apiserver` … */
   | { readonly kind: 'entity'; readonly name: string }
 
-/** A connection between two parties; of ICMP the port is the type. `family` matters where both have addresses of both. */
+/** For ICMP, `port` is the type. `family` matters only if both endpoints are dual-stack. */
 export type EndpointConnection = {
   readonly source: Endpoint
   readonly target: Endpoint
@@ -24,25 +24,25 @@ export type EndpointConnection = {
 }
 
 /**
- * Parties that every policy of a world matches alike; `party` is one of them. A host-networked pod is of the kind `node`,
- * as its packets carry the node's address.
+ * Endpoints that every policy matches in the same way. `endpoint` is one member. A host-network pod has the kind `node`,
+ * because its packets use the node's address.
  */
 export type EndpointClass = {
   readonly id: number
   readonly kind: 'pod' | 'node' | 'address' | 'entity'
   readonly endpoint: Endpoint
   readonly namespace?: string
-  /** Of the pod or the node. */
+  /** The labels of the pod or node. */
   readonly labels: Labels
   readonly namespaceLabels: Labels
   readonly ports: readonly NamedPort[]
-  /** Of a member; all lie in the same ranges of the policies. Absent for a pod that has none yet. */
+  /** The address of one member. All members match the same CIDRs. Absent for a pod without an IP. */
   readonly ip?: Ip
-  /** False for a host-networked pod whose node the input does not tell: the labels are not known then. */
+  /** False for a host-network pod whose node is not in the input, which makes the labels unknown. */
   readonly isNodeKnown: boolean
 }
 
-/** Where two parties stand to each other: what runs on a node reaches the pods of that node whatever policies say. */
+/** Locality matters because a node can always reach its own pods, regardless of policy. */
 export type Locality = 'apart' | 'same-node' | 'perhaps-same-node' | 'same-pod'
 
 /** A connection between two classes, by their ids. */

@@ -1,4 +1,4 @@
-/** One direction of one connection judged, without what other policies have to say. */
+/** Evaluates one direction of a connection, without explaining the policies that do not match. */
 import type { Direction } from '#policy/rules/policy-rule'
 import type { PolicyIndex } from './policy-index'
 import { rulesAt } from './port-match'

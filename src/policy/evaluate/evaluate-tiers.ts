@@ -1,6 +1,6 @@
 /**
- * One connection through the tiers of Kubernetes: admin, then NetworkPolicy, then baseline, then allow. Where order or
- * matching is open, every outcome that may come of it is kept.
+ * Evaluates the Kubernetes policy tiers in order: admin, NetworkPolicy, baseline, then default allow. If the order or a
+ * match is uncertain, every possible outcome is kept.
  */
 import type { CompiledPolicy, RuleAction, RuleTier } from '#policy/rules/policy-rule'
 import { textOfPeer } from './peer-text'
@@ -8,35 +8,35 @@ import { hasPorts } from './port-match'
 import type { Decision } from './result'
 import type { ConnectionPoint, DirectionRules, RuleAtPort } from './semantics'
 
-/** What a cluster-wide tier may do; `none` when no rule of it matches. */
+/** The possible actions of a cluster-wide tier. `none` means that no rule matches. */
 export type TierRun = {
   readonly tier: RuleTier
   readonly policies: readonly CompiledPolicy[]
   readonly actions: ReadonlySet<RuleAction | 'none'>
-  /** The rules that decide, or may. */
+  /** The rules that decide or might decide. */
   readonly rules: readonly RuleAtPort[]
-  /** Policies of one priority want different things, and nothing says which goes first. */
+  /** Policies with equal priority disagree, and their order is undefined. */
   readonly isTied: boolean
 }
 
 export type NormalRun = {
   readonly policies: readonly CompiledPolicy[]
   readonly rules: readonly RuleAtPort[]
-  /** What NetworkPolicies do to protocols without ports is not defined. */
+  /** NetworkPolicy behavior is undefined for protocols without ports. */
   readonly isUndefined: boolean
 }
 
 export type TierEvaluation = {
   readonly decision: Decision
-  /** Traffic that no policy may stop. */
+  /** Set for traffic that bypasses policy. */
   readonly bypass?: 'same-pod' | 'same-node' | 'perhaps-same-node'
   readonly admin?: TierRun
-  /** Absent when the admin tier has surely decided, or no NetworkPolicy holds for the subject. */
+  /** Absent if the admin tier decided, or if no NetworkPolicy selects the subject. */
   readonly normal?: NormalRun
   readonly baseline?: TierRun
-  /** Nothing decided: what no policy speaks of is allowed. */
+  /** No tier decided, so the connection is allowed by default. */
   readonly isDefault: boolean
-  /** Something is open, but whatever it is comes to the same. */
+  /** A match is uncertain, but every possibility gives the same decision. */
   readonly isEitherWay?: true
 }
 
@@ -59,8 +59,8 @@ export function evaluateTiers(
 const mostOpenPeers = 6
 
 /**
- * The rules as they are for each thing that open peers may turn out to be; a peer that stands in two rules is the same in
- * both. Undefined when nothing is open, or too much to try.
+ * Lists the rules under each assumption about which uncertain peers match. A peer that appears in two rules has the same
+ * value in both. Undefined if no peer is uncertain, or too many are.
  */
 function meaningsOf(rules: readonly RuleAtPort[]): readonly (readonly RuleAtPort[])[] | undefined {
   const open = [...new Set(rules.flatMap(({ isCertain, peers }) => (isCertain ? [] : peers.map(textOfPeer))))]
@@ -133,7 +133,7 @@ function decisionOf(outcomes: ReadonlySet<Decision>): Decision {
   return outcomes.has('allowed') ? 'allowed' : 'denied'
 }
 
-/** Undefined when the tier has no policy for the subject. Priorities are met in order, the lowest first. */
+/** Lower priority values go first. Returns undefined if no policy of the tier selects the subject. */
 function runTier(tier: RuleTier, directionRules: DirectionRules, rules: readonly RuleAtPort[]): TierRun | undefined {
   const policies = directionRules.policies.filter((policy) => policy.tier === tier)
   if (policies.length === 0) return undefined
@@ -154,7 +154,7 @@ function runTier(tier: RuleTier, directionRules: DirectionRules, rules: readonly
 
 type FirstMatches = { readonly rules: readonly RuleAtPort[]; readonly isSure: boolean }
 
-/** The first rule that matches, and those before it that may. */
+/** The first rule that certainly matches, and the earlier rules that might. */
 function firstMatches(policy: CompiledPolicy, rules: readonly RuleAtPort[]): FirstMatches {
   const own = rules.filter((rule) => rule.policy === policy)
   const sure = own.findIndex(({ isCertain }) => isCertain)

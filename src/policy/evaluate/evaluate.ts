@@ -1,4 +1,4 @@
-/** One connection between two parties: may it pass, says which rule, and what would change it. */
+/** Evaluates one connection: the decision, the deciding rule and the changes that would reverse it. */
 import type { Family } from '#base/ip'
 import type { Direction } from '#policy/rules/policy-rule'
 import { classOf } from './classify'
@@ -14,7 +14,7 @@ import type { Decision, DirectionResult, PolicyReason, PolicyResult } from './re
 import type { DirectionEndpoints } from './select-rules'
 import type { ConnectionPoint } from './semantics'
 
-/** A protocol without ports, or a port that is not told, counts as port 0, which no rule for ports names; ICMP is asked for echo. */
+/** A missing port counts as port 0, which no port rule matches. ICMP defaults to an echo request. */
 export function evaluate(policyIndex: PolicyIndex, connection: EndpointConnection): PolicyResult {
   const { source, target, protocol } = connection
   const ended = [source, target].find((endpoint) => endpoint.kind === 'pod' && isTerminated(endpoint.pod))
@@ -68,7 +68,7 @@ function answerApart(source: Endpoint, target: Endpoint): PolicyResult {
   return answerImpossible({ code: 'policy.no-common-family', sentence }, 'give both an address of the same family')
 }
 
-/** No packet of it can be, whatever policies say. */
+/** The result for a connection that cannot exist, regardless of policy. */
 function answerImpossible(reason: PolicyReason, change: string): PolicyResult {
   const because = [reason] as const
   const answer: DirectionResult = { decision: 'denied', because, rules: [], tiers: '', others: [], changes: [change] }

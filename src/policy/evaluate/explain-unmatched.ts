@@ -1,4 +1,4 @@
-/** The policies that say nothing of a connection in one direction, each with the first thing that keeps it from doing so. */
+/** Explains why each remaining policy does not match a connection, by its first failing condition. */
 import { listOf } from '#base/text'
 import type { CompiledPolicy, PeerMatch, PolicyRule, PortMatch } from '#policy/rules/policy-rule'
 import { describePoint, describePorts, describeRule } from './describe-policy'
@@ -51,7 +51,7 @@ function explainRule(policyIndex: PolicyIndex, { peers, ports }: PolicyRule, { d
   return explainPorts(policyIndex, ports === 'any' ? [] : ports, { directionRules, at })
 }
 
-/** Every one of them misses; the nearest miss is told. */
+/** No port matches, so the closest one is reported. */
 function explainPorts(policyIndex: PolicyIndex, ports: readonly PortMatch[], { directionRules, at }: Context): string {
   const named = directionRules.portNames
   const wanted = `it is for ${describePorts(ports)}`
@@ -78,7 +78,7 @@ function explainPeers(policyIndex: PolicyIndex, peers: readonly PeerMatch[], { p
   return [...new Set(whys)].join(', and ')
 }
 
-/** Policies that hold for the subject and leave this direction alone. */
+/** The policies that select the subject but not this direction. */
 function silentOnes(
   policyIndex: PolicyIndex,
   spoken: ReadonlySet<string>,

@@ -1,11 +1,11 @@
-/** Ports of a node that lead to its pods. */
+/** Finds the pod behind a hostPort. */
 import type { Cluster } from '#model/cluster'
 import type { Pod } from '#model/pod'
 import { isTerminated } from './endpoint-facts'
 
 export type NodePort = { readonly node: string; readonly port: number; readonly protocol: string }
 
-/** The pod that has the port as a hostPort; of a pod on the host's network its own process listens there. */
+/** Skips host-network pods, which listen on the node directly. */
 export function podBehindHostPort({ pods }: Cluster, { node, port, protocol }: NodePort): Pod | undefined {
   for (const pod of pods.values()) {
     if (pod.nodeName !== node || pod.hostNetwork || isTerminated(pod)) continue

@@ -1,4 +1,4 @@
-/** The reasons of a decision as Kubernetes makes it: which tier, which rule, what is undefined, and what would change it. */
+/** Explains a decision under Kubernetes semantics: the tier, the rule, any undefined behavior and possible changes. */
 import { listOf } from '#base/text'
 import type { CompiledPolicy, PolicyRule } from '#policy/rules/policy-rule'
 import { describeEndpoint, describePeer, describePoint, describePolicy, describeRule } from './describe-policy'

@@ -1,4 +1,4 @@
-/** Kubernetes' own semantics: NetworkPolicy (networking.k8s.io/v1) and the tiers of network-policy-api around it. */
+/** The semantics of NetworkPolicy (networking.k8s.io/v1) and the admin and baseline tiers of network-policy-api. */
 import type { Prefix } from '#base/prefix'
 import { compileKubernetesPolicies } from '#policy/rules/compile-kubernetes-policies'
 import type { CompiledPolicy } from '#policy/rules/policy-rule'
@@ -30,7 +30,7 @@ export const kubernetesSemantics: Semantics = {
   notes: connectionNotes,
 }
 
-/** Exceptions cut as well as the ranges they are made in. */
+/** Includes the `except` CIDRs, which also partition the address space. */
 export function rangesOf(policies: readonly CompiledPolicy[]): readonly Prefix[] {
   return policies.flatMap(({ rules }) =>
     rules.flatMap(({ peers }) =>

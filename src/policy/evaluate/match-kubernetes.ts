@@ -1,4 +1,4 @@
-/** Whom subjects and peers match as Kubernetes defines it, and why they do not match others. */
+/** Matches subjects and peers under Kubernetes semantics, and explains mismatches. */
 import { printIp } from '#base/ip'
 import { containsIp, printPrefix } from '#base/prefix'
 import { matchesSelector } from '#model/selector'
@@ -14,7 +14,7 @@ import type {
 import { describeEndpoint, explainMismatch, selectsAll } from './describe-policy'
 import type { EndpointClass } from './endpoint'
 
-/** Policies hold for pods alone. Host-networked pods are of the kind node: undefined of NetworkPolicy, excluded of the tiers. */
+/** Only pods can be subjects. NetworkPolicy is undefined for host-network pods, and admin policies exclude them. */
 export function matchSubject(subject: SubjectMatch, of: EndpointClass): boolean {
   if (subject.kind !== 'pods' || of.kind !== 'pod') return false
   return isInNamespaces(subject.namespaces, of) && matchesSelector(subject.pods, of.labels)
@@ -53,13 +53,13 @@ function matchNodes({ selector }: NodesMatch, { kind, labels, isNodeKnown }: End
   return matchesSelector(selector, labels) ? 'yes' : 'no'
 }
 
-/** A pod without an address yet will get one: only a range that holds them all surely has it. */
+/** A pod without an IP could get any address, so only a /0 CIDR without exceptions certainly matches it. */
 function matchAddress({ cidr, except }: AddressesMatch, { ip }: EndpointClass): Match {
   if (ip === undefined) return cidr.length === 0 && except.length === 0 ? 'yes' : 'maybe'
   return containsIp(cidr, ip) && !except.some((range) => containsIp(range, ip)) ? 'yes' : 'no'
 }
 
-/** Names lead outside unless they lie in the zone of the cluster; what they resolve to the input does not tell. */
+/** The input does not show what a domain name resolves to. Only a name in the cluster zone can match a pod. */
 function matchNames(names: readonly string[], { kind }: EndpointClass): Match {
   if (kind === 'address' || kind === 'entity') return 'maybe'
   return names.some((name) => /(^|\.)cluster\.local\.?$/i.test(name)) ? 'maybe' : 'no'
@@ -72,7 +72,7 @@ export function explainSubject({ subject, source }: CompiledPolicy, of: Endpoint
   return explainPods(subject.namespaces, of) ?? `pod label ${explainMismatch(subject.pods, of.labels) ?? 'nothing'}`
 }
 
-/** A host-networked pod is described as its node: its own names and labels are looked at here alone. */
+/** A host-network pod is classified as its node, so this function reads the pod's own namespace and labels. */
 function explainHost(
   { subject, source }: Pick<CompiledPolicy, 'subject' | 'source'>,
   { endpoint }: EndpointClass,
@@ -89,7 +89,7 @@ function explainHost(
   return 'upstream does not define what it does to host-networked pods; Portolan treats them as their node'
 }
 
-/** What is wrong with the namespace, if it is that. */
+/** Explains a namespace mismatch. Undefined if the namespace matches. */
 function explainPods(namespaces: NamespaceMatch, of: EndpointClass): string | undefined {
   if ('name' in namespaces) {
     return namespaces.name === of.namespace ? undefined : `it is for namespace ${namespaces.name}, not ${of.namespace}`

@@ -1,7 +1,7 @@
-/** A peer in a canonical form: equal texts match alike, wherever they stand. */
+/** A canonical key for a peer. Peers with equal keys match the same endpoints. */
 import type { PeerMatch } from '#policy/rules/policy-rule'
 
-/** Everything but the path. What a semantics of its own reads is told by its text alone. */
+/** Omits the field path. An engine-specific peer supplies its own key. */
 export function textOfPeer(peer: PeerMatch): string {
   if (peer.kind === 'own') return `own ${peer.text}`
   const { path: _, ...rest } = peer

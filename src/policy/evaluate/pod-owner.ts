@@ -1,4 +1,4 @@
-/** The workload that a pod belongs to: the highest of its owners that the input holds, else the owner that the pod names. */
+/** Finds a pod's workload: its top-level owner in the input, or else its direct owner. */
 import type { Cluster } from '#model/cluster'
 import type { Meta, OwnerReference } from '#model/meta'
 import type { Pod } from '#model/pod'
@@ -8,7 +8,7 @@ export type PodOwner = { readonly kind: string; readonly namespace: string; read
 
 const hashLabel = 'pod-template-hash'
 
-/** A ReplicaSet stands for its Deployment only where the input has the Deployment; a static pod stands for itself. */
+/** A ReplicaSet resolves to its Deployment only if the input has that Deployment. A static pod is its own workload. */
 export function ownerOf(cluster: Cluster, pod: Pod): PodOwner {
   const { namespace, name } = pod.meta
   const owner = controllerOf(pod.meta)
@@ -24,8 +24,8 @@ function controllerOf({ ownerReferences }: Meta): OwnerReference | undefined {
 }
 
 /**
- * The name of a ReplicaSet is its Deployment's and the template's hash, and that of a Job its CronJob's and the time in
- * minutes, so that one the input lacks still tells what is above it.
+ * Finds the parent of a ReplicaSet or Job. If the object is missing, the parent follows from its name: DEPLOYMENT-HASH or
+ * CRONJOB-MINUTES.
  */
 function aboveOf(cluster: Cluster, meta: Meta, owner: OwnerReference): Omit<PodOwner, 'namespace'> | undefined {
   const read = cluster.workloads.get(workloadKey(owner.kind, { namespace: meta.namespace, name: owner.name }))
@@ -38,7 +38,7 @@ function aboveOf(cluster: Cluster, meta: Meta, owner: OwnerReference): Omit<PodO
   return { kind: 'Deployment', name: owner.name.slice(0, -suffix.length) }
 }
 
-/** What controllers write on each pod of their own accord. */
+/** The labels that controllers add to each pod. */
 const controllerLabels: ReadonlySet<string> = new Set([
   hashLabel,
   'controller-revision-hash',
@@ -52,7 +52,7 @@ const controllerLabels: ReadonlySet<string> = new Set([
   'batch.kubernetes.io/job-completion-index',
 ])
 
-/** The labels that somebody gave the pod, in one text: equal texts for pods that agree. */
+/** A canonical key for the pod's labels, without those that controllers add. */
 export function givenLabels({ meta }: Pod): string {
   const given = Object.entries(meta.labels).filter(([key]) => !controllerLabels.has(key))
   return JSON.stringify(given.sort(([a], [b]) => (a < b ? -1 : 1)))

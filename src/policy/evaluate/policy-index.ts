@@ -1,4 +1,4 @@
-/** A cluster made ready for many questions about its policies, and what it remembers of the answers. */
+/** A cluster's compiled policies, with the caches that make repeated evaluation fast. */
 import type { Family } from '#base/ip'
 import type { Cluster } from '#model/cluster'
 import type { CompiledPolicy, Direction, PeerMatch, PolicyRule } from '#policy/rules/policy-rule'
@@ -8,46 +8,46 @@ import type { Endpoint, EndpointClass } from './endpoint'
 import type { PortTable } from './port-segments'
 import type { Semantics } from './semantics'
 
-/** A rule of a policy with the numbers of its peers; absent for any peer. */
+/** A policy rule with the IDs of its peers. */
 export type NumberedRule = {
   readonly policy: CompiledPolicy
   readonly rule: PolicyRule
   readonly id: number
-  /** It names ports, whose numbers are the target's. */
+  /** The rule has named ports, which resolve against the target. */
   readonly usesNames: boolean
   readonly peers: 'any' | readonly PeerMatch[]
   readonly numbers: readonly (number | undefined)[]
 }
 
-/** The policies that hold for a class in one direction, and all their rules; equal numbers mean equal policies. */
+/** The policies that select a class in one direction, and their rules. Equal policy sets have the same `number`. */
 export type SubjectPolicies = {
   readonly policies: readonly CompiledPolicy[]
   readonly rules: readonly NumberedRule[]
   readonly number: number
 }
 
-/** What is worked out once and kept; answers never depend on what is kept already. */
+/** Results never depend on the contents of these caches. */
 export type PolicyCache = {
   readonly classIds: Map<string, number>
-  /** Of pods and nodes, by family. */
+  /** The class IDs of pods and nodes, by IP family. */
   readonly endpointIds: Readonly<Record<Family | 'any', WeakMap<object, number>>>
   readonly addressIds: Map<string, number>
-  /** Who holds an address; built when it is first asked for. */
+  /** The owner of each IP. Built on first use. */
   readonly holders: Map<string, Endpoint>
-  /** By class. */
+  /** Indexed by class ID. */
   readonly subjects: Readonly<Record<Direction, (SubjectPolicies | undefined)[]>>
-  /** Numbers of sets of policies, by the places of these among all. */
+  /** The ID of each set of policies, keyed by the indexes of its members. */
   readonly policySets: Map<string, number>
-  /** By class and peer: 0 unknown yet, 1 no, 2 yes, 3 maybe. */
+  /** Indexed by class ID and peer ID: 0 not computed, 1 no, 2 yes, 3 maybe. */
   readonly peerMatches: Uint8Array[]
-  /** By subject and peer, of classes that are apart. */
+  /** Indexed by subject and peer class, for the locality `apart`. */
   readonly tables: Readonly<Record<Direction, (PortTable | undefined)[][]>>
   readonly nearTables: Map<string, PortTable>
   readonly tablesByText: Map<string, PortTable>
   readonly tablesByContent: Map<string, PortTable>
-  /** Steps of signatures: from a state, by a symbol, to the next state. */
+  /** A trie of rule sequences, so that equal sequences share one port table. */
   readonly states: Map<number, number>
-  /** By the two tables. */
+  /** Keyed by the IDs of the ingress and egress tables. */
   readonly sets: Map<number, ConnectionSet>
 }
 
@@ -55,10 +55,10 @@ export type PolicyIndex = {
   readonly cluster: Cluster
   readonly semantics: Semantics
   readonly policies: readonly CompiledPolicy[]
-  /** By id; grows as parties are met. */
+  /** Indexed by ID. Grows as endpoints are classified. */
   readonly classes: EndpointClass[]
   readonly atoms: Readonly<Record<Family, AddressAtoms>>
-  /** Numbers of peers: those that match alike share one. */
+  /** Peers that match the same endpoints share an ID. */
   readonly peerIds: ReadonlyMap<PeerMatch, number>
   readonly peerCount: number
   readonly ruleIds: ReadonlyMap<PolicyRule, number>

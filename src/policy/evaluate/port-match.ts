@@ -1,4 +1,4 @@
-/** Which of a lane's rules hold at one port, and where along the ports that changes. */
+/** Matches rules against a port, and finds the ports at which the set of matching rules changes. */
 import { hasPort } from '#base/port-range'
 import type { NamedPort } from '#model/pod'
 import type { PolicyProtocol, PortMatch } from '#policy/rules/policy-rule'
@@ -15,7 +15,7 @@ function ruleAt(directionRules: DirectionRules, matched: MatchedRule, at: Connec
   return held.length === 0 ? undefined : { ...matched, ports: held }
 }
 
-/** A match without protocol is for those that have ports. */
+/** A match without a protocol applies to every protocol that has ports. */
 export function matchesPort(
   match: PortMatch,
   { protocol, port }: ConnectionPoint,
@@ -36,8 +36,8 @@ export function hasPorts(protocol: PolicyProtocol): boolean {
   return protocol === 'TCP' || protocol === 'UDP' || protocol === 'SCTP'
 }
 
-/** The first ports of the pieces in which every port is alike, in order. */
-/** `own` are single ports that the semantics treats apart. */
+/** Returns the first port of each segment, in order. The same rules match all ports of a segment. */
+/** `own` lists ports that the engine treats specially. */
 export function partitionPorts(
   directionRules: DirectionRules,
   protocol: PolicyProtocol,

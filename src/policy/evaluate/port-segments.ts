@@ -1,8 +1,8 @@
-/** Decisions for every protocol and port, in pieces of ports that are decided alike. */
+/** Stores decisions for every protocol and port as segments with equal decisions. */
 import type { PolicyProtocol } from '#policy/rules/policy-rule'
 import type { Decision } from './result'
 
-/** `ends` are the last ports of pieces in which the decision is the same. */
+/** `ends` holds the last port of each segment. */
 export type PortSegments = { readonly ends: Uint16Array; readonly decisions: readonly Decision[] }
 
 export type PortTable = { readonly id: number; readonly protocols: Readonly<Record<PolicyProtocol, PortSegments>> }

@@ -1,4 +1,4 @@
-/** The decisions of one lane for every protocol and port, kept once for all lanes that decide alike. */
+/** Builds and caches the decisions of one direction for every protocol and port. */
 
 import { type Direction, type PolicyProtocol, policyProtocols } from '#policy/rules/policy-rule'
 import { kubernetesSemantics } from './kubernetes-semantics'
@@ -59,7 +59,7 @@ function portsKey(
   return matched.length === 0 ? locality : JSON.stringify([locality, matched.map(({ rule }) => rule.ports), portNames])
 }
 
-/** Tables that say the same are one, whatever rules made them. */
+/** Reuses an existing table that has the same content. */
 function shareTable({ memory: { tablesByContent } }: PolicyIndex, protocols: PortTable['protocols']): PortTable {
   const content = policyProtocols
     .map((protocol) => `${protocols[protocol].ends.join()} ${protocols[protocol].decisions.join()}`)

@@ -1,4 +1,4 @@
-/** A cluster made ready for many questions about its policies: compiled once, its parties put into classes. */
+/** Compiles a cluster's policies into a `PolicyIndex`. */
 
 import type { Cluster } from '#model/cluster'
 import type { PeerMatch, PolicyRule } from '#policy/rules/policy-rule'

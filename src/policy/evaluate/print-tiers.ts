@@ -3,7 +3,7 @@ import type { TierAction } from '#model/tier-policy'
 import type { NormalRun, TierEvaluation, TierRun } from './evaluate-tiers'
 import type { RuleAtPort } from './semantics'
 
-/** A tier without a policy for the subject is not named. */
+/** Omits tiers in which no policy selects the subject. */
 export function printTiers(walk: TierEvaluation): string {
   if (walk.bypass === 'same-pod' || walk.bypass === 'same-node') return '[None] Allow'
   const steps = [

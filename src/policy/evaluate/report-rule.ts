@@ -1,4 +1,4 @@
-/** A rule that bears on a connection, in words of its own: all its ports and peers, not those of the connection alone. */
+/** Describes a matching rule with all its ports and peers, including those that the connection does not use. */
 import type { Direction } from '#policy/rules/policy-rule'
 import { describePeer, describePolicy, describePorts, describeRule } from './describe-policy'
 import type { RuleReport } from './result'

@@ -1,4 +1,4 @@
-/** What the evaluator answers of one connection: each direction with its decision, its reasons and all that bears on it. */
+/** The result of evaluating a connection: the decision, reasons and rules of each direction. */
 import type { ObjectRef, Origin } from '#base/finding'
 import type { Reason } from '#model/trace'
 import type { RuleAction } from '#policy/rules/policy-rule'
@@ -14,14 +14,14 @@ export type RuleReport = {
   readonly path: string
   readonly name?: string
   readonly action: RuleAction
-  /** Others match too, but a rule before them has decided. */
+  /** False if the rule matches but an earlier rule decided. */
   readonly decides: boolean
-  /** False where the input cannot tell whether it matches. */
+  /** False if the input does not show whether the rule matches. */
   readonly isCertain: boolean
   readonly sentence: string
 }
 
-/** A policy that says nothing of the connection, and why. */
+/** A policy that does not match the connection, with the reason. */
 export type OtherPolicy = {
   readonly object: ObjectRef
   readonly origin: Origin
@@ -36,15 +36,15 @@ export type DirectionResult = {
   /** The tiers that the connection passed: `[ANP] Pass -> [NPv1] Dropped`. */
   readonly tiers: string
   readonly others: readonly OtherPolicy[]
-  /** What would have to change for another decision. */
+  /** Policy changes that would reverse the decision. */
   readonly changes: readonly string[]
 }
 
-/** `allowed` is null where it is unknown: both directions must allow. */
+/** `allowed` is true if both directions allow the connection, and null if that is unknown. */
 export type PolicyResult = {
   readonly allowed: boolean | null
   readonly ingress: DirectionResult
   readonly egress: DirectionResult
-  /** What holds of the connection as a whole: replies, and what both sides rest on. */
+  /** Notes that apply to both directions, for example about replies. */
   readonly notes: readonly string[]
 }

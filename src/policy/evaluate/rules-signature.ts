@@ -1,4 +1,4 @@
-/** A number for what the decisions of a lane rest on, without laying it: lanes of one number decide alike. */
+/** Computes a cache key for one direction without selecting its rules. Equal keys imply equal decisions. */
 import type { Direction, PeerMatch } from '#policy/rules/policy-rule'
 import { candidateRules } from './candidates'
 import type { EndpointClass } from './endpoint'
@@ -6,12 +6,12 @@ import type { NumberedRule, PolicyIndex } from './policy-index'
 import type { DirectionEndpoints } from './select-rules'
 import { matchPeer, policiesFor } from './select-rules'
 
-/** More than there are rules or peers in any cluster, and so that a step still is an exact number. */
+/** Exceeds the number of rules or peers in any cluster, while `state * symbols` stays a safe integer. */
 const symbols = 2 ** 21
 
 /**
- * A walk through the rules that match: from each state a symbol leads to the same next state, so that equal walks end in
- * equal states. Named ports are told by the states of the target's names.
+ * Follows the matching rules through a trie, so that equal rule sequences end in the same state. The target's named ports
+ * are part of the key.
  */
 export function rulesSignature(
   policyIndex: PolicyIndex,
@@ -58,7 +58,7 @@ function matchOf(policyIndex: PolicyIndex, { peers, numbers }: NumberedRule, of:
   return best
 }
 
-/** Of a rule that may match it counts by which of its peers: these are the same in other rules. */
+/** For an uncertain rule, the key also includes the peers that might match, because other rules can share them. */
 function stepPeers(
   policyIndex: PolicyIndex,
   from: number,

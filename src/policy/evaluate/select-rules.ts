@@ -1,4 +1,4 @@
-/** One direction between two classes: which policies hold for the subject, and which of their rules match the peer. */
+/** Selects the policies that apply to a subject in one direction, and their rules that match a peer. */
 import type { CompiledPolicy, Direction, Match, PeerMatch, PolicyRule } from '#policy/rules/policy-rule'
 import { candidatePolicies, candidateRules } from './candidates'
 import type { EndpointClass, Locality } from './endpoint'
@@ -74,7 +74,7 @@ function matchRule(
   return { peers: open.length === 0 ? sure : [...sure, ...open], isCertain: sure.length > 0 }
 }
 
-/** Most rules match nobody in question, and that is known from the first time on. */
+/** A fast path for the common case in which all of a rule's peers are cached as not matching. */
 function missesAll(numbers: NumberedRule['numbers'], known: Uint8Array): boolean {
   for (let at = 0; at < numbers.length; at++) if (known[numbers[at] ?? -1] !== noMatch) return false
   return true

@@ -1,4 +1,4 @@
-/** What one way of reading policies must tell the evaluator; Kubernetes' own is `k8s-semantics.ts`. */
+/** The interface that a policy engine implements for the evaluator. See `kubernetes-semantics.ts` for an example. */
 import type { Ip } from '#base/ip'
 import type { Prefix } from '#base/prefix'
 import type { Cluster } from '#model/cluster'
@@ -16,30 +16,30 @@ import type {
 import type { Endpoint, EndpointClass, Locality } from './endpoint'
 import type { Decision, PolicyReason } from './result'
 
-/** A rule of a policy that holds for the subject, and whose peers match the peer. */
+/** A rule whose policy selects the subject and whose peers match the peer. */
 export type MatchedRule = {
   readonly policy: CompiledPolicy
   readonly rule: PolicyRule
-  /** Those that match, surely ones before others; empty for a rule that holds for any peer. */
+  /** The matching peers, certain ones first. Empty if the rule applies to any peer. */
   readonly peers: readonly PeerMatch[]
   readonly isCertain: boolean
 }
 
-/** One direction between two classes: everything about it but protocol and port. */
+/** The policies and rules for one direction between two classes, before protocol and port are considered. */
 export type DirectionRules = {
   readonly direction: Direction
   readonly subject: EndpointClass
   readonly peer: EndpointClass
   readonly locality: Locality
-  /** Those that hold for the subject in this direction, in the order that the semantics gave them. */
+  /** The policies that select the subject in this direction, in the engine's order. */
   readonly policies: readonly CompiledPolicy[]
-  /** In the order of policies and of rules in them. */
+  /** Ordered by policy, then by rule. */
   readonly matched: readonly MatchedRule[]
-  /** What names of ports stand for in it. */
+  /** The ports that named ports resolve to. */
   readonly portNames: readonly NamedPort[]
 }
 
-/** A matched rule whose ports match as well, and which of them do; `ports` is empty for a rule of any port. */
+/** A matched rule that also matches the port. `ports` is empty if the rule applies to any port. */
 export type RuleAtPort = MatchedRule & { readonly ports: readonly PortMatch[] }
 
 export type ConnectionPoint = {
@@ -49,15 +49,14 @@ export type ConnectionPoint = {
   readonly icmpCode?: number
   /** A fragment without ports, of a datagram whose first fragment was not seen. */
   readonly isLostFragment?: boolean
-  /** It stands for the ports of a stretch that are decided alike, and reasons name none of them. */
+  /** The point represents a whole port segment, so messages must not name its port. */
   readonly isStretch?: boolean
 }
 
-/** The decision with its reasons, as far as it is the semantics' own. */
 export type ExplainedDecision = {
   readonly decision: Decision
   readonly because: readonly [PolicyReason, ...PolicyReason[]]
-  /** Those among the rules at the port that decide. */
+  /** The rules that made the decision. */
   readonly deciding: ReadonlySet<PolicyRule>
   readonly tiers: string
   readonly changes: readonly string[]
@@ -80,36 +79,36 @@ export type Semantics = {
   readonly allowsUnselected: boolean
   /** A policy can depend on objects other than its pods, for example on a Service. */
   readonly dependsOnOtherObjects: boolean
-  /** Every policy that counts, in the order in which it is met. */
+  /** Returns the applicable policies in evaluation order. */
   readonly compile: (cluster: Cluster) => readonly CompiledPolicy[]
-  /** What tells parties apart beside namespace, labels and named ports: the class of two parties with one key is one. */
+  /** An extra part of the class key, in addition to namespace, labels and named ports. */
   readonly distinguish: (endpoint: Endpoint, ip: Ip | undefined) => string
-  /** Whether ranges of addresses can match pods and nodes, so that classes must tell them apart by address. */
+  /** Whether CIDRs can match this kind of endpoint. If so, its address is part of the class key. */
   readonly seesAddressOf: (kind: EndpointClass['kind']) => boolean
   readonly matchSubject: (subject: SubjectMatch, of: EndpointClass) => boolean
-  /** Asked once for each class. */
+  /** Called once per class and peer. */
   readonly matchPeer: (peer: PeerMatch, of: EndpointClass) => Match
-  /** Every range of addresses that a match may ask for: addresses are cut by them. */
+  /** All CIDRs that policies can match. They partition the address space. */
   readonly rangesOf: (policies: readonly CompiledPolicy[]) => readonly Prefix[]
   /**
-   * What `decide` reads of a lane beside policies, rules, their open peers, nearness and the target's named ports: lanes
-   * that agree in all decide alike. Absent when it reads nothing else.
+   * An extra part of the decision cache key. Required if `decide` reads more than the policies, rules, uncertain peers,
+   * locality and the target's named ports.
    */
   readonly directionText?: (directionRules: DirectionRules) => string
-  /** What names of ports stand for; the target's own without it, or where it is undefined. */
+  /** Resolves named ports. The default is the target's own ports. */
   readonly portNames?: (direction: Direction, target: EndpointClass) => readonly NamedPort[] | undefined
-  /** Why a name stands for no port of that lane. */
+  /** Explains why a named port does not resolve. */
   readonly explainName?: (name: string, direction: Direction) => string | undefined
-  /** Ports that it treats apart from what rules say of them. */
+  /** Ports that the engine treats specially, regardless of the rules. */
   readonly ownPorts?: (protocol: PolicyProtocol) => readonly number[]
-  /** The decision alone; `rules` are those of the lane that match the port as well. Must agree with `judge`. */
+  /** Decides without reasons. `rules` are those that also match the port. Must agree with `evaluator`. */
   readonly decide: (directionRules: DirectionRules, rules: readonly RuleAtPort[], at: ConnectionPoint) => Decision
   readonly evaluator: (
     directionRules: DirectionRules,
     rules: readonly RuleAtPort[],
     at: ConnectionPoint,
   ) => ExplainedDecision
-  /** Why a policy does not hold for a subject. */
+  /** Explains why a policy does not select a subject. */
   readonly explainSubject: (policy: CompiledPolicy, of: EndpointClass) => string
   /** Why a peer of a rule does not match. */
   readonly explainPeer: (peer: PeerMatch, of: EndpointClass) => string

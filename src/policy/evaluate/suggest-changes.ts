@@ -1,4 +1,4 @@
-/** What would have to change for another decision, in the words of the policies that made this one. */
+/** Suggests policy changes that would reverse a decision. */
 import { listOf } from '#base/text'
 import { describeEndpoint, describePoint, describePolicy, describeRule } from './describe-policy'
 import type { TierEvaluation, TierRun } from './evaluate-tiers'
