@@ -13,7 +13,7 @@ import { type AddressOwner, nodeAddress, ownerOfAddress } from './address-owners
 import { affinityOf, affinityRows } from './affinity'
 import { checkPolicy } from './check-policy'
 import { type Crossing, crossNode } from './cross-node'
-import { isInboundHook, netfilterSteps } from './netfilter-steps'
+import { afterDnat, netfilterSteps } from './netfilter-steps'
 import { firstEntry, type NodeEntry, type NodeState } from './node-state'
 import { destinationText, isError, isIcmp, maybeFirst, sourceText, type TransitPacket, toPathPacket } from './packet'
 import type { PathContext } from './path-context'
@@ -116,7 +116,7 @@ function afterNode(walk: PathProgress, position: PathPosition, { crossing, isSpl
     if (crossing.kind !== 'delivered') return [stop({ ...moved, steps }, dropVerdict(crossing))]
     return [atProcess(context, { ...keep(moved, crossing), steps }, { after: crossing.after, mark })]
   }
-  const moving = isInboundHook(packet, crossing.after)
+  const moving = afterDnat(packet, crossing.after)
   const routed = routingStep(context, node, { packet: moving })
   const steps = [...moved.steps, ...mark([routed.step])]
   const { sender } = position

@@ -26,7 +26,7 @@ export function netfilterSteps(
   const groups = groupByHook(crossing.hops)
   const split = groups.findIndex(([hook]) => hook === 'FORWARD' || hook === 'INPUT' || hook === 'POSTROUTING')
   const at = split < 0 ? groups.length : split
-  const middle = isInboundHook(before, crossing.after)
+  const middle = afterDnat(before, crossing.after)
   const step = (packets: readonly [TransitPacket, TransitPacket], isLast: boolean) => (group: HookGroup) =>
     hookStep({ world: context, node, crossing, packets, isLast }, group)
   const into = groups.slice(0, at).map((group, index) => {
@@ -41,7 +41,7 @@ export function netfilterSteps(
 }
 
 /** The packet after DNAT and before SNAT. For the packet quoted in an ICMP error, the roles are reversed. */
-export function isInboundHook(before: TransitPacket, after: TransitPacket): TransitPacket {
+export function afterDnat(before: TransitPacket, after: TransitPacket): TransitPacket {
   const { destination, port } = after
   if (before.about === undefined || after.about === undefined) return { ...before, destination, port }
   const { source, sourcePort } = after.about

@@ -1,7 +1,6 @@
 /** Builds and caches the decisions of one direction for every protocol and port. */
 
 import { type Direction, type PolicyProtocol, policyProtocols } from '#policy/rules/policy-rule'
-import { kubernetesSemantics } from './kubernetes-semantics'
 import type { PolicyIndex } from './policy-index'
 import { partitionPorts, rulesAt } from './port-match'
 import type { PortSegments, PortTable } from './port-segments'
@@ -51,7 +50,8 @@ function portsKey(
   { policies, matched, locality, portNames }: DirectionRules,
 ): string | undefined {
   const isPlain =
-    semantics === kubernetesSemantics &&
+    semantics.allowsUnselected &&
+    semantics.usesLabelSelectors &&
     policies.length > 0 &&
     policies.every(({ tier }) => tier === 'normal') &&
     matched.every(({ isCertain }) => isCertain)
