@@ -1,10 +1,10 @@
-/** What a rule asks of a packet, and the three ways it is answered: known, by chance, or open. */
+/** The result of testing a rule's match: known, random, or dependent on an unknown condition. */
 import type { PortRange } from '#base/port-range'
 import type { Prefix } from '#base/prefix'
 
 /**
- * What a question is about. `packet`: something of the packet or its history that the user left open, so both answers
- * are true of some packets. `fact`: one thing that is so or not so on this node, and that the input does not tell.
+ * `packet` is an unspecified property of the packet or its history, so both values occur. `fact` is a property of the node
+ * that has one value, which the input does not show.
  */
 export type ConditionSubject =
   | { readonly kind: 'source-in'; readonly prefix: Prefix }
@@ -14,21 +14,21 @@ export type ConditionSubject =
   | { readonly kind: 'packet' }
   | { readonly kind: 'fact' }
 
-/** Two questions with one `key` are the same question. `usual` is the answer of the main walk. */
+/** Conditions with the same `key` are the same condition. The main trace assumes the value `usual`. */
 export type Condition = {
   readonly key: string
   readonly subject: ConditionSubject
   readonly yes: string
   readonly no: string
   readonly usual: boolean
-  /** Set if the question is whether a `recent` list remembers the client. */
+  /** Set if the condition is that the client is in a `recent` list. */
   readonly affinity?: { readonly seconds?: number }
 }
 
-/** A question with the answer a path assumes. */
+/** A condition and the value that a branch assumes for it. */
 export type AssumedCondition = { readonly question: Condition; readonly answer: boolean }
 
-/** One test of a rule. `assumed` tells which earlier answer on the same path settled it. */
+/** `assumed` is the earlier assumption on the same branch that decided the test. */
 export type Test =
   | { readonly kind: 'known'; readonly holds: boolean; readonly assumed?: AssumedCondition }
   | { readonly kind: 'chance'; readonly share: number }
@@ -57,7 +57,7 @@ export function negateIf(not: boolean, test: Test): Test {
   return not ? negate(test) : test
 }
 
-/** A question that Portolan cannot answer from any input: the outcome is unknown where it decides. */
+/** A match that no input can decide. If it affects the verdict, the verdict is unknown. */
 export function undecidable(what: string): Test {
   return dependsOn({
     key: `fact:${what}`,
@@ -68,7 +68,6 @@ export function undecidable(what: string): Test {
   })
 }
 
-/** What an answered question says of the packet. */
 export function conditionText({ question, answer }: AssumedCondition): string {
   return answer ? question.yes : question.no
 }

@@ -1,4 +1,4 @@
-/** Address ranges whose interface a ruleset gives away, such as Docker's `-s 172.17.0.0/16 ! -o docker0 -j MASQUERADE`. */
+/** Infers routes from rules, such as Docker's `-s 172.17.0.0/16 ! -o docker0 -j MASQUERADE`. */
 import type { Rule, Ruleset } from '#netfilter/iptables/rule'
 import { parseMaskedAddress } from './hooks/masked-address'
 import type { Route } from './node-facts'
@@ -22,7 +22,7 @@ export function findRoutes(ruleset: Ruleset): readonly Route[] {
   return routes
 }
 
-/** What is masqueraded unless it leaves through an interface lives behind that interface. */
+/** A CIDR that is masqueraded on every interface but one is reachable through that interface. */
 function masqueradedRoute(rule: Rule): Route | undefined {
   if (rule.action?.target !== 'MASQUERADE') return undefined
   const source = rule.clauses.find((clause) => clause.kind === 'source')
@@ -31,7 +31,7 @@ function masqueradedRoute(rule: Rule): Route | undefined {
   return routeOf(rule, source.value, out.value)
 }
 
-/** Docker accepts for one container what comes from elsewhere and leaves through its bridge. */
+/** Docker's rule for a published port names the container's address and its bridge. */
 function publishedRoute(rule: Rule): Route | undefined {
   const destination = rule.clauses.find((clause) => clause.kind === 'destination')
   const out = rule.clauses.find((clause) => clause.kind === 'out-interface')

@@ -1,4 +1,4 @@
-/** The finding codes of this room, with what each means. */
+/** Finding codes of the netfilter tracer. */
 import type { Finding, FindingTable } from '#base/finding'
 
 export const findingCodes = {

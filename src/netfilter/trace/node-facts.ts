@@ -1,17 +1,17 @@
-/** What is known of the node a ruleset stands on. */
+/** The known facts about the traced node: addresses, routes and ipsets. */
 import { familyOf, type Ip, printIp } from '#base/ip'
 import type { Prefix } from '#base/prefix'
 import type { IpSet } from '#netfilter/iptables/parse-ipset'
 
-/** An address range and the interface it lies behind, with the rule that says so. */
+/** `because` is the rule or route line that this route comes from. */
 export type Route = { readonly prefix: Prefix; readonly interface: string | undefined; readonly because: string }
 
 export type NodeFacts = {
   /** The node's own addresses in canonical text; absent when they are not known. */
   readonly nodeIps?: ReadonlySet<string>
-  /** The address asked for is the node's own, whatever `nodeIps` says. */
+  /** The traced destination, if it is known to be local regardless of `nodeIps`. */
   readonly localDestination?: string
-  /** The node takes packets for 127.0.0.0/8 off the wire. */
+  /** The node accepts packets from the network for 127.0.0.0/8 (route_localnet). */
   readonly takesLoopback?: boolean
   readonly sets: ReadonlyMap<string, IpSet>
   readonly routes: readonly Route[]
@@ -23,7 +23,7 @@ export function isLocal(facts: NodeFacts, ip: Ip): boolean | undefined {
   const text = printIp(ip)
   if (facts.localDestination === text) return true
   if (facts.nodeIps === undefined || facts.nodeIps.has(text)) return facts.nodeIps?.has(text)
-  // Addresses of the other family say nothing of this one.
+  // The result is unknown if none of the node's addresses in this family is known.
   const isSameFamily = [...facts.nodeIps].some((own) => familyOf(own) === ip.family)
   return isSameFamily ? false : undefined
 }

@@ -1,4 +1,4 @@
-/** Questions about the source address, its port and the interfaces, asked when the packet does not tell. */
+/** Conditions on the source address, source port and interfaces, for packets that do not specify them. */
 import { type Ip, parseIp } from '#base/ip'
 import type { PortRange } from '#base/port-range'
 import { hasPort, printPortRange } from '#base/port-range'
@@ -10,7 +10,7 @@ import { addressesOf, parseNatRange } from './hooks/nat-range'
 import { isLocal } from './node-facts'
 import { assumedValue, coversPattern, type TraceBranch } from './trace-branch'
 
-/** Answers from the path where it can: what an earlier answer settled is `known`, with the text of what it rests on. */
+/** Returns `known` if an earlier assumption on the branch decides the condition. */
 export function testOnBranch(path: TraceBranch, question: Condition): Test {
   const answer = assumedValue(path, question)
   return answer === undefined ? dependsOn(question) : { kind: 'known', holds: answer, assumed: { question, answer } }
@@ -44,7 +44,7 @@ export function sourceIn(view: MatchContext, masked: MaskedAddress): Test {
   })
 }
 
-/** A redirected packet's destination is one of several when it is not known which; the others have one. */
+/** A redirected packet can have several possible destinations. */
 export function destinationFits(view: MatchContext, what: string, fits: (ip: Ip) => boolean): Test {
   const { redirectedTo, destination } = view.fields
   if (redirectedTo === undefined) return known(fits(destination))
@@ -60,7 +60,7 @@ export function destinationFits(view: MatchContext, what: string, fits: (ip: Ip)
   })
 }
 
-/** The addresses of which the source is one: those of a translation, or the node's own for a process; undefined when any. */
+/** The possible source addresses: the SNAT range, or the node's addresses for a local process. Undefined if any is possible. */
 function possibleSources({ fields, path, world: facts }: MatchContext): readonly Ip[] | undefined {
   const to = fields.isSnat ? path.sourceNat?.to : undefined
   if (to !== undefined) {
@@ -71,14 +71,14 @@ function possibleSources({ fields, path, world: facts }: MatchContext): readonly
   return [...facts.nodeIps].flatMap((text) => parseIp(text) ?? []).filter((ip) => ip.family === fields.family)
 }
 
-/** What all that the source may be agree in; undefined when they do not. */
+/** The result that all possible sources share, or undefined if they differ. */
 function agreedOn(view: MatchContext, answerOf: (ip: Ip) => boolean | undefined): boolean | undefined {
   const answers = new Set(possibleSources(view)?.map(answerOf))
   const [only] = answers
   return answers.size === 1 ? only : undefined
 }
 
-/** Whether the source is one of the node's own addresses. Nothing known of it, a packet off the wire is none of its own. */
+/** An unspecified source of a packet from the network is assumed not to be local. */
 export function sourceIsLocal(view: MatchContext): Test {
   const { source, way, isSnat } = view.fields
   const isTranslated = isSnat && view.path.sourceNat?.to !== undefined
@@ -124,7 +124,7 @@ export function inInterfaceIs(view: MatchContext, pattern: string): Test {
   })
 }
 
-/** What another node is to get leaves through no loopback. */
+/** A packet for another host cannot leave through the loopback interface. */
 function isForElsewhere({ fields, world: facts }: MatchContext): boolean {
   return fields.way === 'wire' || isLocal(facts, fields.destination) === false
 }

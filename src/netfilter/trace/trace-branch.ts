@@ -1,4 +1,4 @@
-/** One way a packet may take through the rules: its fields now, the answers assumed so far, and the hops behind it. */
+/** One branch of a trace: the packet's current fields, the assumptions made so far and the hops taken. */
 
 import type { Ip } from '#base/ip'
 import { containsPrefix, overlaps, type Prefix } from '#base/prefix'
@@ -7,7 +7,7 @@ import type { HopAction } from '#model/trace'
 import type { AssumedCondition, Condition } from './condition'
 import type { HopRule } from './hooks/hop-rule'
 
-/** How the packet came: from the wire (PREROUTING) or from a process of the node (OUTPUT). */
+/** The packet comes from the network (PREROUTING) or from a local process (OUTPUT). */
 export type PacketOrigin = 'wire' | 'process'
 
 export type PacketFields = {
@@ -20,7 +20,7 @@ export type PacketFields = {
   readonly sourcePort: number | undefined
   readonly inInterface: string | undefined
   readonly outInterface: string | undefined
-  /** OUTPUT gave a process's packet another destination, for which the kernel asked the routes again. */
+  /** OUTPUT changed the destination, so the kernel routed the packet again. */
   readonly isRerouted: boolean
   /** Undefined after a target that sets it to something Portolan cannot compute. */
   readonly mark: number | undefined
@@ -32,15 +32,15 @@ export type PacketFields = {
   readonly originalPort: number | undefined
   readonly isDnat: boolean
   readonly isSnat: boolean
-  /** The packet is delivered on the node because a target made it so (REDIRECT, TPROXY). */
+  /** A REDIRECT or TPROXY target delivers the packet locally. */
   readonly isRedirected: boolean
-  /** The addresses of which the destination is one, when a rule redirected the packet and it is not known which. */
+  /** The possible destinations after a redirect, if the exact one is unknown. */
   readonly redirectedTo: readonly Ip[] | undefined
-  /** Where a transparent proxy takes the packet whose destination stays as it is. */
+  /** The address of the transparent proxy that receives the packet. */
   readonly proxy: string | undefined
 }
 
-/** Which rule set the mark's bits, and on what conditions: the reason of a later masquerade. */
+/** The rule that set the mark and its conditions, reported as the cause of a later masquerade. */
 export type MarkCause = { readonly rule: HopRule | undefined; readonly conditions: readonly AssumedCondition[] }
 
 export type HopEvent = {
@@ -57,12 +57,12 @@ export type HopEvent = {
   readonly after?: string
 }
 
-/** Hops as a list from the newest to the oldest, shared between paths that split later. */
+/** A linked list of hops, newest first, so that branches share their common prefix. */
 export type HopLog = { readonly hop: HopEvent; readonly earlier: HopLog | undefined }
 
 export type AssumptionList = AssumedCondition & { readonly earlier: AssumptionList | undefined }
 
-/** How a table's walk, or the whole one, ended for a path. */
+/** How a branch left a table or the whole trace. */
 export type BranchEnd =
   | { readonly kind: 'accept' | 'drop' | 'reject'; readonly rule?: HopRule; readonly place: HopEvent }
   | { readonly kind: 'unknown'; readonly why: string; readonly place: HopEvent }
@@ -93,7 +93,7 @@ export function withHop(path: TraceBranch, hop: HopEvent): TraceBranch {
   return { ...path, log: { hop, earlier: path.log } }
 }
 
-/** What earlier answers on the path say to a question; undefined when they leave it open. */
+/** The value that earlier assumptions on the branch imply for a condition, or undefined if they imply none. */
 export function assumedValue(path: TraceBranch, question: Condition): boolean | undefined {
   const { subject } = question
   if (subject.kind === 'source-in') return sourceAnswer(path, subject.prefix)
@@ -125,7 +125,7 @@ function sourceAnswer(path: TraceBranch, prefix: Prefix): boolean | undefined {
   return undefined
 }
 
-/** An interface that is `eth0` is no other one; one that does not match `cali+` is not `cali12` either. */
+/** For example, an interface that is `eth0` is not `eth1`, and one that does not match `cali+` is not `cali12`. */
 function impliedAnswer(entry: AssumptionList, question: Condition): boolean | undefined {
   const earlier = entry.question.subject
   const { subject } = question
@@ -151,13 +151,12 @@ export function coversPattern(outer: string, inner: string): boolean {
   return outer === inner
 }
 
-/** A packet that came back on `lo` keeps the connection it has (nft_notrack_eval, xt_CT). */
+/** A packet that loops back through `lo` keeps its conntrack entry (nft_notrack_eval, xt_CT). */
 export function untrack(path: TraceBranch): TraceBranch {
   const hasConnection = path.fields.way === 'process' && path.fields.inInterface === 'lo'
   return hasConnection ? path : { ...path, fields: { ...path.fields, state: 'UNTRACKED' } }
 }
 
-/** A path that nothing is known of but what is added to it. */
 export const emptyBranch: TraceBranch = {
   fields: {
     way: 'wire',

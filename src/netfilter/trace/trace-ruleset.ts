@@ -1,4 +1,4 @@
-/** One packet through a node's iptables rules: every hop, the verdict and its reasons, the targets and their shares. */
+/** Traces one packet through a node's iptables and nftables rules, and returns the hops, verdict and targets. */
 
 import type { Finding, Parsed } from '#base/finding'
 import { printIp } from '#base/ip'
@@ -25,9 +25,9 @@ import { emptyBranch, type PacketOrigin, type TraceBranch } from './trace-branch
 
 export type RulesetTraceInput = {
   readonly packet: Packet
-  /** All rulesets read; those of the packet's family are walked. */
+  /** Only the rulesets of the packet's IP family are traced. */
   readonly rulesets: readonly Ruleset[]
-  /** nftables rules of the same node; tables that iptables-nft keeps there are left to `rulesets` when those have them. */
+  /** The node's nftables rules. Tables of iptables-nft are skipped if `rulesets` has them. */
   readonly nft?: NftRuleset
   readonly sets?: ReadonlyMap<string, IpSet>
   /** The main routing table of the node. */
@@ -36,14 +36,14 @@ export type RulesetTraceInput = {
   readonly nodeIps?: readonly string[]
   /** The destination is one of the node's own addresses. */
   readonly isNodeLocal?: boolean
-  /** A process of the node sends it. */
+  /** A local process sends the packet. */
   readonly isLocalSource?: boolean
   readonly simulate?: { readonly count: number; readonly seed: number }
-  /** Leave the list of hops empty: for many traces at once. */
+  /** Omit the hops, which speeds up bulk traces. */
   readonly isBrief?: boolean
 }
 
-/** How many times a walk may split before it gives up and says `unknown`. */
+/** A trace that splits more often than this returns `unknown`. */
 const mostSplits = 50_000
 
 export function traceRuleset(input: RulesetTraceInput): Parsed<Trace> {
@@ -71,7 +71,7 @@ export function traceRuleset(input: RulesetTraceInput): Parsed<Trace> {
   }
 }
 
-/** Every way of a packet, apart: what a kernel's own trace is compared with. */
+/** Returns every branch unmerged, for comparison with the kernel's own trace. */
 export function traceAllBranches(input: RulesetTraceInput): readonly Outcome[] {
   const rulesets = input.rulesets.filter((ruleset) => ruleset.family === input.packet.destination.family)
   const facts = worldOf(input, rulesets)
@@ -79,18 +79,18 @@ export function traceAllBranches(input: RulesetTraceInput): readonly Outcome[] {
   return traceHooks({ ...hookWalk({ input, rulesets, world: facts }), mayMerge: false }, startOf(input, way, facts))
 }
 
-/** What the node remembers of packets before this one; undefined: the usual answer. */
+/** Resolves conditions on state from earlier packets. Undefined selects the default value. */
 export type TraceCache = (question: Condition) => boolean | undefined
 
 export type DefaultTrace = {
   readonly outcomes: readonly Outcome[]
-  /** A fact of the node decides that the input does not tell, or a rule that cannot be decided. */
+  /** The verdict depends on an unknown fact about the node, or on a rule that cannot be evaluated. */
   readonly isUnknown: boolean
-  /** Made when asked for: most walks go on to the next node. */
+  /** Computed on demand, because most traces continue on the next node. */
   readonly verdict: () => Verdict
 }
 
-/** The ways of one packet of which all is known: several only where the kernel chooses at random. */
+/** Traces a fully specified packet. There are several outcomes only if the kernel chooses at random. */
 export function traceDefault(input: RulesetTraceInput, memory: TraceCache): DefaultTrace {
   const rulesets = input.rulesets.filter((ruleset) => ruleset.family === input.packet.destination.family)
   const facts = worldOf(input, rulesets)
@@ -117,7 +117,7 @@ function worldOf(input: RulesetTraceInput, rulesets: readonly Ruleset[]): NodeFa
     ...(input.isNodeLocal === true || ipvsFor(input.packet, rulesets).length > 0
       ? { localDestination: printIp(input.packet.destination) }
       : {}),
-    // kube-proxy guards the loopback's range with this chain where it has opened it.
+    // kube-proxy adds this chain when it enables route_localnet.
     ...(rulesets.some(({ tables }) => tables.get('filter')?.chains.has('KUBE-FIREWALL'))
       ? { takesLoopback: true }
       : {}),
@@ -133,7 +133,7 @@ function ipvsFor({ protocol, destination, destinationPort }: Packet, rulesets: r
   )
 }
 
-/** With nothing said of the source, the wire comes first and the node's own processes second. */
+/** If the source is unspecified, the packet is traced from the network first, then from a local process. */
 function waysIn(input: RulesetTraceInput, facts: NodeFacts): readonly [PacketOrigin, PacketOrigin?] {
   const { source, inInterface } = input.packet
   if (input.isLocalSource === true) return ['process']
@@ -162,7 +162,7 @@ function hookWalk({ input, rulesets, world: facts }: WalkInput): HookTrace {
   }
 }
 
-/** `nft list ruleset` shows iptables-nft's tables too: what iptables-save told of them is the better text. */
+/** `nft list ruleset` also shows the tables of iptables-nft, but iptables-save has more detail about them. */
 function withoutTwins(nft: NftRuleset, rulesets: readonly Ruleset[]): NftRuleset {
   const known = new Set(
     rulesets
@@ -176,7 +176,7 @@ function walkWay(walk: WalkInput, way: PacketOrigin): readonly Outcome[] {
   return traceHooks(hookWalk(walk), startOf(walk.input, way, walk.world))
 }
 
-/** The kernel sends to an address of the node from that same address. */
+/** A packet to a local address uses that address as its source. */
 function startOf({ packet, routes }: RulesetTraceInput, way: PacketOrigin, facts: NodeFacts): TraceBranch {
   const isLoop = way === 'process' && isLocal(facts, packet.destination) === true
   const source = packet.source ?? (isLoop ? packet.destination : undefined)
@@ -207,7 +207,7 @@ function isFact(one: AssumedCondition): boolean {
   return one.question.subject.kind === 'fact' || one.question.subject.kind === 'out-interface'
 }
 
-/** Groups that differ by a fact of the node alone: one of the two answers is true, and the input does not tell which. */
+/** Groups that differ only in facts about the node. One of them applies, but the input does not show which. */
 function undecidedGroups(grouped: Grouped): readonly Group[] {
   return grouped.others.filter((group) => group.whens.some((when) => when.length > 0 && when.every(isFact)))
 }
@@ -264,7 +264,7 @@ function branchOf(group: Group, notes: Notes, when: string): Branch {
 
 const byProcess = 'a process on the node sends it'
 
-/** A process's answer is told when it differs from the wire's in verdict, targets or source translation. */
+/** Reports the result for a local process if its verdict, targets or SNAT differ from those of a packet from the network. */
 function otherWay(wire: Grouped, sent: Grouped, notes: Notes): readonly Branch[] {
   const masquerade = (group: Group): string =>
     JSON.stringify(sourceTranslations(group.own).map((entry) => entry.condition))

@@ -1,11 +1,11 @@
-/** What connection tracking knows of a packet where a rule stands. */
+/** The conntrack state that a rule sees. */
 import type { ConnectionState } from '#model/packet'
 import type { PacketFields } from '../trace-branch'
 import type { MatchContext } from './match-context'
 
 /**
- * The raw table comes before connection tracking (priority −300 to −200): its packets are of no connection yet, which
- * xt_conntrack calls INVALID. One that comes back in on `lo` has kept its connection.
+ * The raw table (priority −300) runs before conntrack (−200), so xt_conntrack reports INVALID there. A packet that loops
+ * back through `lo` keeps its conntrack entry.
  */
 export function stateAt({ fields, table }: Pick<MatchContext, 'fields' | 'table'>): ConnectionState {
   return table === 'raw' && fields.state !== 'UNTRACKED' && !cameBack(fields) ? 'INVALID' : fields.state
@@ -16,7 +16,7 @@ export function hasConnection(at: Pick<MatchContext, 'fields' | 'table'>): boole
   return state !== 'UNTRACKED' && state !== 'INVALID'
 }
 
-/** The node sent it to itself, and it is on its way in. */
+/** Whether the node sent the packet to itself and is now receiving it. */
 export function cameBack({ way, inInterface }: PacketFields): boolean {
   return way === 'process' && inInterface === 'lo'
 }

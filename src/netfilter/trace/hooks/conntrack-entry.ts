@@ -1,4 +1,4 @@
-/** Connections as the kernel tracks them, read from and written as `conntrack -L` prints them (conntrack-tools 1.4, libnetfilter_conntrack snprintf_default.c). */
+/** Parses and prints the format of `conntrack -L` (conntrack-tools 1.4, snprintf_default.c in libnetfilter_conntrack). */
 
 import { canonicalIp } from '#base/ip'
 import { lookupTable } from '#base/lookup-table'
@@ -14,20 +14,20 @@ export type ConntrackTuple = {
 
 export type ConntrackEntry = {
   readonly protocol: string
-  /** TCP and SCTP alone have one: `ESTABLISHED`. */
+  /** Only TCP and SCTP have a state, such as `ESTABLISHED`. */
   readonly state?: string
   readonly original: ConntrackTuple
-  /** Who answers, and to whom: this shows the translation of both addresses. */
+  /** The expected reply, which shows any SNAT and DNAT. */
   readonly reply: ConntrackTuple
   readonly isUnreplied: boolean
   readonly line: number
-  /** As it was printed. */
+  /** The original line. */
   readonly text: string
 }
 
 export type ConntrackLines = { readonly entries: readonly ConntrackEntry[]; readonly badLines: readonly number[] }
 
-/** Also of `-o extended`, `-E` and /proc/net/nf_conntrack. Never throws: lines that are no entry are told by number. */
+/** Also reads `-o extended`, `-E` and /proc/net/nf_conntrack. Returns the numbers of unparsable lines instead of throwing. */
 export function parseConntrackLines(text: string): ConntrackLines {
   const entries: ConntrackEntry[] = []
   const badLines: number[] = []
@@ -41,7 +41,7 @@ export function parseConntrackLines(text: string): ConntrackLines {
   return { entries, badLines }
 }
 
-/** What is no entry, or the end of one: the summary of the program, a prompt, an event that tells of a removal. */
+/** Matches the tool's summary line, comments, shell prompts and DESTROY events. */
 function isAside(line: string): boolean {
   return line.startsWith('conntrack v') || line.startsWith('#') || line.startsWith('$') || line.includes('[DESTROY]')
 }
@@ -91,7 +91,7 @@ const protocolNumbers: Readonly<Record<string, number>> = lookupTable({
   icmpv6: 58,
 })
 
-/** Seconds until the kernel forgets it, as the defaults of nf_conntrack_proto_*.c have it. */
+/** The default timeout in seconds, from nf_conntrack_proto_*.c. */
 export function conntrackTimeout({ protocol, state, isUnreplied }: Omit<ConntrackEntry, 'line' | 'text'>): number {
   const byState: Readonly<Record<string, number>> = {
     SYN_SENT: 120,

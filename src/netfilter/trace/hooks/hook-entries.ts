@@ -1,4 +1,4 @@
-/** What the kernel calls at each hook, in its order: iptables' built-in chains and nftables' base chains. */
+/** Orders the iptables built-in chains and nftables base chains at each hook, as the kernel does. */
 import type { Family } from '#base/ip'
 import type { Ruleset as IptablesRuleset } from '#netfilter/iptables/rule'
 import type { BaseChain, Chain, Ruleset as NftRuleset, Table } from '#netfilter/nftables/ruleset'
@@ -10,29 +10,29 @@ import { inInterfaceIs } from '../source-conditions'
 import type { TraceBranch } from '../trace-branch'
 import type { Hook, MatchContext } from './match-context'
 
-/** What a walk through one entry may spend. */
+/** `budget` limits how often the trace may split. */
 export type EntryTrace = { readonly world: NodeFacts; readonly budget: { left: number }; readonly mayMerge: boolean }
 
 export type HookEntry = {
   readonly hook: Hook
   readonly priority: number
-  /** As notes name it. */
+  /** The table name used in messages. */
   readonly table: string
-  /** Chains of type nat hang on conntrack, which calls them for a connection's first packet alone. */
+  /** The kernel runs nat chains only for the first packet of a connection. */
   readonly isNat: boolean
   readonly walk: (walk: EntryTrace, path: TraceBranch) => readonly TraceBranch[]
 }
 
 const hooks: readonly Hook[] = ['INGRESS', 'PREROUTING', 'INPUT', 'FORWARD', 'OUTPUT', 'POSTROUTING']
 
-/** netfilter_ipv4.h; iptables-nft hangs security at 150 (iptables/nft.c), which matters where nat is between the two. */
+/** Priorities from netfilter_ipv4.h. iptables-nft registers the security table at 150 (iptables/nft.c), which puts it after nat. */
 function iptablesPriority(table: string, hook: Hook, isLegacy: boolean): number | undefined {
   if (table === 'nat') return natPriority(hook)
   if (table === 'security') return isLegacy ? 50 : 150
   return { raw: -300, mangle: -150, filter: 0 }[table]
 }
 
-/** Conntrack calls destination translation at −100 and source translation at 100, whatever a chain's own priority. */
+/** DNAT runs at −100 and SNAT at 100, regardless of the chain's own priority. */
 function natPriority(hook: Hook): number {
   return hook === 'PREROUTING' || hook === 'OUTPUT' ? -100 : 100
 }
@@ -45,7 +45,7 @@ export function iptablesEntries(rulesets: readonly IptablesRuleset[]): readonly 
   })
 }
 
-/** Many packets are walked through one ruleset. */
+/** Cached, because many packets are traced through one ruleset. */
 const hung = new WeakMap<IptablesRuleset, readonly HookEntry[]>()
 
 function hangRuleset(ruleset: IptablesRuleset): readonly HookEntry[] {
@@ -67,7 +67,7 @@ const nftFamilies: Readonly<Record<Family, readonly string[]>> = {
   ipv6: ['ip6', 'inet', 'netdev'],
 }
 
-/** Of chains with one priority the kernel calls the newest first (nf_hook_entries_grow in netfilter/core.c). */
+/** Among chains with equal priority, the newest runs first (nf_hook_entries_grow in netfilter/core.c). */
 export function nftEntries(ruleset: NftRuleset, family: Family): readonly HookEntry[] {
   const entries: HookEntry[] = []
   for (const table of ruleset.tables.values()) {
@@ -84,7 +84,7 @@ function nftEntry(table: Table, chain: Chain, base: BaseChain): HookEntry | unde
   const hook = hooks.find((name) => name.toLowerCase() === base.hook)
   if (hook === undefined) return undefined
   const isNat = base.type === 'nat'
-  // Ingress comes before connection tracking, whatever the chain's own priority.
+  // The ingress hook runs before conntrack, regardless of the chain's priority.
   const order = hook === 'INGRESS' ? beforeTracking : base.priority
   const walkAll: HookEntry['walk'] = (walk, path) =>
     traceNftBaseChain({ ...walk, hook, table, priority: order }, chain, path)
@@ -101,7 +101,7 @@ const beforeTracking = -1000
 
 type Ingress = { readonly devices: readonly string[]; readonly walkAll: HookEntry['walk'] }
 
-/** A chain of ingress is called for what comes in through its devices; the rest passes it by. */
+/** An ingress chain sees only the packets that arrive on its devices. */
 function walkDevices(walk: EntryTrace, start: TraceBranch, { devices, walkAll }: Ingress): readonly TraceBranch[] {
   const walked: TraceBranch[] = []
   let rest: readonly Part[] = [{ path: start, conditions: [] }]
@@ -121,7 +121,7 @@ function viewOf({ world: facts }: EntryTrace, path: TraceBranch): MatchContext {
   return { path, fields: path.fields, hook: 'INGRESS', table: 'raw', world: facts }
 }
 
-/** Stable: entries of one priority stay as they were given. */
+/** Entries with equal priority keep their order. */
 export function sortEntries(entries: readonly HookEntry[]): readonly HookEntry[] {
   return [...entries].sort((a, b) => a.priority - b.priority)
 }

@@ -1,4 +1,4 @@
-/** A rule of either engine, as far as hops and verdicts tell of it. */
+/** A common view of iptables and nftables rules for hops and verdicts. */
 import { commentOf as commentOfIptables, type Rule as IptablesRule } from '#netfilter/iptables/rule'
 import { printRule } from '#netfilter/nftables/print/print-statement'
 import type { TableFamily } from '#netfilter/nftables/ruleset'
@@ -15,7 +15,7 @@ export function commentOf(rule: HopRule): string | undefined {
   return isIptablesRule(rule) ? commentOfIptables(rule) : rule.comment
 }
 
-/** As it was read; of a rule that was told in JSON, as a listing of its table would print it. */
+/** The rule's original text. A rule parsed from JSON is printed as `nft list` would print it. */
 export function textOfRule(rule: HopRule, table?: string): string | undefined {
   if (isIptablesRule(rule) || rule.text !== undefined) return rule.text
   const family = families.find((one) => table?.startsWith(`${one} `) === true) ?? 'inet'
@@ -24,7 +24,7 @@ export function textOfRule(rule: HopRule, table?: string): string | undefined {
 
 const families: readonly TableFamily[] = ['ip', 'ip6', 'inet', 'arp', 'bridge', 'netdev']
 
-/** What a rule asks for, in words; an nftables rule says it itself. */
+/** Describes an iptables rule's matches in prose, and quotes an nftables rule. */
 export function describeRule(rule: HopRule, table?: string): string {
   if (isIptablesRule(rule)) {
     const known = described.get(rule) ?? describeIptables(rule)
@@ -36,7 +36,7 @@ export function describeRule(rule: HopRule, table?: string): string {
 
 const described = new WeakMap<IptablesRule, string>()
 
-/** Whether the rule is for one destination or port: such a rule names the Service. */
+/** A rule that matches a destination address or port is the one that identifies the Service. */
 export function matchesOnDestination(rule: HopRule): boolean {
   if (!isIptablesRule(rule))
     return rule.statements.some((statement) => statement.kind === 'vmap') || /daddr|dport/.test(textOfRule(rule) ?? '')

@@ -1,8 +1,8 @@
-/** Where a load balancer brings packets in for a Service whose traffic stays local. */
+/** Chooses the entry node of a load balancer for `externalTrafficPolicy: Local`. */
 import type { EndpointSlice } from '#model/endpoint-slice'
 import type { Service } from '#model/service'
 
-/** It asks nodes for their health, which those with endpoints alone are in: the first of these by name. */
+/** Only nodes with endpoints pass the health check. Returns the first of them by name. */
 export function localEntry(
   service: Service,
   slices: readonly EndpointSlice[],

@@ -1,10 +1,10 @@
-/** Packets off the wire that the kernel's routing refuses, whatever the rules say. */
+/** Detects martian packets, which the kernel's routing drops regardless of the rules. */
 import { type Ip, printIp } from '#base/ip'
 import type { Condition } from '../condition'
 import { isBroadcast, isLocal, isMulticast, type NodeFacts } from '../node-facts'
 import type { PacketFields } from '../trace-branch'
 
-/** ip_route_input_slow and fib_validate_source in net/ipv4/route.c; IPv6 takes packets from the node's own addresses. */
+/** Mirrors ip_route_input_slow and fib_validate_source in net/ipv4/route.c. IPv6 accepts packets from the node's own addresses. */
 export function whyMartian(
   facts: NodeFacts,
   { family, source, destination, inInterface }: PacketFields,
@@ -23,7 +23,7 @@ function isOfZeroNet({ words }: Ip): boolean {
   return (words[0] ?? 0) >>> 24 === 0
 }
 
-/** Off the wire the loopback's range is a martian too, unless the node routes it. */
+/** A packet from the network to 127.0.0.0/8 is a martian unless route_localnet is set. */
 export function isLoopbackOfWire({ family, destination, inInterface }: PacketFields): boolean {
   return family === 'ipv4' && inInterface !== 'lo' && (destination.words[0] ?? 0) >>> 24 === 127
 }

@@ -1,8 +1,8 @@
-/** Addresses as rules write them: bare, with a length, or with a mask that may have holes. */
+/** Parses a rule's address: plain, with a prefix length, or with a possibly non-contiguous mask. */
 import { type Ip, parseIp, printIp } from '#base/ip'
 import { containsIp, hostPrefix, lengthOfMask, type Prefix, parsePrefix, prefixOf } from '#base/prefix'
 
-/** `prefix` is absent for a mask with holes. */
+/** `prefix` is absent for a non-contiguous mask. */
 export type MaskedAddress = { readonly ip: Ip; readonly mask: Ip | undefined; readonly prefix: Prefix | undefined }
 
 export function parseMaskedAddress(text: string): MaskedAddress | undefined {

@@ -1,4 +1,4 @@
-/** What a rule's test may look at: the path's packet, the hook it is in, and the node. */
+/** The state that a match can inspect: the packet, the hook and the node. */
 
 import type { Test } from '../condition'
 import type { NodeFacts } from '../node-facts'
@@ -14,5 +14,5 @@ export type MatchContext = {
   readonly world: NodeFacts
 }
 
-/** A rule's clause, compiled: all of its tests must hold. */
+/** A compiled clause. It matches if all its tests pass. */
 export type RuleTest = (view: MatchContext) => readonly Test[]

@@ -27,7 +27,7 @@ function rangeOf(addresses: string, ports: string | undefined): NatRange | undef
   return { from, to, ...portPart }
 }
 
-/** The most addresses of one range that become targets of their own. */
+/** A larger NAT range is not expanded into one target per address. */
 const mostAddresses = 256
 
 /** Every address of the range, or undefined when there are too many to list. */
@@ -41,9 +41,9 @@ export function addressesOf(range: NatRange): readonly Ip[] | undefined {
 }
 
 /**
- * The port that the kernel takes of `80`, `8000-8010` or `8000-8010/80`: one that is in the range already stays, else the
- * first, or the one as far into the range as the port is beyond its base (nf_nat_l4proto_unique_tuple in nf_nat_core.c),
- * unless another connection holds it. Undefined where a random one is taken.
+ * The port that the kernel chooses from `80`, `8000-8010` or `8000-8010/80`, if it is free. A port inside the range is
+ * kept. Otherwise it becomes the first port, or keeps its offset from the base (nf_nat_l4proto_unique_tuple in
+ * nf_nat_core.c). Undefined if the choice is random.
  */
 export function portIn(ports: string | undefined, port: number | undefined, isRandom: boolean): number | undefined {
   const match = /^(\d+)(?:-(\d+)(?:\/(\d+))?)?$/.exec(ports ?? '')

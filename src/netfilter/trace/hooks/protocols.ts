@@ -23,7 +23,7 @@ const numbers: Readonly<Record<string, number>> = lookupTable({
   'ipv6-mh': 135,
 })
 
-/** 0 is every protocol; undefined for a name that is not known. */
+/** 0 means any protocol. Returns undefined for an unknown name. */
 export function protocolNumber(text: string): number | undefined {
   if (/^\d+$/.test(text)) return Number(text)
   return numbers[text.toLowerCase()]

@@ -1,17 +1,17 @@
-/** What a packet is after a rule redirected it to the node itself. */
+/** Rewrites a packet that a rule redirects to the node itself. */
 import { type Ip, parseIp } from '#base/ip'
 import type { NodeFacts } from '../node-facts'
 import type { PacketFields } from '../trace-branch'
 import { printTarget } from './nat-range'
 
-/** `ports` is the text of a range, for where it is not known which of them the packet gets. */
+/** `ports` holds the range if the exact port is unknown. */
 export type RedirectPort = { readonly port: number | undefined; readonly ports: string | undefined }
 
 export type Redirected = { readonly sent: PacketFields; readonly shown: string }
 
 /**
- * A local process's packet goes to the loopback address, any other to an address of the interface it came in by
- * (nf_nat_redirect.c). Which of the node's addresses an interface has, nothing tells.
+ * A local packet goes to the loopback address, and any other to an address of the incoming interface (nf_nat_redirect.c).
+ * The input does not show which node address that is.
  */
 export function redirectTo(facts: NodeFacts, fields: PacketFields, { port, ports }: RedirectPort): Redirected {
   const own = addressesFor(facts, fields)

@@ -1,22 +1,21 @@
-/** Where a matched rule stands, and what its target may do to a path. */
+/** The location of a matched iptables rule, and the effects that its target can have. */
 import type { Option, Rule } from '#netfilter/iptables/rule'
 import type { AssumedCondition } from '../condition'
 import type { NodeFacts } from '../node-facts'
 import { type HopEvent, type TraceBranch, withHop } from '../trace-branch'
 import type { Hook } from './match-context'
 
-/** Where the rule stands, and what had to be true on the way to it. */
 export type TargetSite = {
   readonly world: NodeFacts
   readonly hook: Hook
   readonly table: string
   readonly chain: string
   readonly rule: Rule
-  /** Conditions of this rule and of the jumps that led here. */
+  /** The conditions of this rule and of the jumps that led to it. */
   readonly conditions: readonly AssumedCondition[]
-  /** The rule that jumped into this chain, when the chain is not a built-in one. */
+  /** The rule that jumped to this chain. Undefined in a built-in chain. */
   readonly caller: Rule | undefined
-  /** This rule is reached only with a certain mark: what set the mark is the reason. */
+  /** The rule is reached only with a certain mark, so the rule that set the mark is reported as the cause. */
   readonly hasMarkGate: boolean
 }
 

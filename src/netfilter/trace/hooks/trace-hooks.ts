@@ -1,4 +1,4 @@
-/** Takes a packet through netfilter's hooks and tables in the kernel's order, and through the routing decision between them. */
+/** Traces a packet through the netfilter hooks, tables and routing decisions in kernel order. */
 import { type Ip, isSameIp, printIp } from '#base/ip'
 import { containsIp } from '#base/prefix'
 import type { Condition } from '../condition'
@@ -9,7 +9,7 @@ import type { EntryTrace, HookEntry } from './hook-entries'
 import { isLoopbackOfWire, routeLocalnet, whyMartian } from './martian'
 import type { Hook } from './match-context'
 
-/** `delivered`: how the packet left the rules alive. */
+/** `delivered` says where an accepted packet went. */
 export type Outcome = {
   readonly path: TraceBranch
   readonly kind: 'delivered' | 'dropped' | 'rejected' | 'unknown'
@@ -21,7 +21,7 @@ export type HookTrace = EntryTrace & {
   readonly entries: readonly HookEntry[]
   /** The rules that represent IPVS. Empty unless the packet is for a virtual server. */
   readonly ipvs: readonly HookEntry[]
-  /** What the user said of the outgoing interface; it wins over what the rules tell. */
+  /** The outgoing interface that the user specified. It overrides the one inferred from the rules. */
   readonly outInterface: string | undefined
 }
 
@@ -47,9 +47,8 @@ function walkFromWire(walk: HookTrace, start: TraceBranch): readonly Outcome[] {
 }
 
 /**
- * All of OUTPUT sees the interface that was chosen for the first destination; after it the routes are asked again
- * (nf_nat_proto.c nf_nat_ipv4_local_fn). A local packet for a local address comes back in through `lo`; its connection
- * keeps the translation it has.
+ * All of OUTPUT sees the interface of the original destination, and rerouting follows (nf_nat_ipv4_local_fn in
+ * nf_nat_proto.c). A packet for a local address re-enters through `lo` and keeps its translation.
  */
 function walkFromProcess(walk: HookTrace, start: TraceBranch): readonly Outcome[] {
   const first = setOut(walk, start, destinationStands(walk, start))
@@ -144,7 +143,7 @@ function walkEntries(
   return { live, ended }
 }
 
-/** Neighbouring nat chains are one group: the first that translates decides for all. */
+/** Groups adjacent nat chains, because the first one that translates ends NAT for all of them. */
 function groupNat(entries: readonly HookEntry[]): readonly (readonly HookEntry[])[] {
   const groups: HookEntry[][] = []
   for (const entry of entries) {
@@ -177,7 +176,7 @@ function isTranslated(path: TraceBranch, before: TraceBranch): boolean {
   return path.fields.isDnat !== before.fields.isDnat || path.fields.isSnat !== before.fields.isSnat
 }
 
-/** Only a connection's first packet meets the nat table; RELATED ones do unless they are ICMP errors (nf_nat_core.c). */
+/** NAT rules see only NEW packets, and RELATED packets other than ICMP errors (nf_nat_core.c). */
 function isNatConsulted(fields: PacketFields): boolean {
   const isIcmp = fields.protocol === 'icmp' || fields.protocol === 'icmpv6'
   return fields.state === 'NEW' || (fields.state === 'RELATED' && !isIcmp)
@@ -194,8 +193,8 @@ function natNote({ hook, table }: HookEntry, fields: PacketFields): HopEvent {
 type Routed = { readonly path: TraceBranch; readonly kind: 'local' | 'forwarded' | 'martian' }
 
 /**
- * INPUT for the node's own addresses and for those of many receivers, which only a multicast router forwards; FORWARD for
- * others. For an address whose place is not known both: the main answer is the forwarded packet's.
+ * Local, broadcast and multicast destinations go to INPUT, and others to FORWARD. If locality is unknown, both are traced
+ * and the forwarded packet is the main result.
  */
 function route(walk: HookTrace, path: TraceBranch): readonly Routed[] {
   const martian = whyMartian(walk.world, path.fields)
@@ -250,7 +249,7 @@ function setOut(walk: HookTrace, path: TraceBranch, isLoop: boolean): TraceBranc
   return { ...path, fields: { ...path.fields, outInterface: out } }
 }
 
-/** The interface that the longest known range of an address lies behind. */
+/** The interface of the longest matching route. */
 export function routeFor(facts: NodeFacts, ip: Ip): string | undefined {
   let best: NodeFacts['routes'][number] | undefined
   for (const entry of facts.routes) {

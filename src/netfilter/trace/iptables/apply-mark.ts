@@ -1,4 +1,4 @@
-/** MARK, CONNMARK and HMARK: arithmetic on the two marks, and the memory of which rule set the bits. */
+/** The MARK, CONNMARK and HMARK targets. Also records which rule set the mark. */
 import type { Option } from '#netfilter/iptables/rule'
 import { hasConnection } from '../hooks/connection'
 import { hopAt, type TargetSite } from '../hooks/rule-site'
@@ -7,7 +7,7 @@ import { type HopEvent, type TraceBranch, withHop } from '../trace-branch'
 
 type Change = (mark: number) => number
 
-/** Undefined when the options are none that Portolan knows. */
+/** Returns undefined for unrecognized options. */
 function changeOf(options: readonly Option[]): Change | undefined {
   for (const option of options) {
     const parsed = parseMark(option.values[0] ?? '')
@@ -42,7 +42,7 @@ export function applyMark(place: TargetSite, path: TraceBranch): TraceBranch {
   return setMark(place, path, change === undefined || mark === undefined ? undefined : change(mark))
 }
 
-/** A cause is kept when bits are set that were not: marking twice has one reason. */
+/** Only a rule that sets new bits becomes the cause, so a repeated mark keeps its first cause. */
 function setMark(place: TargetSite, path: TraceBranch, mark: number | undefined): TraceBranch {
   const before = path.fields.mark
   const isSet = mark !== undefined && before !== undefined && (mark & ~before) !== 0

@@ -1,4 +1,4 @@
-/** DNAT, REDIRECT, NETMAP, TPROXY, SNAT and MASQUERADE: who the packet is for, and from, after the rule. */
+/** The DNAT, REDIRECT, NETMAP, TPROXY, SNAT and MASQUERADE targets. */
 import { compareIp, type Ip, printIp } from '#base/ip'
 import { maskWords, parsePrefixOrIp } from '#base/prefix'
 import type { Rule } from '#netfilter/iptables/rule'
@@ -8,7 +8,7 @@ import { end, endUnknown, hopAt, optionValue, type TargetEffect, type TargetSite
 import { parseMark } from '../matches/mark'
 import type { HopEvent, PacketFields, TraceBranch } from '../trace-branch'
 
-/** A range of addresses is spread over the connections: each address is a path with its share. */
+/** An address range gives one branch per address, each with its share of the connections. */
 export function applyDnat(place: TargetSite, path: TraceBranch): TargetEffect {
   const text = optionValue(place.rule.action?.options ?? [], '--to-destination') ?? ''
   const range = parseNatRange(text)
@@ -46,7 +46,6 @@ function destinationText(fields: PacketFields): string {
     : (fields.proxy ?? 'this node')
 }
 
-/** To the node itself: its loopback address for a local process, an address of the interface it came in by otherwise. */
 export function applyRedirect(place: TargetSite, path: TraceBranch): TargetEffect {
   const { fields } = path
   const ports = optionValue(place.rule.action?.options ?? [], '--to-ports', '--to-port')
@@ -87,7 +86,7 @@ export function applyNetmap(place: TargetSite, path: TraceBranch): TargetEffect 
   )
 }
 
-/** The packet keeps its destination and is delivered to a proxy on the node, if the node's routes send marked packets there. */
+/** TPROXY keeps the destination. The packet reaches the proxy only if the node routes marked packets locally. */
 export function applyTproxy(place: TargetSite, path: TraceBranch): TargetEffect {
   const options = place.rule.action?.options ?? []
   const port = optionValue(options, '--on-port') ?? '0'
@@ -103,7 +102,7 @@ export function applyTproxy(place: TargetSite, path: TraceBranch): TargetEffect 
   return end({ ...path, fields: sent }, 'accept', hopAt(place, `handed to the transparent proxy at ${proxy}`))
 }
 
-/** The reason of a masquerade behind a mark is the rule that set the mark. */
+/** If a mark triggers the masquerade, the rule that set the mark is reported as the cause. */
 export function applySourceNat(place: TargetSite, path: TraceBranch): TargetEffect {
   const { rule } = place
   const to = optionValue(rule.action?.options ?? [], '--to-source')
@@ -124,7 +123,7 @@ export function applySourceNat(place: TargetSite, path: TraceBranch): TargetEffe
   })
 }
 
-/** Otherwise the port stays, unless another connection has it. */
+/** Without these options, SNAT keeps the source port unless it is in use. */
 function changesPort({ action }: Rule): boolean {
   return action?.options.some(({ flag }) => ['--to-ports', '--random', '--random-fully'].includes(flag)) ?? false
 }

@@ -1,4 +1,4 @@
-/** What a matched rule's target does to a packet: go on, return, or end the table's walk. */
+/** Applies the target of a matched iptables rule. */
 
 import { lookupTable } from '#base/lookup-table'
 import type { Condition } from '../condition'
@@ -78,7 +78,7 @@ function goOn(path: TraceBranch, hop: HopEvent): TargetEffect {
   return { kind: 'continue', paths: [withHop(path, hop)] }
 }
 
-/** A packet that came back in on `lo` keeps the connection it has (xt_CT.c). */
+/** A packet that loops back through `lo` keeps its conntrack entry (xt_CT.c). */
 function notTracked(place: TargetSite, path: TraceBranch): TargetEffect {
   if (cameBack(path.fields)) return goOn(path, hopAt(place, 'no effect: the packet is already tracked'))
   return goOn({ ...path, fields: { ...path.fields, state: 'UNTRACKED' } }, hopAt(place, 'not tracked'))
@@ -90,7 +90,7 @@ function applyCt(place: TargetSite, path: TraceBranch): TargetEffect {
   return goOn(path, hopAt(place, 'connection tracking set up'))
 }
 
-/** A program decides. With `--queue-bypass` and no program the packet goes on as if accepted. */
+/** A user-space program decides. With `--queue-bypass` and no listener, the packet is accepted. */
 function applyQueue(place: TargetSite, path: TraceBranch): TargetEffect {
   const queue = optionValue(place.rule.action?.options ?? [], '--queue-num', '--queue-balance') ?? '0'
   const question: Condition = {

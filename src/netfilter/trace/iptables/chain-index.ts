@@ -1,4 +1,4 @@
-/** A fast way into long chains: which rules a packet could match, by exact destination address and port. */
+/** Indexes long chains by exact destination address and port, to skip rules that cannot match. */
 import type { Ip } from '#base/ip'
 import type { Chain, Rule } from '#netfilter/iptables/rule'
 import { parseMaskedAddress } from '../hooks/masked-address'
@@ -10,12 +10,12 @@ type ChainIndex = {
   readonly others: readonly number[]
 }
 
-/** Chains shorter than this are walked rule by rule. */
+/** Shorter chains are scanned without an index. */
 const shortChain = 32
 
 const indexes = new WeakMap<Chain, ChainIndex>()
 
-/** Numbers of the rules that may match, ascending: all that are left out ask for another destination. */
+/** The indexes of the rules that might match, in ascending order. */
 export function candidateRules(chain: Chain, fields: PacketFields): Iterable<number> {
   if (chain.rules.length < shortChain || fields.redirectedTo !== undefined) return chain.rules.keys()
   const index = indexOf(chain)
@@ -28,7 +28,7 @@ export function candidateRules(chain: Chain, fields: PacketFields): Iterable<num
   return [...byAddress, ...byPort, ...index.others].sort((a, b) => a - b)
 }
 
-/** Rules that ask for this one address as the destination, in order. */
+/** The rules whose destination is exactly this address, in order. */
 export function rulesForAddress(chain: Chain, ip: Ip): readonly Rule[] {
   const numbers = indexOf(chain).byAddress.get(ip.words.join('.')) ?? []
   return numbers.flatMap((number) => chain.rules[number] ?? [])

@@ -1,4 +1,4 @@
-/** A rule's clauses as tests, compiled once a rule: one entry a match that Portolan decides. */
+/** Compiles an iptables rule's clauses into tests. Each supported match has one entry here. */
 import type { Clause, Option, Rule } from '#netfilter/iptables/rule'
 import { known, undecidable } from '../condition'
 import type { RuleTest } from '../hooks/match-context'
@@ -84,7 +84,7 @@ const matches: ReadonlyMap<string, CompileMatch> = new Map<string, CompileMatch>
 
 const compiled = new WeakMap<Rule, readonly RuleTest[]>()
 
-/** The tests of a rule, in written order; a rule is compiled when a walk first comes to it. */
+/** Compiles on first use. The tests are in the order of the clauses. */
 export function testsOf(rule: Rule): readonly RuleTest[] {
   let tests = compiled.get(rule)
   if (tests === undefined) {

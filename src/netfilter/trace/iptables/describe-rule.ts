@@ -1,4 +1,4 @@
-/** What a rule asks for, in words: the reason a packet met it. */
+/** Describes the matches of an iptables rule in prose. */
 import { lookupTable } from '#base/lookup-table'
 import type { Clause, Option, Rule } from '#netfilter/iptables/rule'
 

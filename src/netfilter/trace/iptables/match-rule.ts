@@ -1,4 +1,4 @@
-/** Splits a path at a rule: the part that matches it and the part that does not. */
+/** Splits a branch at a rule into the part that matches and the part that does not. */
 import type { Rule } from '#netfilter/iptables/rule'
 import type { AssumedCondition, Test } from '../condition'
 import type { Hook } from '../hooks/match-context'
@@ -6,7 +6,7 @@ import type { NodeFacts } from '../node-facts'
 import { assume, assumedValue, type TraceBranch } from '../trace-branch'
 import { testsOf } from './compile-rule'
 
-/** `conditions` are those of the rule's tests that rest on what was assumed of the packet, here or earlier on the path. */
+/** `conditions` are the assumptions, made here or earlier on the branch, that the match depends on. */
 export type Matched = { readonly path: TraceBranch; readonly conditions: readonly AssumedCondition[] }
 
 export type RuleMatch = { readonly matched: readonly Matched[]; readonly unmatched: readonly TraceBranch[] }
@@ -43,7 +43,7 @@ function applyTests(tests: readonly Test[], candidate: Matched, unmatched: Trace
       unmatched.push({ ...path, share: path.share * (1 - test.share) })
       path = { ...path, share: path.share * test.share }
     } else {
-      // One question has one answer, however often it is asked on a path.
+      // A condition keeps one value along a branch.
       const answer = assumedValue(path, test.question)
       if (answer === undefined) {
         unmatched.push(assume(path, test.question, !test.holdsWhen))

@@ -1,4 +1,4 @@
-/** Walks one chain: every rule in order, into user chains and back, splitting a path where the packet does not decide. */
+/** Traces a packet through an iptables chain and the chains it jumps to, splitting at undecided matches. */
 import type { Chain, Rule, Table } from '#netfilter/iptables/rule'
 import { isKnownTarget } from '#netfilter/iptables/targets'
 import type { AssumedCondition } from '../condition'
@@ -11,17 +11,17 @@ import { applyTarget } from './apply-target'
 import { candidateRules } from './chain-index'
 import { matchRule } from './match-rule'
 
-/** One table at one hook. `budget.left` counts the splits that may still be made. */
+/** One table at one hook. `budget.left` is the number of splits still allowed. */
 export type TableTrace = {
   readonly world: NodeFacts
   readonly hook: Hook
   readonly table: Table
   readonly budget: { left: number }
-  /** Rejoin paths whose packets came out the same; off where every path is wanted apart. */
+  /** Merge branches that end with the same packet. False if the caller needs every branch. */
   readonly mayMerge: boolean
 }
 
-/** How a chain was entered. */
+/** One level of the chain call stack. */
 type Frame = {
   readonly chain: Chain
   readonly caller: Rule | undefined
@@ -33,7 +33,7 @@ type Frame = {
 
 type WalkResult = { readonly live: TraceBranch[]; readonly done: TraceBranch[] }
 
-/** Walks a built-in chain; what comes off its end meets the policy. All paths returned have an `end`. */
+/** A packet that reaches the end of the chain gets its policy. Every returned branch has an `end`. */
 export function traceBaseChain(walk: TableTrace, chain: Chain, path: TraceBranch): readonly TraceBranch[] {
   const frame = { chain, caller: undefined, conditions: [], hasMarkGate: false, above: undefined }
   const { live, done } = walkChain(walk, frame, path)
@@ -99,7 +99,7 @@ type StepResult = {
   readonly done: readonly TraceBranch[]
 }
 
-/** `next` go on to the following rule, `live` leave the chain as if it had ended, `done` leave the table. */
+/** `next` branches continue with the next rule, `live` ones return from the chain, and `done` ones leave the table. */
 function takeRule(walk: TableTrace, frame: Frame, { rule, path }: Step): StepResult {
   const { matched, unmatched } = matchRule(rule, path, walk)
   if (matched.length === 0 && unmatched.length === 1 && unmatched[0] === path)
@@ -185,7 +185,7 @@ function enter(walk: TableTrace, frame: Frame, { place, path, conditions }: Entr
   return { next: inner.live, live: [], done: inner.done }
 }
 
-/** The kernel takes no ruleset with a loop; a text with one was not saved by it. */
+/** Detects a jump loop. The kernel rejects loops, so only a hand-written ruleset can have one. */
 function isOpen(frame: Frame, chain: Chain): boolean {
   for (let one: Frame | undefined = frame; one !== undefined; one = one.above) if (one.chain === chain) return true
   return false

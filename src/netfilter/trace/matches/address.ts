@@ -1,4 +1,4 @@
-/** addrtype and iprange. */
+/** The addrtype and iprange matches. */
 import { compareIp, type Ip, parseIp, printIp } from '#base/ip'
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
@@ -21,7 +21,7 @@ type Asked = { readonly flag: string; readonly types: readonly string[]; readonl
 
 const decided = ['LOCAL', 'UNICAST', 'MULTICAST', 'BROADCAST']
 
-/** xt_addrtype.c: an IPv4 address has one type, and any of those asked for will do. */
+/** An IPv4 address has one type, and matches if that type is listed (xt_addrtype.c). */
 function typeTest(view: MatchContext, asked: Asked): Test {
   const { flag, types } = asked
   if (view.fields.family === 'ipv6') return ipv6TypeTest(view, asked)
@@ -34,7 +34,7 @@ function typeTest(view: MatchContext, asked: Asked): Test {
   return types.includes('UNICAST') ? negateIf(true, localTest(view, asked)) : known(false)
 }
 
-/** xt_addrtype.c: an IPv6 address must be all that is asked for, and the node's own is unicast too. */
+/** An IPv6 address must have every listed type. A local address is also unicast (xt_addrtype.c). */
 function ipv6TypeTest(view: MatchContext, asked: Asked): Test {
   const { flag, types } = asked
   const address = addressOf(view, flag)
@@ -64,7 +64,7 @@ function localTest(view: MatchContext, { flag, isLimited }: Asked): Test {
   })
 }
 
-/** An address that a rule put there is not the node's own unless the node's addresses say so. */
+/** A DNAT target counts as local only if it is one of the node's known addresses. */
 export function destinationIsLocal(view: MatchContext): Test {
   const { fields, world: facts } = view
   if (fields.isRedirected) return known(true)

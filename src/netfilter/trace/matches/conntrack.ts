@@ -1,4 +1,4 @@
-/** conntrack, state: what connection tracking knows of a packet. */
+/** The conntrack and state matches. */
 import { isSameIp } from '#base/ip'
 import { parsePortRange } from '#base/port-range'
 import type { Option } from '#netfilter/iptables/rule'
@@ -10,7 +10,7 @@ import { protocolNumber } from '../hooks/protocols'
 import { destinationFits, sourceIn } from '../source-conditions'
 import type { PacketFields } from '../trace-branch'
 
-/** Without a connection (xt_conntrack.c) the state alone counts; a rule that does not ask for it never matches. */
+/** Without a conntrack entry, only a rule that tests the state can match (xt_conntrack.c). */
 export function compileConntrack(options: readonly Option[]): RuleTest {
   const state = options.find((option) => option.flag === '--ctstate' || option.flag === '--state')
   return (view) => {
@@ -25,8 +25,8 @@ function optionTest(view: MatchContext, option: Option): Test {
   if (option.flag === '--ctstate' || option.flag === '--state') return stateTest(view, value)
   if (option.flag === '--ctproto') return known(protocolNumber(value) === protocolNumber(fields.protocol))
   if (option.flag === '--ctstatus') return statusTest(view, value)
-  // A later packet may be an answer, and of what the first one was nothing is known. An answer to a first one comes from
-  // where that one goes to, and goes to where that one comes from, as translated so far.
+  // A later packet could be a reply, and its original tuple is unknown. For a first packet, the reply tuple is the reverse
+  // of the packet as translated so far.
   if (fields.state !== 'NEW') return undecidable(`-m conntrack ${option.flag} ${value}`)
   switch (option.flag) {
     case '--ctorigdst':
@@ -64,7 +64,7 @@ function portTest({ flag, values: [value = ''] }: Option, port: number | undefin
     : known(port >= range.from && port <= range.to)
 }
 
-/** DNAT and SNAT are states of their own here: the connection's addresses were translated, and to others than before. */
+/** DNAT and SNAT are virtual states, set if the translated address differs from the original. */
 function stateTest(view: MatchContext, value: string): Test {
   const { fields } = view
   const wanted = value.split(',')
@@ -77,7 +77,7 @@ function stateTest(view: MatchContext, value: string): Test {
   return mayBeNat ? undecidable(`the translation of an ${fields.state} connection`) : known(false)
 }
 
-/** A redirection may well be to the address that the packet was for. */
+/** A redirect can leave the destination unchanged. */
 function newDestinationTest({ isDnat, redirectedTo, destination, destinationPort, ...fields }: PacketFields): Test {
   if (!isDnat || destinationPort !== fields.originalPort) return known(isDnat)
   const { originalDestination } = fields
@@ -86,7 +86,7 @@ function newDestinationTest({ isDnat, redirectedTo, destination, destinationPort
   return mayStay ? undecidable('--ctstate DNAT') : known(true)
 }
 
-/** A masquerade may well give a packet the address it has; a port that is changed makes it another source. */
+/** A masquerade can leave the address unchanged. A changed port still counts as SNAT. */
 function newSourceTest({ source, sourcePort, originalSource }: PacketFields): Test {
   if (source === undefined || originalSource === undefined) return undecidable('--ctstate SNAT')
   if (!isSameIp(source, originalSource)) return known(true)
@@ -100,8 +100,8 @@ function originalSourceIn(view: MatchContext, masked: MaskedAddress): Test {
 }
 
 /**
- * NONE is a name for no bit at all, so that it alone never matches. A first packet's connection is neither answered nor
- * assured; it is confirmed as the packet leaves, which one that comes back in on `lo` shows. An established one is both.
+ * NONE sets no bit, so it never matches alone. A new connection is neither SEEN_REPLY nor ASSURED, and is CONFIRMED only
+ * after the packet leaves, which a loopback packet can observe.
  */
 function statusTest({ fields }: MatchContext, value: string): Test {
   const bits = value.split(',').filter((bit) => bit !== 'NONE')

@@ -1,10 +1,10 @@
-/** icmp and icmp6: type and code. */
+/** The icmp and icmp6 matches. */
 import { lookupTable } from '#base/lookup-table'
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
 import type { MatchContext, RuleTest } from '../hooks/match-context'
 
-/** Names that `iptables-save` never prints but scripts write, as type or type and code. */
+/** ICMP names that scripts use, as `type` or `type/code`. `iptables-save` prints only numbers. */
 const names: Readonly<Record<string, { readonly icmp?: string; readonly icmp6?: string }>> = lookupTable({
   any: { icmp: '255' },
   'echo-reply': { icmp: '0', icmp6: '129' },

@@ -1,4 +1,4 @@
-/** mark and connmark: the packet's and the connection's mark, under a mask; without a connection connmark never matches. */
+/** The mark and connmark matches. connmark never matches without a conntrack entry. */
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
 import { hasConnection } from '../hooks/connection'

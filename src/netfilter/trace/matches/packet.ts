@@ -1,4 +1,4 @@
-/** Matches on parts of a packet that a trace is seldom told: length, type, physical port, return path, header fields. */
+/** Matches on properties that a trace rarely specifies: length, packet type, bridge port, reverse path and other header fields. */
 import { parsePortRange } from '#base/port-range'
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test } from '../condition'
@@ -6,7 +6,7 @@ import type { MatchContext, RuleTest } from '../hooks/match-context'
 import { isBroadcast, isLocal, isMulticast } from '../node-facts'
 import { testOnBranch } from '../source-conditions'
 
-/** A SYN is 60 bytes long (52 without timestamps): the usual answer is for 60. */
+/** The default assumes a SYN of 60 bytes (it has 52 without timestamps). */
 export function compileLength(options: readonly Option[]): RuleTest {
   const option = options[0]
   const text = option?.values[0] ?? ''
@@ -29,7 +29,7 @@ export function compilePkttype(options: readonly Option[]): RuleTest {
   const option = options[0]
   const type = option?.values[0] ?? ''
   return ({ fields }) => {
-    // The type is that of the frame: no translation changes it, and what a process sends has none but the plain one.
+    // The packet type comes from the frame, so NAT does not change it. A locally sent packet is always unicast.
     const first = fields.way === 'wire' ? fields.originalDestination : undefined
     const isMany = first !== undefined && isMulticast(first)
     const is = first !== undefined && isBroadcast(first) ? 'broadcast' : isMany ? 'multicast' : 'unicast'
@@ -37,7 +37,7 @@ export function compilePkttype(options: readonly Option[]): RuleTest {
   }
 }
 
-/** Portolan traces routed packets: none is bridged, and only the port it came in by may be a bridge's. */
+/** Portolan traces only routed packets, so only the incoming port can be a bridge port. */
 export function compilePhysdev(options: readonly Option[]): RuleTest {
   const tests = options.map(
     (option) =>
@@ -61,8 +61,8 @@ function physdevTest(view: MatchContext, option: Option): Test {
 }
 
 /**
- * The usual packet passes: its source lies behind the interface it came in by. All that comes by `lo` does, and nothing else
- * from an address of the node itself unless that is accepted (ipt_rpfilter.c).
+ * By default the reverse path check passes. Packets on `lo` always pass, and others with a local source pass only with
+ * `--accept-local` (ipt_rpfilter.c).
  */
 export function compileRpfilter(options: readonly Option[]): RuleTest {
   const has = (flag: string): boolean => options.some((option) => option.flag === flag)
@@ -81,7 +81,7 @@ export function compileRpfilter(options: readonly Option[]): RuleTest {
   return (view) => [negateIf(has('--invert'), test(view))]
 }
 
-/** IPsec: the usual packet is in no tunnel. */
+/** By default the packet is not in an IPsec tunnel. */
 export function compileIpsecPolicy(options: readonly Option[]): RuleTest {
   const policy = options.find((option) => option.flag === '--pol')
   const isNone = policy?.values[0] === 'none'
@@ -98,7 +98,7 @@ export function compileIpsecPolicy(options: readonly Option[]): RuleTest {
   ]
 }
 
-/** Any other match on a field that the packet has and the trace was not told: both answers are possible. */
+/** A match on any other unspecified packet field, which can go either way. */
 export function compileOpen(name: string, options: readonly Option[], usual: boolean): RuleTest {
   const isNot = options[0]?.not ?? false
   const text = options.map((option) => [option.flag.replace(/^--/, ''), ...option.values].join(' ')).join(', ')
@@ -110,7 +110,7 @@ export function compileOpen(name: string, options: readonly Option[], usual: boo
   }
 }
 
-/** The kernel counts the time to live down before FORWARD (ip_forward.c), so that what was asked before is asked anew. */
+/** The kernel decrements the TTL before FORWARD (ip_forward.c), so earlier assumptions about it no longer apply. */
 function isOneHopOlder(name: string, { fields, hook }: MatchContext): boolean {
   return (name === 'ttl' || name === 'hl') && fields.way === 'wire' && (hook === 'FORWARD' || hook === 'POSTROUTING')
 }

@@ -1,4 +1,4 @@
-/** tcp, udp, sctp, dccp, udplite and multiport: ports and TCP flags. */
+/** The port and TCP flag options of the tcp, udp, sctp, dccp, udplite and multiport matches. */
 import { hasPort, type PortRange, parsePortRange, printPortRange } from '#base/port-range'
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
@@ -7,7 +7,7 @@ import { sourcePortIn } from '../source-conditions'
 
 const withPorts = new Set(['tcp', 'udp', 'sctp', 'dccp', 'udplite'])
 
-/** The match of one protocol; it holds for that protocol alone. */
+/** Also requires the packet to have that protocol. */
 export function compileProtocolPorts(name: string, options: readonly Option[]): RuleTest {
   const tests = options.map((option) => compilePortOption(name, option))
   return (view) => {
@@ -29,7 +29,7 @@ function compilePortOption(name: string, option: Option): (view: MatchContext) =
   return () => undecidable(`-m ${name} ${option.flag} ${option.values.join(' ')}`)
 }
 
-/** A connection's first TCP packet has SYN alone of FIN, SYN, RST and ACK. */
+/** The first TCP packet has SYN set, and FIN, RST and ACK clear. */
 function firstPacketOnly(view: MatchContext, what: string): Test {
   return view.fields.state === 'NEW' ? known(true) : undecidable(what)
 }

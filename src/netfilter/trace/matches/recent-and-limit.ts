@@ -1,10 +1,10 @@
-/** recent, limit, hashlimit, quota and their like: matches whose answer depends on the packets before this one. */
+/** Matches that depend on earlier packets: recent, limit, hashlimit, quota and connlimit. */
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
 import type { MatchContext, RuleTest } from '../hooks/match-context'
 import { testOnBranch } from '../source-conditions'
 
-/** `--set` always holds; `--rcheck` and `--update` ask whether the client is in the list. The usual client is new. */
+/** `--set` always matches. `--rcheck` and `--update` test whether the client is in the list, and by default it is not. */
 export function compileRecent(options: readonly Option[]): RuleTest {
   const has = (flag: string): boolean => options.some((option) => option.flag === flag)
   const value = (flag: string): string | undefined => options.find((option) => option.flag === flag)?.values[0]
@@ -29,7 +29,7 @@ export function compileRecent(options: readonly Option[]): RuleTest {
   ]
 }
 
-/** A bucket is full when the rule is loaded: the usual packet is within the limit. */
+/** The token bucket starts full, so by default the packet is within the limit. */
 export function compileLimit(name: string, options: readonly Option[]): RuleTest {
   const value = (flag: string): string | undefined => options.find((option) => option.flag === flag)?.values[0]
   const above = value('--hashlimit-above')
@@ -47,7 +47,7 @@ export function compileLimit(name: string, options: readonly Option[]): RuleTest
   ]
 }
 
-/** connlimit counts the connections there are: the usual client is below the number. */
+/** By default the client is below the connection limit. */
 export function compileConnlimit(options: readonly Option[]): RuleTest {
   const option = options.find(
     (candidate) => candidate.flag === '--connlimit-above' || candidate.flag === '--connlimit-upto',

@@ -1,4 +1,4 @@
-/** set: membership in an ipset that was given beside the ruleset. */
+/** The set match, evaluated against the supplied ipsets. */
 
 import type { Ip } from '#base/ip'
 import { hasPort } from '#base/port-range'
@@ -31,7 +31,7 @@ function setTest(view: MatchContext, name: string, directions: readonly string[]
   return memberTest(view, set, directions)
 }
 
-/** The first answer that holds wins; with a source that is not known, one question stands for the whole set. */
+/** The first matching member wins. With an unknown source, one condition covers the whole set. */
 function memberTest(view: MatchContext, set: IpSet, directions: readonly string[]): Test {
   if (set.type === 'list:set') return listTest(view, set, directions)
   if (set.family !== undefined && set.family !== view.fields.family) return known(false)
@@ -56,7 +56,7 @@ function memberTest(view: MatchContext, set: IpSet, directions: readonly string[
 
 type SetQuery = { readonly set: IpSet; readonly directions: readonly string[] }
 
-/** In a set of networks with interfaces the narrowest network decides: a wider one with the right interface is not tried. */
+/** In a hash:net,iface set, only the most specific network is tried, even if a wider one has the right interface. */
 function nearest(
   view: MatchContext,
   members: readonly SetMember[],
@@ -112,19 +112,19 @@ function partFits(view: MatchContext, part: SetPart, direction: string): boolean
   }
   if (part.kind === 'port') {
     if (part.protocol !== undefined && protocolNumber(part.protocol) !== protocolNumber(fields.protocol)) return false
-    // A set of ports alone looks at TCP and UDP (ip_set_getport.c ip_set_get_ip_port).
+    // A port-only set applies to TCP and UDP (ip_set_get_ip_port in ip_set_getport.c).
     if (part.protocol === undefined && !['tcp', 'udp'].includes(fields.protocol))
       return fields.protocol === 'all' ? 'open' : false
     const port = direction === 'src' ? fields.sourcePort : fields.destinationPort
     return port === undefined ? 'open' : hasPort(part.ports, port)
   }
-  // The type and code of ICMP stand where others have a port.
+  // For ICMP, the port field holds the type and code.
   if (/^icmp(v6)?:/.test(part.text)) return fields.protocol.startsWith('icmp') ? 'open' : false
   const name = direction === 'src' ? fields.inInterface : fields.outInterface
   return name === undefined ? 'open' : name === part.text
 }
 
-/** Undefined when nothing is known of it; several when it is one of them. */
+/** The possible addresses, or undefined if nothing is known. */
 function addressesOf(
   { source, destination, redirectedTo }: PacketFields,
   direction: string,
@@ -133,7 +133,7 @@ function addressesOf(
   return redirectedTo ?? [destination]
 }
 
-/** A list of sets holds when one of them does. */
+/** A list:set matches if any of its sets does. */
 function listTest(view: MatchContext, set: IpSet, directions: readonly string[]): Test {
   let open: Test | undefined
   for (const member of set.members) {

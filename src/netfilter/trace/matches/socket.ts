@@ -1,10 +1,10 @@
-/** owner, cgroup, socket: matches on the local process behind a packet. */
+/** The owner, cgroup and socket matches, which inspect the local process. */
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test } from '../condition'
 import type { MatchContext, RuleTest } from '../hooks/match-context'
 import { testOnBranch } from '../source-conditions'
 
-/** A forwarded packet has no socket: then a negated option alone can hold (xt_owner.c). */
+/** A forwarded packet has no socket, so only negated options can match (xt_owner.c). */
 export function compileOwner(options: readonly Option[]): RuleTest {
   const tests = options.map(
     (option) =>
@@ -27,7 +27,7 @@ function ownerTest(view: MatchContext, option: Option): Test {
   return negateIf(option.not, test)
 }
 
-/** A first packet off the wire has a socket only where a process listens on its very address. */
+/** An incoming first packet has a socket only if a process listens on its exact address. */
 export function compileSocket(options: readonly Option[]): RuleTest {
   const text = options.map((option) => option.flag).join(' ')
   return (view) => [

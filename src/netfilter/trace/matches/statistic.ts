@@ -1,4 +1,4 @@
-/** statistic: a share of the packets, at random or every nth. */
+/** The statistic match, in random and nth mode. */
 import type { Option } from '#netfilter/iptables/rule'
 import { known, negateIf, type Test, undecidable } from '../condition'
 import type { RuleTest } from '../hooks/match-context'

@@ -1,4 +1,4 @@
-/** dnat, snat, masquerade, redirect and tproxy of nftables: who the packet is for, and from, after the statement. */
+/** The nftables dnat, snat, masquerade, redirect and tproxy statements. */
 import { compareIp, type Ip, ipFromBigint, ipToBigint } from '#base/ip'
 import { bitsOf, maskWords, type Prefix } from '#base/prefix'
 import type { Expression } from '#netfilter/nftables/expression'
@@ -11,7 +11,7 @@ import { type NftRuleSite, nftHop } from './rule-site'
 import { isIp, type Pattern, printPattern } from './scalar'
 import type { Part } from './split'
 
-/** `ended` leave the base chain, `misses` go on with the next rule, `passes` with the next statement. */
+/** `ended` branches leave the base chain, `misses` continue with the next rule, and `passes` with the next statement. */
 export type NatEffect = {
   readonly ended: readonly TraceBranch[]
   readonly misses: readonly Part[]
@@ -42,7 +42,7 @@ export function applyNatStatement(nat: Nat, part: Part, place: NftRuleSite): Nat
   return { ended, misses, passes: [] }
 }
 
-/** Of a range of ports the kernel takes one that follows from the packet's own, unless it is told to take any. */
+/** The kernel derives the new port from the packet's own, unless a random flag is set. */
 function settlePort(port: Pattern | undefined, own: number | undefined, { flags }: Nat): Pattern | undefined {
   if (port?.kind !== 'range') return port
   const value = portIn(printPattern(port), own, flags.includes('random') || flags.includes('fully-random'))
@@ -51,7 +51,7 @@ function settlePort(port: Pattern | undefined, own: number | undefined, { flags 
 
 type Sorted = { readonly address: Pattern | undefined; readonly port: Pattern | undefined }
 
-/** A map's value may hold address and port together; otherwise the port stands by itself. */
+/** A map value can hold both the address and the port. */
 function sortValues(nat: Nat, values: readonly (Pattern | undefined)[], place: NftRuleSite): Sorted {
   const [first, second] = values
   if (nat.address === undefined) return { address: undefined, port: first }
@@ -94,7 +94,7 @@ function text(fields: PacketFields): string {
     : (fields.proxy ?? 'this node')
 }
 
-/** To conntrack a destination that is translated to itself is not translated. */
+/** Conntrack does not count a translation to the same destination as DNAT. */
 function withDestination(fields: PacketFields, ip: Ip, port: number | undefined): PacketFields {
   const isSame = compareIp(ip, fields.destination) === 0 && port === fields.destinationPort
   return { ...fields, destination: ip, destinationPort: port, isDnat: fields.isDnat || !isSame }
@@ -102,7 +102,7 @@ function withDestination(fields: PacketFields, ip: Ip, port: number | undefined)
 
 const mostAddresses = 256n
 
-/** A prefix maps host bits onto hosts; a range is spread by a hash of the source. */
+/** A prefix keeps the host bits. Within a range, a hash of the source selects the address. */
 function addressesOf(pattern: Pattern, destination: Ip): readonly Ip[] | undefined {
   if (pattern.kind === 'one') return isIp(pattern.value) ? [pattern.value] : undefined
   if (pattern.kind === 'prefix') return [mapPrefix(pattern.prefix, destination)]
@@ -134,7 +134,7 @@ function redirect(part: Part, place: NftRuleSite, port: Pattern | undefined): Tr
   return { ...withHop({ ...path, fields: sent }, hop), end: { kind: 'accept', rule: place.rule, place: hop } }
 }
 
-/** The reason of a masquerade behind a mark is the rule that set the mark. */
+/** If a mark triggers the masquerade, the rule that set the mark is reported as the cause. */
 function translateSource(part: Part, place: NftRuleSite, address: Pattern | undefined): TraceBranch {
   const { path } = part
   const cause = place.hasMarkGate ? path.markCause : undefined
@@ -149,7 +149,7 @@ function translateSource(part: Part, place: NftRuleSite, address: Pattern | unde
   return { ...withHop(moved, hop), end: { kind: 'accept', rule: place.rule, place: hop } }
 }
 
-/** tproxy goes on with the rule: an accept usually follows. */
+/** tproxy is not terminal. An accept usually follows it. */
 export function applyTproxyStatement(
   statement: Extract<Statement, { readonly kind: 'tproxy' }>,
   part: Part,

@@ -1,4 +1,4 @@
-/** What one statement does with the packets that came to it. */
+/** Applies one nftables statement to a branch. */
 
 import type { Element, Expression, Verdict } from '#netfilter/nftables/expression'
 import type { Statement } from '#netfilter/nftables/statement'
@@ -16,13 +16,13 @@ import { type NftRuleSite, nftHop, nftMatchContext } from './rule-site'
 import { type MakeTest, type Part, split } from './split'
 
 export type StatementEffect = {
-  /** Come to the rule's next statement. */
+  /** Branches that continue with the next statement. */
   readonly goesOn: readonly Part[]
-  /** Leave the rule for the next one. */
+  /** Branches that continue with the next rule. */
   readonly leaves: readonly Part[]
-  /** Leave the base chain. */
+  /** Branches that leave the base chain. */
   readonly ended: readonly TraceBranch[]
-  /** Follow a verdict. */
+  /** Branches that received a verdict. */
   readonly led: readonly { readonly verdict: Verdict; readonly part: Part }[]
 }
 
@@ -129,7 +129,7 @@ function applyVerdictMap(
   return { ...nothing, led, leaves }
 }
 
-/** The rule of a verdict map is the same for every packet. Only the element shows why one is dropped. */
+/** Records the map element, because the rule alone does not show why this packet is dropped. */
 function noteElement(path: TraceBranch, map: Expression, { key, data, comment }: Element): TraceBranch {
   const isRefusal = data?.kind === 'drop' || (data?.kind === 'goto' && data.target === 'reject-chain')
   if (!isRefusal || map.kind !== 'reference') return path
@@ -141,7 +141,7 @@ function noteElement(path: TraceBranch, map: Expression, { key, data, comment }:
   return { ...path, refusedBy: comment === undefined ? element : `${comment}${meaning} (${element})` }
 }
 
-/** Where a map that is not told leads is not known; what none of its elements takes goes on. */
+/** The map's contents are not in the input, so a hit has an unknown verdict. A miss continues. */
 function byAbsentMap(
   { data }: Extract<Statement, { readonly kind: 'vmap' }>,
   part: Part,
@@ -161,7 +161,7 @@ function isVerdict(data: Expression | Verdict | undefined): data is Verdict {
 
 type Bounded = Extract<Statement, { readonly kind: 'limit' | 'quota' | 'ct-count' }>
 
-/** A bucket is full when the rule is loaded, and no connection is counted yet. */
+/** By default the token bucket is full and no connections are counted. */
 function usualLimit(statement: Bounded): Omit<PacketCondition, 'subject'> {
   if (statement.kind === 'limit') {
     const rate = `${statement.rate} ${statement.unit} a ${statement.per}`
@@ -192,7 +192,7 @@ function byQuestion(part: Part, place: NftRuleSite, asked: Omit<PacketCondition,
   return bySplit(part, (path) => packetCondition(nftMatchContext(place)(path), { ...asked, subject: 'packet' }))
 }
 
-/** What Portolan cannot decide: unknown where it decides. */
+/** Splits on a condition that no input can decide. */
 function byFact(part: Part, place: NftRuleSite, what: string): StatementEffect {
   return bySplit(part, (path) => {
     const view = nftMatchContext(place)(path)
@@ -215,7 +215,7 @@ function endUnknown(part: Part, place: NftRuleSite, why: string): TraceBranch {
   return { ...withHop(part.path, hop), end: { kind: 'unknown', why, place: hop } }
 }
 
-/** Marks are computed; of other writes only the destination and the ports change later rules' answers. */
+/** Computes marks. Among other writes, only the destination and the ports affect later rules. */
 function mangle(
   statement: Extract<Statement, { readonly kind: 'mangle' }>,
   part: Part,
@@ -269,7 +269,7 @@ function applyQueue(
   return { ...nothing, ended: [...accepted, ...fails.map((one) => finish(one, place, 'drop'))] }
 }
 
-/** A listing leaves out what an extension of iptables-nft was told: only its name is known. */
+/** `nft list` shows only the name of an iptables-nft extension, not its options. */
 function applyXt(
   statement: Extract<Statement, { readonly kind: 'xt' }>,
   part: Part,

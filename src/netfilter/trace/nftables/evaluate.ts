@@ -1,4 +1,4 @@
-/** The values an expression has for a packet: one, or several with their shares and conditions where a map decides. */
+/** Evaluates an nftables expression. A map lookup can give several values, each with its share and conditions. */
 
 import { parseIp } from '#base/ip'
 import type { Expression } from '#netfilter/nftables/expression'
@@ -10,12 +10,12 @@ import { nftMatchContext } from './rule-site'
 import { isIp, type Pattern, parsePattern, type Scalar } from './scalar'
 import type { Part } from './split'
 
-/** `values` are the parts of a concatenation, `undefined` where the packet does not tell. */
+/** `values` has one entry per part of a concatenation, undefined if that part is unknown. */
 export type Evaluated = { readonly part: Part; readonly values: readonly (Pattern | undefined)[] }
 
 export type Evaluation = {
   readonly found: readonly Evaluated[]
-  /** A map that has nothing for the packet ends the rule. */
+  /** Branches for which the map has no element. They leave the rule. */
   readonly misses: readonly Part[]
 }
 
@@ -48,7 +48,7 @@ function isExpression(expression: Expression | { readonly kind: string }): expre
   return literalKinds.has(expression.kind)
 }
 
-/** An address where the text is one, else a number, else the text. */
+/** Parses a constant as an address, or else as a number or string. */
 function literal(expression: Expression): Pattern | undefined {
   const isAddress = (value: unknown): boolean => typeof value === 'string' && parseIp(value) !== undefined
   const first =

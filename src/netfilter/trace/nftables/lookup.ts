@@ -1,4 +1,4 @@
-/** Finds a packet's element in a set or map: one where the packet tells, each possible one where it does not. */
+/** Looks up a packet in a set or map. An unknown key gives one branch per possible element. */
 import type { Element, Expression } from '#netfilter/nftables/expression'
 import type { Test } from '../condition'
 import type { MatchContext } from '../hooks/match-context'
@@ -12,10 +12,10 @@ export type Hit = { readonly part: Part; readonly element: Element }
 
 export type Found = { readonly hits: readonly Hit[]; readonly misses: readonly Part[]; readonly isAbsent: boolean }
 
-/** More possible elements than this are not listed one by one: what is left is taken to be in none. */
+/** Elements beyond this number of candidates are assumed not to match. */
 const mostAsked = 4096
 
-/** `viewOf` makes the view of a path that grew during the lookup. */
+/** `viewOf` builds the match context for a branch that the lookup has extended. */
 export function lookup(
   part: Part,
   key: Expression,
@@ -53,7 +53,7 @@ function testsOf(
   })
 }
 
-/** `numgen random mod 3 vmap { 0 : …, 1-2 : … }`: each element has its share of the numbers. */
+/** For `numgen random mod 3 vmap { 0 : …, 1-2 : … }`, each element gets a share in proportion to its range. */
 function spread(
   part: Part,
   subject: Extract<SelectorValue, { readonly kind: 'chance' }>,
@@ -89,7 +89,7 @@ function numbersIn(
 
 type Prepared = { readonly element: Element; readonly patterns: readonly Pattern[]; readonly order: number }
 
-/** Elements by the exact values of the parts that a packet tells, and those that ask for more than one value. */
+/** `exact` indexes elements by the known parts of the key. `others` have ranges or wildcards there. */
 type Index = { readonly exact: ReadonlyMap<string, readonly Prepared[]>; readonly others: readonly Prepared[] }
 
 type PreparedSet = { readonly entries: readonly Prepared[]; readonly indexes: Map<string, Index> }
@@ -149,7 +149,7 @@ function isPossible(subject: SelectorValue, pattern: Pattern | undefined): boole
   return pattern !== undefined && (subject.kind !== 'known' || fits(subject.value, pattern))
 }
 
-/** `* : drop` is for what no other element takes. */
+/** A catch-all element, such as `* : drop`, applies only if no other element matches. */
 function isCatchAll(entry: Prepared): boolean {
   return entry.patterns.every((pattern) => pattern.kind === 'any')
 }

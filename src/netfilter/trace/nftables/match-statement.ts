@@ -1,4 +1,4 @@
-/** `ip daddr 10.0.0.0/8`, `ct state { new }`, `tcp dport != @ports`: a comparison that a rule goes on from, or does not. */
+/** Evaluates nftables matches, such as `ip daddr 10.0.0.0/8`, `ct state { new }` and `tcp dport != @ports`. */
 import type { Element, Expression } from '#netfilter/nftables/expression'
 import type { NamedSet } from '#netfilter/nftables/ruleset'
 import type { Match } from '#netfilter/nftables/statement'
@@ -28,7 +28,7 @@ export function matchStatement(match: Match, part: Part, at: At): Matched {
   return { goesOn: parted.holds === undefined ? [] : [parted.holds], leaves: parted.fails }
 }
 
-/** The elements of an anonymous set or of a named one; `missing` for a name that the table does not have, or has not told. */
+/** Returns `missing` for a named set that is undefined or was listed without its elements. */
 export function elementsOf(expression: Expression, sets: Sets): readonly Element[] | 'missing' | undefined {
   if (expression.kind === 'set') return expression.elements
   if (expression.kind !== 'reference') return undefined
@@ -55,7 +55,7 @@ function matchSet(match: Match, part: Part, at: At & { readonly elements: readon
   return match.operator === '!=' ? { goesOn: found.misses, leaves: hits } : { goesOn: hits, leaves: found.misses }
 }
 
-/** `ct state { established, related }` compares bits: the packet has one state, and any of them will do. */
+/** `ct state { established, related }` compares bits, and matches if the packet has any listed state. */
 function flagsTest(match: Match, part: Part, at: At & { readonly elements: readonly Element[] }): Matched | undefined {
   const [subject] = operandsOf(match.left, at.viewOf(part.path))
   if (subject?.kind !== 'known' || subject.of.kind !== 'number' || subject.of.type !== 'ct_state') return undefined
@@ -67,7 +67,7 @@ function flagsTest(match: Match, part: Part, at: At & { readonly elements: reado
   return holds !== (match.operator === '!=') ? { goesOn: [part], leaves: [] } : { goesOn: [], leaves: [part] }
 }
 
-/** A set that rules fill remembers clients: a dump shows those of its moment, and the usual client is none. */
+/** A dump of a dynamic set shows only the clients of that moment. By default the client is not a member. */
 function dynamicQuestion(match: Match, part: Part, at: At): Matched | undefined {
   if (match.right.kind !== 'reference') return undefined
   const name = match.right.set
@@ -110,7 +110,7 @@ function compareTest(
   return (match.operator === '!=' || match.operator === '!') && subject.kind === 'open' ? negate(test) : test
 }
 
-/** `meta mark 0x00000000/1`: the leading bits of a number, which is how nft lists a test of its highest bit. */
+/** nft lists a test of a number's highest bits as a prefix: `meta mark 0x00000000/1`. */
 function prefixTest(match: Match, value: number, kind: ScalarKind): Test | undefined {
   if (match.right.kind !== 'prefix') return undefined
   const wanted = constantOf(match.right.address, kind)
@@ -119,7 +119,7 @@ function prefixTest(match: Match, value: number, kind: ScalarKind): Test | undef
   return known((((value ^ wanted) & mask) === 0) === (match.operator !== '!='))
 }
 
-/** Flags are told by `in`, and by `==` where the listing leaves the operator out (`ct state new`). */
+/** Flags are tested with `in`, and with `==` if the listing omits the operator (`ct state new`). */
 function compareBits(
   match: Match,
   value: number,

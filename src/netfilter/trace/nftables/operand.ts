@@ -1,4 +1,4 @@
-/** An expression that a statement compares, looks up or writes: a selector, or arithmetic on what one tells. */
+/** Evaluates an operand: a selector, or arithmetic on a selector. */
 import type { BinaryOperator, Expression } from '#netfilter/nftables/expression'
 import type { MatchContext } from '../hooks/match-context'
 import { packetCondition } from './packet-conditions'
@@ -6,7 +6,7 @@ import { parseScalar, printPattern, type ScalarKind } from './scalar'
 import { select, textOfSelector } from './select'
 import { number, type SelectorValue, text } from './selector-value'
 
-/** The operand with its parts apart where it is a concatenation. */
+/** Returns one value per part of a concatenation. */
 export function operandsOf(expression: Expression, view: MatchContext): readonly SelectorValue[] {
   return expression.kind === 'concat'
     ? expression.parts.map((part) => operandOf(part, view))
@@ -42,7 +42,7 @@ function calculate(expression: Binary, view: MatchContext): SelectorValue {
   if (left.kind === 'known' && typeof left.value === 'number' && right !== undefined) {
     return { kind: 'known', of: left.of, value: compute(expression.operator, left.value, right) }
   }
-  // `meta random & 0x7fffffff`: the low bits of an even spread are spread evenly.
+  // `meta random & 0x7fffffff`: the low bits of a uniform number are also uniform.
   if (left.kind === 'chance' && expression.operator === '&' && right !== undefined && (right & (right + 1)) === 0) {
     return { ...left, modulus: right + 1 }
   }
@@ -68,7 +68,7 @@ function nameOf(expression: Expression): string {
   }
 }
 
-/** A number, or flags side by side such as `fin,syn,rst,ack`. */
+/** Parses a number or a list of flags, such as `fin,syn,rst,ack`. */
 export function constantOf(expression: Expression, kind: ScalarKind): number | undefined {
   if (expression.kind === 'value') {
     const value = parseScalar(expression.value, kind)

@@ -1,15 +1,15 @@
-/** A question about a part of the packet, or a fact of the node, that the trace was not told. */
+/** Creates a condition for an unspecified property of the packet or the node. */
 
 import type { Test } from '../condition'
 import type { MatchContext } from '../hooks/match-context'
 import { testOnBranch } from '../source-conditions'
 
 export type PacketCondition = {
-  /** What is asked, as a statement that may hold: `ip ttl 64`. */
+  /** The condition as text: `ip ttl 64`. */
   readonly what: string
   /** The opposite statement, if `what` is a sentence and not an expression. */
   readonly not?: string
-  /** Identifies the question for code that answers it. Defaults to `what`. */
+  /** Identifies the condition for code that resolves it. Defaults to `what`. */
   readonly key?: string
   readonly subject: 'packet' | 'fact'
   readonly usual?: boolean

@@ -1,4 +1,4 @@
-/** Where a statement stands, and what had to be true on the way to it. */
+/** The location of an nftables statement, and the conditions under which it is reached. */
 import type { Rule } from '#netfilter/nftables/statement'
 import type { AssumedCondition } from '../condition'
 import type { Hook, MatchContext } from '../hooks/match-context'
@@ -17,7 +17,7 @@ export type NftRuleSite = {
   readonly conditions: readonly AssumedCondition[]
   readonly caller: Rule | undefined
   readonly hasMarkGate: boolean
-  /** The chain's priority is before connection tracking's. */
+  /** The chain runs before conntrack. */
   readonly isBeforeTracking: boolean
 }
 

@@ -1,4 +1,4 @@
-/** Single values of nftables: addresses, numbers and texts, and the patterns that rules and sets hold for them. */
+/** nftables scalar values (addresses, numbers and strings), and the patterns that match them. */
 
 import { compareIp, type Ip, isSameIp, parseIp, printIp } from '#base/ip'
 import { lookupTable } from '#base/lookup-table'
@@ -8,7 +8,7 @@ import { symbols } from '#netfilter/nftables/symbols'
 
 export type Scalar = Ip | number | string
 
-/** How constants are read where they stand: `type` is nft's own word for it (`inet_service`, `ct_state`). */
+/** Selects how a constant is parsed. `type` is the nft data type, such as `inet_service` or `ct_state`. */
 export type ScalarKind =
   | { readonly kind: 'address' }
   | { readonly kind: 'number'; readonly type: string }
@@ -25,7 +25,7 @@ export function isIp(value: Scalar): value is Ip {
   return typeof value === 'object'
 }
 
-/** Undefined when the constant is none of its kind. */
+/** Returns undefined if the constant is not valid for the kind. */
 export function parseScalar(value: Value['value'], kind: ScalarKind): Scalar | undefined {
   if (kind.kind === 'address') return typeof value === 'string' ? parseIp(value) : undefined
   if (kind.kind === 'text' || kind.kind === 'interface') return String(value)
@@ -36,7 +36,7 @@ export function parseScalar(value: Value['value'], kind: ScalarKind): Scalar | u
   return Object.hasOwn(named, value) ? named[value] : services[value]
 }
 
-/** Ports that `nft` names when it is asked to. */
+/** The service names that `nft --service` prints. */
 const services: Readonly<Record<string, number>> = lookupTable({
   ftp: 21,
   ssh: 22,
@@ -97,7 +97,7 @@ export function fits(value: Scalar, pattern: Pattern): boolean {
   }
 }
 
-/** An interface name of a rule may end in `*`. */
+/** An interface name in a rule can end in the wildcard `*`. */
 export function isSame(value: Scalar, wanted: Scalar): boolean {
   if (isIp(value) || isIp(wanted)) return isIp(value) && isIp(wanted) && isSameIp(value, wanted)
   if (typeof value === 'string' && typeof wanted === 'string' && wanted.endsWith('*'))
@@ -105,7 +105,7 @@ export function isSame(value: Scalar, wanted: Scalar): boolean {
   return value === wanted
 }
 
-/** NaN, which no comparison holds for, when the two are of different kinds. */
+/** Returns NaN for values of different kinds, so that every comparison fails. */
 export function compare(a: Scalar, b: Scalar): number {
   if (isIp(a) && isIp(b)) return a.family === b.family ? compareIp(a, b) : Number.NaN
   if (typeof a === 'number' && typeof b === 'number') return a - b

@@ -1,4 +1,4 @@
-/** Selectors of connection tracking: a connection's first packet is new, and its original direction is its own. */
+/** The nftables `ct` selectors. A first packet is new and travels in the original direction. */
 import type { Selector } from '#netfilter/nftables/expression'
 import { undecidable } from '../condition'
 import type { MatchContext } from '../hooks/match-context'
@@ -16,7 +16,7 @@ export function selectConnection(selector: Connection, view: MatchContext): Sele
   const isTracked = view.table !== 'raw' && fields.state !== 'UNTRACKED' && fields.state !== 'INVALID'
   switch (selector.key) {
     case 'state':
-      // Before connection tracking a packet has no connection, which nft tells as invalid.
+      // Before conntrack runs, nft reports the state as invalid.
       return { kind: 'known', of: number('ct_state'), value: view.table === 'raw' ? 1 : stateBits[fields.state] }
     case 'status':
       return selectStatus(view, isTracked)
@@ -41,7 +41,7 @@ export function selectConnection(selector: Connection, view: MatchContext): Sele
   }
 }
 
-/** Expected 1, seen-reply 2, assured 4, confirmed 8, snat 16, dnat 32. */
+/** Status bits: expected 1, seen-reply 2, assured 4, confirmed 8, snat 16, dnat 32. */
 function selectStatus({ fields }: MatchContext, isTracked: boolean): SelectorValue {
   if (!isTracked) return { kind: 'absent' }
   if (fields.state !== 'NEW') return openConnection('ct status')

@@ -1,4 +1,4 @@
-/** Selectors that a packet or the node answers: addresses, ports, interfaces, marks, connection state, fib. */
+/** Evaluates nftables selectors: addresses, ports, interfaces, marks, connection state and fib. */
 import type { Expression, Selector } from '#netfilter/nftables/expression'
 import { known, negate, type Test, undecidable } from '../condition'
 import type { MatchContext } from '../hooks/match-context'
@@ -18,7 +18,7 @@ import { fits, isIp, type Pattern, printPattern } from './scalar'
 import { selectConnection } from './select-connection'
 import { address, interfaceName, number, type SelectorValue, text } from './selector-value'
 
-/** Undefined for an expression that is no selector. */
+/** Returns undefined if the expression is not a selector. */
 export function select(expression: Expression, view: MatchContext): SelectorValue | undefined {
   switch (expression.kind) {
     case 'payload':
@@ -149,7 +149,7 @@ function selectTransport(protocol: string, field: string, view: MatchContext): S
     if (fields.sourcePort !== undefined) return { kind: 'known', of: number('inet_service'), value: fields.sourcePort }
     return { kind: 'open', of: number('inet_service'), ask: askSourcePort }
   }
-  // A connection's first TCP packet has SYN alone.
+  // The first TCP packet has only SYN set.
   if (protocol === 'tcp' && field === 'flags' && fields.state === 'NEW')
     return { kind: 'known', of: number('tcp_flag'), value: 2 }
   return openSubject(`${protocol} ${field}`, 'packet')
@@ -173,7 +173,7 @@ function selectIcmp(protocol: 'icmp' | 'icmpv6', field: string, { fields }: Matc
   return openSubject(`${protocol} ${field}`, 'packet')
 }
 
-/** `@th,16,16` is the destination port, `@nh,96,32` the IPv4 source: what knftables and xtables-translate write. */
+/** knftables and xtables-translate write raw payloads: `@th,16,16` is the destination port and `@nh,96,32` the IPv4 source. */
 function selectRaw(
   raw: { readonly base: string; readonly offset: number; readonly length: number },
   view: MatchContext,
@@ -224,7 +224,7 @@ function packetType({ fields }: MatchContext): number {
   return isMulticast(fields.destination) ? 2 : 0
 }
 
-/** nft leaves a rule that asks for an interface which is not there; its name in a hook without one is empty. */
+/** In a hook without the interface, a match on its index fails and its name is empty. */
 function selectInterface(view: MatchContext, side: 'in' | 'out'): SelectorValue {
   const value = side === 'in' ? view.fields.inInterface : view.fields.outInterface
   const hasNone =
@@ -250,7 +250,7 @@ function selectFib(
   if (fib.result === 'type' && !fib.flags.includes('iif') && !fib.flags.includes('oif')) {
     return { kind: 'open', of: number('fib_addrtype'), ask: (asked, pattern) => askAddressType(asked, side, pattern) }
   }
-  // `fib saddr . iif oif`: where the way back leads; the usual packet came from there.
+  // `fib saddr . iif oif` is a reverse path check, which passes by default.
   if (side === 'source' && fib.flags.includes('iif')) {
     return {
       kind: 'open',
@@ -271,7 +271,7 @@ function selectFib(
   return openSubject(`${result} ${fib.flags.join(' . ')} ${fib.result}`, 'fact')
 }
 
-/** unicast 1, local 2, broadcast 3, multicast 5. */
+/** Address types: unicast 1, local 2, broadcast 3, multicast 5. */
 function askAddressType(view: MatchContext, side: 'source' | 'destination', pattern: Pattern): Test {
   if (pattern.kind !== 'one') return undecidable(`fib type ${printPattern(pattern)}`)
   const ip = side === 'source' ? view.fields.source : view.fields.destination

@@ -1,12 +1,12 @@
-/** Splits a path by tests: the part for which all hold, and the parts for which one does not. */
+/** Splits a branch into the part that passes all tests and the parts that fail one. */
 
 import type { AssumedCondition, Test } from '../condition'
 import { assume, type TraceBranch } from '../trace-branch'
 
-/** `conditions` are the assumptions that the part rests on, here or earlier on its path. */
+/** `conditions` are the assumptions, made here or earlier on the branch, that the part depends on. */
 export type Part = { readonly path: TraceBranch; readonly conditions: readonly AssumedCondition[] }
 
-/** Makes each test with the path as it is by then. */
+/** Tests are created lazily, so that each sees the assumptions of the ones before it. */
 export type MakeTest = (path: TraceBranch) => Test
 
 export type Split = { readonly holds: Part | undefined; readonly fails: readonly Part[] }

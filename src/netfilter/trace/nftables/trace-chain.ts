@@ -1,4 +1,4 @@
-/** Walks one nftables chain: each rule's statements in order, into other chains and back, splitting where the packet does not decide. */
+/** Traces a packet through an nftables chain and the chains it jumps to, splitting at undecided matches. */
 import type { Chain, Table } from '#netfilter/nftables/ruleset'
 import type { Rule, Statement } from '#netfilter/nftables/statement'
 import type { AssumedCondition } from '../condition'
@@ -14,7 +14,7 @@ export type NftChainTrace = {
   readonly world: NodeFacts
   readonly hook: Hook
   readonly table: Table
-  /** Of the base chain. */
+  /** The priority of the base chain. */
   readonly priority: number
   readonly budget: { left: number }
   readonly mayMerge: boolean
@@ -33,7 +33,7 @@ const trackingPriority = -200
 
 type WalkResult = { readonly live: readonly TraceBranch[]; readonly done: readonly TraceBranch[] }
 
-/** All paths returned have an `end`; what comes off the chain's end meets its policy. */
+/** A packet that reaches the end of the chain gets its policy. Every returned branch has an `end`. */
 export function traceNftBaseChain(walk: NftChainTrace, chain: Chain, path: TraceBranch): readonly TraceBranch[] {
   const { live, done } = walkChain(
     walk,
@@ -99,7 +99,7 @@ type StepResult = {
   readonly done: readonly TraceBranch[]
 }
 
-/** `next` go on to the following rule, `live` leave the chain as if it had ended, `done` leave the base chain. */
+/** `next` branches continue with the next rule, `live` ones return from the chain, and `done` ones leave the base chain. */
 function takeRule(
   walk: NftChainTrace,
   frame: Frame,
@@ -153,7 +153,7 @@ function placeOf({ walk, frame, rule }: Run, conditions: readonly AssumedConditi
   }
 }
 
-/** Statements from number `at` on, for the part of the packets that came so far. */
+/** Runs the rule's statements from index `at`. */
 function runStatements(run: Run, at: number, part: Part): void {
   const statement = run.rule.statements[at]
   if (statement === undefined) {
@@ -228,7 +228,7 @@ function isOpen(frame: Frame, chain: Chain): boolean {
   return false
 }
 
-/** A rule whose statements all held and none of which led elsewhere is a hop too. */
+/** Records a hop for a rule that matched but had no verdict. */
 function noteRule(run: Run, part: Part): TraceBranch {
   const did = run.rule.statements
     .map(didOf)

@@ -1,23 +1,23 @@
-/** The answers that the outcomes of a walk rest on, as the tree they were given in: which outcomes a set of answers leaves. */
+/** Arranges a trace's outcomes in a tree of assumptions, to find the outcomes that fit a set of assumptions. */
 import { bitsOf, prefixOf, printPrefix } from '#base/prefix'
 import type { AssumedCondition, Condition } from '../condition'
 import type { Outcome } from '../hooks/trace-hooks'
 import { conditionValue } from '../print/print-conditions'
 import type { AssumptionList } from '../trace-branch'
 
-/** One outcome with the answers of its path that are not the usual ones, oldest first. */
+/** An outcome with the non-default assumptions of its branch, oldest first. */
 export type Leaf = {
   readonly outcome: Outcome
   readonly share: number
   readonly unusual: readonly AssumedCondition[]
   readonly classKey: string
-  /** Its place among the leaves in the tree's order. */
+  /** The leaf's index in depth-first order. */
   readonly order: number
-  /** All answers of its path, oldest first; made when asked for. */
+  /** All assumptions of the branch, oldest first. Computed on demand. */
   readonly answers: readonly AssumedCondition[]
 }
 
-/** One answer, with the leaves below it: those from `from` to before `to`. */
+/** One assumption. Its leaves have the indexes from `from` up to, but excluding, `to`. */
 type Node = {
   readonly answered: AssumedCondition
   readonly children: Node[]
@@ -29,16 +29,16 @@ type Node = {
 type Asked = { readonly question: Condition; readonly nodes: Node[] }
 
 export type ConditionTree = {
-  /** In the order of the walk. */
+  /** In trace order. */
   readonly leaves: readonly Leaf[]
   readonly rank: ReadonlyMap<Outcome, number>
-  /** By their `order`. */
+  /** Sorted by `order`. */
   readonly ordered: readonly Leaf[]
   readonly classes: ReadonlyMap<string, readonly Leaf[]>
   readonly asked: ReadonlyMap<string, Asked>
-  /** Questions about a source range, by the range. */
+  /** Conditions on the source CIDR, keyed by CIDR. */
   readonly ranges: ReadonlyMap<string, Condition>
-  /** Questions about interfaces and source ports, of which one may settle another. */
+  /** Conditions on interfaces and source ports, where one can imply another. */
   readonly wide: readonly Condition[]
 }
 
@@ -88,7 +88,7 @@ function growNodes(outcomes: readonly Outcome[]): Roots {
   return roots
 }
 
-/** Depth first without recursion: a path may rest on thousands of answers. */
+/** Iterative, because a branch can have thousands of assumptions. */
 function numberLeaves(roots: Roots, leaves: Leaf[], asked: Map<string, Asked>): void {
   for (const outcome of roots.outcomes) leaves.push(leafOf(outcome, [], leaves.length))
   type Visit = { readonly node: Node; readonly unusual: readonly AssumedCondition[]; next: number }
@@ -144,7 +144,7 @@ function append<T>(map: Map<string, T[]>, key: string, value: T): void {
   else list.push(value)
 }
 
-/** The unusual answers that hold when `given` is assumed: those, and what they settle. */
+/** The given non-default assumptions and those that they imply. */
 export type Assumed = ReadonlyMap<string, AssumedCondition>
 
 export function assumedUnder(tree: ConditionTree, given: readonly AssumedCondition[]): Assumed {
@@ -170,7 +170,7 @@ function addWiderRanges(tree: ConditionTree, { subject }: Condition, assumed: Ma
   }
 }
 
-/** The leaves that a packet may end in when the assumed answers hold and all others are the usual ones. */
+/** The leaves that are reachable under `assumed`, with every other condition at its default. */
 export function consistentLeaves(tree: ConditionTree, assumed: Assumed): readonly Leaf[] {
   const entries = [...assumed.values()]
   const members =
@@ -181,7 +181,7 @@ export function consistentLeaves(tree: ConditionTree, assumed: Assumed): readonl
   return members.filter((leaf) => isConsistent(tree, leaf, assumed)).sort((a, b) => rankOf(a) - rankOf(b))
 }
 
-/** The leaves that the difference between two sets of assumptions can reach; undefined when those are many. */
+/** The leaves that the difference between two sets of assumptions can affect. Undefined if there are too many. */
 export function touchedLeaves(tree: ConditionTree, a: Assumed, b: Assumed): ReadonlySet<Leaf> | undefined {
   const touched = new Set<Leaf>()
   for (const key of new Set([...a.keys(), ...b.keys()])) {

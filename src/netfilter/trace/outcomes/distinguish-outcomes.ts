@@ -1,10 +1,10 @@
-/** What else must be true of a packet for one outcome and not another: a rule passed over leaves no condition behind. */
+/** Finds the extra conditions that distinguish an outcome from others, because a skipped rule records no condition. */
 
 import type { AssumedCondition } from '../condition'
 import { conditionValue } from '../print/print-conditions'
 import { type Leaf, targetOf } from './group-outcomes'
 
-/** Leaves by the answers they rest on and by where they were sent: what another endpoint meets is no condition of this one. */
+/** Indexes leaves by assumption and target, so that one backend's conditions are not attributed to another. */
 export type LeafIndex = ReadonlyMap<string, readonly Leaf[]>
 
 export function indexByCondition(leaves: readonly Leaf[]): LeafIndex {
@@ -21,8 +21,8 @@ export function indexByCondition(leaves: readonly Leaf[]): LeafIndex {
 }
 
 /**
- * The conditions, and with them those answers about the sender without which one of the others could be meant too. What
- * is asked of the node is told elsewhere, and the usual answer of what the rules remember goes without saying.
+ * Adds the assumptions about the source that are needed to exclude other outcomes. Omits facts about the node, which are
+ * reported separately, and default affinity state.
  */
 export function distinguishOutcomes(
   leaf: Leaf,

@@ -1,4 +1,4 @@
-/** The hops of many paths as one list: what they share once, then each part in turn with its share. */
+/** Flattens the hops of many branches into one list: the common hops once, then each branch with its share. */
 import type { Hop } from '#model/trace'
 import { describeRule, textOfRule } from '../hooks/hop-rule'
 import { printConditions } from '../print/print-conditions'

@@ -1,4 +1,4 @@
-/** Sorts the outcomes of a walk by what was assumed on the way: the main answer, and those that differ from it. */
+/** Groups a trace's outcomes by their assumptions into the main result and its alternatives. */
 
 import type { AssumedCondition } from '../condition'
 import { printTarget } from '../hooks/nat-range'
@@ -16,14 +16,17 @@ import {
 
 export type { Leaf } from './condition-tree'
 
-/** Leaves whose assumptions lead to one answer; `whens` are the assumptions, the main group's first one is empty. */
+/**
+ * Leaves with the same result. `whens` lists the sets of assumptions that lead to it, starting with the empty set for the
+ * main group.
+ */
 export type Group = {
   readonly whens: readonly (readonly AssumedCondition[])[]
   readonly leaves: readonly Leaf[]
   readonly own: readonly Leaf[]
 }
 
-/** Beyond this many different answers, further ones are counted and not listed. */
+/** Further groups are counted but not listed. */
 const mostGroups = 200
 
 export type Grouped = { readonly main: Group; readonly others: readonly Group[]; readonly unlisted: number }
@@ -50,7 +53,7 @@ export function groupOutcomes(outcomes: readonly Outcome[]): Grouped {
   return { main, others: groups, unlisted: Math.max(0, others.length - mostGroups) }
 }
 
-/** Drops assumptions, the latest first, as long as that changes no answer: what remains is what matters. */
+/** Minimizes a set of assumptions by dropping, latest first, those that do not change the result. */
 function rootOf(unusual: readonly AssumedCondition[], tree: ConditionTree): readonly AssumedCondition[] {
   let current = unusual
   for (let at = unusual.length - 1; at >= 0; at--) {
@@ -61,7 +64,7 @@ function rootOf(unusual: readonly AssumedCondition[], tree: ConditionTree): read
   return current
 }
 
-/** Where few leaves tell two sets of assumptions apart, only those are compared. */
+/** Compares only the affected leaves if there are few of them. */
 function isSameAnswer(
   tree: ConditionTree,
   more: readonly AssumedCondition[],
@@ -95,7 +98,7 @@ function answerGiven(tree: ConditionTree, given: readonly AssumedCondition[]): s
   return answer
 }
 
-/** Two leaves with one result are the same to the user: how it ended, and where it went. */
+/** The part of a leaf that the user sees: its verdict and target. */
 function resultOf(leaf: Leaf): string {
   let result = results.get(leaf)
   if (result === undefined) {
@@ -107,7 +110,7 @@ function resultOf(leaf: Leaf): string {
 
 const results = new WeakMap<Leaf, string>()
 
-/** Where a delivered packet was sent; undefined when no rule translated it or it was stopped. */
+/** The target of a delivered packet. Undefined if it was not translated or not delivered. */
 export function targetOf(leaf: Leaf): string | undefined {
   const { outcome } = leaf
   const { fields } = outcome.path
@@ -118,7 +121,7 @@ export function targetOf(leaf: Leaf): string | undefined {
 
 type Joined = { whens: (readonly AssumedCondition[])[]; readonly own: Leaf[] }
 
-/** Assumptions that lead to one answer are one group, the fewest first. */
+/** Merges sets of assumptions that give the same result, smallest set first. */
 function joinEqual(
   tree: ConditionTree,
   entries: readonly { readonly unusual: readonly AssumedCondition[]; readonly leaves: readonly Leaf[] }[],
@@ -138,7 +141,7 @@ function joinEqual(
   return groups.sort((a, b) => length(a) - length(b))
 }
 
-/** A condition that holds with more assumptions than another of the list needs says nothing new. */
+/** Removes each set of assumptions that contains another set in the list. */
 function withoutWider(whens: readonly (readonly AssumedCondition[])[]): readonly (readonly AssumedCondition[])[] {
   const keys = new Set(whens.map(classKeyOf))
   const isWider = (when: readonly AssumedCondition[]): boolean =>
@@ -152,7 +155,7 @@ function withoutWider(whens: readonly (readonly AssumedCondition[])[]): readonly
   return whens.filter((when) => !isWider(when))
 }
 
-/** A group's answer as text: results with their shares, in order. */
+/** A key for a group: its results with their shares, in order. */
 export function signature(group: { readonly leaves: readonly Leaf[] }): string {
   const sums = new Map<string, number>()
   for (const leaf of group.leaves) {

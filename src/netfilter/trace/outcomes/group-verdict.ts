@@ -1,4 +1,4 @@
-/** The verdict over a group of outcomes, with its reasons, targets and source translations. */
+/** Computes the verdict of a group of outcomes, with its reasons, targets and SNAT. */
 import { containsPrefix, hostPrefix } from '#base/prefix'
 import { countOf } from '#base/text'
 import type { Masquerade, Reason, Target, Verdict } from '#model/trace'
@@ -10,12 +10,12 @@ import { distinguishOutcomes, indexByCondition } from './distinguish-outcomes'
 import { roundShare } from './flatten-hops'
 import { type Leaf, targetOf } from './group-outcomes'
 
-/** What the caller knows of the destination, told where no rule took the packet. */
+/** `untouched` describes the destination if no rule matched the packet. */
 export type Notes = { readonly untouched: () => string | undefined }
 
 export type GroupVerdict = { readonly verdict: Verdict; readonly targets: readonly Target[] }
 
-/** A connection that is stopped in part is told by the worst of its ends. */
+/** If only some connections fail, the verdict is the worst outcome. */
 export function groupVerdict(leaves: readonly Leaf[], notes: Notes): GroupVerdict {
   const targets = sumTargets(leaves)
   const of = (kind: Leaf['outcome']['kind']): readonly Leaf[] => leaves.filter((leaf) => leaf.outcome.kind === kind)
@@ -122,7 +122,7 @@ function untranslatedShare(leaves: readonly Leaf[]): number {
   return rest > 1e-6 ? rest / total : 0
 }
 
-/** Of the nat rules the packet met, the first that asked for its destination; else the one that translated it. */
+/** The first nat rule that matched the packet's destination, or else the rule that translated it. */
 function firstServiceRule(log: HopLog | undefined): HopRule | undefined {
   const rules: HopRule[] = []
   for (let entry = log; entry !== undefined; entry = entry.earlier) {
@@ -132,7 +132,7 @@ function firstServiceRule(log: HopLog | undefined): HopRule | undefined {
   return rules.find(matchesOnDestination) ?? rules.at(-1)
 }
 
-/** Each reason once: what must be true beside what is `given`, and the rule that asks for it; the usual packet's first. */
+/** Lists each cause of SNAT once, with its rule and its conditions beyond `given`. The default case comes first. */
 export function sourceTranslations(
   leaves: readonly Leaf[],
   given: readonly AssumedCondition[] = [],
@@ -182,7 +182,7 @@ function sharesByClass(leaves: readonly Leaf[]): ReadonlyMap<string, number> {
   return shares
 }
 
-/** A translation that only some of the connections meet says which: those to some of the targets, or a share. */
+/** Describes when SNAT applies, if it affects only some targets or a share of the connections. */
 function conditionOf(
   { text, leaves, isHairpin }: Translated,
   all: { readonly delivered: readonly Leaf[]; readonly whole: number },

@@ -1,4 +1,4 @@
-/** Rejoins the parts of a path that left a rule with the same packet: what some of them met becomes conditional hops. */
+/** Merges branches that leave a rule with the same packet. Hops that only some of them had become conditional. */
 
 import type { AssumedCondition } from '../condition'
 import type { HopEvent, HopLog, TraceBranch } from '../trace-branch'
@@ -10,7 +10,7 @@ export function isSamePacket(a: TraceBranch, b: TraceBranch): boolean {
   return keys.every((key) => a.fields[key] === b.fields[key])
 }
 
-/** Only for parts that are all of `before`, each with its packet unchanged. */
+/** Requires that `parts` together cover `before`, and that none of them changed the packet. */
 export function mergeParts(before: TraceBranch, parts: readonly TraceBranch[]): TraceBranch {
   let log = before.log
   for (const part of parts) {

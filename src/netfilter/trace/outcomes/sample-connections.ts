@@ -1,4 +1,4 @@
-/** Draws connections by their shares with a seeded generator, so that a run can be repeated. */
+/** Samples connections by their shares with a seeded generator, so that a run can be repeated. */
 import type { Target } from '#model/trace'
 
 /** mulberry32: small, well spread, and the same on every machine. */
@@ -12,7 +12,7 @@ export function randomFrom(seed: number): () => number {
   }
 }
 
-/** Counts by address, in the order of `targets`; what no target takes is under `other`. */
+/** Returns counts by address in the order of `targets`. Connections without a target count under `other`. */
 export function sampleConnections(
   targets: readonly Target[],
   other: string,

@@ -1,10 +1,10 @@
-/** Why nothing answers at a Service's address: what the rules tell of a destination that none of them took. */
+/** Explains why a Service address does not respond when no rule translated the packet. */
 import { printIp } from '#base/ip'
 import type { Packet } from '#model/packet'
 import { commentOf, type Rule, type Ruleset } from '#netfilter/iptables/rule'
 import { rulesForAddress } from '../iptables/chain-index'
 
-/** A sentence when the destination is a Service's address in these rules, undefined when it is none. */
+/** Returns undefined if the rules have no Service at the destination. */
 export function serviceNotes(rulesets: readonly Ruleset[], packet: Packet): string | undefined {
   const rules = rulesets.flatMap((ruleset) => [
     ...rulesFor(ruleset, 'nat', packet),

@@ -1,4 +1,4 @@
-/** A walk as a Mermaid sequence diagram: a lifeline for each program of each node, arrows where the packet goes on. */
+/** Draws a path as a Mermaid sequence diagram, with one lifeline per program and node. */
 import { plainText } from '#base/text'
 import type { PacketPath, PathLeg, PathLocation } from '#model/path'
 import { packetText } from './print-path'
@@ -45,7 +45,7 @@ function drawLeg(
   return [...lines, `  ${last}${verdict.kind === 'allowed' ? '->>' : '--x'}${last}: ${safe(outcome)}`]
 }
 
-/** What Mermaid would read as its own: ends of statements, entities, comments and tags. */
+/** Escapes Mermaid syntax: statement separators, entities, comments and tags. */
 function safe(text: string): string {
   return plainText(text)
     .replaceAll('#', '#35;')

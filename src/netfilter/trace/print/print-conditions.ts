@@ -1,4 +1,4 @@
-/** Conditions as a sentence, without those that another one already says. */
+/** Prints conditions as a sentence, omitting those that another condition implies. */
 
 import { type AssumedCondition, conditionText } from '../condition'
 import { assume, assumedValue, emptyBranch } from '../trace-branch'
@@ -18,7 +18,7 @@ function implies(given: AssumedCondition, then: AssumedCondition): boolean {
   return assumedValue(assume(emptyBranch, given.question, given.answer), then.question) === then.answer
 }
 
-/** What a set of answers says to a question; undefined when it leaves it open. */
+/** The value that `given` implies for a condition, or undefined if it implies none. */
 export function conditionValue(
   given: readonly AssumedCondition[],
   question: AssumedCondition['question'],

@@ -1,4 +1,4 @@
-/** A walk as text for a terminal: the verdict first, then each node's programs with their steps, and the state that is left. */
+/** Prints a path for a terminal: the verdict, the steps on each node and the resulting state. */
 import { type ObjectRef, type Origin, printOrigin, printRef } from '#base/finding'
 import { field, fitText, paint, type TerminalStyle, type Tone, wrap } from '#base/terminal'
 import { plainText } from '#base/text'
@@ -82,7 +82,7 @@ function placeText({ object, path, origin }: Place): string {
   return [what, origin === undefined ? '' : printOrigin(origin)].filter((part) => part !== '').join(', ')
 }
 
-/** Where the datapath chooses: all of them, and which one the steps follow. */
+/** Lists all possible backends, and marks the one that the steps follow. */
 function printTargets({ targets, steps }: PathLeg): string {
   if (targets.length < 2) return ''
   const passed = new Set(steps.map(({ packet }) => packet.destination))
@@ -198,7 +198,6 @@ function printState({ before, after }: PacketPath, style: TerminalStyle): string
   return asText([paint(style, 'head', 'Conntrack and NAT entries afterwards (+ added, - removed)'), ...lines])
 }
 
-/** The walk as JSON prints it: what is absent is left out. */
 export function pathJson({ datapath, request, reply, before, after }: PacketPath): Omit<PacketPath, 'findings'> {
   return { datapath, request, ...(reply !== undefined && { reply }), before, after }
 }

@@ -1,4 +1,4 @@
-/** A trace as text for a terminal: verdict, targets, source translation, other answers, hops. */
+/** Prints a trace for a terminal: verdict, targets, SNAT, alternative results and hops. */
 import { field, printTable, type TerminalStyle } from '#base/terminal'
 import { countOf, plainText } from '#base/text'
 import type { Branch, Hop, Masquerade, Reason, Target, Trace } from '#model/trace'
@@ -99,7 +99,7 @@ function printBranches(branches: readonly Branch[]): string {
   return `other outcomes\n${indent(lines.join('\n'))}`
 }
 
-/** Many conditions that lead to one answer are cut in text; JSON has them all. */
+/** Shortens a long list of alternatives. The JSON output has all of them. */
 function shorten(when: string): string {
   const parts = when.split('; or ')
   return parts.length <= 4 ? when : `${parts.slice(0, 4).join('; or ')}; or ${parts.length - 4} more`
@@ -115,7 +115,7 @@ type Row = { readonly cells: readonly string[]; readonly under: string | undefin
 
 type Block = { readonly share: number | undefined; readonly hops: readonly Hop[] }
 
-/** Hops in blocks of one share each; a block whose end repeats an earlier block's is cut short. */
+/** Prints one block of hops per share, and omits an ending that repeats an earlier block's. */
 function printHops(hops: readonly Hop[], { isWide, terminal }: TracePrinting): string {
   const isReturn = (hop: Hop): boolean => hop.action === 'end-of-chain'
   const blocks = blocksOf(isWide ? hops : hops.filter((hop) => !isReturn(hop)))
