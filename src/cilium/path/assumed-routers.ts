@@ -1,16 +1,16 @@
-/** Routers whose address no object tells: a pod's packet to a node's own pods has one all the same. */
+/** Assigns a placeholder router address (CiliumInternalIP) to each node for which the input has none. */
 import { type Family, type Ip, printIp } from '#base/ip'
 import { podRanges } from '#cilium/maps/render-ipcache'
 import type { CiliumNodeObject } from '#model/cilium-policy'
 import type { Cluster } from '#model/cluster'
 
 export type AssumedRouters = {
-  /** With a CiliumNode for each node that lacks its router's address, so that each node's maps have rows of it. */
+  /** Includes a CiliumNode for each such node, so that the computed maps have entries for its router. */
   readonly cluster: Cluster
   readonly isAssumed: (ip: Ip) => boolean
 }
 
-/** The first address of the node's range that nobody has, as the agent's own allocator often draws it. */
+/** Uses the first free address of the node's pod CIDR, which the agent's allocator often picks too. */
 export function assumeRouters(cluster: Cluster): AssumedRouters {
   const taken = new Set([
     ...[...cluster.pods.values()].flatMap(({ podIPs }) => podIPs),

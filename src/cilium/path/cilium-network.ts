@@ -1,4 +1,4 @@
-/** A cluster of Cilium's nodes made ready for packets: each node's maps, computed when a packet first meets the node. */
+/** The Cilium nodes of a cluster. Each node's maps are computed when a packet first reaches it. */
 import type { Finding } from '#base/finding'
 import { type Family, type Ip, parseIp, printIp } from '#base/ip'
 import { containsIp } from '#base/prefix'
@@ -25,19 +25,19 @@ export type CiliumNetwork = {
   readonly nodeNames: readonly string[]
   /** Undefined for a node that the input does not have. */
   readonly node: (name: string) => NodeTables | undefined
-  /** Its maps are there already. */
+  /** Whether the node's maps are already computed. */
   readonly isLoaded: (name: string) => boolean
-  /** The node that answers for an address: its own, its router's, and those it lends as a gateway. */
+  /** The node that owns an address: a node IP, a router IP or an egress gateway IP. */
   readonly nodeOfAddress: (ip: Ip) => string | undefined
-  /** The node of a pod's address, by its range and then by the pod itself. */
+  /** The node that hosts a pod IP, found by pod CIDR and then by the pod. */
   readonly nodeOfPod: (ip: Ip) => string | undefined
-  /** Where a load balancer brings in what is for a Service’s address whose traffic stays local. */
+  /** The entry node of a load balancer address with `externalTrafficPolicy: Local`. */
   readonly entryOf: (ip: Ip) => string | undefined
   readonly router: (name: string, family: Family) => Ip | undefined
-  /** A router's address that no object tells. */
+  /** Whether the address is a placeholder router address. */
   readonly isAssumed: (ip: Ip) => boolean
   readonly internalIp: (name: string, family: Family) => Ip | undefined
-  /** What a number stands for: `world`, `business/a and 2 more`. */
+  /** Describes a numeric identity: `world`, `business/a and 2 more`. */
   readonly identityName: (number: number) => string
   readonly findings: () => readonly Finding[]
 }
@@ -107,7 +107,7 @@ export function prepareCilium(
   }
 }
 
-/** What keeps the agent from starting; packets are walked as if it had. */
+/** Reports settings with which the agent would not start. Paths are computed as if it had started. */
 function settingFindings(
   { lbMode, isTunnel, tunnelProtocol, families, hasEgressGateway, replacesKubeProxy }: DatapathSettings,
   path: PathSettings,
@@ -150,7 +150,7 @@ function podNodes(cluster: Cluster): CiliumNetwork['nodeOfPod'] {
   return (ip) => byIp.get(printIp(ip)) ?? ranges.find(({ prefix }) => containsIp(prefix, ip))?.name
 }
 
-/** An address of an egress policy is its gateway's. */
+/** An egress IP belongs to the gateway node of its policy. */
 function gatewayOf(cluster: Cluster, node: CiliumNetwork['node'], ip: Ip): string | undefined {
   const text = printIp(ip)
   const isLent = [...cluster.egressGatewayPolicies.values()].some(({ gateway, gateways }) =>
@@ -192,7 +192,7 @@ function addNames(names: Map<number, string>, { maps: { world: context } }: Node
   }
 }
 
-/** Gathered anew when a packet has met another node. */
+/** Recomputed only after the maps of another node are loaded. */
 function gatherFindings(known: ReadonlyMap<string, NodeTables>, told: readonly Finding[]): CiliumNetwork['findings'] {
   let [count, gathered] = [-1, told]
   return () => {
@@ -203,7 +203,7 @@ function gatherFindings(known: ReadonlyMap<string, NodeTables>, told: readonly F
   }
 }
 
-/** Maps of several nodes tell the same of the objects. */
+/** The maps of different nodes report the same findings about the objects. */
 function uniqueFindings(findings: readonly Finding[]): readonly Finding[] {
   const byText = new Map<string, Finding>()
   for (const finding of findings) byText.set(JSON.stringify(finding), finding)

@@ -1,4 +1,4 @@
-/** One packet through Cilium's nodes by their maps, program by program, and its answer back with the state that is left. */
+/** Follows a packet and its reply through Cilium's programs and maps, and records the resulting state. */
 import { parseEndpoint, printIp } from '#base/ip'
 import { countOf } from '#base/text'
 import { keyOf } from '#model/meta'
@@ -20,10 +20,10 @@ import { atSocket } from './programs/socket-lb'
 import { withoutFrontend } from './programs/without-frontend'
 import { type CiliumState, newState } from './state-tables'
 
-/** Programs that one packet may run; more than any way through a cluster has. */
+/** More programs than any real path runs, so exceeding it means a loop. */
 const mostHops = 40
 
-/** `state` is written to: a second walk with the same one finds what the first left. */
+/** Updates `state`, so that a second path sees the entries of the first. */
 export function findCiliumPath(
   net: CiliumNetwork,
   question: PathQuery,
@@ -54,10 +54,10 @@ function rowKey({ node, table, row }: StateRow): string {
 
 type Followed = { readonly untouched: CiliumState; readonly request: PathBuilder; readonly went: LegOutcome }
 
-/** Backends that are followed beside the chosen one, and nodes whose maps are computed for them. */
+/** Limits on the additional backends to follow, and on the nodes whose maps are computed for them. */
 const most = { others: 32, nodes: 8 } as const
 
-/** Backends that chance may choose as well, and how they fare where that is another fate. */
+/** Reports other backends whose verdict differs from that of the followed one. */
 function otherOutcomes(
   net: CiliumNetwork,
   question: PathQuery,
@@ -107,7 +107,7 @@ function newDraft(net: CiliumNetwork, question: PathQuery, state: CiliumState, p
   return { net, question, state, packet, steps: [], targets: [], doubts: [], share: 1, hops: 0 }
 }
 
-/** Echoes alone have an identifier. */
+/** Among ICMP messages, only echoes have an identifier. */
 function packetOf({ source, destination, protocol, sourcePort, port, icmpCode, about }: PathQuery): FlowPacket {
   const ends = { source: source.ip, destination: destination.ip, wrappings: [] }
   const plain = { protocol, ...ends, ...(about !== undefined && { about }) }
@@ -128,7 +128,7 @@ function legOf({ steps, targets }: PathBuilder, { verdict, drop }: LegOutcome): 
   }
 }
 
-/** From the pod, the node, or the world. */
+/** Selects the first program, depending on whether the source is a pod, a node or external. */
 function start(draft: PathBuilder): NextProgram {
   const { net, question } = draft
   const { source } = question
@@ -163,7 +163,7 @@ function noNode(draft: PathBuilder, name: string | undefined): NextProgram {
   return end(unknown(draft, { hook: 'node' }, 'cilium.no-node', sentence))
 }
 
-/** Where it comes in: as asked, at the node that holds the address, or at the first of all. */
+/** An external packet enters at the requested node, the node that owns the address, or the first node. */
 function enter(draft: PathBuilder): NextProgram {
   const { net, question } = draft
   const holder = net.nodeOfAddress(question.destination.ip) ?? net.nodeOfPod(question.destination.ip)
@@ -222,7 +222,7 @@ function runOne(draft: PathBuilder, next: Exclude<NextProgram, { readonly kind: 
   }
 }
 
-/** From where the request ended, with the packet turned around. */
+/** The reply starts where the request was delivered. */
 function walkReply(request: PathBuilder, { stop, verdict }: LegOutcome): PathLeg | undefined {
   if (verdict.kind !== 'allowed' || stop.kind === 'nowhere' || !expectsReply(request.packet)) return undefined
   const { net, question, state } = request

@@ -1,4 +1,4 @@
-/** Every finding about a walk through Cilium's nodes: its code, how bad it is, and what it means. */
+/** Finding codes for Cilium paths. */
 import type { Finding, FindingTable } from '#base/finding'
 
 export const pathFindings = {

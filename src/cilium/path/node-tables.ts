@@ -1,4 +1,4 @@
-/** One node's maps as its programs ask them: by key, by longest prefix, and with the text that each row is printed as. */
+/** Exact and longest-prefix lookups in one node's maps, with the printed form of each entry. */
 import { type Ip, printEndpoint, printIp } from '#base/ip'
 import { containsIp, type Prefix, printPrefix } from '#base/prefix'
 import { ipcacheText, lxcText } from '#cilium/maps/dump/dump-addresses'
@@ -19,7 +19,7 @@ import type { PolicyEntry } from '#cilium/policy/map/policy-entry'
 import type { PolicyMap } from '#cilium/policy/map/policy-map'
 import type { MapLookup } from '#model/path'
 
-/** What a look-up found, and how it is told. */
+/** The entry that a lookup found, and a description of the lookup. */
 export type TableHit<Row> = { readonly row: Row | undefined; readonly lookup: MapLookup }
 
 export type NodeTables = {
@@ -52,7 +52,7 @@ export type PolicyTable = {
   readonly rows: ReadonlyMap<PolicyEntry, PolicyMapRow>
 }
 
-/** Of the kind that a map of prefixes is: by length, the longest first. */
+/** An LPM trie, represented as exact entries per prefix length, longest first. */
 type PrefixIndex<Row> = {
   readonly lengths: readonly number[]
   readonly rows: ReadonlyMap<string, Row>
@@ -118,7 +118,7 @@ export function nodeTables(maps: NodeMaps): NodeTables {
   }
 }
 
-/** Interfaces and addresses of links are the node's own, and zero in what is computed. */
+/** Omits the interface index and MAC addresses, which are zero in computed maps. */
 function shortLxc(text: string): string {
   return text.replace(/ ifindex=.*$/, '').replaceAll(/ +/g, ' ')
 }
@@ -231,7 +231,7 @@ function policyTable(of: EndpointPolicy, { settings }: NodeMaps): PolicyTable {
   return { of, rows, map: { version: settings.policy.version, entries: [...rows.keys()], byIdentity } }
 }
 
-/** What the datapath calls the world of a family. */
+/** The `world` identity for the address's IP family. */
 export function nodeContextOf({ maps }: Pick<NodeTables, 'maps'>, { family }: Ip): number {
   return worldNumber(maps.settings.policy.isDualStack, family)
 }

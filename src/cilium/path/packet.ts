@@ -1,8 +1,8 @@
-/** The packet on its way, and how programs rewrite it: addresses, ports and the checksums over them. */
+/** A packet in Cilium's datapath, and the rewriting of its addresses, ports and checksums. */
 import { type Ip, printEndpoint, printIp } from '#base/ip'
 import type { HeaderChange, IcmpInnerPacket, PathPacket, PathProtocol } from '#model/path'
 
-/** What a packet is wrapped in; `identity` is what travels in a tunnel's header. */
+/** An encapsulation header. `identity` is the security identity that it carries. */
 export type TunnelHeader = {
   readonly kind: 'VXLAN' | 'Geneve' | 'IPIP' | 'WireGuard' | 'ESP'
   readonly source: Ip
@@ -11,16 +11,16 @@ export type TunnelHeader = {
   readonly identity?: number
 }
 
-/** Where a client thinks it sent to: carried along where the backend answers it directly. */
+/** The Service frontend, carried to the backend for direct server return (DSR). */
 export type DsrInfo = { readonly ip: Ip; readonly port: number; readonly carrier: 'option' | 'geneve' | 'ipip' }
 
 export type FlowPacket = {
   readonly protocol: PathProtocol
   readonly source: Ip
   readonly destination: Ip
-  /** Of an echo's request the identifier, and of its answer 0. */
+  /** For ICMP, the identifier of an echo request, or 0 in a reply. */
   readonly sourcePort: number
-  /** The other way round. */
+  /** For ICMP, the identifier of an echo reply, or 0 in a request. */
   readonly port: number
   readonly icmpType?: number
   readonly icmpCode?: number
@@ -28,7 +28,7 @@ export type FlowPacket = {
   /** Outermost last. */
   readonly wrappings: readonly TunnelHeader[]
   readonly dsr?: DsrInfo
-  /** Of an error of ICMP. */
+  /** The packet that an ICMP error quotes. */
   readonly about?: IcmpInnerPacket
 }
 
@@ -38,13 +38,13 @@ export function isIcmp(protocol: PathProtocol): boolean {
 
 export const numbers: Readonly<Record<PathProtocol, number>> = { TCP: 6, UDP: 17, SCTP: 132, ICMP: 1, ICMPv6: 58 }
 
-/** Errors of ICMP and ICMPv6 about another packet. */
+/** Whether the packet is an ICMP or ICMPv6 error. */
 export function isError({ protocol, icmpType }: FlowPacket): boolean {
   if (!isIcmp(protocol)) return false
   return protocol === 'ICMP' ? [3, 11, 12].includes(icmpType ?? 8) : (icmpType ?? 128) < 128
 }
 
-/** That fragmentation is needed, where no code of type 3 is told. */
+/** The code of ICMP type 3 defaults to 4, fragmentation needed. */
 export function icmpCodeOf({ protocol, icmpType, icmpCode }: FlowPacket): number {
   return icmpCode ?? (protocol === 'ICMP' && icmpType === 3 ? 4 : 0)
 }
@@ -62,7 +62,7 @@ export function reversePacket({ source, destination, sourcePort, port, protocol,
   }
 }
 
-/** Of ICMP echoes alone are. */
+/** Among ICMP messages, only echoes get a reply. */
 export function expectsReply({ icmpType }: FlowPacket): boolean {
   return icmpType === undefined || [0, 8, 128, 129].includes(icmpType)
 }
@@ -75,7 +75,7 @@ export function addressText({ protocol }: Pick<FlowPacket, 'protocol'>, ip: Ip, 
   return isIcmp(protocol) ? printIp(ip) : printEndpoint(printIp(ip), port)
 }
 
-/** `10.244.1.10:43210`; of ICMP the address alone. */
+/** `10.244.1.10:43210`, or only the address for ICMP. */
 export function sourceText(packet: FlowPacket): string {
   return addressText(packet, packet.source, packet.sourcePort)
 }
@@ -107,7 +107,7 @@ export function toPathPacket(packet: FlowPacket): PathPacket {
   }
 }
 
-/** Echoes alone have an identifier. */
+/** Among ICMP messages, only echoes have an identifier. */
 function icmpText(packet: FlowPacket, id: number): string {
   const { protocol, icmpType, icmpCode } = packet
   if (icmpType === undefined) return protocol
@@ -122,7 +122,7 @@ export function innerText({ protocol, source, sourcePort, destination, port }: I
 
 const dsrNames = { option: 'IP option', geneve: 'Geneve option', ipip: 'IPIP to' } as const
 
-/** Where a program runs decides which helpers rewrite. */
+/** The hook determines which BPF helpers rewrite the packet. */
 export type RewriteLocation = 'tc' | 'xdp' | 'cgroup'
 
 export function rewriteLocation({ hook }: { readonly hook: string }): RewriteLocation {
@@ -180,7 +180,7 @@ type Sums = {
   readonly toPort: number
 }
 
-/** Each is adjusted by what changed under it (RFC 1624); ICMP has no pseudo header, and SCTP's CRC covers no address. */
+/** Updates checksums incrementally (RFC 1624). ICMP has no pseudo-header, and SCTP's CRC does not cover addresses. */
 function checksums(
   { before: { protocol }, fromIp, toIp, isMoved, fromPort, toPort }: Sums,
   by: Readonly<Record<'ip' | 'l4', string>>,
@@ -205,7 +205,7 @@ function wordsOf({ words }: Ip): readonly number[] {
   return words.flatMap((word) => [word >>> 16, word & 0xffff])
 }
 
-/** What a checksum, the complement of a sum, gains when these words take the place of those. */
+/** The change in a one's complement checksum when the words `to` replace the words `from`. */
 function difference(from: readonly number[], to: readonly number[]): number {
   return fold(from.reduce((sum, word) => sum + word, 0) + to.reduce((sum, word) => sum + (~word & 0xffff), 0))
 }

@@ -1,4 +1,4 @@
-/** A walk in the making: the packet as it is, the steps so far, and how programs tell what they did. */
+/** A path under construction: the current packet, the steps so far, and functions that add steps. */
 import type { ObjectRef, Origin } from '#base/finding'
 import type { RowSource } from '#cilium/maps/map-source'
 import type { LocalEndpoint } from '#cilium/maps/node-context'
@@ -12,7 +12,7 @@ import { locationOf } from './node-tables'
 import { type FlowPacket, type Rewrite, toPathPacket } from './packet'
 import type { CiliumState, NodeState } from './state-tables'
 
-/** Where a leg ended, from where its answer sets out. */
+/** Where a request or reply ended. The reply starts from the request's location. */
 export type FinalLocation =
   | { readonly kind: 'pod'; readonly node: string; readonly endpoint: LocalEndpoint }
   | { readonly kind: 'host'; readonly node: string }
@@ -27,12 +27,12 @@ export type PathBuilder = {
   readonly state: CiliumState
   readonly steps: PathStep[]
   readonly targets: Target[]
-  /** What no input tells and the outcome rests on. */
+  /** Unknowns that the outcome depends on. */
   readonly doubts: Reason[]
   packet: FlowPacket
-  /** The part of connections that go this way. */
+  /** The fraction of connections that take this path. */
   share: number
-  /** Programs run so far, so that a loop of routes ends. */
+  /** The number of programs run so far, used to detect routing loops. */
   hops: number
 }
 
@@ -70,7 +70,7 @@ export function addStep(
   })
 }
 
-/** Takes the rewritten packet on and tells of it. */
+/** Replaces the current packet with the rewritten one, and adds a step for it. */
 export function addRewriteStep(
   draft: PathBuilder,
   at: PathLocation,
@@ -136,7 +136,6 @@ export function endpointObject({ meta }: LocalEndpoint): Pick<DropCause, 'object
   return meta === undefined ? {} : { object: refOf(meta), origin: meta.origin }
 }
 
-/** Places of a node's programs. */
 export function podSide(node: string, { title, kind }: LocalEndpoint, program: string): PathLocation {
   return { node, device: kind === 'pod' ? `veth of ${title}` : `veth of ${kind}`, hook: 'tc ingress', program }
 }

@@ -1,4 +1,7 @@
-/** Settings that only packets meet: masquerading, forwarding of Services, socket LB, encryption. Mirrors pkg/option and the Helm chart's cilium-config, Cilium 1.16 to 1.19. */
+/**
+ * Settings that affect only paths: masquerading, Service forwarding, socket LB and encryption. Mirrors pkg/option and the
+ * Helm chart's cilium-config, Cilium 1.16 to 1.19.
+ */
 import { type Family, type Ip, parseIp } from '#base/ip'
 import { type Prefix, parsePrefix } from '#base/prefix'
 import type { DatapathSettings } from '#cilium/maps/datapath-settings'
@@ -8,30 +11,30 @@ import type { Cluster } from '#model/cluster'
 
 export type PathSettings = {
   readonly masquerades: Readonly<Record<Family, boolean>>
-  /** By BPF; otherwise iptables does it, whose rules the maps do not hold. */
+  /** If false, iptables masquerades, and the maps do not show its rules. */
   readonly isBpfMasquerade: boolean
-  /** `ipv4-native-routing-cidr` and its like; absent: the node's own pod range. */
+  /** `ipv4-native-routing-cidr` and its IPv6 equivalent. The default is the node's pod CIDR. */
   readonly nativeRanges: Readonly<Partial<Record<Family, Prefix>>>
-  /** Sockets of pods are translated at connect; of the host always where kube-proxy is replaced. */
+  /** Services are translated at connect(2). Always true for the host when kube-proxy is replaced. */
   readonly hasSocketLb: boolean
   readonly isSocketLbForHostOnly: boolean
   readonly dispatch: 'opt' | 'ipip' | 'geneve'
   readonly isXdp: boolean
   readonly encryption: 'none' | 'wireguard' | 'ipsec'
   readonly encryptsNodes: boolean
-  /** Pod to pod in this range must be encrypted. */
+  /** Pod-to-pod traffic in this CIDR must be encrypted. */
   readonly strictRange?: Prefix
   /** Local delivery and forwarding go through the host's stack. */
   readonly isLegacyRouting: boolean
   readonly hasEndpointRoutes: boolean
   readonly tunnelPort: number
-  /** From where a pod reaches itself through a Service; of IPv6 from 1.19 on (cilium#39594). */
+  /** The source address that a pod sees when it reaches itself through a Service. IPv6 has one since 1.19 (cilium#39594). */
   readonly loopbacks: Readonly<Partial<Record<Family, Ip>>>
-  /** The host answers for a Service without backends. */
+  /** A Service without backends rejects packets instead of dropping them. */
   readonly rejectsNoBackend: boolean
 }
 
-/** An absent ConfigMap means what `cilium-config` has where the maps assume it absent: kube-proxy replacement, and masquerading by BPF. */
+/** Without a ConfigMap, the defaults match those of the maps: kube-proxy replacement and BPF masquerading. */
 export function pathSettings(cluster: Cluster, settings: DatapathSettings): PathSettings {
   const data = [...cluster.configMaps.values()].find(({ meta }) => meta.name === 'cilium-config')?.data
   const told = (key: string): string | undefined => (data?.[key] === '' ? undefined : data?.[key])
@@ -44,7 +47,7 @@ export function pathSettings(cluster: Cluster, settings: DatapathSettings): Path
     masquerades: { ipv4: flag('enable-ipv4-masquerade', true), ipv6: flag('enable-ipv6-masquerade', true) },
     isBpfMasquerade: flag('enable-bpf-masquerade', data === undefined),
     nativeRanges: { ...(native4 && { ipv4: native4 }), ...(native6 && { ipv6: native6 }) },
-    // Replacing kube-proxy switches it on, whatever the option says.
+    // kube-proxy replacement enables socket LB, regardless of the option.
     hasSocketLb: isReplaced(data) || flag('bpf-lb-sock', false),
     isSocketLbForHostOnly: flag('bpf-lb-sock-hostns-only', false),
     dispatch: dispatchOf(told('bpf-lb-dsr-dispatch')),

@@ -1,4 +1,7 @@
-/** Rows of connection tracking and NAT as `cilium-dbg bpf ct|nat list` prints them, as text or JSON, or as a walk left them. Mirrors pkg/maps/ctmap, pkg/maps/nat and their dumps, Cilium 1.16 to 1.19. */
+/**
+ * Parses conntrack and NAT entries from `cilium-dbg bpf ct|nat list` (text or JSON) or from a saved path. Mirrors
+ * pkg/maps/ctmap and pkg/maps/nat, Cilium 1.16 to 1.19.
+ */
 
 import type { Finding } from '#base/finding'
 import { type Ip, parseEndpoint, parseIp } from '#base/ip'
@@ -13,7 +16,7 @@ import { affinityKey, type CiliumState, type NodeState, putCt, putNat } from './
 
 export type StateText = { readonly node?: string; readonly file: string; readonly text: string }
 
-/** Rows that tell no node are those of `usual`. */
+/** Entries that name no node belong to the node `usual`. */
 export function readState(state: CiliumState, texts: readonly StateText[], usual: string): readonly Finding[] {
   return texts.flatMap(({ node, file, text }) =>
     readText(state, { node: node ?? usual, isTold: node !== undefined, file, text }),
@@ -62,7 +65,7 @@ function isRawRow(row: unknown): row is RawRow {
   return isRecord(row) && row.key instanceof Uint8Array
 }
 
-/** As bpftool dumps them. */
+/** Reads an entry in bpftool's raw format. */
 function readBytes(state: NodeState, file: string, row: RawRow): boolean {
   const kind = stateMapOf(file, row)
   const ct = kind === 'ct' ? readCtBytes(row) : undefined
@@ -83,7 +86,7 @@ function parseJson(text: string): unknown {
 
 type JsonRow = { readonly node: string; readonly row: unknown; readonly isOwn?: boolean }
 
-/** A list of keys and values, or a walk with its rows of state. */
+/** Accepts a list of keys and values, or a saved path with its state. */
 function rowsOfJson(parsed: unknown, node: string): readonly JsonRow[] {
   if (Array.isArray(parsed)) return parsed.map((row: unknown) => ({ node, row }))
   const after = isRecord(parsed) ? parsed.after : undefined
@@ -129,7 +132,7 @@ function readLine(state: NodeState, line: string): boolean {
   } as const
   const [, target] = /XLATE_(?:SRC|DST) (\S+)/.exec(rest) ?? []
   if (target !== undefined) return readNat(state, tuple, { target, rest })
-  // A line that is cut short could be another connection's.
+  // A truncated line could be mistaken for another connection.
   if (!rest.includes('Flags=0x')) return false
   putCt(state, ctOf(tuple, rest, kind === 'SVC'))
   return true
@@ -173,7 +176,7 @@ function ctOf(tuple: Tuple, rest: string, isSvc: boolean): CtRow {
   }
 }
 
-/** Rows of affinity, of sockets and of the kernel, as a walk prints them. */
+/** Reads the affinity, socket and kernel conntrack entries of a saved path. */
 function readOther(state: NodeState, text: string): boolean {
   const affinity = /^(netns of )?(\S+) RevNAT=(\d+) BackendID=(\d+)$/.exec(text)
   const client = affinity === null ? undefined : parseIp(affinity[2] ?? '')
@@ -204,7 +207,7 @@ function readOther(state: NodeState, text: string): boolean {
 
 const names: Readonly<Record<number, PathProtocol>> = { 6: 'TCP', 17: 'UDP', 132: 'SCTP', 1: 'ICMP', 58: 'ICMPv6' }
 
-/** As JSON all is raw: ports and RevNAT in network order; of connections the addresses stand swapped (cilium/cilium#5848). */
+/** JSON dumps are raw: ports and RevNAT are in network byte order, and conntrack addresses are swapped (cilium/cilium#5848). */
 function readRecord(state: NodeState, row: unknown): boolean {
   const key = isRecord(row) ? unwrap(row.Key) : undefined
   const value = isRecord(row) ? unwrap(row.Value) : undefined
@@ -246,7 +249,7 @@ function backendOf({ BackendID, Union0 }: Readonly<Record<string, unknown>>): nu
   return numberOf(Array.isArray(Union0) ? Union0[1] : BackendID)
 }
 
-/** Keys of global maps are wrapped in the name of the tuple they are. */
+/** The keys of global maps are nested under the name of their tuple type. */
 function unwrap(value: unknown): Readonly<Record<string, unknown>> | undefined {
   if (!isRecord(value)) return undefined
   const inner = value.TupleKey4Global ?? value.TupleKey6Global ?? value.TupleKey4 ?? value.TupleKey6
@@ -261,7 +264,7 @@ function swapped(value: number): number {
   return ((value & 0xff) << 8) | ((value >>> 8) & 0xff)
 }
 
-/** A text, or the bytes, as a list or in base64. */
+/** Accepts an address as text, a list of bytes or base64. */
 function ipOf(told: unknown): Ip | undefined {
   if (typeof told === 'string' && !/^[A-Za-z0-9+/]{6}==$|^[A-Za-z0-9+/]{22}==$/.test(told)) return parseIp(told)
   const value = typeof told === 'string' ? bytesOf(told) : told

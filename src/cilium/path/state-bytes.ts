@@ -1,6 +1,7 @@
 /**
- * Rows of connection tracking and NAT as the kernel holds them. Mirrors struct ipv4_ct_tuple, ct_entry and ipv4_nat_entry of
- * bpf/lib/common.h and bpf/lib/nat.h, Cilium 1.16 to 1.19; 14 B → 56 B and 14 B → 40 B in IPv4, 38 B → 56 B in IPv6.
+ * The binary layout of conntrack and NAT entries. Mirrors ipv4_ct_tuple, ct_entry and ipv4_nat_entry in bpf/lib/common.h
+ * and bpf/lib/nat.h, Cilium 1.16 to 1.19. Keys have 14 bytes for IPv4 and 38 for IPv6. Values have 56 bytes, or 40 for
+ * IPv4 NAT.
  */
 import type { Family, Ip } from '#base/ip'
 import { mapNameOf } from '#cilium/maps/parse/parse-dump'
@@ -14,7 +15,7 @@ const flagBits = { in: 1, related: 2, service: 4 } as const
 
 type Tuple = Pick<CtRow, 'protocol' | 'source' | 'sourcePort' | 'destination' | 'port'>
 
-/** Connections stand with their addresses swapped and their ports not (cilium/cilium#5848). */
+/** A conntrack key has its addresses swapped, but not its ports (cilium/cilium#5848). */
 export function ctKeyBytes(row: CtRow): Uint8Array {
   const flags =
     (row.direction === 'IN' ? flagBits.in : 0) |
@@ -23,7 +24,7 @@ export function ctKeyBytes(row: CtRow): Uint8Array {
   return tupleBytes(row, { daddr: row.source, saddr: row.destination, flags })
 }
 
-/** Translations stand as the packet has them. */
+/** A NAT key has the addresses in packet order. */
 export function natKeyBytes(row: NatRow): Uint8Array {
   const flags = row.direction === 'IN' ? flagBits.in : 0
   return tupleBytes(row, { daddr: row.destination, saddr: row.source, flags })
@@ -45,7 +46,7 @@ function tupleBytes({ protocol, sourcePort, port }: Tuple, { daddr, saddr, flags
 
 type Bytes = { readonly key: Uint8Array; readonly value: Uint8Array }
 
-/** By the name of the file, or by sizes where those tell; undefined for rows of other maps. */
+/** Identifies the map by file name or by entry size. Returns undefined for other maps. */
 export function stateMapOf(file: string, { key, value }: Bytes): 'ct' | 'nat' | undefined {
   const name = mapNameOf(file) ?? ''
   if (/^cilium_ct(?:_any)?[46]?_/.test(name)) return 'ct'

@@ -1,11 +1,11 @@
-/** Rows that traffic leaves on a node, whichever way they are told. Mirrors bpf/lib/conntrack.h and bpf/lib/nat.h, Cilium 1.16 to 1.19. */
+/** The types of conntrack, NAT, affinity and socket entries. Mirrors bpf/lib/conntrack.h and bpf/lib/nat.h, Cilium 1.16 to 1.19. */
 import type { Family, Ip } from '#base/ip'
 import type { PathProtocol } from '#model/path'
 import type { NewAddress } from './packet'
 
 export type Direction = 'OUT' | 'IN'
 
-/** Addresses and ports as the dump prints them: of the connection's first packet. */
+/** The addresses and ports of the connection's first packet, as a dump prints them. */
 export type StateTuple = {
   readonly protocol: PathProtocol
   readonly source: Ip
@@ -33,9 +33,9 @@ export type CtRow = StateTuple & {
   readonly flags: number
   readonly revNat: number
   readonly sourceIdentity: number
-  /** Of services. */
+  /** Set for Service entries. */
   readonly backendId?: number
-  /** What the client sent to, where the backend answers it directly. */
+  /** The frontend address of a DSR connection. */
   readonly nat?: NewAddress
 }
 

@@ -1,4 +1,7 @@
-/** Connection tracking, NAT, affinity and reverse sockets of the nodes: what is given, and what a walk writes. Mirrors bpf/lib/conntrack.h, bpf/lib/nat.h and their dumps, Cilium 1.16 to 1.19. */
+/**
+ * Each node's conntrack, NAT, affinity and reverse socket maps, which a path reads and updates. Mirrors
+ * bpf/lib/conntrack.h and bpf/lib/nat.h, Cilium 1.16 to 1.19.
+ */
 import { type Family, type Ip, printEndpoint, printIp } from '#base/ip'
 import { compareText } from '#base/text'
 import { printHex } from '#cilium/maps/struct-bytes'
@@ -16,13 +19,12 @@ import {
   type StateTuple,
 } from './state-rows'
 
-/** One node's tables; keys are what tells rows apart. */
 export type NodeState = {
   readonly ct: Map<string, CtRow>
   readonly nat: Map<string, NatRow>
   readonly affinity: Map<string, AffinityRow>
   readonly sockets: Map<string, SocketRow>
-  /** What the kernel's own masquerading remembers: of an answer's addresses, where it goes back to. */
+  /** The kernel's masquerade entries, from the reply tuple to the original source. */
   readonly kernel: Map<string, NewAddress>
 }
 
@@ -30,7 +32,7 @@ export type CiliumState = {
   readonly version: CiliumVersion
   readonly of: (node: string) => NodeState
   readonly rows: () => readonly StateRow[]
-  /** The same rows, apart from what is written afterwards. */
+  /** A snapshot that later writes do not affect. */
   readonly copy: () => CiliumState
 }
 
@@ -133,7 +135,7 @@ function ctKey(row: CtRow): string {
   return `${row.isService ? tuple.replace(` ${row.direction} `, ' SVC ') : tuple}${row.isRelated ? ' related' : ''}`
 }
 
-/** Without lifetime and counters, which time and traffic make. */
+/** Omits the lifetime and counters, which the model does not compute. */
 function ctText(row: CtRow): string {
   const names = flagNames.filter(([flag]) => (row.flags & flag) !== 0).map(([, name]) => `${name} `)
   const parts = [
@@ -165,14 +167,14 @@ export type CtResult = 'NEW' | 'ESTABLISHED' | 'REPLY' | 'RELATED'
 
 export type CtLookup = { readonly result: CtResult; readonly row?: CtRow; readonly lookups: readonly MapLookup[] }
 
-/** The reverse tuple first, then its own; a SYN on a row that closes begins anew. */
+/** Looks up the reverse tuple first. A SYN on a closing entry starts a new connection. */
 export function lookUpCt({ ct }: NodeState, packet: FlowPacket, direction: 'egress' | 'ingress'): CtLookup {
   const isRelated = isError(packet)
   const own: Direction = direction === 'egress' ? 'OUT' : 'IN'
   const other: Direction = direction === 'egress' ? 'IN' : 'OUT'
   const forward = tupleOf(packet, isRelated)
   const backward = swapTuple(forward)
-  // The twin of a connection has no ports, and its direction's flag.
+  // A connection's related entry has no ports, but keeps the direction flag.
   const related = { isRelated, isService: false }
   const reverse = ct.get(ctKey(blankRow(backward, other, related)))
   const asked = [lookupOf({ ...backward, direction: other }, related, reverse)]
@@ -183,7 +185,7 @@ export function lookUpCt({ ct }: NodeState, packet: FlowPacket, direction: 'egre
   return { result: isRelated ? 'RELATED' : 'ESTABLISHED', row, lookups }
 }
 
-/** Whether a packet on its way out answers a connection that came in, or is an error about one (ct_is_reply4). */
+/** Whether an outgoing packet is a reply to an incoming connection, or an error about one (ct_is_reply4). */
 export function isReply({ ct }: NodeState, packet: FlowPacket): boolean {
   const isRelated = isError(packet)
   const came = swapTuple(tupleOf(packet, isRelated))
@@ -218,7 +220,7 @@ function lookupOf(
   return row === undefined ? { map, key } : { map, key, value: ctText(row).slice(ctKey(row).length + 1) }
 }
 
-/** Services are asked for forward alone. */
+/** Service entries are looked up only in the forward direction. */
 export function lookUpService({ ct }: NodeState, packet: FlowPacket): { row?: CtRow; lookup: MapLookup } {
   const kind = { isRelated: false, isService: true }
   const tuple = tupleOf(packet, false)
@@ -237,7 +239,7 @@ export type NewCt = {
   readonly nat?: NewAddress
 }
 
-/** Its ICMP twin stands beside it, so that errors about the connection find it. */
+/** Also creates a related entry, so that ICMP errors find the connection. */
 export function createCt({ ct }: NodeState, packet: FlowPacket, made: NewCt): CtRow {
   const { isService = false, flags = 0, revNat = 0, ...rest } = made
   const isRelated = isError(packet)
@@ -265,7 +267,6 @@ export function putNat({ nat }: NodeState, row: NatRow): void {
 
 export type NatFound = { readonly row?: NatRow; readonly lookup: MapLookup }
 
-/** A translated connection's row, by the packet as it is. */
 export function lookUpNat({ nat }: NodeState, packet: FlowPacket, direction: Direction): NatFound {
   const tuple = { ...tupleOf(packet, false), direction }
   const row = nat.get(natKey(tuple))
@@ -280,7 +281,7 @@ export function affinityKey(client: Ip, revNat: number, isSocket: boolean): stri
   return `${isSocket ? 'netns ' : ''}${printIp(client)} ${revNat}`
 }
 
-/** An OUT row that a node port left for this connection, as seen from its backend. */
+/** The OUT entry that NodePort handling created for the connection to the backend. */
 export function nodePortRow({ ct }: NodeState, packet: FlowPacket): CtRow | undefined {
   const row = ct.get(ctKey(blankRow(tupleOf(packet, false), 'OUT', { isRelated: false, isService: false })))
   return row !== undefined && (row.flags & (ctFlags.nodePort | ctFlags.dsr)) !== 0 ? row : undefined
@@ -301,7 +302,7 @@ export function describeCt({ result }: CtLookup): string {
   }
 }
 
-/** `tcp 8.8.8.8:443 -> 192.168.1.10:43210`, of the answer. */
+/** The key of a reply: `tcp 8.8.8.8:443 -> 192.168.1.10:43210`. */
 export function kernelKey({ protocol, source, sourcePort, destination, port }: FlowPacket): string {
   return `${protocol.toLowerCase()} ${printEndpoint(printIp(source), sourcePort)} -> ${printEndpoint(printIp(destination), port)}`
 }

@@ -1,17 +1,20 @@
-/** Which row of a Maglev table a packet's tuple is: Jenkins' hash of source, ports and protocol. Mirrors bpf/lib/hash.h and include/bpf/jhash.h, Cilium 1.16 to 1.19. */
+/**
+ * The Jenkins hash of source, ports and protocol that indexes a Maglev table. Mirrors bpf/lib/hash.h and
+ * include/bpf/jhash.h, Cilium 1.16 to 1.19.
+ */
 import type { Ip } from '#base/ip'
 
 export type Tuple = {
   readonly source: Ip
-  /** 0 where a client is to stay with its backend. */
+  /** 0 for a Service with session affinity. */
   readonly sourcePort: number
   readonly port: number
   readonly protocol: number
 }
 
-/** The destination's address is left out, so that several addresses of a Service choose alike. `seed` has twelve bytes. */
+/** Omits the destination address, so that all addresses of a Service select the same backend. `seed` has 12 bytes. */
 export function hashTuple({ source, sourcePort, port, protocol }: Tuple, seed: Uint8Array): number {
-  // Ports and addresses are in network order in memory, and read as words of the machine, which is little-endian.
+  // The datapath reads network-order ports and addresses as little-endian words.
   const ports = ((swap16(port) << 16) | swap16(sourcePort)) >>> 0
   const words = source.words.map(swap32)
   if (source.family === 'ipv4') {

@@ -1,15 +1,18 @@
-/** Words of cilium-config, and those that the agent refuses. Mirrors pkg/option and strconv.ParseBool, Cilium 1.16 to 1.19. */
+/**
+ * Parses cilium-config values, and finds those that the agent rejects. Mirrors pkg/option and strconv.ParseBool, Cilium
+ * 1.16 to 1.19.
+ */
 
 const trueWords = ['1', 't', 'T', 'TRUE', 'true', 'True']
 const falseWords = ['0', 'f', 'F', 'FALSE', 'false', 'False']
 
-/** Undefined where the option is not set, is empty, or is no word for either. */
+/** Returns undefined if the option is unset, empty or not a Boolean. */
 export function readFlag(text: string | undefined): boolean | undefined {
   if (text === undefined) return undefined
   return trueWords.includes(text) ? true : falseWords.includes(text) ? false : undefined
 }
 
-/** `enable-policy` in any case. */
+/** Parses `enable-policy`, ignoring case. */
 export function readEnforcement(text: string | undefined): 'default' | 'always' | 'never' | undefined {
   const word = text?.toLowerCase()
   return word === 'default' || word === 'always' || word === 'never' ? word : undefined
@@ -24,7 +27,7 @@ const choices: Readonly<Record<string, readonly string[]>> = {
   'bpf-lb-acceleration': ['disabled', 'native', 'best-effort', 'testing-only'],
 }
 
-/** Those that are read here. */
+/** The Boolean options that Portolan reads. */
 const flags = [
   'enable-ipv4',
   'enable-ipv6',
@@ -58,7 +61,7 @@ const flags = [
 
 export type InvalidValue = { readonly key: string; readonly message: string }
 
-/** An empty value is as good as none. */
+/** An empty value counts as unset. */
 export function invalidValues(data: Readonly<Record<string, string>>): readonly InvalidValue[] {
   const given = (key: string): string | undefined => (data[key] === '' ? undefined : data[key])
   const bad: InvalidValue[] = []

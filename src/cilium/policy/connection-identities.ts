@@ -1,4 +1,4 @@
-/** Which security identities the two ends of a connection have, as the node that judges it sees them. */
+/** Finds the security identities of a connection's endpoints, as seen from the node that enforces the policy. */
 import { type Ip, printIp } from '#base/ip'
 import { hostPrefix, printPrefix } from '#base/prefix'
 import { reservedIdentity } from '#cilium/identities/identities'
@@ -13,7 +13,7 @@ import type { Endpoint, EndpointClass, Locality } from '#policy/evaluate/endpoin
 import { type CiliumIdentities, ciliumIdentities, labelsOfPod, type PeerIdentity } from './peer-identities'
 
 export type IdentityContext = CiliumIdentities & {
-  /** What was worked out before, by nearness. */
+  /** A cache by endpoint class and locality. */
   readonly memory: WeakMap<EndpointClass, Map<Locality, readonly PeerIdentity[]>>
 }
 
@@ -21,7 +21,7 @@ export function identityContext(cluster: Cluster, compilation: CiliumCompilation
   return { ...ciliumIdentities(cluster, compilation), memory: new WeakMap() }
 }
 
-/** Several where the party stands for several, or where nobody can tell which one it is. */
+/** Returns several identities if the endpoint is a group, or if its identity is uncertain. */
 export function identitiesOf(
   context: IdentityContext,
   endpoint: EndpointClass,
@@ -53,7 +53,7 @@ function findIdentities(
   }
 }
 
-/** A pod whose labels Cilium does not know yet has `init`; one that does not exist yet has a number of nobody. */
+/** A pod whose labels Cilium has not processed yet has the `init` identity. A hypothetical pod gets an unused number. */
 function podIdentity(context: IdentityContext, endpoint: Extract<Endpoint, { kind: 'pod' }>): PeerIdentity {
   const { cluster, table } = context
   const given = cluster.ciliumEndpoints.get(keyOf(endpoint.pod.meta))?.identity
@@ -97,7 +97,7 @@ function nodeIdentities(
 
 type NodeFacts = { readonly node: ClusterNode | undefined; readonly ip: Ip | undefined; readonly isApiServer: boolean }
 
-/** Nodes have numbers of their own where their labels or their addresses count. */
+/** Nodes get individual identities if policies can match their labels or addresses. */
 function remoteNode({ settings, nodeNumbers }: IdentityContext, { node, ip, isApiServer }: NodeFacts): PeerIdentity {
   const plain = reservedPeer(isApiServer ? 'kube-apiserver' : 'remote-node')
   if (!settings.hasNodeLabels && !settings.cidrMatchesNodes) return plain

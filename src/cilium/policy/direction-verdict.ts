@@ -1,4 +1,4 @@
-/** One direction between a subject and one identity: its policy map, and what the datapath makes of a packet there. */
+/** Builds the policy map for one subject, direction and peer identity, and computes the datapath's verdict. */
 
 import { type DesiredRule, desiredEntries, desiredRules, type SubjectRules } from '#cilium/policy/map/desired-entries'
 import { protocolNumbers } from '#cilium/policy/map/policy-entry'
@@ -10,27 +10,30 @@ import type { ConnectionPoint } from '#policy/evaluate/semantics'
 import type { DropNumber } from './drop-reasons'
 import type { PeerIdentity } from './peer-identities'
 
-/** `open` counts every rule that may allow and no deny that may deny, `closed` the other way round; one map when they agree. */
+/**
+ * The `open` map resolves every uncertain rule in favor of allowing, and `closed` in favor of denying. They are one map if
+ * they agree.
+ */
 export type CiliumDirection = {
   readonly subject: SubjectRules
   readonly peer: PeerIdentity
   readonly rules: readonly DesiredRule[]
-  /** Built when they are first asked for. */
+  /** Built on first use. */
   readonly maps: () => CaseMaps
 }
 
 type CaseMaps = { readonly open: PolicyMap; readonly closed: PolicyMap }
 
-/** What happens to a packet by one map: `drop` is the reason's number. */
+/** The verdict of one policy map. `drop` is the drop reason code. */
 export type CiliumOutcome =
   | { readonly kind: 'allowed'; readonly lookup?: PolicyLookup; readonly why?: CiliumExemption }
   | { readonly kind: 'dropped'; readonly drop: DropNumber; readonly lookup?: PolicyLookup }
-  /** Whether it passes depends on the code of ICMP, which is not told. */
+  /** The verdict depends on the ICMP code, which is unspecified. */
   | { readonly kind: 'depends-on-code'; readonly drop: DropNumber; readonly lookup?: PolicyLookup }
   /** Allowed once both ends have authenticated, dropped with 189 until then. */
   | { readonly kind: 'authenticates'; readonly lookup: PolicyLookup }
 
-/** Why policy is not asked, or not obeyed. */
+/** Why policy is skipped or not enforced. */
 export type CiliumExemption = 'fragmentation-needed' | 'audit'
 
 export function directionOf(subject: SubjectRules, peer: PeerIdentity): CiliumDirection {
@@ -99,7 +102,7 @@ function outcomeByPolicy(map: PolicyMap, { subject, peer }: CiliumDirection, at:
   return { kind: 'dropped', drop: 189, lookup }
 }
 
-/** Of type 3 the datapath lets code 4 through and asks policy about the others. */
+/** For ICMP type 3, the datapath always allows code 4 and checks policy for other codes. */
 function mayBeFragmentationNeeded({ protocol, port, icmpCode = 4 }: ConnectionPoint): boolean {
   return protocol === 'ICMP' && port === 3 && icmpCode === 4
 }

@@ -1,13 +1,13 @@
 /**
- * Names of the DNS and the addresses that Cilium has learned for them, and which names a pattern means. The cache is read
- * from `cilium-dbg fqdn cache list -o json`, or from a map of names to addresses. Mirrors pkg/fqdn/matchpattern.
+ * The addresses that Cilium has learned for DNS names, and toFQDNs pattern matching (pkg/fqdn/matchpattern). Reads
+ * `cilium-dbg fqdn cache list -o json`, or a map of names to addresses.
  */
 
 import { canonicalIp } from '#base/ip'
 import type { FqdnSelector } from '#model/cilium-policy'
 import { type CiliumVersion, supports } from '#model/cilium-version'
 
-/** Names in lower case without the dot at the end, and their canonical addresses. */
+/** Maps lowercase names without a trailing dot to canonical addresses. */
 export type DnsCache = ReadonlyMap<string, readonly string[]>
 
 export type DnsCacheParse = { readonly cache: DnsCache; readonly problems: readonly string[] }
@@ -56,7 +56,7 @@ export function plainName(name: string): string {
   return name.toLowerCase().replace(/\.$/, '')
 }
 
-/** `*` stands for characters of one label, `*` alone for every name, and from 1.19 on `**.` in front for several labels. */
+/** `*` matches within one label, and `*` alone matches every name. Since 1.19, a leading `**.` matches several labels. */
 export function matchesName({ matchName, matchPattern }: FqdnSelector, name: string, version: CiliumVersion): boolean {
   if (matchName !== undefined) return plainName(matchName) === plainName(name)
   if (matchPattern === undefined) return false

@@ -1,4 +1,7 @@
-/** Why Cilium drops: numbers and texts as monitor and Hubble print them. bpf/lib/drop_reasons.h and pkg/monitor/api/drop.go, Cilium 1.16 to 1.19. */
+/**
+ * Drop reason codes and names, as monitor and Hubble print them. Mirrors bpf/lib/drop_reasons.h and
+ * pkg/monitor/api/drop.go, Cilium 1.16 to 1.19.
+ */
 import type { DropReason } from '#model/path'
 
 const names = {

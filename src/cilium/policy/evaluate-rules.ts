@@ -10,7 +10,7 @@ import type { PeerIdentity } from './peer-identities'
 
 export type RuleLevelResult = { readonly isAllowed: boolean; readonly redirect?: ProxyRedirect }
 
-/** `rules` are those that match the peer; of several redirects the strongest counts. */
+/** `rules` are those that match the peer. The redirect with the highest priority wins. */
 export function evaluateRules(
   subject: SubjectRules,
   rules: readonly DesiredRule[],

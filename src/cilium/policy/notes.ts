@@ -1,4 +1,4 @@
-/** What holds of a connection as a whole under Cilium: replies, live connections, and which port policies see. */
+/** Notes that apply to a whole connection under Cilium: replies, established connections and the port that policies see. */
 
 import type { EndpointClass } from '#policy/evaluate/endpoint'
 import type { ConnectionPoint } from '#policy/evaluate/semantics'

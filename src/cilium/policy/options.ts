@@ -1,4 +1,4 @@
-/** How Cilium is configured, as far as policies depend on it: what is asked for, then the ConfigMap cilium-config, then defaults. */
+/** The Cilium settings that affect policy, taken from options, then cilium-config, then defaults. */
 
 import type { Family } from '#base/ip'
 import { type CiliumVersion, defaultCiliumVersion, supports } from '#model/cilium-version'
@@ -13,7 +13,7 @@ export type CiliumSettings = {
   /** `enable-policy`. */
   readonly enforcement: EnforcementMode
   readonly clusterName: string
-  /** `cluster-id` of a mesh, 0 without; `max-connected-clusters` is how many it may have. */
+  /** `cluster-id`, or 0 without Cluster Mesh. `mostClusters` is `max-connected-clusters`. */
   readonly clusterId: number
   readonly mostClusters: 255 | 511
   /** `allow-localhost`: under Kubernetes `auto` means always. */
@@ -25,24 +25,24 @@ export type CiliumSettings = {
   readonly defaultsToLocalCluster?: boolean
   /** `policy-cidr-match-mode` lists `nodes`. */
   readonly cidrMatchesNodes: boolean
-  /** `enable-node-selector-labels`, without which fromNodes and toNodes are refused. */
+  /** `enable-node-selector-labels`. Without it, the agent rejects fromNodes and toNodes. */
   readonly hasNodeLabels: boolean
   readonly hasHostFirewall: boolean
   readonly hasL7Proxy: boolean
   readonly hasIcmpRules: boolean
-  /** `policy-audit-mode`: what policy would drop is forwarded and told. */
+  /** `policy-audit-mode`: packets that policy denies are forwarded and reported. */
   readonly isAudit: boolean
   /** `enable-non-default-deny-policies`. */
   readonly hasDefaultDenySwitch: boolean
-  /** The option `labels`: which labels make an identity. */
+  /** The `labels` option, which selects the identity-relevant labels. */
   readonly labels: string
-  /** Pods may not send UDP to it, where nodes encapsulate; absent with native routing, and where nothing tells the routing. */
+  /** The tunnel's UDP port, to which pods may not send. Absent if routing is native or unknown. */
   readonly tunnelPort?: number
   /** `allow-icmp-frag-needed`. */
   readonly allowsFragmentationNeeded: boolean
-  /** Without it no name of the DNS has addresses. */
+  /** The addresses learned for DNS names. */
   readonly dnsCache?: DnsCache
-  /** Whether peers that must authenticate have done so; absent when nobody can tell. */
+  /** Whether peers have completed mutual authentication. Absent if unknown. */
   readonly isAuthenticated?: boolean
 }
 
@@ -140,7 +140,7 @@ function withoutUndefined(
   return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
 }
 
-/** Pods tell which families the cluster has. */
+/** Infers the cluster's IP families from pod IPs. */
 function podFamilies(cluster: Cluster): Pick<CiliumSettings, 'isDualStack' | 'family'> {
   let hasIpv4 = false
   let hasIpv6 = false

@@ -1,4 +1,4 @@
-/** The identities of a cluster as Cilium sees it: of pods, of prefixes, of nodes, and whose addresses are known. */
+/** Cilium's security identities for a cluster's pods, CIDRs and nodes. */
 import type { Prefix } from '#base/prefix'
 import { allocateIdentities, type GivenIdentity, type IdentityTable } from '#cilium/identities/identities'
 import { type LabelSet, labelSet, parseLabel, printLabelSet } from '#cilium/identities/label'
@@ -15,7 +15,7 @@ import type { CiliumSettings } from './options'
 export type PeerIdentity = {
   readonly number: number
   readonly labels: LabelSet
-  /** Of an identity that stands for addresses. */
+  /** Set for a CIDR identity. */
   readonly prefix?: Prefix
   readonly names: readonly string[]
   readonly title: string
@@ -27,18 +27,18 @@ export type CiliumIdentities = {
   readonly cluster: Cluster
   readonly settings: CiliumSettings
   readonly filter: LabelFilter
-  /** Worked out once for each pod, and once for all pods of one template. */
+  /** Cached per pod, and shared by pods with the same labels. */
   readonly labelSets: { readonly ofPod: Map<Pod, LabelSet>; readonly byText: Map<string, LabelSet> }
   readonly table: IdentityTable
   readonly prefixes: PrefixTable
   readonly apiServers: ReadonlySet<string>
-  /** Numbers of nodes where they are told apart. */
+  /** The identities of nodes, if each has its own. */
   readonly nodeNumbers: ReadonlyMap<string, number>
-  /** Of addresses that CiliumNode objects tell. */
+  /** The role of each address listed in a CiliumNode. */
   readonly roles: ReadonlyMap<string, Role>
 }
 
-/** `learned` are numbers that a node told beside the objects; those of CiliumIdentity objects count first. */
+/** `learned` are identities read from a node's dump. CiliumIdentity objects take precedence over them. */
 export function ciliumIdentities(
   cluster: Cluster,
   { settings, prefixes, apiServers }: CiliumCompilation,
@@ -68,7 +68,7 @@ export function ciliumIdentities(
   }
 }
 
-/** A CiliumEndpoint tells the number of its pod's labels; one below the range of pods is the pod's own. */
+/** A CiliumEndpoint gives the identity of its pod's labels. A reserved identity applies only to that pod. */
 function endpointNumbers(facts: LabelFacts): readonly GivenIdentity[] {
   const told: GivenIdentity[] = []
   for (const [key, { identity }] of facts.cluster.ciliumEndpoints) {
@@ -105,7 +105,7 @@ export function labelsOfPod(facts: LabelFacts, pod: Pod, namespaceLabels?: Label
   return found
 }
 
-/** Neither keys nor values hold these separators. */
+/** Label keys and values cannot contain these separators. */
 function textOfLabels(labels: Labels): string {
   let text = ''
   for (const key in labels) text += `${key}=${labels[key]};`

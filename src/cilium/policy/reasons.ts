@@ -1,4 +1,4 @@
-/** Why Cilium lets a connection pass or drops it, and what would change that, in sentences. */
+/** Explains why Cilium allows or drops a connection, and suggests changes. */
 
 import { listOf } from '#base/text'
 import { peerOf } from '#cilium/policy/compile/rule'
@@ -111,7 +111,7 @@ function reasonOfDrop(
   return { code, sentence, ...(closing[0] !== undefined && placeOfPolicy(closing[0])) }
 }
 
-/** What follows a match beside passing. */
+/** Describes the proxy redirect or authentication that a match causes. */
 function consequences({ outcome, one }: DirectionView): readonly PolicyReason[] {
   const chosen = outcome.kind === 'allowed' || outcome.kind === 'authenticates' ? outcome.lookup?.chosen : undefined
   const redirect = chosen?.redirect
@@ -129,7 +129,7 @@ function hasRedirect({ rule }: EntryOrigin): boolean {
   return (rule.consequences ?? []).some(({ kind }) => kind === 'redirect')
 }
 
-/** Names stay unknown without a rule that sends DNS answers through the proxy. */
+/** Cilium learns no names unless a rule sends DNS through the proxy. */
 function notLearned({ subject, peer, rules }: CiliumDirection): readonly PolicyReason[] {
   if (subject.settings.dnsCache !== undefined || peer.number === 0) return []
   const isOutside = peer.labels.labels.some(({ source, key }) => source === 'reserved' && key.startsWith('world'))
@@ -150,7 +150,7 @@ function isName(peer: Exclude<CompiledPolicy['rules'][number]['peers'], 'any'>[n
   return peer.kind === 'own' && peerOf(peer).kind === 'name'
 }
 
-/** Where the version's lookup answers otherwise than its rules read. */
+/** Reports when this release's map lookup disagrees with a plain reading of the rules. */
 function surprises({ one, at, outcome, directionRules }: DirectionView): readonly PolicyReason[] {
   const { open, closed } = one.maps()
   if (open !== closed || outcome.kind === 'depends-on-code' || outcome.kind === 'authenticates') return []

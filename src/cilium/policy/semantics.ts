@@ -1,6 +1,6 @@
 /**
- * Cilium's semantics: rules become entries of a policy map, which the datapath looks up as its version does. Where a party
- * may have several identities, each is judged, and the answer is theirs if they agree.
+ * Cilium's policy semantics: rules become policy map entries, which are looked up as the selected release does. An
+ * endpoint with several possible identities gets a definite decision only if all of them agree.
  */
 
 import type { Finding } from '#base/finding'
@@ -41,7 +41,7 @@ export type CiliumSemantics = Semantics & {
   readonly findings: readonly Finding[]
 }
 
-/** Made for one cluster, as identities are. */
+/** The result is specific to one cluster, because identities are. */
 export function ciliumSemantics(cluster: Cluster, options: CiliumOptions = {}): CiliumSemantics {
   const settings = settingsOf(cluster, options)
   const compilation = compileCilium(cluster, settings)
@@ -84,7 +84,7 @@ export function ciliumSemantics(cluster: Cluster, options: CiliumOptions = {}): 
   }
 }
 
-/** A pod that is known from elsewhere than the cluster, as from a record, adds its own names. */
+/** A pod that is not in the cluster, such as one from a recorded flow, adds its own named ports. */
 function egressNames(names: ClusterPortNames, { kind, ports }: EndpointClass): readonly NamedPort[] {
   if (kind !== 'pod') return names.ports
   const own = ports.filter((port) => !isNamed(names, port))
@@ -95,13 +95,13 @@ function explainName(names: ClusterPortNames, name: string, direction: Direction
   return direction === 'ingress' ? undefined : (whyDisputed(names, name) ?? 'no pod has a port of that name')
 }
 
-/** Fragmentation needed is a code of ICMP type 3, and pods may not speak to the tunnel themselves. */
+/** ICMP type 3 includes fragmentation needed, and pods may not send to the tunnel port. */
 function ownPorts(protocol: PolicyProtocol, { tunnelPort }: CiliumSettings): readonly number[] {
   if (protocol === 'ICMP') return [3]
   return protocol === 'UDP' && tunnelPort !== undefined ? [tunnelPort] : []
 }
 
-/** A lane is asked about many times in a row and then no more. */
+/** Callers evaluate one direction many times in a row, so one cached value is enough. */
 function rememberLast<K extends object, V>(find: (key: K) => V): (key: K) => V {
   let last: { readonly key: K; readonly value: V } | undefined
   return (key) => {
@@ -116,7 +116,7 @@ function numberRules(policies: readonly CompiledPolicy[]): ReadonlyMap<PolicyRul
 
 type EndpointFacts = Pick<EndpointClass, 'endpoint' | 'ip'>
 
-/** Classes that have one identity are one: a pod's service account counts, an address's prefix, a node's part in the API. */
+/** Separates classes by identity: a pod's service account, an address's prefix, and whether a node runs the API server. */
 function distinguish(
   context: IdentityContext,
   { endpoint, ip }: { endpoint: EndpointClass['endpoint']; ip: EndpointFacts['ip'] | undefined },
@@ -155,7 +155,7 @@ function casesIn(directionRules: DirectionRules, context: IdentityContext): read
   return identitiesOf(context, directionRules.peer, directionRules.locality).map((peer) => directionOf(subject, peer))
 }
 
-/** What no policy of the subject can bear on. */
+/** Handles traffic that no policy of the subject can affect. */
 function exempt(
   directionRules: DirectionRules,
   { settings }: IdentityContext,
@@ -236,7 +236,7 @@ function evaluator(
     const opened = { directionRules, at, one, outcome: outcomeOfEntry(open, one, at) }
     if (open === closed) return [opened]
     const shut = { directionRules, at, one, outcome: outcomeOfEntry(closed, one, at) }
-    // Where both decide alike, what is certain is told: allows without those that may be, and denies in spite of them.
+    // If both maps agree, explain with certain rules: an allow without the uncertain allows, and a deny despite them.
     if (decisionOf(opened.outcome) !== decisionOf(shut.outcome)) return [opened, shut]
     return [decisionOf(shut.outcome) === 'allowed' ? shut : opened]
   })
@@ -258,7 +258,7 @@ function evaluator(
   }
 }
 
-/** Why there are several answers, before each of them. */
+/** Explains why the possible identities or rules give different decisions. */
 function undecided(
   directionRules: DirectionRules,
   cases: readonly CiliumDirection[],
@@ -289,7 +289,7 @@ function tiersOf({ policies }: DirectionRules, decision: Decision, views: readon
   return policies.length === 0 ? '[Cilium] not enforced' : '[Cilium] Allow'
 }
 
-/** Everything that decisions rest on beside policies and named ports. */
+/** The cache key for everything that decisions depend on, other than policies and named ports. */
 function directionText(
   directionRules: DirectionRules,
   cases: readonly CiliumDirection[],
@@ -322,7 +322,7 @@ function hostLabels({ labels }: EndpointClass): ReturnType<typeof labelSet> {
   return labelSet([...own, reservedLabel('host')])
 }
 
-/** `maybe` where the node that judges, or what it has learned, makes the difference. */
+/** Returns `maybe` if the match depends on the enforcing node or on its DNS cache. */
 function matchPeer(match: PeerMatch, of: EndpointClass, context: IdentityContext): Match {
   if (match.kind === 'unknown') {
     const isMissed = match.isOutside === true && !identitiesOf(context, of, 'perhaps-same-node').some(hasPrefix)

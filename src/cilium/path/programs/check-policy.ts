@@ -1,4 +1,4 @@
-/** Policy at one end: the look-ups in the endpoint's map, and what the version makes of what they find. Mirrors bpf/lib/policy.h, Cilium 1.16 to 1.19. */
+/** Checks policy for one direction by looking up the endpoint's policy map. Mirrors bpf/lib/policy.h, Cilium 1.16 to 1.19. */
 
 import { printRef } from '#base/finding'
 import { listOf } from '#base/text'
@@ -34,7 +34,7 @@ export type PolicyCheckInput = {
   readonly identity: number
 }
 
-/** `proxyPort` 0 goes on; `ending` ends here. */
+/** A `proxyPort` of 0 means no redirect. `ending` stops the packet. */
 export type PolicyOutcome = { readonly proxyPort: number; readonly parser?: string } | { readonly ending: LegOutcome }
 
 export function checkPolicy(
@@ -131,7 +131,7 @@ function evaluator(lookup: PolicyLookup | undefined, isAuthenticated: boolean | 
 
 type Evaluated = { readonly table: PolicyTable; readonly key: PolicyKey; readonly outcome: Outcome }
 
-/** Rules that may match, alone or together, and would have it otherwise. */
+/** Finds unresolved rules that could change the verdict, alone or together. */
 function doubtOf(
   { maps: { world: context, settings } }: NodeTables,
   { endpoint, direction, identity }: PolicyCheckInput,
@@ -185,7 +185,7 @@ function blameOf({ origins }: PolicyEntry, endpoint: LocalEndpoint): Omit<DropCa
   return { object: first.source.object, origin: first.source.origin, rule: first.rule.path }
 }
 
-/** What the direction lets pass instead. */
+/** Lists the policies that allow other traffic in this direction. */
 function othersOf({ of }: PolicyTable, direction: 'ingress' | 'egress'): readonly Reason[] {
   const objects = new Map<string, Reason>()
   for (const { entry } of of.rows) {
@@ -230,7 +230,7 @@ type LookupTexts = {
   readonly port: string
 }
 
-/** For the identity and for any, as the datapath asks. */
+/** The datapath looks up the peer's identity and the wildcard. */
 function lookupsOf(
   { rows }: PolicyTable,
   lookup: PolicyLookup | undefined,
@@ -245,7 +245,7 @@ function lookupsOf(
       ? { map: name, key }
       : { map: name, key, value: rowText(row, version), ...locationOf(policySource(row.entry)) }
   })
-  // Until 1.16 the first of six steps that finds something decides, and later ones are not made.
+  // Up to 1.16, the first of six lookups that hits decides, and the rest are skipped.
   return supports(version, 'policyMapV2') || both.some(({ value }) => value !== undefined) === false
     ? both
     : both.filter(({ value }) => value !== undefined)

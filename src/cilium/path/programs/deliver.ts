@@ -1,4 +1,7 @@
-/** A pod or the host receives. Mirrors cil_lxc_policy of bpf/bpf_lxc.c and cil_to_host of bpf/bpf_host.c, Cilium 1.16 to 1.19. */
+/**
+ * Delivers a packet to a pod or the host. Mirrors cil_lxc_policy in bpf/bpf_lxc.c and cil_to_host in bpf/bpf_host.c,
+ * Cilium 1.16 to 1.19.
+ */
 import { type Ip, isSameIp, printIp } from '#base/ip'
 import { identityNumbers } from '#cilium/identities/numbers'
 import type { PathLocation } from '#model/path'
@@ -57,7 +60,7 @@ function isLoopback({ row }: CtLookup): boolean {
   return row !== undefined && (row.flags & ctFlags.loopback) !== 0
 }
 
-/** The sender's own row tells that the packet came back to it. */
+/** The sender's conntrack entry marks a hairpin connection. */
 function hasLoopbackRow(draft: PathBuilder, node: NodeTables): boolean {
   return (lookUpCt(stateOf(draft, node), draft.packet, 'egress').row?.flags ?? 0) === ctFlags.loopback
 }
@@ -85,7 +88,7 @@ function track(
   })
 }
 
-/** A client that was translated per packet gets its answer from the frontend. */
+/** If the request was translated per packet, the reply gets the frontend's address back. */
 function deliverAnswer(draft: PathBuilder, delivery: Delivery, { row }: CtLookup): NextProgram {
   const { node, endpoint } = delivery
   const at = policySide(node.name, endpoint, 'cil_lxc_policy')
@@ -123,7 +126,7 @@ function arrived(draft: PathBuilder, { node, endpoint }: Delivery): NextProgram 
   )
 }
 
-/** What comes from a pod's own address and was not turned around for it. */
+/** The pod's kernel drops a packet that has the pod's own address as its source. */
 function martian(draft: PathBuilder, at: PathLocation, sentence: string): NextProgram {
   addStep(draft, at, ['delivered, and dropped', sentence])
   return end({
@@ -132,7 +135,7 @@ function martian(draft: PathBuilder, at: PathLocation, sentence: string): NextPr
   })
 }
 
-/** IPv6 takes packets from one's own address, and answers them by its own loopback, where no program restores the frontend. */
+/** IPv6 accepts a packet from the pod's own address and replies over loopback, where no program restores the frontend. */
 function answersItself(draft: PathBuilder, at: PathLocation, name: string): NextProgram {
   const { packet, question } = draft
   const asked = addressText(packet, question.destination.ip, question.port)
@@ -144,7 +147,7 @@ function answersItself(draft: PathBuilder, at: PathLocation, name: string): Next
   })
 }
 
-/** ip_route_input_slow of net/ipv4/route.c and ip6_rcv_core of net/ipv6/ip6_input.c refuse them as sources. */
+/** Invalid source addresses, per ip_route_input_slow in net/ipv4/route.c and ip6_rcv_core in net/ipv6/ip6_input.c. */
 function isNobodys(source: Ip): boolean {
   if (isMulticast(source) || isBroadcast(source)) return true
   const [first = 0] = source.words
@@ -159,13 +162,13 @@ function finishTargets(draft: PathBuilder): void {
   if (draft.targets.length === 0) draft.targets.push({ address: destinationText(draft.packet), share: 1 })
 }
 
-/** Of ICMP no socket has to listen. */
+/** The kernel handles ICMP, so no socket has to listen. */
 export function findReceiver({ icmpType }: Pick<FlowPacket, 'icmpType'>): string {
   if (icmpType === undefined) return '; whether a process listens there is unknown'
   return icmpType === 8 || icmpType === 128 ? ', whose kernel replies' : ', whose kernel handles it'
 }
 
-/** The host firewall judges what is for the node itself; then its stack has it. */
+/** The host firewall checks a packet for the node before the host stack receives it. */
 export function toHost(draft: PathBuilder, node: NodeTables, identity: number): NextProgram {
   const host = node.maps.world.endpoints.find(({ kind }) => kind === 'host')
   const at = onDevice(node.name, 'cilium_host', 'tc ingress', 'cil_to_host')

@@ -1,4 +1,4 @@
-/** Which packets leave through a gateway, and what comes back there. Mirrors bpf/lib/egress_gateway.h, Cilium 1.16 to 1.19. */
+/** Sends packets through an egress gateway, and their replies back. Mirrors bpf/lib/egress_gateway.h, Cilium 1.16 to 1.19. */
 import { type Ip, isSameIp, printIp } from '#base/ip'
 import { listOf } from '#base/text'
 import { identityNumbers, isInCluster } from '#cilium/identities/numbers'
@@ -10,10 +10,10 @@ import { addStep, drop, type PathBuilder, unknown } from '../path-builder'
 import { end, type NextProgram } from './next-program'
 import { tunnelTo } from './routes'
 
-/** `identity` of the destination, `own` of the sender. */
+/** `identity` is the destination's identity, and `own` is the sender's. */
 export type GatewayLookup = { readonly identity: number; readonly own: number }
 
-/** Undefined where the packet goes on by itself; to a gateway the tunnel is taken, with native routing as well. */
+/** Returns undefined if no gateway applies. Traffic to a gateway is tunneled even with native routing. */
 export function requestGateway(
   draft: PathBuilder,
   node: NodeTables,
@@ -70,7 +70,7 @@ export function hasGateways({ net }: PathBuilder, source: Ip): boolean {
   return source.family === 'ipv4' || supports(net.settings.policy.version, 'ipv6EgressGateway')
 }
 
-/** At the gateway, out of the tunnel: the packet is not for this node, and a row lends it an address. */
+/** Whether a packet from the tunnel is to leave through this node as its egress gateway. */
 export function isForGateway(draft: PathBuilder, node: NodeTables): boolean {
   const { packet, net } = draft
   if (!hasGateways(draft, packet.source)) return false
@@ -80,7 +80,7 @@ export function isForGateway(draft: PathBuilder, node: NodeTables): boolean {
   return there === undefined || !isInCluster(there.identity)
 }
 
-/** An answer at the gateway goes back through the tunnel to the pod's node. */
+/** The gateway tunnels a reply back to the pod's node. */
 export function replyThroughGateway(draft: PathBuilder, node: NodeTables, at: PathLocation): NextProgram | undefined {
   const { packet, net } = draft
   if (!hasGateways(draft, packet.destination)) return undefined

@@ -1,4 +1,4 @@
-/** Encryption between nodes: WireGuard at the NIC, IPsec by the kernel's transformations. Mirrors bpf/lib/wireguard.h and bpf/lib/encrypt.h, Cilium 1.16 to 1.19. */
+/** Encryption between nodes with WireGuard or IPsec. Mirrors bpf/lib/wireguard.h and bpf/lib/encrypt.h, Cilium 1.16 to 1.19. */
 import { printIp } from '#base/ip'
 import { containsIp, printPrefix } from '#base/prefix'
 import { hostFlag } from '#cilium/maps/render-lxc'
@@ -11,7 +11,7 @@ import { isRemoteNode } from './find-service'
 
 const wireguardPort = 51871
 
-/** Wraps what has to be encrypted; an ending where it must be and is not. */
+/** Adds the encryption header. Returns an outcome if the packet requires encryption and cannot get it. */
 export function encrypt(draft: PathBuilder, node: NodeTables, at: PathLocation): LegOutcome | undefined {
   const { net, packet } = draft
   const { encryption, encryptsNodes } = net.path
@@ -31,7 +31,7 @@ export function encrypt(draft: PathBuilder, node: NodeTables, at: PathLocation):
       ? { kind: 'WireGuard', source, destination: peer, port: wireguardPort }
       : { kind: 'ESP', source, destination: peer }
   const { wrappings } = packet
-  // IPsec encrypted the inner packet until 1.17, and the tunnel's since.
+  // Up to 1.17, IPsec encrypts the inner packet. Later releases encrypt the tunnel packet.
   const isInside = encryption === 'ipsec' && !supports(net.settings.policy.version, 'tunnelInsideIpsec')
   draft.packet = { ...packet, wrappings: isInside ? [wrapping, ...wrappings] : [...wrappings, wrapping] }
   const how =
@@ -46,7 +46,7 @@ export function encrypt(draft: PathBuilder, node: NodeTables, at: PathLocation):
 
 type Peer = { readonly peer: string | undefined; readonly lookup: MapLookup }
 
-/** No key in the row: the peer's CiliumNode tells none, or is not in the input. */
+/** The ipcache entry has no key, because the peer's CiliumNode has none or is not in the input. */
 function withoutKey(draft: PathBuilder, at: PathLocation, { peer, lookup }: Peer): LegOutcome | undefined {
   const isKnown = peer !== undefined && draft.net.cluster.ciliumNodes.has(peer)
   if (isKnown) {
@@ -72,7 +72,7 @@ function notEncrypted(draft: PathBuilder, at: PathLocation): LegOutcome | undefi
   return drop(draft, at, 195, { sentence })
 }
 
-/** Takes the outermost wrapping off where it is one of encryption. */
+/** Removes the outermost header if it is WireGuard or ESP. */
 export function decrypt(draft: PathBuilder, node: NodeTables): boolean {
   const { wrappings } = draft.packet
   const outer = wrappings.at(-1)

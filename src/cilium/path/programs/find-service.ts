@@ -1,4 +1,7 @@
-/** Which Service a packet is for, as each hook asks. Mirrors lb4_lookup_service of bpf/lib/lb.h and sock4_wildcard_lookup of bpf/bpf_sock.c, Cilium 1.16 to 1.19. */
+/**
+ * Service lookups for each hook. Mirrors lb4_lookup_service in bpf/lib/lb.h and sock4_wildcard_lookup in bpf/bpf_sock.c,
+ * Cilium 1.16 to 1.19.
+ */
 import { type Ip, isSameIp } from '#base/ip'
 import { identityNumbers, scopeOf } from '#cilium/identities/numbers'
 import { isInNodePortRange, isLoopback } from '#cilium/maps/frontends'
@@ -16,7 +19,7 @@ export function hasFlag({ flags }: ServiceRow, flag: number): boolean {
   return (flags & flag) !== 0
 }
 
-/** Traffic from inside asks again for the row of inside, where a frontend has two. */
+/** If a frontend has two scopes, in-cluster traffic does a second lookup for the internal one. */
 export function findService(node: NodeTables, packet: FlowPacket, isEastWest: boolean): ServiceFound {
   return findByKey(node, { ip: packet.destination, port: packet.port, protocol: numbers[packet.protocol] }, isEastWest)
 }
@@ -32,7 +35,7 @@ function findByKey(node: NodeTables, frontend: Frontend, isEastWest: boolean): S
   return { lookups: [...lookups, ...inner.lookups], ...(inner.row !== undefined && { row: inner.row }) }
 }
 
-/** From 1.17 on by its protocol, then by any, for rows that tell none; before, by any. */
+/** Since 1.17, the lookup tries the packet's protocol and then ANY. Earlier releases use only ANY. */
 function findInScope(node: NodeTables, frontend: Frontend, scope: ServiceKey['scope']): ServiceFound {
   const { version } = node.maps.settings.policy
   const protocols = supports(version, 'serviceProtocols') ? [frontend.protocol, 0] : [0]
@@ -45,7 +48,7 @@ function findInScope(node: NodeTables, frontend: Frontend, scope: ServiceKey['sc
   return { lookups }
 }
 
-/** Other ports of a load balancer's address, which traffic from outside alone asks for. */
+/** The wildcard entry covers the other ports of a load balancer address. Only external traffic looks it up. */
 export function findWildcard(node: NodeTables, { destination }: FlowPacket): ServiceFound {
   const { row, lookup } = node.service({ ip: destination, port: 0, protocol: 0, scope: 'external' })
   return row === undefined ? { lookups: [lookup] } : { row, lookups: [lookup] }
@@ -53,7 +56,7 @@ export function findWildcard(node: NodeTables, { destination }: FlowPacket): Ser
 
 type SocketQuestion = { readonly packet: FlowPacket; readonly isHost: boolean }
 
-/** At a socket: the frontend itself, then a node port or host port at any node's address, which its surrogate answers for. */
+/** Socket LB tries the exact frontend, then the surrogate entry of a NodePort or hostPort for any node address. */
 export function findAtSocket(net: CiliumNetwork, node: NodeTables, { packet, isHost }: SocketQuestion): ServiceFound {
   const direct = findService(node, packet, true)
   if (direct.row !== undefined) return direct
@@ -86,7 +89,7 @@ export function skippedRedirect(
   return ['skipped the local redirect', 'the sender is a backend, and the policy sets skipRedirectFromBackend']
 }
 
-/** External addresses are not taken over at sockets unless they are this host's (CVE-2020-8554). */
+/** Socket LB skips external IPs that do not belong to this host (CVE-2020-8554). */
 export function isSkippedAtSocket(node: NodeTables, row: ServiceRow, { destination }: FlowPacket): boolean {
   const isHostPort = hasFlag(row, serviceFlags.hostPort) && !isLoopback(destination)
   if (!hasFlag(row, serviceFlags.externalIps) && !isHostPort) return false

@@ -1,4 +1,7 @@
-/** A pod sends: its source address, its Service, its connection, its policy, and where the packet goes. Mirrors cil_from_container of bpf/bpf_lxc.c, Cilium 1.16 to 1.19. */
+/**
+ * Handles a packet that a pod sends: source check, Service translation, conntrack, egress policy and routing. Mirrors
+ * cil_from_container in bpf/bpf_lxc.c, Cilium 1.16 to 1.19.
+ */
 
 import { isSameIp, printIp } from '#base/ip'
 import type { ServiceRow } from '#cilium/maps/lb-rows'
@@ -48,7 +51,7 @@ export function fromContainer(draft: PathBuilder, node: NodeTables, endpoint: Lo
 
 type Balanced = { readonly service?: ServiceRow; readonly isLoopback: boolean }
 
-/** Per packet, where sockets do not do it: always at random, never by Maglev. */
+/** Per-packet load balancing, used without socket LB. It is always random, never Maglev. */
 function balance(
   draft: PathBuilder,
   node: NodeTables,
@@ -143,7 +146,7 @@ function openConnection(draft: PathBuilder, node: NodeTables, { endpoint, balanc
 
 type Answering = { readonly endpoint: LocalEndpoint; readonly ct: CtLookup }
 
-/** To clients of a node port the answer comes from where they sent to. */
+/** A reply to a NodePort client gets the frontend's address as its source. */
 function answer(draft: PathBuilder, node: NodeTables, at: PathLocation, { endpoint, ct }: Answering): NextProgram {
   const { row } = ct
   const flags = row?.flags ?? 0
@@ -187,7 +190,7 @@ type Routing = {
   readonly isHairpin: boolean
 }
 
-/** Endpoints of this node first, then the egress gateway until 1.17, the tunnel, and the host's routes. */
+/** Tries local endpoints, the egress gateway (up to 1.17), the tunnel and the host's routes, in that order. */
 function route(
   draft: PathBuilder,
   node: NodeTables,
@@ -256,7 +259,7 @@ function toLocal(
 
 type Proxying = { readonly endpoint: LocalEndpoint; readonly proxyPort: number; readonly parser: string }
 
-/** The proxy opens a connection of its own, with the pod's identity in its mark, which policy then passes over. */
+/** The proxy opens its own connection and marks it with the pod's identity, so egress policy is not checked again. */
 function toProxy(
   draft: PathBuilder,
   node: NodeTables,

@@ -1,4 +1,7 @@
-/** A process of the host sends, and what the host or the proxy sends by way of cilium_host. Mirrors cil_from_host of bpf/bpf_host.c, Cilium 1.16 to 1.19. */
+/**
+ * Handles packets that a host process or the proxy sends through cilium_host. Mirrors cil_from_host in bpf/bpf_host.c,
+ * Cilium 1.16 to 1.19.
+ */
 import { printIp } from '#base/ip'
 import { identityNumbers } from '#cilium/identities/numbers'
 import type { PathLocation } from '#model/path'
@@ -14,7 +17,7 @@ import { atSocket } from './socket-lb'
 
 type FromProcess = Extract<NextProgram, { readonly kind: 'from-process' }>
 
-/** The route of the pods’ ranges names the router’s address as the source. */
+/** The routes to pod CIDRs use the router address as their source. */
 export function fromProcess(draft: PathBuilder, { node, isAnswer = false }: FromProcess): NextProgram {
   const { net, question } = draft
   const at: PathLocation = { node: node.name, hook: 'routing', program: 'host stack' }
@@ -44,7 +47,7 @@ export function fromProcess(draft: PathBuilder, { node, isAnswer = false }: From
   return { kind: 'leave', node, identity: identityNumbers.host, why: `routed from ${sourceText(draft.packet)}` }
 }
 
-/** Over its loopback interface, which no program watches. */
+/** No program is attached to the node's loopback interface. */
 function keptByNode(draft: PathBuilder, { name }: NodeTables): NextProgram {
   const { packet } = draft
   const why = `${printIp(packet.destination)} is a local address: the packet stayed on the node`
@@ -101,7 +104,7 @@ export function fromHost(draft: PathBuilder, { node, identity, isProxy = false }
   return { kind: 'leave', node, identity, why: 'no local endpoint and no tunnel: the host’s stack routes it' }
 }
 
-/** Ingress policy has judged the packet before the proxy did; after egress it has not. */
+/** Ingress policy was checked before an ingress proxy, but not before an egress proxy. */
 function isOwnConnection(draft: PathBuilder, node: NodeTables): boolean {
   return lookUpCt(stateOf(draft, node), draft.packet, 'ingress').result !== 'NEW'
 }

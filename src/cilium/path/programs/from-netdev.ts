@@ -1,4 +1,7 @@
-/** A packet comes in, from the wire or out of the tunnel. Mirrors cil_from_netdev of bpf/bpf_host.c, cil_xdp_entry of bpf/bpf_xdp.c and cil_from_overlay of bpf/bpf_overlay.c, Cilium 1.16 to 1.19. */
+/**
+ * Handles packets from the network or the tunnel. Mirrors cil_from_netdev in bpf/bpf_host.c, cil_xdp_entry in
+ * bpf/bpf_xdp.c and cil_from_overlay in bpf/bpf_overlay.c, Cilium 1.16 to 1.19.
+ */
 import { printEndpoint, printIp } from '#base/ip'
 import { identityNumbers } from '#cilium/identities/numbers'
 import type { PathLocation } from '#model/path'
@@ -26,7 +29,7 @@ export function fromNetdev(draft: PathBuilder, node: NodeTables): NextProgram {
     return end(unknown(draft, at, 'cilium.ipip', 'IPIP decapsulation at the backend is not described by any map'))
   }
   const first = firstPlace(draft, node, at)
-  // The driver's program runs before the packet has an identity.
+  // The XDP program runs before the packet has an identity.
   const early = first === at ? identityFromWire(draft, node, at) : undefined
   const service = balanceFirst(draft, node, first)
   if (service.next !== undefined) return service.next
@@ -39,7 +42,7 @@ export function fromNetdev(draft: PathBuilder, node: NodeTables): NextProgram {
   return goOn(draft, node, { at, identity, isFromTunnel: false })
 }
 
-/** What claims to be this host and comes from outside is not believed. */
+/** A packet from the network is never given the host identity. */
 function identityFromWire(draft: PathBuilder, node: NodeTables, at: PathLocation): number {
   const { source } = draft.packet
   const context = nodeContextOf(node, source)
@@ -53,7 +56,7 @@ function identityFromWire(draft: PathBuilder, node: NodeTables, at: PathLocation
 
 type Place = { readonly at: PathLocation; readonly identity: number }
 
-/** Where Cilium is not in kube-proxy's place it answers for no Service here. */
+/** Without kube-proxy replacement, Cilium does not handle Services at the NIC. */
 function balanceFirst(
   draft: PathBuilder,
   node: NodeTables,
@@ -65,7 +68,7 @@ function balanceFirst(
   return found.kind === 'next' ? { next: found.next, isService: true } : { isService: true }
 }
 
-/** With acceleration the driver's program comes first. What comes out of the tunnel has passed the driver before. */
+/** With XDP acceleration, load balancing happens in the driver. Tunnel packets have already passed it. */
 function firstPlace({ net }: PathBuilder, node: NodeTables, at: PathLocation): PathLocation {
   const isFirst = net.path.isXdp && net.settings.replacesKubeProxy && at.device === 'NIC'
   return isFirst ? onDevice(node.name, 'NIC', 'xdp', 'cil_xdp_entry') : at
@@ -73,7 +76,7 @@ function firstPlace({ net }: PathBuilder, node: NodeTables, at: PathLocation): P
 
 type Incoming = Place & { readonly isFromTunnel: boolean }
 
-/** To an endpoint, to the node itself, or to the stack's routes. */
+/** Forwards to a local endpoint, the host or the host's routes. */
 function goOn(draft: PathBuilder, node: NodeTables, { at, identity, isFromTunnel }: Incoming): NextProgram {
   const { destination } = draft.packet
   const { row, lookup } = node.lxc(destination)
@@ -136,7 +139,7 @@ export function fromOverlay(draft: PathBuilder, node: NodeTables): NextProgram {
   return goOn(draft, node, { at, identity, isFromTunnel: true })
 }
 
-/** A node that sends for its pods is told apart by the inner source, where that is known. */
+/** If the tunnel carries the remote-node identity, the ipcache entry of the inner source replaces it. */
 function believed(draft: PathBuilder, node: NodeTables, at: PathLocation, carried: number): number {
   const { row, lookup } = node.ipcache(draft.packet.source)
   const isReplaced = isRemoteNode(carried) && row !== undefined && row.identity !== identityNumbers.host

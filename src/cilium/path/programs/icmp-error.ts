@@ -1,4 +1,4 @@
-/** Errors of ICMP and translated connections. Mirrors snat_v4_nat, snat_v4_rev_nat and their twins of IPv6 in bpf/lib/nat.h, Cilium 1.16 to 1.19. */
+/** NAT of ICMP errors. Mirrors snat_v4_nat, snat_v4_rev_nat and their IPv6 equivalents in bpf/lib/nat.h, Cilium 1.16 to 1.19. */
 import { printIp } from '#base/ip'
 import { type CiliumVersion, supports } from '#model/cilium-version'
 import type { IcmpInnerPacket, PathLocation } from '#model/path'
@@ -16,7 +16,7 @@ import {
 import { addRewriteStep, addStep, drop, type LegOutcome, type PathBuilder, stateOf, unknown } from '../path-builder'
 import { lookUpNat, type NatFound } from '../state-tables'
 
-/** On its way in. `undefined`: it goes on as it is. */
+/** Translates an incoming error. Returns undefined if the packet continues unchanged. */
 export function reverseError(
   draft: PathBuilder,
   node: NodeTables,
@@ -57,8 +57,8 @@ export function reverseError(
 }
 
 /**
- * On its way out, where a packet of its kind is translated: by the translation of what it is about, or as it is. Kinds
- * that the release does not know are dropped.
+ * Translates an outgoing error with the NAT entry of the packet that it quotes, if there is one. Types that the release
+ * does not support are dropped.
  */
 export function translateError(draft: PathBuilder, node: NodeTables, at: PathLocation): LegOutcome | undefined {
   const { packet } = draft
@@ -96,7 +96,7 @@ function lookupsOf(found: NatFound | undefined): readonly NatFound['lookup'][] {
 
 type Outer = { readonly packet: FlowPacket; readonly outer: ReturnType<typeof rewriteSource> }
 
-/** The packet inside is rewritten as the addresses around it are. */
+/** Rewrites the quoted packet to match the outer addresses. */
 export function withInnerPacket({ packet, outer }: Outer, inside: IcmpInnerPacket): ReturnType<typeof rewriteSource> {
   const by = outer.changes[0]?.by ?? ''
   const [was, is] = [endsOf(packet.about ?? inside), endsOf(inside)]
@@ -116,8 +116,8 @@ function endsOf(inside: IcmpInnerPacket): Readonly<Record<'source' | 'destinatio
 }
 
 /**
- * Of type 3 the code “fragmentation needed” in every release, the others since 1.17 (#35636), that the TTL is used up since
- * 1.18 (#36767); of ICMPv6 that a packet is too big. Undefined where no source at hand tells.
+ * Incoming errors that are translated: fragmentation needed and ICMPv6 packet too big, the other type 3 codes since 1.17
+ * (#35636), and time exceeded since 1.18 (#36767). Undefined if the behavior was not verified.
  */
 function translatesBack(packet: FlowPacket, version: CiliumVersion): boolean | undefined {
   const code = icmpCodeOf(packet)
@@ -129,7 +129,7 @@ function translatesBack(packet: FlowPacket, version: CiliumVersion): boolean | u
   return supports(version, 'natIcmpv6Inbound') && (packet.icmpType === 1 || packet.icmpType === 3) ? undefined : false
 }
 
-/** The same out of the node, where what is not known is dropped; errors of ICMPv6 since 1.18 (#38068, #39505). */
+/** The drop reason for an unsupported outgoing error. ICMPv6 errors are supported since 1.18 (#38068, #39505). */
 function refusedOut(packet: FlowPacket, version: CiliumVersion): 143 | 145 | 168 | undefined {
   const code = icmpCodeOf(packet)
   const type = packet.icmpType
@@ -151,12 +151,12 @@ function errorName(packet: FlowPacket): string {
   return `${protocol} type ${icmpType}${isCoded ? ` code ${icmpCodeOf(packet)}` : ''}`
 }
 
-/** What answers the packet inside; of an echo the identifier stays where translations look for it. */
+/** The reverse of the quoted packet. An echo keeps its identifier in the field that NAT looks up. */
 export function replyTo({ protocol, source, sourcePort, destination, port }: IcmpInnerPacket): FlowPacket {
   return { protocol, source: destination, sourcePort: port, destination: source, port: sourcePort, wrappings: [] }
 }
 
-/** On the way out the packet inside came to whoever sends the error, as the answer of an echo has its identifier. */
+/** In an outgoing error, the quoted packet was received here, so an echo's identifier is placed as in a reply. */
 function echoed(about: IcmpInnerPacket): FlowPacket {
   const turned = replyTo(about)
   return isIcmp(about.protocol) ? { ...turned, sourcePort: turned.port, port: turned.sourcePort } : turned

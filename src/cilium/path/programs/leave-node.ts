@@ -1,4 +1,7 @@
-/** A packet leaves a node: into the tunnel, through the NIC, over the wire. Mirrors cil_to_overlay of bpf/bpf_overlay.c and cil_to_netdev of bpf/bpf_host.c, Cilium 1.16 to 1.19. */
+/**
+ * Sends a packet out through the tunnel or the NIC. Mirrors cil_to_overlay in bpf/bpf_overlay.c and cil_to_netdev in
+ * bpf/bpf_host.c, Cilium 1.16 to 1.19.
+ */
 import { isSameIp, parseEndpoint, printEndpoint, printIp } from '#base/ip'
 import { containsIp } from '#base/prefix'
 import { identityNumbers } from '#cilium/identities/numbers'
@@ -35,7 +38,7 @@ import { translateError, withInnerPacket } from './icmp-error'
 import { needsMasquerade, type Translation, translateSource } from './masquerade'
 import { type Encapsulation, end, type NextProgram } from './next-program'
 
-/** A node's own traffic travels as remote-node. */
+/** The host's own traffic carries the remote-node identity. */
 export function encapsulate(draft: PathBuilder, { node, at, to, identity, why, lookups }: Encapsulation): NextProgram {
   const { net, packet } = draft
   const source = net.internalIp(node.name, to.family)
@@ -106,7 +109,7 @@ function withoutMark({ mark: _, ...packet }: PathBuilder['packet']): PathBuilder
   return packet
 }
 
-/** What the host sends is judged by its own policies, where the host firewall is on. */
+/** With the host firewall enabled, host policies apply to the host's egress traffic. */
 function hostFirewall(
   draft: PathBuilder,
   node: NodeTables,
@@ -126,7 +129,7 @@ function hostFirewall(
   return undefined
 }
 
-/** From 1.18 on the egress gateway is asked for here. */
+/** Since 1.18, the egress gateway lookup happens at the NIC. */
 function toGateway(draft: PathBuilder, node: NodeTables, at: PathLocation, own: number): NextProgram | undefined {
   if (!supports(draft.net.settings.policy.version, 'egressGatewayAtNic')) return undefined
   const { packet } = draft
@@ -136,7 +139,7 @@ function toGateway(draft: PathBuilder, node: NodeTables, at: PathLocation, own: 
   return requestGateway(draft, node, at, { identity, own })
 }
 
-/** Of ICMP requests of echoes have a mapping; their answers and neighbours' messages pass as they are. */
+/** Echo requests get a NAT entry. Echo replies and neighbor discovery pass unchanged. */
 function translate(
   draft: PathBuilder,
   node: NodeTables,
@@ -163,7 +166,7 @@ function masquerade(draft: PathBuilder, node: NodeTables, at: PathLocation): Nex
   return ended === undefined ? undefined : end(ended)
 }
 
-/** Cilium's rules of iptables: pods' packets to what is outside the native range, not through its own devices. */
+/** Cilium's iptables rules masquerade pod traffic that leaves the native routing CIDR through a non-Cilium device. */
 function masqueradeByKernel(draft: PathBuilder, node: NodeTables): NextProgram | undefined {
   const { packet, net } = draft
   const { family } = packet.source
@@ -203,7 +206,7 @@ function masqueradeByKernel(draft: PathBuilder, node: NodeTables): NextProgram |
   return undefined
 }
 
-/** The kernel translates an error by the connection that it is about, and no other (nf_nat_icmp_reply_translation). */
+/** The kernel translates an error only with the entry of the connection that it quotes (nf_nat_icmp_reply_translation). */
 function errorByKernel(draft: PathBuilder, node: NodeTables, at: PathLocation): undefined {
   const { packet } = draft
   const { about } = packet
@@ -233,7 +236,7 @@ function isAnswerTo(key: string, to: NewAddress, about: IcmpInnerPacket): boolea
   )
 }
 
-/** To the node that has the outermost address, to the node of a pod, or out of the cluster. */
+/** Delivers to the node that owns the outer destination, to a pod's node, or out of the cluster. */
 export function wire(draft: PathBuilder, from: NodeTables | undefined): NextProgram {
   const { packet, net } = draft
   const outer = packet.wrappings.at(-1)
@@ -261,7 +264,7 @@ export function wire(draft: PathBuilder, from: NodeTables | undefined): NextProg
   )
 }
 
-/** By the node's own route, or else by the network's, which is taken to know each pod's node. */
+/** Uses the node's own routes. Otherwise the network is assumed to route each pod IP to its node. */
 function routedTo({ packet, net }: PathBuilder, from: NodeTables | undefined): string | undefined {
   const route = from?.maps.routes.find(
     ({ destination, via }) => via !== undefined && containsIp(destination, packet.destination),

@@ -1,4 +1,7 @@
-/** Whether a packet that leaves a node takes another source address, and which port. Mirrors snat_v4_needs_masquerade and snat_v4_new_mapping of bpf/lib/nat.h, Cilium 1.16 to 1.19. */
+/**
+ * Decides whether to masquerade a packet, and chooses the port. Mirrors snat_v4_needs_masquerade and snat_v4_new_mapping
+ * in bpf/lib/nat.h, Cilium 1.16 to 1.19.
+ */
 import { type Ip, isSameIp, printIp } from '#base/ip'
 import { containsIp, printPrefix } from '#base/prefix'
 import { isInCluster } from '#cilium/identities/numbers'
@@ -23,7 +26,7 @@ export type Masquerade =
     }
   | { readonly kind: 'no-address'; readonly why: string; readonly lookups: readonly MapLookup[] }
 
-/** The first test that fits decides; an egress gateway comes before what is not to be masqueraded. */
+/** The first matching check decides. An egress gateway takes precedence over the exclusions. */
 export function needsMasquerade(draft: PathBuilder, node: NodeTables): Masquerade {
   const { packet, net } = draft
   const { source, destination } = packet
@@ -85,7 +88,7 @@ function byDestination({ net }: PathBuilder, node: NodeTables, facts: Facts): Ma
   }
 }
 
-/** The native range, or else this node's own pod range; with ip-masq-agent only what is set. */
+/** The native routing CIDR, or else the node's pod CIDR. With ip-masq-agent, there is no such default. */
 function excludedRange(net: PathBuilder['net'], node: NodeTables, destination: Ip): string | undefined {
   const { family } = destination
   const told = net.path.nativeRanges[family]
@@ -98,7 +101,7 @@ function excludedRange(net: PathBuilder['net'], node: NodeTables, destination: I
   return own === undefined ? undefined : `the destination is in the node’s own pod CIDR ${printPrefix(own.prefix)}`
 }
 
-/** What the gateway lends; other nodes have sent such packets there before. */
+/** The egress IP to use if this node is the packet's gateway. */
 function egressAddress({ packet, net }: PathBuilder, node: NodeTables): Masquerade | undefined {
   const { source, destination } = packet
   if (!net.settings.hasEgressGateway) return undefined
@@ -125,7 +128,7 @@ const lowestPort = 32768
 const highestPort = 65535
 const tries = 32
 
-/** Keeps a mapping that is there; or else the source port where it can, and the reverse key decides what is free. */
+/** Reuses an existing NAT entry. Otherwise keeps the source port if its reverse key is free. */
 export function translateSource(
   draft: PathBuilder,
   node: NodeTables,
@@ -175,7 +178,7 @@ export function translateSource(
 
 type PortChoice = { readonly port?: number; readonly why: string; readonly lookups: readonly MapLookup[] }
 
-/** Where the datapath draws at random the mapping of the port itself stands for what is drawn. */
+/** Where the datapath picks a random port, this maps the original port into the range instead. */
 function freePort(draft: PathBuilder, node: NodeTables, ip: Ip): PortChoice {
   const { packet } = draft
   const state = stateOf(draft, node)
@@ -196,7 +199,7 @@ function reverseOf(packet: FlowPacket, ip: Ip, port: number): FlowPacket {
   return { ...packet, source: packet.destination, sourcePort: packet.port, destination: ip, port }
 }
 
-/** Into the range: by remainder until 1.16, by proportion since. */
+/** Maps a value into the SNAT port range: by remainder up to 1.16, and proportionally since. */
 function mapPort({ net }: PathBuilder, value: number): number {
   if (supports(net.settings.policy.version, 'proportionalSnatPorts')) {
     return lowestPort + Math.floor((value * (highestPort - lowestPort + 1)) / 65536)

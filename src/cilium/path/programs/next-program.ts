@@ -1,4 +1,4 @@
-/** What happens to a packet after a program: each names the program that runs next, or the end of the leg. */
+/** The result of a program: the next program to run, or the end of the request or reply. */
 
 import type { Ip } from '#base/ip'
 import type { LocalEndpoint } from '#cilium/maps/node-context'
@@ -12,13 +12,13 @@ export type NextProgram =
   | { readonly kind: 'from-pod'; readonly node: NodeTables; readonly endpoint: LocalEndpoint }
   /** The endpoint's policy program: a pod receives. */
   | Delivery
-  /** A process of the host sends, or answers from the address it was asked at. */
+  /** A host process sends a packet, or replies from the address at which it was contacted. */
   | { readonly kind: 'from-process'; readonly node: NodeTables; readonly isAnswer?: boolean }
-  /** cil_from_host: what the host or the proxy sends by way of cilium_host. */
+  /** cil_from_host: the host or the proxy sends through cilium_host. */
   | { readonly kind: 'from-host'; readonly node: NodeTables; readonly identity: number; readonly isProxy?: boolean }
   /** The host's stack receives. */
   | { readonly kind: 'to-host'; readonly node: NodeTables; readonly identity: number }
-  /** Into the tunnel. */
+  /** The packet enters the tunnel. */
   | Encapsulation
   /** cil_to_netdev: the packet leaves through a NIC. */
   | {
@@ -27,11 +27,11 @@ export type NextProgram =
       readonly why: string
       readonly point?: ObservationPoint
       readonly isTranslated?: boolean
-      /** Sent back out by the driver's program, which neither tc nor the stack sees. */
+      /** Sent with XDP_TX, which bypasses tc and the host stack. */
       readonly isXdp?: boolean
       readonly identity: number
     }
-  /** On the wire between nodes, or out of the cluster. */
+  /** The packet travels to another node or out of the cluster. */
   | { readonly kind: 'wire'; readonly from?: NodeTables }
   | { readonly kind: 'from-netdev'; readonly node: NodeTables }
   | { readonly kind: 'from-overlay'; readonly node: NodeTables }
@@ -40,9 +40,9 @@ export type Delivery = {
   readonly kind: 'deliver'
   readonly node: NodeTables
   readonly endpoint: LocalEndpoint
-  /** Of the sender, as this node sees it. */
+  /** The sender's identity, as this node resolves it. */
   readonly identity: number
-  /** A pod that reaches itself through a Service, and what the proxy sends on, are not judged. */
+  /** Policy is skipped for hairpin packets and for packets from the proxy. */
   readonly isHairpin?: boolean
   readonly isFromProxy?: boolean
   readonly isFromTunnel?: boolean
@@ -51,7 +51,7 @@ export type Delivery = {
 export type Encapsulation = {
   readonly kind: 'encapsulate'
   readonly node: NodeTables
-  /** The program that does it. */
+  /** The program that encapsulates. */
   readonly at: { readonly device: string; readonly hook: string; readonly program: string }
   readonly to: Ip
   readonly identity: number

@@ -1,4 +1,7 @@
-/** Services met from outside: ranges, backends, and the ways to a backend of another node; and answers to translated connections. Mirrors bpf/lib/nodeport.h, Cilium 1.16 to 1.19. */
+/**
+ * Load balances external traffic: source ranges, backend selection, forwarding to remote backends and reverse NAT. Mirrors
+ * bpf/lib/nodeport.h, Cilium 1.16 to 1.19.
+ */
 
 import { type Ip, printEndpoint, printIp } from '#base/ip'
 import type { BackendRow, ServiceRow } from '#cilium/maps/lb-rows'
@@ -20,7 +23,7 @@ import { backToClient } from './routes'
 import { noBackend, selectBackend, toL7Balancer } from './select-backend'
 import { serviceText } from './socket-lb'
 
-/** `local` goes on at this node; undefined where the packet is for no Service. */
+/** `local` means that the backend is on this node. Undefined means that no Service matches. */
 export type Balanced = { readonly kind: 'local' } | { readonly kind: 'next'; readonly next: NextProgram } | undefined
 
 export function balanceAtNic(draft: PathBuilder, node: NodeTables, at: PathLocation): Balanced {
@@ -60,7 +63,7 @@ function blame({ source }: ServiceRow) {
   }
 }
 
-/** A range that holds the client lets it in, or keeps it out where the Service says deny. */
+/** A matching source range allows the client, or denies it if the Service's range policy is Deny. */
 function checkRange(draft: PathBuilder, node: NodeTables, at: PathLocation, row: ServiceRow): LegOutcome | undefined {
   if (!hasFlag(row, serviceFlags.sourceRange)) return undefined
   const { source } = draft.packet
@@ -76,7 +79,7 @@ function checkRange(draft: PathBuilder, node: NodeTables, at: PathLocation, row:
   return drop(draft, at, 177, { sentence, ...blame(row) })
 }
 
-/** Whether the frontend is for the outside at all is asked after a backend is chosen. */
+/** The check that the frontend accepts external traffic comes after backend selection. */
 function forward(draft: PathBuilder, node: NodeTables, at: PathLocation, row: ServiceRow): Balanced {
   const frontend = { ip: draft.packet.destination, port: draft.packet.port }
   const backend = selectBackend(draft, node, at, { service: row, place: 'nic' })
@@ -118,7 +121,7 @@ function usesDsr({ net, packet }: PathBuilder, row: ServiceRow): boolean {
   return net.settings.lbMode === 'dsr' || packet.protocol === 'TCP'
 }
 
-/** An OUT row from the client to the backend, as by a connection of the world's. */
+/** Creates an OUT conntrack entry from the client to the backend. */
 function trackNodePort(draft: PathBuilder, node: NodeTables, { revNat }: ServiceRow): void {
   const state = stateOf(draft, node)
   if (lookUpCt(state, draft.packet, 'egress').result !== 'NEW') return
@@ -130,7 +133,7 @@ function trackNodePort(draft: PathBuilder, node: NodeTables, { revNat }: Service
   })
 }
 
-/** From the router's address through the tunnel, or from the node's own. */
+/** SNATs to the router address for the tunnel, and otherwise to the node address. */
 function sendTranslated(draft: PathBuilder, node: NodeTables, at: PathLocation, { ip }: BackendRow): NextProgram {
   const { net } = draft
   const { row, lookup } = node.ipcache(ip)
@@ -172,7 +175,7 @@ function sendTranslated(draft: PathBuilder, node: NodeTables, at: PathLocation, 
 
 type Direct = { readonly backend: BackendRow; readonly frontend: { readonly ip: Ip; readonly port: number } }
 
-/** The backend answers the client itself: it is told where the client sent to. */
+/** Direct server return: the packet carries the frontend, so that the backend can reply to the client. */
 function sendDirect(
   draft: PathBuilder,
   node: NodeTables,
@@ -221,14 +224,14 @@ function sendDirect(
   }
 }
 
-/** Of IPv6 it is an extension header; of TCP the first packet alone has it. */
+/** IPv6 uses an extension header. For TCP, only the first packet has the option. */
 function optionText({ packet }: PathBuilder, what: string): string {
   const option =
     packet.source.family === 'ipv4' ? 'option 0x9a of 8 bytes' : 'destination option 0x1b in a header of 24 bytes'
   return `${option} carries the frontend address ${what}${packet.protocol === 'TCP' ? ', only on the SYN' : ''}`
 }
 
-/** At the backend's node: the row of the connection keeps what the client sent to. */
+/** On the backend's node, stores the DSR frontend in the conntrack entry. */
 export function recordDirect(draft: PathBuilder, node: NodeTables, at: PathLocation): boolean {
   const { dsr, ...packet } = draft.packet
   if (dsr === undefined) return false
@@ -251,7 +254,7 @@ export function recordDirect(draft: PathBuilder, node: NodeTables, at: PathLocat
   return true
 }
 
-/** Whether the packet answers a connection that this node translated; undefined where it goes on as it is. */
+/** Reverses the SNAT of a reply to a connection that this node translated. Returns undefined if the packet continues unchanged. */
 export function reverseSource(draft: PathBuilder, node: NodeTables, at: PathLocation): NextProgram | undefined {
   const { packet } = draft
   const place = { ...at, program: 'tail_nodeport_nat_ingress' }
@@ -281,7 +284,7 @@ export function reverseSource(draft: PathBuilder, node: NodeTables, at: PathLoca
   return afterReverse(draft, node, { ...at, program: 'tail_nodeport_rev_dnat' })
 }
 
-/** To the client of a node port, to the pod behind a gateway, or on to a pod of this node. */
+/** Forwards to a NodePort client, to a pod behind an egress gateway, or to a local pod. */
 function afterReverse(draft: PathBuilder, node: NodeTables, at: PathLocation): NextProgram | undefined {
   if (reverseFromBackend(draft, node, at)) return backToClient(draft, node, at)
   return replyThroughGateway(draft, node, at)

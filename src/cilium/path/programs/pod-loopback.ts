@@ -1,4 +1,4 @@
-/** What a pod sends to itself without a translation on the way: no program but those at its socket sees it. */
+/** Handles untranslated traffic from a pod to itself, which only socket programs see. */
 import { printIp } from '#base/ip'
 import { staysWithSender } from '#netfilter/trace/hooks/own-address'
 import { destinationText } from '../packet'
@@ -6,7 +6,7 @@ import { addStep, arrive, endpointName, type PathBuilder } from '../path-builder
 import { end, type NextProgram } from './next-program'
 import { backAtSocket } from './socket-lb'
 
-/** Also after a socket was given a backend that is the pod itself; per packet the way leads out and back (169.254.42.1). */
+/** Also applies when socket LB selects the pod itself. Per-packet load balancing instead hairpins through 169.254.42.1. */
 export function podLoopback(
   draft: PathBuilder,
   { node, endpoint }: Extract<NextProgram, { readonly kind: 'from-pod' }>,

@@ -1,4 +1,7 @@
-/** Answers of backends get back the frontend's address. Mirrors nodeport_rev_dnat of bpf/lib/nodeport.h and lb4_rev_nat of bpf/lib/lb.h, Cilium 1.16 to 1.19. */
+/**
+ * Restores the frontend address in a backend's reply. Mirrors nodeport_rev_dnat in bpf/lib/nodeport.h and lb4_rev_nat in
+ * bpf/lib/lb.h, Cilium 1.16 to 1.19.
+ */
 import { printEndpoint, printIp } from '#base/ip'
 import { supports } from '#model/cilium-version'
 import type { PathLocation } from '#model/path'
@@ -8,7 +11,7 @@ import { addRewriteStep, type PathBuilder, stateOf } from '../path-builder'
 import { ctFlags } from '../state-rows'
 import { ctTable, nodePortRow, tupleText } from '../state-tables'
 
-/** By the row that the node port or DSR left for the client's packet. False where there is none. */
+/** Uses the conntrack entry that NodePort or DSR handling created. Returns false if there is none. */
 export function reverseFromBackend(draft: PathBuilder, node: NodeTables, at: PathLocation): boolean {
   const row = nodePortRow(stateOf(draft, node), reversePacket(draft.packet))
   if (row === undefined) return false
@@ -37,7 +40,7 @@ type Numbered = {
   readonly lookups?: readonly { readonly map: string; readonly key: string; readonly value?: string }[]
 }
 
-/** By the number of the reverse translation that a connection's row has. */
+/** Uses the reverse NAT index stored in a conntrack entry. */
 export function reverseByNumber(
   draft: PathBuilder,
   node: NodeTables,
@@ -46,7 +49,7 @@ export function reverseByNumber(
 ): boolean {
   const { row, lookup } = node.reverseNat(revNat, draft.packet.source)
   if (row === undefined) return false
-  // Errors have addresses alone, and what they carry inside is left as the backend saw it.
+  // An ICMP error has no ports, and the packet that it quotes is not rewritten.
   const to = isIcmp(draft.packet.protocol) ? { ip: row.ip, port: draft.packet.sourcePort } : row
   const written = rewriteSource(draft.packet, to, rewriteLocation(at))
   addRewriteStep(

@@ -1,4 +1,4 @@
-/** Which node is behind an address: by the tunnel's rows, by routes, and on the wire. */
+/** Finds the node behind an address from tunnel entries and routes. */
 import type { Ip } from '#base/ip'
 import { containsIp } from '#base/prefix'
 import { supports } from '#model/cilium-version'
@@ -9,7 +9,7 @@ import type { NextProgram } from './next-program'
 
 export type TunnelFound = { readonly to?: Ip; readonly lookups: readonly MapLookup[] }
 
-/** The row of the ipcache names the node; until 1.17 the pod's range does where the row does not. */
+/** The ipcache entry gives the tunnel endpoint. Up to 1.17, the tunnel map is a fallback. */
 export function tunnelTo(node: NodeTables, destination: Ip): TunnelFound {
   const { row, lookup } = node.ipcache(destination)
   if (row?.tunnel !== undefined && (row.flags & 1) === 0) return { to: row.tunnel, lookups: [lookup] }
@@ -21,14 +21,14 @@ export function tunnelTo(node: NodeTables, destination: Ip): TunnelFound {
     : { to: range.row.nodeIp, lookups: [lookup, range.lookup] }
 }
 
-/** A route leads every address of a pod range that Cilium routes by itself to cilium_host. */
+/** Whether the address is in a pod CIDR that is routed to cilium_host. */
 export function isOwnRange(node: NodeTables, destination: Ip): boolean {
   return node.maps.routes.some(
     ({ destination: range, device }) => device === 'cilium_host' && containsIp(range, destination),
   )
 }
 
-/** An answer with its frontend restored: to a client of this node, to one behind the tunnel, or out by the node's routes. */
+/** Routes a reply after reverse NAT: to a local client, through the tunnel, or by the node's routes. */
 export function backToClient({ packet, net }: PathBuilder, node: NodeTables, at: PathLocation): NextProgram {
   const { destination } = packet
   const local = node.lxc(destination).row

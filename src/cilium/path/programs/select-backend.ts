@@ -1,4 +1,7 @@
-/** Which backend a Service's packet goes to: the connection's, its client's, or one that the algorithm chooses. Mirrors lb4_local of bpf/lib/lb.h, Cilium 1.16 to 1.19. */
+/**
+ * Selects a Service backend by conntrack entry, session affinity or the load balancing algorithm. Mirrors lb4_local in
+ * bpf/lib/lb.h, Cilium 1.16 to 1.19.
+ */
 import { parseEndpoint, printEndpoint, printIp } from '#base/ip'
 import { countOf } from '#base/text'
 import type { BackendRow, ServiceRow } from '#cilium/maps/lb-rows'
@@ -15,11 +18,11 @@ import { hasFlag } from './find-service'
 
 export type Choice = {
   readonly service: ServiceRow
-  /** Sockets have no rows of connections, and know a client by its network namespace. */
+  /** Socket LB has no conntrack entries, and identifies a client by its network namespace. */
   readonly place: 'socket' | 'pod' | 'nic'
 }
 
-/** Undefined where there is none. */
+/** Returns undefined if the Service has no backend. */
 export function selectBackend(
   draft: PathBuilder,
   node: NodeTables,
@@ -43,7 +46,7 @@ export function backendAddress({ ip, port }: BackendRow): string {
   return printEndpoint(printIp(ip), port)
 }
 
-/** A later packet of a connection stays with its backend, even where that one ends; one that is gone is chosen anew. */
+/** A connection keeps its backend while that is terminating, and gets a new one once it is removed. */
 function knownBackend(
   draft: PathBuilder,
   node: NodeTables,
@@ -198,7 +201,7 @@ function remember(draft: PathBuilder, node: NodeTables, { id }: BackendRow, { se
   })
 }
 
-/** With `service-no-backend-response=reject` the sender is told by ICMP. */
+/** With `service-no-backend-response=reject`, the sender gets an ICMP error. */
 export function noBackend(draft: PathBuilder, at: PathLocation, { source }: ServiceRow): LegOutcome {
   const blame = {
     ...(source.object !== undefined && { object: source.object }),

@@ -1,4 +1,4 @@
-/** Load balancing at sockets: the destination is the backend before there is a packet. Mirrors bpf/bpf_sock.c, Cilium 1.16 to 1.19. */
+/** Socket load balancing, which replaces the destination before any packet exists. Mirrors bpf/bpf_sock.c, Cilium 1.16 to 1.19. */
 
 import { printEndpoint, printIp } from '#base/ip'
 import { serviceFlags } from '#cilium/maps/service-flags'
@@ -9,7 +9,6 @@ import { addRewriteStep, addStep, type LegOutcome, type PathBuilder, stateOf } f
 import { findAtSocket, hasFlag, isSkippedAtSocket, skippedRedirect } from './find-service'
 import { selectBackend, toL7Balancer } from './select-backend'
 
-/** `pod` is absent for a process of the host. An ending where connect fails. */
 export type SocketOwner = { readonly title: string; readonly isHost: boolean }
 
 export function atSocket(draft: PathBuilder, node: NodeTables, owner: SocketOwner): LegOutcome | undefined {
@@ -59,7 +58,7 @@ export function serviceText(type: string, count: number): string {
   return `frontend of type ${type} with ${count === 1 ? '1 backend' : `${count} backends`}`
 }
 
-/** Pods too, unless it is for the host's namespace alone; SCTP never. */
+/** Applies to pods unless `bpf-lb-sock-hostns-only` is set. Never applies to ICMP or SCTP. */
 export function isBalancedAtSocket({ net, packet }: PathBuilder, { isHost }: SocketOwner): boolean {
   const { hasSocketLb, isSocketLbForHostOnly } = net.path
   if (isIcmp(packet.protocol) || packet.protocol === 'SCTP') return false
@@ -77,7 +76,7 @@ function socketPlace({ packet }: PathBuilder, { name }: NodeTables, { title }: S
   }
 }
 
-/** The socket's answer comes from the frontend that was connected to. */
+/** The socket sees the reply as coming from the frontend that it connected to. */
 export function backAtSocket(draft: PathBuilder, node: NodeTables, owner: SocketOwner): void {
   const { packet } = draft
   const source = printEndpoint(printIp(packet.source), packet.sourcePort)

@@ -1,4 +1,4 @@
-/** What policy sends through a proxy: marks, TPROXY, and the connection that the proxy opens in its place. */
+/** Redirects a connection to the L7 proxy with a mark and TPROXY. */
 import type { PathLocation } from '#model/path'
 import type { NodeTables } from '../node-tables'
 import { addStep, type PathBuilder } from '../path-builder'
@@ -51,7 +51,7 @@ export function redirectToProxy(
   })
 }
 
-/** An answer to what the proxy sent on is the proxy's, which writes it to its own client. */
+/** A reply on the proxy's upstream connection goes to the proxy, which relays it to the client. */
 export function replyThroughProxy(draft: PathBuilder, node: NodeTables, at: PathLocation, flags: number): void {
   if ((flags & ctFlags.proxyRedirect) === 0) return
   addStep(draft, at, ['redirected to the proxy', 'the conntrack entry has the proxy redirect flag'], {

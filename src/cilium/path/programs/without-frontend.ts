@@ -1,4 +1,4 @@
-/** Addresses of Services that the maps have no frontend for: another port, or kube-proxy's where it is not replaced. */
+/** Handles Service addresses without a frontend in the maps: an undefined port, or a Service that kube-proxy handles. */
 import { printIp } from '#base/ip'
 import { keyOf } from '#model/meta'
 import type { Service } from '#model/service'
@@ -6,7 +6,7 @@ import { podBehindHostPort } from '#policy/evaluate/host-port'
 import { isIcmp } from '../packet'
 import { type LegOutcome, type PathBuilder, unknown } from '../path-builder'
 
-/** What becomes of a packet that the datapath let go on to a Service's address as to any other. */
+/** Corrects the outcome of a packet that the datapath routed to a Service address without translating it. */
 export function withoutFrontend(draft: PathBuilder, ending: LegOutcome): LegOutcome {
   const { verdict, stop } = ending
   if (verdict.kind !== 'allowed' || (stop.kind !== 'host' && stop.kind !== 'outside')) return ending

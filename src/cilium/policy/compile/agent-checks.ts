@@ -1,6 +1,6 @@
 /**
- * What the agent refuses in policies that the API server took: such a policy stands in the cluster without effect. Mirrors
- * pkg/policy/api/rule_validation.go, Cilium 1.16 to 1.19; the first fault is told, and one fault refuses the whole object.
+ * Finds policies that the API server accepts but the agent rejects, and that therefore have no effect. The first fault
+ * rejects the whole object. Mirrors pkg/policy/api/rule_validation.go, Cilium 1.16 to 1.19.
  */
 import { parseIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
@@ -140,7 +140,7 @@ function cidrFault(path: string, text: string): AgentFault | undefined {
   return { path, why: `"${text}" is not a CIDR or an IP address` }
 }
 
-/** Here a range needs its length. */
+/** In a CIDRSet, a CIDR must have a prefix length. */
 function cidrRuleFault(rule: CidrRule, settings: CiliumSettings): AgentFault | undefined {
   const { path, cidr, groupSelector } = rule
   if (groupSelector !== undefined && !supports(settings.version, 'cidrGroupSelector')) {

@@ -1,10 +1,9 @@
-/** A fault for which the agent refuses a policy: where it is, why, and what to write instead. */
+/** A fault for which the agent rejects a policy: its location, cause and fix. */
 import type { CiliumSection } from '#model/cilium-policy'
 import type { CiliumSettings } from '../options'
 
 export type AgentFault = { readonly path: string; readonly why: string; readonly hint?: string }
 
-/** Where an element stands. */
 export type FieldLocation = {
   readonly section: CiliumSection
   readonly isHost: boolean

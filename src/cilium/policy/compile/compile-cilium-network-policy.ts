@@ -1,6 +1,6 @@
 /**
- * NetworkPolicy as Cilium reads it: ranges mean what is outside the cluster, and rules of a direction count even where
- * policyTypes does not list it. Mirrors pkg/k8s/network_policy.go, Cilium 1.16 to 1.19.
+ * Compiles a NetworkPolicy as Cilium does: an ipBlock matches only addresses outside the cluster, and rules apply even if
+ * policyTypes omits their direction. Mirrors pkg/k8s/network_policy.go, Cilium 1.16 to 1.19.
  */
 import { refOf } from '#model/meta'
 import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicyRule } from '#model/network-policy'

@@ -11,7 +11,7 @@ import { portGroups } from './ports'
 import { type CiliumSubject, ownSubject } from './rule'
 import { matchesInit, requiredSelector, type SelectorScope, subjectSelector } from './selectors'
 
-/** One for each spec and each direction that it has elements for. */
+/** Returns one compiled policy per spec and direction that has rules. */
 export function compileCiliumPolicy(
   policy: CiliumPolicy,
   cluster: Cluster,
@@ -90,7 +90,7 @@ function seenNames(elements: readonly CiliumElement[]): readonly FqdnSelector[] 
   return elements.flatMap(({ toPorts = [] }) => toPorts.flatMap(({ rules }) => rules?.dns ?? []))
 }
 
-/** Without a word on it a direction with elements closes its subjects but for what is allowed. */
+/** A direction with rules enables default deny, unless `enableDefaultDeny` turns it off. */
 function isolates({ enableDefaultDeny }: CiliumSpec, direction: Direction, settings: CiliumSettings): boolean {
   return settings.hasDefaultDenySwitch ? (enableDefaultDeny[direction] ?? true) : true
 }

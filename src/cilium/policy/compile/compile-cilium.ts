@@ -1,4 +1,4 @@
-/** All that Cilium enforces in a cluster: policies as rules, the prefixes they name, and what it refuses or ignores. */
+/** Compiles every policy that Cilium enforces, collects their CIDRs, and reports the policies that it rejects or ignores. */
 
 import type { Finding } from '#base/finding'
 import { parseIp } from '#base/ip'
@@ -31,7 +31,7 @@ export type CiliumCompilation = {
   readonly findings: readonly Finding[]
 }
 
-/** In the order of kinds and names, which changes no answer. */
+/** Policies are sorted by kind and name. The order does not affect decisions. */
 export function compileCilium(cluster: Cluster, settings: CiliumSettings): CiliumCompilation {
   const findings: Finding[] = [...ignoredTiers(cluster, settings)]
   const own = byName(cluster.ciliumPolicies.values()).flatMap((policy) => {
@@ -122,7 +122,7 @@ function prefixFacts(
   ]
 }
 
-/** Only names that some policy selects have identities. */
+/** Only DNS names that a policy selects get identities. */
 function learnedAddresses(policies: readonly CompiledPolicy[], settings: CiliumSettings): readonly PrefixFacts[] {
   if (settings.dnsCache === undefined) return []
   const selectors = policies.flatMap(({ rules }) =>

@@ -32,7 +32,7 @@ export type PeerContext = {
   readonly scope: SelectorScope
 }
 
-/** Without any list of peers it holds for all, if it has ports; a list that is empty selects nobody. */
+/** A rule with ports and no peer lists matches every peer. An empty list matches none. */
 export function peersOf(element: CiliumElement, context: PeerContext): 'any' | readonly PeerMatch[] {
   const { path, endpoints, cidrs, cidrSets, entities, nodes, groups, services, fqdns } = element
   const lists = [endpoints, cidrs, cidrSets, entities, nodes, groups, services, fqdns]
@@ -114,12 +114,12 @@ export function cidrSetPeers(
   return settings.cidrMatchesNodes && except.length > 0 ? [policyIndex, inside] : [policyIndex]
 }
 
-/** Cut into many prefixes it is still one range to whoever wrote it. */
+/** Describes the CIDR as the user wrote it, although it compiles to many prefixes. */
 function rangeTitle(cidr: Prefix, except: readonly Prefix[]): string {
   return `addresses in ${printPrefix(cidr)} except ${listOf(except.map(printPrefix))}`
 }
 
-/** A range of every address means the world, and with it every prefix outside the cluster. */
+/** A /0 prefix selects the world identity, and with it every CIDR identity. */
 function prefixPeers(
   path: string,
   prefix: Prefix | undefined,
@@ -141,7 +141,7 @@ function worldSelector(
   return { requirements: [{ source: 'reserved', key, operator: 'Exists', values: [] }] }
 }
 
-/** What is left of a range without others, as the fewest prefixes. */
+/** Subtracts `removed` from a prefix, and returns the fewest prefixes that cover the rest. */
 export function subtractPrefixes(from: Prefix, removed: readonly Prefix[]): readonly Prefix[] {
   const near = removed.filter((one) => overlaps(from, one))
   if (near.length === 0) return [from]
@@ -177,7 +177,7 @@ function servicePeers(ref: ServiceRef, context: PeerContext): readonly PeerMatch
   ]
 }
 
-/** Its selector is copied, or where it has none the addresses of its endpoints are. */
+/** Uses the Service's selector, or its endpoint addresses if it has no selector. */
 function peersOfService(path: string, service: Service, context: PeerContext): readonly PeerMatch[] {
   const { meta, selector } = service
   if (selector !== undefined) {

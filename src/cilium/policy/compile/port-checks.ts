@@ -1,4 +1,4 @@
-/** What the agent refuses in `toPorts`: ports, rules of layer 7 and listeners. Mirrors pkg/policy/api/rule_validation.go. */
+/** Validates `toPorts` as the agent does: ports, L7 rules and listeners. Mirrors pkg/policy/api/rule_validation.go. */
 
 import type { CiliumPort, L7Rules, PortRule } from '#model/cilium-policy'
 import { type CiliumCapability, ciliumCapabilities, supports } from '#model/cilium-version'
@@ -45,7 +45,7 @@ function validationFault(rule: PortRule, place: FieldLocation): AgentFault | und
   return hasRules && rules !== undefined ? rulesFault(rule, rules) : undefined
 }
 
-/** From 1.19 on the host's own DNS requests may be looked into. */
+/** Since 1.19, host policies can have DNS rules. */
 function isHostDns({ rules }: PortRule, { section, settings }: FieldLocation): boolean {
   return (
     section === 'egress' &&
@@ -59,7 +59,7 @@ function isEmpty({ http, kafka, dns, l7 }: L7Rules): boolean {
   return http === undefined && kafka === undefined && dns === undefined && l7 === undefined
 }
 
-/** A name is an IANA service name, so that `0x10` is one; what is none is read as Go reads a number. */
+/** A port name is an IANA service name, which includes `0x10`. Anything else is parsed as a Go number. */
 export function isPortName(text: string): boolean {
   return text.length <= 15 && /^([a-zA-Z0-9]-?)*[a-zA-Z](-?[a-zA-Z0-9])*$/.test(text)
 }

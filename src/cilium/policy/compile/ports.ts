@@ -1,4 +1,4 @@
-/** Ports of an element as matches, with the proxy and the authentication that follow. Mirrors pkg/policy/l4.go, Cilium 1.16 to 1.19. */
+/** Compiles the ports of a rule, with their proxy redirect and authentication. Mirrors pkg/policy/l4.go, Cilium 1.16 to 1.19. */
 import {
   type AuthenticationMode,
   type CiliumElement,
@@ -17,7 +17,7 @@ import { type AuthRequirement, type ProxyRedirect, parserPriorities } from '../m
 import { isPortless, isPortName, portNumber } from './port-checks'
 import type { CiliumRuleDetail } from './rule'
 
-/** Part of an element whose ports all have the same consequences. */
+/** The ports of a rule that share one redirect and authentication mode. */
 export type PortGroup = {
   readonly path: string
   readonly ports: 'any' | readonly PortMatch[]
@@ -25,7 +25,7 @@ export type PortGroup = {
   readonly detail: CiliumRuleDetail
 }
 
-/** Ports that go to a proxy stand apart from the others of their element. */
+/** Ports with a proxy redirect get their own group. */
 export function portGroups(element: CiliumElement): readonly PortGroup[] {
   const { path, toPorts = [], icmps = [], authentication } = element
   const auth = authentication === undefined ? undefined : authRequirement(authentication)
@@ -69,7 +69,7 @@ function authConsequence({ path, authentication }: CiliumElement): readonly Rule
   return [{ kind: 'authenticate', path: `${path}.authentication`, sentence: 'mutual authentication is required' }]
 }
 
-/** Empty lists of rules ask nothing of a proxy. */
+/** Empty L7 rule lists do not cause a redirect. */
 export function redirectOf({
   rules,
   listener,
@@ -96,7 +96,7 @@ function parserOf(rules: PortRule['rules']): string | undefined {
 
 const protocols = ['TCP', 'UDP', 'SCTP', 'VRRP', 'IGMP', ...tunnelProtocols] as const satisfies readonly RuleProtocol[]
 
-/** Port 0 is the whole protocol, no protocol is each one with ports, and an end that is not above the port is none. */
+/** Port 0 means all ports, and no protocol means every protocol with ports. An `endPort` that is not above the port is ignored. */
 export function portMatches({ path, port = '0', endPort = 0, protocol = 'ANY' }: CiliumPort): readonly PortMatch[] {
   const known = protocols.find((one) => one === protocol)
   const of = known === undefined ? {} : { protocol: known }

@@ -1,4 +1,4 @@
-/** What Cilium reads of compiled policies beside what every semantics does: identities, redirections, authentication. */
+/** The Cilium-specific parts of a compiled policy: identity selectors, redirects and authentication. */
 
 import type { Prefix } from '#base/prefix'
 import { printPrefix } from '#base/prefix'
@@ -9,22 +9,22 @@ import type { OwnMatch, PolicyRule, SubjectMatch } from '#policy/rules/policy-ru
 import { printFqdn } from '../dns-cache'
 import type { AuthRequirement, ProxyRedirect } from '../map/policy-entry'
 
-/** Endpoints by their labels, or the host endpoints of nodes by theirs. */
+/** Selects pod endpoints or host endpoints by label. */
 export type CiliumSubject = {
   readonly kind: 'endpoints' | 'host'
   readonly selector: EndpointSelector
-  /** Of fromRequires or toRequires, which bind every policy of the subject in this direction; apart for denies. */
+  /** fromRequires or toRequires, which constrain all of the subject's policies in this direction. Deny rules have their own list. */
   readonly requires: readonly Requirement[]
   readonly requiresDeny: readonly Requirement[]
-  /** The names whose answers the DNS proxy sees. */
+  /** The DNS names whose responses pass through the DNS proxy. */
   readonly seenNames: readonly FqdnSelector[]
 }
 
 export type CiliumPeer =
-  /** What the subject requires counts for these alone. */
+  /** The subject's requirements apply only to this kind of peer. */
   | { readonly kind: 'endpoints'; readonly selector: EndpointSelector }
   | { readonly kind: 'labels'; readonly selector: EndpointSelector; readonly except?: readonly Prefix[] }
-  /** Identities of prefixes that lie in it. */
+  /** Matches the CIDR identities inside the prefix. */
   | { readonly kind: 'prefix'; readonly prefix: Prefix; readonly except?: readonly Prefix[] }
   | { readonly kind: 'name'; readonly fqdn: FqdnSelector }
 

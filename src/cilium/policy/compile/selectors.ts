@@ -1,5 +1,5 @@
 /**
- * Endpoint selectors as the agent completes them with the policy's namespace. Mirrors pkg/k8s/apis/cilium.io/utils and
+ * Adds the policy's namespace to endpoint selectors, as the agent does. Mirrors pkg/k8s/apis/cilium.io/utils and
  * pkg/policy/k8s, Cilium 1.16 to 1.19.
  */
 
@@ -32,7 +32,7 @@ export function peerSelector(selector: LabelSelector, scope: SelectorScope): End
   return inLocalCluster(scopedSelector(plain, scope), scope.settings)
 }
 
-/** A member of fromRequires or toRequires, which `reserved:` keys do not free of a namespace. */
+/** An item of fromRequires or toRequires. It is limited to the namespace even if it has `reserved:` keys. */
 export function requiredSelector(selector: LabelSelector, scope: SelectorScope): EndpointSelector {
   return scopedSelector(endpointSelector(selector), scope)
 }
@@ -45,7 +45,7 @@ function scopedSelector(plain: EndpointSelector, { namespace, matchesInit }: Sel
   return namesLabels ? plain : addRequirement(plain, inNamespace(namespace))
 }
 
-/** Another `k8s:` namespace among matchLabels is overwritten; one that is written otherwise stays, so that nothing matches. */
+/** The agent overwrites a `k8s:` namespace label in matchLabels. A namespace written another way is kept, so nothing matches. */
 export function subjectSelector(selector: LabelSelector, namespace: string): EndpointSelector {
   if (namespace === '') return endpointSelector(selector)
   const kept = Object.entries(selector.matchLabels).filter(([key]) => key !== `k8s:${namespaceKey}`)

@@ -1,4 +1,4 @@
-/** The entries that rules ask for in one direction between two identities, and the policy map they make. */
+/** Converts the rules that match a peer identity into policy map entries. */
 
 import { containsPrefix } from '#base/prefix'
 import { addRequirement, isWildcard, selectsLabels } from '#cilium/identities/endpoint-selector'
@@ -21,20 +21,20 @@ import type { PeerIdentity } from '../peer-identities'
 import { noAuth, type PolicyEntry, type PolicyKey, protocolNumbers } from './policy-entry'
 import { portPrefixes } from './port-prefix'
 
-/** All that the entries of one subject in one direction rest on. */
+/** The inputs to one subject's policy map in one direction. */
 export type SubjectRules = {
   readonly direction: Direction
   readonly policies: readonly CompiledPolicy[]
-  /** Rules that can match the peer, where that is known already; all of the policies without it. */
+  /** The rules that can match the peer, if already known. Defaults to all rules. */
   readonly candidates?: readonly Candidate[]
-  /** What names of ports stand for: the subject's own at ingress, those of all pods together at egress. */
+  /** Named ports resolve against the subject for ingress, and against all pods for egress. */
   readonly namedPorts: readonly NamedPort[]
   readonly settings: CiliumSettings
-  /** A pod, health or ingress endpoint, which its own host always reaches. */
+  /** True for a pod, health or ingress endpoint, which its own host can always reach. */
   readonly isOnNode: boolean
 }
 
-/** `isCertain`: it matches the peer, but for what other policies of the subject require. */
+/** `isCertain` means that the rule matches the peer, before other policies' requirements are applied. */
 export type Candidate = { readonly policy: CompiledPolicy; readonly rule: PolicyRule; readonly isCertain: boolean }
 
 export function isEnforced({ policies, settings }: SubjectRules): boolean {
@@ -42,10 +42,10 @@ export function isEnforced({ policies, settings }: SubjectRules): boolean {
   return policies.some(({ isolates }) => isolates)
 }
 
-/** How a rule matches a peer: for everybody, for the identity, or not, or nobody knows. */
+/** Whether a rule matches a peer, and the identity of its entries: the peer's, or 0 for any. */
 export type RuleMatch = { readonly match: Match; readonly identity: number }
 
-/** Each rule with the entries it asks for; `match` is never `no`. */
+/** A rule that matches or might match. `match` is never `no`. */
 export type DesiredRule = RuleMatch & { readonly policy: CompiledPolicy; readonly rule: PolicyRule }
 
 export function desiredRules(subject: SubjectRules, peer: PeerIdentity): readonly DesiredRule[] {
@@ -80,7 +80,7 @@ type Demands = {
   readonly seenNames: readonly FqdnSelector[]
 }
 
-/** What one policy of a subject requires of peers binds all others. */
+/** One policy's fromRequires and toRequires constrain all other policies of the subject. */
 function demandsOf(policies: readonly CompiledPolicy[]): Demands {
   const known = knownDemands.get(policies)
   if (known !== undefined) return known
@@ -94,7 +94,7 @@ function demandsOf(policies: readonly CompiledPolicy[]): Demands {
   return demands
 }
 
-/** Every lane of a subject has the same list of policies. */
+/** Cached, because a subject has the same policy list for every peer. */
 const knownDemands = new WeakMap<readonly CompiledPolicy[], Demands>()
 
 type MatchContext = { readonly demands: Demands; readonly subject: SubjectRules }
@@ -136,7 +136,7 @@ function matchOne(
   return matchesIdentity(wanted, peer) ? yes : no
 }
 
-/** Whether ranges can mean it: what is outside, and nodes where they are matched by address. */
+/** Whether a CIDR can match the identity: true for external addresses, and for nodes if they are matched by address. */
 export function hasPrefix({ prefix, number }: PeerIdentity): boolean {
   return prefix !== undefined || !isInCluster(number)
 }
@@ -148,8 +148,8 @@ export function matchesIdentity(wanted: CiliumPeer, { labels, prefix }: PeerIden
 }
 
 /**
- * Without a cache nobody knows what was learned, unless no DNS rule lets the proxy see the answers: then nothing was, and
- * the destination stays the world.
+ * Without a DNS cache, the match is uncertain. If no DNS rule sends the responses through the proxy, nothing was learned
+ * and the rule does not match.
  */
 function matchFqdn(
   fqdn: FqdnSelector,
@@ -169,7 +169,7 @@ function matchFqdn(
   return isSeen ? 'maybe' : 'no'
 }
 
-/** `takes` says which of the rules that may match are to count. */
+/** `takes` selects the uncertain rules to include. */
 export function desiredEntries(
   subject: SubjectRules,
   rules: readonly DesiredRule[],
@@ -178,12 +178,12 @@ export function desiredEntries(
   return [...ownEntries(subject), ...ruleEntries(subject, rules.filter(takes))]
 }
 
-/** Without what Cilium adds of its own. */
+/** Excludes the entries that Cilium adds by itself. */
 export function ruleEntries(subject: SubjectRules, rules: readonly DesiredRule[]): readonly PolicyEntry[] {
   return rules.flatMap((wanted) => entriesOf(wanted, subject))
 }
 
-/** What Cilium adds of its own: everything where nothing is enforced, and the host to what runs on it. */
+/** The entries that Cilium adds by itself: allow-all if policy is not enforced, and ingress from the local host. */
 export function ownEntries(subject: SubjectRules): readonly PolicyEntry[] {
   const { direction, settings, isOnNode } = subject
   const plain = { isDeny: false, auth: noAuth, priority: 0, origins: [] }
@@ -222,7 +222,7 @@ export function portKeys(ports: PolicyRule['ports'], named: readonly NamedPort[]
   })
 }
 
-/** Types of ICMP are whole ports. */
+/** An ICMP type is stored as an exact port. */
 function keysOf(match: PortMatch, protocol: RuleProtocol, named: readonly NamedPort[]): readonly PortKey[] {
   const number = protocolNumbers[protocol]
   if (match.kind === 'named') {

@@ -1,4 +1,4 @@
-/** The whole policy map of one endpoint: the entries for every identity that the input knows of. */
+/** Builds an endpoint's complete policy map, with entries for every identity in the input. */
 
 import { selectsLabels } from '#cilium/identities/endpoint-selector'
 import { type LabelSet, namespaceKey } from '#cilium/identities/label'
@@ -15,17 +15,17 @@ import type { PolicyEntry } from './policy-entry'
 import { buildPolicyMap, type PolicyMap } from './policy-map'
 import { mayBeUnresolved, type UnresolvedRule, unresolvedRules } from './unresolved-rules'
 
-/** An endpoint as policies see it; the host's labels are its node's. */
+/** A host endpoint has the labels of its node. */
 export type PolicyEndpoint = {
   readonly kind: 'endpoints' | 'host'
   readonly labels: LabelSet
   readonly ports: readonly NamedPort[]
 }
 
-/** What the maps of all endpoints rest on. */
+/** The state shared by the policy maps of all endpoints. */
 export type PolicyMapBuilder = {
   readonly identities: CiliumIdentities
-  /** By direction and the namespace that their subjects must have; under '' those that name none. */
+  /** Keyed by direction and subject namespace. Policies for any namespace are under ''. */
   readonly policies: ReadonlyMap<string, readonly NumberedPolicy[]>
   readonly peers: KnownPeers
 }
@@ -54,7 +54,7 @@ function namespaceOf({ subject }: CompiledPolicy): string {
   return named?.values.length === 1 ? (named.values[0] ?? '') : ''
 }
 
-/** Those that may hold for an endpoint, in the order of all. */
+/** The policies that might select an endpoint, in their original order. */
 function policiesNear(
   { policies }: PolicyMapBuilder,
   { labels }: PolicyEndpoint,
@@ -67,7 +67,7 @@ function policiesNear(
     .map(({ policy }) => policy)
 }
 
-/** Both directions, as the map holds them; rules that may match are left out. */
+/** Covers both directions. Rules that only might match are omitted. */
 export function endpointPolicyMap(maker: PolicyMapBuilder, endpoint: PolicyEndpoint): PolicyMap {
   const entries = (['ingress', 'egress'] as const).flatMap((direction) => {
     const subject = subjectIn(maker, endpoint, direction)
@@ -80,7 +80,7 @@ export function endpointPolicyMap(maker: PolicyMapBuilder, endpoint: PolicyEndpo
   return buildPolicyMap(entries, maker.identities.settings.version)
 }
 
-/** Rules of the endpoint that may match an identity: what the map holds of them depends on what the input does not tell. */
+/** The rules whose entries for an identity depend on facts that are not in the input. */
 export function unresolvedRulesOf(
   maker: PolicyMapBuilder,
   endpoint: PolicyEndpoint,
@@ -130,7 +130,7 @@ function entriesFor({ peers }: PolicyMapBuilder, subject: Subject, candidate: Ca
     const wanted = desiredRules(asked, identity).filter(({ match }) => match === 'yes')
     if (wanted.length === 0) continue
     entries.push(...ruleEntries(asked, wanted))
-    // One entry for everybody says it for all.
+    // A wildcard entry covers all remaining identities.
     if (wanted[0]?.identity === 0) break
   }
   return entries

@@ -1,4 +1,4 @@
-/** Every identity that the input knows of, found by its labels: a rule is asked of those alone that it may match. */
+/** Indexes all known identities by label, so that a rule is tested only against likely matches. */
 
 import { containsPrefix, type Prefix } from '#base/prefix'
 import type { EndpointSelector, Requirement } from '#cilium/identities/endpoint-selector'
@@ -13,10 +13,10 @@ export type KnownPeer = { readonly identity: PeerIdentity }
 
 export type KnownPeers = {
   readonly all: readonly KnownPeer[]
-  /** By key, and by key and value, whatever the source. */
+  /** Keyed by `key` and by `key=value`, ignoring the label source. */
   readonly byLabel: ReadonlyMap<string, readonly KnownPeer[]>
   readonly prefixes: readonly KnownPeer[]
-  /** Of IPv4 and 24 bits at least, by these 24 bits. */
+  /** IPv4 prefixes of /24 or longer, keyed by their first 24 bits. */
   readonly narrow: ReadonlyMap<number, readonly KnownPeer[]>
 }
 
@@ -28,7 +28,7 @@ export function knownPeers(identities: CiliumIdentities, isApiServerHost: boolea
     const { labels, prefix } = peer.identity
     labels.byKey.forEach((same, key) => {
       add(byLabel, key, peer)
-      // Two labels of one key and value differ in their source alone.
+      // Labels with the same key and value differ only in their source.
       for (let at = 0; at < same.length; at++) {
         const value = same[at]?.value
         if (at === 0 || same[at - 1]?.value !== value) add(byLabel, `${key}=${value}`, peer)
@@ -50,7 +50,7 @@ function blockOf({ ip, length }: Prefix): number | undefined {
   return ip.family === 'ipv4' && length >= 24 ? (ip.words[0] ?? 0) >>> 8 : undefined
 }
 
-/** More than match, and none that matches is missing. */
+/** Returns a superset of the matching peers. */
 export function mayMatch(match: PeerMatch, peers: KnownPeers): readonly KnownPeer[] {
   if (match.kind !== 'own') return []
   const wanted = peerOf(match)
@@ -74,7 +74,7 @@ function fewest({ requirements }: EndpointSelector, peers: KnownPeers): readonly
   return found
 }
 
-/** Undefined where lacking the key matches as well. */
+/** Returns undefined if the requirement also matches identities without the key. */
 function withLabel({ key, operator, values }: Requirement, { byLabel }: KnownPeers): readonly KnownPeer[] | undefined {
   if (operator === 'Exists') return byLabel.get(key) ?? []
   if (operator !== 'In') return undefined

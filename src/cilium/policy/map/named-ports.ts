@@ -1,7 +1,7 @@
 /**
- * What the name of a port stands for in rules of egress: Cilium takes the names of all pods together, whichever peers a
- * rule selects. Mirrors Endpoint.GetNamedPort and NamedPortMultiMap of pkg/types/portmap.go, Cilium 1.16 to 1.19; from 1.20
- * on the peers' own names count (cilium#44429).
+ * Resolves named egress ports across all pods, regardless of the rule's peers. Mirrors Endpoint.GetNamedPort and
+ * NamedPortMultiMap in pkg/types/portmap.go, Cilium 1.16 to 1.19. Since 1.20, the peer's own ports are used
+ * (cilium#44429).
  */
 import { listOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
@@ -9,11 +9,11 @@ import { keyOf } from '#model/meta'
 import { type NamedPort, namedPorts, type Pod } from '#model/pod'
 
 export type ClusterPortNames = {
-  /** Protocol and name of those that any pod has. */
+  /** The protocol and name of every named port. */
   readonly known: ReadonlySet<string>
-  /** Those of one number. */
+  /** The named ports that have the same number in all pods. */
   readonly ports: readonly NamedPort[]
-  /** Numbers that pods give one name and protocol, with a pod for each, where there are several: then there is no port. */
+  /** Names with conflicting numbers, with an example pod per number. Such a name resolves to no port. */
   readonly disputed: ReadonlyMap<string, ReadonlyMap<number, string>>
 }
 
@@ -50,12 +50,12 @@ export function keyOfName({ protocol, name }: NamedPort): string {
   return `${protocol} ${name.toLowerCase()}`
 }
 
-/** Whether any pod has the name, also where pods give it different numbers. */
+/** Whether any pod defines the name, even with conflicting numbers. */
 export function isNamed({ known }: ClusterPortNames, port: NamedPort): boolean {
   return known.has(keyOfName(port))
 }
 
-/** The agent has names of ports with the addresses of pods (pkg/ipcache, pkg/k8s/watchers/pod.go). */
+/** The agent learns named ports from the pods in its ipcache (pkg/ipcache, pkg/k8s/watchers/pod.go). */
 export function isInIpcache({ hostNetwork, podIPs, phase }: Pod): boolean {
   return !hostNetwork && podIPs.length > 0 && phase !== 'Succeeded' && phase !== 'Failed'
 }

@@ -1,14 +1,14 @@
 /**
- * Entries of Cilium's policy map: keys with their bytes, and values with what each version makes of them. Mirrors
- * pkg/policy/types and pkg/maps/policymap, Cilium 1.16 to 1.19.
+ * The keys and values of Cilium's policy map, in each release's encoding. Mirrors pkg/policy/types and pkg/maps/policymap,
+ * Cilium 1.16 to 1.19.
  */
 import type { CiliumVersion } from '#model/cilium-version'
 import { supports } from '#model/cilium-version'
 import type { Direction, PolicyRule, PolicySource, RuleProtocol } from '#policy/rules/policy-rule'
 
 /**
- * `identity` 0 is any peer, `protocol` 0 any protocol. `length` is how many bits of protocol and port count: 0 none, 8 the
- * protocol, 24 the whole port. Of ICMP the port is the type.
+ * An `identity` or `protocol` of 0 is a wildcard. `length` is the prefix length over protocol and port: 0 for neither, 8
+ * for the protocol, 24 for an exact port. For ICMP, `port` is the type.
  */
 export type PolicyKey = {
   readonly direction: Direction
@@ -18,10 +18,10 @@ export type PolicyKey = {
   readonly length: number
 }
 
-/** The stronger priority is the smaller one: 1 to 100 of a listener, then each parser's own. */
+/** A lower priority value wins. Listeners use 1 to 100, and each parser has a fixed higher value. */
 export type ProxyRedirect = { readonly parser: string; readonly listener?: string; readonly priority: number }
 
-/** Type 0 is none, 1 mutual authentication, 2 the one that always fails. */
+/** Type 0 is disabled, 1 is mutual authentication, and 2 always fails. */
 export type AuthRequirement = { readonly type: number; readonly isExplicit: boolean }
 
 export type EntryOrigin = { readonly source: PolicySource; readonly rule: PolicyRule }
@@ -31,9 +31,9 @@ export type PolicyEntry = {
   readonly isDeny: boolean
   readonly redirect?: ProxyRedirect
   readonly auth: AuthRequirement
-  /** 0 is the best; Cilium 1.19 writes it into the precedence, and no kind it reads can set another. */
+  /** 0 is the highest priority. Cilium 1.19 encodes it in the precedence, but no policy kind can set another value. */
   readonly priority: number
-  /** The rules it stems from; none for what Cilium adds of its own, which `note` explains. */
+  /** The rules that produced the entry. Empty for Cilium's implicit entries, which `note` explains. */
   readonly origins: readonly EntryOrigin[]
   readonly note?: string
 }
@@ -55,7 +55,7 @@ export const protocolNumbers: Readonly<Record<RuleProtocol, number>> = {
   AH: 51,
 }
 
-/** Priorities of redirects that no listener sets. */
+/** The redirect priority of each parser, used if no listener sets one. */
 export const parserPriorities: Readonly<Record<string, number>> = {
   http: 101,
   kafka: 106,
@@ -65,7 +65,7 @@ export const parserPriorities: Readonly<Record<string, number>> = {
   crd: 126,
 }
 
-/** The bits of identity and direction, which always count. */
+/** Identity and direction are always part of the prefix. */
 const fixedBits = 40
 
 export function prefixLength({ length }: PolicyKey): number {
@@ -88,12 +88,12 @@ export function printPolicyKey({ direction, identity, protocol, port, length }: 
   return `${direction} ${identity} ${protocol}/${port}/${length}`
 }
 
-/** 1.17 and 1.18 hold it inverted: 0 none, 1 a redirect without priority, larger ones are stronger. */
+/** The inverted priority that 1.17 and 1.18 store: 0 for no redirect, 1 for one without a priority, and larger values win. */
 export function proxyPortPriority({ redirect }: PolicyEntry): number {
   return redirect === undefined ? 0 : Math.max(1, 128 - redirect.priority)
 }
 
-/** From 1.19 on, in its newest layout: the policy's priority first, then deny, redirects by strength, and plain allows. */
+/** The precedence since 1.19 orders by policy priority, then deny, redirects by priority, and plain allow. */
 export function precedenceOf(entry: PolicyEntry): number {
   return (0xffffff - entry.priority) * 256 + lowByte(entry)
 }
@@ -104,7 +104,7 @@ function lowByte({ isDeny, redirect }: PolicyEntry): number {
   return redirect.priority >= 1 && redirect.priority <= 253 ? 255 - redirect.priority : 2
 }
 
-/** The protocol and port of one contain those of the other, or are the same. */
+/** Whether the protocol and port of `outer` contain those of `inner`. */
 export function coversPort(outer: PolicyKey, inner: PolicyKey): boolean {
   if (outer.length > inner.length) return false
   if (outer.length === 0) return true
@@ -118,7 +118,7 @@ export function coversKey(outer: PolicyKey, inner: PolicyKey): boolean {
   return (outer.identity === 0 || outer.identity === inner.identity) && coversPort(outer, inner)
 }
 
-/** How an entry stands against those it covers: one that covers a weaker one keeps it out of the map. */
+/** An entry removes the weaker entries that it covers. */
 export function coveringStrength(entry: PolicyEntry, version: CiliumVersion): number {
   if (supports(version, 'policyPrecedence')) return precedenceOf(entry)
   if (entry.isDeny) return Number.POSITIVE_INFINITY

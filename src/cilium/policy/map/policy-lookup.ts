@@ -1,6 +1,6 @@
 /**
- * What the datapath finds in a policy map for a packet, by version. Mirrors bpf/lib/policy.h: up to 1.16 six steps, 1.17
- * and 1.18 two lookups settled by deny, redirect and length, from 1.19 on by precedence.
+ * Looks up a packet in a policy map (bpf/lib/policy.h). Up to 1.16 there are six lookups. 1.17 and 1.18 make two and
+ * compare deny, redirect and prefix length. Later releases compare precedence.
  */
 import { aggregateOf } from '#cilium/identities/numbers'
 import { type CiliumVersion, supports } from '#model/cilium-version'
@@ -12,11 +12,11 @@ import type { PolicyMap } from './policy-map'
 export type PolicyLookup = {
   readonly chosen: PolicyEntry
   readonly other?: PolicyEntry
-  /** The type of authentication that is asked for; 0 for none. */
+  /** The required authentication type, or 0 for none. */
   readonly authType: number
 }
 
-/** `packet` is a key of full length. Undefined: nothing matches, and the packet is dropped. */
+/** `packet` is a full-length key. Returns undefined if nothing matches, which drops the packet. */
 export function lookUpPolicy(map: PolicyMap, packet: PolicyKey, wildcard = 0): PolicyLookup | undefined {
   const own = packet.identity === 0 ? undefined : longestMatch(map.byIdentity.get(packet.identity), packet)
   const open = longestMatch(map.byIdentity.get(wildcard), packet)
@@ -34,7 +34,6 @@ export function wildcardFor(identity: number, { version, clusterId, mostClusters
   return supports(version, 'aggregateIdentities') ? aggregateOf(identity, clusterId, mostClusters) : 0
 }
 
-/** A packet that says its protocol and port in full. */
 export function packetKey(packet: Omit<PolicyKey, 'length'>): PolicyKey {
   return { ...packet, length: 24 }
 }
@@ -55,7 +54,7 @@ function choose(own: PolicyEntry, open: PolicyEntry, version: CiliumVersion): Po
   return step(own) <= step(open) ? own : open
 }
 
-/** Port, then protocol, then neither; in each the identity first. A range counts as a port. */
+/** Lookup order: port, then protocol, then neither, each with the identity before the wildcard. A range counts as a port. */
 function step({ key }: PolicyEntry): number {
   if (key.length > 8) return 0
   return key.length === 8 ? 1 : 2
@@ -75,7 +74,7 @@ function chooseByPrecedence(own: PolicyEntry, open: PolicyEntry): PolicyEntry {
   return open.key.length > own.key.length ? open : own
 }
 
-/** From 1.17 on an entry that says nothing itself takes the stronger demand of the other one. */
+/** Since 1.17, an entry without explicit authentication inherits a stronger type from the other match. */
 function authTypeOf(chosen: PolicyEntry, other: PolicyEntry, version: CiliumVersion): number {
   if (chosen.isDeny || chosen.auth.isExplicit || other.isDeny || !supports(version, 'policyMapV2'))
     return chosen.auth.type

@@ -1,6 +1,6 @@
 /**
- * From entries as rules ask for them to the entries that Cilium puts into an endpoint's policy map. The outcome does not
- * depend on their order. Mirrors pkg/policy/mapstate.go, Cilium 1.16 to 1.19.
+ * Merges the desired entries into an endpoint's policy map. The result does not depend on their order. Mirrors
+ * pkg/policy/mapstate.go, Cilium 1.16 to 1.19.
  */
 import { type CiliumVersion, supports } from '#model/cilium-version'
 import {
@@ -16,9 +16,9 @@ import {
 
 export type PolicyMap = {
   readonly version: CiliumVersion
-  /** In no order that means anything. */
+  /** Unordered. */
   readonly entries: readonly PolicyEntry[]
-  /** By identity; those for any peer under 0. */
+  /** Wildcard entries are under identity 0. */
   readonly byIdentity: ReadonlyMap<number, readonly PolicyEntry[]>
 }
 
@@ -40,7 +40,7 @@ function mergeSameKeys(entries: Iterable<PolicyEntry>, version: CiliumVersion): 
   return [...byKey.values()]
 }
 
-/** A deny beats an allow; of two allows the stronger redirect stays, and the stronger authentication. */
+/** A deny wins over an allow. Two allows keep the stronger redirect and the stronger authentication. */
 function mergeEntries(a: PolicyEntry, b: PolicyEntry, version: CiliumVersion): PolicyEntry {
   const isByPriority = supports(version, 'policyPrecedence') && a.priority !== b.priority
   if (isByPriority) return precedenceOf(a) > precedenceOf(b) ? a : b
@@ -51,7 +51,7 @@ function mergeEntries(a: PolicyEntry, b: PolicyEntry, version: CiliumVersion): P
   return { ...first, origins, auth: strongerAuth(a.auth, b.auth) }
 }
 
-/** Equal strengths are settled by name, where Cilium takes the lower proxy port. */
+/** Ties are broken by name here. Cilium uses the lower proxy port, which is assigned at run time. */
 function compareRedirects(a: PolicyEntry, b: PolicyEntry): number {
   const difference = proxyPortPriority(b) - proxyPortPriority(a)
   if (difference !== 0) return difference
@@ -65,8 +65,8 @@ function strongerAuth(a: AuthRequirement, b: AuthRequirement): AuthRequirement {
 }
 
 /**
- * Up to 1.16 the datapath asks for an identity's whole entry last, so that a deny for one is spelled out for each port that
- * is allowed to everybody.
+ * Up to 1.16, the identity-only entry is looked up last. A deny for an identity is therefore repeated for each port that a
+ * wildcard allows.
  */
 function spelledDenies(entries: readonly PolicyEntry[]): readonly PolicyEntry[] {
   const open = entries.filter(({ key, isDeny }) => !isDeny && key.identity === 0)
@@ -99,13 +99,13 @@ function isKeptOutBy(entry: PolicyEntry, rival: PolicyEntry, { version, hasAuth 
   const isSame = rival.key.identity === entry.key.identity
   if (isSame && rival.key.length === entry.key.length) return false
   const difference = coveringStrength(rival, version) - coveringStrength(entry, version)
-  // Up to 1.16 a deny of another policy stays beside the one that covers it, which changes no answer.
+  // Up to 1.16, a covered deny from another policy is kept, which does not change any verdict.
   if (rival.isDeny && entry.isDeny) return supports(version, 'policyMapV2') && !(difference < 0)
   if (rival.isDeny) return difference > 0
   return difference > 0 && (isSame || !hasAuth)
 }
 
-/** An identity's entry that says what the entry for everybody says at the same port is left out; pkg/policy/l4.go. */
+/** Omits an identity's entry if the wildcard entry for the same port is equivalent (pkg/policy/l4.go). */
 function elideRedundant(entries: readonly PolicyEntry[]): readonly PolicyEntry[] {
   const open = new Map<string, PolicyEntry>()
   for (const entry of entries) if (entry.key.identity === 0) open.set(printPolicyKey(entry.key), entry)
@@ -122,7 +122,7 @@ function isSameValue(a: PolicyEntry, b: PolicyEntry): boolean {
   return a.redirect?.parser === b.redirect?.parser && a.redirect?.listener === b.redirect?.listener
 }
 
-/** An entry that says nothing of authentication takes it over from the closest one that covers it and does. */
+/** An entry without explicit authentication inherits it from the closest covering entry that has it. */
 function inheritAuth(entries: readonly PolicyEntry[], version: CiliumVersion): readonly PolicyEntry[] {
   const explicit = entries.filter(({ auth, isDeny }) => auth.isExplicit && !isDeny)
   if (explicit.length === 0) return entries
@@ -144,7 +144,7 @@ function closeness({ key }: PolicyEntry): number {
   return (key.identity === 0 ? 0 : 100) + key.length
 }
 
-/** Up to 1.16: an identity that must authenticate must do so at the ports that are open to everybody as well. */
+/** Up to 1.16, an identity that must authenticate must also do so on ports that a wildcard allows. */
 function authenticatedPorts(entries: readonly PolicyEntry[], explicit: readonly PolicyEntry[]): readonly PolicyEntry[] {
   const there = new Set(entries.map(({ key }) => printPolicyKey(key)))
   const whole = explicit.filter(({ key }) => key.identity !== 0 && key.length === 0)

@@ -1,12 +1,12 @@
-/** Port ranges as Cilium's maps hold them: the fewest aligned blocks. Mirrors pkg/policy PortRangeToMaskedPorts, Cilium 1.18. */
+/** Splits a port range into the fewest aligned prefixes. Mirrors PortRangeToMaskedPorts in pkg/policy, Cilium 1.18. */
 import type { PortRange } from '#base/port-range'
 
-/** The first port of a block and how many of its 16 bits count; 0 bits are every port. */
+/** A first port and a prefix length. Length 0 covers every port. */
 export type PortPrefix = { readonly port: number; readonly bits: number }
 
 export const everyPortPrefix: PortPrefix = { port: 0, bits: 0 }
 
-/** Both ends 0, or 0 to 65535, is every port; an end that is not above the start is the start alone. */
+/** 0 to 0 and 0 to 65535 mean every port. If `to` is not above `from`, the range is the single port `from`. */
 export function portPrefixes({ from, to }: PortRange): readonly PortPrefix[] {
   if (from === 0 && (to === 0 || to === 65535)) return [everyPortPrefix]
   if (to <= from) return [{ port: from, bits: 16 }]

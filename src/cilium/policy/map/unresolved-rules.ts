@@ -1,4 +1,4 @@
-/** Rules of which nobody knows whether they match a peer: what the DNS proxy has learned, and groups that others fill. */
+/** Rules whose peers are resolved at run time: toFQDNs, and groups that other controllers fill. */
 
 import type { PolicyRule } from '#policy/rules/policy-rule'
 import { peerOf } from '../compile/rule'
@@ -6,7 +6,7 @@ import { type DesiredRule, desiredRules, ruleEntries, type SubjectRules } from '
 import type { KnownPeer } from './known-peers'
 import type { PolicyEntry } from './policy-entry'
 
-/** What the rule would add to the map for the peer if it matched. */
+/** `entries` are those that the rule would add if it matched the peer. */
 export type UnresolvedRule = {
   readonly wanted: DesiredRule
   readonly why: string
