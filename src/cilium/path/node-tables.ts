@@ -232,7 +232,7 @@ function policyTable(of: EndpointPolicy, { settings }: NodeMaps): PolicyTable {
 }
 
 /** The `world` identity for the address's IP family. */
-export function nodeContextOf({ maps }: Pick<NodeTables, 'maps'>, { family }: Ip): number {
+export function worldIdentityOf({ maps }: Pick<NodeTables, 'maps'>, { family }: Ip): number {
   return worldNumber(maps.settings.policy.isDualStack, family)
 }
 

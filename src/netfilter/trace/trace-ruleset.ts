@@ -80,7 +80,7 @@ export function traceAllBranches(input: RulesetTraceInput): readonly Outcome[] {
 }
 
 /** Resolves conditions on state from earlier packets. Undefined selects the default value. */
-export type TraceCache = (question: Condition) => boolean | undefined
+export type ConditionResolver = (question: Condition) => boolean | undefined
 
 export type DefaultTrace = {
   readonly outcomes: readonly Outcome[]
@@ -91,7 +91,7 @@ export type DefaultTrace = {
 }
 
 /** Traces a fully specified packet. There are several outcomes only if the kernel chooses at random. */
-export function traceDefault(input: RulesetTraceInput, memory: TraceCache): DefaultTrace {
+export function traceDefault(input: RulesetTraceInput, memory: ConditionResolver): DefaultTrace {
   const rulesets = input.rulesets.filter((ruleset) => ruleset.family === input.packet.destination.family)
   const facts = worldOf(input, rulesets)
   const [way] = waysIn(input, facts)

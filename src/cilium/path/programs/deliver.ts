@@ -7,7 +7,7 @@ import { identityNumbers } from '#cilium/identities/numbers'
 import type { PathLocation } from '#model/path'
 import { isLoopbackOrUnspecified } from '#netfilter/trace/hooks/own-address'
 import { isBroadcast, isMulticast } from '#netfilter/trace/node-facts'
-import { type NodeTables, nodeContextOf } from '../node-tables'
+import { type NodeTables, worldIdentityOf } from '../node-tables'
 import { addressText, destinationText, type FlowPacket } from '../packet'
 import {
   addRewriteStep,
@@ -163,7 +163,7 @@ function finishTargets(draft: PathBuilder): void {
 }
 
 /** The kernel handles ICMP, so no socket has to listen. */
-export function findReceiver({ icmpType }: Pick<FlowPacket, 'icmpType'>): string {
+export function describeReceiver({ icmpType }: Pick<FlowPacket, 'icmpType'>): string {
   if (icmpType === undefined) return '; whether a process listens there is unknown'
   return icmpType === 8 || icmpType === 128 ? ', whose kernel replies' : ', whose kernel handles it'
 }
@@ -195,7 +195,7 @@ export function toHost(draft: PathBuilder, node: NodeTables, identity: number): 
       ['applied reverse SNAT', 'kernel conntrack has an entry for the masqueraded connection'],
       written,
     )
-    return { kind: 'from-host', node, identity: nodeContextOf(node, draft.packet.source) }
+    return { kind: 'from-host', node, identity: worldIdentityOf(node, draft.packet.source) }
   }
   const { source } = draft.packet
   if (identity !== identityNumbers.host && isNobodys(source)) {
@@ -209,9 +209,14 @@ export function toHost(draft: PathBuilder, node: NodeTables, identity: number): 
   finishTargets(draft)
   const what = addressText(draft.packet, draft.packet.destination, draft.packet.port)
   return end(
-    arrive(draft, 'cilium.to-host', `it reaches the node ${node.name} itself as ${what}${findReceiver(draft.packet)}`, {
-      kind: 'host',
-      node: node.name,
-    }),
+    arrive(
+      draft,
+      'cilium.to-host',
+      `it reaches the node ${node.name} itself as ${what}${describeReceiver(draft.packet)}`,
+      {
+        kind: 'host',
+        node: node.name,
+      },
+    ),
   )
 }

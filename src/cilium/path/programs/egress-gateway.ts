@@ -5,7 +5,7 @@ import { identityNumbers, isInCluster } from '#cilium/identities/numbers'
 import { excludedRange, gatewayNotFound } from '#cilium/maps/render-egress'
 import { supports } from '#model/cilium-version'
 import type { PathLocation } from '#model/path'
-import { type NodeTables, nodeContextOf } from '../node-tables'
+import { type NodeTables, worldIdentityOf } from '../node-tables'
 import { addStep, drop, type PathBuilder, unknown } from '../path-builder'
 import { end, type NextProgram } from './next-program'
 import { tunnelTo } from './routes'
@@ -94,7 +94,7 @@ export function replyThroughGateway(draft: PathBuilder, node: NodeTables, at: Pa
     )
   }
   const { device = '', hook, program = '' } = at
-  const identity = nodeContextOf(node, packet.source)
+  const identity = worldIdentityOf(node, packet.source)
   const why = 'a reply on an egress gateway connection returns to the pod’s node'
   return {
     kind: 'encapsulate',

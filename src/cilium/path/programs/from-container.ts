@@ -9,7 +9,7 @@ import type { LocalEndpoint } from '#cilium/maps/node-context'
 import { serviceFlags } from '#cilium/maps/service-flags'
 import { supports } from '#model/cilium-version'
 import type { MapLookup, PathLocation } from '#model/path'
-import { type NodeTables, nodeContextOf } from '../node-tables'
+import { type NodeTables, worldIdentityOf } from '../node-tables'
 import { isIcmp, rewriteDestination, rewriteSource, sourceText } from '../packet'
 import {
   addRewriteStep,
@@ -107,7 +107,7 @@ function track(draft: PathBuilder, node: NodeTables, at: PathLocation, { endpoin
   addStep(draft, at, [`conntrack lookup: ${ct.result}`, describeCt(ct)], { lookups: ct.lookups })
   if (ct.result === 'REPLY' || ct.result === 'RELATED') return answer(draft, node, at, { endpoint, ct })
   const { row: there, lookup } = node.ipcache(draft.packet.destination)
-  const identity = there?.identity ?? nodeContextOf(node, draft.packet.destination)
+  const identity = there?.identity ?? worldIdentityOf(node, draft.packet.destination)
   const name = draft.net.identityName(identity)
   addStep(
     draft,
@@ -176,7 +176,7 @@ function answer(draft: PathBuilder, node: NodeTables, at: PathLocation, { endpoi
     if (reversed) return backToClient(draft, node, { ...at, program: 'tail_nodeport_rev_dnat' })
   }
   const { row: there, lookup } = node.ipcache(draft.packet.destination)
-  const identity = there?.identity ?? nodeContextOf(node, draft.packet.destination)
+  const identity = there?.identity ?? worldIdentityOf(node, draft.packet.destination)
   addStep(draft, at, ['looked up the destination', `identity ${identity} (${draft.net.identityName(identity)})`], {
     lookups: [lookup],
   })

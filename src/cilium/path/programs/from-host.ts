@@ -10,7 +10,7 @@ import type { NodeTables } from '../node-tables'
 import { destinationText, sourceText } from '../packet'
 import { addStep, arrive, drop, endpointName, onDevice, type PathBuilder, stateOf } from '../path-builder'
 import { lookUpCt } from '../state-tables'
-import { findReceiver } from './deliver'
+import { describeReceiver } from './deliver'
 import { end, type NextProgram } from './next-program'
 import { isOwnRange, tunnelTo } from './routes'
 import { atSocket } from './socket-lb'
@@ -53,7 +53,7 @@ function keptByNode(draft: PathBuilder, { name }: NodeTables): NextProgram {
   const why = `${printIp(packet.destination)} is a local address: the packet stayed on the node`
   addStep(draft, { node: name, device: 'lo', hook: 'loopback' }, ['stayed on the node', why])
   if (draft.targets.length === 0) draft.targets.push({ address: destinationText(packet), share: 1 })
-  const sentence = `it reaches the node ${name} itself as ${destinationText(packet)}${findReceiver(packet)}`
+  const sentence = `it reaches the node ${name} itself as ${destinationText(packet)}${describeReceiver(packet)}`
   return end(arrive(draft, 'cilium.to-host', sentence, { kind: 'host', node: name }))
 }
 

@@ -5,7 +5,7 @@
 import { printEndpoint, printIp } from '#base/ip'
 import { identityNumbers } from '#cilium/identities/numbers'
 import type { PathLocation } from '#model/path'
-import { type NodeTables, nodeContextOf } from '../node-tables'
+import { type NodeTables, worldIdentityOf } from '../node-tables'
 import { destinationText, isIcmp } from '../packet'
 import { addStep, drop, endpointName, onDevice, type PathBuilder, unknown } from '../path-builder'
 import { isForGateway } from './egress-gateway'
@@ -45,10 +45,10 @@ export function fromNetdev(draft: PathBuilder, node: NodeTables): NextProgram {
 /** A packet from the network is never given the host identity. */
 function identityFromWire(draft: PathBuilder, node: NodeTables, at: PathLocation): number {
   const { source } = draft.packet
-  const context = nodeContextOf(node, source)
+  const world = worldIdentityOf(node, source)
   const { row, lookup } = node.ipcache(source)
-  const found = row?.identity ?? context
-  const identity = found === identityNumbers.host ? context : found
+  const found = row?.identity ?? world
+  const identity = found === identityNumbers.host ? world : found
   const why = `identity ${identity} (${draft.net.identityName(identity)}), from the source address`
   addStep(draft, at, ['received the packet', why], { lookups: [lookup], point: 'from-network' })
   return identity

@@ -8,7 +8,7 @@ import { identityNumbers } from '#cilium/identities/numbers'
 import { podRanges } from '#cilium/maps/render-ipcache'
 import { supports } from '#model/cilium-version'
 import type { IcmpInnerPacket, PathLocation } from '#model/path'
-import { type NodeTables, nodeContextOf } from '../node-tables'
+import { type NodeTables, worldIdentityOf } from '../node-tables'
 import {
   destinationText,
   isError,
@@ -122,7 +122,7 @@ function hostFirewall(
   const ct = lookUpCt(stateOf(draft, node), draft.packet, 'egress')
   if (ct.result === 'REPLY' || ct.result === 'RELATED') return undefined
   const there = node.ipcache(draft.packet.destination).row
-  const to = there?.identity ?? nodeContextOf(node, draft.packet.destination)
+  const to = there?.identity ?? worldIdentityOf(node, draft.packet.destination)
   const outcome = checkPolicy(draft, node, at, { endpoint: host, direction: 'egress', identity: to })
   if ('ending' in outcome) return end(outcome.ending)
   if (ct.result === 'NEW') createCt(stateOf(draft, node), draft.packet, { direction: 'OUT', sourceIdentity: identity })
@@ -135,7 +135,7 @@ function toGateway(draft: PathBuilder, node: NodeTables, at: PathLocation, own: 
   const { packet } = draft
   if (isReply(stateOf(draft, node), packet)) return undefined
   const there = node.ipcache(packet.destination).row
-  const identity = there?.identity ?? nodeContextOf(node, packet.destination)
+  const identity = there?.identity ?? worldIdentityOf(node, packet.destination)
   return requestGateway(draft, node, at, { identity, own })
 }
 

@@ -8,7 +8,7 @@ import type { BackendRow, ServiceRow } from '#cilium/maps/lb-rows'
 import { serviceFlags } from '#cilium/maps/service-flags'
 import { supports } from '#model/cilium-version'
 import type { PathLocation } from '#model/path'
-import { type NodeTables, nodeContextOf } from '../node-tables'
+import { type NodeTables, worldIdentityOf } from '../node-tables'
 import { type DsrInfo, isError, isIcmp, rewriteDestination, rewriteLocation } from '../packet'
 import { addRewriteStep, addStep, drop, type LegOutcome, type PathBuilder, stateOf, unknown } from '../path-builder'
 import { ctFlags } from '../state-rows'
@@ -129,7 +129,7 @@ function trackNodePort(draft: PathBuilder, node: NodeTables, { revNat }: Service
     direction: 'OUT',
     flags: ctFlags.nodePort,
     revNat,
-    sourceIdentity: nodeContextOf(node, draft.packet.source),
+    sourceIdentity: worldIdentityOf(node, draft.packet.source),
   })
 }
 
@@ -151,7 +151,7 @@ function sendTranslated(draft: PathBuilder, node: NodeTables, at: PathLocation, 
   })
   if (ended !== undefined) return end(ended)
   if (at.hook !== 'xdp') draft.packet = { ...draft.packet, mark: 0x300 }
-  const identity = nodeContextOf(node, ip)
+  const identity = worldIdentityOf(node, ip)
   if (tunnel === undefined)
     return {
       kind: 'leave',
@@ -189,7 +189,7 @@ function sendDirect(
     const sentence = `the agent does not start with DSR dispatch ${dispatch} and a ${net.settings.tunnelProtocol} tunnel`
     return end(unknown(draft, place, 'cilium.bad-mode', sentence))
   }
-  const identity = nodeContextOf(node, backend.ip)
+  const identity = worldIdentityOf(node, backend.ip)
   const what = printEndpoint(printIp(frontend.ip), frontend.port)
   const dsr: DsrInfo = { ...frontend, carrier: dispatch === 'opt' ? 'option' : dispatch }
   draft.packet = { ...draft.packet, dsr }
@@ -241,7 +241,7 @@ export function recordDirect(draft: PathBuilder, node: NodeTables, at: PathLocat
     direction: 'OUT',
     flags: ctFlags.dsr,
     revNat: 0,
-    sourceIdentity: nodeContextOf(node, dsr.ip),
+    sourceIdentity: worldIdentityOf(node, dsr.ip),
     nat,
   })
   const where = supports(node.maps.settings.policy.version, 'dsrInConntrack')

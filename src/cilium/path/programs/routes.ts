@@ -3,7 +3,7 @@ import type { Ip } from '#base/ip'
 import { containsIp } from '#base/prefix'
 import { supports } from '#model/cilium-version'
 import type { MapLookup, PathLocation } from '#model/path'
-import { type NodeTables, nodeContextOf } from '../node-tables'
+import { type NodeTables, worldIdentityOf } from '../node-tables'
 import type { PathBuilder } from '../path-builder'
 import type { NextProgram } from './next-program'
 
@@ -32,7 +32,7 @@ export function isOwnRange(node: NodeTables, destination: Ip): boolean {
 export function backToClient({ packet, net }: PathBuilder, node: NodeTables, at: PathLocation): NextProgram {
   const { destination } = packet
   const local = node.lxc(destination).row
-  const from = node.ipcache(packet.source).row?.identity ?? nodeContextOf(node, packet.source)
+  const from = node.ipcache(packet.source).row?.identity ?? worldIdentityOf(node, packet.source)
   if (local !== undefined)
     return (local.flags & 3) !== 0
       ? { kind: 'to-host', node, identity: from }
@@ -55,7 +55,7 @@ export function backToClient({ packet, net }: PathBuilder, node: NodeTables, at:
   return {
     kind: 'leave',
     node,
-    identity: nodeContextOf(node, destination),
+    identity: worldIdentityOf(node, destination),
     isTranslated: true,
     isXdp: at.hook === 'xdp',
     why,
