@@ -7,6 +7,7 @@ import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { readFlowsFile } from '#flows/file/read-flows-file'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { analyze, parseInputs } from '#query/analyze'
+import { replayFlows } from '#query/path/replay-flows'
 import { queryGenerate } from '#query/policy/generate'
 
 const read = (name: string) => gunzipSync(readFileSync(`test/recordings/cilium/${name}.gz`)).toString()
@@ -82,4 +83,15 @@ test('a workload without flows gets no deny-all policy if its agent is silent', 
   const { result, status } = queryGenerate(context, { kind: 'networkpolicy', workload: 'data/sts/db' }).finish(gaps)
   expect([status, result.policies]).toEqual(['unknown', []])
   expect(result.findings.map(({ code }) => code)).toEqual(['flows.not-captured', 'generate.capture-incomplete'])
+})
+
+test('a replay of forwarded node port packets agrees with the objects', () => {
+  const text = read('hubble.jsonl')
+    .split('\n')
+    .filter((line) => /"source":"10\.244\.2\.186".*"SYN":true.*"event_type":\{"type":5/.test(line))
+    .join('\n')
+  const context = parseInputs({ manifests: [{ name: 'objects.json', text: read('objects.json') }] })
+  const { result } = replayFlows(context, { flows: { name: 'hubble', text }, time: '2026-12-25T22:16:00Z' })
+  expect(new Set(result.map(({ flow }) => flow.verdict))).toEqual(new Set(['FORWARDED', 'DROPPED']))
+  expect(result.flatMap(({ check }) => check.findings)).toEqual([])
 })

@@ -43,14 +43,11 @@ export function isBadValue(error: unknown): boolean {
 export function asFailure(error: unknown): unknown {
   if (error instanceof Failure || !(error instanceof Error)) return error
   const code = errorCode(error)
-  if (awayStates.test(code) || networkCodes.includes(code) || isLostConnection(error.message) || isLostWorker(error)) {
+  if (awayStates.test(code) || networkCodes.includes(code) || isLostWorker(error)) {
     return new Failure('database-unavailable', `the database cannot be reached: ${error.message}`, error)
   }
-  if (isQueueTooLong(error.message)) {
-    return new Failure('database-unavailable', 'the database is overloaded: no connection was free in time', error)
-  }
   if (code === '25006') return new Failure('database-unavailable', readOnlyReason, error)
-  if (/CERT|^UNABLE_TO_|^ERR_(TLS|SSL)_/.test(code) || error.message.includes('does not support SSL')) {
+  if (/CERT|^UNABLE_TO_|^ERR_(TLS|SSL)_/.test(code)) {
     const advice =
       'add sslrootcert=CA_FILE to the database URL, or sslmode=no-verify to skip verification, or sslmode=disable'
     return new Failure('database-refused', `TLS to the database failed: ${error.message}; ${advice}`, error)
@@ -70,16 +67,4 @@ export function asFailure(error: unknown): unknown {
 /** Citus 13 reports a worker that fails during a transaction as an internal error. */
 function isLostWorker(error: Error): boolean {
   return errorCode(error) === 'XX000' && 'file' in error && error.file === 'remote_transaction.c'
-}
-
-/** Sentences of `pg` 8.23 and pg-pool that carry no code. */
-function isLostConnection(message: string): boolean {
-  return /Connection terminated|Client has encountered a connection error|not queryable|Cannot use a pool after calling end/.test(
-    message,
-  )
-}
-
-/** pg-pool’s sentence when all its connections were in use all the time; an attempt to connect that takes too long has another. */
-function isQueueTooLong(message: string): boolean {
-  return message === 'timeout exceeded when trying to connect'
 }

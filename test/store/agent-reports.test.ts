@@ -1,8 +1,9 @@
 /** The work that each agent report causes in the database, counted rather than timed. */
 import { expect, test } from 'vitest'
 import type { AgentPost } from '#store/agents/agent-store'
-import { storeReport } from '#store/agents/store-report'
+import { listAgents, storeReport } from '#store/agents/store-report'
 import { type Engine, inTransaction } from '#store/engines/engine'
+import type { AgentRecord } from '#wire/agent-report'
 import { describeStores } from './describe-stores'
 
 const now = Date.now() * 1000
@@ -89,5 +90,25 @@ describeStores('agent reports', (opened) => {
     const [flow] = post(0).report.flows
     const flows = [flow, { ...flow, port: 81, packets: 2 ** 64 }, { ...flow, port: 82 }]
     expect(await opened().store.agents.report(post(0, { flows }))).toMatchObject({ stored: 2, bad: [{ index: 1 }] })
+  })
+})
+
+describeStores('agent outages', (opened) => {
+  test('a late restart is kept as the last outage, and a quick one is not', async () => {
+    const { engine } = opened()
+    const outageAfter = async (stream: string, seconds: number) => {
+      const time = now + seconds * 1e6
+      const sent = post(2, { stream, through: time, flows: [] })
+      await storeReport(engine, { ...sent, now: time, state: { ...sent.state, startedAt: time } }, false)
+      return ((await listAgents(engine))[0]?.state as Partial<AgentRecord> | undefined)?.lastOutage
+    }
+    const outage = { from: now + 5e6, until: now + 100e6 }
+    const seen = [
+      await outageAfter('a', 0),
+      await outageAfter('b', 5),
+      await outageAfter('c', 100),
+      await outageAfter('d', 105),
+    ]
+    expect(seen).toEqual([undefined, undefined, outage, outage])
   })
 })

@@ -1,10 +1,15 @@
 /** PostgreSQL servers that are silent, read-only, locked or configured unusually. */
+import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
-import { expect, onTestFinished, test } from 'vitest'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { openStore } from '#store/open-store'
 import { describePostgres } from './describe-stores'
 import { allFlows, day, egress, ingest, noon, putPod } from './fixtures'
+import { startPostgres } from './postgres'
 import { createDatabase, runSql } from './shared-postgres'
 
 const flow = egress('8.8.8.8', noon)
@@ -48,6 +53,33 @@ describePostgres('PostgreSQL faults', (opened) => {
   test('sslmode=prefer falls back to plain text', async () => {
     const store = await open(`${(await createDatabase()).url()}?sslmode=prefer`)
     expect(await ingest(store, [flow])).toMatchObject({ stored: 1 })
+  })
+
+  test('TLS is the default, verify-ca ignores the host name, and German messages lose no flow', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'portolan-tls-'))
+    const script = `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out crt -subj /CN=other
+      echo 'hostssl all all 127.0.0.1/32 trust' >hba; cp -r /usr/lib/locale/C.utf8 de_DE.utf8; [ "$(id -u)" != 0 ] || chown -R postgres .`
+    execFileSync('sh', ['-ec', script], { cwd: directory, stdio: 'ignore' })
+    // The name of the locale selects the messages, so a copy of C.utf8 is enough.
+    vi.stubEnv('LOCPATH', directory)
+    const files = Object.entries({ ssl_key_file: 'key', ssl_cert_file: 'crt', hba_file: 'hba' })
+    const settings = [
+      'ssl=on',
+      'lc_messages=de_DE.utf8',
+      ...files.map(([name, file]) => `${name}=${directory}/${file}`),
+    ]
+    const server = await startPostgres(settings).finally(vi.unstubAllEnvs)
+    onTestFinished(() => {
+      server.remove()
+      rmSync(directory, { recursive: true })
+    })
+    const verified = `${server.url()}?sslrootcert=${directory}/crt&sslmode=`
+    await expect(open(`${server.url()}?sslmode=disable`)).rejects.toMatchObject({ code: 'database-refused' })
+    await expect(open(`${verified}verify-full`)).rejects.toThrow('TLS to the database failed')
+    expect(await ingest(await open(server.url()), [flow])).toMatchObject({ stored: 1 })
+    expect(await ingest(await open(`${verified}verify-ca`), [egress('8.8.8.8', noon - 5 * day)])).toMatchObject({
+      stored: 1,
+    })
   })
 
   test('an unusable URL is an error that names the fix', async () => {

@@ -1,5 +1,5 @@
 /** Targets: the workloads that get a policy, and the labels that select their pods through every roll-out. */
-import type { Finding } from '#base/finding'
+import type { Finding, ObjectRef } from '#base/finding'
 import { compareText, countOf, listOf } from '#base/text'
 import type { DirectoryIndex } from '#flows/directory'
 import type { Labels, Workload } from '#flows/ip-owner'
@@ -64,7 +64,7 @@ export function chooseTargets(gathering: FlowCollector, surroundings: PodInvento
   return { targets, findings, known: candidates.map(({ namespace, kind, name }) => `${namespace}/${kind}/${name}`) }
 }
 
-function isChosen({ namespace, kind, name }: Candidate, choice: TargetChoice): boolean {
+export function isChosen({ namespace, kind, name }: ObjectRef, choice: TargetChoice): boolean {
   if (choice.namespace !== undefined && choice.namespace !== namespace) return false
   if (choice.name !== undefined && choice.name !== name) return false
   return choice.kind === undefined || choice.kind.toLowerCase() === kind.toLowerCase()

@@ -3,7 +3,7 @@
 import { type Finding, type ObjectRef, printRef } from '#base/finding'
 import { compareText, countOf, listOf } from '#base/text'
 import { allowDns } from './allow-dns'
-import { chooseTargets, type Target, type TargetChoice } from './choose-targets'
+import { chooseTargets, isChosen, type Target, type TargetChoice } from './choose-targets'
 import { collectRules, type TargetRules } from './collect-rules'
 import { contradictionFindings } from './contradicted-peers'
 import { markDroppedDatagrams } from './dropped-datagrams'
@@ -66,7 +66,7 @@ export function generatePolicies(
   const isWithheld = (target: Target): boolean => !target.isRecorded && gapOf(target) !== undefined
   const targets = chosen.filter((target) => !isWithheld(target))
   const incomplete = [
-    ...chosen.flatMap((target) => gapOf(target) ?? []),
+    ...captureGaps.filter(({ object }) => object !== undefined && isChosen(object, choice)),
     ...chosen.filter(isWithheld).map(reportWithheld),
   ]
   const all = collectRules(gathering, surroundings, targets, usesFqdns === true && kind === 'ciliumnetworkpolicy')

@@ -20,6 +20,8 @@ export type ConnectionTable = {
 }
 
 const maxConnections = 200_000
+/** A denial has the length of the frame, and flows count from the IP header on. */
+const ethernetHeaderBytes = 14
 const bothWays = packetKinds.any | (packetKinds.any << toPodShift)
 
 export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable {
@@ -93,7 +95,7 @@ export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable 
       if (isEnforced) connection.failure = { at: time, lostEvents: lostEvents() }
       if (connection.flags === 0 && isEnforced) {
         connection.packets += 1
-        connection.bytes += denial.length
+        connection.bytes += Math.max(0, denial.length - ethernetHeaderBytes)
       }
       connection.lastAt = time
       active.add(connection)

@@ -3,11 +3,12 @@ import { Client } from 'pg'
 import { Failure } from '#base/failure'
 import { migrations } from '../schema/migrations'
 import type { Engine, Session } from './engine'
+import { tlsModeOf } from './tls-mode'
 
 export function checkUrl(url: string): void {
   let reason = 'it lists several hosts'
   try {
-    if (!new Client({ connectionString: url }).host.includes(',')) return
+    if (!new Client(tlsModeOf(url).config).host.includes(',')) return
   } catch (error) {
     reason = error instanceof Error ? error.message : String(error)
   }

@@ -2,7 +2,8 @@
 
 import { Client, type ClientBase, type ClientConfig, Pool, type PoolClient, types } from 'pg'
 import { Failure } from '#base/failure'
-import { asFailure } from '../database-failure'
+import { asFailure, errorCode } from '../database-failure'
+import { CodedClient, withCode } from './coded-client'
 import { columnParsers } from './column-parsers'
 import { type Engine, inTransaction, type QueryResult, type Session, type Statement } from './engine'
 import { type TlsMode, tlsModeOf } from './tls-mode'
@@ -73,6 +74,7 @@ function openPool(
   const pool = new Pool({
     ...socketOptions,
     ...tls.config,
+    Client: CodedClient,
     max,
     idleTimeoutMillis: 60_000,
     application_name: 'portolan',
@@ -80,7 +82,10 @@ function openPool(
     // The pool waits for what this returns, which its types do not say.
     onConnect: (client) => {
       const timer = setTimeout(() => destroy(client), socketOptions.connectionTimeoutMillis)
-      return client.query(sessionSettings(statementTimeoutMillis, extraSettings)).finally(() => clearTimeout(timer))
+      return client
+        .query(sessionSettings(statementTimeoutMillis, extraSettings))
+        .catch((error: unknown) => Promise.reject(coded(client, error)))
+        .finally(() => clearTimeout(timer))
     },
   })
   // The pool discards an idle connection that breaks. Without a listener the process would exit.
@@ -91,6 +96,10 @@ function openPool(
     client.on('end', () => connections.open.delete(client))
   })
   return { ...connections, pool, tls, deadlineMillis: statementTimeoutMillis && statementTimeoutMillis + graceMillis }
+}
+
+function coded(client: ClientBase, error: unknown): unknown {
+  return client instanceof Client ? withCode(client, error) : error
 }
 
 /** An orderly close would wait for a server that may never respond. */
@@ -111,7 +120,9 @@ export function openListener(
   channel: string,
   on: Parameters<typeof listen>[2],
 ): ReturnType<typeof listen> {
-  return tlsModeOf(database).connect((config) => listen(config, channel, on))
+  return tlsModeOf(database)
+    .connect((config) => listen(config, channel, on))
+    .catch((error: unknown) => Promise.reject(asFailure(error)))
 }
 
 async function listen(
@@ -119,7 +130,7 @@ async function listen(
   channel: string,
   on: { readonly payload: (text: string) => void; readonly lost: () => void },
 ): Promise<{ readonly close: () => Promise<void> }> {
-  const client = new Client({ ...config, ...socketOptions, query_timeout: 5000 })
+  const client = new CodedClient({ ...config, ...socketOptions, query_timeout: 5000 })
   let isClosing = false
   const lose = (): void => {
     if (isClosing) return
@@ -135,8 +146,9 @@ async function listen(
     client.on('error', lose).on('end', lose)
   } catch (error) {
     isClosing = true
+    withCode(client, error)
     await client.end().catch(() => undefined)
-    throw asFailure(error)
+    throw error
   }
   return {
     close: async () => {
@@ -201,6 +213,14 @@ async function checkOut({ pool, tls, suspect }: WatchedPool): Promise<PoolClient
       return pool.connect()
     })
     const client = await connecting.catch((error: unknown) => {
+      // The client gives its errors a code, so one without is the pool's: a timeout, or a pool that has been closed.
+      if (error instanceof Error && errorCode(error) === '') {
+        const isQueued = error.cause === undefined && !pool.ending
+        const reason = isQueued
+          ? 'is overloaded: no connection was free in time'
+          : `cannot be reached: ${error.message}`
+        throw new Failure('database-unavailable', `the database ${reason}`, error)
+      }
       const failure = asFailure(error)
       throw failure instanceof Failure
         ? failure
@@ -228,7 +248,7 @@ async function run<Row>(
     const answer = await client.query({ text, values: [...values], ...(name !== undefined && { name }) })
     return { rows: answer.rows as Row[], affected: answer.rowCount ?? 0 }
   } catch (error) {
-    if (!isLate) throw asFailure(error)
+    if (!isLate) throw asFailure(coded(client, error))
     throw new Failure('database-unavailable', `the database did not respond within ${deadlineMillis / 1000} s`, error)
   } finally {
     clearTimeout(timer)

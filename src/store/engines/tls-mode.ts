@@ -1,15 +1,13 @@
 /** libpq's `sslmode` for the `pg` driver, which has no fallback to plain text and checks the host name for `verify-ca`. */
-import { Socket } from 'node:net'
 import type { ClientConfig } from 'pg'
+import { errorCode } from '../database-failure'
+import { tlsDeclined } from './coded-client'
 
 export type TlsMode = {
   readonly config: ClientConfig
   /** Repeats an attempt without TLS if TLS is optional and the server declined it. */
   readonly connect: <Result>(attempt: (config: ClientConfig) => Promise<Result>) => Promise<Result>
 }
-
-/** The server's one-byte answer to SSLRequest. */
-const declined = 'N'.charCodeAt(0)
 
 export function tlsModeOf(database: string): TlsMode {
   const [base = '', query] = database.split(/\?(.*)/s)
@@ -24,25 +22,17 @@ export function tlsModeOf(database: string): TlsMode {
   const rest = (query ?? '').split('&').filter((part) => part !== '' && !part.startsWith('sslmode='))
   const connectionString = rest.length === 0 ? base : `${base}?${rest.join('&')}`
   let isDeclined = false
-  const stream = (): Socket => {
-    const socket = new Socket()
-    // The driver adds its listener after it connects, before the server can send anything.
-    return socket.once('data', (data: Buffer) => {
-      isDeclined ||= data.length === 1 && data[0] === declined
-    })
-  }
-  const config = (): ClientConfig => ({ connectionString, stream, ssl: !isDeclined && { rejectUnauthorized: false } })
+  const config = (): ClientConfig => ({ connectionString, ssl: !isDeclined && { rejectUnauthorized: false } })
   return {
     config: config(),
     async connect(attempt) {
-      const wasDeclined = isDeclined
       try {
         return await attempt(config())
       } catch (error) {
-        if (isDeclined && !wasDeclined) return attempt(config())
-        // After a failover, the new server may require TLS.
-        if (wasDeclined) isDeclined = false
-        throw error
+        // After any other error, such as a failover, the next attempt offers TLS again.
+        isDeclined = errorCode(error) === tlsDeclined
+        if (!isDeclined) throw error
+        return attempt(config())
       }
     },
   }

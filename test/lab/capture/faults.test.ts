@@ -9,7 +9,7 @@ import { type Lab, startLab } from '../lab'
 import type { LabPod } from '../pods'
 import { wirePod } from '../wire-pod'
 import { type Send, withPeer } from './peer'
-import { patiently, type Recorder, startRecorder } from './recorder'
+import { patiently, portolan, type Recorder, startRecorder } from './recorder'
 
 describeLab('flow capture under faults', () => {
   let lab: Lab
@@ -179,6 +179,25 @@ describeLab('flow capture under faults', () => {
       .poll(async () => (await recorder.agents())[0], patiently)
       .toMatchObject({ health: 'degraded', uncaptured })
     await pod.delete()
+  })
+
+  test('where replies can bypass the hook, a DNS query without a visible reply is not a failure', async () => {
+    lab.node('a').configure(['link add bpfin.cali type bridge'])
+    await server.run(['iptables', '-A', 'INPUT', '-p', 'udp', '--dport', '53', '-j', 'DROP'])
+    const bypassed = { health: 'degraded', repliesBypassHook: true }
+    await expect.poll(async () => (await recorder.agents())[0], patiently).toMatchObject(bypassed)
+    await client.send('udp', server.ip, 53, { timeoutMs: 100 })
+    await recorded('port=53').toMatchObject({ 'client > server 53/UDP': 1 })
+    const cli = lab.hub.spawn([
+      ...portolan,
+      'generate',
+      'networkpolicy',
+      'default/client',
+      '--broker=http://192.168.77.1:8090',
+    ])
+    await cli.ended
+    expect(cli.stdout()).toMatch(/# WARNING: its recorded flows are incomplete: some packets bypass/)
+    lab.node('a').configure(['link del bpfin.cali'])
   })
 
   test('a kernel that refuses the programs shows in the status, and pods are still reported', async () => {

@@ -1,0 +1,36 @@
+/** `pg` reports a lost connection and a server without TLS as errors without a code. This client adds the code. */
+import { Client, type ClientConfig } from 'pg'
+import { errorCode } from '../database-failure'
+
+export const tlsDeclined = 'ERR_SSL_DECLINED'
+/** The server's one-byte answer to SSLRequest. */
+const declined = 'N'.charCodeAt(0)
+
+export class CodedClient extends Client {
+  constructor(config?: string | ClientConfig) {
+    super(config)
+    let isDeclined = false
+    this.connection.stream.once('data', (data: Buffer) => {
+      isDeclined = data.length === 1 && data[0] === declined
+    })
+    // This listener runs before the driver's own, which passes the error on.
+    this.connection.on('error', (error: Error) => {
+      if (errorCode(error) === '') Object.assign(error, { code: isDeclined ? tlsDeclined : 'ECONNRESET' })
+    })
+  }
+
+  override connect(): Promise<Client>
+  override connect(callback: (error: Error) => void): void
+  override connect(callback?: (error: Error) => void): Promise<Client> | undefined {
+    if (callback === undefined) return super.connect().catch((error: unknown) => Promise.reject(withCode(this, error)))
+    super.connect((error: Error) => callback(withCode(this, error)))
+    return undefined
+  }
+}
+
+/** An error without a code on an open connection is the driver's own refusal, such as a missing password. */
+export function withCode<Thrown>(client: Client, error: Thrown): Thrown {
+  if (!(error instanceof Error) || errorCode(error) !== '') return error
+  const { destroyed, readableEnded } = client.connection.stream
+  return Object.assign(error, { code: destroyed || readableEnded ? 'ECONNRESET' : 'ERR_PG_CLIENT' })
+}
