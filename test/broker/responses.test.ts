@@ -28,11 +28,13 @@ beforeAll(async () => {
   objects.close()
   broker = await openBroker({ objects })
   const counters = { pods: 1, interfaces: 1, queuedReports: 0, lost: {}, problems: [] }
-  await broker.send('/api/v1/agents/node-a/reports', {
-    clockOffset: 0,
-    report: { stream: 'a', sequence: 1, through: 0, pendingAddresses: [], pods: [], hasAllPods: false, flows: [] },
-    state: { version: '0', source: 'bpf', mode: 'off', ...counters },
-  })
+  // A workload without flows gets a draft only if its node has an agent.
+  for (const node of ['node-a', 'node-b'])
+    await broker.send(`/api/v1/agents/${node}/reports`, {
+      clockOffset: 0,
+      report: { stream: 'a', sequence: 1, through: 0, pendingAddresses: [], pods: [], hasAllPods: false, flows: [] },
+      state: { version: '0', source: 'bpf', mode: 'off', ...counters },
+    })
   document = await broker.read<Document>('/openapi.json')
   const headers = { 'Content-Type': 'application/yaml' }
   await fetch(`${broker.url}/api/v1/audit/policies`, { method: 'PUT', headers, body: policy })

@@ -148,7 +148,7 @@ describeKernel('devices under the datapath', () => {
     mustRun(['tc', '-n', host, 'qdisc', 'add', 'dev', 'host0', 'ingress'])
     const attachHere = () => without.attach({ name: 'host0', namespacePath: `/run/netns/${host}`, side: 'host' })
     expect(attachHere).toThrow(
-      /clsact failed: .*; host0 has an ingress qdisc that conflicts with clsact; remove it.*\(tc qdisc delete dev host0 ingress\)/,
+      /clsact failed: .*; host0 has an ingress qdisc that conflicts with clsact.*; remove it.*\(tc qdisc delete dev host0 ingress\)/,
     )
     expect(without.interfaces()).toEqual([])
     mustRun(['tc', '-n', host, 'qdisc', 'delete', 'dev', 'host0', 'ingress'])

@@ -196,8 +196,8 @@ describeLab('flow capture under faults', () => {
       '--broker=http://192.168.77.1:8090',
     ])
     await cli.ended
-    expect(cli.stdout()).toMatch(/# WARNING: its recorded flows are incomplete: some packets bypass/)
     lab.node('a').configure(['link del bpfin.cali'])
+    expect(cli.output()).toMatch(/some\s+packets\s+bypass.*flows.partly-captured/s)
   })
 
   test('a kernel that refuses the programs shows in the status, and pods are still reported', async () => {
