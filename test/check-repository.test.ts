@@ -14,6 +14,7 @@ import { createContext } from '#query/context'
 import { progressOf } from '#sources/read-text'
 import { findUnits } from '#sources/repository/find-units'
 import { readRepository } from '#sources/repository/read-repository'
+import { runWords } from './run-words'
 
 type Files = Readonly<Record<string, string>>
 
@@ -303,4 +304,46 @@ test('connections above the listing limit are counted, and each policy is still 
 test('each directory of a combined unit counts against the skipped units', async () => {
   const entry = flux('a', '{path: a}') + flux('b', '{path: b}') + remoteRelease('db') + remoteRelease('cache')
   expect((await check({ 'entry.yaml': entry, 'a/a.yaml': shop, 'b/b.yaml': mail })).status).toBe('ok')
+})
+
+const cilium = (spec: string): string => object('cilium.io/v2', 'CiliumNetworkPolicy', 'rules', spec)
+const database = object('example.com/v1', 'Database', 'db', '{}')
+
+test.each([
+  [
+    'a policy beside a custom resource',
+    database + policy('{podSelector: {matchLabels: {app: wbe}}, ingress: [{}]}'),
+    ['policy.selects-nothing'],
+  ],
+  [
+    'a Cilium subject',
+    cilium('{endpointSelector: {matchLabels: {app: wbe}}, ingress: [{fromEntities: [all]}]}'),
+    ['policy.selects-nothing'],
+  ],
+  [
+    'a Cilium peer',
+    cilium('{endpointSelector: {}, ingress: [{fromEndpoints: [{matchLabels: {app: wbe}}]}]}'),
+    ['policy.peer-matches-nothing'],
+  ],
+  [
+    'no Cilium peer that comes from elsewhere',
+    cilium('{endpointSelector: {}, ingress: [{fromEndpoints: [{matchLabels: {app: proxy}}]}]}'),
+    [],
+  ],
+])('a selector typo is reported in %s', async (_title, text, expected) => {
+  expect(codes(await check({ 'a.yaml': web + text }))).toEqual(expected)
+})
+
+test.each([
+  ['alternatives', { 'b.yaml': shop }],
+  ['data files', { 'package.json': '{"name": "shop"}', 'seed.json': '{id: 1}\n{id: 2}\n' }],
+  ['a variable', { 'b.yaml': policy(`{podSelector: {}, ingress: [{from: [{ipBlock: {cidr: "\${OFFICE}"}}]}]}`) }],
+])('a plain directory with %s has no problems', async (_title, files) => {
+  const directory = writeTree({ 'a.yaml': shop, ...files })
+  expect(await runWords(['check', '--from', directory, '--fail-on', 'warning'])).toMatchObject({ code: 0 })
+})
+
+test('a plain directory with an invalid policy fails', async () => {
+  const invalid = policy('{podSelector: {}, ingress: [{from: [{ipBlock: {cidr: office}}]}]}')
+  expect(await runWords(['check', '--from', writeTree({ 'a.yaml': shop + invalid })])).toMatchObject({ code: 1 })
 })

@@ -18,7 +18,7 @@ import { addEngineOptions } from '../policy/engine-options'
 import { printReport } from '../print-report'
 import { printCheck, printCheckMarkdown } from './print-check'
 import { printSarif } from './print-sarif'
-import { hasNestedUnits, readTree } from './read-tree'
+import { hasNestedUnits, isSourceTree, readTree } from './read-tree'
 
 type CheckFlags = ContextFlags &
   FlowSourceFlags &
@@ -113,6 +113,8 @@ async function runCheck(io: Io, flags: CheckFlags): Promise<CheckResult> {
       progress,
     ))
   const objects = await readQueryObjects(io, flags, { command: 'check' })
+  if (isTree && (await isSourceTree(root, objects)))
+    return runSteps(queryUnits(await readTree(io, root, flags), flags), onProgress)
   const context = await contextOf(io, flags, { objects, rules: await readNodeDumps(io, objects.cluster, flags) })
   if (manifests === undefined) return runSteps(queryCheck(context, flags), onProgress)
   const change = prepareChange(context, manifests)

@@ -1,9 +1,13 @@
 /** Reads a directory tree as the deployable units that `check` evaluates. */
 import { existsSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
+import type { Finding } from '#base/finding'
 import { buildCluster } from '#manifests/build-cluster'
+import type { Cluster } from '#model/cluster'
 import type { Tree } from '#query/check/check-units'
+import { isFromManifest } from '#query/check/find-problems'
 import type { UnitContext } from '#query/check/pair-units'
+import { indexObjects } from '#query/check/suppression'
 import { sourceAt } from '#sources/read-from'
 import { kindOfPath, progressOf, type ReadOptions } from '#sources/read-text'
 import { findUnits, type Repository } from '#sources/repository/find-units'
@@ -17,6 +21,22 @@ export async function hasNestedUnits(path: string): Promise<boolean> {
   if (existsSync(join(path, '.git'))) return true
   const { roots } = await findUnits(path)
   return roots.length > 0 && roots.every(({ file }) => resolve(dirname(file)) !== resolve(path))
+}
+
+const sourceTreeCodes = ['manifest.duplicate-object', 'source.foreign-file', 'source.unreadable-file', 'policy.refused']
+const gitOpsKinds = ['HelmRelease', 'Kustomization', 'Application']
+
+/** Whether a directory that was read as one cluster is a source tree, with alternatives, data files or templates. */
+export async function isSourceTree(
+  path: string,
+  { cluster, findings }: { readonly cluster: Cluster; readonly findings: readonly Finding[] },
+): Promise<boolean> {
+  const hasSigns =
+    findings.some(({ code }) => sourceTreeCodes.includes(code)) ||
+    gitOpsKinds.some((kind) => cluster.skippedKinds.has(kind))
+  if (!hasSigns || path === '-' || (await kindOfPath(path)) !== 'folder') return false
+  const isExported = [...indexObjects(cluster).values()].some(({ uid, assumed }) => uid && !assumed.includes('*'))
+  return !isExported && [...cluster.pods.values()].every(isFromManifest) && (await findUnits(path)).roots.length === 0
 }
 
 export async function readTree(io: Io, path: string, flags: ContextFlags): Promise<Tree> {

@@ -26,6 +26,7 @@ import { diagnoseService } from '../service/explain'
 
 import { blockedBackends } from './blocked-backends'
 import { isTypoOf } from './is-typo-of'
+import { nearlySelectedPod } from './policy-typo'
 
 /** `service` is the Service whose check found the problem. */
 export type Found = { readonly problem: Problem; readonly service?: Meta }
@@ -91,7 +92,13 @@ export function asProblem(finding: Finding): Problem {
 const unmatchedPeer = ['policy.namespace-unlabelled', 'policy.peer-matches-nothing']
 
 function lintFindings(context: Context): readonly Finding[] {
-  const { result } = queryLint(context)
+  const result = queryLint(context).result.map((finding): Finding => {
+    // An operator may create the pods, but a selector that nearly matches a pod is more likely misspelled.
+    const pod = finding.severity === 'info' ? nearlySelectedPod(context, finding) : undefined
+    if (pod === undefined) return finding
+    const message = `the selector matches no pod, and differs by one character from the labels of pod ${keyOf(pod.meta)}`
+    return { ...finding, severity: 'warning', message, hint: 'correct the selector or the labels of the pods' }
+  })
   if (![...context.cluster.pods.values()].every(isFromManifest)) return result
   // The manifests of an application rarely include the other namespaces that its policies select.
   return result.map((finding) =>
@@ -101,7 +108,7 @@ function lintFindings(context: Context): readonly Finding[] {
   )
 }
 
-function isFromManifest({ meta: { assumed } }: Pod): boolean {
+export function isFromManifest({ meta: { assumed } }: Pod): boolean {
   return assumed.includes('*') || assumed.includes('status.phase')
 }
 

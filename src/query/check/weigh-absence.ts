@@ -7,9 +7,9 @@ import { keyOf, type Labels } from '#model/meta'
 import type { Context } from '../context'
 import type { Found } from './find-problems'
 import { isTypoOf } from './is-typo-of'
+import { nearlySelectedPod, selectorOf, unmatchedSelector } from './policy-typo'
 
 const noPods = ['explain.no-endpoints', 'explain.name-without-answer', 'endpointslices.no-pods']
-const unmatched = ['policy.selects-nothing', 'policy.peer-matches-nothing']
 
 export function weighAbsence(context: Context, found: Found): Found {
   const { problem } = found
@@ -18,7 +18,8 @@ export function weighAbsence(context: Context, found: Found): Found {
   return { ...found, problem: { ...problem, severity, related: severity === 'info' ? [] : problem.related } }
 }
 
-function severityOf({ cluster }: Context, { problem, service: meta }: Found): Problem['severity'] | undefined {
+function severityOf(context: Context, { problem, service: meta }: Found): Problem['severity'] | undefined {
+  const { cluster } = context
   const { code, object, path = '' } = problem
   const namespace = object?.namespace ?? 'default'
   if (completenessOf(cluster, 'Pod', namespace) === 'complete') return undefined
@@ -51,13 +52,9 @@ function severityOf({ cluster }: Context, { problem, service: meta }: Found): Pr
     // Declaring a port is optional. One omission suggests a mistake, and several suggest a habit.
     if (new Set(undeclared).size > 1) return 'info'
   }
-  if (unmatched.includes(code)) {
-    const policy = object?.kind === 'NetworkPolicy' && cluster.networkPolicies.get(`${namespace}/${object.name}`)
-    if (!policy) return 'info'
-    const peer = [...policy.ingress, ...policy.egress].flatMap(({ peers }) => peers).find((one) => one.path === path)
-    const selector = (peer?.kind === 'selectors' ? peer.podSelector : policy.podSelector)?.matchLabels ?? {}
-    if (neighbors().some((labels) => isTypoOf(selector, labels))) return 'warning'
-    return code === 'policy.selects-nothing' && sharesKey(selector) ? undefined : 'info'
+  if (unmatchedSelector.includes(code)) {
+    if (nearlySelectedPod(context, problem) !== undefined) return 'warning'
+    return code === 'policy.selects-nothing' && sharesKey(selectorOf(context, problem)) ? undefined : 'info'
   }
   if (code === 'route.backend-missing' && object !== undefined) {
     const route = cluster.routes.get(`${object.kind} ${namespace}/${object.name}`)
