@@ -28,7 +28,7 @@ const root = join(cache, 'initrd')
 rmSync(root, { recursive: true, force: true })
 mkdirSync(join(root, 'host'), { recursive: true })
 for (const file of ['/bin/busybox', ...files]) cpSync(resolve(cache, file), join(root, basename(file)))
-execFileSync('npx', ['tsdown', 'test/vm/guest.ts', '--no-config', '--out-dir', join(cache, 'guest')])
+run('cd "$1"; npx tsdown test/vm/guest.ts --no-config --out-dir "$2"', resolve(), join(cache, 'guest'))
 const init = `#!/busybox sh
 ${[...files].map((file) => `/busybox insmod ${basename(file)}`).join('\n')}
 /busybox mount -t 9p -o trans=virtio,ro,cache=loose,msize=512000 host /host
