@@ -1,16 +1,16 @@
-/** Time as the agent sees it: what time it is, and a call later. Tests bring their own. */
+/** The agent's clock and timers, which tests replace. */
 
 export type AgentClock = {
   /** Milliseconds since the epoch. */
   readonly now: () => number
-  /** Calls `run` then; what is returned takes it back. */
+  /** Schedules `run`, and returns a function that cancels it. */
   readonly after: (milliseconds: number, run: () => void) => () => void
 }
 
-/** What a timer of Node's takes: a longer one would run at once. */
+/** The longest delay that setTimeout accepts. A longer one fires immediately. */
 const longestTimer = 2 ** 31 - 1
 
-/** One that is due later than a timer can wait runs early: whoever waits looks at the time again. */
+/** A callback with a longer delay runs early, so callers must check the time again. */
 export const systemClock: AgentClock = {
   now: () => Date.now(),
   after: (milliseconds, run) => {

@@ -1,4 +1,4 @@
-/** What the agent needs of a datapath: the kernel's, or a working model of it. */
+/** The datapath interface that the agent uses. Tests substitute an in-memory model. */
 import type { Datapath, HeldInterface } from '#kernel/datapath/datapath'
 
 export type AgentDatapath = Pick<
@@ -21,8 +21,8 @@ export type AgentDatapath = Pick<
   | 'close'
 > &
   Partial<Pick<Datapath, 'readDenials' | 'lostDenials'>> & {
-    /** Whether an interface is one of the agent's own network namespace. */
+    /** Whether the interface is in the agent's network namespace. */
     readonly isHere: (held: HeldInterface) => boolean
-    /** Why one that this datapath does not hold is under policy all the same; undefined where it is not. */
+    /** Explains why an interface has Portolan programs that this datapath does not own. Undefined if it has none. */
     readonly whyStrange: (interfaceName: string) => string | undefined
   }

@@ -1,4 +1,4 @@
-/** The agent's log: a few levels of what pino's loggers have, so that tests may listen. */
+/** The subset of pino's logger that the agent uses. */
 import type { Logger } from 'pino'
 
 export type AgentLog = Pick<Logger, 'info' | 'warn' | 'error' | 'debug'>

@@ -1,4 +1,4 @@
-/** What an agent is given: its node, where objects come from and statuses go, the datapath, a clock and a log. */
+/** The agent's dependencies: node name, object source, status sink, datapath, clock and log. */
 import type { EnforcedMode } from '#bpf/traffic-policy/datapath-maps'
 import type { NodeMode } from '#enforce/node-view'
 import type { PathPrefix } from '#enforce/path-prefixes'
@@ -12,19 +12,19 @@ export type AgentOptions = {
   readonly node: string
   readonly objects: WatchObjects
   readonly status: StatusSink
-  /** Throws a Failure where there can be none, as without privileges. */
+  /** Throws a Failure if the datapath is unavailable, for example without privileges. */
   readonly open: () => AgentDatapath
-  /** The mode of a node whose datapath could not be opened. */
+  /** The mode to report if the datapath could not be opened. */
   readonly modeWithout: () => NodeMode
-  /** Set at the start; without it the node's mode stays what it is. */
+  /** Set at startup. If absent, the node keeps its current mode. */
   readonly mode?: EnforcedMode
   /** How often to check whether another process changed the mode. A BPF map sends no notification. */
   readonly modePollMs?: number
-  /** Which bits of a packet's mark hold its path class; without it what was set before stays. */
+  /** The bits of the packet mark that hold the path class. If absent, the previous setting is kept. */
   readonly pathMark?: PathMark
-  /** The networks that give packets a path class; without it those that were set before stay. */
+  /** The CIDRs that assign path classes. If absent, the previous ones are kept. */
   readonly pathPrefixes?: WatchPathPrefixes
-  /** Calls `wake` when interfaces or what is attached to them may have changed. */
+  /** Calls `wake` when interfaces or their programs may have changed. */
   readonly interfaces: (wake: (change: InterfaceChange) => void) => InterfaceWatch
   readonly clock: AgentClock
   readonly log: AgentLog
@@ -34,21 +34,21 @@ export type PathMark = { readonly mask: number; readonly shift: number }
 
 export type WatchPathPrefixes = (handlers: {
   readonly take: (prefixes: readonly PathPrefix[]) => void
-  /** Why what stands there now is not used, and what to do; what was taken before counts on. */
+  /** Reports why the current file is rejected. The last valid content remains in effect. */
   readonly tell: (problem: string) => void
 }) => Watch
 
 export type InterfaceWatch = {
-  /** Watches what could not be watched before. */
+  /** Retries watches that could not be started. */
   readonly refresh: () => void
   readonly close: () => void
 }
 
 export type InterfaceChange = {
-  /** Undefined where it may be any. */
+  /** Undefined if any interface may have changed. */
   readonly name?: string
-  /** Something may have gone: what is held is looked at. */
+  /** An interface may have been deleted, so all attached interfaces must be checked. */
   readonly mayBeGone: boolean
-  /** Its programs may have: so it is looked at where it is one of this node's attachments. */
+  /** The interface's programs may have been removed, so it must be checked if it is attached. */
   readonly mayBeUnhooked?: true
 }

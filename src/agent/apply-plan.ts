@@ -1,4 +1,4 @@
-/** Carries a plan out: what is to go goes first, the rest is bound by one swap, and what fails spoils nothing else. */
+/** Applies a plan: unbinds first, then binds the rest in one swap. One failed step does not affect the others. */
 import { Failure } from '#base/failure'
 import type { Direction } from '#bpf/traffic-policy/entry'
 import type { DirectionState, Step } from '#enforce/plan-direction'
@@ -7,11 +7,10 @@ import type { AgentDatapath } from './agent-datapath'
 
 type Publication = AttachPoint & { readonly token: bigint; readonly step: Extract<Step, { do: 'publish' }> }
 
-/** What became of the plan. */
 export type AppliedPlan = {
   readonly published: number
   readonly unbound: readonly AttachPoint[]
-  /** By place, why a step did not succeed. */
+  /** The error of each failed step, by attach point. */
   readonly failures: ReadonlyMap<string, string>
 }
 
@@ -39,7 +38,7 @@ export function attachPointName({ slot, direction }: AttachPoint): string {
   return `${slot} ${direction}`
 }
 
-/** What is said of each direction, once its step was tried. */
+/** The state of each direction after its step was attempted. */
 export function settle(
   one: PlannedInterface,
   failures: ReadonlyMap<string, string>,
@@ -68,7 +67,7 @@ function listPublications({ interfaces }: NodePlan): readonly Publication[] {
   )
 }
 
-/** A failed batch has left everything as it was: its halves are tried apart, until those that cannot be are alone. */
+/** A failed batch changes nothing, so it is bisected to isolate the failing publications. */
 function publishAll(
   datapath: AgentDatapath,
   publications: readonly Publication[],
@@ -94,7 +93,7 @@ function publishAll(
   publishAll(datapath, publications.slice(half), fail)
 }
 
-/** The kernel's refusal as a sentence; a bug stays a bug. */
+/** Returns the message of a Failure. Other errors are bugs and are rethrown. */
 function attempt(work: () => unknown): string | undefined {
   try {
     work()

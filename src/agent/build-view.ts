@@ -1,4 +1,4 @@
-/** What the agent tells of its node at one moment: read from the datapath when it is asked for. */
+/** Builds the agent's view of its node by reading the datapath on demand. */
 import { Failure } from '#base/failure'
 import type { CompiledPolicy } from '#bpf/traffic-policy/compile-policy'
 import { defaultDenyAll } from '#bpf/traffic-policy/default-deny-all'
@@ -13,14 +13,14 @@ type Known = {
   readonly namespace?: string
   readonly name: string
   readonly rules: Map<bigint, string>
-  /** What the names were learnt of last: hashing them again at each pass would be most of its work. */
+  /** The policy whose rule names were last hashed. Hashing on every reconcile would dominate its cost. */
   learnt?: CompiledPolicy
 }
 
-/** Names of policies and rules by UID: a snapshot holds a policy's UID and hashes of its rules' names alone. */
+/** Policy and rule names by policy UID. A snapshot stores only the UID and hashes of the rule names. */
 export type RuleNameCache = Map<string, Known>
 
-/** What is installed may be older than what is wanted: names are kept while their policy is wanted or bound anywhere. */
+/** An installed policy can be older than the desired one, so names are kept while the policy is desired or bound. */
 export function learnNames(book: RuleNameCache, plan: NodePlan, boundUids: ReadonlySet<string>): void {
   const wanted = plan.interfaces.flatMap(({ wanted: { directions } }) => bothDirections.map((one) => directions[one]))
   const uids = new Set(wanted.flatMap((one) => (one.kind === 'nothing' ? [] : [uidOf(one)])))
@@ -46,7 +46,7 @@ function uidOf(wanted: Exclude<DesiredPolicy, { readonly kind: 'nothing' }>): st
 
 type Tools = { readonly datapath: AgentDatapath; readonly book: RuleNameCache; readonly missed: () => void }
 
-/** `missed` is called for each row that could not be read. */
+/** `missed` is called for each counter that could not be read. */
 export function viewInterface({ wanted, row }: PlannedInterface, tools: Tools): InterfaceView | undefined {
   if (wanted.interface === undefined) return undefined
   const { kind, namespace, attachment, vpc } = wanted
@@ -68,7 +68,7 @@ function viewDirection(place: AttachPoint, token: bigint, tools: Tools): Directi
   return { direction, ...(installed !== undefined && { installed }), ...(fallbacks !== undefined && { fallbacks }) }
 }
 
-/** It decides packets, and whose it is is not known. */
+/** A bound snapshot that still filters packets, but whose policy is unknown. */
 const unreadable: InstalledView = { policyUid: '', generation: 0 }
 
 function viewInstalled(snapshot: Snapshot, tools: Tools): InstalledView {
@@ -76,7 +76,7 @@ function viewInstalled(snapshot: Snapshot, tools: Tools): InstalledView {
   const known = tools.book.get(policyUid)
   const rules = snapshot.rules.map(({ nameHash, action, counterRow }, index): RuleView => {
     const count = orMissed(tools, () => tools.datapath.readRule(counterRow))
-    // A rule that the policy has no more is told by its number.
+    // A rule that was removed from the policy is shown by its index.
     return { name: known?.rules.get(nameHash) ?? `#${index}`, action, ...count }
   })
   const isBuiltIn = policyUid === defaultDenyAll.uid

@@ -1,4 +1,4 @@
-/** The datapath of an agent, or why there is none yet: it is tried again, less and less often. */
+/** Holds the agent's datapath, and retries opening it with backoff. */
 import { Failure } from '#base/failure'
 import type { NodeMode } from '#enforce/node-view'
 import type { AgentDatapath } from './agent-datapath'
@@ -7,11 +7,11 @@ import { describeSystemError } from './system-error'
 
 export type DatapathHandle = {
   readonly datapath: () => AgentDatapath | undefined
-  /** Why there is none. */
+  /** Why the datapath is not open. */
   readonly why: () => string
   readonly mode: () => NodeMode
   readonly retry: (now: number) => void
-  /** When it is tried again; undefined while it is open. */
+  /** The time of the next attempt. Undefined while the datapath is open. */
   readonly nextTry: () => number | undefined
   readonly close: () => void
 }
@@ -21,7 +21,7 @@ const longestPauseMs = 5 * 60_000
 
 type Options = Pick<AgentOptions, 'open' | 'mode' | 'pathMark' | 'modeWithout' | 'clock' | 'log'>
 
-/** One that another agent holds is refused; one that cannot be opened now leaves the rest of the agent at work. */
+/** Throws if another agent holds the datapath. After any other failure, the rest of the agent keeps running. */
 export function openDatapathHandle({ open, mode, pathMark, modeWithout, clock, log }: Options): DatapathHandle {
   let datapath: AgentDatapath | undefined
   let why = ''

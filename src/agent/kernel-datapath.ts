@@ -1,4 +1,4 @@
-/** The kernel's datapath as the agent opens it, and word of interfaces that come and go beside it. */
+/** Opens the kernel datapath for the agent, and watches for interface changes. */
 import { type FSWatcher, statSync, watch } from 'node:fs'
 import { Failure } from '#base/failure'
 import type { NodeMode } from '#enforce/node-view'
@@ -16,15 +16,15 @@ import type { AgentLog } from './agent-log'
 import type { AgentOptions } from './agent-options'
 
 export type KernelLocation = {
-  /** On a bpffs. */
+  /** A directory on a bpffs. */
   readonly folder: string
-  /** Throws where this is no Linux that Portolan knows. */
+  /** Throws on an unsupported platform. */
   readonly native: () => Native
 }
 
 export type KernelDatapath = Datapath & AgentDatapath & { readonly isOpen: () => boolean }
 
-/** All that can be known to be missing is told at once, and before anything is made. */
+/** Reports every missing prerequisite at once, before creating anything. */
 export function openKernelDatapath({ folder: directory, native }: KernelLocation): KernelDatapath {
   const { hooks } = checkPreflight({ folder: directory, native: native() })
   const strangers = { bpf: openBpf(native()), folders: directoriesOf(directory) }
@@ -43,7 +43,7 @@ export function openKernelDatapath({ folder: directory, native }: KernelLocation
   }
 }
 
-/** What the kernel holds goes on deciding, also where this process cannot open it. */
+/** Pinned programs keep enforcing even if this process cannot open the datapath. */
 export function modeOfKernel({ folder: directory, native }: KernelLocation): NodeMode {
   try {
     return readNodeMode({ folder: directory, native: native() }).mode
@@ -54,8 +54,8 @@ export function modeOfKernel({ folder: directory, native }: KernelLocation): Nod
 }
 
 /**
- * By rtnetlink in the agent's own network namespace, and by the folder of pinned links for those that are attached in any
- * other. Either may be missing: then the agent's own second looks find what came and went.
+ * Uses rtnetlink for the agent's network namespace, and watches the pinned links for other namespaces. If either is
+ * unavailable, the periodic resync finds the changes.
  */
 export function watchInterfaces(
   { folder: directory, native }: KernelLocation,
@@ -76,7 +76,7 @@ export function watchInterfaces(
         const before = names.get(index)
         if (event.kind === 'gone') names.delete(index)
         else names.set(index, name)
-        // Whoever had it by its former name has it no more.
+        // After a rename, an attachment that uses the old name has lost its interface.
         if (before !== undefined && before !== name) wake({ name: before, mayBeGone: false })
         wake({ name, mayBeGone: event.kind === 'gone' })
       })
@@ -86,12 +86,12 @@ export function watchInterfaces(
       pins?.watcher.close()
       pins = undefined
     }
-    /** The folder is there once a datapath has been opened, goes with its bpffs, and is another one when that comes again. */
+    /** The directory appears when a datapath is opened, and is replaced when the bpffs is remounted. */
     const watchPins = (): void => {
       const of = identityOf(directories.links)
       if (of === pins?.of) return
       forget()
-      // What is attached anew may have the name of one that went where nobody hears of it.
+      // A new pin can reuse the name of an interface that was deleted in an unwatched namespace.
       const watcher = of === undefined ? undefined : watchDirectory(directories.links, () => wake({ mayBeGone: true }))
       if (of === undefined || watcher === undefined) return
       watcher.on('error', forget)
@@ -108,7 +108,7 @@ export function watchInterfaces(
   }
 }
 
-/** Numbers of inodes repeat on another mount. */
+/** Includes the device, because inode numbers repeat across mounts. */
 function identityOf(path: string): string | undefined {
   try {
     const { dev, ino } = statSync(path)
@@ -118,7 +118,7 @@ function identityOf(path: string): string | undefined {
   }
 }
 
-/** Where the system gives no more watches, a second look finds what was attached. */
+/** If the inotify limit is reached, the periodic resync finds new attachments. */
 function watchDirectory(directory: string, changed: () => void): FSWatcher | undefined {
   try {
     return watch(directory, { persistent: false }, changed)

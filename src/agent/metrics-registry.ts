@@ -1,4 +1,4 @@
-/** What Prometheus scrapes of an agent: the series of traffic policy, read anew each time, and those of the process. */
+/** The agent's Prometheus metrics: process metrics, and TrafficPolicy series that are read on each scrape. */
 
 import { Gauge, Registry } from 'prom-client'
 import { metricFamilies } from '#enforce/metric-series'
@@ -10,7 +10,7 @@ export type ReadView = () => NodeView | Promise<NodeView>
 
 export type MetricsRegistry = {
   readonly contentType: string
-  /** The text of one scrape; scrapes at the same time are one. */
+  /** Concurrent scrapes share one result. */
   readonly scrape: () => Promise<string>
   readonly names: () => readonly string[]
 }

@@ -1,4 +1,4 @@
-/** What an agent serves over HTTP: its metrics, and whether it is well. */
+/** The agent's HTTP server for metrics and health checks. */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { promisify } from 'node:util'
@@ -14,9 +14,9 @@ export type MetricsOptions = {
   readonly version: string
   /** More series, in the text exposition format. */
   readonly extra?: () => string
-  /** By default port 9179 of 127.0.0.1; port 0 is any free one. */
+  /** Defaults to 127.0.0.1:9179. Port 0 selects a free port. */
   readonly listen?: { readonly address: string; readonly port: number }
-  /** Why the agent is not well; undefined when it is. */
+  /** Why the agent is unhealthy, or undefined if it is healthy. */
   readonly trouble?: () => string | undefined
 }
 
@@ -83,7 +83,7 @@ function say(status: number, sentence: string): Answer {
 }
 
 const compress = promisify(gzip)
-/** Thousands of series repeat their labels: the least effort saves most of it. */
+/** Thousands of series repeat the same labels, so the lowest gzip level gives most of the savings. */
 const effort = { level: 1 }
 
 async function send(request: IncomingMessage, response: ServerResponse, said: Answer): Promise<void> {

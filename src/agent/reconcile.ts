@@ -1,4 +1,4 @@
-/** One pass over a node: looks at what is there, plans, carries out, and says what each direction came to. */
+/** Reconciles a node once: reads its state, plans, applies the plan and returns the state of each direction. */
 import type { Direction } from '#bpf/traffic-policy/entry'
 import type { DesiredInterface } from '#enforce/desired-state'
 import type { DirectionState } from '#enforce/plan-direction'
@@ -19,7 +19,7 @@ import { learnNames, type RuleNameCache } from './build-view'
 export type ReconcileInput = {
   readonly wanted: readonly DesiredInterface[]
   readonly datapath: AgentDatapath | undefined
-  /** Why there is no datapath. */
+  /** Why the datapath is unavailable. */
   readonly why: string
   readonly isPartial: boolean
   readonly isResync: boolean
@@ -29,17 +29,17 @@ export type ReconcileInput = {
   readonly log: AgentLog
 }
 
-/** From one pass to the next: names, and what was told already. */
+/** State kept between reconciles: rule names, and problems that were already logged. */
 export type ReconcileState = {
   readonly book: RuleNameCache
   readonly unreadable: Set<number>
-  /** Lifetimes whose links are held. */
+  /** The tokens of the interfaces whose links this process holds open. */
   tokens: ReadonlySet<bigint>
-  /** By place. */
+  /** By attach point. */
   readonly failures: Map<string, string>
-  /** By edge attachment and direction, why nothing is bound. */
+  /** Why nothing is bound, by edge attachment and direction. */
   closedGates: ReadonlyMap<string, string>
-  /** Why not everything is pinned, and what to do. */
+  /** Why some pins are missing, and how to fix it. */
   lostPins: string | undefined
 }
 
@@ -62,7 +62,7 @@ export type InterfaceState = {
 export type ReconcileResult = {
   readonly plan: NodePlan
   readonly states: readonly InterfaceState[]
-  /** False where something is worth another try soon: an interface without its row, a step that failed. */
+  /** False if a retry is due soon, because an interface is not attached yet or a step failed. */
   readonly isReady: boolean
 }
 
@@ -85,7 +85,7 @@ export function reconcile(facts: ReconcileInput): ReconcileResult {
   return finish(plan, done, memory.lostPins)
 }
 
-/** What lost its pin would be lost with this process: it is pinned again, or told until it is. */
+/** An object without a pin would disappear with this process, so it is pinned again or reported until it is. */
 function restorePins({ memory, isResync, looksForGone, log }: ReconcileInput, datapath: AgentDatapath): void {
   const before = memory.lostPins
   const { pins, takenOver, trouble: problem } = datapath.restorePins(isResync || looksForGone || before !== undefined)
@@ -116,7 +116,7 @@ function withDoubt(
   return { ...directions, ingress: { ...directions.ingress, state: 'Pending', message } }
 }
 
-/** It is applied and decides, and would not outlive the agent. */
+/** Adds a warning to a direction that is enforced but would not survive the agent's exit. */
 function warn(directions: InterfaceState['directions'], message: string): InterfaceState['directions'] {
   const told = (one: DirectionState): DirectionState => (one.state === 'Applied' ? { ...one, message } : one)
   return { ingress: told(directions.ingress), egress: told(directions.egress) }
@@ -134,7 +134,7 @@ function dropGone({ looksForGone, log }: ReconcileInput, datapath: AgentDatapath
   }
 }
 
-/** What others attached meanwhile keeps its programs from now on, even if the bpffs goes. */
+/** Opens links that other processes attached, so that their programs survive the loss of the bpffs. */
 function holdNew({ memory }: ReconcileInput, datapath: AgentDatapath, rows: readonly NodeRow[]): void {
   const { tokens } = memory
   memory.tokens = new Set(rows.map(({ token }) => token))
@@ -150,7 +150,7 @@ function readRows(datapath: AgentDatapath): readonly NodeRow[] {
 
 type BoundAt = (place: AttachPoint) => Published | undefined
 
-/** Each question is a call to the kernel, and nothing changes before the plan is made. */
+/** Caches lookups, because each is a system call and nothing changes during planning. */
 function askOnce(datapath: AgentDatapath): BoundAt {
   const known = new Map<string, Published | undefined>()
   return (place) => {
@@ -160,13 +160,13 @@ function askOnce(datapath: AgentDatapath): BoundAt {
   }
 }
 
-/** As they were before the plan was carried out. */
+/** The UIDs of the policies that were bound before the plan was applied. */
 function boundUids(boundAt: BoundAt, rows: readonly NodeRow[]): ReadonlySet<string> {
   const bound = rows.flatMap(({ slot }) => bothDirections.map((direction) => boundAt({ slot, direction })))
   return new Set(bound.flatMap((one) => one?.snapshot?.policyUid ?? []))
 }
 
-/** Verdicts stay as they are until it is published anew, or unbound. */
+/** An unreadable snapshot keeps its verdicts until it is replaced or unbound. */
 function noteUnreadable({ memory, log }: ReconcileInput, boundAt: BoundAt, rows: readonly NodeRow[]): void {
   for (const { slot, name } of rows) {
     for (const direction of bothDirections) {
@@ -202,7 +202,7 @@ function noteWork(
   }
 }
 
-/** Edge links have no status: the log is where it is told why one has no policy. */
+/** Edge links have no status, so the log explains why one has no policy. */
 function noteClosedGates({ memory, log }: ReconcileInput, { interfaces }: NodePlan): void {
   const closed = new Map<string, string>()
   for (const { wanted } of interfaces) {

@@ -1,4 +1,4 @@
-/** What the node says of its bindings: written when it says something else, as a sign of life, and taken back. */
+/** Writes and removes this node's entries in binding statuses, on change and as a heartbeat. */
 import { isDeepStrictEqual } from 'node:util'
 import { Failure } from '#base/failure'
 import { describeProblems } from '#bpf/traffic-policy/compile-policy'
@@ -14,7 +14,7 @@ import type { StatusSink } from './status-sink'
 
 export type ReportFacts = {
   readonly cluster: Pick<Cluster, 'trafficPolicyBindings'>
-  /** Objects were read in part: an entry is not taken back because its binding is not there. */
+  /** Some objects could not be read, so a missing binding does not cause its entry to be removed. */
   readonly isPartial: boolean
   readonly states: readonly InterfaceState[]
   readonly mode: NodeMode
@@ -28,12 +28,12 @@ export type Report = {
 }
 
 export type Reporter = {
-  /** Looks at what stands there now; false where it is not what was written last, which the next report makes good. */
+  /** Whether the stored entries equal the last write. If not, the next report restores them. */
   readonly isAsWritten: () => Promise<boolean>
   readonly report: (facts: ReportFacts) => Promise<Report>
-  /** Why statuses keep not being written; undefined of what failed once. */
+  /** Why status writes keep failing. A single failure is not reported. */
   readonly trouble: () => string | undefined
-  /** What this node's agent told of its mode before this one began, if that was one that decides. */
+  /** The mode that the previous agent on this node reported, if it was Enforce or Audit. */
   readonly modeBefore: 'Enforce' | 'Audit' | undefined
 }
 
@@ -54,7 +54,7 @@ export async function openReporter({ node, status, log }: Options): Promise<Repo
     if (entry !== undefined) written.set(nameOf(metadata), { object: metadata, entry })
   }
   const modes = [...written.values()].map(({ entry }) => entry.mode)
-  /** Bindings whose entry was changed or taken away by another hand. */
+  /** Bindings whose entry another process changed or removed. */
   const strayed = new Set<string>()
   const writing = reportErrors(log)
   const reading = reportErrors(log)
@@ -70,7 +70,7 @@ export async function openReporter({ node, status, log }: Options): Promise<Repo
     for (const [name, { entry }] of written) {
       if (!isRead || !isDeepStrictEqual(found.get(name)?.entry, entry)) strayed.add(name)
     }
-    // What this agent never wrote goes, as what it says no more.
+    // Entries that this agent did not write are tracked, so that the next report removes them.
     const foreign = [...found].filter(([name]) => !written.has(name))
     for (const [name, one] of foreign) written.set(name, one)
     return strayed.size === 0 && foreign.length === 0
@@ -110,16 +110,16 @@ export async function openReporter({ node, status, log }: Options): Promise<Repo
 }
 
 type Troubles = {
-  /** What cannot be written now is written at a later pass: what was written last is remembered, not what was tried. */
+  /** A failed write is retried in a later round, because only successful writes are remembered. */
   readonly attempt: (work: () => Promise<void>) => Promise<boolean>
-  /** At the end of a round: a disk that is full fails every file of it, which is one line, and again at each retry, which is none. */
+  /** Logs one line per round, and none for a repeated error. A full disk would otherwise log once per file and retry. */
   readonly finish: () => void
-  /** Of two rounds that followed each other. */
+  /** Set after two consecutive rounds with failures. */
   readonly trouble: () => string | undefined
 }
 
 function reportErrors(log: AgentLog): Troubles {
-  /** Since a round had none. */
+  /** The errors logged since the last round without failures. */
   const told = new Set<string>()
   let failures: string[] = []
   let roundsWithFailures = 0
@@ -170,7 +170,7 @@ function byBinding(states: readonly InterfaceState[]): Iterable<Said> {
   return merged.values()
 }
 
-/** A binding that was acted on and is now one that the API server would refuse: its attachment has the built-in policy. */
+/** Bindings that were valid and have become invalid. Their attachments get the built-in policy. */
 function refusedBindings(
   { trafficPolicyBindings }: ReportFacts['cluster'],
   states: readonly InterfaceState[],

@@ -1,4 +1,4 @@
-/** The node's loop: reconciles at once when something changes, again every five minutes, and sooner where something is not ready. */
+/** The agent's main loop. It reconciles on every change and every five minutes, and retries sooner if something is not ready. */
 import { type Finding, printFinding } from '#base/finding'
 import { type DesiredInterface, desiredStateOfNode } from '#enforce/desired-state'
 import type { NodeView } from '#enforce/node-view'
@@ -18,31 +18,31 @@ import { describeSystemError } from './system-error'
 
 export type RunningAgent = {
   readonly view: () => NodeView
-  /** Why the agent cannot do its work; undefined where it can, and of what failed once and is only tried again. */
+  /** Why the agent cannot work. A single failure that is being retried is not reported. */
   readonly trouble: () => string | undefined
   /** Denied packets since the last call. In audit mode (`denial.mode`) the packet was not dropped. */
   readonly readDenials: DenialReader['read']
   readonly lostDenials: () => number
   /** Cheaper than `view`, which reads every counter. */
   readonly mode: () => NodeView['mode']
-  /** Waits until there is nothing to do before the next event or timer. */
+  /** Resolves when the loop is idle. */
   readonly settled: () => Promise<void>
-  /** Everything stays as it is bound: a dead agent leaves enforcement standing. */
+  /** Leaves all policies bound, so enforcement continues without the agent. */
   readonly stop: () => Promise<void>
 }
 
 const resyncMs = 5 * 60_000
 const retryMs = 5000
-/** Of one reading: what a whole cluster's objects may have wrong must not drown the log. */
+/** Limits the findings logged per read, so that a cluster with many faults does not flood the log. */
 const mostFindings = 50
-/** A moment that is past already must not make the loop spin. */
+/** Keeps the loop from spinning on a deadline that has passed. */
 const shortestPauseMs = 100
 const longestSleepMs = 60_000
 
-/** So many times in a row are no chance. */
+/** The number of consecutive failures that makes the agent unhealthy. */
 const troublingFailures = 2
 
-/** A second agent of the same datapath is refused: the Failure is thrown. */
+/** Throws a Failure if another agent holds the datapath. */
 export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
   const { node, clock, log } = options
   const reporter = await openReporter(options)
@@ -81,18 +81,18 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
     loop.wake()
   })
 
-  /** Each is told once, for as long as it is so. */
+  /** Logs each finding once for as long as it persists. */
   function noteFindings(findings: readonly Finding[]): void {
     const lines = findings.filter(({ severity }) => severity !== 'info').map(printFinding)
     for (const line of lines.filter((one) => !told.has(one)).slice(0, mostFindings)) log.warn(line)
     told = new Set(lines)
   }
 
-  /** Nothing is decided before the objects were read once: an empty list would unbind everything. */
+  /** Does nothing until the objects have been read, because an empty list would unbind everything. */
   async function pass(): Promise<number> {
     const now = clock.now()
     holder.retry(now)
-    // A clock that was set back must not put the next round off by as much.
+    // If the clock was set back, resync now instead of waiting for it to catch up.
     if (now < passedAt) resyncAt = now
     passedAt = now
     interfaces.refresh()
@@ -141,7 +141,7 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
     isModeTold = lost !== undefined
   }
 
-  /** A datapath is off until somebody says otherwise: also the one that is made where another was lost. */
+  /** A new datapath starts in mode off, including one that replaces a lost datapath. */
   function modeError(): string | undefined {
     const { modeBefore } = reporter
     const datapath = holder.datapath()
@@ -150,7 +150,7 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
     return `nothing is enforced: the new datapath is in mode off, and the previous one, in mode ${word}, was lost with its pins; set the mode with portolan agent mode ${word} (or --mode ${word}), and attach the interfaces again`
   }
 
-  /** What is not pinned goes with this process: the last moment to make it good. */
+  /** Unpinned objects disappear with this process, so this is the last chance to pin them. */
   function lastPins(): string | undefined {
     try {
       const problem = holder.datapath()?.restorePins(true).trouble
@@ -165,7 +165,7 @@ export async function startAgent(options: AgentOptions): Promise<RunningAgent> {
     }
   }
 
-  /** Failures of one pass that the next makes good are the log's alone. */
+  /** A failure that the next reconcile fixes is only logged. */
   function stepError(): string | undefined {
     const [first] = memory.failures
     if (first === undefined || passesWithFailures < troublingFailures) return undefined
@@ -227,11 +227,11 @@ type Loop = {
   readonly wake: () => void
   readonly settled: () => Promise<void>
   readonly stop: () => Promise<void>
-  /** Why passes keep failing. */
+  /** Why reconciles keep failing. */
   readonly trouble: () => string | undefined
 }
 
-/** Passes never overlap; one that was woken meanwhile follows the other. `pass` returns when the next is due. */
+/** Reconciles never overlap. A wake-up during one triggers another. `pass` returns the time of the next run. */
 function openLoop(clock: AgentClock, log: AgentLog, pass: () => Promise<number>): Loop {
   let isWanted = false
   let isStopped = false
@@ -241,7 +241,7 @@ function openLoop(clock: AgentClock, log: AgentLog, pass: () => Promise<number>)
   let failure = ''
 
   async function run(): Promise<void> {
-    // Changes of one moment, such as the events of one burst, are one pass.
+    // Yields once, so that a burst of events causes one reconcile.
     await new Promise((resolve) => setImmediate(resolve))
     while (isWanted && !isStopped) {
       isWanted = false
@@ -252,7 +252,7 @@ function openLoop(clock: AgentClock, log: AgentLog, pass: () => Promise<number>)
     running = undefined
   }
 
-  /** In short sleeps: a clock that is set forward or back meanwhile puts nothing off by more than one of them. */
+  /** Sleeps in short intervals, so that a clock change delays the loop by at most one of them. */
   function sleepUntil(next: number): void {
     const now = clock.now()
     const pause = Math.min(longestSleepMs, Math.max(shortestPauseMs, next - now))
@@ -271,7 +271,7 @@ function openLoop(clock: AgentClock, log: AgentLog, pass: () => Promise<number>)
     } catch (error) {
       failuresInARow += 1
       const known = describeSystemError(error)
-      // One thing that nobody thought of must not end the service of all the rest.
+      // An unexpected error must not stop the loop.
       if (known === undefined) log.error({ err: error }, 'reconciling failed: this is a bug in Portolan')
       else if (known !== failure) log.error(`reconciling failed: ${known}`)
       failure = known ?? String(error)

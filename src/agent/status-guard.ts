@@ -1,17 +1,17 @@
-/** Statuses that another hand changes: looked at when somebody wrote there, and written anew, but for a hand that does not stop. */
+/** Restores status entries that another process changes, with a rate limit. */
 import type { AgentOptions } from './agent-options'
 import type { Reporter } from './report-status'
 import type { StatusWatch } from './status-sink'
 
-/** What several writers do at once is looked at once. */
+/** Debounces simultaneous writes. */
 const quietMs = 50
-/** So many corrections in a minute are a contest, which nobody wins by writing faster. */
+/** More corrections per minute indicate a competing writer, which writing faster would not stop. */
 const mostCorrections = 10
 const minuteMs = 60_000
 
 type Options = Pick<AgentOptions, 'status' | 'clock' | 'log' | 'node'>
 
-/** `wake` sets a pass going, which writes what is to stand there. */
+/** `wake` starts a reconcile, which rewrites the entries. */
 export function guardStatuses(
   { status, clock, log, node }: Options,
   reporter: Pick<Reporter, 'isAsWritten'>,
@@ -41,7 +41,7 @@ export function guardStatuses(
   const watch = status.watch(() => {
     cancel ??= clock.after(quietMs, () => {
       cancel = undefined
-      // What nobody thought of must not end the agent.
+      // An unexpected error must not stop the agent.
       look().catch((error: unknown) => log.error({ err: error }, 'cannot check the status files'))
     })
   })

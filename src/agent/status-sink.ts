@@ -1,4 +1,4 @@
-/** Where a node's entries go: an API server, or a folder of files that stand for its patches. */
+/** The destination of a node's status entries: the API server, or a directory of patch files. */
 import { readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Failure } from '#base/failure'
@@ -13,9 +13,9 @@ import {
 } from '#wire/status-file'
 
 export type StatusSink = {
-  /** What stands there of this node's: written by its agent, or by another hand. */
+  /** Reads this node's entries, whoever wrote them. */
   readonly load: () => Promise<readonly StatusPatch[]>
-  /** Calls `changed` when somebody wrote there, this agent too; where nothing can be watched, a later look must find it. */
+  /** Calls `changed` after any write, including this agent's. If watching is impossible, the resync finds changes. */
   readonly watch: (changed: () => void) => StatusWatch
   readonly write: (patch: StatusPatch) => Promise<void>
   /** Takes this node's entry out of the object. */
@@ -23,14 +23,14 @@ export type StatusSink = {
 }
 
 export type StatusWatch = {
-  /** Watches what has come in the place of what was watched. */
+  /** Restarts the watch if the watched directory was replaced. */
   readonly refresh: () => void
   readonly close: () => void
 }
 
 const noWatch: StatusWatch = { refresh: () => {}, close: () => {} }
 
-/** For an agent that is told of no place: what it would say is said nowhere. */
+/** Discards status, for an agent without a status destination. */
 export const noStatus: StatusSink = {
   load: async () => [],
   watch: () => noWatch,
@@ -38,7 +38,7 @@ export const noStatus: StatusSink = {
   remove: async () => {},
 }
 
-/** `folder` holds one folder an agent; each file is written whole, beside its place, and then renamed into it. */
+/** Each agent has its own subdirectory. Files are written under a temporary name and then renamed. */
 export function statusFiles(directory: string, node: string): StatusSink {
   const own = join(directory, statusDirectoryOf(node))
   return {
@@ -61,13 +61,13 @@ export function statusFiles(directory: string, node: string): StatusSink {
       try {
         rmdirSync(dirname(path))
       } catch {
-        // Other bindings of the namespace have files there.
+        // The directory still has files of other bindings.
       }
     },
   }
 }
 
-/** A file that another hand wrote, or that a full disk cut short, is no entry: it is written anew. */
+/** A corrupt or truncated file counts as missing, so it is rewritten. */
 function readPatch(path: string): readonly StatusPatch[] {
   try {
     const reading = readStatusPatch(JSON.parse(readFileSync(path, 'utf8')))

@@ -1,4 +1,4 @@
-/** The networks of path classes, from their setting into the datapath's table, and why they are not those of the setting. */
+/** Keeps the datapath's path class CIDRs in sync with their configuration, and reports errors. */
 import { Failure } from '#base/failure'
 import { pathClasses } from '#bpf/traffic-policy/entry'
 import { type PathPrefix, readPathPrefixes } from '#enforce/path-prefixes'
@@ -6,7 +6,7 @@ import { watchText } from '#sources/watch-text'
 import type { AgentDatapath } from './agent-datapath'
 import type { AgentOptions, WatchPathPrefixes } from './agent-options'
 
-/** A file of them; one that is wrong is not used in part. */
+/** Watches a file. An invalid file is rejected as a whole. */
 export function pathPrefixFile(path: string): WatchPathPrefixes {
   return ({ take, tell }) =>
     watchText(path, {
@@ -25,7 +25,7 @@ export function pathPrefixFile(path: string): WatchPathPrefixes {
 }
 
 export type PathPrefixSync = {
-  /** Brings the table to what was taken last, where it may differ; false where that is worth another try soon. */
+  /** Updates the map from the last valid configuration. Returns false if a retry is due soon. */
   readonly settle: (datapath: AgentDatapath | undefined, mayDiffer: boolean) => boolean
   readonly trouble: () => string | undefined
   readonly refresh: () => void

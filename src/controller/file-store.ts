@@ -1,4 +1,4 @@
-/** Objects in files, and statuses in a folder that agents and the controller write into: a cluster without an API server. */
+/** An object store without an API server: objects in files, and a status directory that agents and the controller share. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { Failure } from '#base/failure'
@@ -16,13 +16,13 @@ import type { ObjectStore } from './object-store'
 
 export type FileStoreOptions = ReadOptions & {
   readonly from: readonly string[]
-  /** Without it statuses are those of the objects, and nothing can be written. */
+  /** The status directory. Without it, statuses come from the objects and cannot be written. */
   readonly status?: string
 }
 
-/** What several agents write at once is read once. */
+/** Debounces simultaneous writes by several agents. */
 const quietMs = 20
-/** Reading everything anew takes at most a fifth of the time, however often agents write. */
+/** Limits rereading to a fifth of the time, however often agents write. */
 const restPerRead = 4
 
 export function openFileStore(options: FileStoreOptions): ObjectStore {
@@ -43,7 +43,7 @@ export function openFileStore(options: FileStoreOptions): ObjectStore {
   }
 }
 
-/** Objects may stand in what they tell of. */
+/** Findings that mean that some objects may be missing. */
 const unreadCodes = ['source.unreadable-file', 'manifest.broken-document']
 const nothingSaid = { nodes: [], conditions: [], troubles: [] }
 
@@ -53,11 +53,11 @@ function startWatch(options: FileStoreOptions, handlers: WatchHandlers): Watch {
   let latest: ObjectsRead | undefined
   let timer: NodeJS.Timeout | undefined
   let restMs = quietMs
-  // A timer that is set already brings what is written until then, too.
+  // A pending timer also covers later writes.
   const directories = watchDirectories(() => {
     timer ??= setTimeout(emit, restMs)
   })
-  // What is not there cannot be watched.
+  // The directory must exist to be watched.
   if (status !== undefined) makeStatusDirectory(status)
 
   function emit(): void {
@@ -71,7 +71,7 @@ function startWatch(options: FileStoreOptions, handlers: WatchHandlers): Watch {
   }
 
   function takeWithStatus(directory: string, read: ObjectsRead): void {
-    // Folders of agents that came meanwhile are watched from now on.
+    // Also watches the directories of agents that started since the last read.
     directories.watch([directory])
     try {
       const said = readStatusDirectory(directory)
@@ -109,7 +109,7 @@ function startWatch(options: FileStoreOptions, handlers: WatchHandlers): Watch {
   }
 }
 
-/** With an API server conditions go with their object. */
+/** Removes the conditions of deleted objects, as the API server would. */
 function dropLost(directory: string, cluster: Cluster, { conditions }: Pick<StatusContribution, 'conditions'>): void {
   const kinds = {
     TrafficPolicy: cluster.trafficPolicies,

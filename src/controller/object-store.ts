@@ -1,11 +1,11 @@
-/** The cluster as the controller meets it: objects with the statuses that others wrote, and a place for its own. */
+/** The controller's interface for reading objects and writing conditions. */
 import type { ObjectsRead, WatchObjects } from '#sources/watch-source'
 import type { ConditionPatch } from '#wire/condition-patch'
 
 export type ObjectStore = {
-  /** Once; throws a Failure where something cannot be read. */
+  /** Throws a Failure if an object cannot be read. */
   readonly read: () => Promise<ObjectsRead>
   readonly watch: WatchObjects
-  /** Server-side apply by the controller's field manager: the conditions are all that it says of the object. */
+  /** Server-side apply with the controller's field manager, which owns only the conditions. */
   readonly apply: (patch: ConditionPatch) => Promise<void>
 }

@@ -1,6 +1,6 @@
 /**
- * The cluster's loop: conditions are derived anew whenever objects change, and at the moment when a heartbeat turns stale.
- * What it knows is in the objects: one that starts anew says the same.
+ * The controller's main loop. It recomputes conditions when objects change or a heartbeat becomes stale, and keeps no
+ * state of its own.
  */
 import type { Logger } from 'pino'
 import { Failure } from '#base/failure'
@@ -18,7 +18,7 @@ import type { ObjectStore } from './object-store'
 export type ControllerClock = {
   /** Milliseconds since the epoch. */
   readonly now: () => number
-  /** Calls `run` then; what is returned takes it back. */
+  /** Schedules `run`, and returns a function that cancels it. */
   readonly after: (milliseconds: number, run: () => void) => () => void
 }
 
@@ -32,12 +32,12 @@ export type ControllerOptions = ConditionOptions & {
 }
 
 export type Controller = {
-  /** Waits until nothing is being written. */
+  /** Resolves when no write is in progress. */
   readonly settled: () => Promise<void>
   readonly stop: () => Promise<void>
 }
 
-/** Looks again, in case word of a change was lost. */
+/** A periodic resync covers missed events. */
 const resyncMs = 5 * 60_000
 const firstRetryMs = 1000
 const longestRetryMs = 60_000
@@ -76,7 +76,7 @@ export function startController({ store, clock, log, watchReplicas, ...options }
     if (moments.length > 0 && !isStopped) cancelTimer = clock.after(Math.max(0, Math.min(...moments) - now), wake)
   }
 
-  /** One that cannot be written keeps no other from being written. */
+  /** A failed write does not block the others. */
   async function writeAll(changed: readonly ObjectConditions[]): Promise<boolean> {
     let failed = false
     for (const one of changed) {
@@ -95,7 +95,7 @@ export function startController({ store, clock, log, watchReplicas, ...options }
     return failed
   }
 
-  /** Until the watch brings it, so that a second pass does not date it anew. */
+  /** Applies the patch locally until the watch delivers it, so that the next run keeps its transition time. */
   function remember(patch: ConditionPatch): void {
     if (objects === undefined) return
     objects = { ...objects, cluster: mergeStatuses(objects.cluster, { nodes: [], conditions: [patch] }) }

@@ -1,4 +1,4 @@
-/** All conditions of a cluster at one moment: a value of its objects and the clock, with nothing remembered beside them. */
+/** Computes all conditions of a cluster as a pure function of its objects and the time. */
 import { compareText } from '#base/text'
 import { describeProblems } from '#bpf/traffic-policy/compile-policy'
 import { compareBindings } from '#bpf/traffic-policy/lint-traffic-policies'
@@ -28,14 +28,14 @@ export type ObjectConditions = {
   readonly kind: KindWithConditions
   readonly meta: Meta
   readonly conditions: readonly Condition[]
-  /** False where the conditions are, time and all, what the object holds already. */
+  /** False if the object already has these conditions, including their times. */
   readonly isChanged: boolean
 }
 
-/** `objects` by namespace and name. */
+/** `objects` is sorted by namespace and name. */
 export type ClusterConditions = {
   readonly objects: readonly ObjectConditions[]
-  /** When an answer changes with no object changing: the first heartbeat to turn stale, in milliseconds since the epoch. */
+  /** When the first heartbeat becomes stale, in milliseconds since the epoch. Conditions must be recomputed then. */
   readonly nextAt?: number
 }
 
@@ -58,7 +58,7 @@ export type ConditionOptions = {
   readonly trafficPolicy?: boolean
 }
 
-/** Each object's status is what is written of it: by its nodes, and by the controller before. */
+/** Reads the nodes' entries and the previous conditions from each object's status. */
 export function computeConditions(
   cluster: TrafficObjects,
   now: number,
@@ -112,7 +112,7 @@ type Judging = {
   readonly resolve: Resolver
   /** Absent for a binding that names no attachment. */
   readonly facts: InstalledFacts | undefined
-  /** The binding that counts instead of this one. */
+  /** The binding that takes precedence over this one. */
   readonly winner: string | undefined
   readonly cluster: TrafficObjects
 }
@@ -203,12 +203,12 @@ function told(whose: 'attachment' | 'binding', problems: readonly Problem[] | un
   return problems === undefined ? {} : { [whose]: describeProblems(problems).replaceAll('\n', '; ') }
 }
 
-/** However fresh and healthy, what other nodes say is ignored: a lost node cannot take its entry back. */
+/** Ignores the entries of other nodes, however fresh, because a lost node cannot remove its own. */
 function entryOf(nodes: readonly NodeEntry[], node: string | undefined): NodeEntry | undefined {
   return nodes.find((one) => one.node === node)
 }
 
-/** Bindings that an older one of the same attachment takes the place of, with that one's key. */
+/** Maps each binding that loses to an older binding of the same attachment to the winner's key. */
 function findLosers({ trafficPolicyBindings }: TrafficObjects): ReadonlyMap<string, string> {
   const counting = new Map<string, string>()
   const losers = new Map<string, string>()
@@ -222,7 +222,7 @@ function findLosers({ trafficPolicyBindings }: TrafficObjects): ReadonlyMap<stri
   return losers
 }
 
-/** Types that others write into the same list are not the controller's to compare. */
+/** Ignores condition types that other writers own. */
 function isSame(before: readonly Condition[], now: readonly Condition[]): boolean {
   const own = before.filter(({ type }) => controllerTypes.includes(type))
   return own.length === now.length && now.every((one) => own.some((other) => isSameCondition(one, other)))

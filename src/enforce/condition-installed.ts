@@ -1,6 +1,6 @@
 /**
- * Installed and Enforcing of one binding, from what the attachment's node says of it.
- * Applied alone is never enough for either.
+ * Computes a binding's Installed and Enforcing conditions from its node's entry. The state Applied alone is not enough for
+ * either.
  */
 import { defaultDenyAll } from '#bpf/traffic-policy/default-deny-all'
 import type { Direction } from '#bpf/traffic-policy/entry'
@@ -9,22 +9,22 @@ import type { UndatedCondition } from './condition'
 import type { InstalledPolicy } from './plan-direction'
 import type { Resolution } from './resolve-reference'
 
-/** What one node says of a binding. */
+/** One node's entry in a binding's status. */
 export type NodeEntry = NonNullable<TrafficPolicyBindingStatus['nodes']>[number]
 
-/** Two missed heartbeats of ten minutes, and one resync of five; an entry of exactly this age is stale. */
+/** Two missed ten-minute heartbeats plus one five-minute resync. An entry of exactly this age is stale. */
 export const staleAfterMs = 25 * 60_000
 
 export type InstalledFacts = {
-  /** The binding's. */
+  /** The binding's generation. */
   readonly generation: number
-  /** The attachment's as `namespace/name`, for messages. */
+  /** The attachment as `namespace/name`, for messages. */
   readonly attachment: string
   /** `status.node` of the attachment. */
   readonly node: string | undefined
-  /** Why the status of the attachment, or of the binding, could not be read; undefined where it could. */
+  /** Why the status of the attachment or binding could not be read. */
   readonly unread?: { readonly attachment?: string; readonly binding?: string }
-  /** Of that node; what other nodes say is of no matter. */
+  /** The entry of `node`. */
   readonly entry: NodeEntry | undefined
   /** What the binding's references resolve to now. */
   readonly policies: Readonly<Record<Direction, Resolution>>
@@ -39,7 +39,7 @@ type Test = (facts: InstalledFacts & { readonly node: string; readonly entry: No
 
 const directions = ['ingress', 'egress'] as const
 
-/** The first that holds decides: an entry that is stale describes nothing any more, also where it says Failed. */
+/** The first failing test decides. Staleness comes first, because a stale entry is unreliable even if it says Failed. */
 const tests: readonly Test[] = [testStale, testFailed, testPending]
 
 export function installedCondition(facts: InstalledFacts): UndatedCondition {
@@ -97,7 +97,7 @@ function testStale({ node, entry, now }: Parameters<Test>[0]): Answer | undefine
   }
 }
 
-/** When the entry turns stale, in milliseconds since the epoch; undefined where it has no readable heartbeat. */
+/** In milliseconds since the epoch. Undefined if the entry has no valid heartbeat. */
 export function staleDeadline({ heartbeatTime }: NodeEntry): number | undefined {
   const beat = Date.parse(heartbeatTime ?? '')
   return Number.isNaN(beat) ? undefined : beat + staleAfterMs
@@ -158,7 +158,7 @@ const modeMessages: Readonly<Record<Mode, string>> = {
   Unknown: 'cannot read its mode; run portolan agent mode on that node for the cause',
 }
 
-/** Only True means protected. An entry without a mode is of an older writer: unknown. */
+/** Only True means protected. An entry without a mode comes from an older agent, and gives Unknown. */
 export function enforcingCondition(installed: UndatedCondition, { node, entry }: InstalledFacts): UndatedCondition {
   if (installed.status !== 'True') return { ...installed, type: 'Enforcing' }
   const mode = entry?.mode ?? 'Unknown'

@@ -1,4 +1,4 @@
-/** Whether references to policies resolve: of a binding by direction and together, of an EdgeService, and of a policy itself. */
+/** Computes the conditions that report whether policy references resolve and policies are valid. */
 import { countOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
 import { keyOf } from '#model/meta'
@@ -14,7 +14,7 @@ type References = {
 
 type Answer = Pick<UndatedCondition, 'status' | 'reason' | 'message'>
 
-/** Resolves one reference of a namespace; a survey gives one that compiles each policy once. */
+/** Resolves a reference in a namespace. The result of `resolverOf` compiles each policy only once. */
 export type Resolver = (namespace: string, reference: { readonly name: string } | undefined) => Resolution
 
 export function resolverOf(cluster: Pick<Cluster, 'trafficPolicies'>): Resolver {
@@ -58,7 +58,7 @@ function answersOf(resolve: Resolver, namespace: string, refs: References): Both
   }
 }
 
-/** False with the first direction's reason that fails; Default where neither direction names a policy. */
+/** False with the reason of the first failing direction. The reason is Default if neither direction names a policy. */
 function together({ ingress, egress }: Both): Answer {
   const message = `ingress: ${ingress.message}; egress: ${egress.message}`
   const lost = [ingress, egress].find(({ status }) => status === 'False')
@@ -67,7 +67,7 @@ function together({ ingress, egress }: Both): Answer {
   return { status: 'True', reason: isDefault ? 'Default' : 'Resolved', message }
 }
 
-/** `Resolved` speaks of both directions and of the attachment, `IngressResolved` and `EgressResolved` of one each. */
+/** `Resolved` covers both directions and the attachment. `IngressResolved` and `EgressResolved` cover one direction each. */
 export function resolvedCondition(
   resolve: Resolver,
   { namespace, refs, lostAttachment }: ResolvedFacts,
@@ -88,24 +88,24 @@ export function resolvedCondition(
 export type ResolvedFacts = {
   readonly namespace: string
   readonly refs: References
-  /** As `namespace/name`, where there is no such attachment. */
+  /** The `namespace/name` of the attachment, if it does not exist. */
   readonly lostAttachment?: string
 }
 
-/** The service's own namespace alone is asked: the provider has no say. */
+/** References resolve only in the service's namespace, never in the provider's. */
 export function edgeServiceCondition(resolve: Resolver, { meta, spec, problems }: EdgeService): UndatedCondition {
   const type = 'TrafficPolicyResolved'
   if (spec === undefined) return { type, ...refused(problems) }
   return { type, ...together(answersOf(resolve, meta.namespace, spec.trafficPolicy ?? {})) }
 }
 
-/** Of an object that the API server would have refused. */
+/** The condition of an object that the API server would reject. */
 export function refused(problems: readonly Problem[]): Answer {
   const told = problems.map(({ path, message, hint }) => `${path}: ${message}; ${hint}`).join('; ')
   return { status: 'False', reason: 'Invalid', message: told === '' ? 'it has no spec; write one' : told }
 }
 
-/** By its own name the reserved one resolves to the built-in policy, so that a tenant's is looked at first. */
+/** The reserved name resolves to the built-in policy, so a tenant's policy with that name needs a separate check. */
 export function policyCondition(resolve: Resolver, { meta }: TrafficPolicy): UndatedCondition {
   const type = 'Valid'
   const resolution = resolve(meta.namespace, { name: meta.name })

@@ -1,21 +1,21 @@
-/** Conditions as Kubernetes has them: what was judged now, with the moment its status last changed kept from before. */
+/** Kubernetes conditions, with `lastTransitionTime` carried over from the previous status. */
 import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-schema'
 
 export type Condition = NonNullable<TrafficPolicyBindingStatus['conditions']>[number]
 
-/** Without its times. Messages hold no moment that passes by itself, so that an unchanged world is an unchanged status. */
+/** Messages contain no elapsed times, so that an unchanged cluster gives an unchanged status. */
 export type UndatedCondition = Pick<Condition, 'type' | 'status' | 'reason' | 'message'>
 
 export type ConditionHistory = {
-  /** As they were written last. */
+  /** The conditions that were last written. */
   readonly before: readonly Condition[]
-  /** metadata.generation of the object that was judged. */
+  /** The `metadata.generation` of the evaluated object. */
   readonly generation: number
   /** Milliseconds since the epoch. */
   readonly now: number
 }
 
-/** What the controller owns of a list of conditions: those that it says no more are gone. */
+/** The condition types that the controller owns. It removes those that no longer apply. */
 export const controllerTypes: readonly string[] = [
   'Resolved',
   'IngressResolved',
@@ -27,7 +27,7 @@ export const controllerTypes: readonly string[] = [
   'Valid',
 ]
 
-/** `lastTransitionTime` moves when the status of a type changes, not with its reason. */
+/** `lastTransitionTime` changes with a condition's status, not with its reason. */
 export function datedConditions(
   evaluated: readonly UndatedCondition[],
   { before, generation, now }: ConditionHistory,
@@ -58,10 +58,10 @@ export function withdrawConditions(
   return conditions.map((one) => (isClaim(one) ? { ...one, ...withdrawn } : one))
 }
 
-/** What the schema of conditions takes. */
+/** The schema's limit on a condition's message. */
 const mostMessage = 32_768
 
-/** To the second, as the API server keeps times. */
+/** The API server stores times in whole seconds. */
 export function printTime(milliseconds: number): string {
   return new Date(milliseconds).toISOString().replace(/\.\d+Z$/, 'Z')
 }

@@ -16,7 +16,7 @@ import {
 import { isAdmitted, whyGateIsClosed } from './edge-gate'
 import { resolveReference } from './resolve-reference'
 
-/** What one direction is to have. */
+/** The desired policy of one direction. */
 export type DesiredPolicy =
   | {
       readonly kind: 'policy'
@@ -24,9 +24,9 @@ export type DesiredPolicy =
       /** Absent for the built-in policy. */
       readonly namespace?: string
       readonly compiled: CompiledPolicy
-      /** The text tells no generation, so that other content of the same one is an edit and no other compiler. */
+      /** The manifest has no generation, so changed content means an edit and not a new compiler version. */
       readonly isUnnumbered: boolean
-      /** The built-in policy for want of a binding, which may be among objects that could not be read. */
+      /** The built-in policy applies because no binding was found. The binding could be among unread objects. */
       readonly lacksBinding?: true
     }
   | {
@@ -36,12 +36,12 @@ export type DesiredPolicy =
       readonly uid: string
       readonly message: string
     }
-  /** No policy is there to be bound: of a reference that leads nowhere, or behind a closed gate. */
+  /** Nothing can be bound, because the reference does not resolve or the edge gate is closed. */
   | { readonly kind: 'nothing'; readonly message: string; readonly absent?: Absent }
 
-/** What is named is not among the objects; where they were read in part it may be there all the same. */
+/** A referenced object is missing. After a partial read, it may still exist. */
 export type Absent = {
-  /** UIDs of policies that it is not: they are there, by other names. */
+  /** The UIDs of policies that exist under other names, and so cannot be the missing one. */
   readonly others: ReadonlySet<string>
 }
 
@@ -61,7 +61,7 @@ export type DesiredInterface = {
   readonly attachment: string
   /** Empty when it is not known. */
   readonly vpc: string
-  /** The device's name, once the attachment tells it. */
+  /** The device name, once the attachment's status has it. */
   readonly interface?: string
   /** The interface belongs to an annotated pod. */
   readonly isPod?: true
@@ -69,14 +69,14 @@ export type DesiredInterface = {
   readonly whyUnattached?: string
   /** Why inbound packets may bypass the interface, from the same condition. */
   readonly ingressDoubt?: string
-  /** The attachment that has the interface instead, as `Kind namespace/name`. */
+  /** The attachment that owns the interface instead, as `Kind namespace/name`. */
   readonly takenBy?: string
   /** Absent without a binding, and for edge links, which have no status. */
   readonly binding?: BindingOfInterface
   readonly directions: DesiredDirections
 }
 
-/** The kinds that say what a node's interfaces are to have. */
+/** The kinds that define the desired state of a node's interfaces. */
 export type TrafficObjects = Pick<
   Cluster,
   'trafficPolicies' | 'trafficPolicyBindings' | 'vpcAttachments' | 'edgeServices' | 'edgeAttachments'
@@ -153,7 +153,7 @@ function policyOf({ meta }: TrafficPolicy, compiled: CompiledPolicy): DesiredPol
   return { kind: 'policy', name: meta.name, namespace: meta.namespace, compiled, isUnnumbered }
 }
 
-/** Of two bindings of one attachment the older counts, and the other concerns no node. */
+/** If two bindings name one attachment, the older one wins and nodes ignore the other. */
 function bindingsByAttachment({ trafficPolicyBindings }: TrafficObjects): ReadonlyMap<string, TrafficPolicyBinding> {
   const counting = new Map<string, TrafficPolicyBinding>()
   for (const binding of [...trafficPolicyBindings.values()].sort(compareBindings)) {
@@ -190,10 +190,10 @@ function bindingOf({ meta, generation }: TrafficPolicyBinding): BindingOfInterfa
   return { namespace, name, ...(uid !== undefined && { uid }), generation }
 }
 
-/** A service that could not be read may name any. */
+/** An unreadable service could refer to any policy. */
 const anyPolicy: Absent = { others: new Set() }
 
-/** The service's namespace alone chooses the policies: the provider has no say. */
+/** Policies resolve only in the service's namespace, never in the provider's. */
 function edgeOf(attachment: EdgeAttachment, { edgeServices }: TrafficObjects, wanted: Resolver): Draft {
   const { meta, spec, status } = attachment
   const { namespace = '', name = '' } = spec?.serviceRef ?? {}
@@ -220,7 +220,7 @@ function identityOf(meta: Meta, hostInterface: string | undefined) {
   }
 }
 
-/** An interface is one attachment's: the oldest has it, of one age the lesser name. */
+/** If several attachments claim an interface, the oldest wins, and then the first by name. */
 function settleClaims(drafts: readonly Draft[]): readonly DesiredInterface[] {
   const holders = new Map<string, Draft>()
   for (const draft of [...drafts].sort(compareClaims)) {

@@ -1,13 +1,13 @@
-/** Whether an edge link may carry its service's policies: the gate between a tenant's service and a provider's attachment. */
+/** The edge gate: the checks that a provider's attachment must pass before a tenant's EdgeService policies are bound to it. */
 import { keyOf } from '#model/meta'
 import { type EdgeAttachment, type EdgeService, uidOf } from '#model/traffic-policy'
 
 type Gate = (attachment: EdgeAttachment, service: EdgeService) => string | undefined
 
-/** The first that is closed is told. */
+/** The first failing check is reported. */
 const gates: readonly Gate[] = [askTermination, askIdentity, askSpec, askProvider]
 
-/** Undefined where it is open. `service` is the one that the attachment names, if there is one. */
+/** Returns undefined if the gate is open. `service` is the one that the attachment names, if it exists. */
 export function whyGateIsClosed(attachment: EdgeAttachment, service: EdgeService | undefined): string | undefined {
   const { spec } = attachment
   if (spec === undefined) return cannotBeRead('EdgeAttachment', attachment)
@@ -47,7 +47,7 @@ function askTermination(_: EdgeAttachment, { meta }: EdgeService): string | unde
     : `EdgeService ${keyOf(meta)} is being deleted; delete the attachment as well, or recreate the service and admit the attachment to it`
 }
 
-/** By the UID that the attachment names, and by the one that it was admitted to. */
+/** The service's UID must equal both the referenced UID and the admitted one. */
 function askIdentity({ spec, status }: EdgeAttachment, { meta }: EdgeService): string | undefined {
   const known = [spec?.serviceRef.uid, status?.serviceUid].filter((uid) => uid !== undefined)
   if (known.every((uid) => uid === uidOf(meta))) return undefined
@@ -58,7 +58,7 @@ function askSpec(_: EdgeAttachment, service: EdgeService): string | undefined {
   return service.spec === undefined ? cannotBeRead('EdgeService', service) : undefined
 }
 
-/** A provider without a namespace is one of the service's own. */
+/** A provider reference without a namespace defaults to the service's namespace. */
 function askProvider({ meta, spec }: EdgeAttachment, service: EdgeService): string | undefined {
   const granted = service.spec?.providerRef
   const isGranted =

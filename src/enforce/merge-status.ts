@@ -1,4 +1,4 @@
-/** What field managers say of objects, put into the objects: each owns its part, and none removes another's. */
+/** Merges status patches into objects like server-side apply: each field manager replaces only its own part. */
 import { compareText } from '#base/text'
 import type { KindWithConditions } from '#model/condition-schema'
 import type { TrafficPolicyBinding } from '#model/traffic-policy'
@@ -21,7 +21,7 @@ export type StatusContribution = {
   readonly conditions: readonly ControllerStatusPatch[]
 }
 
-/** An entry takes the place of the object's own of that node, and what the controller says that of all it said before. */
+/** A node's entry replaces its previous entry. The controller's conditions replace all its previous ones. */
 export function mergeStatuses<T extends TrafficObjects>(objects: T, { nodes, conditions }: StatusContribution): T {
   const conditionsOf = (kind: KindWithConditions) => groupByKey(conditions.filter((one) => one.kind === kind))
   const entries = groupByKey(nodes)
@@ -54,7 +54,7 @@ type Evaluated = {
   readonly status?: { readonly conditions?: readonly Condition[] }
 }
 
-/** What was said of an object of another UID was said of one that is gone. */
+/** A patch with a different UID belongs to a deleted object. */
 function isAbout({ metadata }: { readonly metadata: Named }, { meta }: Evaluated): boolean {
   return metadata.uid === undefined || meta.uid === undefined || metadata.uid === meta.uid
 }
@@ -71,7 +71,7 @@ function withConditions<T extends Evaluated>(
   })
 }
 
-/** Sorted by node. Of two entries of one node the one with the later heartbeat counts. */
+/** Sorts by node. Of two entries for one node, the one with the later heartbeat wins. */
 function withEntries(binding: TrafficPolicyBinding, said: readonly NodeStatusPatch[]): TrafficPolicyBinding {
   const own = said.filter((one) => isAbout(one, binding)).flatMap(({ status }) => status.nodes)
   if (own.length === 0) return binding

@@ -1,6 +1,4 @@
-/**
- * The series that a node's agent serves, as a value of what it can tell of itself.
- */
+/** Computes the agent's metric series from its node view. */
 import { defaultDenyAll } from '#bpf/traffic-policy/default-deny-all'
 import type { DirectionView, InterfaceView, NodeMode, NodeView, RuleView } from './node-view'
 
@@ -63,7 +61,7 @@ export const metricFamilies: readonly MetricFamily[] = [
   },
 ]
 
-/** What cannot be read is left out: a zero would say that nothing was met. */
+/** Unreadable counters are omitted, because zero would mean that no packet matched. */
 function readRules(view: NodeView, count: (rule: RuleView) => bigint | undefined): readonly Sample[] {
   return eachDirection(view, (common, { installed }) => {
     if (installed?.rules === undefined) return []

@@ -1,11 +1,11 @@
-/** What a node's agent can tell of itself at one moment: the metrics, and whoever asks, read this and nothing else. */
+/** A snapshot of the agent's state. Metrics and other readers use only this type. */
 import type { Action, Direction } from '#bpf/traffic-policy/entry'
 import type { FallbackReason } from '#bpf/traffic-policy/reasons'
 
-/** One mode at any time; `unsupported` when the kernel refuses, `unknown` before the datapath has been read. */
+/** `unsupported` means that the kernel cannot run the datapath, and `unknown` that it has not been read yet. */
 export type NodeMode = 'off' | 'audit' | 'enforce' | 'unsupported' | 'unknown'
 
-/** Absent `hits` and `bytes`: the row could not be read. */
+/** `hits` and `bytes` are absent if the counter could not be read. */
 export type RuleView = {
   readonly name: string
   readonly action: Action
@@ -13,10 +13,10 @@ export type RuleView = {
   readonly bytes?: bigint
 }
 
-/** What is bound now. `rules` is absent where the snapshot was adopted without being readable. */
+/** The bound policy. `rules` is absent if the agent adopted a snapshot that it cannot read. */
 export type InstalledView = {
   readonly policyNamespace?: string
-  /** Absent for the built-in policy, and where it stands in no object any more. */
+  /** Absent for the built-in policy and for a deleted one. */
   readonly policyName?: string
   readonly policyUid: string
   readonly generation: number
@@ -26,7 +26,7 @@ export type InstalledView = {
 export type DirectionView = {
   readonly direction: Direction
   readonly installed?: InstalledView
-  /** Hits of each reason; absent when the row could not be read. */
+  /** Hits by reason. Absent if the counters could not be read. */
   readonly fallbacks?: Readonly<Record<FallbackReason, bigint>>
 }
 
@@ -44,6 +44,6 @@ export type NodeView = {
   readonly node: string
   readonly mode: NodeMode
   readonly interfaces: readonly InterfaceView[]
-  /** Rows that could not be read, since the agent started. */
+  /** Failed counter reads since the agent started. */
   readonly counterReadErrors: number
 }

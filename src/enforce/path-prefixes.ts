@@ -1,4 +1,4 @@
-/** Networks that give a packet its path class, by the VPC of its interface: the setting as text, and what it says of an address. */
+/** Parses and looks up the CIDRs that assign a path class to a packet, per VPC. */
 import { load, YAMLException } from 'js-yaml'
 import type { Ip } from '#base/ip'
 import { bitsOf, containsIp, type Prefix, parsePrefix, printPrefix } from '#base/prefix'
@@ -10,7 +10,7 @@ import { cidrRule } from '#model/traffic-policy-schema'
 
 export type PathPrefix = { readonly vpc: number; readonly prefix: Prefix; readonly path: PathClass }
 
-/** Rows of the datapath's table. */
+/** The capacity of the datapath's prefix map. */
 export const maxPrefixes = 16_384
 
 const networks = {
@@ -20,7 +20,7 @@ const networks = {
   merge: 'set',
 } as const
 
-/** `unclassified` takes a part of a wider network out of its class. */
+/** `unclassified` excludes part of a wider CIDR from its class. */
 const schema = {
   kind: 'list',
   maxItems: maxPrefixes,
@@ -43,10 +43,13 @@ type Vpcs = ValueOf<typeof schema>
 
 export type PathPrefixReading =
   | { readonly kind: 'prefixes'; readonly prefixes: readonly PathPrefix[] }
-  /** Nothing of a text that is wrong counts. */
+  /** An invalid text is rejected as a whole. */
   | { readonly kind: 'refused'; readonly problems: readonly Problem[] }
 
-/** YAML or JSON: a list with an item a VPC, and in it the networks of each class. `[]` has none; an empty text is one that is being written. */
+/**
+ * Reads a YAML or JSON list with one item per VPC. `[]` means no CIDRs. An empty text is rejected, because the file may be
+ * half written.
+ */
 export function readPathPrefixes(text: string): PathPrefixReading {
   const isEmpty = text.split('\n').every((line) => /^\s*(#.*)?$/.test(line))
   if (isEmpty) return refuse([{ path: '', message: 'it is empty', hint: 'write [] for an empty list' }])
@@ -96,7 +99,7 @@ function findExcess({ length }: readonly PathPrefix[]): readonly Problem[] {
   return [{ path: '', message, hint: 'merge adjacent CIDRs' }]
 }
 
-/** The narrowest network of the VPC decides, as in the datapath; `remote` is the end that is not behind the interface. */
+/** The longest prefix of the VPC wins, as in the datapath. `remote` is the address of the peer. */
 export function findPathPrefix(prefixes: readonly PathPrefix[], vpc: number, remote: Ip): PathPrefix | undefined {
   return prefixes
     .filter((one) => one.vpc === vpc && containsIp(one.prefix, remote))
@@ -106,7 +109,7 @@ export function findPathPrefix(prefixes: readonly PathPrefix[], vpc: number, rem
     )
 }
 
-/** By VPC, wider networks first: `10.0.0.0/8 Private`. */
+/** Sorted by VPC, then wider CIDRs first: `10.0.0.0/8 Private`. */
 export function printPathPrefixes(prefixes: readonly PathPrefix[]): string {
   const width = ({ prefix }: PathPrefix): number => prefix.length / bitsOf(prefix.ip.family)
   return [...prefixes]

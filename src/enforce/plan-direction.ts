@@ -1,52 +1,52 @@
-/** One direction of one interface: from what it is to have and what is bound to it, the step and what it comes to. */
+/** Plans one direction of one interface by comparing the desired policy with the bound one. */
 import { buildSnapshot, snapshotContent } from '#bpf/traffic-policy/build-snapshot'
 import type { CompiledPolicy } from '#bpf/traffic-policy/compile-policy'
 import type { Snapshot } from '#bpf/traffic-policy/snapshot'
 import type { DesiredPolicy } from './desired-state'
 
 export type Bound = {
-  /** Absent where it cannot be read, as its pin was lost before this process began. */
+  /** Absent if the snapshot's pin was lost before this process started. */
   readonly snapshot?: Snapshot
 }
 
-/** The interface's row in the datapath, and what is bound to the direction. */
+/** The interface's token in the datapath, and the policy bound to this direction. */
 export type Found = {
   readonly token: bigint
   readonly bound?: Bound
-  /** Objects were read in part, so that what is missing may be there: nothing is taken away for it then. */
+  /** Some objects could not be read, so nothing is unbound because an object is missing. */
   readonly isPartial: boolean
 }
 
 export type Step =
-  /** What is bound is what is wanted, or what is to stay. */
+  /** The bound policy is the desired one, or must be kept. */
   | { readonly do: 'nothing' }
   | {
       readonly do: 'publish'
       readonly compiled: CompiledPolicy
-      /** Other entries for a generation that was bound already, by another compiler: its rules start at zero. */
+      /** Another compiler version produced different entries for the bound generation, so the counters restart. */
       readonly startsAtZero: boolean
-      /** An update of the same policy leaves the last one in force; another policy's grants are never kept. */
+      /** A failed update keeps the previous version of the same policy. A different policy is never kept. */
       readonly onFailure: 'keep' | 'unbind'
     }
   | { readonly do: 'unbind' }
 
 export type InstalledPolicy = { readonly name: string; readonly uid: string; readonly generation: number }
 
-/** What is said of a direction: `policy` is what is installed. */
+/** The reported state of a direction. `policy` is the installed policy. */
 export type DirectionState = {
   readonly state: 'Applied' | 'Pending' | 'Failed'
   readonly policy?: InstalledPolicy
   readonly message?: string
 }
 
-/** `failure` is told where a step did not succeed. */
+/** `failure` is the error of the step, if it failed. */
 export type Outcome = (failure: string | undefined) => DirectionState
 
 export type DirectionPlan = { readonly step: Step; readonly outcome: Outcome }
 
 export function planDirection(wanted: DesiredPolicy, found: Found): DirectionPlan {
   const { token, bound, isPartial } = found
-  // What another lifetime of the interface had is none of this one's.
+  // A snapshot with another token belongs to an earlier instance of the interface.
   const isOwn = bound?.snapshot === undefined || bound.snapshot.token === token
   const own = isOwn ? bound : undefined
   switch (wanted.kind) {
@@ -70,7 +70,7 @@ function stay(state: DirectionState): DirectionPlan {
   return { step: { do: 'nothing' }, outcome: () => state }
 }
 
-/** One policy is never kept in the place of another: what is bound may be what is named unless it is known to be another. */
+/** Whether the bound policy could be the missing one. A policy that is known to be different is never kept. */
 function mayBeOf({ absent }: Extract<DesiredPolicy, { readonly kind: 'nothing' }>, { snapshot }: Bound): boolean {
   return absent !== undefined && !(snapshot !== undefined && absent.others.has(snapshot.policyUid))
 }
@@ -119,7 +119,7 @@ function planUncompilable(
   return bound === undefined ? stay(failed) : { step: { do: 'unbind' }, outcome: () => failed }
 }
 
-/** Bytes that were compared once are not compared at each pass: an adopted snapshot is read from the kernel once. */
+/** Caches comparisons, so that an adopted snapshot is not compared again on every reconcile. */
 const equal = new WeakMap<Snapshot['entries'], CompiledPolicy['entries']>()
 
 function holdsContent(before: Snapshot, compiled: CompiledPolicy): boolean {
@@ -130,7 +130,7 @@ function holdsContent(before: Snapshot, compiled: CompiledPolicy): boolean {
   return isEqual
 }
 
-/** Which rows count, and whose lifetime it is, is no part of the content. */
+/** Ignores counter indexes and the interface token, which are not part of the policy's content. */
 function hasSameBytes(before: Snapshot, compiled: CompiledPolicy): boolean {
   const place = { token: 0n, direction: before.direction, binding: 0, publication: 0, counterRows: [] }
   const [one, other] = [snapshotContent(before), snapshotContent(buildSnapshot(compiled, place))]

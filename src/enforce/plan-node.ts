@@ -1,17 +1,17 @@
-/** One node: what all its interfaces are to have, held against what its datapath has, as steps and what they come to. */
+/** Plans a node by comparing the desired state of all its interfaces with the datapath. */
 import type { Direction } from '#bpf/traffic-policy/entry'
 import type { DesiredInterface, DesiredPolicy } from './desired-state'
 import { type Bound, type DirectionPlan, type DirectionState, planDirection } from './plan-direction'
 
 export const bothDirections = ['ingress', 'egress'] as const satisfies readonly Direction[]
 
-/** An interface that the datapath holds. */
+/** An interface that is attached to the datapath. */
 export type NodeRow = {
   readonly slot: number
-  /** Of its lifetime: never zero, and another one for each. */
+  /** Identifies this instance of the interface. Never zero. */
   readonly token: bigint
   readonly name: string
-  /** In the network namespace of the agent. */
+  /** Whether the interface is in the agent's network namespace. */
   readonly isHere: boolean
 }
 
@@ -20,11 +20,11 @@ export type AttachPoint = { readonly slot: number; readonly direction: Direction
 export type NodeFacts = {
   readonly rows: readonly NodeRow[]
   readonly boundAt: (place: AttachPoint) => Bound | undefined
-  /** Why an interface without a row is under policy all the same; undefined where it is not. */
+  /** Explains why an unattached interface has Portolan programs anyway. Undefined if it has none. */
   readonly whyStrange: (interfaceName: string) => string | undefined
-  /** Objects were read in part: what is missing may be there. */
+  /** Some objects could not be read, so a missing object may exist. */
   readonly isPartial: boolean
-  /** What no attachment claims is unbound at a resync only, so that one that is moved about is not cut off at once. */
+  /** Unclaimed interfaces are unbound only on a resync, so that moving an attachment does not cut its traffic. */
   readonly isResync: boolean
 }
 
@@ -38,7 +38,7 @@ export type PlannedInterface = {
 
 export type NodePlan = {
   readonly interfaces: readonly PlannedInterface[]
-  /** To be unbound: their interfaces are no attachment's. */
+  /** Attach points that no attachment claims, which will be unbound. */
   readonly unclaimed: readonly AttachPoint[]
 }
 
@@ -53,7 +53,7 @@ export function planNode(wanted: readonly DesiredInterface[], facts: NodeFacts):
   return { interfaces, unclaimed }
 }
 
-/** Without a datapath nothing can be installed, and each direction says why. */
+/** Without a datapath, every direction reports why nothing is installed. */
 export function planWithoutDatapath(wanted: readonly DesiredInterface[], why: string): NodePlan {
   const interfaces = wanted.map((one) => ({
     wanted: one,
@@ -89,7 +89,7 @@ function planInterface(wanted: DesiredInterface, facts: NodeFacts): PlannedInter
   return { wanted, row: found, directions }
 }
 
-/** The agent's own network namespace first: names repeat in others. */
+/** Prefers the agent's network namespace, because names repeat in others. */
 export function findRow<Row extends NodeRow>(name: string | undefined, rows: readonly Row[]): Row | string {
   if (name === undefined)
     return 'the attachment has no interface yet; the component that creates it must set status.hostInterface'

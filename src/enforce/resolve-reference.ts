@@ -1,4 +1,4 @@
-/** What a reference to a traffic policy comes to: the built-in policy, a policy of the namespace, or nothing, and why. */
+/** Resolves a TrafficPolicy reference to the built-in policy, a policy in the namespace, or an error. */
 
 import type { CompiledPolicy } from '#bpf/traffic-policy/compile-policy'
 import { compilePolicy, describeProblems } from '#bpf/traffic-policy/compile-policy'
@@ -10,9 +10,9 @@ import { reservedPolicyName } from '#model/traffic-policy-schema'
 export type Resolution =
   | { readonly kind: 'default' }
   | { readonly kind: 'policy'; readonly policy: TrafficPolicy; readonly compiled: CompiledPolicy }
-  /** It is there and does not compile. */
+  /** The policy exists but does not compile. */
   | { readonly kind: 'invalid'; readonly policy: TrafficPolicy; readonly why: string; readonly message: string }
-  /** Nothing is to be bound. */
+  /** Nothing can be bound. */
   | { readonly kind: 'missing' | 'foreign'; readonly message: string }
 
 type Reference = { readonly name: string }
@@ -42,7 +42,7 @@ export function resolveReference(
 const managedBy = 'app.kubernetes.io/managed-by'
 export const controllerName = 'portolan-controller'
 
-/** A tenant's own object of the reserved name is none of the controller's. */
+/** A tenant's object with the reserved name is not owned by the controller. */
 export function isOwnedByController({ labels }: Pick<Meta, 'labels'>): boolean {
   return labels[managedBy] === controllerName
 }

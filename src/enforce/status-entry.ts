@@ -1,4 +1,4 @@
-/** A node's entry in a binding's status: written when it would say something else, and as a sign of life. */
+/** A node's entry in a binding's status, which is written on change and as a heartbeat. */
 import type { Direction } from '#bpf/traffic-policy/entry'
 import type { TrafficPolicyBindingStatus } from '#model/traffic-policy-binding-schema'
 import { printTime } from './condition'
@@ -8,23 +8,23 @@ import type { DirectionState } from './plan-direction'
 export type StatusEntry = NonNullable<TrafficPolicyBindingStatus['nodes']>[number]
 type DirectionEntry = NonNullable<StatusEntry['ingress']>
 
-/** A heartbeat of this age is written anew, so that none grows older than ten minutes. */
+/** A heartbeat is renewed at this age, so that none gets older than ten minutes. */
 export const heartbeatMs = 5 * 60_000
 
 export type EntryFacts = {
   readonly node: string
   readonly mode: NodeMode
-  /** Of the binding that was acted on. */
+  /** The generation of the binding that was applied. */
   readonly generation: number
   readonly directions: Readonly<Record<Direction, DirectionState>>
   readonly hasPods?: boolean
-  /** What was written last. */
+  /** The entry that was last written. */
   readonly before: StatusEntry | undefined
   /** Milliseconds since the epoch. */
   readonly now: number
 }
 
-/** Undefined where nothing is to be written. */
+/** Returns undefined if no write is needed. */
 export function nextEntry(facts: EntryFacts): StatusEntry | undefined {
   const { node, mode, generation, directions, hasPods, before, now } = facts
   const time = printTime(now)
@@ -48,12 +48,12 @@ export function nextEntry(facts: EntryFacts): StatusEntry | undefined {
     ...(hasPods === true && { hasPods }),
   }
   const due = heartbeatDue(before)
-  // One of the future is of a clock that was set back.
+  // A heartbeat in the future means that the clock was set back.
   const isDue = due === undefined || now >= due || now < due - heartbeatMs
   return isDue || !saysTheSame(entry, before) ? entry : undefined
 }
 
-/** Milliseconds since the epoch; undefined where it is due already. */
+/** In milliseconds since the epoch. Undefined if a heartbeat is already due. */
 export function heartbeatDue(entry: StatusEntry | undefined): number | undefined {
   const beat = Date.parse(entry?.heartbeatTime ?? '')
   return Number.isNaN(beat) ? undefined : beat + heartbeatMs
@@ -67,14 +67,14 @@ const modeWords: Readonly<Record<NodeMode, NonNullable<StatusEntry['mode']>>> = 
   unknown: 'Unknown',
 }
 
-/** What the schema takes. */
+/** The schema's limit on a message. */
 const mostMessage = 4096
 
 function cut(message: string): string {
   return message.length <= mostMessage ? message : `${message.slice(0, mostMessage - 1)}…`
 }
 
-/** But for the heartbeat; whoever wrote the fields in another order said the same. */
+/** Ignores the heartbeat and the order of fields. */
 function saysTheSame(entry: StatusEntry, before: StatusEntry | undefined): boolean {
   if (before === undefined || before.node !== entry.node || before.mode !== entry.mode) return false
   if (before.hasPods !== entry.hasPods) return false

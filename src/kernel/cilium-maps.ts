@@ -1,4 +1,4 @@
-/** Maps of Cilium's layouts in a bpffs of their own: created, filled, pinned under their names and read back. */
+/** Loads computed Cilium maps into a separate bpffs, and verifies them by reading them back. */
 import { join, resolve } from 'node:path'
 import { Failure } from '#base/failure'
 import type { MapShape } from '#bpf/assembler/map-shape'
@@ -9,15 +9,15 @@ import { type BpfMap, closeMap, createMap, lookUp, nextKey, numberKey, update } 
 
 export type LoadedMap = { readonly name: string; readonly path: string; readonly rows: number }
 
-/** Programs cannot be made up, and maps that traffic fills would only take memory. */
+/** Skips program arrays, which need real programs, and maps that only traffic fills. */
 function isLoadable({ layout }: DumpedMap): boolean {
   return layout.by !== 'datapath' && layout.type !== 'programArray'
 }
 
-/** Replaces what was pinned in the folder under the same names. */
+/** Replaces existing pins with the same names. */
 export function loadMaps(at: string, maps: readonly DumpedMap[]): readonly LoadedMap[] {
   const bpf = openBpf()
-  // Mount points are told by their whole paths.
+  // The mount table has absolute paths.
   const directory = resolve(at)
   mountBpffs(bpf, directory)
   return maps.filter(isLoadable).map((map) => {
@@ -33,7 +33,7 @@ export function loadMaps(at: string, maps: readonly DumpedMap[]): readonly Loade
   })
 }
 
-/** The kernel keeps fifteen characters of a name; pins keep the whole. */
+/** The kernel limits a map name to 15 characters. The pin keeps the full name. */
 function shapeOf({ layout }: DumpedMap): MapShape {
   const { name, type, keySize, valueSize, maxEntries } = layout
   return { name: name.slice(0, 15), type, keySize, valueSize, maxEntries }
@@ -45,7 +45,7 @@ function loadRows(bpf: Bpf, map: DumpedMap): BpfMap {
   return made
 }
 
-/** Each service's table is an array of one row. */
+/** Each Service's Maglev table is an inner array with one entry. */
 function loadTables(bpf: Bpf, map: DumpedMap): BpfMap {
   const size = Math.max(4, ...[...(map.inner?.values() ?? [])].map((table) => table.byteLength))
   const shape: MapShape = { name: 'cilium_lb_magle', type: 'array', keySize: 4, valueSize: size, maxEntries: 1 }
@@ -65,7 +65,7 @@ function tableBytes({ inner }: DumpedMap, row: DumpedRow): Uint8Array {
   return new Uint8Array(inner?.get(row)?.buffer ?? new ArrayBuffer(4))
 }
 
-/** From the pin, as anybody else would read it. */
+/** Reads through the pin, as other tools would. */
 function readBack(bpf: Bpf, map: DumpedMap, path: string): void {
   const fd = openPin(bpf, path)
   if (fd === undefined) throw new Failure('kernel.refused', `${path} disappeared after it was pinned`)
@@ -102,7 +102,7 @@ function isSame(bpf: Bpf, opened: BpfMap, { key, map, row }: ReadRow): boolean {
   return readTable(bpf, value.readUInt32LE(0), bytes.length)?.equals(bytes) === true
 }
 
-/** The one row of a lookup table. */
+/** Reads the single entry of an inner Maglev map. */
 export function readTable(bpf: Bpf, id: number, valueSize: number): Buffer | undefined {
   const result = bpf.call('mapById', 'open a table', (attributes) => attributes.u32(0, id))
   const shape: MapShape = { name: 'table', type: 'array', keySize: 4, valueSize, maxEntries: 1 }

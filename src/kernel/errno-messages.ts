@@ -1,4 +1,4 @@
-/** What the kernel means by an errno of bpf(2) and its neighbours, with the remedy. */
+/** Explains the errno values of bpf(2) and related calls, with a fix for each. */
 import { constants } from 'node:os'
 
 const names = new Map(Object.entries(constants.errno).map(([name, number]) => [number, name]))

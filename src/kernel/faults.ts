@@ -1,4 +1,4 @@
-/** A switch for tests: makes chosen steps of the datapath fail as the kernel would fail them. */
+/** Fault injection for tests: makes selected datapath operations fail with a kernel error. */
 import { constants } from 'node:os'
 import { Failure } from '#base/failure'
 import { commands } from './bpf/bpf-sys'
@@ -14,7 +14,7 @@ const faults = {
   'failed-fill': { command: 'mapUpdate', step: /^fill snapshot$/, errno: constants.errno.ENOMEM },
   'failed-pin': { command: 'pin', step: /tp_snapshots/, errno: constants.errno.ENOSPC },
   'failed-swap': { command: 'mapUpdate', step: /^swap snapshot$/, errno: constants.errno.ENOMEM },
-  /** Of many at once, after the first one. */
+  /** Fails a batch update after its first entry. */
   'half-swap': { command: 'updateBatch', step: /^swap snapshot$/, errno: constants.errno.ENOMEM },
 } as const
 const batchCount = 32
@@ -52,7 +52,7 @@ export function withFaults(native: Native, active: ReadonlySet<Fault>): Native {
   }
 }
 
-/** The kernel with the faults of that list, which is the value of PORTOLAN_FAULTS; usually it is empty. */
+/** Applies the faults listed in `text`, the value of PORTOLAN_FAULTS, which is normally empty. */
 export function nativeOf(text: string): Native {
   const wanted = parseFaults(text)
   return wanted.length === 0 ? loadNative() : withFaults(loadNative(), new Set(wanted))

@@ -1,4 +1,4 @@
-/** The few functions of the C library that the kernel room calls; everything above knows only this interface. */
+/** Bindings to the C library functions that the kernel module needs. */
 import { createRequire } from 'node:module'
 import type * as Koffi from 'koffi'
 import { Failure } from '#base/failure'
@@ -22,7 +22,7 @@ export type Mapping = { readonly memory: ArrayBuffer; readonly close: () => void
 
 export type NetlinkSocket = {
   readonly fd: number
-  /** Bytes of one datagram, 0 when none waits, or the negative errno. */
+  /** Returns the size of one datagram, 0 if none is pending, or the negative errno. */
   readonly receive: (into: Buffer) => number
   readonly send: (bytes: Buffer) => number
 }
@@ -36,7 +36,7 @@ const eagain = 11
 
 let loaded: Native | undefined
 
-/** Loaded at the first need: most commands never come here. */
+/** Loaded on first use, because most commands do not need it. */
 export function loadNative(): Native {
   loaded ??= bindNative()
   return loaded

@@ -1,9 +1,9 @@
-/** bpf(2): one function a command over attribute bytes; what the kernel refuses becomes a Failure with its reason. */
+/** Calls bpf(2), and converts errors into Failures with an explanation. */
 import { Failure, type FailureCode } from '#base/failure'
 import { errnoName, explainErrno } from '../errno-messages'
 import { loadNative, type Native } from '../native'
 
-/** Offsets and sizes of `union bpf_attr`, as the kernel's own type information has them. */
+/** Command numbers and `union bpf_attr` sizes, from the kernel's BTF. */
 export const commands = {
   mapCreate: { number: 0, size: 72 },
   mapLookup: { number: 1, size: 32 },
@@ -29,9 +29,9 @@ export type Command = keyof typeof commands
 
 export type Bpf = {
   readonly native: Native
-  /** The result of zero or more, or the negative errno; `write` fills the zeroed attributes. */
+  /** Returns the result or the negative errno. `write` fills in the zeroed attributes. */
   readonly call: (command: Command, step: string, write: (attributes: Attributes) => void) => number
-  /** After a call: the attributes as the kernel left them. */
+  /** The attributes after the last call, including the kernel's output fields. */
   readonly answer: Buffer
 }
 
@@ -63,7 +63,7 @@ export function openBpf(native: Native = loadNative()): Bpf {
   }
 }
 
-/** The result, or a Failure that says what was tried, what the kernel answered and what to do. */
+/** Returns the result, or throws a Failure with the operation, the errno and a fix. */
 export function succeed(result: number, tried: string, detail = ''): number {
   if (result >= 0) return result
   throw kernelFailure(-result, tried, detail)

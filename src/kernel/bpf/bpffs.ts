@@ -1,4 +1,4 @@
-/** A private bpffs and the pins in it: objects that outlive the process that made them. */
+/** Mounts a bpffs and manages its pins, which keep BPF objects alive after the process exits. */
 import {
   closeSync,
   existsSync,
@@ -17,7 +17,7 @@ import { type Bpf, kernelFailure, succeed } from './bpf-sys'
 const readOnly = 8
 const enoent = 2
 
-/** bpffs refuses dots and slashes; `_` begins an escape, so that no two names meet. */
+/** bpffs rejects dots and slashes. `_` starts an escape sequence, so different names never collide. */
 export function encodePinName(name: string): string {
   return name.replace(/[^A-Za-z0-9:@-]/g, (character) => {
     const bytes = [...new TextEncoder().encode(character)]
@@ -35,14 +35,14 @@ export function decodePinName(encoded: string): string {
   return new TextDecoder().decode(Uint8Array.from(bytes))
 }
 
-/** Mounts one at the folder unless it lies in one already. */
+/** Does nothing if the directory is already on a bpffs. */
 export function mountBpffs(bpf: Bpf, directory: string): void {
   mkdirSync(directory, { recursive: true })
   if (isOnBpffs(directory)) return
   succeed(bpf.native.mount('portolan', directory, 'bpf', 'mode=0700'), `mounting a bpffs at ${directory}`)
 }
 
-/** By the longest mount point that holds the path. */
+/** Checks the longest mount point that contains the path. */
 export function isOnBpffs(path: string): boolean {
   const mounts = readFileSync('/proc/self/mountinfo', 'latin1')
     .split('\n')
@@ -61,7 +61,7 @@ function unescapeOctal(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8)))
 }
 
-/** `what` is for the sentence of a refusal. */
+/** `what` names the object in error messages. */
 export function pin(bpf: Bpf, fd: number, path: string, what = path): void {
   const text = Buffer.from(`${path}\0`)
   const result = bpf.call('pin', `pin ${path}`, (attributes) => {
@@ -71,7 +71,7 @@ export function pin(bpf: Bpf, fd: number, path: string, what = path): void {
   succeed(result, `pinning ${what}`)
 }
 
-/** Takes the place of what was pinned there, without a moment in which nothing is. */
+/** Replaces a pin atomically. */
 export function repin(bpf: Bpf, fd: number, path: string): void {
   const beside = `${path}-new`
   unpin(beside)
@@ -86,13 +86,13 @@ export function openPin(bpf: Bpf, path: string, access: 'read' | 'write' = 'writ
     attributes.pointer(0, text)
     attributes.u32(12, access === 'read' ? readOnly : 0)
   })
-  // Another process may have taken it away meanwhile.
+  // Another process may have removed the pin.
   if (result === -enoent) return undefined
   if (result < 0) throw kernelFailure(-result, `opening the pin ${path}`)
   return result
 }
 
-/** Undefined where there is none; the descriptor is open for that work alone, also where it fails. */
+/** Opens a pin for the duration of `work`. Returns undefined if the pin does not exist. */
 export function withPin<T>(bpf: Bpf, path: string, work: (fd: number) => T): T | undefined {
   const fd = openPin(bpf, path)
   if (fd === undefined) return undefined
@@ -107,14 +107,14 @@ export function unpin(path: string): void {
   rmSync(path, { force: true })
 }
 
-/** What goes while it is listed is none. */
+/** Skips pins that are removed during the listing. */
 export function listPins(directory: string): readonly string[] {
   if (!existsSync(directory)) return []
   const isPin = (name: string): boolean => statSync(join(directory, name), { throwIfNoEntry: false })?.isFile() === true
   return readdirSync(directory).filter(isPin)
 }
 
-/** The whole path must lie in a bpffs that this process may write to; says so before anything is made. */
+/** Throws unless the path is on a bpffs that this process can write to. */
 export function checkBpffs(directory: string): void {
   const path = resolve(directory)
   if (!isOnBpffs(path)) {
@@ -134,7 +134,7 @@ export function checkBpffs(directory: string): void {
   }
 }
 
-/** With all above it, or nothing; only its owner may look into it. */
+/** Creates the directory and its parents, accessible only to the owner. A failure leaves none of them. */
 export function makeDirectory(path: string): void {
   const missing: string[] = []
   for (let at = resolve(path); !existsSync(at); at = dirname(at)) missing.push(at)

@@ -1,13 +1,13 @@
-/** The way onto a hook for kernels before 6.6: a clsact queueing discipline and a filter that tc(8) puts there. */
+/** Attaches programs as clsact filters with tc(8), for kernels before 6.6. */
 import { spawnSync } from 'node:child_process'
 import { Failure } from '#base/failure'
 import { ownFilterHandles } from '../netlink/rtnetlink'
 import type { Hook } from './links'
 
-/** Ours alone, so that other filters of the hook stay what they are. */
+/** A fixed priority and handle, so that other filters are never replaced. */
 const place = ['prio', '1', 'handle', '0x7070']
 
-/** In the calling thread's network namespace, which a child inherits. */
+/** Works in the calling thread's network namespace, which the tc process inherits. */
 export function attachByClsact(interfaceName: string, hook: Hook, pinPath: string): void {
   tc(['qdisc', 'replace', 'dev', interfaceName, 'clsact'], (why) =>
     /must match existing|Exclusivity|File exists|Invalid qdisc name/.test(why)
@@ -20,7 +20,7 @@ export function attachByClsact(interfaceName: string, hook: Hook, pinPath: strin
   tc(['filter', 'replace', 'dev', interfaceName, hook, 'protocol', 'all', ...place, ...program])
 }
 
-/** Whether our filter is there and runs that program: an interface made anew under its name has none. */
+/** Whether Portolan's filter is in place and runs this program. A recreated interface has no filter. */
 export function hasFilter(interfaceName: string, hook: Hook, programId: number): boolean {
   const filters = listFilters(interfaceName, hook)
   return filters.find(isOurs)?.options?.prog?.id === programId && !isDisplaced(filters)
@@ -34,7 +34,7 @@ function isDisplaced(filters: readonly Filter[]): boolean {
   return before.some(({ options }) => options !== undefined && !ownFilterHandles.includes(Number(options.handle)))
 }
 
-/** The id of the program in our place; undefined where there is no filter in it. */
+/** The ID of the program in Portolan's filter, or undefined if there is no such filter. */
 export function filterProgram(interfaceName: string, hook: Hook): number | undefined {
   return listFilters(interfaceName, hook).find(isOurs)?.options?.prog?.id
 }
@@ -50,7 +50,7 @@ function listFilters(interfaceName: string, hook: Hook): readonly Filter[] {
 
 type Filter = { readonly options?: { readonly handle?: string; readonly prog?: { readonly id?: number } } }
 
-/** An interface that is gone took its filters along. */
+/** Ignores errors, because a deleted interface has no filters. */
 export function detachByClsact(interfaceName: string, hook: Hook): void {
   spawnSync('tc', ['filter', 'delete', 'dev', interfaceName, hook, 'protocol', 'all', ...place, 'bpf'], {
     env: environment,

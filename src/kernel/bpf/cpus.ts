@@ -1,4 +1,4 @@
-/** How many CPUs the kernel may ever have: per-CPU values come as one slot for each. */
+/** The number of possible CPUs. A per-CPU map value has one slot for each. */
 import { readFileSync } from 'node:fs'
 import { Failure } from '#base/failure'
 

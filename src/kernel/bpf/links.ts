@@ -1,4 +1,4 @@
-/** TCX links: a program on one hook of one interface, held by a descriptor or a pin. */
+/** TCX links, which attach a program to an interface's hook while a descriptor or pin exists. */
 import { type Bpf, kernelFailure, succeed } from './bpf-sys'
 import { readObjectInfo } from './maps'
 
@@ -8,10 +8,10 @@ const attachTypes = { ingress: 46, egress: 47 } as const
 const enodev = 19
 const einval = 22
 
-/** Before all others: one that lets a packet through ends the row, and ours would not be asked. */
+/** BPF_F_BEFORE. An earlier program that accepts a packet would end the chain and bypass the policy. */
 const before = 8
 
-/** First on its hook. The interface is one of the calling thread's network namespace. */
+/** Attaches first on the hook. The interface must be in the calling thread's network namespace. */
 export function createLink(bpf: Bpf, hook: Hook, programFd: number, interfaceIndex: number): number {
   return succeed(tryLink(bpf, hook, programFd, interfaceIndex), `attaching a program to the ${hook} hook`)
 }
@@ -25,7 +25,7 @@ function tryLink(bpf: Bpf, hook: Hook, programFd: number, interfaceIndex: number
   })
 }
 
-/** Asks for an interface that cannot be: a kernel with TCX says so, one without does not know the request. */
+/** Probes with an impossible interface index: a kernel with TCX returns ENODEV, and one without it EINVAL. */
 export function hasTcx(bpf: Bpf, programFd: number): boolean {
   const result = tryLink(bpf, 'ingress', programFd, 0x7fffffff)
   if (result === -enodev) return true
@@ -55,7 +55,7 @@ export function detachLink(bpf: Bpf, linkFd: number): void {
 export type LinkInfo = {
   readonly id: number
   readonly programId: number
-  /** Zero once the interface is gone: a pinned link outlives it. */
+  /** Zero after the interface is deleted. A pinned link outlives its interface. */
   readonly interfaceIndex: number
   readonly hook: Hook | undefined
 }
@@ -80,7 +80,7 @@ export function queryHook(bpf: Bpf, hook: Hook, interfaceIndex: number): readonl
     attributes.pointer(16, ids)
     attributes.u32(24, 64)
   })
-  // A kernel without TCX has none there.
+  // A kernel without TCX returns EINVAL.
   if (result === -einval) return []
   succeed(result, `listing the programs of the ${hook} hook`)
   return Array.from({ length: bpf.answer.readUInt32LE(24) }, (_, index) => ids.readUInt32LE(4 * index))

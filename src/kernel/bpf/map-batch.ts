@@ -1,4 +1,4 @@
-/** Many rows of a map in few calls. */
+/** Batch reads and updates of BPF maps. */
 import { type Bpf, succeed } from './bpf-sys'
 import { type BpfMap, rowSize } from './maps'
 
@@ -8,7 +8,7 @@ const enoent = 2
 const enospc = 28
 const elementFlags = 40
 
-/** Calls `take` with each batch of rows; `isTaken` removes them from the map as they are read. The batch's buffers are reused. */
+/** Calls `take` with each batch, reusing the buffers. With `isTaken`, entries are deleted as they are read. */
 export function readBatches(
   bpf: Bpf,
   map: BpfMap,
@@ -31,7 +31,7 @@ export function readBatches(
     })
     const got = bpf.answer.readUInt32LE(32)
     if (result === -enospc) {
-      // One bucket holds more rows than the buffer: the same place again with more room.
+      // One bucket has more entries than the buffer holds, so retry with a larger buffer.
       size *= 2
       keys = Buffer.alloc(size * map.shape.keySize)
       values = Buffer.alloc(size * rowSize(map.shape))
@@ -39,7 +39,7 @@ export function readBatches(
     }
     if (result !== -enoent) succeed(result, `reading the entries of ${map.shape.name}`)
     if (got > 0) take({ count: got, keys, values })
-    // Fewer rows than asked for are not the end: only ENOENT is.
+    // A short batch does not mean the end of the map. Only ENOENT does.
     if (result === -enoent) return
     isFirst = false
   }

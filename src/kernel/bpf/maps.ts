@@ -1,4 +1,4 @@
-/** BPF maps by descriptor: made, looked up, written and walked, one row at a time. */
+/** Creates BPF maps, and reads and writes single entries. */
 import { closeSync } from 'node:fs'
 import { type MapShape, type MapType, mapTypes } from '#bpf/assembler/map-shape'
 import { type Bpf, kernelFailure, succeed } from './bpf-sys'
@@ -9,14 +9,14 @@ export type BpfMap = { readonly fd: number; readonly shape: MapShape }
 const noPreallocation = 1
 const enoent = 2
 
-/** `inner` is the pattern of a map in map. */
+/** `inner` is the template for a map of maps. */
 export function createMap(bpf: Bpf, shape: MapShape, inner?: BpfMap): BpfMap {
   const result = bpf.call('mapCreate', `create ${shape.name}`, (attributes) => {
     attributes.u32(0, mapTypes[shape.type])
     attributes.u32(4, shape.keySize)
     attributes.u32(8, shape.valueSize)
     attributes.u32(12, shape.maxEntries)
-    // The kernel refuses a prefix trie without this flag.
+    // The kernel requires this flag for an LPM trie.
     attributes.u32(16, shape.type === 'prefixTrie' ? noPreallocation : 0)
     if (inner !== undefined) attributes.u32(20, inner.fd)
     attributes.name(28, shape.name)
@@ -24,7 +24,7 @@ export function createMap(bpf: Bpf, shape: MapShape, inner?: BpfMap): BpfMap {
   return { fd: succeed(result, `creating the map ${shape.name}`), shape }
 }
 
-/** What the kernel says of a map: a pin may have been made by a version with another layout. */
+/** Reads the map's actual layout, because another version may have pinned it. */
 export function readMapShape(bpf: Bpf, fd: number): MapShape & { readonly id: number } {
   const info = readObjectInfo(bpf, fd, 'reading map information')
   const type = Object.entries(mapTypes).find(([, number]) => number === info.readUInt32LE(0))?.[0]
@@ -49,7 +49,7 @@ export function readObjectInfo(bpf: Bpf, fd: number, tried: string): Buffer {
   return info
 }
 
-/** Of a per-CPU map: the values of all possible CPUs, one after the other. */
+/** For a per-CPU map, returns the values of all possible CPUs in sequence. */
 export function lookUp(bpf: Bpf, map: BpfMap, key: Uint8Array): Buffer | undefined {
   const value = Buffer.alloc(rowSize(map.shape))
   const result = bpf.call('mapLookup', `look up ${map.shape.name}`, (attributes) => {
@@ -71,7 +71,7 @@ export function update(bpf: Bpf, map: BpfMap, key: Uint8Array, value: Uint8Array
   succeed(result, `writing an entry of ${map.shape.name}`)
 }
 
-/** Whether there was such a row. */
+/** Returns whether the entry existed. */
 export function remove(bpf: Bpf, map: BpfMap, key: Uint8Array): boolean {
   const result = bpf.call('mapDelete', `delete from ${map.shape.name}`, (attributes) => {
     attributes.u32(0, map.fd)
@@ -99,7 +99,7 @@ export function closeMap(map: BpfMap): void {
   closeSync(map.fd)
 }
 
-/** Bytes of a value as user space sees it: one slot a possible CPU, each padded to eight bytes. */
+/** The value size in user space. A per-CPU map has one slot per possible CPU, padded to 8 bytes. */
 export function rowSize(shape: MapShape): number {
   const isPerCpu = shape.type === 'perCpuArray' || shape.type === 'perCpuHash' || shape.type === 'lruPerCpuHash'
   return isPerCpu ? ((shape.valueSize + 7) & ~7) * possibleCpus() : shape.valueSize

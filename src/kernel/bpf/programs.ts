@@ -1,4 +1,4 @@
-/** Programs: loaded from an assembled listing, and run on packets that user space makes. */
+/** Loads BPF programs, and runs them on test packets. */
 import { closeSync } from 'node:fs'
 import { linkProgram, type Program } from '#bpf/assembler/assemble'
 import { disassembleAround } from '#bpf/assembler/disassemble'
@@ -6,13 +6,13 @@ import { type Bpf, kernelFailure, succeed } from './bpf-sys'
 import { readObjectInfo } from './maps'
 
 const schedulerClassifier = 3
-/** Of Portolan itself; no helper it calls asks for more. */
+/** Portolan's own license. The programs call no GPL-only helper. */
 const license = Buffer.from('Apache-2.0\0')
 const logSize = 1 << 22
 
 export type LoadedProgram = { readonly fd: number; readonly name: string }
 
-/** Loaded without a log first: writing one costs more than the verifying. */
+/** The first attempt has no verifier log, because writing the log takes longer than verification. */
 export function loadProgram(bpf: Bpf, name: string, program: Program, fdOf: (map: string) => number): LoadedProgram {
   const bytes = linkProgram(program, fdOf)
   const load = (log: Buffer | undefined): number =>
@@ -36,7 +36,7 @@ export function loadProgram(bpf: Bpf, name: string, program: Program, fdOf: (map
   throw kernelFailure(-first, `loading the program ${name}`, explainLog(program, log))
 }
 
-/** The end of the verifier's log, and the program around the place it complains about. */
+/** The end of the verifier log, and the instructions around the rejected one. */
 function explainLog(program: Program, log: Buffer): string {
   const end = log.indexOf(0)
   const lines = log
@@ -66,7 +66,7 @@ export function readProgramInfo(bpf: Bpf, fd: number): ProgramInfo {
   }
 }
 
-/** Undefined where it is gone, or where this process may not ask (that takes SYS_ADMIN). */
+/** Returns undefined if the program is gone, or if this process lacks CAP_SYS_ADMIN. */
 export function programNameById(bpf: Bpf, id: number): string | undefined {
   const fd = bpf.call('programById', 'open a program by its id', (attributes) => attributes.u32(0, id))
   if (fd < 0) return undefined
@@ -80,13 +80,13 @@ export function programNameById(bpf: Bpf, id: number): string | undefined {
 export type TestRun = {
   readonly packet: Uint8Array
   readonly repeat?: number
-  /** A `struct __sk_buff`, for mark and the like. */
+  /** A `struct __sk_buff`, for fields such as the mark. */
   readonly context?: Uint8Array
 }
 
 export type TestRunResult = { readonly verdict: number; readonly nanoseconds: number; readonly context: Buffer }
 
-/** With `repeat` the time is the mean of one run; the packet keeps what a run changed in it. */
+/** With `repeat`, the duration is the mean per run, and each run sees the previous run's changes to the packet. */
 export function testRun(bpf: Bpf, fd: number, run: TestRun): TestRunResult {
   const context = Buffer.alloc(192)
   const result = bpf.call('testRun', 'test run', (attributes) => {

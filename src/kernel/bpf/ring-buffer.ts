@@ -1,4 +1,4 @@
-/** Reads a BPF ring buffer through shared memory: records that programs wrote, each once, in their order. */
+/** Reads a BPF ring buffer through shared memory. */
 
 import type { Mapping, Native } from '../native'
 import { kernelFailure } from './bpf-sys'
@@ -9,7 +9,7 @@ const discardBit = 0x40000000
 const headerSize = 8
 
 export type RingReader = {
-  /** Calls `take` with each waiting record; the bytes are only good during the call. */
+  /** Calls `take` with each pending record, in order. The bytes are valid only during the call. */
   readonly read: (take: (record: DataView) => void) => number
   readonly close: () => void
 }
@@ -17,7 +17,7 @@ export type RingReader = {
 export function openRing(native: Native, map: BpfMap): RingReader {
   const size = map.shape.maxEntries
   const consumer = mapped(native.mmap(map.fd, native.pageSize, 'read-write', 0))
-  // The kernel maps the records twice, one after the other, so that none is torn at the end.
+  // The kernel maps the data area twice in a row, so a record that wraps around is contiguous.
   const producer = mapped(native.mmap(map.fd, native.pageSize + 2 * size, 'read', native.pageSize))
   const consumed = new BigUint64Array(consumer.memory, 0, 1)
   const produced = new BigUint64Array(producer.memory, 0, 1)
@@ -30,7 +30,7 @@ export function openRing(native: Native, map: BpfMap): RingReader {
       while (position < Atomics.load(produced, 0)) {
         const at = Number(position & BigInt(size - 1))
         const header = Atomics.load(words, at / 4) >>> 0
-        // A program is still writing this one: it and what follows are read the next time.
+        // A program is still writing this record, so it and later ones wait for the next read.
         if ((header & busyBit) !== 0) break
         const length = header & ~(busyBit | discardBit)
         if ((header & discardBit) === 0) {

@@ -1,4 +1,4 @@
-/** One interface attached by a process that then ends: what a CNI chain or an edge calls before link-up. */
+/** Attaches one interface from a short-lived process, such as a CNI plugin, before the link comes up. */
 import type { EnforcedMode } from '#bpf/traffic-policy/datapath-maps'
 import { loadNative, type Native } from '../native'
 import { openAttacher } from './datapath'
@@ -7,22 +7,22 @@ import { checkPreflight } from './preflight'
 
 export type AttachOnce = AttachRequest & {
   readonly folder: string
-  /** For a datapath whose mode nobody has set yet. */
+  /** Applies only if the datapath's mode has never been set. */
   readonly startMode?: EnforcedMode
   readonly native?: Native
 }
 
 export type Attached = {
   readonly held: HeldInterface
-  /** False where it was attached before: the same lifetime goes on. */
+  /** False if the interface was already attached and keeps its token. */
   readonly isNew: boolean
-  /** Packets may have passed before the programs were there. */
+  /** The link was already up, so packets may have passed unfiltered. */
   readonly wasUp: boolean
   readonly hooks: 'tcx' | 'clsact'
   readonly mode: EnforcedMode | undefined
 }
 
-/** All that can be known to fail is asked before anything is made. */
+/** Checks all prerequisites before creating anything. */
 export function attachOnce({ folder: directory, startMode, native = loadNative(), ...request }: AttachOnce): Attached {
   const { isUp: wasUp } = findInterface(native, request)
   const { hooks } = checkPreflight({ folder: directory, native })

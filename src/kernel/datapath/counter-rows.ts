@@ -1,4 +1,4 @@
-/** The finite pool of counter rows: which are in use, and what the packets counted there. */
+/** Allocates and reads entries of the fixed-size counter map. */
 import { Failure } from '#base/failure'
 import { counterLayout, fallbackRow } from '#bpf/traffic-policy/datapath-maps'
 import type { Direction } from '#bpf/traffic-policy/entry'
@@ -8,7 +8,7 @@ import { lookUp, numberKey, rowSize, update } from '../bpf/maps'
 import type { Tables } from './tables'
 
 export type RowPool = {
-  /** Takes that many rows, all zero; a Failure when fewer are free, and then none is taken. */
+  /** Allocates zeroed counters. If too few are free, it throws a Failure and allocates none. */
   readonly take: (count: number) => readonly number[]
   readonly release: (rows: readonly number[]) => void
   readonly claim: (rows: readonly number[]) => void
@@ -29,7 +29,7 @@ export function createRowPool(bpf: Bpf, tables: Tables): RowPool {
         )
       }
       const rows: number[] = []
-      // Round the table, so that a freed row rests as long as it can before its next owner.
+      // Round-robin allocation delays the reuse of a freed counter as long as possible.
       for (; rows.length < count; next = (next + 1) % size) {
         if (used.has(next)) continue
         used.add(next)
@@ -55,7 +55,7 @@ export function createRowPool(bpf: Bpf, tables: Tables): RowPool {
 
 export type Count = { readonly hits: bigint; readonly bytes: bigint }
 
-/** Undefined when the row cannot be read: a reader leaves it out, it is not zero. */
+/** Returns undefined, not zero, if the counter cannot be read. */
 export function readCount(bpf: Bpf, tables: Tables, row: number): Count | undefined {
   const slots = lookUp(bpf, tables.counters, numberKey(row))
   if (slots === undefined) return undefined
@@ -70,7 +70,7 @@ export function readCount(bpf: Bpf, tables: Tables, row: number): Count | undefi
 
 export type FallbackCounts = Readonly<Record<FallbackReason, bigint>>
 
-/** Undefined when one of the rows cannot be read: a reader leaves them out, they are not zero. */
+/** Returns undefined, not zero, if any of the counters cannot be read. */
 export function readFallbacks(
   bpf: Bpf,
   tables: Tables,
@@ -88,7 +88,7 @@ export function readFallbacks(
   return Object.fromEntries(counts) as FallbackCounts
 }
 
-/** A slot's new owner starts at zero. */
+/** Resets the counters when a slot is reused. */
 export function clearFallbacks(bpf: Bpf, tables: Tables, slot: number): void {
   const zero = Buffer.alloc(rowSize(tables.fallbacks.shape))
   for (const direction of ['ingress', 'egress'] as const) {

@@ -1,4 +1,4 @@
-/** The datapath of one node: interfaces held, snapshots published, mode, counters and denials. */
+/** A node's enforcement datapath: attached interfaces, published snapshots, mode, counters and denials. */
 import { Failure } from '#base/failure'
 import {
   configLayout,
@@ -36,38 +36,38 @@ import { isModeChosen, makePinDirectories, openTables, readMode, writeConfig, wr
 import { withWriterLock } from './writer-lock'
 
 export type DatapathOptions = {
-  /** On a bpffs. */
+  /** A directory on a bpffs. */
   readonly folder: string
   readonly sizes?: DatapathSizes
   readonly native?: Native
 }
 
-/** Attaches interfaces: what a CNI chain calls, beside a running agent. */
+/** Attaches interfaces. A CNI plugin can use it while an agent is running. */
 export type Attacher = {
   readonly attach: (request: AttachRequest) => HeldInterface
   readonly detach: (held: HeldInterface) => void
-  /** An agent's are as its own network namespace has them now. */
+  /** For an agent, names and indexes are the current ones in its network namespace. */
   readonly interfaces: () => readonly HeldInterface[]
   readonly isAttached: (held: HeldInterface) => boolean
   readonly mode: () => EnforcedMode | undefined
   readonly setMode: (mode: EnforcedMode) => void
-  /** Sets it where nobody has set one yet. */
+  /** Sets the mode only if it has never been set. */
   readonly startMode: (mode: EnforcedMode) => void
   readonly close: () => void
 }
 
 export type Datapath = Attacher &
   Publisher & {
-    /** Looks at all that is held: what lost its interface is detached, and what lost only its programs has them put back. */
+    /** Detaches deleted interfaces, and reattaches those that lost only their programs. */
     readonly dropGone: () => Dropped
-    /** Takes hold of what others attached meanwhile: their programs stay even if the bpffs goes. */
+    /** Opens links that other processes attached, so that their programs survive the loss of the bpffs. */
     readonly hold: () => void
-    /** Makes pins that are gone again; without `isThorough` only where the whole folder went. */
+    /** Recreates missing pins. Without `isThorough`, it acts only if the whole directory is gone. */
     readonly restorePins: (isThorough: boolean) => Restored
-    /** False while the mode is the one that every new datapath has. */
+    /** False while the datapath still has its initial mode. */
     readonly isModeChosen: () => boolean
     readonly setPathMark: (mark: { readonly mask: number; readonly shift: number }) => void
-    /** All of them: networks that are not among these go. Tells how many rows were written or removed. */
+    /** Replaces all prefixes. Returns the number of entries written or removed. */
     readonly setPathPrefixes: (prefixes: readonly PrefixRow[]) => number
     readonly readRule: (row: number) => Count | undefined
     readonly readFallbacks: (slot: number, direction: Direction) => FallbackCounts | undefined
@@ -78,7 +78,7 @@ export type Datapath = Attacher &
 
 export type Dropped = {
   readonly gone: readonly HeldInterface[]
-  /** As they were: where nothing was left of their programs they have another lifetime now. */
+  /** The reattached interfaces as they were before. One that had lost both programs now has a new token. */
   readonly hookedAgain: readonly HeldInterface[]
 }
 
@@ -86,13 +86,13 @@ export type { AttachRequest, HeldInterface }
 
 const directions = ['ingress', 'egress'] as const
 
-/** Attaching takes turns by a short lock of its own; it does not need the agent's. */
+/** Attaching uses its own short lock, so it does not conflict with the agent's lock. */
 export function openAttacher(options: DatapathOptions): Attacher {
   setAsideLost(options.native ?? loadNative(), options.folder)
   return openParts(options).attacher
 }
 
-/** The agent's: a second one of the same folder is refused. */
+/** For the agent. Fails if another agent has opened the same directory. */
 export function openDatapath(options: DatapathOptions): Datapath {
   const native = options.native ?? loadNative()
   setAsideLost(native, options.folder)
@@ -112,7 +112,7 @@ export function openDatapath(options: DatapathOptions): Datapath {
 
 type Locks = { readonly place: PinDirectory; readonly older: OlderVersions }
 
-/** What fails on the way closes what was opened before. */
+/** On failure, closes everything that it has opened. */
 function openTools(options: DatapathOptions, { place, older }: Locks) {
   const attachments = noAttachments()
   const parts = openParts(options, { place, attachments })
@@ -213,13 +213,13 @@ function openLocked(options: DatapathOptions, locks: Locks): Datapath {
   }
 }
 
-/** What an agent has beside an attacher: its place and what it holds. */
+/** The resources that an agent has in addition to an attacher's. */
 type Held = { readonly place: PinDirectory; readonly attachments: HeldAttachments }
 
 function openParts({ folder: directory, sizes = defaultSizes, native = loadNative() }: DatapathOptions, agent?: Held) {
   const bpf = openBpf(native)
   const directories = makePinDirectories(directory)
-  // Nobody else is at work in a folder that is gone.
+  // No other process can be using a directory that no longer exists.
   const alone = <T>(work: () => T): T =>
     agent?.place.isHere() === false ? work() : withWriterLock(native, directories.links, work)
   const tables = alone(() => {
@@ -228,7 +228,7 @@ function openParts({ folder: directory, sizes = defaultSizes, native = loadNativ
       isNew = ensurePrograms(bpf, made)
     })
     try {
-      // Only now are the tables that the programs use the ones that everybody finds.
+      // Recorded only after pinning, when other processes see the same maps as the programs.
       if (isNew) notePrograms(bpf, opened)
       inheritMode({ bpf, tables: opened }, directory)
     } catch (error) {
@@ -242,7 +242,7 @@ function openParts({ folder: directory, sizes = defaultSizes, native = loadNativ
     attach: (request) => alone(() => attachInterface(tools, request)),
     detach: (held) =>
       alone(() => {
-        // Its slot may be another's by now.
+        // The slot may have been reassigned to another interface.
         if (listHeld(tools).some(({ token }) => token === held.token)) detachInterface(tools, held)
       }),
     interfaces: () => listHeld(tools),
@@ -257,7 +257,7 @@ function openParts({ folder: directory, sizes = defaultSizes, native = loadNativ
       for (const map of Object.values(tables)) closeMap(map)
     },
   }
-  /** In one turn: what another process is about to attach has a row, and no programs yet. */
+  /** Holds the lock throughout, because an interface that another process is attaching has an entry but no programs yet. */
   const detachGone = (): Dropped =>
     alone(() => {
       const lost = listHeld(tools).filter((held) => !isAttached(tools, held, agent?.attachments))

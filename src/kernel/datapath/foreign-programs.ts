@@ -1,4 +1,7 @@
-/** Programs of Portolan on an interface that no pin of this folder knows: of another folder, or of pins that are gone. */
+/**
+ * Finds Portolan programs on an interface that this pin directory does not own, because they belong to another directory
+ * or lost their pins.
+ */
 import { existsSync, readdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { Failure } from '#base/failure'
@@ -14,10 +17,10 @@ type Tools = { readonly bpf: Bpf; readonly folders: PinDirectories }
 
 const hooks: readonly Hook[] = ['ingress', 'egress']
 
-/** What every interface's own program is called. */
+/** The name of every per-interface program. */
 export const dispatchName = 'tp_dispatch'
 
-/** By the links on both hooks. The interface is one of the calling thread's network namespace. */
+/** Checks the TCX links of both hooks. The interface must be in the calling thread's network namespace. */
 export function hasForeignPrograms(tools: Tools, { index }: Pick<NetworkInterface, 'index'>): boolean {
   const ids = hooks.flatMap((hook) => queryHook(tools.bpf, hook, index))
   if (ids.length === 0) return false
@@ -25,7 +28,7 @@ export function hasForeignPrograms(tools: Tools, { index }: Pick<NetworkInterfac
   return ids.some((id) => !known.has(id) && programNameById(tools.bpf, id) === dispatchName)
 }
 
-/** The same for a kernel without TCX: our place on the hook tells whose the filter is. */
+/** For kernels without TCX. The filter's priority and handle identify it as Portolan's. */
 export function hasForeignFilter(tools: Tools, name: string, hook: Hook): boolean {
   const id = filterProgram(name, hook)
   return id !== undefined && !knownPrograms(tools).has(id)
@@ -39,7 +42,10 @@ function whyStrange(name: string): string {
   return `${name} has programs of another datapath, which filter its packets: they belong to another --bpffs directory, or their bpffs was unmounted; if their agent is running, mount the bpffs and it pins them again within 5 s, then attach again; otherwise recreate the interface`
 }
 
-/** By its name in the calling thread's network namespace; undefined where it has none, or is not there. */
+/**
+ * Looks up the interface by name in the calling thread's network namespace. Undefined if it is missing or has no foreign
+ * programs.
+ */
 export function findForeignPrograms(tools: Tools, name: string, ways: 'tcx' | 'clsact'): string | undefined {
   const link = listInterfaces(tools.bpf.native).find((one) => one.name === name)
   if (link === undefined) return undefined
@@ -48,7 +54,7 @@ export function findForeignPrograms(tools: Tools, name: string, ways: 'tcx' | 'c
   return isStrange ? whyStrange(name) : undefined
 }
 
-/** Of all versions of the folder, and of what stands aside in it. */
+/** Includes the programs of other layout versions and of directories that were set aside. */
 function knownPrograms({ bpf, folders: directories }: Tools): ReadonlySet<number> {
   const directory = dirname(directories.root)
   const roots = existsSync(directory) ? readdirSync(directory).map((name) => join(directory, name)) : []

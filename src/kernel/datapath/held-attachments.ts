@@ -1,4 +1,4 @@
-/** Descriptors of what is attached: while they are open the programs stay, and can be pinned again, whatever becomes of the bpffs. */
+/** Keeps descriptors of links and programs open, so that they survive the loss of the bpffs and can be pinned again. */
 import { closeSync } from 'node:fs'
 import { join } from 'node:path'
 import { Failure } from '#base/failure'
@@ -10,13 +10,13 @@ import type { PinDirectories } from './tables'
 
 type Attachment = { readonly fd: number; readonly id: number }
 
-/** By pin name: links, and for clsact programs. */
+/** Keyed by pin name. `programs` is used for clsact. */
 export type HeldAttachments = { readonly links: Map<string, Attachment>; readonly programs: Map<string, Attachment> }
 
 type Kind = {
   readonly folder: 'links' | 'programs'
   readonly idOf: (bpf: Bpf, fd: number) => number
-  /** What is attached no more is not held. */
+  /** Detached objects are not held. */
   readonly isInUse: (bpf: Bpf, fd: number) => boolean
 }
 
@@ -34,8 +34,8 @@ export function noAttachments(): HeldAttachments {
 }
 
 /**
- * Takes hold of all that is pinned, and keeps what lost its pin for as long as its slot is held: to let go of a link would
- * take its program off. A slot that was given to another interface has another link under its name.
+ * Opens every pinned object. An object that lost its pin stays open while its slot is in use, because closing a link
+ * detaches its program. A reassigned slot has a new link under the same name.
  */
 export function holdAttachments(tools: Tools, held: HeldAttachments, slots: ReadonlySet<number>): void {
   for (const kind of kinds) holdKind(tools, held[kind.folder], { kind, slots })
@@ -54,7 +54,7 @@ function holdKind(
     const fd = openAny(bpf, join(directories[kind.folder], name))
     if (fd === undefined) continue
     const before = known.get(name)
-    // Whatever this descriptor becomes, one of both is let go of.
+    // Either the new descriptor or the one that it replaces is closed.
     let spare: number | undefined = fd
     try {
       const id = kind.idOf(bpf, fd)
@@ -73,7 +73,7 @@ function holdKind(
   }
 }
 
-/** What cannot be opened, as on a bpffs that is read-only now, stays held as it is. */
+/** If a pin cannot be opened, as on a read-only bpffs, the existing descriptor is kept. */
 function openAny(bpf: Bpf, path: string): number | undefined {
   try {
     return openPin(bpf, path)
@@ -83,7 +83,7 @@ function openAny(bpf: Bpf, path: string): number | undefined {
   }
 }
 
-/** Tells how many pins were made. */
+/** Returns the number of pins created. */
 export function repinAttachments({ bpf, folders: directories }: Tools, held: HeldAttachments): number {
   let made = 0
   for (const { folder: directory, isInUse } of kinds) {

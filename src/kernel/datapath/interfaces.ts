@@ -1,4 +1,4 @@
-/** The interfaces that the datapath holds: each has a slot, a token for its lifetime, and a program on both hooks. */
+/** Attaches interfaces to the datapath. Each gets a slot, an instance token and a program on both hooks. */
 import { randomBytes } from 'node:crypto'
 import { closeSync } from 'node:fs'
 import { join } from 'node:path'
@@ -32,8 +32,8 @@ export type HeldInterface = {
 }
 
 /**
- * Which end it is: of a veth pair's host end, what leaves it is the workload's ingress; of an interface inside the
- * workload's namespace, what arrives.
+ * On the host side of a veth pair, outgoing packets are the workload's ingress. Inside the workload's namespace, incoming
+ * packets are.
  */
 export type Side = 'host' | 'workload'
 
@@ -42,7 +42,7 @@ export type AttachRequest = {
   /** A path such as /run/netns/NAME; the process's own namespace otherwise. */
   readonly namespacePath?: string
   readonly side: Side
-  /** For path classes by prefix; 0 has none. Left out, what was attached before keeps its own. */
+  /** Selects the path class CIDRs, and 0 selects none. If absent, an attached interface keeps its VPC. */
   readonly vpc?: number
 }
 
@@ -50,7 +50,10 @@ export type InterfaceTools = { readonly bpf: Bpf; readonly folders: PinDirectori
 
 const directions = ['ingress', 'egress'] as const
 
-/** The row that denies is there before the programs are, and the programs before a packet if the link is still down. */
+/**
+ * Writes the interface's entry, which denies by default, before attaching the programs. If the link is still down, no
+ * packet passes unfiltered.
+ */
 export function attachInterface(tools: InterfaceTools, request: AttachRequest): HeldInterface {
   return insideNamespace(tools.bpf.native, request.namespacePath, () => {
     const link = findHere(tools.bpf.native, request)
@@ -63,9 +66,8 @@ export function attachInterface(tools: InterfaceTools, request: AttachRequest): 
 }
 
 /**
- * By the programs on its hooks: an interface that was renamed or moved to another namespace keeps them, and so its
- * lifetime. Where there are none, by what its row says; but one whose programs are at work was moved away, and its index
- * is another's now.
+ * Identifies the interface by its programs, which it keeps when it is renamed or moved. Without programs, the stored index
+ * is used, unless that entry's programs are active on an interface that moved away.
  */
 function findHeld(tools: InterfaceTools, link: NetworkInterface, namespace: bigint): HeldInterface | undefined {
   const all = listHeld(tools)
@@ -96,7 +98,7 @@ function linkOf(
   return readHeld(bpf, join(directories.links, name), byDescriptor?.links.get(name), (fd) => readLink(bpf, fd))
 }
 
-/** What is held by descriptor counts where its pin is gone, or cannot be opened as on a bpffs that is read-only now. */
+/** Falls back to the held descriptor if the pin is gone or cannot be opened, as on a read-only bpffs. */
 function readHeld<T>(
   bpf: Bpf,
   path: string,
@@ -113,8 +115,8 @@ function readHeld<T>(
 }
 
 /**
- * One whose interface is there, in whatever namespace; none under `clsact`. A held one that is live is the slot's still: it
- * is given to another interface only once its links are dead.
+ * A TCX link of the slot whose interface still exists, in any namespace. A slot is reassigned only after its links are
+ * dead, so a live held link is still valid.
  */
 export function liveLink(tools: LinkTools, slot: number, byDescriptor?: HeldAttachments): LinkInfo | undefined {
   for (const hook of directions) {
@@ -130,7 +132,7 @@ function isLive({ interfaceIndex }: LinkInfo): boolean {
   return interfaceIndex !== 0
 }
 
-/** The same lifetime: nothing moves, but for the VPC that its path classes go by. */
+/** Attaching the same interface again can change only its VPC. */
 function attachAgain({ bpf, tables }: InterfaceTools, { name, side, vpc }: AttachRequest, held: HeldInterface) {
   if (held.side !== side) {
     throw new Failure(
@@ -166,7 +168,7 @@ function attachNew(tools: InterfaceTools, request: AttachRequest, { link, namesp
   const { side, vpc = 0 } = request
   const held = { slot, token: randomToken(), name: link.name, index: link.index, namespace, side, vpc }
   for (const direction of directions) remove(tools.bpf, tools.tables.bound, numberKey(boundRow(slot, direction)))
-  // Before its first packet, which counts.
+  // Clears the counters before the first packet can arrive.
   clearFallbacks(tools.bpf, tools.tables, slot)
   update(tools.bpf, tools.tables.interfaces, numberKey(slot), printInterface(held), 'write interface')
   try {
@@ -212,7 +214,7 @@ export function attachDirection(tools: InterfaceTools, held: HeldInterface, want
   }
 }
 
-/** A device of another kind would have its headers read as what they are not. */
+/** Rejects other link types, whose headers the programs would misparse. */
 export function readLinkLayer({
   name,
   linkLayer,
@@ -230,7 +232,7 @@ function loadDispatch({ bpf, tables }: InterfaceTools, slot: number, programNumb
   return loadProgram(bpf, dispatchName, dispatchProgram(slot, programNumber), fdOf)
 }
 
-/** Its programs, what was bound to it and its row go; without programs nothing is decided any more. */
+/** Removes the interface's programs, bindings and entry. Its traffic is no longer filtered. */
 export function detachInterface({ bpf, folders: directories, tables }: InterfaceTools, held: HeldInterface): void {
   for (const hook of directions) {
     const name = pinName(held.slot, hook)
@@ -254,8 +256,8 @@ function detachFilter(native: Native, held: HeldInterface, hook: Hook): void {
 }
 
 /**
- * In the interface's own namespace, with the name it has now: filters are reached by name, and one of the same name
- * elsewhere is another. Undefined where it is gone.
+ * Runs `work` in the interface's namespace with its current name, because tc addresses filters by name. Returns undefined
+ * if the interface is gone.
  */
 function whereItLives<T>(native: Native, held: HeldInterface, work: (name: string) => T): T | undefined {
   const path = findNamespace(held.namespace)
@@ -266,7 +268,7 @@ function whereItLives<T>(native: Native, held: HeldInterface, work: (name: strin
   })
 }
 
-/** Whether both hooks still have their programs: a pinned link or program outlives its interface. */
+/** Whether both hooks still have their programs. A pin is no proof, because it outlives its interface. */
 export function isAttached(tools: InterfaceTools, held: HeldInterface, byDescriptor?: HeldAttachments): boolean {
   return directions.every((hook) => isHooked(tools, held, hook, byDescriptor))
 }
@@ -274,7 +276,7 @@ export function isAttached(tools: InterfaceTools, held: HeldInterface, byDescrip
 export function isHooked(tools: InterfaceTools, held: HeldInterface, hook: Hook, byDescriptor?: HeldAttachments) {
   const { bpf, folders: directories } = tools
   const link = linkOf(tools, held.slot, hook, byDescriptor)
-  // Another index than the row's is that of another namespace, which the interface was moved to.
+  // The link's index can differ from the stored one if the interface moved to another namespace.
   if (link !== undefined) return isLive(link)
   const name = pinName(held.slot, hook)
   const heldProgram = byDescriptor?.programs.get(name)
@@ -293,7 +295,7 @@ export function listHeld({ bpf, tables }: InterfaceRows): readonly HeldInterface
   return held
 }
 
-/** With no agent to drop what is gone, it is dropped when its slots are needed. */
+/** Without an agent, deleted interfaces are cleaned up here when the slots run out. */
 function freeSlot(tools: InterfaceTools): number {
   const slot = findFreeSlot(tools)
   if (slot !== undefined) return slot

@@ -1,4 +1,4 @@
-/** Where an interface is now that was attached under another name or in another namespace. */
+/** Locates an attached interface that was renamed or moved to another namespace. */
 import type { Bpf } from '../bpf/bpf-sys'
 import { type LinkInfo, queryHook } from '../bpf/links'
 import { findNamespace, insideNamespace, knownNamespaces } from '../netlink/network-namespace'
@@ -8,8 +8,8 @@ import type { HeldInterface } from './interfaces'
 export type InterfaceLocation = { readonly name: string; readonly namespacePath: string }
 
 /**
- * By the program on its hook, as it may have been renamed or moved; a filter of clsact would not have moved along.
- * Undefined where it is gone, or is in a namespace that has no name.
+ * Searches by the program on its TCX hook. A clsact filter does not survive a move. Returns undefined if the interface is
+ * gone or in an unnamed namespace.
  */
 export function locateInterface(
   bpf: Bpf,

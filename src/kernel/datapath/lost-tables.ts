@@ -1,4 +1,4 @@
-/** Tables whose pins went while no agent ran: the programs on interfaces go on with what nobody can reach any more. */
+/** Recovers from map pins that were removed while no agent ran. The attached programs still use those unreachable maps. */
 import { existsSync, readdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { Failure } from '#base/failure'
@@ -11,10 +11,10 @@ import { takeWriterLock, withWriterLock } from './writer-lock'
 
 const shapes = datapathMaps(defaultSizes)
 
-/** What tells which interfaces there are, and whether denied packets are dropped. */
+/** The maps that hold the attached interfaces and the mode. */
 const needed: readonly string[] = [shapes.interfaces.name, shapes.config.name]
 
-/** Where a datapath was set aside, the latest first. */
+/** The directories of datapaths that were set aside, newest first. */
 export function findLost(directory: string): readonly PinDirectories[] {
   if (!existsSync(directory)) return []
   const pattern = new RegExp(`^v${datapathVersion}-lost-(\\d+)$`)
@@ -25,15 +25,15 @@ export function findLost(directory: string): readonly PinDirectories[] {
 }
 
 /**
- * Tables made anew would not be those that the programs use. So what is left is set aside, for the agent to take its
- * interfaces over as an earlier version's; where nothing is attached, it is only half made, and all but its mode goes.
+ * New maps would not be the ones that the programs use. The directory is therefore set aside, and the agent migrates its
+ * interfaces like those of an older version. If nothing is attached, only the mode is kept.
  */
 export function setAsideLost(native: Native, directory: string): void {
   const directories = directoriesOf(directory)
   if (lostTables(directories).length === 0) return
   const lock = lockAlone(native, directories)
   try {
-    // Who makes the first tables pins one after the other.
+    // Takes the lock, because a process that is creating the maps pins them one at a time.
     withWriterLock(native, makePinDirectories(directory).links, () => setAside(directory, directories))
   } finally {
     lock.release()
@@ -74,7 +74,7 @@ function unreachable({ root }: PinDirectories, lost: readonly string[]): Failure
   )
 }
 
-/** None where all are gone: then there is no datapath yet. */
+/** Empty if all maps are missing, which means that no datapath exists yet. */
 function lostTables({ tables }: PinDirectories): readonly string[] {
   const pinned = listPins(tables)
   const names = Object.values(shapes).map(({ name }) => name)

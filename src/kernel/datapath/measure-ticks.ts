@@ -1,4 +1,4 @@
-/** Measures how many ticks of its clock the kernel makes a second. */
+/** Measures the kernel's tick rate (HZ). */
 import { clockContext, clockProgram } from '#bpf/traffic-policy/program/clock'
 import type { Bpf } from '../bpf/bpf-sys'
 import { closeProgram, type LoadedProgram, loadProgram, testRun } from '../bpf/programs'
@@ -24,7 +24,7 @@ function measureWith(bpf: Bpf, program: LoadedProgram): number {
       nanoseconds: context.readBigUInt64LE(clockContext.nanoseconds),
     }
   }
-  /** Right after a tick: a part of one would count for much of so short a time. */
+  /** Waits for a tick boundary, because a partial tick would distort such a short measurement. */
   const readAtTick = (): ReturnType<typeof read> => {
     const before = read()
     for (;;) {
@@ -39,7 +39,7 @@ function measureWith(bpf: Bpf, program: LoadedProgram): number {
   return settle(((last.ticks - first.ticks) >>> 0) / seconds)
 }
 
-/** What kernels are built with, if it is that: a process that had to wait measures a few per cent wrong. */
+/** Rounds to a common CONFIG_HZ value, because scheduling delays skew the measurement by a few percent. */
 export function settle(measured: number): number {
   return usualRates.find((rate) => Math.abs(measured - rate) < 0.05 * rate) ?? Math.round(measured)
 }

@@ -1,4 +1,4 @@
-/** The mode of a node as it is reported: what its pinned table says, and whether the kernel can do it. */
+/** Reads and sets a node's enforcement mode, checking that the kernel supports it. */
 import { existsSync, readdirSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { Failure } from '#base/failure'
@@ -14,19 +14,19 @@ import { withWriterLock } from './writer-lock'
 
 export type NodeMode =
   | { readonly mode: EnforcedMode }
-  /** Audit or enforce was asked for, and this kernel or process cannot: no protection. */
+  /** Audit or enforce was requested, but the kernel cannot run the datapath. Traffic is not protected. */
   | { readonly mode: 'unsupported'; readonly asked: EnforcedMode; readonly reasons: readonly string[] }
-  /** The table could not be read. */
+  /** The configuration map could not be read. */
   | { readonly mode: 'unknown'; readonly reasons: readonly string[] }
 
 type Place = { readonly folder: string; readonly native?: Native }
 
-/** Makes nothing and changes nothing. */
+/** Read-only. */
 export function readNodeMode({ folder: directory, native = loadNative() }: Place): NodeMode {
   const asked = readAskedMode(directory, native)
   if (typeof asked !== 'string') return { mode: 'unknown', reasons: [asked.why] }
   if (asked === 'off') return { mode: 'off' }
-  // Not of the folder: what is attached decides on, also while its bpffs takes no more.
+  // Skips the directory check, because attached programs keep working even if their bpffs is not writable.
   const preflight = runPreflight({ native })
   if (preflight.ok) return { mode: asked }
   const { reasons, isOnlyThisProcess } = preflight
@@ -58,7 +58,7 @@ function openConfig(bpf: Bpf, directory: string, access: 'read' | 'write'): BpfM
   return fd === undefined ? undefined : { fd, shape }
 }
 
-/** By looking for the folders, of which each may be missing or another user's. */
+/** Distinguishes a missing directory from one that belongs to another user. */
 function explainAbsence(directory: string): string {
   try {
     readdirSync(directory)
@@ -76,7 +76,7 @@ function explainAbsence(directory: string): string {
     : `the directory ${directory} does not exist; specify the pin directory with --bpffs`
 }
 
-/** Off needs no ability and is never refused for want of one; the others are, before anything is changed. */
+/** Off needs no kernel features and is always accepted. For other modes, the preflight check runs before any change. */
 export function setNodeMode({ folder: directory, native = loadNative() }: Place, mode: EnforcedMode): void {
   const bpf = openBpf(native)
   const config = openConfig(bpf, directory, 'write')

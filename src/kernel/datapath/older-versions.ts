@@ -1,4 +1,4 @@
-/** What an earlier version of Portolan left pinned: its interfaces and its mode are taken over, then its pins go. */
+/** Migrates the interfaces and mode from an older pin layout, then removes its pins. */
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { type DatapathMap, datapathMaps, datapathVersion, defaultSizes } from '#bpf/traffic-policy/datapath-maps'
@@ -24,12 +24,12 @@ import { takeWriterLock } from './writer-lock'
 type Taker = { readonly bpf: Bpf; readonly attach: (request: AttachRequest) => unknown }
 
 export type OlderVersions = {
-  /** With nothing let through meanwhile: this version's programs are on a hook before the earlier one's leave it. */
+  /** Attaches the new programs before detaching the old ones, so no packet passes unfiltered. */
   readonly takeOver: (tools: Taker) => void
   readonly release: () => void
 }
 
-/** The latest first. */
+/** Newest first. */
 function findOlder(directory: string): readonly PinDirectories[] {
   const versions = Array.from({ length: datapathVersion - 1 }, (_, index) => datapathVersion - 1 - index)
   const older = versions.map((version) => directoriesOf(directory, version)).filter(({ root }) => existsSync(root))
@@ -37,8 +37,8 @@ function findOlder(directory: string): readonly PinDirectories[] {
 }
 
 /**
- * Until one is chosen for this version, the node's mode is what it was: also for what a CNI chain attaches before the
- * agent has started.
+ * Keeps the previous version's mode until one is set. This also covers interfaces that a CNI plugin attaches before the
+ * agent starts.
  */
 export function inheritMode(
   { bpf, tables }: { readonly bpf: Bpf; readonly tables: Pick<Tables, 'config'> },
@@ -54,7 +54,7 @@ export function inheritMode(
   }
 }
 
-/** Their agents must be gone: one that still runs is told before anything is made. */
+/** Fails before creating anything if an older agent is still running. */
 export function lockOlder(native: Native, directory: string): OlderVersions {
   const found = findOlder(directory)
   const locks: { readonly release: () => void }[] = []
@@ -75,12 +75,12 @@ export function lockOlder(native: Native, directory: string): OlderVersions {
   }
 }
 
-/** The rows of the mode and of interfaces are alike in all versions so far; others are refused as another layout. */
+/** All versions so far share the layout of the config and interface maps. Any other layout is rejected. */
 export function takeOver(tools: Taker, older: PinDirectories): void {
   const interfaces = openOlder(tools.bpf, older, 'interfaces')
   try {
     const isTaken = interfaces === undefined || takeInterfaces(tools, older, interfaces)
-    // With links that no row tells of: of what was half attached, or is gone.
+    // This also removes leftover links of half-attached or deleted interfaces.
     if (isTaken) rmSync(older.root, { recursive: true })
   } finally {
     if (interfaces !== undefined) closeMap(interfaces)
@@ -92,7 +92,7 @@ function openOlder(bpf: Bpf, { tables }: PinDirectories, name: DatapathMap): Bpf
   return openTable(bpf, join(tables, shape.name), shape)
 }
 
-/** Whether none is left. */
+/** Returns whether every interface was migrated. */
 function takeInterfaces({ bpf, attach }: Taker, older: PinDirectories, interfaces: BpfMap): boolean {
   let isAll = true
   for (const held of listHeld({ bpf, tables: { interfaces } })) {
@@ -111,7 +111,7 @@ function takeInterfaces({ bpf, attach }: Taker, older: PinDirectories, interface
 
 const hooks = ['ingress', 'egress'] as const
 
-/** Of an interface that is still there. */
+/** Returns only links whose interface still exists. */
 function readLinks(bpf: Bpf, older: PinDirectories, { slot }: HeldInterface): readonly LinkInfo[] {
   return hooks.flatMap((hook) => {
     const link = withPin(bpf, join(older.links, pinName(slot, hook)), (fd) => readLink(bpf, fd))
@@ -119,7 +119,7 @@ function readLinks(bpf: Bpf, older: PinDirectories, { slot }: HeldInterface): re
   })
 }
 
-/** A filter of clsact has this version's program by now: there is one place for it on a hook. */
+/** A clsact filter needs no detaching, because the new program has replaced the old one in it. */
 function dropPrograms(bpf: Bpf, older: PinDirectories, { slot }: HeldInterface): void {
   for (const hook of hooks) {
     const name = pinName(slot, hook)

@@ -1,20 +1,20 @@
-/** The datapath's table of networks by VPC, brought to what it is to hold row by row: a network's class is never away meanwhile. */
+/** Updates the map of path class CIDRs entry by entry, so that an unchanged CIDR never loses its class. */
 import { type Ip, parseIp, printIp } from '#base/ip'
 import { type Prefix, prefixOf, printPrefix } from '#base/prefix'
 import { prefixKeyLayout } from '#bpf/traffic-policy/datapath-maps'
 import type { Bpf } from '../bpf/bpf-sys'
 import { type BpfMap, lookUp, nextKey, numberKey, remove, update } from '../bpf/maps'
 
-/** `pathClass` is a position in `pathClasses`. */
+/** `pathClass` is an index into `pathClasses`. */
 export type PrefixRow = { readonly vpc: number; readonly prefix: Prefix; readonly pathClass: number }
 
-/** Tells how many rows were written or removed. */
+/** Returns the number of entries written or removed. */
 export function setPathPrefixes(bpf: Bpf, map: BpfMap, wanted: readonly PrefixRow[]): number {
   const before = new Map(readPathPrefixes(bpf, map).map((row) => [nameOf(row), row]))
   const now = new Map(wanted.map((row) => [nameOf(row), row]))
   const gone = [...before].filter(([name]) => !now.has(name)).map(([, row]) => row)
   const changed = [...now].filter(([name, { pathClass }]) => before.get(name)?.pathClass !== pathClass)
-  // A full table takes what is new only after what is gone.
+  // If the map would overflow, removals must come first.
   const isTight = before.size + changed.length > map.shape.maxEntries
   if (isTight) for (const row of gone) remove(bpf, map, printKey(row))
   for (const [, row] of changed) update(bpf, map, printKey(row), numberKey(row.pathClass), 'write path prefix')
@@ -52,7 +52,7 @@ function parseRow(key: Buffer, pathClass: number): PrefixRow | undefined {
   )
   const length = key.readUInt32LE(prefixKeyLayout.length) - 64
   const ip: Ip = { family, words }
-  // What another program wrote into the table is no network of ours.
+  // Skips invalid entries that another program wrote.
   if (length < 0 || length > 32 * words.length || parseIp(printIp(ip)) === undefined) return undefined
   return { vpc: key.readUInt32LE(prefixKeyLayout.vpc), prefix: prefixOf(ip, length), pathClass }
 }

@@ -1,4 +1,4 @@
-/** The folder of an agent's pins, locked: it may go from under the agent with its bpffs, and come again. */
+/** The agent's locked pin directory, which can disappear and return with its bpffs. */
 import { fstatSync, statSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { Failure } from '#base/failure'
@@ -8,11 +8,11 @@ import { directoriesOf, makePinDirectories } from './tables'
 import { takeWriterLock } from './writer-lock'
 
 export type PinDirectory = {
-  /** Whether what is found by the path is what was locked. */
+  /** Whether the path still leads to the locked directory. */
   readonly isHere: () => boolean
-  /** Why nothing can be pinned there now; undefined where it is here. */
+  /** Why pinning is impossible, or undefined if the directory is usable. */
   readonly whyLost: () => string | undefined
-  /** Makes the folders that are missing, and locks them where the path leads elsewhere now; a Failure where it cannot be. */
+  /** Recreates missing directories and locks them again. Throws a Failure if that is impossible. */
   readonly settle: () => void
   readonly release: () => void
 }

@@ -1,4 +1,4 @@
-/** The kernel as a decider of one policy: the datapath's own program, run on test packets, with tables of its own. */
+/** Evaluates a policy in the kernel, by running the datapath program on test packets with private maps. */
 
 import { invariant } from '#base/invariant'
 import { buildSnapshot } from '#bpf/traffic-policy/build-snapshot'
@@ -24,7 +24,7 @@ import { type BpfMap, closeMap, createMap, nextKey, numberKey, remove, update } 
 import { closeProgram, loadProgram, testRun } from '../bpf/programs'
 
 export type KernelEvaluator = {
-  /** Undefined for a packet that the question's few fields do not make. */
+  /** Returns undefined if no test packet can be built from the given fields. */
   readonly decide: (packet: PolicyPacket) => Decision | undefined
   readonly close: () => void
 }
@@ -35,7 +35,7 @@ const direction = 'ingress'
 const markShift = 8
 const sizes = { slots: 2, counterRows: 64, connections: 1024, prefixes: 1, events: 4096 }
 
-/** Nothing is pinned, and no interface is touched: all of it is gone when it is closed. */
+/** Pins nothing and touches no interface, so closing it releases everything. */
 export function openKernelEvaluator(compiled: CompiledPolicy): KernelEvaluator {
   const bpf = openBpf()
   const opened: BpfMap[] = []
@@ -110,7 +110,7 @@ function contextOf({ path }: PolicyPacket): Uint8Array {
   return given
 }
 
-/** The next packet is no packet of this one's connection. */
+/** Clears connection tracking, so that the next packet is evaluated as a new connection. */
 function forget(bpf: Bpf, connections: BpfMap): void {
   for (let key = nextKey(bpf, connections); key !== undefined; key = nextKey(bpf, connections))
     remove(bpf, connections, key)

@@ -1,4 +1,4 @@
-/** Whether this kernel and this process can run the datapath: each ability is tried, no version is compared. */
+/** Checks that the kernel and this process can run the datapath, by probing features instead of comparing versions. */
 import { spawnSync } from 'node:child_process'
 import { Failure } from '#base/failure'
 import { listOf } from '#base/text'
@@ -15,8 +15,8 @@ import { loadNative, type Native } from '../native'
 export type Preflight =
   | { readonly ok: true; readonly hooks: 'tcx' | 'clsact' }
   /**
-   * Every ability that is missing, as a sentence with the remedy. Where a capability is, that tells of this process and
-   * not of the node.
+   * One reason and fix per missing feature. `isOnlyThisProcess` means that a capability is missing, which says nothing
+   * about the node.
    */
   | { readonly ok: false; readonly reasons: readonly string[]; readonly isOnlyThisProcess: boolean }
 
@@ -28,7 +28,7 @@ const shapes: readonly MapShape[] = [
   { name: 'tp_events', type: 'ringBuffer', keySize: 0, valueSize: 0, maxEntries: 1 << 16 },
 ]
 
-/** `folder` is where the bpffs is to be; it is left as it is found. */
+/** `folder` is the intended bpffs directory. It is not modified. */
 export function runPreflight({
   folder: directory,
   native,
@@ -60,7 +60,7 @@ export function runPreflight({
     : { ok: false, reasons: joinByReason(sentences), isOnlyThisProcess }
 }
 
-/** One sentence a remedy: where a capability is missing, all that needs it fails alike. */
+/** Merges failures with the same cause, because one missing capability fails many probes. */
 function joinByReason(sentences: readonly string[]): readonly string[] {
   const separator = ' failed: '
   const triedByWhy = new Map<string, Set<string>>()
@@ -74,7 +74,7 @@ function joinByReason(sentences: readonly string[]): readonly string[] {
   return [...triedByWhy].map(([why, tried]) => (tried.size === 0 ? why : `${listOf([...tried])}${separator}${why}`))
 }
 
-/** Refuses with every ability that is missing, before anything is made. */
+/** Throws a Failure that lists every missing feature. */
 export function checkPreflight(place: Parameters<typeof runPreflight>[0]): Extract<Preflight, { ok: true }> {
   const preflight = runPreflight(place)
   if (preflight.ok) return preflight
@@ -92,7 +92,7 @@ function probeMapInMap(bpf: Bpf): void {
   }
 }
 
-/** Loads, runs once, and asks which way leads onto an interface. */
+/** Loads and runs a test program, and detects whether TCX is available. */
 function probeProgram(bpf: Bpf): 'tcx' | 'clsact' {
   const program = loadProgram(bpf, 'probe_clock', clockProgram(), () => 0)
   try {

@@ -1,4 +1,4 @@
-/** Held interfaces as this thread's network namespace has them now: a row keeps the name and the place that its interface was attached in. */
+/** Updates the stored names and namespaces of attached interfaces to their current values. */
 import { Failure } from '#base/failure'
 import { queryHook } from '../bpf/links'
 import { namespaceInode, ownNamespace } from '../netlink/network-namespace'
@@ -9,9 +9,8 @@ import { type HeldInterface, type InterfaceTools, liveLink } from './interfaces'
 type Tools = Pick<InterfaceTools, 'bpf' | 'folders'>
 
 /**
- * One that was renamed has its new name, one that was moved here has this namespace, and one that was moved away has no
- * known one (0): its former index and name may be another's by now. Filters of `clsact` tell nothing of the kind; their
- * rows stay what they are, and a name goes by the index.
+ * An interface that moved to another namespace gets namespace 0, because its old index and name may be reused. Moves
+ * cannot be detected with clsact, so only the name is updated, by index.
  */
 export function presentInterfaces(
   tools: Tools,
@@ -37,7 +36,7 @@ type Here = {
   readonly byDescriptor: HeldAttachments | undefined
 }
 
-/** By the program on its hook: indexes repeat in every namespace. */
+/** Matches by program, because interface indexes repeat across namespaces. */
 function indexHere(tools: Tools, held: HeldInterface, { names, own, byDescriptor }: Here): number | undefined {
   const link = attempt(() => liveLink(tools, held.slot, byDescriptor))
   if (link?.hook === undefined) return held.namespace === own ? held.index : undefined
@@ -47,7 +46,7 @@ function indexHere(tools: Tools, held: HeldInterface, { names, own, byDescriptor
   return isHere ? interfaceIndex : undefined
 }
 
-/** It may have gone since it was listed, and a bpffs that is read-only gives no links away. */
+/** The interface may have been deleted since it was listed, and links cannot be opened on a read-only bpffs. */
 function attempt<T>(read: () => T): T | undefined {
   try {
     return read()

@@ -1,4 +1,4 @@
-/** The datapath's programs in the array that the interfaces' own programs jump through. */
+/** Loads the shared programs into the array that the per-interface programs tail-call. */
 import { createHash } from 'node:crypto'
 import { type DatapathMap, numberRows, programNumbers } from '#bpf/traffic-policy/datapath-maps'
 import { datapathProgram } from '#bpf/traffic-policy/program/datapath'
@@ -12,7 +12,7 @@ import { readNumber, type Tables, writeNumber } from './tables'
 const linkLayers: readonly LinkLayer[] = ['ethernet', 'ip']
 const directions = ['ingress', 'egress'] as const
 
-/** Whether they had to be loaded: an array that this version filled before, and noted so, is left alone. */
+/** Returns whether it loaded them. An array with this version's fingerprint is left unchanged. */
 export function ensurePrograms(bpf: Bpf, tables: Tables): boolean {
   if (readNumber(bpf, tables, numberRows.fingerprint) === fingerprint()) return false
   const ticksPerSecond = measureTicksPerSecond(bpf)
@@ -35,7 +35,7 @@ export function notePrograms(bpf: Bpf, tables: Tables): void {
   writeNumber(bpf, tables, numberRows.fingerprint, fingerprint())
 }
 
-/** Of the code alone: tick lengths and table numbers do not change while the array lives. */
+/** Hashes only the code, because the tick rate and map IDs do not change while the array exists. */
 function fingerprint(): bigint {
   const hash = createHash('sha256')
   for (const linkLayer of linkLayers) {

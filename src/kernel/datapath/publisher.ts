@@ -1,4 +1,7 @@
-/** Publishing: rows, snapshot, pin, swap, then the old pin and rows; each step may fail and leaves the old state whole. */
+/**
+ * Publishes a policy: allocates counters, pins a snapshot, swaps it in, then frees the old one. A failure at any step
+ * leaves the old state intact.
+ */
 import { closeSync } from 'node:fs'
 import { join } from 'node:path'
 import { numberRows } from '#bpf/traffic-policy/datapath-maps'
@@ -35,23 +38,23 @@ export type PolicyContent = {
 export type PublishRequest = SnapshotSlot & {
   readonly token: bigint
   readonly policy: PolicyContent
-  /** Takes new counter rows also for rules that had some: another compiler's counts are not continued. */
+  /** Allocates new counters for all rules, because counts from another compiler version are not comparable. */
   readonly startsAtZero?: boolean
 }
 
-/** What is bound; the content is unknown when its pin was lost, until it is published anew. */
+/** A bound snapshot. `snapshot` is absent if its pin was lost, until the policy is published again. */
 export type Published = SnapshotSlot & { readonly mapId: number; readonly snapshot?: Snapshot }
 
 export type Publisher = {
-  /** All of them with one swap. A Failure leaves every one of them as it was. */
+  /** Publishes all requests in one swap. After a Failure, all of them are unchanged. */
   readonly publish: (requests: readonly PublishRequest[]) => readonly Published[]
   readonly unbind: (place: SnapshotSlot) => void
   readonly published: (place: SnapshotSlot) => Published | undefined
-  /** Pins what is bound and has lost its pin, so that the next process can read it; tells how many. */
+  /** Pins bound snapshots that lost their pin, so that the next process can read them. Returns the count. */
   readonly repin: () => number
-  /** Removes pins of what is bound nowhere; tells how many. */
+  /** Removes the pins of unbound snapshots. Returns the count. */
   readonly sweep: () => number
-  /** The same at the first call, and later once five minutes are over; `now` is in milliseconds of any clock. */
+  /** Sweeps on the first call and then every five minutes. `now` is in milliseconds on any clock. */
   readonly sweepWhenDue: (now: number) => number
   readonly freeRows: () => number
   readonly close: () => void
@@ -93,11 +96,11 @@ export function publisherOf(tools: SnapshotTools): Publisher {
 type State = {
   readonly rows: RowPool
   readonly bound: Map<string, Published>
-  /** Of what is bound, by the id of its map: it is pinned by them again should its pin be lost. */
+  /** The descriptors of bound snapshots by map ID, kept to restore lost pins. */
   readonly descriptors: Map<number, number>
 }
 
-/** After a restart: what is bound goes on, and its rows with it, where a pin of the same map tells of them. */
+/** After a restart, adopts each bound snapshot, and its counters if the snapshot's pin still exists. */
 function adopt(tools: SnapshotTools, { rows, descriptors }: Omit<State, 'bound'>): Map<string, Published> {
   const pins = readPins(tools)
   const bound = new Map<string, Published>()
@@ -120,7 +123,7 @@ function adopt(tools: SnapshotTools, { rows, descriptors }: Omit<State, 'bound'>
   return bound
 }
 
-/** The kernel's table is asked: what another process unbound or bound there is not what was published. */
+/** Reads the kernel's map, because another process may have changed the binding. */
 function lookAgain(tools: SnapshotTools, state: State, place: SnapshotSlot): Published | undefined {
   const known = state.bound.get(nameOf(place))
   const mapId = boundMapId(tools, place)
@@ -153,7 +156,7 @@ function publish(tools: SnapshotTools, state: State, requests: readonly PublishR
   return prepared.map((one) => replace(tools, state, one))
 }
 
-/** A swap of many may have failed after some: those go back to what they had, or to nothing, which denies. */
+/** A batch swap can fail halfway. Swapped entries are restored to their previous snapshot, or unbound, which denies. */
 function restore(tools: SnapshotTools, { bound }: State, one: Prepared): void {
   if (boundMapId(tools, one) !== one.mapId) return
   const before = bound.get(nameOf(one))
@@ -161,7 +164,7 @@ function restore(tools: SnapshotTools, { bound }: State, one: Prepared): void {
     unbind(tools, one)
 }
 
-/** Written before they are used: the number of an attempt that failed is not given again. */
+/** Numbers are reserved before use, so that a failed attempt's number is never reused. */
 function reservePublications({ bpf, tables }: SnapshotTools, count: number): number {
   const first = Number(readNumber(bpf, tables, numberRows.publication)) + 1
   writeNumber(bpf, tables, numberRows.publication, BigInt(first + count - 1))
@@ -170,7 +173,7 @@ function reservePublications({ bpf, tables }: SnapshotTools, count: number): num
 
 type Numbers = { readonly publication: number; readonly taken: number[] }
 
-/** A rule keeps its row while its policy, name and action stay; everything else starts at zero. */
+/** A rule keeps its counter while its policy, name and action are unchanged. */
 function buildSnapshot({ rows, bound }: State, request: PublishRequest, { publication, taken }: Numbers): Snapshot {
   const { policy, token, direction } = request
   const before = bound.get(nameOf(request))?.snapshot
@@ -212,7 +215,7 @@ function replace(tools: SnapshotTools, { rows, bound, descriptors }: State, one:
   return published
 }
 
-/** By name alone: a pin in another's place is told at the next start. */
+/** Checks only pin names. A pin of the wrong map is detected at the next start. */
 function repin({ bpf, folders: directories }: SnapshotTools, { bound, descriptors }: State): number {
   const pinned = new Set(listPins(directories.snapshots))
   let made = 0

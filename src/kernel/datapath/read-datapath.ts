@@ -1,4 +1,4 @@
-/** The datapath as it is, read beside a running agent: no lock is taken, nothing is made and nothing is changed. */
+/** Reads the datapath without locking or changing it, so it is safe beside a running agent. */
 import { closeSync } from 'node:fs'
 import { join } from 'node:path'
 import { Failure } from '#base/failure'
@@ -20,7 +20,7 @@ import { directoriesOf, type PinDirectories, type Tables } from './tables'
 
 export type DatapathReading = {
   readonly interfaces: readonly HeldInterface[]
-  /** In this process's own network namespace. */
+  /** Whether the interface is in this process's network namespace. */
   readonly isHere: (held: HeldInterface) => boolean
   readonly direction: (slot: number, direction: Direction) => DirectionReading
   readonly pathPrefixes: () => readonly PrefixRow[]
@@ -28,15 +28,15 @@ export type DatapathReading = {
 }
 
 export type DirectionReading = {
-  /** Absent where nothing is bound; without a snapshot where it cannot be read, its pin being lost. */
+  /** Absent if nothing is bound. `snapshot` is absent if its pin was lost. */
   readonly bound?: { readonly snapshot?: Snapshot }
-  /** Of each rule of the snapshot; undefined where the row cannot be read. */
+  /** One count per rule, undefined if its counter cannot be read. */
   readonly counts: readonly (Count | undefined)[]
-  /** Undefined where they cannot be read. */
+  /** Undefined if the counters cannot be read. */
   readonly fallbacks?: FallbackCounts
 }
 
-/** Throws a Failure where there is no datapath, or where this process may not read it. */
+/** Throws a Failure if there is no datapath or this process may not read it. */
 export function readDatapath({
   folder: directory,
   native = loadNative(),
@@ -93,7 +93,7 @@ function readDirection(tools: Tools, slot: number, direction: Direction): Direct
   return { bound: { snapshot }, counts, ...rest }
 }
 
-/** What was replaced while it was looked for is looked for again. */
+/** Retries if the snapshot is replaced during the read. */
 function readBound(tools: Tools, slot: number, direction: Direction): DirectionReading['bound'] {
   const idNow = (): number | undefined => boundMapId(tools, { slot, direction })
   let mapId = idNow()
@@ -107,7 +107,7 @@ function readBound(tools: Tools, slot: number, direction: Direction): DirectionR
   }
 }
 
-/** By the id of its map: a pin's name alone proves nothing. */
+/** Matches by map ID, because a pin's name can be stale. */
 function findSnapshot({ bpf, folders: directories }: Tools, mapId: number): Snapshot | undefined {
   for (const name of listPins(directories.snapshots)) {
     // It may have been unpinned since the folder was listed.

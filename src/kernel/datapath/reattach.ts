@@ -1,4 +1,4 @@
-/** Programs that another hand took off: whoever removes a clsact queueing discipline takes the filters of everybody along. */
+/** Reattaches programs that another process removed, for example by deleting the clsact qdisc. */
 import { Failure } from '#base/failure'
 import type { Direction } from '#bpf/traffic-policy/entry'
 import { listPins } from '../bpf/bpffs'
@@ -19,9 +19,9 @@ import { locateInterface } from './locate-interface'
 const directions: readonly Direction[] = ['ingress', 'egress']
 
 /**
- * Puts them back on an interface that is still there: to give it up would open its other hook as well. With one program left
- * it is the same lifetime and goes on as it was. Without filters of `clsact` it may be another one of that name and index:
- * it is attached anew, and denies until something is published for it. False where there is nothing to put back, or no way.
+ * If one program is left, the interface keeps its token and policies, because detaching would open the other hook too. If
+ * both clsact filters are gone, it may be a new interface, so it is attached as one and denies until a policy is
+ * published. Returns false if nothing was reattached.
  */
 export function reattach(tools: InterfaceTools, held: HeldInterface): boolean {
   const { native } = tools.bpf
@@ -33,7 +33,7 @@ export function reattach(tools: InterfaceTools, held: HeldInterface): boolean {
       return link !== undefined && hookHere(tools, held, link)
     })
   } catch (error) {
-    // It went meanwhile, or the hook is closed to us: then it is told as what is not attached.
+    // The interface was deleted or the hook is unavailable, so it is reported as not attached.
     if (error instanceof Failure) return false
     throw error
   }
@@ -45,7 +45,7 @@ function hookHere(tools: InterfaceTools, held: HeldInterface, link: NetworkInter
     for (const direction of missing) attachDirection(tools, held, { request: held, link, direction })
     return true
   }
-  // A link is dead whatever became of its interface; a filter that nobody took off is there while the interface is.
+  // Applies only to clsact. With TCX, two dead links mean that the interface is gone.
   if (!hasFilterPins(tools, held) || link.name !== held.name) return false
   attachInterface(tools, { name: link.name, side: held.side, vpc: held.vpc })
   return true

@@ -1,4 +1,4 @@
-/** Pins that are gone, made again of the descriptors that an agent holds: tables, programs on their hooks, and what is bound. */
+/** Recreates missing pins of maps, programs and snapshots from the descriptors that the agent holds. */
 import { existsSync, readdirSync, renameSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { Failure } from '#base/failure'
@@ -14,17 +14,20 @@ import { directoriesAt, type PinDirectories, type Tables } from './tables'
 import { withWriterLock } from './writer-lock'
 
 export type Restored = {
-  /** How many pins were made. */
+  /** The number of pins created. */
   readonly pins: number
-  /** How many datapaths that others had made in the place were taken over; their modes are not. */
+  /**
+   * The number of datapaths that other processes had created in the directory. Their interfaces are migrated, but not
+   * their modes.
+   */
   readonly takenOver: number
   readonly trouble?: PinError
 }
 
 export type PinError = {
-  /** Why they cannot all be made now, and what to do. */
+  /** Why some pins cannot be created, and how to fix it. */
   readonly why: string
-  /** Links are held by this process alone: they go with it. */
+  /** Only this process holds the links, so they are detached when it exits. */
   readonly isHeldAlone: boolean
 }
 
@@ -39,15 +42,15 @@ export type RestoreTools = {
 }
 
 /**
- * Another datapath may stand in the place by then, of what a CNI chain attached to an empty bpffs: it is put aside, and
- * its interfaces are taken over as those of an earlier version are. Nothing is let through meanwhile.
+ * A CNI plugin may have created a new datapath on the empty bpffs. It is set aside, and its interfaces are migrated like
+ * those of an older version, without letting packets pass unfiltered.
  */
 export function restorePins(tools: RestoreTools): Restored {
   try {
     putAside(tools)
     tools.place.settle()
     const pins = withWriterLock(tools.bpf.native, tools.folders.links, () => pinAgain(tools))
-    // Also what a process that ended in the middle has left aside.
+    // Includes directories that an interrupted process set aside.
     const asides = listAsides(tools.folders)
     for (const aside of asides) takeOver({ bpf: tools.bpf, attach: tools.attach }, directoriesAt(aside))
     return { pins, takenOver: asides.length }
@@ -57,7 +60,7 @@ export function restorePins(tools: RestoreTools): Restored {
   }
 }
 
-/** A bpffs that is read-only takes no new pins, and has those that there are. */
+/** A read-only bpffs accepts no new pins, but its existing pins remain valid. */
 function isHeldAlone({ place, folders: directories, attachments }: RestoreTools): boolean {
   if (!place.isHere()) return true
   const pinned = listPins(directories.links)

@@ -1,4 +1,4 @@
-/** Snapshots in the kernel: published by one swap, pinned while bound, read back through their pins. */
+/** Policy snapshots in the kernel: swapped in atomically, pinned while bound, and read back through their pins. */
 import { join } from 'node:path'
 import { boundRow, snapshotShape } from '#bpf/traffic-policy/datapath-maps'
 import type { Direction } from '#bpf/traffic-policy/entry'
@@ -23,7 +23,7 @@ export function pinNameOf(snapshot: Snapshot): string {
 
 export type Prepared = SnapshotSlot & { readonly snapshot: Snapshot; readonly map: BpfMap; readonly mapId: number }
 
-/** Created, filled and pinned: no packet meets it yet. What was made is removed again when a step fails. */
+/** Creates, fills and pins a snapshot without binding it. A failure removes what was created. */
 export function prepareSnapshot(
   { bpf, folders: directories }: SnapshotTools,
   place: SnapshotSlot,
@@ -33,7 +33,7 @@ export function prepareSnapshot(
   try {
     update(bpf, map, zeroKey, printSnapshot(snapshot), 'fill snapshot')
     const { id } = readMapShape(bpf, map.fd)
-    // Each attempt has a name of its own, and a refusal that is the same is to be told once.
+    // The message omits the pin name, which differs per attempt, so that a repeated error is logged once.
     pin(bpf, map.fd, join(directories.snapshots, pinNameOf(snapshot)), `a snapshot in ${directories.snapshots}`)
     return { ...place, snapshot, map, mapId: id }
   } catch (error) {
@@ -42,7 +42,7 @@ export function prepareSnapshot(
   }
 }
 
-/** All at once: the kernel waits for packets in flight a single time. */
+/** Binds all snapshots in one batch, so that the kernel waits for in-flight packets only once. */
 export function bindPrepared({ bpf, tables }: SnapshotTools, all: readonly Prepared[]): void {
   if (all.length === 1 && all[0] !== undefined) {
     const [one] = all
@@ -54,7 +54,7 @@ export function bindPrepared({ bpf, tables }: SnapshotTools, all: readonly Prepa
   updateBatch(bpf, tables.bound, { count: all.length, keys, values }, 'swap snapshot')
 }
 
-/** One that is not bound: nothing of it is to stay. */
+/** Closes and unpins a snapshot that was not bound. */
 export function dropPrepared({ folders: directories }: SnapshotTools, one: Prepared): void {
   closeMap(one.map)
   unpin(join(directories.snapshots, pinNameOf(one.snapshot)))
@@ -62,7 +62,7 @@ export function dropPrepared({ folders: directories }: SnapshotTools, one: Prepa
 
 type Bound = { readonly mapId: number; readonly snapshot: Snapshot }
 
-/** What was bound before is bound again, by its pin; false where that is lost or another's. */
+/** Binds the previous snapshot again from its pin. Returns false if the pin is missing or belongs to another map. */
 export function rebind(
   { bpf, folders: directories, tables }: SnapshotTools,
   place: SnapshotSlot,
@@ -86,7 +86,7 @@ export function boundMapId({ bpf, tables }: SnapshotTools, place: SnapshotSlot):
   return id === 0 ? undefined : id
 }
 
-/** Every pin with the id of its map and its content; what is no snapshot of this version has none. */
+/** Lists the pinned snapshots by map ID. `snapshot` is absent if the content is not in this version's format. */
 export function readPins(tools: SnapshotTools): ReadonlyMap<number, { pinName: string; snapshot?: Snapshot }> {
   const { bpf, folders: directories } = tools
   const found = new Map<number, { pinName: string; snapshot?: Snapshot }>()
@@ -102,7 +102,7 @@ export function readPins(tools: SnapshotTools): ReadonlyMap<number, { pinName: s
   return found
 }
 
-/** Pins whose map is bound nowhere hold memory for nothing. */
+/** Removes the pins of unbound snapshots to free their memory. */
 export function sweepPins(tools: SnapshotTools, boundIds: ReadonlySet<number>): number {
   let swept = 0
   for (const [id, { pinName }] of readPins(tools)) {

@@ -1,4 +1,4 @@
-/** The datapath's tables: opened by their pins, made where there are none, and never another layout under one name. */
+/** Opens the datapath's pinned maps or creates them, and rejects a pin with a different layout. */
 import { closeSync } from 'node:fs'
 import { join } from 'node:path'
 import { Failure } from '#base/failure'
@@ -48,10 +48,7 @@ export function makePinDirectories(directory: string): PinDirectories {
   return directories
 }
 
-/**
- * What is not there yet is made, and pinned once `prepare` is done with the whole: where that fails nothing is left. The
- * descriptors are the caller's to close, but for a failure.
- */
+/** Missing maps are created, and pinned only after `prepare` succeeds. On success, the caller must close the descriptors. */
 export function openTables(
   {
     bpf,
@@ -100,14 +97,14 @@ function pinAll(bpf: Bpf, directories: PinDirectories, made: readonly BpfMap[]):
   }
 }
 
-/** Undefined where there is none; the descriptor is the caller's. */
+/** Returns undefined if the pin does not exist. The caller must close the descriptor. */
 export function openTable(bpf: Bpf, path: string, shape: MapShape): BpfMap | undefined {
   const fd = openPin(bpf, path)
   if (fd === undefined) return undefined
   let isKept = false
   try {
     const found = readMapShape(bpf, fd)
-    // What was made with other sizes stays as it is: its rows are in use.
+    // A map with a different capacity is kept, because its entries are in use.
     isKept = found.type === shape.type && found.keySize === shape.keySize && found.valueSize === shape.valueSize
     if (isKept) return { fd, shape: { ...shape, maxEntries: found.maxEntries } }
   } finally {
@@ -137,7 +134,7 @@ export function isModeChosen(bpf: Bpf, tables: ConfigTable): boolean {
   return readConfig(bpf, tables).readUInt32LE(configLayout.isChosen) === 1
 }
 
-/** As `writeConfig`, under the lock of whoever may write. */
+/** The caller must hold the writer lock. */
 export function writeMode(bpf: Bpf, tables: ConfigTable, mode: EnforcedMode): void {
   writeConfig(bpf, tables, (row) => {
     row.writeUInt32LE(modeNumbers[mode], configLayout.mode)
@@ -145,7 +142,7 @@ export function writeMode(bpf: Bpf, tables: ConfigTable, mode: EnforcedMode): vo
   })
 }
 
-/** Under the lock of whoever may write: the whole row is written. */
+/** The caller must hold the writer lock, because the whole entry is rewritten. */
 export function writeConfig(bpf: Bpf, tables: ConfigTable, change: (row: Buffer) => void): void {
   const row = readConfig(bpf, tables)
   change(row)

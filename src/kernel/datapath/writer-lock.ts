@@ -1,4 +1,4 @@
-/** One writer a folder: a lock that ends with its process, however that ends. */
+/** A per-directory writer lock, which the kernel releases when the process exits. */
 import { closeSync, openSync } from 'node:fs'
 import { Failure } from '#base/failure'
 import { kernelFailure } from '../bpf/bpf-sys'
@@ -6,7 +6,7 @@ import type { Native } from '../native'
 
 const eagain = 11
 
-/** `fd` is of the folder that is locked. */
+/** `fd` is the descriptor of the locked directory. */
 export type WriterLock = { readonly fd: number; readonly release: () => void }
 
 export function takeWriterLock(native: Native, directory: string): WriterLock {
@@ -20,7 +20,7 @@ export function takeWriterLock(native: Native, directory: string): WriterLock {
   throw kernelFailure(-result, `locking ${directory}`)
 }
 
-/** Waits for the lock, a few seconds at most. */
+/** Waits up to 10 seconds for the lock. */
 export function withWriterLock<T>(native: Native, directory: string, work: () => T): T {
   const fd = openSync(directory, 'r')
   const end = Date.now() + 10_000

@@ -1,4 +1,4 @@
-/** Work inside another network namespace, on this thread and without waiting, and the way back. */
+/** Runs synchronous work in another network namespace on the current thread. */
 import { closeSync, existsSync, fstatSync, openSync, readdirSync, statSync } from 'node:fs'
 import { constants } from 'node:os'
 import { join } from 'node:path'
@@ -7,9 +7,8 @@ import { kernelFailure } from '../bpf/bpf-sys'
 import type { Native } from '../native'
 
 /**
- * `path` is as `/run/netns/NAME` or `/proc/PID/ns/net`; without one, and for this thread's own, nothing is entered: that
- * would ask for the capability SYS_ADMIN. A thread that could not come back would go on in the wrong namespace unnoticed,
- * so the process ends then.
+ * `path` is like `/run/netns/NAME` or `/proc/PID/ns/net`. For the current namespace, setns is skipped, because it needs
+ * CAP_SYS_ADMIN. If switching back fails, the process exits instead of continuing in the wrong namespace.
  */
 export function insideNamespace<T>(native: Native, path: string | undefined, work: () => T): T {
   if (path === undefined) return work()
@@ -72,7 +71,7 @@ export function namespaceInode(path: string): bigint {
   return statSync(path, { bigint: true }).ino
 }
 
-/** A path to the namespace of that inode: this thread's own, or one that ip(8) gave a name. */
+/** Finds a path to the namespace with this inode, among the current namespace and those named by ip(8). */
 export function findNamespace(inode: bigint): string | undefined {
   return knownNamespaces().find((path) => isNamespace(path, inode))
 }
@@ -84,7 +83,7 @@ export function knownNamespaces(): readonly string[] {
   return [ownNamespace, ...named]
 }
 
-/** One that was listed may be gone a moment later. */
+/** A listed namespace may have been deleted since. */
 function isNamespace(path: string, inode: bigint): boolean {
   return statSync(path, { bigint: true, throwIfNoEntry: false })?.ino === inode
 }

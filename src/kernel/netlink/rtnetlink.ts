@@ -1,4 +1,4 @@
-/** rtnetlink: the interfaces of the calling thread's network namespace, and word of those that come and go. */
+/** Lists and watches the interfaces of the calling thread's network namespace through rtnetlink. */
 import { closeSync } from 'node:fs'
 import { kernelFailure } from '../bpf/bpf-sys'
 import type { Native } from '../native'
@@ -13,9 +13,9 @@ export type NetworkInterface = {
   readonly master: number
   /** Whether its other end is in another network namespace. */
   readonly hasPeerNamespace: boolean
-  /** Ethernet frames, bare IP packets, or what policy cannot read. */
+  /** `other` is a link type that the policy programs cannot parse. */
   readonly linkLayer: 'ethernet' | 'ip' | 'other'
-  /** Of the kernel's `ARPHRD_` constants. */
+  /** One of the kernel's `ARPHRD_` constants. */
   readonly hardwareType: number
   readonly isUp: boolean
 }
@@ -83,7 +83,7 @@ export function sendMessage(native: Native, type: number, flags: number, body: B
   closeSync(socket.fd)
 }
 
-/** Calls `take` for each change from now on. After `lost` the caller lists the interfaces anew. */
+/** Calls `take` for each change. After a `lost` event, the caller must list the interfaces again. */
 export function watchLinks(native: Native, take: (event: LinkEvent) => void): { readonly close: () => void } {
   const socket = openSocket(native, watchedGroups)
   const buffer = Buffer.alloc(1 << 16)
@@ -96,7 +96,7 @@ export function watchLinks(native: Native, take: (event: LinkEvent) => void): { 
       for (const { type, body } of messagesOf(buffer.subarray(0, Math.max(0, length)))) {
         if (type === newLink) take({ kind: 'there', link: parseLink(body) })
         if (type === deleteLink) take({ kind: 'gone', link: parseLink(body) })
-        // The index stands behind the family in the header of both.
+        // In both message types, the interface index follows the family in the header.
         const isForeignFilter = type === newFilter && !ownFilterHandles.includes(body.readUInt32LE(8))
         if (isForeignFilter || type === deleteQdisc || type === deleteFilter)
           take({ kind: 'unhooked', index: body.readInt32LE(4) })
