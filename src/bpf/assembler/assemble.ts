@@ -1,4 +1,4 @@
-/** A listing becomes a program: what is never reached goes, labels become distances, and map names stay to be linked. */
+/** Assembles a listing: removes unreachable code, resolves labels to offsets, and records map references for linking. */
 import { invariant } from '#base/invariant'
 import type { Instruction, Label, ListingLine, MapReference } from './assembler'
 import { classCodes, exitCode, jumpAlways } from './instruction-codes'
@@ -6,16 +6,16 @@ import { classCodes, exitCode, jumpAlways } from './instruction-codes'
 export type Relocation = MapReference & { readonly slot: number }
 
 export type Program = {
-  /** Eight bytes a slot, little-endian; map references are zero until `linkProgram`. */
+  /** Eight bytes per instruction slot, little-endian. Map references are zero until `linkProgram`. */
   readonly bytes: Uint8Array
   readonly relocations: readonly Relocation[]
-  /** Where a label stands, for whoever reads the program as text. */
+  /** Label names by slot, for the disassembler. */
   readonly labels: ReadonlyMap<number, string>
 }
 
 const slotSize = 8
 const goto = classCodes.jmp | jumpAlways
-/** Linux 6.6: the distance of an unconditional jump is in the immediate. */
+/** The long jump of Linux 6.6, whose offset is in the immediate. */
 const gotoLong = classCodes.jmp32 | jumpAlways
 
 export function assemble(listing: readonly ListingLine[]): Program {
@@ -38,7 +38,7 @@ export function assemble(listing: readonly ListingLine[]): Program {
   return { bytes, relocations, labels }
 }
 
-/** The program with the maps' file descriptors in it. */
+/** Fills in the file descriptors of the maps. */
 export function linkProgram(program: Program, fdOf: (map: string) => number): Uint8Array {
   const bytes = Uint8Array.from(program.bytes)
   const view = new DataView(bytes.buffer)
@@ -46,7 +46,7 @@ export function linkProgram(program: Program, fdOf: (map: string) => number): Ui
   return bytes
 }
 
-/** The kernel refuses a program with an instruction that no path reaches. */
+/** The verifier rejects a program with unreachable instructions. */
 function withoutDeadCode(listing: readonly ListingLine[]): readonly ListingLine[] {
   const placeOf = new Map(listing.flatMap((line, index) => ('place' in line ? [[line.place.number, index]] : [])))
   const reached = new Set<number>()
@@ -66,7 +66,7 @@ function withoutDeadCode(listing: readonly ListingLine[]): readonly ListingLine[
   return listing.filter((_, index) => reached.has(index))
 }
 
-/** A jump to what stands next anyway costs the verifier a step and the reader a line. */
+/** Removes jumps to the next instruction. */
 function withoutIdleJumps(lines: readonly ListingLine[]): readonly ListingLine[] {
   return lines.filter((line, index) => {
     if ('place' in line || line.opcode !== goto) return true
@@ -128,6 +128,6 @@ function withDistance(slot: number, instruction: Instruction, places: ReadonlyMa
 
 function fits(value: number, bits: 16 | 32): boolean {
   const half = 2 ** (bits - 1)
-  // An immediate may also be written without its sign.
+  // A 32-bit immediate can also be given as an unsigned value.
   return Number.isInteger(value) && value >= -half && value < (bits === 32 ? 2 * half : half)
 }

@@ -1,4 +1,4 @@
-/** Writes BPF instructions one by one, with labels for jumps and names for maps, and hands them out as a listing. */
+/** Builds a listing of BPF instructions, with labels for jumps and names for maps. */
 import {
   type AluOp,
   type AtomicOp,
@@ -22,7 +22,7 @@ import {
 
 export type Label = { readonly label: string; readonly number: number }
 
-/** A register, or a number that fits 32 bits with its sign. */
+/** A register or a signed 32-bit immediate. */
 export type Operand = { readonly reg: Register } | number
 
 export type MapReference = { readonly map: string; readonly valueOffset?: number }
@@ -94,7 +94,7 @@ export function createAssembler() {
     negate(destination: Register): void {
       emit(classCodes.alu64 | aluCodes.neg, { destination })
     },
-    /** Between network order and the processor's. */
+    /** Converts between network and host byte order. */
     toBigEndian(destination: Register, bits: 16 | 32 | 64): void {
       emit(classCodes.alu32 | aluCodes.end | registerSource, { destination, immediate: bits })
     },
@@ -105,7 +105,7 @@ export function createAssembler() {
     loadMap(destination: Register, map: string): void {
       wide(destination, pseudoCodes.map, 0, 0, { map })
     },
-    /** The address of a byte in the value of a map that has one. */
+    /** Loads the address of a byte in the value of a single-entry map. */
     loadMapValue(destination: Register, map: string, valueOffset: number): void {
       wide(destination, pseudoCodes.mapValue, 0, valueOffset, { map, valueOffset })
     },
@@ -129,7 +129,7 @@ export function createAssembler() {
     jumpIf(comparison: Comparison, left: Register, right: Operand, target: Label): void {
       operate(classCodes.jmp | jumpCodes[comparison], left, right, { target })
     },
-    /** Compares the lower halves only. */
+    /** Compares only the lower 32 bits. */
     jumpIf32(comparison: Comparison, left: Register, right: Operand, target: Label): void {
       operate(classCodes.jmp32 | jumpCodes[comparison], left, right, { target })
     },

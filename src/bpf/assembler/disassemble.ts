@@ -1,4 +1,4 @@
-/** A program's bytes as text in the manner of the kernel's verifier log, for error messages and tests. */
+/** Disassembles a program in the style of the verifier log, for error messages and tests. */
 import type { Program } from './assemble'
 import {
   aluCodes,
@@ -22,7 +22,7 @@ type Slot = {
   readonly immediate: number
 }
 
-/** One line an instruction, numbered by slot as the verifier numbers them; labels stand on lines of their own. */
+/** Returns one line per instruction or label. Slots are numbered as in the verifier log. */
 export function disassemble(program: Program): readonly string[] {
   const { bytes, labels } = program
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
@@ -41,7 +41,7 @@ export function disassemble(program: Program): readonly string[] {
   return lines
 }
 
-/** The lines around one slot: what to show beside the verifier's complaint. */
+/** The lines around one slot, to show with a verifier error. */
 export function disassembleAround(program: Program, slot: number, count = 4): readonly string[] {
   const lines = disassemble(program)
   const at = lines.findIndex((line) => line.startsWith(`${slot}: `))

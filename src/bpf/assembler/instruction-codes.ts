@@ -1,4 +1,4 @@
-/** The numbers of BPF's instruction set (RFC 9669): one table a part of the opcode byte. */
+/** The opcodes of the BPF instruction set (RFC 9669), with one table per opcode field. */
 
 export const classCodes = { ld: 0, ldx: 1, st: 2, stx: 3, alu32: 4, jmp: 5, jmp32: 6, alu64: 7 } as const
 
@@ -25,7 +25,7 @@ export const aluCodes = {
 } as const
 export type AluOp = Exclude<keyof typeof aluCodes, 'end' | 'neg'>
 
-/** Comparisons without a sign, but for those whose names begin with `s`; `set` is "any of these bits". */
+/** Comparisons are unsigned unless they start with `s`. `set` tests whether any of the bits is set. */
 export const jumpCodes = {
   eq: 0x10,
   gt: 0x20,
@@ -44,16 +44,16 @@ export type Comparison = keyof typeof jumpCodes
 export const jumpAlways = 0x00
 export const callCode = 0x80
 export const exitCode = 0x90
-/** In the opcode byte: the second operand is a register. */
+/** The opcode bit that makes the second operand a register. */
 export const registerSource = 0x08
 
 export const atomicCodes = { add: 0x00, or: 0x40 } as const
 export type AtomicOp = keyof typeof atomicCodes
 
-/** What the source register field of a 64-bit immediate says of it. */
+/** The source register field of a 64-bit load selects the kind of immediate. */
 export const pseudoCodes = { none: 0, map: 1, mapValue: 2 } as const
 
-/** Kernel functions by the numbers of `enum bpf_func_id`. */
+/** Helper numbers from `enum bpf_func_id`. */
 export const helperNumbers = {
   map_lookup_elem: 1,
   map_update_elem: 2,

@@ -1,6 +1,6 @@
-/** What a map is made of: its kind and the sizes of its rows. */
+/** The definition of a BPF map: its type, key and value sizes, and capacity. */
 
-/** By the numbers of `enum bpf_map_type`. */
+/** Values from `enum bpf_map_type`. */
 export const mapTypes = {
   hash: 1,
   array: 2,

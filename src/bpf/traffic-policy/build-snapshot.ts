@@ -1,4 +1,4 @@
-/** A compiled policy made ready for one direction of one interface, and whether two such snapshots say the same. */
+/** Builds the snapshot of a compiled policy for one interface and direction, and compares snapshots. */
 import type { CompiledPolicy } from './compile-policy'
 import type { Direction } from './entry'
 import { printSnapshot, ruleNameHash } from './print-snapshot'
@@ -7,10 +7,10 @@ import type { Snapshot } from './snapshot'
 export type SnapshotTarget = {
   readonly token: bigint
   readonly direction: Direction
-  /** The publication with which the policy came to stay: this one's own number unless it follows one of the same UID. */
+  /** The publication that first bound this policy. It is inherited from a previous snapshot with the same UID. */
   readonly binding: number
   readonly publication: number
-  /** One for each rule, in their order. */
+  /** One counter index per rule, in order. */
   readonly counterRows: readonly number[]
 }
 
@@ -34,8 +34,8 @@ export function buildSnapshot(compiled: CompiledPolicy, place: SnapshotTarget): 
 }
 
 /**
- * Format, entries, rule names and actions, as bytes. Which rows count and whose lifetime and publication it is are no part
- * of it: a restarted agent cannot know the rows before it has read them.
+ * Serializes the format, entries, rule names and actions. Counter indexes, token and publication are omitted, because a
+ * restarted agent cannot know them in advance.
  */
 export function snapshotContent(snapshot: Snapshot): Uint8Array {
   const rules = snapshot.rules.map((rule) => ({ ...rule, counterRow: 0 }))

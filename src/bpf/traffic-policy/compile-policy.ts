@@ -1,4 +1,4 @@
-/** A policy as entries: rules in their order, and inside a rule one entry for each way to fill its lists, in a fixed order. */
+/** Compiles a policy into entries. Each rule expands to one entry per combination of its lists, in a fixed order. */
 import type { Family } from '#base/ip'
 import type { PortRange } from '#base/port-range'
 import { type Prefix, parsePrefix } from '#base/prefix'
@@ -17,12 +17,12 @@ export type CompiledPolicy = {
   readonly uid: string
   readonly generation: number
   readonly stateful: boolean
-  /** Each has one counter row, whatever the number of its entries. */
+  /** Each rule has one counter, however many entries it has. */
   readonly rules: readonly { readonly name: string; readonly action: Action }[]
   readonly entries: readonly Entry[]
 }
 
-/** A policy compiles whole or not at all. */
+/** A policy compiles completely or not at all. */
 export type Compilation =
   | { readonly kind: 'compiled'; readonly compiled: CompiledPolicy }
   | { readonly kind: 'refused'; readonly problems: readonly Problem[] }
@@ -42,7 +42,7 @@ export function compilePolicy(policy: TrafficPolicy): Compilation {
   }
 }
 
-/** For a status or a line on standard error. */
+/** Formats problems for a status message or stderr. */
 export function describeProblems(problems: readonly Problem[]): string {
   return problems.map(({ path, message, hint }) => `${path}: ${message}; ${hint}`).join('\n')
 }
@@ -77,7 +77,7 @@ function compileRule({ action, match = {} }: TrafficRule, rule: number): readonl
     protocolsOf(match).flatMap((protocol) => {
       const families = [familyOf(match), source?.ip.family, destination?.ip.family, familyOfProtocol(protocol)]
       const known = families.filter((family) => family !== undefined)
-      // Networks of two families, or ICMP of the other one: no packet is both.
+      // No packet matches CIDRs of two IP families, or ICMP of the other family.
       if (new Set(known).size > 1) return []
       return transportsOf(match).map((transport) => ({
         ...(known[0] !== undefined && { family: known[0] }),
@@ -97,7 +97,7 @@ function product<A, B>(left: readonly A[], right: readonly B[]): readonly (reado
   return left.flatMap((one) => right.map((other) => [one, other] as const))
 }
 
-/** Undefined stands for any. */
+/** Undefined means any network. */
 function networksOf(cidrs: readonly string[] = []): readonly (Prefix | undefined)[] {
   return cidrs.length === 0 ? [undefined] : cidrs.map((cidr) => parsePrefix(cidr)?.prefix)
 }
@@ -129,7 +129,7 @@ function rangesOf(ranges: TrafficMatch['sourcePorts'] = []): readonly (PortRange
   return ranges.length === 0 ? [undefined] : ranges.map(({ from, to }) => ({ from, to: to ?? from }))
 }
 
-/** In the order of their bits, so that the order of the list changes nothing. */
+/** Sorted by bit, so that the order of the list does not affect the result. */
 function pathsOf(paths: NonNullable<TrafficMatch['paths']>): readonly PathClass[] {
   return pathClassNames.filter((path) => paths.includes(path))
 }

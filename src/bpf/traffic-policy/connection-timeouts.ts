@@ -1,23 +1,23 @@
-/** How long a connection is remembered after its last packet: nf_conntrack's defaults, by what both ends were seen to send. */
+/** Connection timeouts by observed state, equal to the defaults of nf_conntrack. */
 
-/** What was seen; the opener is the end whose first packet a rule allowed. */
+/** The packets seen so far. The opener is the side whose first packet a rule allowed. */
 export const seenBits = {
   /** The opener's SYN. */
   opened: 1,
-  /** The other end's SYN with ACK, or any answer where there are no flags. */
+  /** The SYN-ACK, or any reply for a protocol without flags. */
   answered: 2,
-  /** The opener's ACK after that; or the connection was older than its row. */
+  /** The opener's ACK, or the connection was first seen midstream. */
   established: 4,
   openerFinished: 8,
   otherFinished: 16,
-  /** The other end's ACK after the opener's FIN. */
+  /** The peer acknowledged the opener's FIN. */
   openerFinishAcknowledged: 32,
   otherFinishAcknowledged: 64,
   /** A RST, an ABORT or a SHUTDOWN COMPLETE. */
   reset: 128,
 } as const
 
-/** A connection met in its middle counts as established. */
+/** A connection first seen midstream counts as established. */
 export const pickedUpMidstream = seenBits.opened | seenBits.answered | seenBits.established
 
 export const timeoutSeconds = {

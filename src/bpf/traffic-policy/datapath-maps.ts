@@ -1,25 +1,25 @@
-/** The tables that the datapath's programs share with the agent: names, shapes, and where a row's fields lie. */
+/** The names and layouts of the maps that the enforcement programs share with the agent. */
 import { invariant } from '#base/invariant'
 import type { MapShape } from '#bpf/assembler/map-shape'
 import type { Direction } from './entry'
 import { type FallbackReason, fallbackReasons } from './reasons'
 import { directionNumbers, snapshotSize } from './snapshot-layout'
 
-/** Pins of another version lie in a folder of their own: a layout never changes under a running program. */
+/** Each version has its own pin directory, so a layout never changes under a running program. */
 export const datapathVersion = 2
 
 export type DatapathSizes = {
-  /** Interfaces; slot 0 is never given away. */
+  /** The number of interface slots. Slot 0 is never assigned. */
   readonly slots: number
   readonly counterRows: number
-  /** Of each family. */
+  /** Per IP family. */
   readonly connections: number
   readonly prefixes: number
-  /** Bytes, a power of two and whole pages. */
+  /** In bytes. Must be a power of two and a multiple of the page size. */
   readonly events: number
 }
 
-/** 100 interfaces with 64 rules both ways use 12,800 counter rows, and as many again while all are republished. */
+/** 100 interfaces with 64 rules in both directions use 12,800 counters, and twice that while all are republished. */
 export const defaultSizes: DatapathSizes = {
   slots: 1024,
   counterRows: 32_768,
@@ -32,15 +32,15 @@ export const modeNumbers = { off: 0, audit: 1, enforce: 2 } as const
 export type EnforcedMode = keyof typeof modeNumbers
 
 /**
- * One row. A packet's path class is `(mark & markMask) >> markShift` where that is a class, and the mask is not zero.
- * `isChosen` is 1 once somebody set the mode: a table that was just made is off as well.
+ * A single entry. If the mask is not zero, `(mark & markMask) >> markShift` selects the path class. `isChosen` is 1 once
+ * the mode has been set, which distinguishes an explicit off from a new map.
  */
 export const configLayout = { mode: 0, markMask: 4, markShift: 8, isChosen: 12, size: 16 } as const
 
-/** Rows of eight bytes: the last publication's number, and of what code the programs in the array are. */
+/** Indexes of 8-byte values: the last publication number, and the fingerprint of the loaded programs. */
 export const numberRows = { publication: 0, fingerprint: 1 } as const
 
-/** A row a slot; the token is zero while the slot is free. */
+/** One entry per slot. The token is zero while the slot is free. */
 export const interfaceLayout = {
   token: 0,
   index: 8,
@@ -49,19 +49,19 @@ export const interfaceLayout = {
   namespace: 16,
   name: 24,
   nameLength: 16,
-  /** 1 for the workload's own end. */
+  /** 1 if the interface is inside the workload's namespace. */
   isWorkload: 40,
   size: 48,
 } as const
 
 export const counterLayout = { hits: 0, bytes: 8, size: 16 } as const
 
-/** Matched by prefix after the first 64 bits, which are the VPC and the family (4 or 6). */
+/** An LPM key. The first 64 bits are the VPC and the IP family (4 or 6). */
 export const prefixKeyLayout = { length: 0, vpc: 4, family: 8, address: 12, size: 28 } as const
 
 /**
- * `local` is the end behind the interface, whichever way the packet goes. Numbers are little-endian. A look-up costs by
- * the length of its key, so that IPv4 has a table of its own; the first eight bytes are the same in both.
+ * `local` is the workload's side in both directions. Numbers are little-endian. IPv4 has its own map, because lookup cost
+ * grows with key length. The first 8 bytes are the same in both maps.
  */
 export const connectionKeyLayout = {
   localPort: 0,
@@ -75,33 +75,33 @@ export const connectionKeyLayout = {
 } as const
 export const ipv4KeyLayout = { ...connectionKeyLayout, remote: 12, size: 16 } as const
 
-/** What the key of a connection has for its interface. */
+/** A connection key has 16 bits for the interface slot. */
 export const maxSlots = 1 << 16
 
-/** In `kind` beside the family's number: a row for the later fragments of one datagram going one way. */
+/** Added to the IP family in `kind`, for an entry that tracks the later fragments of one datagram. */
 export const fragmentKind = { ingress: 0x10, egress: 0x30 } as const
 export const familyBits = 0x0f
-/** In an echo's `remotePort` beside the request's type: the request came from the local end. */
+/** Added to the request type in an echo's `remotePort` if the local side sent the request. */
 export const localInitiator = 0x100
 
 export const connectionLayout = {
   token: 0,
   uidHash: 8,
   binding: 16,
-  /** Both as one number: generation, then publication. */
+  /** The generation and the publication, combined into one number. */
   version: 24,
-  /** In the kernel's ticks. */
+  /** In kernel ticks (jiffies). */
   deadline: 32,
   opener: 40,
   path: 41,
   rule: 42,
-  /** Of an echo's first request. */
+  /** The code of the first echo request. */
   icmpCode: 43,
   seen: 44,
   size: 48,
 } as const
 
-/** A denied packet. */
+/** The ring buffer record of a denied packet. */
 export const eventLayout = {
   nanoseconds: 0,
   token: 8,
@@ -120,11 +120,11 @@ export const eventLayout = {
   size: 72,
 } as const
 
-/** More in one tick of one CPU are not written, only counted as lost. */
+/** Further events in the same tick and CPU are only counted as lost. */
 export const eventsPerTick = 64
 export const eventBudgetLayout = { tick: 0, count: 8, lost: 16, size: 24 } as const
 
-/** Of the array that the interfaces' own little programs jump through. */
+/** Indexes into the program array that the per-interface programs tail-call. */
 export const programNumbers = { ethernet: { ingress: 0, egress: 1 }, ip: { ingress: 2, egress: 3 } } as const
 
 export function snapshotShape(): MapShape {

@@ -1,4 +1,4 @@
-/** The built-in policy of a direction that has no other: one rule that denies, so that a denial by default is counted. */
+/** The built-in policy for a direction without one. It has a single deny rule, so that default denials are counted. */
 import { reservedPolicyName, type TrafficPolicySpec } from '#model/traffic-policy-schema'
 import type { CompiledPolicy } from './compile-policy'
 

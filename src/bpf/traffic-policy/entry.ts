@@ -1,4 +1,4 @@
-/** A compiled entry: one conjunction of tests that the datapath walks in order; the first that matches decides. */
+/** A compiled entry is a conjunction of tests. The datapath checks entries in order, and the first match decides. */
 import type { Family } from '#base/ip'
 import type { PortRange } from '#base/port-range'
 import type { Prefix } from '#base/prefix'
@@ -6,34 +6,34 @@ import type { Prefix } from '#base/prefix'
 export type Direction = 'ingress' | 'egress'
 export type Action = 'allow' | 'deny'
 
-/** What policies know by name; everything else is `unsupported` before a rule is asked. */
+/** The protocols that a rule can name. Any other is denied as `unsupported` before the rules are checked. */
 export type EntryProtocol = 'tcp' | 'udp' | 'sctp' | 'icmp' | 'icmpv6'
 
 /** In the order of their bits in a path mask. */
 export const pathClasses = ['unclassified', 'Private', 'Internet', 'VIP', 'Service', 'Edge'] as const
 export type PathClass = (typeof pathClasses)[number]
 
-/** An absent field takes anything. */
+/** An absent field matches anything. */
 export type Entry = {
   readonly family?: Family
   readonly protocol?: EntryProtocol
   readonly source?: Prefix
   readonly destination?: Prefix
-  /** With ports an entry takes TCP, UDP and SCTP only, with ICMP fields ICMP and ICMPv6 only. */
+  /** An entry with ports matches only TCP, UDP and SCTP. One with ICMP fields matches only ICMP and ICMPv6. */
   readonly sourcePorts?: PortRange
   readonly destinationPorts?: PortRange
   readonly icmpType?: number
   readonly icmpCode?: number
   readonly paths?: readonly PathClass[]
   readonly action: Action
-  /** The position of its rule in the policy. */
+  /** The index of the entry's rule in the policy. */
   readonly rule: number
 }
 
 export const maxEntries = 256
 export const maxRules = 64
 
-/** Whether a packet without a transport header (a later fragment) leaves this entry's tests unanswered. */
+/** Whether the entry tests the transport header, which a later fragment does not have. */
 export function needsTransport(entry: Entry): boolean {
   return hasPorts(entry) || hasIcmp(entry)
 }

@@ -1,11 +1,11 @@
-/** The decision of compiled entries about one packet: they are walked in order as the datapath walks them. */
+/** Evaluates compiled entries against a packet, in the same order as the datapath. */
 import { hasPort } from '#base/port-range'
 import { containsIp } from '#base/prefix'
 import { type Entry, hasIcmp, hasPorts, needsTransport } from './entry'
 import type { Decision, PolicyPacket } from './policy-packet'
 
 export function evaluateEntries({ entries, stateful }: EntryList, packet: PolicyPacket): Decision {
-  // A later fragment that may pass has its first's row in the connection map, and asks no rule.
+  // Under a stateful policy, a later fragment passes only through its first fragment's connection entry.
   if (packet.isLaterFragment === true && stateful) return { verdict: 'deny', reason: 'fragment' }
   if (typeof packet.protocol === 'number') return { verdict: 'deny', reason: 'unsupported' }
   for (const entry of entries) {
@@ -26,7 +26,7 @@ function takes(entry: Entry, packet: PolicyPacket): boolean {
   return takesTransport(entry, packet)
 }
 
-/** What a later fragment cannot tell is a match for a deny and a miss for an allow. */
+/** A later fragment has no ports, so it matches a deny entry and misses an allow entry. */
 function takesTransport(entry: Entry, packet: PolicyPacket): boolean {
   const isIcmp = packet.protocol === 'icmp' || packet.protocol === 'icmpv6'
   if (isIcmp ? hasPorts(entry) : hasIcmp(entry)) return false

@@ -1,7 +1,4 @@
-/**
- * The decision of a policy about one packet, read from its rules as they are written. It shares no matching with the
- * compiled entries, so that each can be held to the other.
- */
+/** Evaluates a policy's rules as written. It shares no code with the compiled entries, so that each can check the other. */
 import { type Ip, ipToBigint, parseIp } from '#base/ip'
 import type { TrafficMatch, TrafficPolicySpec, TrafficRule } from '#model/traffic-policy-schema'
 import type { Decision, PolicyPacket } from './policy-packet'
@@ -28,7 +25,7 @@ function decides({ action, match = {} }: TrafficRule, packet: PolicyPacket): boo
     answerIcmp(match, packet),
   ]
   if (answers.includes('no')) return false
-  // A deny stops what may be its packet, an allow lets pass only what is.
+  // An undecidable match counts for a deny rule but not for an allow rule.
   return !answers.includes('cannot tell') || action === 'Deny'
 }
 
@@ -36,7 +33,7 @@ function answer(isTrue: boolean): Answer {
   return isTrue ? 'yes' : 'no'
 }
 
-/** A rule with paths never takes traffic without a class. */
+/** A rule with `paths` never matches unclassified traffic. */
 function answerPath({ paths = [] }: TrafficMatch, { path }: PolicyPacket): Answer {
   return answer(paths.length === 0 || paths.some((one) => one === path))
 }
@@ -49,7 +46,7 @@ function answerAddress(cidrs: readonly string[] | undefined, ip: Ip): Answer {
   return answer(cidrs === undefined || cidrs.length === 0 || cidrs.some((cidr) => isIn(cidr, ip)))
 }
 
-/** By the number of the address: it lies between the network's first and last. */
+/** Compares the address numerically with the network's first and last addresses. */
 function isIn(cidr: string, ip: Ip): boolean {
   const [text = '', length = ''] = cidr.split('/')
   const network = parseIp(text)

@@ -1,24 +1,24 @@
-/** What a policy does with a packet, by every decider there is, and whether they agree. */
+/** Evaluates a packet with every available evaluator, and checks that they agree. */
 import type { PortRange } from '#base/port-range'
 import type { TrafficPolicySpec } from '#model/traffic-policy-schema'
 import { type EntryList, evaluateEntries } from './evaluate-entries'
 import { evaluatePolicy } from './evaluate-policy'
 import { type Decision, isSameDecision, type PolicyPacket } from './policy-packet'
 
-/** A decider may be unable to be asked about a packet. */
+/** `decide` returns undefined if the evaluator cannot handle the packet. */
 export type PacketEvaluator = { readonly name: string; readonly decide: (packet: PolicyPacket) => Decision | undefined }
 
-/** A field that is left out may be anything: each value that the policy tells apart is tried. */
+/** For an omitted field, every value that the policy distinguishes is tried. */
 export type PartialPacket = Omit<PolicyPacket, 'sourcePort' | 'destinationPort' | 'icmpType' | 'icmpCode'> &
   Partial<Pick<PolicyPacket, 'sourcePort' | 'destinationPort' | 'icmpType' | 'icmpCode'>>
 
 export type PacketExplanation =
   | {
       readonly kind: 'agreed'
-      /** One, unless what was left out matters. */
+      /** There is more than one decision only if an omitted field matters. */
       readonly decisions: readonly [Decision, ...Decision[]]
       readonly missing: readonly PacketField[]
-      /** The deciders that agree. */
+      /** The names of the evaluators that agree. */
       readonly by: readonly string[]
     }
   | {
@@ -26,7 +26,7 @@ export type PacketExplanation =
       readonly packet: PolicyPacket
       readonly answers: readonly { readonly name: string; readonly decision: Decision }[]
     }
-  /** Too many packets to try. */
+  /** There are too many combinations to try. */
   | { readonly kind: 'open'; readonly missing: readonly PacketField[] }
 
 export type PacketField = 'sourcePort' | 'destinationPort' | 'icmpType' | 'icmpCode'
@@ -34,7 +34,7 @@ export type PacketField = 'sourcePort' | 'destinationPort' | 'icmpType' | 'icmpC
 export type EvaluatorSet = {
   readonly spec: TrafficPolicySpec
   readonly compiled: EntryList
-  /** Deciders beside the two that are always asked, such as the kernel. */
+  /** Evaluators in addition to the two built-in ones, such as the kernel. */
   readonly others?: readonly PacketEvaluator[]
 }
 
@@ -49,7 +49,7 @@ export function evaluatorsOf({ spec, compiled, others = [] }: EvaluatorSet): rea
 export function explainPacket(packet: PartialPacket, deciding: EvaluatorSet): PacketExplanation {
   const tried = missingFields(packet).map((field) => ({ field, values: valuesOf(field, deciding) }))
   const values = tried.map((one) => one.values)
-  // What the policy never asks of needs no telling.
+  // A field that the policy never tests is not reported as missing.
   const missing = tried.filter((one) => one.values.length > 1).map(({ field }) => field)
   if (values.reduce((count, list) => count * list.length, 1) > mostTried) return { kind: 'open', missing }
   const deciders = evaluatorsOf(deciding)
@@ -90,7 +90,7 @@ const most: Readonly<Record<PacketField, number>> = {
   icmpCode: 255,
 }
 
-/** Each value at which some range begins, or has just ended, and the least of all. */
+/** The minimum value, and the values at the start and just past the end of each range. */
 function valuesOf(field: PacketField, { spec, compiled }: EvaluatorSet): readonly number[] {
   const ranges = [
     ...spec.rules.flatMap(({ match }) => rangesOf(match ?? {}, field)),

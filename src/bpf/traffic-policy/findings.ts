@@ -1,4 +1,4 @@
-/** Every finding of lint about traffic policies: its code, how bad it is, and what it means. */
+/** Finding codes of the TrafficPolicy lint. */
 import type { Finding, FindingTable } from '#base/finding'
 import { type Meta, refOf } from '#model/meta'
 

@@ -1,4 +1,4 @@
-/** Of a policy without state: connections that it allows and whose replies the other direction denies. */
+/** Finds connections that a stateless policy allows but whose replies the other direction denies. */
 import type { Finding } from '#base/finding'
 import { type Ip, ipFromBigint, ipToBigint, parseIp, printEndpoint, printIp } from '#base/ip'
 import { bitsOf, type Prefix } from '#base/prefix'
@@ -10,7 +10,7 @@ import { evaluatePolicy } from './evaluate-policy'
 import { trafficFinding } from './findings'
 import type { PolicyPacket } from './policy-packet'
 
-/** What decides the replies, and how a sentence calls it. */
+/** The policy that evaluates the replies, and its name for messages. */
 export type OtherDirection = { readonly name: string; readonly spec: TrafficPolicySpec }
 
 export function lintReplies(
@@ -58,7 +58,7 @@ function replyTo(packet: PolicyPacket): PolicyPacket {
   }
 }
 
-/** Packets at the ends of what an entry takes that have a reply; of ports that it leaves open, usual ones. */
+/** Sample packets at the boundaries of an entry that expect a reply. Unrestricted ports get typical values. */
 function packetsOf(entry: Entry): readonly PolicyPacket[] {
   const families = entry.family === undefined ? (['ipv4', 'ipv6'] as const) : [entry.family]
   return families.flatMap((family) => {
@@ -77,7 +77,7 @@ function packetsOf(entry: Entry): readonly PolicyPacket[] {
 
 type Transport = Pick<PolicyPacket, 'sourcePort' | 'destinationPort' | 'icmpType' | 'icmpCode'>
 
-/** Linux's own ports for connections that name none (net.ipv4.ip_local_port_range). */
+/** Linux's default ephemeral port range (net.ipv4.ip_local_port_range). */
 const openedFrom = { from: 32768, to: 60999 }
 
 function transportsOf(entry: Entry, protocol: EntryProtocol): readonly Transport[] {

@@ -1,4 +1,4 @@
-/** What is suspicious about the rules of one traffic policy: those that never decide, and items that do nothing. */
+/** Finds rules of a TrafficPolicy that never decide, and list items that have no effect. */
 import type { Finding } from '#base/finding'
 import { containsPrefix, type Prefix, parsePrefix } from '#base/prefix'
 import { listOf } from '#base/text'
@@ -76,7 +76,7 @@ function reportTogether(
   earlier: readonly (readonly PacketBox[])[],
   own: readonly PacketBox[],
 ): Reported {
-  // Those without which something of it would be left.
+  // The earlier rules that are needed to cover this one.
   const needed = earlier.flatMap((_, at) => {
     const rest = earlier.flatMap((those, other) => (other === at ? [] : those))
     return isWhollyCovered(own, rest) ? [] : [`"${rules[at]?.name}"`]
@@ -138,7 +138,7 @@ type Comparing<T> = { readonly print: (item: T) => string; readonly isWithin: (o
 
 function within<T>(list: string, items: readonly T[], { print, isWithin }: Comparing<T>): readonly Redundant[] {
   return items.flatMap((item, index) => {
-    // Of two that are the same, the later one is told.
+    // Of two equal items, the later one is reported.
     const outer = items.findIndex(
       (other, at) => at !== index && isWithin(item, other) && (at < index || !isWithin(other, item)),
     )

@@ -1,4 +1,4 @@
-/** Everything that is suspicious about a cluster's traffic policies, and about what binds them. */
+/** Lints a cluster's TrafficPolicies and the objects that bind them. */
 import type { Finding } from '#base/finding'
 import { compareText } from '#base/text'
 import type { Cluster } from '#model/cluster'
@@ -31,7 +31,7 @@ export function lintTrafficPolicies(cluster: Cluster): readonly Finding[] {
   ]
 }
 
-/** A policy that one direction of something refers to. */
+/** A reference to a policy from one direction of a binding or EdgeService. */
 type Use = { readonly key: string; readonly direction: Direction; readonly other: string | undefined }
 
 type References = {
@@ -58,7 +58,7 @@ function usesOf(namespace: string, refs: References = {}): readonly Use[] {
 function lintPolicy(policy: TrafficPolicy, uses: readonly Use[], cluster: Cluster): readonly Finding[] {
   const compilation = compilePolicy(policy)
   if (compilation.kind === 'refused') {
-    // What the schema refuses was told when the object was read.
+    // Schema violations were already reported when the object was parsed.
     if (policy.problems.length > 0) return []
     return compilation.problems.map((problem) => trafficFinding('traffic-policy.uncompilable', policy.meta, problem))
   }
@@ -68,7 +68,7 @@ function lintPolicy(policy: TrafficPolicy, uses: readonly Use[], cluster: Cluste
   return [...lintRules(policy, compiled), ...(mayBeIngress ? lintNat64(policy) : []), ...replies]
 }
 
-/** What decides replies: of a policy that nothing binds, the policy itself, as it may be bound both ways. */
+/** The policies that evaluate this policy's replies. An unbound policy is assumed to be bound in both directions. */
 function othersOf(policy: TrafficPolicy, uses: readonly Use[], cluster: Cluster): readonly OtherDirection[] {
   if (uses.length === 0)
     return policy.spec === undefined ? [] : [{ name: 'the same policy in the other direction', spec: policy.spec }]
@@ -117,7 +117,7 @@ function noSuch(meta: TrafficPolicy['meta'], field: string, what: string, path =
   })
 }
 
-/** The older binding counts; of two of one age, that of the lesser name. */
+/** The older binding wins, and then the first by name. */
 export function compareBindings(one: TrafficPolicyBinding, other: TrafficPolicyBinding): number {
   const [a, b] = [one.meta.creationTimestamp ?? '', other.meta.creationTimestamp ?? '']
   return compareText(a, b) || compareText(one.meta.name, other.meta.name)

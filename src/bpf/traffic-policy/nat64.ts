@@ -1,4 +1,4 @@
-/** IPv4 addresses as NAT64 shows them to IPv6 hosts: in 64:ff9b::/96, RFC 6052's well-known prefix. */
+/** Maps IPv4 addresses into the NAT64 well-known prefix 64:ff9b::/96 (RFC 6052). */
 
 import type { Finding } from '#base/finding'
 import { type Ip, parseIp } from '#base/ip'
@@ -17,8 +17,8 @@ export function translated(prefix: Prefix): Prefix {
 }
 
 /**
- * Ingress is decided after translation, so that rules for IPv4 sources miss the clients of an IPv4 VIP. A rule whose paths
- * leave VIP out is about other traffic; one that a rule of the same action complements is known to its author.
+ * Ingress policy runs after NAT64, so rules for IPv4 sources miss the clients of an IPv4 VIP. Skips rules whose paths
+ * exclude VIP, and rules that have a NAT64 counterpart with the same action.
  */
 export function lintNat64({ meta, spec }: TrafficPolicy): readonly Finding[] {
   const rules = spec?.rules ?? []

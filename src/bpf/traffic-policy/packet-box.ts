@@ -1,14 +1,14 @@
-/** Sets of packets as boxes: entries become boxes, and a box is covered when others leave nothing of it. */
+/** Represents entries as multidimensional boxes, to check whether some entries cover another. */
 import { ipToBigint } from '#base/ip'
 import { bitsOf, type Prefix } from '#base/prefix'
 import { type Entry, type EntryProtocol, hasIcmp, hasPorts, pathClasses } from './entry'
 
 type Range = { readonly from: bigint; readonly to: bigint }
 
-/** Whole packets of one family and one protocol; what a later fragment cannot tell is left aside. */
+/** A set of packets of one IP family and protocol. Later fragments are not considered. */
 export type PacketBox = {
   readonly cell: string
-  /** Of each path class one bit. */
+  /** One bit per path class. */
   readonly paths: number
   /** Source and destination address, then ports, or ICMP type and code. */
   readonly ranges: readonly [Range, Range, Range, Range]
@@ -37,14 +37,14 @@ export function boxesOf(entry: Entry): readonly PacketBox[] {
   })
 }
 
-/** Undefined when it would take too long to tell. */
+/** Returns undefined if the check exceeds its work budget. */
 export function isCovered(box: PacketBox, by: readonly PacketBox[]): boolean | undefined {
   const budget = { left: 20_000 }
   const covered = covers(box, by, 0, budget)
   return budget.left <= 0 ? undefined : covered
 }
 
-/** Takes away the boxes one after the other; what stays of one is in pieces that are tried against the rest. */
+/** Subtracts the boxes in turn, and checks each remaining piece against the rest. */
 function covers(box: PacketBox, by: readonly PacketBox[], from: number, budget: { left: number }): boolean {
   for (let at = from; at < by.length; at++) {
     if (--budget.left <= 0) return false
@@ -63,7 +63,7 @@ function meets(box: PacketBox, other: PacketBox): boolean {
   })
 }
 
-/** The parts of a box outside another one that meets it; they do not meet each other. */
+/** Splits the part of a box outside an overlapping box into disjoint pieces. */
 function remainder(box: PacketBox, other: PacketBox): readonly PacketBox[] {
   const pieces: PacketBox[] = []
   let rest = box

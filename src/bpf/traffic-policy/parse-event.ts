@@ -1,4 +1,4 @@
-/** A denial as the datapath wrote it into the ring buffer. */
+/** Parses a denial record from the datapath's ring buffer. */
 import type { Ip } from '#base/ip'
 import { type EnforcedMode, eventLayout, modeNumbers } from './datapath-maps'
 import type { Direction } from './entry'
@@ -6,20 +6,20 @@ import { type Reason, reasonOf } from './reasons'
 import { directionNumbers } from './snapshot-layout'
 
 export type Denial = {
-  /** Of the kernel's monotonic clock. */
+  /** On the kernel's monotonic clock. */
   readonly nanoseconds: bigint
   readonly token: bigint
   readonly slot: number
   readonly direction: Direction
   readonly reason: Reason
   readonly rule?: number
-  /** In audit the packet passed. */
+  /** In audit mode, the packet was not dropped. */
   readonly mode: EnforcedMode
   readonly protocol: number
-  /** Absent when the packet was not read so far. */
+  /** Absent if parsing stopped before the addresses. */
   readonly source?: Ip
   readonly destination?: Ip
-  /** Of TCP, UDP and SCTP. */
+  /** Set for TCP, UDP and SCTP. */
   readonly sourcePort?: number
   readonly destinationPort?: number
   readonly length: number

@@ -1,4 +1,4 @@
-/** The bytes of a snapshot, read back; undefined when they are not what `printSnapshot` writes. */
+/** Parses a snapshot's bytes, and rejects any that `printSnapshot` would not write. */
 import type { Ip } from '#base/ip'
 import type { PortRange } from '#base/port-range'
 import { lengthOfMask, type Prefix } from '#base/prefix'
@@ -44,7 +44,7 @@ export function parseSnapshot(bytes: Uint8Array): Snapshot | undefined {
   return isPrintOf(snapshot, bytes) ? snapshot : undefined
 }
 
-/** What was read must print to the same bytes: anything else was written by another hand or was corrupted. */
+/** The parsed snapshot must serialize to the same bytes. Otherwise it is corrupt or another program wrote it. */
 function isPrintOf(snapshot: Snapshot, bytes: Uint8Array): boolean {
   if (snapshot.entries.some((entry) => entry.rule >= snapshot.rules.length)) return false
   const printed = printSnapshot(snapshot)

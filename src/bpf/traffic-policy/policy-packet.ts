@@ -1,32 +1,32 @@
 /**
- * What a policy asks of a packet, and the answer: the one question that every decider is asked. The packet is one that no
- * connection lets pass and that the link itself does not need, so that the rules are asked.
+ * The input and result of every policy evaluator. The packet belongs to no tracked connection and is not link control
+ * traffic, so the rules decide it.
  */
 import type { Ip } from '#base/ip'
 import type { Action, EntryProtocol, PathClass } from './entry'
 import type { Reason } from './reasons'
 
 export type PolicyPacket = {
-  /** Both addresses are of one family. */
+  /** Both addresses have the same IP family. */
   readonly source: Ip
   readonly destination: Ip
-  /** A number stands for a protocol that no rule can name. */
+  /** A number is a protocol that no rule can name. */
   readonly protocol: EntryProtocol | number
   readonly path: PathClass
-  /** Of TCP, UDP and SCTP; absent in a later fragment. */
+  /** For TCP, UDP and SCTP. Absent in a later fragment. */
   readonly sourcePort?: number
   readonly destinationPort?: number
-  /** Of ICMP and ICMPv6; absent in a later fragment. */
+  /** For ICMP and ICMPv6. Absent in a later fragment. */
   readonly icmpType?: number
   readonly icmpCode?: number
-  /** A fragment after the first of its datagram: it has no header of its protocol. */
+  /** A non-first fragment, which has no transport header. */
   readonly isLaterFragment?: boolean
 }
 
 export type Decision = {
   readonly verdict: Action
   readonly reason: Reason
-  /** The position of the rule that decided, when one did. */
+  /** The index of the deciding rule, if there is one. */
   readonly rule?: number
 }
 

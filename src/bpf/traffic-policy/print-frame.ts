@@ -1,13 +1,13 @@
-/** A packet of a question as an Ethernet frame, for the kernel to decide; undefined for one that a few fields do not make. */
+/** Builds an Ethernet frame for a test packet, so that the kernel can evaluate it. */
 import type { Ip } from '#base/ip'
 import type { PolicyPacket } from './policy-packet'
 
 const numbers = { tcp: 6, udp: 17, sctp: 132, icmp: 1, icmpv6: 58 } as const
 
-/** Headers of IPv6 that go before a protocol: as a protocol they would be read on. */
+/** IPv6 extension headers, which cannot be the packet's final protocol. */
 const ipv6Headers = [0, 43, 44, 51, 59, 60]
 
-/** Errors are about a packet that the question does not tell. */
+/** An ICMP error must quote another packet, which a test packet does not specify. */
 const icmpErrors = { icmp: [3, 4, 5, 11, 12], icmpv6: [1, 2, 3, 4] } as const
 
 export function printFrame(packet: PolicyPacket): Uint8Array | undefined {
@@ -31,7 +31,7 @@ export function printFrame(packet: PolicyPacket): Uint8Array | undefined {
 type Ends = { readonly source: Ip; readonly destination: Ip }
 type Body = { readonly number: number; readonly payload: readonly number[]; readonly isLaterFragment: boolean }
 
-/** The kernel does not ask for checksums here. */
+/** Checksums are left zero, because the program does not verify them. */
 function ipv4Of({ source, destination }: Ends, { number, payload, isLaterFragment }: Body): readonly number[] {
   const fragment = isLaterFragment ? [0, 185] : [0, 0]
   const length = 20 + payload.length

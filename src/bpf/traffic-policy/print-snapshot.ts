@@ -1,4 +1,4 @@
-/** A snapshot as the bytes that the datapath reads. */
+/** Serializes a snapshot into the format that the datapath reads. */
 import { sha256 } from '@noble/hashes/sha2.js'
 import { utf8ToBytes } from '@noble/hashes/utils.js'
 import { invariant } from '#base/invariant'
@@ -52,7 +52,7 @@ export function printSnapshot(snapshot: Snapshot): Uint8Array {
   return bytes
 }
 
-/** What no entry of the group takes: class bits that all forbid, and destination ports outside of all. */
+/** Writes a group's filter: the class bits that all its entries forbid, and the span of their destination ports. */
 function printGroup(view: DataView, first: number): void {
   const at = groupsOffset + (first / groupLength) * groupLayout.size
   let forbidden = takesNothing
@@ -71,7 +71,7 @@ function printGroup(view: DataView, first: number): void {
   view.setUint16(at + groupLayout.destinationSpan, to - from, true)
 }
 
-/** In the rows of the remainders that the entry's destination ports have, and in the last one, the bit of its group. */
+/** Sets the entry's group bit for each remainder of its destination ports, and in the final any-port slot. */
 function printRemainders(view: DataView, index: number): void {
   const entry = entriesOffset + index * entryLayout.size
   const bit = 1 << (index / groupLength)
@@ -93,7 +93,7 @@ export function ruleNameHash(name: string): bigint {
   return new DataView(sha256(utf8ToBytes(name)).buffer).getBigUint64(0, true)
 }
 
-/** The class bits of packets that an entry does not take. */
+/** The class bits of packets that the entry cannot match. */
 export function forbiddenClasses(entry: Entry): number {
   let forbidden = 0
   const family = entry.family ?? entry.source?.ip.family ?? entry.destination?.ip.family
@@ -104,7 +104,7 @@ export function forbiddenClasses(entry: Entry): number {
     const isOther = entry.protocol !== undefined && entry.protocol !== protocol
     if (isOther || (isIcmp ? hasPorts(entry) : hasIcmp(entry))) forbidden |= classBits[protocol]
   }
-  // What cannot be told of a later fragment is a miss for an allow and a match for a deny.
+  // A later fragment has no ports, so it misses an allow entry and matches a deny entry.
   if (needsTransport(entry) && entry.action === 'allow') forbidden |= classBits.noTransport
   for (const [index, path] of pathClasses.entries()) {
     if (entry.paths !== undefined && !entry.paths.includes(path)) forbidden |= classBits.firstPath << index

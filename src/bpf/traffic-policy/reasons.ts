@@ -1,29 +1,29 @@
-/** Why the datapath decided as it did: by a rule, or by one of eight fallback reasons, each with a counter of its own. */
+/** The reason for a verdict: a rule, or one of eight fallback reasons that have their own counters. */
 
-/** In the order of their counters; the datapath's number of a reason is its position. */
+/** The index of a reason is its code in the datapath and the position of its counter. */
 export const fallbackReasons = [
   /** Denied: nothing is bound to this direction. */
   'policy_unavailable',
   /** Denied: no entry matched. */
   'no_match',
-  /** Denied: a header is cut short or contradicts itself. */
+  /** Denied: a header is truncated or inconsistent. */
   'malformed',
   /** Denied: a protocol that no rule can name, or more extension headers than the bound. */
   'unsupported',
-  /** Denied: a later fragment, and its first was not seen to pass. */
+  /** Denied: a later fragment whose first fragment was not allowed. */
   'fragment',
   /** Passed: a packet of a connection that a rule allowed. */
   'established',
   /** Passed: an ICMP error about such a connection. */
   'icmp_error',
-  /** Passed: what the link itself needs, such as ARP and neighbour discovery. */
+  /** Passed: link control traffic, such as ARP and neighbor discovery. */
   'link',
 ] as const
 
 export type FallbackReason = (typeof fallbackReasons)[number]
 export type Reason = 'rule' | FallbackReason
 
-/** The number that stands for `rule` where the datapath writes a reason. */
+/** The datapath's code for the reason `rule`. */
 export const ruleReasonNumber = fallbackReasons.length
 
 export function reasonNumber(reason: Reason): number {

@@ -1,4 +1,4 @@
-/** What the datapath must remember of connections and decide by them: the reference that its program is tested against. */
+/** A reference implementation of the datapath's connection tracking, which the BPF program is tested against. */
 import { type Ip, printIp } from '#base/ip'
 import { timeoutSeconds } from './connection-timeouts'
 import type { Direction, EntryProtocol, PathClass } from './entry'
@@ -16,7 +16,7 @@ export type ReferencePacket = {
   readonly isSegmented?: boolean
 }
 
-/** What was seen of a connection, by name. */
+/** The observed state of a connection. */
 type Seen = {
   answered: boolean
   established: boolean
@@ -45,7 +45,7 @@ type FragmentRow = {
   readonly until: number
 }
 
-/** One interface: what is bound to it, and its connections. */
+/** Models one interface with its bound policies and connections. */
 export function createReference() {
   const bound = new Map<Direction, Snapshot>()
   const connections = new Map<string, Connection>()
@@ -98,7 +98,7 @@ export function createReference() {
     return { verdict: 'allow', reason: 'established' }
   }
 
-  /** The row, while it counts for this packet. */
+  /** Returns the connection entry if it is still valid for this packet. */
   function position(key: string, packet: ReferencePacket, transport: ParsedTransport): Connection | undefined {
     const row = connections.get(key)
     const opener = row === undefined ? undefined : bound.get(row.opener)
@@ -148,7 +148,7 @@ export function createReference() {
     readonly key: string
   }
 
-  /** Another edition of the policy is asked about the connection's first packet. */
+  /** Evaluates the connection's first packet against a newer generation of the policy. */
   function reconsider({ packet, parsed, row, opener, key }: Reconsidered): Decision {
     const decision = evaluateEntries(opener, { ...row.question, path: row.path })
     if (decision.verdict === 'deny') {
@@ -178,7 +178,7 @@ export function createReference() {
     })
   }
 
-  /** A direction looks connections up where any of both may have made some. */
+  /** A direction looks up connections if either direction is stateful. */
   function tracks(direction: Direction): boolean {
     if (bound.get(direction)?.stateful === true) return true
     return bound.get(direction === 'ingress' ? 'egress' : 'ingress')?.stateful === true
@@ -190,7 +190,7 @@ export function createReference() {
       else bound.set(direction, snapshot)
     },
     decide,
-    /** The times until which connections are remembered, in no order that means anything. */
+    /** The deadlines of all connections, unordered. */
     remembered: (): readonly number[] => [...connections.values()].map(({ until }) => until),
   }
 }
@@ -230,7 +230,7 @@ function fragmentKey({ direction }: ReferencePacket, { source, destination, frag
   return `${direction} ${printIp(source)} ${printIp(destination)} ${fragment?.protocol} ${fragment?.id}`
 }
 
-/** Both ends with their ports, the one behind the interface first; undefined for what belongs to no connection. */
+/** Both addresses and ports, the workload's side first. Undefined for a packet that is never tracked. */
 function connectionKey(direction: Direction, { source, destination, transport }: WholePacket): string | undefined {
   const { about } = transport
   if (about !== undefined) return innerKey(direction === 'ingress' ? 'egress' : 'ingress', about)
@@ -248,7 +248,7 @@ function innerKey(direction: Direction, packet: ParsedInner): string | undefined
   return `${text} ${isLocal ? `${sourcePort} ${destinationPort}` : `${destinationPort} ${sourcePort}`}`
 }
 
-/** A TCP connection that is met without its SYN is taken for established. */
+/** A TCP connection first seen without a SYN counts as established. */
 function firstSeen({ protocol, signals }: ParsedTransport): Seen {
   const isMiddle = protocol === 'tcp' && !signals.has('opens')
   return {

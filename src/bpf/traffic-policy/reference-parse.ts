@@ -1,8 +1,8 @@
-/** What the datapath must read in a packet, told plainly: the reference that its program is tested against. */
+/** A reference implementation of the datapath's packet parser, which the BPF program is tested against. */
 import type { Family, Ip } from '#base/ip'
 import type { EntryProtocol } from './entry'
 
-/** What a packet says of its connection. */
+/** A connection event that a packet signals. */
 export type Signal = 'opens' | 'answers' | 'acknowledges' | 'finishes' | 'resets'
 
 export type ParsedTransport = {
@@ -12,9 +12,9 @@ export type ParsedTransport = {
   readonly icmpType?: number
   readonly icmpCode?: number
   readonly signals: ReadonlySet<Signal>
-  /** Of an ICMP request or its answer: what pairs them. */
+  /** Pairs an ICMP request with its reply. */
   readonly echo?: { readonly id: number; readonly asks: number; readonly isAnswer: boolean }
-  /** Of an ICMP error: the packet it is about, as far as it can be read. */
+  /** The packet that an ICMP error quotes, if it is readable. */
   readonly about?: ParsedInner
 }
 
@@ -48,9 +48,9 @@ const vlanTypes = new Set([0x8100, 0x88a8, 0x9100])
 
 export type ParseSettings = {
   readonly linkLayer: 'ethernet' | 'ip'
-  /** Whether the packet goes towards the interface: routers advertise that way. */
+  /** Whether the packet travels to the workload, the direction in which router advertisements pass. */
   readonly isIngress: boolean
-  /** The kernel will make several packets of it: lengths of zero are then "too long to tell". */
+  /** A GSO packet, in which a length of zero is valid. */
   readonly isSegmented?: boolean
 }
 
@@ -127,7 +127,7 @@ type Chain = {
   readonly hasFragmentHeader: boolean
 }
 
-/** At most six headers, hop-by-hop options only as the first, one fragment header. */
+/** Allows at most six headers and one fragment header. Hop-by-hop options must come first. */
 function walkChain(payload: Bytes, first: number): Chain | 'malformed' | 'unsupported' {
   let bytes = payload
   let protocol = first
@@ -160,7 +160,7 @@ type TransportParse = ParsedTransport | 'malformed' | 'unsupported' | 'link'
 function withTransport(ends: Ends, transport: TransportParse): ParsedPacket {
   if (typeof transport === 'string') return { kind: transport }
   const { about } = transport
-  // An error goes to the one whose packet it is about; otherwise it is about nothing we know.
+  // An error that is not addressed to the quoted packet's sender relates to no connection.
   if (about === undefined || sameIp(about.source, ends.destination)) return { ...ends, transport }
   const { about: _, ...plain } = transport
   return { ...ends, transport: plain }
@@ -170,7 +170,7 @@ type TransportPlace = {
   readonly family: Family
   readonly hopLimit: number
   readonly settings: ParseSettings
-  /** The first of several. */
+  /** The packet is the first of several fragments. */
   readonly isFragment: boolean
   readonly hasFragmentHeader: boolean
 }
@@ -261,7 +261,7 @@ function echoOf(bytes: Bytes, protocol: 'icmp' | 'icmpv6'): ParsedTransport['ech
   return pair === undefined ? undefined : { id: bytes.getUint16(4), asks: pair[0], isAnswer: type === pair[1] }
 }
 
-/** Not a later fragment, with eight bytes of its protocol at least. */
+/** The quoted packet must not be a later fragment, and must have at least 8 bytes of its transport header. */
 function parseInner(bytes: Bytes, version: 4 | 6): ParsedInner | undefined {
   const fixed = version === 4 ? 20 : 40
   if (bytes.byteLength < fixed + 8 || bytes.getUint8(0) >> 4 !== version) return undefined

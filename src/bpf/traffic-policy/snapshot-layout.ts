@@ -1,22 +1,22 @@
-/** Where a snapshot's fields lie in the one value of its map; addresses and ports as bytes, numbers little-endian. */
+/** The layout of a snapshot in its map's single value. Addresses and ports are bytes, and numbers are little-endian. */
 import { maxEntries, maxRules } from './entry'
 
 export const snapshotFormat = 2
 
-/** 128 bytes: what the program compares first, then the policy's UID as text for whoever reads a snapshot back. */
+/** 128 bytes: the fields that the program compares, then the policy UID as text for the agent. */
 export const headerLayout = {
   format: 0,
   entryCount: 4,
   flags: 8,
   ruleCount: 12,
   token: 16,
-  /** SHA-256 of the UID, its first 8 bytes. */
+  /** The first 8 bytes of the UID's SHA-256. */
   uidHash: 24,
   binding: 32,
   generation: 40,
   publication: 44,
   direction: 48,
-  /** Always zero, which the verifier does not know: mixed into values that it should not follow. */
+  /** Always zero, but unknown to the verifier. It is mixed into values that the verifier should stop tracking. */
   nothing: 56,
   uid: 64,
   uidLength: 64,
@@ -28,9 +28,8 @@ export const statefulFlag = 1
 export const ruleLayout = { nameHash: 0, counterRow: 8, action: 12, size: 16 } as const
 
 /**
- * `forbidden` has the class bits of packets that the entry does not take; a packet's own class bits are one of each kind.
- * ICMP type and code stand in the place of the ports. A range is its lower end and its span. An IPv4 address fills the
- * first four bytes of its sixteen.
+ * `forbidden` has the class bits of packets that the entry cannot match. ICMP type and code use the port fields. A range
+ * is a lower bound and a span. An IPv4 address uses the first 4 of its 16 bytes.
  */
 export const entryLayout = {
   forbidden: 0,
@@ -48,7 +47,7 @@ export const entryLayout = {
   size: 80,
 } as const
 
-/** Which fields an entry gives, so that the bytes read back as they were written. */
+/** Records which fields an entry sets, so that a snapshot can be parsed back exactly. */
 export const givenBits = {
   family: 1,
   protocol: 2,
@@ -61,7 +60,7 @@ export const givenBits = {
   paths: 256,
 } as const
 
-/** A packet has one family bit, one protocol bit, one path bit, and the transport bit when its ports cannot be told. */
+/** A packet has one family bit, one protocol bit and one path bit, plus `noTransport` if its ports are unknown. */
 export const classBits = {
   ipv4: 1 << 0,
   ipv6: 1 << 1,
@@ -77,14 +76,14 @@ export const classBits = {
 export const actionNumbers = { allow: 0, deny: 1 } as const
 export const directionNumbers = { ingress: 0, egress: 1 } as const
 
-/** Eight entries at a time are passed over by what none of them takes; an entry after the last one takes nothing. */
+/** Entries are skipped in groups of eight if none of them can match. Padding entries match nothing. */
 export const groupLength = 8
 export const groupLayout = { forbidden: 0, destinationPort: 4, destinationSpan: 6, size: 8 } as const
 export const takesNothing = 0xffffffff
 
 /**
- * Most packets need not even that of most groups: a row for each remainder of a destination port has a bit for each group
- * in which an entry takes such ports, and a last one a bit for each group there is.
+ * An index that skips most groups: for each destination port modulo 64, a bitmap of the groups that can match. A final
+ * bitmap lists all groups.
  */
 export const portRemainders = 64
 export const remainderRowSize = 4

@@ -1,8 +1,8 @@
-/** Names of the chains that kube-proxy makes for a Service port and its endpoints, and the way back from a name. */
+/** Computes kube-proxy's chain names for Service ports and endpoints, and maps names back to Services. */
 import { sha256Base32, sha256Hex } from '#base/hash'
 import type { Service, ServicePort } from '#model/service'
 
-/** `own` names have 16 hex digits where kube-proxy's have base32, so a reader can tell who wrote a chain. */
+/** `own` names use hex where kube-proxy uses base32, which shows who wrote a chain. */
 export type ChainNaming = 'kube-proxy' | 'own'
 
 export type ServiceChains = {
@@ -16,10 +16,10 @@ const prefixes = { cluster: 'KUBE-SVC-', local: 'KUBE-SVL-', external: 'KUBE-EXT
 const endpointPrefix = 'KUBE-SEP-'
 const hashLength = 16
 
-/** `port` is a Service port as kube-proxy calls it: `namespace/name` or `namespace/name:port`, protocol in lower case. */
+/** `name` is `namespace/name` or `namespace/name:port`, and `protocol` is lowercase, as in kube-proxy. */
 export type NamedPort = { readonly name: string; readonly protocol: string }
 
-/** pkg/proxy/iptables/proxier.go portProtoHash (1.34): name and protocol go in without anything between them. */
+/** Mirrors portProtoHash in pkg/proxy/iptables/proxier.go (1.34), which joins name and protocol without a separator. */
 export function serviceChains({ name, protocol }: NamedPort, naming: ChainNaming = 'kube-proxy'): ServiceChains {
   const hash = hashOf(name + protocol, naming)
   return {
@@ -49,7 +49,7 @@ export function isServiceChain(chain: string): boolean {
   return chain.startsWith(endpointPrefix) || Object.values(prefixes).some((prefix) => chain.startsWith(prefix))
 }
 
-/** Whose chain a name is; `isOldForm` for `namespace/name:`, as kube-proxy before 1.19 called an unnamed port. */
+/** The Service port that owns a chain. `isOldForm` means `namespace/name:`, the name of an unnamed port before 1.19. */
 export type ChainOwner = {
   readonly service: Service
   readonly port: ServicePort
@@ -59,7 +59,7 @@ export type ChainOwner = {
 
 export type ChainOwners = ReadonlyMap<string, ChainOwner>
 
-/** Indexes Service ports by the part of a chain name after its prefix; chains of endpoints need their endpoints known. */
+/** Indexes Service ports by the hash in their chain names. Endpoint chains are not included. */
 export function indexChainOwners(services: Iterable<Service>): ChainOwners {
   const owners = new Map<string, ChainOwner>()
   for (const service of services) {

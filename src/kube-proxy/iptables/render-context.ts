@@ -1,4 +1,4 @@
-/** What every renderer of a sync needs: the settings turned into clauses, and where the lines go. */
+/** The state that the iptables renderers share: settings as clauses, and the output tables. */
 
 import type { Family } from '#base/ip'
 import type { Clause, Rule } from '#netfilter/iptables/rule'
@@ -9,7 +9,7 @@ import { type ProxySettings, printMasqueradeMark } from '#services/plan/proxy-se
 import type { ServicePlan } from '#services/plan/service-plan'
 import type { ChainNaming } from './chain-names'
 
-/** One table of a sync while it is written: chains and lines in the order they come. */
+/** A table under construction, with its chains and lines in order. */
 export type OpenTable = { readonly chains: string[]; readonly lines: OpenLine[] }
 
 type OpenLine =
@@ -30,7 +30,7 @@ export function appendRule({ lines }: OpenTable, chain: string, rule: Rule): voi
   else lines.push({ kind: 'append', chain, rules: [rule] })
 }
 
-/** The list is handed over. */
+/** Takes ownership of `rules`. */
 export function appendRules({ lines }: OpenTable, chain: string, rules: Rule[]): void {
   const last = lines[lines.length - 1]
   if (last?.kind === 'append' && last.chain === chain) for (const rule of rules) last.rules.push(rule)
@@ -47,13 +47,13 @@ export type RenderContext = {
   readonly naming: ChainNaming
   /** The mark as text, `0x00004000`. */
   readonly mark: string
-  /** Tests for traffic of local pods; absent when kube-proxy cannot tell it. */
+  /** Matches traffic from local pods. Absent if kube-proxy cannot detect it. */
   readonly ifLocal?: Clause
   readonly ifNotLocal?: Clause
   readonly hasLocalhostNodePorts: boolean
-  /** So many endpoints that their rules go without comments. */
+  /** In a large cluster, kube-proxy omits the comments of endpoint rules. */
   readonly isLargeCluster: boolean
-  /** `-m statistic …` for the first of n, each made once. */
+  /** Caches the `-m statistic` clause for a probability of 1/n. */
   readonly shares: Map<number, Clause>
 }
 
@@ -84,7 +84,7 @@ function localClause(test: LocalTraffic): Extract<Clause, { readonly value: stri
   }
 }
 
-/** The counters that kube-proxy makes in the kernel when it can (pkg/proxy/metrics, 1.34). */
+/** The nfacct counters that kube-proxy creates if the kernel supports them (pkg/proxy/metrics, 1.34). */
 export const nfacct = {
   localhostAccepted: match('nfacct', option('--nfacct-name', 'localhost_nps_accepted_pkts')),
   invalidDropped: match('nfacct', option('--nfacct-name', 'ct_state_invalid_dropped_pkts')),

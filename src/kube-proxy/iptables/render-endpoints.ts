@@ -1,4 +1,4 @@
-/** The chains that balance a Service port over its endpoints, and the chain of each endpoint. */
+/** Renders the load balancing chains of a Service port and the chain of each endpoint. */
 
 import { printShare } from '#netfilter/iptables/probability'
 import type { Action, Clause } from '#netfilter/iptables/rule'
@@ -9,7 +9,7 @@ import { appendRules, declareChain, type OpenTable, type RenderContext } from '.
 
 export type EndpointOptions = { readonly nat: OpenTable; readonly context: RenderContext }
 
-/** The endpoints that a Service port may send to from this node, each with the name of its chain at the same place. */
+/** The endpoints reachable from this node, and their chain names at the same indexes. */
 type Named = { readonly endpoints: readonly PlannedEndpoint[]; readonly chains: readonly string[] }
 
 export function renderEndpoints(port: ServicePortPlan, chains: ServiceChains, options: EndpointOptions): void {
@@ -23,7 +23,7 @@ export function renderEndpoints(port: ServicePortPlan, chains: ServiceChains, op
   renderDelivery(port, named, options)
 }
 
-/** `part` is some of the reachable endpoints, in the same order. */
+/** `part` is a subset of the reachable endpoints, in the same order. */
 function pick(named: Named, part: readonly PlannedEndpoint[]): Named {
   if (part === named.endpoints) return named
   let at = -1
@@ -34,7 +34,7 @@ function pick(named: Named, part: readonly PlannedEndpoint[]): Named {
   return { endpoints: part, chains }
 }
 
-/** A cascade: the first rule takes 1 of n, the next 1 of the n-1 left, the last takes all: 1/n each. */
+/** The rules have probabilities 1/n, 1/(n-1) and so on, which gives each endpoint 1/n of the connections. */
 function renderBalancing(
   port: ServicePortPlan,
   { chain, endpoints, chains }: Named & { readonly chain: string },
@@ -55,7 +55,7 @@ function renderBalancing(
   appendRules(nat, chain, rules)
 }
 
-/** Comments of endpoints are most of a big ruleset, so a large cluster goes without them. */
+/** Endpoint comments make up most of a large ruleset, so kube-proxy omits them there. */
 function commentsOf(text: string, { isLargeCluster }: RenderContext): readonly Clause[] {
   return isLargeCluster ? noClauses : [comment(text)]
 }
@@ -80,10 +80,7 @@ function oneOf(n: number, { shares }: RenderContext): Clause {
 
 const markMasquerade: Action = jump('KUBE-MARK-MASQ')
 
-/**
- * One chain for each endpoint. A pod that reaches itself through its Service is masqueraded, or its answer would not come
- * back the same way.
- */
+/** Renders one chain per endpoint. Hairpin traffic is masqueraded so that its reply passes through the node. */
 function renderDelivery(port: ServicePortPlan, { endpoints, chains }: Named, { nat, context }: EndpointOptions): void {
   const comments = commentsOf(port.name, context)
   const toProtocol = ofProtocol(port.protocol)

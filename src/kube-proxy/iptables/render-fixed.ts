@@ -1,11 +1,11 @@
-/** The rules that are there whatever Services exist: masquerading, forwarding, the way to node ports. */
+/** Renders the rules that do not depend on Services: masquerading, forwarding and the NodePort jump. */
 
 import { comment, destination, jump, match, negated, not, option, rule, source } from '#netfilter/iptables/rule-parts'
 import { nodePortAddresses } from '#services/plan/node-port-addresses'
 import type { ServicePlan } from '#services/plan/service-plan'
 import { appendRule, declareChain, nfacct, type OpenTable, type RenderContext } from './render-context'
 
-/** First of the nat rules (pkg/proxy/iptables/proxier.go, 1.34): the mark goes before the packet is masqueraded. */
+/** The first nat rules (pkg/proxy/iptables/proxier.go, 1.34). They clear the mark before masquerading. */
 export function renderMasquerade(nat: OpenTable, { mark, settings }: RenderContext): void {
   const isMarked = option('--mark', `${mark}/${mark}`)
   const fully = settings.randomFully ? [option('--random-fully')] : []
@@ -19,7 +19,7 @@ export function renderMasquerade(nat: OpenTable, { mark, settings }: RenderConte
   appendRule(nat, 'KUBE-MARK-MASQ', rule([], jump('MARK', option('--or-mark', mark))))
 }
 
-/** Node ports on 127.0.0.1 need route_localnet, which opens the loopback range to neighbours; this closes it again. */
+/** NodePorts on 127.0.0.1 need route_localnet, which exposes 127.0.0.0/8 to neighbors. This rule blocks them. */
 export function renderLoopbackGuard(filter: OpenTable, { hasLocalhostNodePorts }: RenderContext): void {
   if (!hasLocalhostNodePorts) return
   const loopback = '127.0.0.0/8'
@@ -41,7 +41,7 @@ export function renderLoopbackGuard(filter: OpenTable, { hasLocalhostNodePorts }
 
 const nodePortComment = 'kubernetes service nodeports; NOTE: this must be the last rule in this chain'
 
-/** Last of the nat rules: whatever is for the node itself may be for a node port. */
+/** The last nat rule sends packets for local addresses to the NodePort chain. */
 export function renderNodePortJump(nat: OpenTable, plan: ServicePlan, context: RenderContext): void {
   const { family, hasLocalhostNodePorts, settings } = context
   const addresses = nodePortAddresses(settings, { family, ips: plan.node.ips }, 'all')
@@ -63,7 +63,7 @@ function isLoopback(ip: string): boolean {
   return ip === '::1' || ip.startsWith('127.')
 }
 
-/** Last of the filter rules: what was marked for masquerading may be forwarded, and so may all that follows it. */
+/** The last filter rules accept packets marked for masquerading, and established connections. */
 export function renderForward(filter: OpenTable, { mark, settings }: RenderContext): void {
   if (!settings.conntrackTcpBeLiberal) {
     const isInvalid = match('conntrack', option('--ctstate', 'INVALID'))

@@ -1,4 +1,4 @@
-/** A Service plan as iptables rules: what kube-proxy writes in one full sync, and what the node holds afterwards. */
+/** Renders a Service plan as the iptables rules of one full kube-proxy sync. */
 import type { Family } from '#base/ip'
 import { compareText } from '#base/text'
 import { normalizeRuleset } from '#netfilter/iptables/normalize-rule'
@@ -13,7 +13,7 @@ import { renderServicePort } from './render-service'
 
 export type RenderOptions = {
   readonly chainNames?: ChainNaming
-  /** Chains that the nat table holds from earlier syncs: those of Services and endpoints that are gone are deleted. */
+  /** The nat chains from earlier syncs. Those of deleted Services and endpoints are removed. */
   readonly previousChains?: Iterable<string>
 }
 
@@ -29,7 +29,7 @@ const filterChains = [
 ]
 const natChains = ['KUBE-SERVICES', 'KUBE-NODEPORTS', 'KUBE-POSTROUTING', 'KUBE-MARK-MASQ']
 
-/** Mirrors pkg/proxy/iptables/proxier.go syncProxyRules (1.34); Services come in the plan's order instead of any. */
+/** Mirrors syncProxyRules in pkg/proxy/iptables/proxier.go (1.34), but with Services in the plan's order. */
 export function renderIptables(plan: ServicePlan, options: RenderOptions = {}): IptablesSync {
   const { chainNames = 'kube-proxy', previousChains = [] } = options
   const context = renderContext(plan, chainNames)
@@ -46,7 +46,7 @@ export function renderIptables(plan: ServicePlan, options: RenderOptions = {}): 
   return { family: plan.family, tables: [tableOf('filter', filter), tableOf('nat', nat)] }
 }
 
-/** A chain line flushes the chain, so that it can go even if it was not empty. */
+/** Declaring a chain flushes it, so that it can be deleted. */
 function deleteStale(nat: OpenTable, previous: Iterable<string>): void {
   const candidates = [...new Set(previous)].sort(compareText)
   if (candidates.length === 0) return
@@ -62,12 +62,12 @@ function tableOf(name: string, { chains, lines }: OpenTable): RestoreTable {
   return { name, chains: chains.map((chain) => ({ name: chain })), lines }
 }
 
-/** The tables with jumps from built-in chains and canary chains: what an empty namespace needs for the same state. */
+/** Adds the jumps from built-in chains and the canary chains, so that the rules work in an empty namespace. */
 export function fullTables(sync: IptablesSync): readonly RestoreTable[] {
   return withBuiltins(sync.tables)
 }
 
-/** What the kernel holds after the sync, as a save shows it. */
+/** The ruleset after the sync, as iptables-save would show it. */
 export function savedRuleset(sync: IptablesSync, variant: Variant = 'nf_tables'): Ruleset {
   const tables = fullTables(sync).map((table): [string, Table] => [table.name, loadTable(table)])
   return normalizeRuleset({ family: sync.family, variant, tables: new Map(tables) })

@@ -1,4 +1,4 @@
-/** What stands outside a sync: the jumps from built-in chains, and the canary chains that tell of a flush. */
+/** The rules that kube-proxy maintains outside a sync: jumps from built-in chains, and canary chains that detect a flush. */
 
 import type { RestoreChain, RestoreLine, RestoreTable } from '#netfilter/iptables/restore-table'
 import { builtinChains, type Clause } from '#netfilter/iptables/rule'
@@ -14,8 +14,8 @@ type Jump = {
 const isNew = match('conntrack', option('--ctstate', 'NEW'))
 
 /**
- * In the order of pkg/proxy/iptables/proxier.go (1.34): each is put in front of the chain, so the last stands first. The
- * two of KUBE-FIREWALL are the kubelet's as well; they are there in both families, even when the chain is empty.
+ * In the order of pkg/proxy/iptables/proxier.go (1.34). Each jump is prepended, so the last ends up first. The kubelet
+ * also adds the two KUBE-FIREWALL jumps, which exist in both IP families even if the chain is empty.
  */
 const jumps: readonly Jump[] = [
   ...['INPUT', 'FORWARD'].map((from) =>
@@ -45,7 +45,7 @@ function natJump(from: string, to: string, text: string): Jump {
 
 const canary = 'KUBE-PROXY-CANARY'
 
-/** The tables of a sync with built-in chains, jumps and canaries, so that an empty namespace can load them; mangle last. */
+/** Adds built-in chains, jumps and canaries to the tables of a sync. The mangle table comes last. */
 export function withBuiltins(sync: readonly RestoreTable[]): readonly RestoreTable[] {
   const empty: RestoreTable = { name: 'mangle', chains: [], lines: [] }
   return [...sync, empty].map(withJumps)

@@ -1,4 +1,4 @@
-/** The rules of one Service port outside its endpoints: its addresses, its external chain and its firewall. */
+/** Renders the address rules, external chain and firewall chain of one Service port. */
 
 import type { Action } from '#netfilter/iptables/rule'
 import { comment, jump, match, option, rule, source, toPort } from '#netfilter/iptables/rule-parts'
@@ -12,7 +12,7 @@ export type Tables = { readonly filter: OpenTable; readonly nat: OpenTable }
 type PortRendering = {
   readonly port: ServicePortPlan
   readonly chains: ServiceChains
-  /** Where traffic to a load balancer's address goes. */
+  /** The chain that receives traffic for a load balancer address. */
   readonly loadBalancer: string
   readonly hasFirewall: boolean
   readonly tables: Tables
@@ -38,7 +38,7 @@ export function renderServicePort(port: ServicePortPlan, tables: Tables, context
 
 const markMasquerade = jump('KUBE-MARK-MASQ')
 
-/** No endpoint anywhere is refused; none on this node, where it must be on this node, is dropped in silence. */
+/** A Service without endpoints rejects. One that has only remote endpoints under a Local policy drops. */
 function verdictOf({ name, chosen }: ServicePortPlan): { readonly text: string; readonly action: Action } {
   return chosen.hasAny
     ? { text: `${name} has no local endpoints`, action: jump('DROP') }
@@ -95,7 +95,7 @@ function renderLoadBalancer({ port, chains, loadBalancer, hasFirewall, tables }:
   }
 }
 
-/** Source ranges do not hold for node ports. */
+/** loadBalancerSourceRanges do not apply to NodePorts. */
 function renderNodePort({ port, chains, tables, context }: PortRendering): void {
   if (port.nodePort === 0) return
   const to = toPort(port.protocol, port.nodePort)
@@ -114,14 +114,14 @@ function renderNodePort({ port, chains, tables, context }: PortRendering): void 
   appendRule(tables.filter, 'KUBE-EXTERNAL-SERVICES', rule([comment(text), isForNode, ...to], action))
 }
 
-/** The load balancer asks every node, so the port is open with and without endpoints. */
+/** The load balancer probes every node, so the port is open even without endpoints. */
 function renderHealthCheck({ port, tables }: PortRendering): void {
   if (port.healthCheckNodePort === 0) return
   const text = comment(`${port.name} health check node port`)
   appendRule(tables.filter, 'KUBE-NODEPORTS', rule([text, ...toPort('tcp', port.healthCheckNodePort)], jump('ACCEPT')))
 }
 
-/** Traffic to the cluster IP from outside the cluster may leave by another node, so it is masqueraded. */
+/** External traffic to the ClusterIP is masqueraded, because its reply could otherwise leave through another node. */
 function renderInternalMark(rendering: PortRendering): void {
   const { port, tables, context } = rendering
   if (!port.hasInternal) return
@@ -134,8 +134,8 @@ function renderInternalMark(rendering: PortRendering): void {
 }
 
 /**
- * All traffic to external addresses comes through this chain. With policy Local, pods and processes of this node are
- * served by any endpoint all the same, as if they had gone out and come back through the load balancer.
+ * All traffic to external addresses passes this chain. Even with the Local policy, local pods and processes can use any
+ * endpoint, as if they had gone through the load balancer.
  */
 function renderExternalChain({ port, chains, tables: { nat }, context }: PortRendering): void {
   if (!port.chosen.hasAny || !port.isExternallyAccessible) return
@@ -158,12 +158,12 @@ function renderExternalChain({ port, chains, tables: { nat }, context }: PortRen
   if (port.hasExternal) appendRule(nat, external, rule([], jump(port.isExternalLocal ? chains.local : chains.cluster)))
 }
 
-/** What is not let through keeps its destination, and so meets the DROP of KUBE-PROXY-FIREWALL. */
+/** A packet from a disallowed source is not translated, so the DROP in KUBE-PROXY-FIREWALL matches it. */
 function renderFirewallChain({ port, chains, hasFirewall, tables: { nat } }: PortRendering): void {
   if (!hasFirewall) return
   const text = comment(`${port.name} loadbalancer IP`)
   const target = jump(chains.external)
-  /** A node that holds the VIP itself sends to it from it. */
+  /** A node that has the VIP bound uses it as the source address. */
   const fromNode = port.allowsNode ? port.loadBalancerVIPs : []
   declareChain(nat, chains.firewall)
   for (const from of [...port.loadBalancerSourceRanges, ...fromNode]) {

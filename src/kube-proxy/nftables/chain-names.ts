@@ -5,7 +5,7 @@ import type { Service, ServicePort } from '#model/service'
 export type NamedPort = {
   readonly service: Pick<Service, 'meta'>
   readonly servicePort: Pick<ServicePort, 'name'>
-  /** Lower case. */
+  /** Lowercase. */
   readonly protocol: string
 }
 
@@ -21,7 +21,7 @@ export function portText({ service, servicePort, protocol }: NamedPort): string 
   return `${service.meta.namespace}/${service.meta.name}/${protocol}/${servicePort.name}`
 }
 
-/** `text` is the port's own, from `portText`. */
+/** `text` is the result of `portText`. */
 export function serviceChains(text: string): ServiceChains {
   const base = withHash(text)
   return {
@@ -34,13 +34,13 @@ export function serviceChains(text: string): ServiceChains {
 
 const endpointPrefix = 'endpoint-'
 
-/** A colon may not stand in a chain's name, so the parts of an IPv6 address have dots between them. */
+/** Chain names cannot contain colons, so IPv6 addresses use dots. */
 export function endpointChain(text: string, { ip, port }: EndpointAddress): string {
   const address = ip.includes(':') ? ip.replaceAll(':', '.') : ip
   return endpointPrefix + withHash(`${text}__${address}/${port}`)
 }
 
-/** The set of the clients that an endpoint remembers, from the name of its chain. */
+/** The name of an endpoint's session affinity set, derived from its chain name. */
 export function affinitySet(chain: string): string {
   return `affinity-${chain.slice(endpointPrefix.length)}`
 }
@@ -51,7 +51,7 @@ const longest = 240
 const cutMark = '...'
 const hashLength = 8
 
-/** pkg/proxy/nftables/proxier.go hashAndTruncate (1.34): the hash keeps a name that is cut unlike any other. */
+/** Mirrors hashAndTruncate in pkg/proxy/nftables/proxier.go (1.34). The hash keeps truncated names unique. */
 function withHash(text: string): string {
   const name = `${sha256Base32(text, hashLength)}-${text}`
   return name.length > longest ? name.slice(0, longest - cutMark.length) + cutMark : name

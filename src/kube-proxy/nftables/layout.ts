@@ -9,9 +9,9 @@ export type LayoutJump = { readonly from: string; readonly to: string; readonly 
 export type LayoutPlan = {
   readonly baseChains: readonly LayoutChain[]
   readonly jumps: readonly LayoutJump[]
-  /** Rules mark packets to be masqueraded by a jump to a chain; later versions write the mark at once. */
+  /** Rules jump to a chain that sets the masquerade mark. Later versions set the mark inline. */
   readonly hasMarkChain: boolean
-  /** The rule that marks packets from outside for a cluster IP names its port. */
+  /** The rule that marks external traffic to a ClusterIP also matches the port. */
   readonly namesPort: boolean
 }
 
@@ -42,7 +42,7 @@ const natJumps = [
   jump('nat-postrouting', 'masquerading', false),
 ]
 
-/** All filter rules come before DNAT, so a node's own packets meet the check of cluster IPs in a chain of its own. */
+/** All filter rules run before DNAT, so locally sent packets need a separate chain for the ClusterIP check. */
 const early: LayoutPlan = {
   baseChains: [
     chain('filter-prerouting', 'prerouting', -110),

@@ -1,4 +1,4 @@
-/** What every renderer of kube-proxy's table needs: the plan turned into statements, and the table while it is filled. */
+/** The state that the nftables renderers share: settings as statements, and the table under construction. */
 import type { Finding } from '#base/finding'
 import type { Family } from '#base/ip'
 import { constant, type Element, type Expression } from '#netfilter/nftables/expression'
@@ -23,10 +23,10 @@ export type RenderContext = {
   readonly layout: Layout
   readonly layoutPlan: LayoutPlan
   readonly mark: number
-  /** Sends a packet on to be masqueraded. */
+  /** Marks a packet for masquerading. */
   readonly markStatement: Statement
   readonly masqueradeAll: boolean
-  /** Tests for traffic of local pods; absent when kube-proxy cannot tell it. */
+  /** Matches traffic from local pods. Absent if kube-proxy cannot detect it. */
   readonly ifLocal?: Match
   readonly ifNotLocal?: Match
   readonly nodePorts: NodePortAddresses
@@ -38,7 +38,7 @@ export type RenderContext = {
 export type PortRendering = {
   readonly port: ServicePortPlan
   readonly chains: ServiceChains
-  /** At the place of each reachable endpoint; empty where endpoints have no chains. */
+  /** The chain of each reachable endpoint, by index. Empty if endpoints have no chains. */
   readonly endpointChains: readonly string[]
   readonly hasExternalChain: boolean
   readonly hasFirewall: boolean
@@ -84,7 +84,7 @@ export function openChain(context: RenderContext, name: string, more: Omit<Chain
   if (!context.chains.has(name)) context.chains.set(name, { name, ...more, rules: [] })
 }
 
-/** A chain that is whole from the start. The list is handed over. */
+/** Adds a complete chain, and takes ownership of `rules`. */
 export function addChain({ chains }: RenderContext, name: string, rules: Rule[]): void {
   chains.set(name, { name, rules })
 }
@@ -107,7 +107,7 @@ function typeOf(names: readonly string[]): DataType {
   return { kind: 'type', names }
 }
 
-/** Returns what the set held under the same key until now. */
+/** Returns the element that was replaced, if any. */
 export function addElement({ sets }: RenderContext, name: string, element: Element): Element | undefined {
   const elements = sets.get(name)?.elements
   const key = keyText(element.key)

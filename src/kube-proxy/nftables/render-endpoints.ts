@@ -1,4 +1,4 @@
-/** The chains that balance a Service port over its endpoints, and what delivers to each endpoint. */
+/** Renders the load balancing chains of a Service port and the DNAT to each endpoint. */
 
 import { constant, type Expression, type Value } from '#netfilter/nftables/expression'
 import type { Match, Rule, Statement } from '#netfilter/nftables/statement'
@@ -9,8 +9,8 @@ import { setNames } from './render-fixed'
 import { concat, goTo, matches, meta, payload, reference, rule } from './rule-parts'
 
 /**
- * One chain for each endpoint, from 1.36 on only for those that remember clients. A pod that reaches itself through its
- * Service is masqueraded, or its answer would not come back the same way.
+ * Renders one chain per endpoint, since 1.36 only with session affinity. Hairpin traffic is masqueraded so that its reply
+ * passes through the node.
  */
 export function renderEndpointChains(rendering: PortRendering): void {
   const { port, endpointChains, context } = rendering
@@ -38,7 +38,7 @@ function isOfProtocol({ port }: PortRendering): Match {
   return matches(meta('l4proto'), constant(port.protocol))
 }
 
-/** The size is the kernel's, for sets that rules add to. */
+/** The size is the kernel's default for dynamic sets. */
 function affinityHead({ family }: RenderContext, seconds: number): Parameters<typeof openSet>[2] {
   return {
     key: [family === 'ipv4' ? 'ipv4_addr' : 'ipv6_addr'],
@@ -48,7 +48,7 @@ function affinityHead({ family }: RenderContext, seconds: number): Parameters<ty
   }
 }
 
-/** From 1.36 on the connections of endpoints to themselves are a set; only those of this node can come about. */
+/** Since 1.36, hairpin connections are listed in a set. Only local endpoints can have them. */
 export function renderHairpins({ port, context }: PortRendering): void {
   if (context.layoutPlan.hasMarkChain) return
   const protocol = constant(port.protocol)
@@ -72,7 +72,7 @@ function renderPolicyChain(rendering: PortRendering, chain: string, endpoints: r
   else addRule(context, chain, rule(isOfProtocol(rendering), translateToOne(endpoints, context)))
 }
 
-/** `part` is some of the reachable endpoints, in the same order. */
+/** `part` is a subset of the reachable endpoints, in the same order. */
 function chainsOf({ port, endpointChains }: PortRendering, part: readonly PlannedEndpoint[]): readonly string[] {
   if (part === port.chosen.reachable) return endpointChains
   let at = -1
@@ -82,7 +82,7 @@ function chainsOf({ port, endpointChains }: PortRendering, part: readonly Planne
   })
 }
 
-/** A client that an endpoint remembers goes there again, others to any by chance. */
+/** A client in an affinity set goes to that endpoint. Others get a random one. */
 function balancingRules({ port, context }: PortRendering, chains: readonly string[]): readonly Rule[] {
   const source = payload(context.ip, 'saddr')
   const again =
@@ -97,7 +97,7 @@ function oneOf(count: number): Expression {
   return { kind: 'numgen', mode: 'random', modulus: count, offset: 0 }
 }
 
-/** The numbers of endpoints come again in every Service. */
+/** Cached, because every Service uses the same endpoint indexes. */
 const numbers: Value[] = []
 
 function numberAt(at: number): Value {
@@ -105,7 +105,7 @@ function numberAt(at: number): Value {
   return numbers[at] ?? constant(at)
 }
 
-/** kube-proxy 1.36: the address comes out of the map itself. */
+/** Since 1.36, the map holds the DNAT address directly. */
 function translateToOne(endpoints: readonly PlannedEndpoint[], { ip }: RenderContext): Statement {
   const elements = endpoints.map((endpoint, at) => ({
     key: numberAt(at),

@@ -1,4 +1,4 @@
-/** Sets, chains and rules that are there whatever Services exist: the ways into the table, masquerading, refusals. */
+/** Renders the sets, chains and rules that do not depend on Services: base chains, masquerading and rejects. */
 import { constant } from '#netfilter/nftables/expression'
 import { rangesExpression } from '#netfilter/nftables/merge-ranges'
 import type { Rule, Statement } from '#netfilter/nftables/statement'
@@ -117,7 +117,7 @@ function renderMasquerading(context: RenderContext): void {
   addRule(context, chain, rule(isTranslated, matches(connection, reference(setNames.hairpin)), masquerade))
 }
 
-/** Whatever is still for a cluster IP after DNAT is for a port that no Service has. */
+/** A packet that still has a ClusterIP after DNAT is for a port that no Service defines. */
 function renderClusterIpsCheck(context: RenderContext, serviceCidrs: readonly string[]): void {
   const { ip, family } = context
   const destination = payload(ip, 'daddr')
@@ -155,7 +155,7 @@ function serviceKey({ ip }: RenderContext): ReturnType<typeof concat> {
   return concat(payload(ip, 'daddr'), meta('l4proto'), payload('th', 'dport'))
 }
 
-/** Where all addresses take node ports, `whenAll` and a test that leaves loopback out stand in for the set of addresses. */
+/** If every address accepts NodePorts, `whenAll` and a loopback exclusion replace the address set. */
 function nodePortLookup(context: RenderContext, set: string, whenAll: readonly Statement[]): Rule {
   const { ip, nodePorts } = context
   const destination = payload(ip, 'daddr')
@@ -165,7 +165,7 @@ function nodePortLookup(context: RenderContext, set: string, whenAll: readonly S
   return rule(...whenAll, matches(destination, loopback, '!='), lookup)
 }
 
-/** From 1.36 on one rule for all cluster IPs (seen on nodes; the text with masqueradeAll is inferred). */
+/** Since 1.36, one rule covers all ClusterIPs. This was observed on nodes, but the masqueradeAll form is inferred. */
 function clusterIpMark({ ip, layoutPlan, masqueradeAll, ifNotLocal, markStatement }: RenderContext): Rule | undefined {
   if (layoutPlan.hasMarkChain) return undefined
   const isClusterIp = matches(payload(ip, 'daddr'), reference(setNames.clusterIps))

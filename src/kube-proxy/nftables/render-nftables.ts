@@ -1,4 +1,4 @@
-/** A Service plan as the nftables table of kube-proxy: what a node holds after a full sync. */
+/** Renders a Service plan as kube-proxy's nftables table after a full sync. */
 import type { Parsed } from '#base/finding'
 import { familyOf } from '#base/ip'
 import { findingAt } from '#netfilter/nftables/findings'
@@ -16,7 +16,7 @@ export type RenderOptions = {
   readonly serviceCidrs?: readonly string[]
 }
 
-/** Mirrors pkg/proxy/nftables/proxier.go syncProxyRules; Services come in the plan's order instead of any. */
+/** Mirrors syncProxyRules in pkg/proxy/nftables/proxier.go, but with Services in the plan's order. */
 export function renderNftables(plan: ServicePlan, options: RenderOptions = {}): Parsed<Table> {
   const { layout = '1.34', serviceCidrs = [] } = options
   const context = renderContext(plan, layout)

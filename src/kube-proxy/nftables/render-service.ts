@@ -34,7 +34,7 @@ export function renderServicePort(port: ServicePortPlan, context: RenderContext)
   renderHairpins(rendering)
 }
 
-/** A node lists chains in the order in which they were made: those of endpoints first, then these. */
+/** nft lists chains in creation order, and kube-proxy creates endpoint chains before these. */
 function openPortChains({ port, chains, hasExternalChain, hasFirewall, context }: PortRendering): void {
   if (port.chosen.cluster.length > 0) openChain(context, chains.cluster)
   if (port.chosen.local.length > 0) openChain(context, chains.local)
@@ -42,7 +42,7 @@ function openPortChains({ port, chains, hasExternalChain, hasFirewall, context }
   if (hasFirewall) openChain(context, chains.firewall)
 }
 
-/** No endpoint anywhere is refused; none on this node, where it must be on this node, is dropped in silence. */
+/** A Service without endpoints rejects. One that has only remote endpoints under a Local policy drops. */
 function refusal({ chosen }: ServicePortPlan): Verdict {
   return chosen.hasAny ? { kind: 'drop' } : goTo(rejectChain)
 }
@@ -61,7 +61,7 @@ function renderAddresses(rendering: PortRendering): void {
   }
 }
 
-/** With policy Local and endpoints elsewhere only, both maps have the address: pods of this node still get through. */
+/** With the Local policy and only remote endpoints, both maps have the address, so that local pods can still connect. */
 function renderExternalAddress(rendering: PortRendering, ip: string): void {
   const { port, chains } = rendering
   const key = addressKey(port, ip)
@@ -92,7 +92,7 @@ function targetOf({ data, comment }: Element): string {
   return `${comment} ${data !== undefined && 'target' in data ? data.target : data?.kind}`
 }
 
-/** Packets from outside for the cluster IP come back through this node only if it is their source. */
+/** External traffic to the ClusterIP is masqueraded, so that its reply returns through this node. */
 function renderInternalMark({ port, chains, context }: PortRendering): void {
   const { layoutPlan, masqueradeAll, ifNotLocal, markStatement, ip } = context
   if (!layoutPlan.hasMarkChain || !port.hasInternal || (!masqueradeAll && ifNotLocal === undefined)) return

@@ -1,4 +1,4 @@
-/** Small pieces that rules are made of, each in the form the kernel gives back. */
+/** Builders for nftables statements, in the form that the kernel lists them. */
 import { constant, type Expression, type Verdict } from '#netfilter/nftables/expression'
 import type { Match, Rule, Statement } from '#netfilter/nftables/statement'
 
@@ -41,7 +41,7 @@ export function commented(comment: string, ...statements: readonly Statement[]):
 /** `ct state new`. */
 export const isNew = matches({ kind: 'ct', key: 'state' }, constant('new'), 'in')
 
-/** `fib saddr type local`: a process of this node sends. */
+/** `fib saddr type local`: the sender is a local process. */
 export const isFromNode = matches({ kind: 'fib', result: 'type', flags: ['saddr'] }, constant('local'))
 
 /** `fib daddr type local`. */
@@ -55,7 +55,7 @@ export function changeMark(operator: '|' | '^', mark: number): Statement {
   return { kind: 'mangle', key: meta('mark'), value }
 }
 
-/** `meta mark & M == 0`, or `!= 0`. Of the highest bit nft makes a prefix: `meta mark 0x00000000/1`. */
+/** `meta mark & M == 0`, or `!= 0`. nft lists a test of the highest bit as a prefix: `meta mark 0x00000000/1`. */
 export function hasMark(mark: number, operator: '==' | '!='): Match {
   if (mark === 2 ** 31) return matches(meta('mark'), { kind: 'prefix', address: constant(0), length: 1 }, operator)
   const left: Expression = { kind: 'binary', operator: '&', left: meta('mark'), right: constant(mark) }

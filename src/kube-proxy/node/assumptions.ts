@@ -1,4 +1,4 @@
-/** What a node's rules rest on that the input did not say: assumed fields of Services and of their endpoints. */
+/** Lists the assumed Service and endpoint fields that a node's computed rules depend on. */
 
 import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
 import { keyOf } from '#model/meta'
@@ -7,7 +7,7 @@ import type { ServicePlan } from '#services/plan/service-plan'
 /** One Service and the assumed fields behind its rules. */
 export type Assumption = { readonly service: string; readonly fields: readonly string[] }
 
-/** Only fields that rules are made of: a zone that was assumed changes no rule of a Service without hints. */
+/** Only fields that appear in rules. For example, an assumed zone changes no rule of a Service without hints. */
 const serviceFields = /^(\*|spec\.(clusterIPs?|ipFamilies|ports.*|healthCheckNodePort))/
 const endpointFields = /^endpoints\[[^\]]*\](\.(addresses|conditions|nodeName))?$/
 

@@ -1,4 +1,4 @@
-/** What kube-proxy in iptables mode holds on one node: settings found in the input, the plan, and the rules. */
+/** Computes the settings, Service plan and rules of kube-proxy in iptables mode on one node. */
 import type { Finding, Parsed } from '#base/finding'
 import type { Family } from '#base/ip'
 import type { ChainNaming } from '#kube-proxy/iptables/chain-names'
@@ -14,12 +14,12 @@ import { type Assumption, assumptionsBehind } from './assumptions'
 
 export type NodeIptablesOptions = {
   readonly family: Family
-  /** Left out: no endpoint is local. */
+  /** If absent, no endpoint is local. */
   readonly node?: string
-  /** What the user set; it wins over the kube-proxy ConfigMap of the input. */
+  /** Overrides the kube-proxy ConfigMap. */
   readonly settings: Partial<ProxySettings>
   readonly chainNames?: ChainNaming
-  /** Chains the node holds already: those that are no longer wanted are deleted. */
+  /** The node's existing chains. Stale ones are deleted. */
   readonly previousChains?: Iterable<string>
 }
 
@@ -50,7 +50,7 @@ export function nodeIptables(
   return { value: { plan: plan.value, sync, assumptions }, findings }
 }
 
-/** Of ipvs mode the reader of the ConfigMap tells already. */
+/** The ConfigMap parser already reports IPVS mode. */
 function noteMode(cluster: Cluster, { mode }: ProxySettings): readonly Finding[] {
   const configMap = proxyConfigMapOf(cluster)
   if (configMap === undefined || mode !== 'nftables') return []

@@ -1,4 +1,4 @@
-/** What kube-proxy in nftables mode holds on one node: settings found in the input, the plan, and the table. */
+/** Computes the settings, Service plan and table of kube-proxy in nftables mode on one node. */
 import type { Parsed } from '#base/finding'
 import type { Family } from '#base/ip'
 import type { Layout } from '#kube-proxy/nftables/layout'
@@ -14,12 +14,12 @@ import { proxySettingsOf } from './node-iptables'
 
 export type NodeNftablesOptions = {
   readonly family: Family
-  /** Left out: no endpoint is local. */
+  /** If absent, no endpoint is local. */
   readonly node?: string
-  /** What the user set; it wins over the kube-proxy ConfigMap of the input. */
+  /** Overrides the kube-proxy ConfigMap. */
   readonly settings: Partial<ProxySettings>
   readonly layout?: Layout
-  /** The ranges of the ServiceCIDR objects; left out, traffic to unallocated cluster IPs is not dropped. */
+  /** The CIDRs of the ServiceCIDR objects. Without them, traffic to unallocated ClusterIPs is not dropped. */
   readonly serviceCidrs?: readonly string[]
 }
 

@@ -1,4 +1,4 @@
-/** The rules that kube-proxy writes on a node, as a tracer reads them: through text and back, so that each rule has its words. */
+/** Computes a node's kube-proxy rules for the tracer. They are printed and parsed again, so that each rule has its text. */
 import type { Finding } from '#base/finding'
 import { savedRuleset } from '#kube-proxy/iptables/render-iptables'
 import type { Layout } from '#kube-proxy/nftables/layout'
@@ -21,7 +21,7 @@ export type NodeRules = {
   readonly findings: readonly Finding[]
 }
 
-/** `layout` is that of nftables mode; without it the rules are iptables'. */
+/** `layout` selects nftables mode. Without it, the rules are for iptables. */
 export type NodeRulesOptions = Pick<NodeIptablesOptions, 'family' | 'node' | 'settings'> & {
   readonly layout?: Layout
   readonly serviceCidrs?: readonly string[]

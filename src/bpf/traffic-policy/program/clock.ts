@@ -1,8 +1,8 @@
-/** A program that reads the kernel's ticks and its clock at once: how long a tick is, no file says everywhere. */
+/** A program that reads jiffies and the clock together, because the tick length is not exposed portably. */
 import { assemble, type Program } from '#bpf/assembler/assemble'
 import { createAssembler, reg } from '#bpf/assembler/assembler'
 
-/** Offsets in `struct __sk_buff` of what it leaves there; the halves of 64-bit numbers, lower first. */
+/** The offsets in `struct __sk_buff` at which the program stores its two 64-bit results, low half first. */
 export const clockContext = { ticks: 48, nanoseconds: 56 } as const
 
 export function clockProgram(): Program {
@@ -10,7 +10,7 @@ export function clockProgram(): Program {
   a.mov(6, reg(1))
   a.call('jiffies64')
   a.store('u32', 6, clockContext.ticks, reg(0))
-  // Coarse: the kernel sets it at the tick itself, so that the two agree.
+  // The coarse clock advances on the tick, so both values refer to the same instant.
   a.call('ktime_get_coarse_ns')
   a.store('u32', 6, clockContext.nanoseconds, reg(0))
   a.alu('rsh', 0, 32)

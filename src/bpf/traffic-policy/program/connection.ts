@@ -1,4 +1,4 @@
-/** The part of the datapath's program that finds a packet's connection and judges whether it still stands. */
+/** Emits the code that looks up a packet's connection and checks that it is still valid. */
 import { type Label, reg } from '#bpf/assembler/assembler'
 import { pickedUpMidstream, seenBits } from '../connection-timeouts'
 import { connectionKeyLayout, connectionLayout, localInitiator } from '../datapath-maps'
@@ -7,9 +7,9 @@ import { type Emitter, fp, keyFields, packetEvents, packetFlags, stack } from '.
 import { emitBoundSnapshot, emitNow, emitOnConnections, emitTracks } from './tables'
 
 export type ConnectionLabels = {
-  /** r7 is the row, r9 the snapshot that opened it. */
+  /** r7 is the connection entry, and r9 the snapshot that opened it. */
   readonly established: Label
-  /** The same, but the row was opened by an earlier snapshot of that policy. */
+  /** Like `established`, but an earlier snapshot of the policy opened the connection. */
   readonly reconsider: Label
   readonly fresh: Label
 }
@@ -35,7 +35,7 @@ export function emitFindConnection(emitter: Emitter, labels: ConnectionLabels): 
   emitStillStands(emitter, labels)
 }
 
-/** A row stands until its deadline, for its interface's lifetime, while its policy is bound where it was opened. */
+/** An entry is valid until its deadline, for the same interface instance, while its policy stays bound. */
 function emitStillStands(emitter: Emitter, labels: ConnectionLabels): void {
   const { a, config } = emitter
   const own = directionNumbers[config.direction]
@@ -69,7 +69,7 @@ function emitStillStands(emitter: Emitter, labels: ConnectionLabels): void {
   a.jump(labels.reconsider)
 }
 
-/** A SYN or INIT asks anew where the connection is over, or where it comes from the end that had not opened it. */
+/** A SYN or INIT is evaluated again if the connection has ended, or if it comes from the side that did not open it. */
 function emitOpening({ a, config }: Emitter, labels: ConnectionLabels): void {
   const goesOn = a.newLabel('goes_on')
   const bothFinished = seenBits.openerFinished | seenBits.otherFinished
@@ -85,7 +85,7 @@ function emitOpening({ a, config }: Emitter, labels: ConnectionLabels): void {
   a.place(goesOn)
 }
 
-/** The packet itself is what the rules are asked about. */
+/** The rules evaluate the current packet. */
 export function emitNewConnectionKey({ a, config }: Emitter): void {
   const fields = keyFields(config.direction)
   const isMiddle = a.newLabel('met_in_the_middle')
@@ -106,7 +106,7 @@ export function emitNewConnectionKey({ a, config }: Emitter): void {
   a.place(done)
 }
 
-/** The connection's first packet is what the rules of r9 are asked about, whichever way this packet goes. */
+/** The rules of r9 evaluate the connection's first packet, regardless of this packet's direction. */
 export function emitReevaluationKey(emitter: Emitter): void {
   const { a } = emitter
   const key = stack.key
@@ -146,7 +146,7 @@ function copyQuestion({ a }: Emitter, opener: 'ingress' | 'egress'): void {
   a.store('u16', fp, stack.destinationPort, reg(1))
 }
 
-/** Of the connection's own protocol: the packet at hand may be an ICMP error about it. */
+/** Uses the connection's protocol, because the current packet can be an ICMP error about it. */
 function emitReconsideredClasses({ a }: Emitter): void {
   const done = a.newLabel('reconsidered_classes')
   const ipv6 = a.newLabel('reconsidered_ipv6')
@@ -170,7 +170,7 @@ function emitReconsideredClasses({ a }: Emitter): void {
     a.jump(done)
     a.place(other)
   }
-  // An echo: the request's type stands in the remote port.
+  // For an echo, the remote port holds the request type.
   a.load('u16', 3, fp, stack.key + connectionKeyLayout.remotePort)
   a.alu('and', 3, localInitiator - 1)
   a.store('u16', fp, stack.sourcePort, reg(3))

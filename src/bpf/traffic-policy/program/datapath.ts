@@ -1,4 +1,4 @@
-/** The datapath's program for one direction: packet in, verdict out, by what is bound and what is remembered. */
+/** The enforcement program for one direction, which decides a packet from the bound policy and the connection map. */
 import { assemble, type Program } from '#bpf/assembler/assemble'
 import { createAssembler, type Label, type ListingLine, reg } from '#bpf/assembler/assembler'
 import { connectionKeyLayout, connectionLayout, fragmentKind, interfaceLayout } from '../datapath-maps'
@@ -22,7 +22,7 @@ export function datapathProgram(config: ProgramConfig): Program {
   return assemble(datapathListing(config))
 }
 
-/** Before it is assembled, for whoever wants to know which of its branches packets take. */
+/** Returns the unassembled listing, which tests use to measure branch coverage. */
 export function datapathListing(config: ProgramConfig): readonly ListingLine[] {
   const a = createAssembler()
   const exits = {
@@ -75,7 +75,7 @@ type Labels = {
   readonly noMatch: Label
 }
 
-/** r8 becomes the snapshot that is bound to this direction; without one everything is denied. */
+/** Loads the bound snapshot into r8. Without a snapshot, every packet is denied. */
 function emitStart(emitter: Emitter): void {
   const { a, config, exits } = emitter
   for (let at = 0; at < key.size; at += 8) a.store('u64', fp, stack.key + at, 0)
@@ -87,7 +87,7 @@ function emitStart(emitter: Emitter): void {
   a.mov(8, reg(0))
 }
 
-/** What is said of the interface where the packet is denied, or opens a connection. */
+/** Loads the interface details, which are needed only to deny a packet or open a connection. */
 function emitInterface(emitter: Emitter): void {
   const { a, exits } = emitter
   a.store('u64', fp, stack.context, reg(6))
@@ -123,7 +123,7 @@ function emitParse(emitter: Emitter, parsed: Label): void {
   emitTransport(emitter, { parsed })
 }
 
-/** It has no ports: its connection is the row that its datagram's first fragment left. */
+/** A later fragment has no ports, so it is looked up by the entry that its first fragment created. */
 function emitLaterFragment({ a, config }: Emitter, parsed: Label): void {
   const ipv6 = a.newLabel('later_fragment_ipv6')
   const done = a.newLabel('later_fragment_class')
@@ -164,7 +164,7 @@ function emitLaterFragment({ a, config }: Emitter, parsed: Label): void {
   a.jump(parsed)
 }
 
-/** r7 is the row, r9 the snapshot that opened it. */
+/** r7 is the connection entry, and r9 the snapshot that opened it. */
 function emitEstablished(emitter: Emitter, labels: Labels): void {
   const { a } = emitter
   const passes = a.newLabel('passes_established')
@@ -210,7 +210,7 @@ function emitFresh(emitter: Emitter, labels: Labels): void {
   a.jump(labels.evaluate)
 }
 
-/** An entry matched; the snapshot it is of is r8. */
+/** An entry of the snapshot in r8 matched. */
 function emitMatched(emitter: Emitter, deny: Label): void {
   const { a } = emitter
   const remember = a.newLabel('remember')
@@ -243,7 +243,7 @@ function emitMatched(emitter: Emitter, deny: Label): void {
   a.jump(deny)
 }
 
-/** What an edit denies is no connection any more. */
+/** Deletes the connection if an edited policy denies it. */
 function emitForget(emitter: Emitter): void {
   const { a } = emitter
   const kept = a.newLabel('was_no_connection')

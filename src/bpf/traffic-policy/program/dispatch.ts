@@ -1,12 +1,12 @@
-/** The little program of one interface and direction: names its slot and jumps into the datapath's program. */
+/** The per-interface program, which stores its slot and tail-calls the shared program. */
 import { assemble, type Program } from '#bpf/assembler/assemble'
 import { createAssembler, reg } from '#bpf/assembler/assembler'
 import { configLayout, modeNumbers } from '../datapath-maps'
 import { context } from './frame'
 
 /**
- * Interface indexes are numbers of a network namespace, slots are ours: the same tables serve interfaces of many
- * namespaces, and a new version of the datapath is put under all of them by one write.
+ * Slots, unlike interface indexes, are unique across network namespaces. The tail call also lets one map update upgrade
+ * every interface.
  */
 export function dispatchProgram(slot: number, programNumber: number): Program {
   const a = createAssembler()
@@ -19,7 +19,7 @@ export function dispatchProgram(slot: number, programNumber: number): Program {
   a.loadMap(2, 'programs')
   a.mov(3, programNumber)
   a.call('tail_call')
-  // Only reached when the array is empty: undecided is denied where policy is enforced.
+  // Reached only if the program array is empty. In enforce mode, the packet is dropped.
   a.loadMapValue(2, 'config', 0)
   a.load('u32', 3, 2, configLayout.mode)
   a.jumpIf('ne', 3, modeNumbers.enforce, passes)

@@ -1,4 +1,4 @@
-/** The part of the datapath's program that asks the entries, in order, until one matches. */
+/** Emits the code that checks the entries in order until one matches. */
 import { type Label, reg } from '#bpf/assembler/assembler'
 import type { Register } from '#bpf/assembler/instruction-codes'
 import { configLayout, connectionKeyLayout, prefixKeyLayout } from '../datapath-maps'
@@ -17,7 +17,7 @@ import {
 } from '../snapshot-layout'
 import { context, type Emitter, fp, stack } from './frame'
 
-/** The path class of a packet that stands for itself: by its mark, or by the prefix its remote end lies in. */
+/** Finds the packet's path class from its mark, or from the prefix that contains its remote address. */
 export function emitPathClass(emitter: Emitter): void {
   const { a } = emitter
   const byPrefix = a.newLabel('path_by_prefix')
@@ -53,7 +53,7 @@ export function emitPathClass(emitter: Emitter): void {
   a.place(done)
 }
 
-/** In the place where headers are copied to, which parsing no longer needs; r1 is the VPC. */
+/** Builds the key in the header buffer, which parsing no longer needs. r1 is the VPC. */
 function emitPrefixKey({ a }: Emitter): void {
   const key = stack.buffer
   const sized = a.newLabel('prefix_key_sized')
@@ -73,12 +73,10 @@ function emitPrefixKey({ a }: Emitter): void {
 }
 
 /**
- * Asks the snapshot on the stack; action and rule are on the stack then, r6 and r8 are the context and the snapshot
- * again. Ports come first in an entry's tests, and groups are passed over by them: they tell most rules apart.
- *
- * Registers: r0 the index of the group's first entry, r7 the groups from there on that may match, a bit each, and in a
- * group its address, r8 the snapshot, r3 and r4 the packet's ports, r5 its class bits, r6 and r9 the first halves of its
- * addresses.
+ * Evaluates the snapshot on the stack, leaves the action and rule there, and restores the context in r6 and the snapshot
+ * in r8. Ports are tested first, because they distinguish most rules. In the loop, r0 is the index of the group's first
+ * entry, r7 the bitmap of remaining candidate groups (or the group's address inside one), r3 and r4 the ports, r5 the
+ * class bits, and r6 and r9 the first halves of the addresses.
  */
 export function emitEvaluate(emitter: Emitter, next: { readonly matched: Label; readonly noMatch: Label }): void {
   const { a } = emitter
@@ -103,7 +101,7 @@ export function emitEvaluate(emitter: Emitter, next: { readonly matched: Label; 
   a.jump(none)
 
   a.place(ask)
-  // A group's record is as long as a group has entries, so that the index is its offset too.
+  // A group record has one byte per entry, so the entry index is also the record's offset.
   a.mov(2, reg(8))
   a.alu('add', 2, reg(0))
   a.load('u32', 1, 2, groupsOffset + groupLayout.forbidden)
@@ -153,7 +151,7 @@ function emitQuestion({ a }: Emitter): void {
   a.load('u64', 6, fp, stack.destination)
 }
 
-/** Ports that cannot be told may be any. */
+/** Unknown ports can match any group. */
 function emitGroups({ a }: Emitter): void {
   const known = a.newLabel('port_known')
   a.mov(1, reg(4))
@@ -170,7 +168,7 @@ function emitGroups({ a }: Emitter): void {
 
 type PortTest = {
   readonly port: Register
-  /** Where the range's lower end and its span lie. */
+  /** The location of the range's lower bound and span. */
   readonly base: Register
   readonly lower: number
   readonly span: number
@@ -179,8 +177,8 @@ type PortTest = {
 }
 
 /**
- * Ports that cannot be told stop no deny; an allow that needs them is forbidden by its class bits already. Only copies
- * are compared: what the verifier learned of the packet's own values would be another state for each entry.
+ * Unknown ports match a deny entry, and class bits already exclude allow entries that need them. Only copies are compared,
+ * because bounds learned on the originals would give the verifier a new state per entry.
  */
 function emitOutside({ a }: Emitter, { port, base, lower, span, isOutside, isInside }: PortTest): void {
   a.load('u16', 1, base, lower)
@@ -195,8 +193,8 @@ function emitOutside({ a }: Emitter, { port, base, lower, span, isOutside, isIns
 }
 
 /**
- * The verifier walks the entries once for each set of values that it believes the stack may hold. What is written at
- * a place it cannot tell (though it is always the first, and what stands there) makes it forget the whole area.
+ * The verifier checks the entries once per possible stack state. A write at an offset that it cannot determine makes it
+ * forget the whole area. At run time, that write stores the first value back unchanged.
  */
 function emitForgetValues({ a }: Emitter): void {
   a.load('u64', 5, fp, stack.snapshot)
@@ -216,7 +214,7 @@ function emitForgetValues({ a }: Emitter): void {
   }
 }
 
-/** Of the entry so many bytes after r7: falls through when all its tests pass. */
+/** Tests the entry at offset `at` from r7, and falls through if it matches. */
 function emitEntryTests(emitter: Emitter, at: number, another: Label): void {
   const { a } = emitter
   a.load('u32', 1, 7, at + entryLayout.forbidden)

@@ -1,9 +1,7 @@
 /**
- * The part of the datapath's program that decides most packets in a straight line: TCP and UDP right behind a plain IP
- * header. What it finds to be anything else goes the general way from its beginning, so that nothing is decided here
- * which would not be decided there.
- *
- * Registers: r6 the packet's context, r7 the connection's row, r8 the bound snapshot, r9 the packet, then its event.
+ * Emits the fast path for TCP and UDP directly after a plain IP header. Any other packet restarts on the general path, so
+ * both paths always agree. r6 is the context, r7 the connection entry, r8 the bound snapshot, and r9 the packet and later
+ * its event.
  */
 import { type Label, reg } from '#bpf/assembler/assembler'
 import { seenBits, timeoutSeconds } from '../connection-timeouts'
@@ -17,13 +15,13 @@ import { emitBoundSnapshot, emitNow, emitTracks } from './tables'
 type Family = 'ipv4' | 'ipv6'
 
 type StraightLabels = {
-  /** Nothing is known yet. */
+  /** Restart on the general path. */
   readonly general: Label
-  /** The packet is read as the general way reads it, and belongs to no connection; r8 is the bound snapshot. */
+  /** The packet is parsed as the general path would parse it, and has no connection. r8 is the bound snapshot. */
   readonly fresh: Label
 }
 
-/** Where the fields of a header without options lie in a packet. */
+/** The field offsets of an IP header without options. */
 type Places = {
   readonly family: Family
   readonly base: number
@@ -64,7 +62,7 @@ export function emitFastPath(emitter: Emitter, next: StraightLabels): void {
   emitFamily(emitter, placesOf('ipv6', base), next)
 }
 
-/** r5 is the packet's end. */
+/** r5 is the end of the packet. */
 function emitEnough({ a }: Emitter, length: number, general: Label): void {
   a.mov(1, reg(9))
   a.alu('add', 1, length)
@@ -94,12 +92,12 @@ function emitFamily(emitter: Emitter, places: Places, next: StraightLabels): voi
   a.jump(next.fresh)
 }
 
-/** r4 becomes the payload's length, r3 the protocol. */
+/** Loads the payload length into r4 and the protocol into r3. */
 function emitIpv4Header({ a }: Emitter, { base }: Places, general: Label): void {
   a.load('u8', 1, 9, base)
   a.jumpIf('ne', 1, 0x45, general)
   a.load('u16', 1, 9, base + 6)
-  // More fragments, or an offset.
+  // Tests the More Fragments flag and the fragment offset.
   a.alu('and', 1, swapped(0x3fff))
   a.jumpIf('ne', 1, 0, general)
   a.load('u16', 4, 9, base + 2)
@@ -124,7 +122,7 @@ function emitIpv6Header({ a }: Emitter, { base, transport }: Places, general: La
   a.load('u8', 3, 9, base + 6)
 }
 
-/** r0 becomes the packet's event: zero for UDP. Of TCP, data and a connection's first packet go on here. */
+/** Loads the packet's event into r0, which is zero for UDP. For TCP, only data and a first packet stay on the fast path. */
 function emitTransportHeader(emitter: Emitter, { transport }: Places, general: Label): void {
   const { a } = emitter
   const udp = a.newLabel('straight_udp')
@@ -153,7 +151,7 @@ function emitTransportHeader(emitter: Emitter, { transport }: Places, general: L
   a.place(done)
 }
 
-/** Written whole, as it will be read. r9 becomes the packet's event. */
+/** Writes the key in whole words, as it will be read. Moves the packet's event to r9. */
 function emitKey({ a, config }: Emitter, { family, transport, source, destination }: Places): void {
   const isEgress = config.direction === 'egress'
   const [local, remote] = isEgress ? [source, destination] : [destination, source]
@@ -190,8 +188,8 @@ function emitKey({ a, config }: Emitter, { family, transport, source, destinatio
 }
 
 /**
- * Passes the packet whose row is r7 where all that it changes is the deadline. One publication is of one policy, for
- * one lifetime of one interface: where it is the row's own, all else that the row must agree with agrees.
+ * Passes a packet that changes only the deadline of its entry in r7. A publication number implies one policy and interface
+ * instance, so comparing it replaces the other validity checks.
  */
 function emitNothingNew(emitter: Emitter, general: Label): void {
   const { a, config } = emitter
@@ -212,14 +210,14 @@ function emitNothingNew(emitter: Emitter, general: Label): void {
   a.jumpIf('lt', 4, reg(0), general)
   emitSameTimeout(emitter, general)
   const written = a.newLabel('straight_deadline')
-  // Within a tick it is the same: the row then stays as it is in the other processors' caches.
+  // Skips the write within the same tick, so that the entry stays valid in other CPUs' caches.
   a.jumpIf('eq', 4, reg(0), written)
   a.store('u64', 7, row.deadline, reg(0))
   a.place(written)
   emitPassBy(emitter, 'established')
 }
 
-/** r0, the tick it is, becomes the deadline of a connection that is open both ways, or of a UDP one. */
+/** Converts the current tick in r0 into the deadline of an established TCP or a UDP connection. */
 function emitSameTimeout({ a, config }: Emitter, general: Label): void {
   const row = connectionLayout
   const udp = a.newLabel('straight_udp_timeout')
@@ -243,7 +241,7 @@ function emitSameTimeout({ a, config }: Emitter, general: Label): void {
   a.place(done)
 }
 
-/** What the general way would have put on the stack by now, but for the interface. */
+/** Writes the stack state that the general path would have by now, except for the interface details. */
 function emitQuestion({ a, config }: Emitter, family: Family): void {
   const key = connectionKeyLayout
   const udp = a.newLabel('straight_question_udp')

@@ -1,9 +1,8 @@
 /**
- * What all parts of the datapath's program share: its settings, its stack, its exits, and how it reads packet bytes.
- *
- * Registers through parsing: r6 the packet's context, r7 the offset of the next header, r8 the bound snapshot, r9 the
- * header in hand. Whatever outlives parsing is on the stack, mostly away from multiples of eight bytes: the verifier
- * does not follow values there, so that paths which differ in them alone become one and are verified once.
+ * The settings, stack layout, exit labels and packet access shared by all parts of the enforcement program. During
+ * parsing, r6 is the context, r7 the next header's offset, r8 the bound snapshot and r9 the current header. Longer-lived
+ * values are on the stack, mostly not 8-byte aligned: the verifier does not track those, so it can merge paths that differ
+ * only in them.
  */
 import { type Assembler, type Label, reg } from '#bpf/assembler/assembler'
 import { framePointer } from '#bpf/assembler/instruction-codes'
@@ -16,9 +15,9 @@ export type LinkLayer = 'ethernet' | 'ip'
 export type ProgramConfig = {
   readonly direction: Direction
   readonly linkLayer: LinkLayer
-  /** Of the kernel's clock, which counts for timeouts. */
+  /** The kernel's tick rate (HZ), used for timeouts. */
   readonly ticksPerSecond: number
-  /** False reads every header by helper, as programs must where a packet's bytes are scattered. */
+  /** If false, every header is read with a helper, as is required for non-linear packets. */
   readonly readsDirectly: boolean
 }
 
@@ -26,9 +25,9 @@ export type ProgramConfig = {
 export const context = {
   length: 0,
   mark: 8,
-  /** The interface's own program leaves its slot here. */
+  /** The per-interface program stores its slot here. */
   slot: 48,
-  /** What was decided, for a program that runs after: verdict, reason, rule and path class, a byte each. */
+  /** The result, for later programs: one byte each for verdict, reason, rule and path class. */
   decision: 52,
   data: 76,
   dataEnd: 80,
@@ -74,15 +73,15 @@ export const packetFlags = {
   firstFragment: 1,
   laterFragment: 2,
   icmpError: 4,
-  /** May belong to a connection, never opens one. */
+  /** The packet can belong to a connection, but never opens one. */
   opensNone: 8,
-  /** Belongs to no connection. */
+  /** The packet never belongs to a connection. */
   standsAlone: 16,
   isReconsidered: 32,
   hasFragmentHeader: 64,
 } as const
 
-/** What a packet tells of its connection, TCP and SCTP in the same words. */
+/** Connection events, shared by TCP and SCTP. */
 export const packetEvents = { opens: 1, answers: 2, acknowledges: 4, finishes: 8, resets: 16 } as const
 
 export type Exits = {
@@ -100,10 +99,10 @@ export type Emitter = {
 
 export const fp = framePointer
 
-/** The longest offset of a header: two VLAN tags, IPv6, and six extension headers of the longest kind. */
+/** Covers the largest header offset: two VLAN tags, IPv6 and six maximum-length extension headers. */
 export const offsetMask = 0x3fff
 
-/** Keeps r7, in a place where the verifier forgets what it knew of it. */
+/** Saves r7 in a stack slot whose value the verifier does not track. */
 export function keepOffset({ a }: Emitter): void {
   a.store('u16', fp, stack.offset, reg(7))
 }
@@ -113,7 +112,7 @@ export function recallOffset({ a }: Emitter): void {
   a.alu('and', 7, offsetMask)
 }
 
-/** r9 becomes the address of `length` bytes at r7: in the packet, or copied to the stack where they are not at hand. */
+/** Points r9 at `length` bytes at offset r7, copying them to the stack if they are not in the linear data. */
 export function fetchHeader({ a, config }: Emitter, length: number, isCutShort: Label): void {
   const byHelper = a.newLabel('copy_header')
   const done = a.newLabel('have_header')
@@ -151,7 +150,7 @@ export function setClass({ a }: Emitter, bit: number): void {
   a.store('u32', fp, stack.classes, reg(1))
 }
 
-/** The key's slot, protocol (in r1) and family at once, after which come the ports. */
+/** Writes the key's slot, protocol (in r1) and IP family in one store. */
 export function emitKeyStart({ a }: Emitter, family: 4 | 6): void {
   a.load('u32', 2, 6, context.slot)
   a.alu('or', 1, family << 8)
@@ -160,7 +159,7 @@ export function emitKeyStart({ a }: Emitter, family: 4 | 6): void {
   a.store('u32', fp, stack.key + connectionKeyLayout.slot, reg(1))
 }
 
-/** Where the packet's source and destination stand in a key: `local` is the end behind the interface. */
+/** The key offsets of the packet's source and destination. `local` is the workload's side. */
 export function keyFields(direction: Direction) {
   const isEgress = directionNumbers[direction] === directionNumbers.egress
   const { local, remote, localPort, remotePort } = connectionKeyLayout

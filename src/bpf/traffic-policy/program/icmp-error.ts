@@ -1,4 +1,4 @@
-/** The part of the datapath's program that finds, inside an ICMP error, the connection it is about. */
+/** Emits the code that finds the connection quoted in an ICMP error. */
 import type { Family } from '#base/ip'
 import { type Label, reg } from '#bpf/assembler/assembler'
 import { connectionKeyLayout, localInitiator } from '../datapath-maps'
@@ -19,8 +19,8 @@ import { emitStatedLength, extensionHeaders, maxExtensionHeaders } from './ipv6'
 const layout = connectionKeyLayout
 
 /**
- * The packet inside went the other way, so its ends are told from there. What cannot be read, or was not sent by the one
- * who is told of the error, is about no connection: the error then stands alone before the rules.
+ * The quoted packet traveled in the opposite direction. If it is unreadable, or the error's recipient did not send it, the
+ * rules evaluate the error as a standalone packet.
  */
 export function emitIcmpError(
   emitter: Emitter,
@@ -45,7 +45,7 @@ export function emitIcmpError(
 
 type Fields = ReturnType<typeof keyFields>
 
-/** r3 becomes the protocol, r7 the place of the header after, which has eight bytes at least. */
+/** Loads the quoted protocol into r3, and into r7 the offset of its header, which has at least 8 bytes. */
 function emitInnerIpv4({ a, config, exits }: Emitter, sent: Fields, unread: Label): void {
   a.load('u32', 1, fp, stack.length)
   a.jumpIf('lt', 1, 36, unread)
@@ -98,8 +98,8 @@ function emitInnerIpv6(emitter: Emitter, sent: Fields, unread: Label): void {
 }
 
 /**
- * What was sent in fragments, or with options, is told of with these headers before its ports: r3 becomes the protocol
- * after them, r7 its place. The bytes that are left of the packet inside are `stack.length`.
+ * Skips the quoted packet's extension headers, leaving the protocol in r3 and its offset in r7. `stack.length` is the
+ * remaining length of the quoted packet.
  */
 function emitInnerChain(emitter: Emitter, unread: Label): void {
   const { a } = emitter
@@ -136,7 +136,7 @@ function emitInnerChain(emitter: Emitter, unread: Label): void {
   a.jumpIf('ne', 1, 0, unread)
   a.mov(4, 8)
   a.place(haveLength)
-  // Eight bytes are to follow it.
+  // At least 8 bytes must follow the header.
   a.load('u32', 1, fp, stack.length)
   a.mov(2, reg(4))
   a.alu('add', 2, 8)
@@ -150,7 +150,7 @@ function emitInnerChain(emitter: Emitter, unread: Label): void {
   recallOffset(emitter)
 }
 
-/** An error goes to the one whose packet it is about. */
+/** An error must be addressed to the sender of the quoted packet. */
 function emitSameSender({ a, config }: Emitter, unread: Label): void {
   const told = keyFields(config.direction).destination
   for (const half of [0, 8]) {

@@ -1,4 +1,4 @@
-/** The part of the datapath's program that reads an IPv4 header and says whether it is a fragment. */
+/** Emits the code that parses an IPv4 header and detects fragments. */
 import { type Label, reg } from '#bpf/assembler/assembler'
 import { classBits } from '../snapshot-layout'
 import {
@@ -28,7 +28,7 @@ export function emitIpv4(emitter: Emitter, next: { readonly transport: Label; re
   a.alu('lsh', 3, 2)
   a.jumpIf('lt', 3, 20, exits.malformed)
   emitTotalLength(emitter)
-  // r4 is the total length: it holds the header, and the packet holds it.
+  // The total length in r4 must cover the header and fit in the packet.
   a.jumpIf('lt', 4, reg(3), exits.malformed)
   a.jumpIf('gt', 4, reg(1), exits.malformed)
   a.alu('sub', 4, reg(3))
@@ -57,7 +57,7 @@ export function emitIpv4(emitter: Emitter, next: { readonly transport: Label; re
   a.jump(next.transport)
 }
 
-/** r4 becomes the total length, r1 the bytes there are. A packet to be segmented may be too long to say: it has zero. */
+/** Loads the total length into r4 and the available bytes into r1. A large GSO packet has a total length of zero. */
 function emitTotalLength({ a }: Emitter): void {
   const known = a.newLabel('ipv4_length')
   a.load('u16', 4, 9, 2)

@@ -1,4 +1,4 @@
-/** The part of the datapath's program that reads an IPv6 header and walks a bounded chain of extension headers. */
+/** Emits the code that parses an IPv6 header and a bounded chain of extension headers. */
 import { type Label, reg } from '#bpf/assembler/assembler'
 import { connectionKeyLayout } from '../datapath-maps'
 import { classBits } from '../snapshot-layout'
@@ -42,7 +42,7 @@ export function emitIpv6(emitter: Emitter, next: Next): void {
   a.store('u8', fp, stack.hopLimit, reg(1))
   a.load('u8', 1, 9, 6)
   a.store('u8', fp, stack.protocol, reg(1))
-  // For later fragments, which leave before the protocol is known.
+  // Set early, because later fragments exit before the protocol is known.
   a.store('u8', fp, stack.key + connectionKeyLayout.kind, 6)
   a.store('u32', fp, stack.classes, classBits.ipv6)
   a.alu('add', 7, 40)
@@ -50,7 +50,7 @@ export function emitIpv6(emitter: Emitter, next: Next): void {
   emitChain(emitter, next)
 }
 
-/** r4 becomes the payload's length, r1 the bytes there are after the header; zero is "to be segmented" as in IPv4. */
+/** Loads the payload length into r4 and the available bytes into r1. As in IPv4, zero indicates a large GSO packet. */
 function emitPayloadLength({ a }: Emitter): void {
   const told = a.newLabel('ipv6_length')
   a.load('u16', 4, 9, 4)
@@ -108,7 +108,7 @@ function emitChain(emitter: Emitter, next: Next): void {
   a.jump(next.transport)
 }
 
-/** r4 becomes the length of the header of kind r3 at r9. */
+/** Loads into r4 the length of the header at r9, whose type is in r3. */
 function emitHeaderLength(emitter: Emitter, next: Next): void {
   const { a } = emitter
   const fragment = a.newLabel('fragment_header')
@@ -122,7 +122,7 @@ function emitHeaderLength(emitter: Emitter, next: Next): void {
   a.place(done)
 }
 
-/** r4 becomes the length that the header of kind r3 at r9 states; a fragment header states none. */
+/** Loads into r4 the length field of the header at r9, whose type is in r3. A fragment header has no such field. */
 export function emitStatedLength({ a }: Emitter): void {
   const authentication = a.newLabel('authentication')
   const done = a.newLabel('stated_length')
@@ -137,7 +137,7 @@ export function emitStatedLength({ a }: Emitter): void {
   a.place(done)
 }
 
-/** A datagram that is its own first and last fragment goes on as if it were none. */
+/** An atomic fragment is treated as an unfragmented packet. */
 function emitFragment(emitter: Emitter, next: Next): void {
   const { a, exits } = emitter
   const whole = a.newLabel('whole_datagram')

@@ -1,15 +1,15 @@
-/** The part of the datapath's program that reads what is before IP: Ethernet and up to two VLAN tags, or nothing. */
+/** Emits the code that parses the link layer: Ethernet with up to two VLAN tags, or none. */
 import type { Label } from '#bpf/assembler/assembler'
 import { type Emitter, fetchHeader, keepOffset, recallOffset } from './frame'
 
-/** As a little-endian load reads them. */
+/** Swaps the bytes, to compare with a little-endian load. */
 export const swapped = (type: number): number => ((type & 0xff) << 8) | (type >> 8)
 
 export const etherTypes = {
   ipv4: 0x0800,
   ipv6: 0x86dd,
   vlan: [0x8100, 0x88a8, 0x9100],
-  /** ARP, LACP and its kin, port authentication, LLDP: what a link needs to live. */
+  /** Link control protocols: ARP, slow protocols such as LACP, EAPOL and LLDP. */
   link: [0x0806, 0x8809, 0x888e, 0x88cc],
 } as const
 
@@ -40,7 +40,7 @@ function emitEthernet(emitter: Emitter, next: { readonly ipv4: Label; readonly i
   a.jump(exits.unsupported)
 }
 
-/** A device without link header carries IP alone, and its first four bits say which. */
+/** Without a link header, the first four bits give the IP version. */
 function emitVersion(emitter: Emitter, next: { readonly ipv4: Label; readonly ipv6: Label }): void {
   const { a, exits } = emitter
   a.mov(7, 0)
@@ -52,7 +52,7 @@ function emitVersion(emitter: Emitter, next: { readonly ipv4: Label; readonly ip
   a.jump(exits.unsupported)
 }
 
-/** Both ways into IP begin with the offset forgotten, so that they are one to the verifier. */
+/** Makes the verifier forget the offset, so that it merges both paths into the IP parser. */
 export function enterHeader(emitter: Emitter): void {
   keepOffset(emitter)
   recallOffset(emitter)

@@ -1,4 +1,4 @@
-/** The part of the datapath's program that counts, tells of denials, and says what becomes of the packet. */
+/** Emits the code that updates counters, reports denials and returns the verdict. */
 import { reg } from '#bpf/assembler/assembler'
 import {
   configLayout,
@@ -15,12 +15,12 @@ import { directionNumbers, ruleLayout, rulesOffset } from '../snapshot-layout'
 import { context, type Emitter, fp, stack } from './frame'
 import { emitNow, emitRow } from './tables'
 
-/** "Not mine to say": other programs on the hook run, and then the packet goes on. */
+/** TCX_NEXT: later programs on the hook run, and then the packet continues. */
 const goOn = -1
 const drop = 2
 const noRule = 0xff
 
-/** A hit of the rule on the stack, of the snapshot at r8, and the packet's bytes. */
+/** Adds a hit and the packet's bytes to the counter of the rule on the stack, in the snapshot at r8. */
 export function emitCountRule(emitter: Emitter): void {
   const { a } = emitter
   const uncounted = a.newLabel('no_counter_row')
@@ -42,7 +42,7 @@ export function emitCountRule(emitter: Emitter): void {
   a.place(uncounted)
 }
 
-/** A packet that is still to be segmented counts as the packets it will be. */
+/** A GSO packet counts as the number of its segments. */
 export function emitCountFallback(emitter: Emitter, reason: FallbackReason): void {
   const { a, config } = emitter
   const uncounted = a.newLabel('no_fallback_row')
@@ -83,7 +83,7 @@ export function emitPassBy(emitter: Emitter, reason: FallbackReason): void {
   a.exit()
 }
 
-/** r7 is the reason's number; the rule on the stack is the one that denied, or none. */
+/** r7 is the reason code. The stack has the denying rule, if there is one. */
 export function emitDeny(emitter: Emitter): void {
   const { a } = emitter
   const dropped = a.newLabel('dropped')
@@ -108,7 +108,7 @@ export function emitDeny(emitter: Emitter): void {
   a.exit()
 }
 
-/** r9 is the mode. A flood of denials costs a few instructions a packet: the budget of the tick is soon spent. */
+/** r9 is the mode. A per-tick budget keeps the cost of a flood of denials to a few instructions per packet. */
 function emitEvent(emitter: Emitter): void {
   const { a } = emitter
   const done = a.newLabel('event_done')
@@ -128,7 +128,7 @@ function emitEvent(emitter: Emitter): void {
   a.alu('add', 1, 1)
   a.jumpIf('gt', 1, eventsPerTick, lost)
   a.store('u64', 0, eventBudgetLayout.count, reg(1))
-  // The row outlives the calls that follow, in the place of a register they would overwrite.
+  // Saves the map value in r8, because helper calls overwrite r0.
   a.mov(8, reg(0))
   a.loadMap(1, 'events')
   a.mov(2, eventLayout.size)
@@ -146,7 +146,7 @@ function emitEvent(emitter: Emitter): void {
   a.mov(8, reg(0))
   emitEventFields(emitter)
   a.mov(1, reg(8))
-  // The reader comes by itself: waking it for each denial would cost more than the decision.
+  // BPF_RB_NO_WAKEUP: the reader polls, because waking it for each denial would cost more than the decision.
   a.mov(2, 1)
   a.call('ringbuf_submit')
   a.place(done)

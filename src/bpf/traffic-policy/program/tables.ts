@@ -1,10 +1,10 @@
-/** How the datapath's program reads its tables: rows by number, what is bound to a direction, and the kernel's clock. */
+/** Emits lookups of array entries, bound snapshots, connections and the kernel clock. */
 import { type Label, reg } from '#bpf/assembler/assembler'
 import { connectionKeyLayout, type DatapathMap, familyBits, ipv4KeyLayout } from '../datapath-maps'
 import { directionNumbers, headerLayout, statefulFlag } from '../snapshot-layout'
 import { context, type Emitter, fp, stack } from './frame'
 
-/** r0 becomes the row's address or zero; its number is in r1. Array look-ups are a few instructions after the JIT. */
+/** Looks up index r1, and leaves the entry's address or zero in r0. The JIT inlines array lookups. */
 export function emitRow({ a }: Emitter, map: DatapathMap): void {
   a.store('u32', fp, stack.index, reg(1))
   a.mov(2, reg(fp))
@@ -13,7 +13,7 @@ export function emitRow({ a }: Emitter, map: DatapathMap): void {
   a.call('map_lookup_elem')
 }
 
-/** r0 becomes the snapshot that is bound to a direction of the packet's interface. */
+/** Loads into r0 the snapshot bound to one direction of the packet's interface. */
 export function emitBoundSnapshot(emitter: Emitter, directionNumber: number, isUnbound: Label): void {
   const { a } = emitter
   a.load('u32', 1, 6, context.slot)
@@ -29,7 +29,7 @@ export function emitBoundSnapshot(emitter: Emitter, directionNumber: number, isU
   a.jumpIf('eq', 0, 0, isUnbound)
 }
 
-/** A stateless direction still carries the replies of the other one's connections; r8 is its own snapshot. */
+/** A stateless direction still passes the replies of the other direction's connections. r8 is its own snapshot. */
 export function emitTracks(emitter: Emitter, untracked: Label): void {
   const { a, config } = emitter
   const tracks = a.newLabel('tracks_connections')
@@ -43,8 +43,8 @@ export function emitTracks(emitter: Emitter, untracked: Label): void {
 }
 
 /**
- * Calls a helper on the table of connections of a key's family. The key, as both families have it, is `place` bytes from
- * the frame; r1 and r2 become the table and its own key, r3 and r4 stay.
+ * Calls a helper on the connection map of the key's IP family. The key is at frame offset `place`. Overwrites r1 and r2,
+ * and keeps r3 and r4.
  */
 export function emitOnConnections(
   { a }: Emitter,
@@ -54,7 +54,7 @@ export function emitOnConnections(
   const key = connectionKeyLayout
   const ipv6 = a.newLabel('connections_of_ipv6')
   const done = a.newLabel('connections')
-  // What was written in pieces is read in these pieces, and written once more as a whole.
+  // Reads the fields in the sizes in which they were written, and stores them again as one word.
   a.load('u32', 5, fp, place + key.slot)
   a.alu('lsh', 5, 32)
   a.load('u32', 1, fp, place + key.localPort)
@@ -82,7 +82,7 @@ export function emitOnConnections(
   a.place(done)
 }
 
-/** r0 becomes the kernel's tick count, which the JIT reads from memory: a clock would cost twenty times as much. */
+/** Loads jiffies into r0. The JIT inlines this as a memory read, and a clock helper would cost twenty times as much. */
 export function emitNow({ a }: Emitter): void {
   a.call('jiffies64')
 }

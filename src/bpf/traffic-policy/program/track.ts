@@ -1,4 +1,4 @@
-/** The part of the datapath's program that remembers: what both ends were seen to send, until when, and fragments. */
+/** Emits the code that records connection state, deadlines and fragments. */
 import { reg } from '#bpf/assembler/assembler'
 import { seenBits, timeoutSeconds } from '../connection-timeouts'
 import { connectionKeyLayout, connectionLayout, fragmentKind } from '../datapath-maps'
@@ -10,7 +10,7 @@ import { emitNow, emitOnConnections } from './tables'
 const row = connectionLayout
 const key = connectionKeyLayout
 
-/** For an established connection: the row at r7 learns what this packet tells, and lives on. */
+/** Updates the state and deadline of the established connection at r7. */
 export function emitRefresh(emitter: Emitter): void {
   const { a } = emitter
   const unchanged = a.newLabel('nothing_new')
@@ -19,7 +19,7 @@ export function emitRefresh(emitter: Emitter): void {
   a.mov(5, reg(3))
   emitSeen(emitter)
   a.jumpIf('eq', 3, reg(5), unchanged)
-  // Both ends' packets may be on two CPUs at once: bits are only ever added.
+  // Both directions can run on different CPUs at once, so bits are only added, atomically.
   a.mov(1, reg(3))
   a.atomic('or', 'u32', 7, row.seen, 1)
   a.place(unchanged)
@@ -27,7 +27,7 @@ export function emitRefresh(emitter: Emitter): void {
   a.store('u64', 7, row.deadline, reg(0))
 }
 
-/** What was allowed by a rule of the snapshot at r8 becomes a row, or its old row is written anew. */
+/** Creates or overwrites the connection entry of a packet that a rule of the snapshot at r8 allowed. */
 export function emitRemember(emitter: Emitter): void {
   const { a } = emitter
   a.load('u32', 3, fp, stack.seen)
@@ -40,7 +40,7 @@ export function emitRemember(emitter: Emitter): void {
   emitWrite(emitter, stack.key)
 }
 
-/** Later fragments of this datagram will pass as it did; r9 is the snapshot that let it. */
+/** Creates the entry that lets this datagram's later fragments pass. r9 is the snapshot that allowed it. */
 export function emitRememberFragments(emitter: Emitter): void {
   const { a, config } = emitter
   copy(a, stack.key, stack.inner, key.size)
@@ -77,7 +77,7 @@ function emitOrigin({ a }: Emitter, snapshot: 8 | 9): void {
   a.store('u8', fp, stack.row + row.icmpCode, reg(1))
 }
 
-/** A full table drops its least recently used row; a packet that finds no room at all still passes, by its rule. */
+/** A full map evicts its least recently used entry. If the update still fails, the packet passes anyway. */
 function emitWrite(emitter: Emitter, keyPlace: number): void {
   const { a } = emitter
   a.mov(3, reg(fp))
@@ -86,7 +86,7 @@ function emitWrite(emitter: Emitter, keyPlace: number): void {
   emitOnConnections(emitter, keyPlace, 'map_update_elem')
 }
 
-/** r3, what was seen, learns from this packet; r2 is the direction that opened. r5 and r7 stay. */
+/** Adds this packet's event to the state bits in r3. r2 is the opening direction. Keeps r5 and r7. */
 function emitSeen({ a, config }: Emitter): void {
   const { acknowledges, opens, answers, finishes, resets } = packetEvents
   const done = a.newLabel('seen')
@@ -107,7 +107,7 @@ function emitSeen({ a, config }: Emitter): void {
   }
   a.load('u8', 1, fp, stack.event)
   a.jumpIf('ne', 2, directionNumbers[config.direction], isOther)
-  // By far most packets: data of a connection that is open both ways.
+  // The common case: data on an established connection.
   const isOpen = seenBits.established | seenBits.openerFinished | seenBits.otherFinished
   a.mov(0, reg(3))
   a.alu('and', 0, isOpen)
@@ -135,18 +135,18 @@ function emitSeen({ a, config }: Emitter): void {
   a.place(done)
 }
 
-/** r0 becomes the tick until which a connection of which r3 was seen is remembered. */
+/** Loads into r0 the deadline, in ticks, for the state bits in r3. */
 function emitDeadline(emitter: Emitter): void {
   const { a } = emitter
   emitTimeout(emitter)
-  // To the verifier the clock is a call, and calls leave nothing in these registers.
+  // The verifier treats reading the clock as a call, which invalidates r1 to r5.
   a.store('u64', fp, stack.count, reg(4))
   emitNow(emitter)
   a.load('u64', 1, fp, stack.count)
   a.alu('add', 0, reg(1))
 }
 
-/** r4 becomes the ticks that a connection of which r3 was seen is remembered. */
+/** Loads into r4 the timeout, in ticks, for the state bits in r3. */
 function emitTimeout(emitter: Emitter): void {
   const { a, config } = emitter
   const done = a.newLabel('timeout')

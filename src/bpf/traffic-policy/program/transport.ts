@@ -1,4 +1,4 @@
-/** The part of the datapath's program that reads TCP, UDP, SCTP and ICMP, and what they say of their connection. */
+/** Emits the code that parses TCP, UDP, SCTP and ICMP headers and derives connection events. */
 import { type Label, reg } from '#bpf/assembler/assembler'
 import { connectionKeyLayout, localInitiator } from '../datapath-maps'
 import { classBits } from '../snapshot-layout'
@@ -49,12 +49,12 @@ export function emitTransport(emitter: Emitter, next: { readonly parsed: Label }
   emitIcmpv6(emitter, next.parsed)
 }
 
-/** Of the header at r9 into the key, in the processor's order. */
+/** Copies the ports of the header at r9 into the key, in host byte order. */
 function emitPorts(emitter: Emitter, classBit: number): void {
   const { a, config } = emitter
   a.load('u32', 1, 9, 0)
   a.toBigEndian(1, 32)
-  // Source port above, destination port below: as a key has them on the way in.
+  // The source port is in the upper half and the destination port in the lower, as in an ingress key.
   a.mov(2, reg(1))
   a.alu('rsh', 2, 16)
   a.store('u16', fp, stack.sourcePort, reg(2))
@@ -67,7 +67,7 @@ function emitPorts(emitter: Emitter, classBit: number): void {
   setClass(emitter, classBit)
 }
 
-/** What it states as its length, its header and the IP packet hold; of a first fragment only its header. */
+/** The UDP length must cover the header and fit in the IP packet. For a first fragment, only the header is checked. */
 function emitUdp(emitter: Emitter, parsed: Label): void {
   const { a, exits } = emitter
   const told = a.newLabel('udp_length')
@@ -76,7 +76,7 @@ function emitUdp(emitter: Emitter, parsed: Label): void {
   fetchHeader(emitter, 8, exits.malformed)
   a.load('u16', 3, 9, 4)
   a.toBigEndian(3, 16)
-  // Zero is "to be segmented", as in IP.
+  // As in IP, a length of zero indicates a large GSO packet.
   a.jumpIf('ne', 3, 0, told)
   a.load('u32', 1, 6, context.segmentSize)
   a.jumpIf('eq', 1, 0, told)
@@ -92,7 +92,7 @@ function emitUdp(emitter: Emitter, parsed: Label): void {
   a.jump(parsed)
 }
 
-/** FIN 1, SYN 2, RST 4, ACK 16: only six mixtures of them are sent by a sane end. */
+/** The six valid combinations of FIN (1), SYN (2), RST (4) and ACK (16). */
 const sane = [2, 18, 4, 20, 17, 16]
 
 function emitTcp(emitter: Emitter, parsed: Label): void {
@@ -130,7 +130,10 @@ function emitTcp(emitter: Emitter, parsed: Label): void {
 
 const chunks = { init: 1, initAck: 2, abort: 6, shutdownComplete: 14 } as const
 
-/** The first chunk is whole, as UDP is, and tells: INIT, INIT ACK and SHUTDOWN COMPLETE travel alone, an ABORT ends whatever it follows. */
+/**
+ * The first chunk must be complete, and it determines the event. INIT, INIT ACK and SHUTDOWN COMPLETE travel alone, and
+ * ABORT ends the connection.
+ */
 function emitSctp(emitter: Emitter, parsed: Label): void {
   const { a, exits } = emitter
   const isFragment = a.newLabel('sctp_first_fragment')
@@ -168,7 +171,7 @@ function emitSctp(emitter: Emitter, parsed: Label): void {
   a.jump(parsed)
 }
 
-/** r3 becomes the type, r4 the code; both are in the place of the ports for the rules. */
+/** Loads the type into r3 and the code into r4. The rules see them in place of the ports. */
 function emitIcmpHeader(emitter: Emitter, classBit: number): void {
   const { a, exits } = emitter
   a.jumpIf('lt', 4, 8, exits.malformed)
@@ -204,12 +207,12 @@ function emitIcmpv6(emitter: Emitter, parsed: Label): void {
   const fragmented = a.newLabel('icmpv6_fragmented')
   const plain = a.newLabel('icmpv6_plain')
   const error = a.newLabel('icmpv6_error')
-  // RFC 6980: no host heeds these in fragments, and a link needs none.
+  // RFC 6980 forbids fragmented neighbor discovery messages.
   a.load('u8', 1, fp, stack.flags)
   a.jumpIf('set', 1, packetFlags.hasFragmentHeader, fragmented)
   a.load('u8', 1, fp, stack.hopLimit)
   for (const type of neighbourDiscovery.neighbours) a.jumpIf('eq', 3, type, neighbour)
-  // Routers advertise towards the interface and are asked from it; the other way round is for the rules.
+  // Router advertisements pass on ingress and solicitations on egress. The rules decide the opposite directions.
   const isEgress = config.direction === 'egress'
   const router = isEgress ? neighbourDiscovery.routerSolicitation : neighbourDiscovery.routerAdvertisement
   a.jumpIf('eq', 3, router, neighbour)
@@ -219,7 +222,7 @@ function emitIcmpv6(emitter: Emitter, parsed: Label): void {
   a.jumpIf('le', 3, 4, error)
   a.place(plain)
   emitEcho(emitter, parsed, [{ asks: 128, answers: 129 }])
-  // A router would have lowered the hop limit: with 255 or 1 the packet is of this very link.
+  // A router would have decremented the hop limit, so 255 or 1 proves that the packet is from this link.
   a.place(neighbour)
   a.jumpIf('ne', 4, 0, plain)
   a.jumpIf('eq', 1, 255, exits.link)
@@ -233,7 +236,7 @@ function emitIcmpv6(emitter: Emitter, parsed: Label): void {
 
 type Echo = { readonly asks: number; readonly answers: number }
 
-/** A request and its answers are one connection by their identifier; all other types stand alone. */
+/** A request and its replies form one connection, keyed by identifier. Other ICMP types are not tracked. */
 function emitEcho(emitter: Emitter, parsed: Label, echoes: readonly Echo[]): void {
   const { a, config } = emitter
   const isEgress = config.direction === 'egress'
