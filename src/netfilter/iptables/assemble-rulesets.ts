@@ -1,4 +1,4 @@
-/** Joins the groups of a dump into one ruleset for each family and iptables variant, and tells what does not fit together. */
+/** Merges the table sections of a dump into one ruleset per IP family and iptables variant, and reports inconsistencies. */
 import type { Finding, Parsed } from '#base/finding'
 import type { Family } from '#base/ip'
 import { rulesetFinding } from './findings'
@@ -24,7 +24,7 @@ export function assembleRulesets(groups: readonly TableDraft[], file: string): P
   return { value, findings }
 }
 
-/** A table without addresses is of the family that all others of the text are of. */
+/** A table without addresses gets the IP family of the other tables, if they all agree. */
 function soleFamily(families: readonly (Family | undefined)[]): Family | undefined {
   const known = new Set(families.filter((family) => family !== undefined))
   return known.size === 1 ? [...known][0] : undefined
@@ -51,7 +51,7 @@ function isSameVariant(draft: Draft, group: TableDraft): boolean {
   return draft.variant === undefined || group.variant === undefined || draft.variant === group.variant
 }
 
-/** `iptables -S` names no table: its built-in chains tell which one it listed. */
+/** `iptables -S` does not name the table, so it is inferred from the built-in chains. */
 function guessTable(group: TableDraft, file: string, findings: Finding[]): string {
   const builtins = [...group.chains.values()].filter((chain) => chain.policy !== undefined).map((chain) => chain.name)
   const has = (name: string): boolean => builtins.includes(name) || group.chains.has(name)
@@ -99,7 +99,7 @@ function emptyChain(name: string): DraftChain {
   return { name, line: 0, rules: [], jumps: [] }
 }
 
-/** Jumps to names that are neither a chain of the table nor a target of iptables: the first of each. */
+/** Reports the first jump to each name that is neither a chain nor a known target. */
 function danglingJumps(group: TableDraft, file: string): Finding[] {
   const findings: Finding[] = []
   const told = new Set<string>()
@@ -119,7 +119,7 @@ function hasChain(group: TableDraft, name: string): boolean {
   return group.chains.has(name) || (builtinChains[group.table ?? '']?.includes(name) ?? false)
 }
 
-/** Chains from which a walk comes back to itself; the kernel refuses such a ruleset. */
+/** Reports jump loops, which the kernel would reject. */
 function loops(group: TableDraft, file: string): Finding[] {
   const findings: Finding[] = []
   const state = new Map<string, 'open' | 'closed'>()
@@ -135,7 +135,7 @@ function loops(group: TableDraft, file: string): Finding[] {
 
 type Loop = { readonly chain: string; readonly target: string; readonly line: number }
 
-/** Depth first without recursion: rulesets may nest deeper than the stack. */
+/** An iterative depth-first search, because chains can nest deeper than the call stack. */
 function findLoop(group: TableDraft, root: string, state: Map<string, 'open' | 'closed'>): Loop | undefined {
   const stack = [{ name: root, next: 0 }]
   state.set(root, 'open')

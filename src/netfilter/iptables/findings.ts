@@ -1,4 +1,4 @@
-/** The finding codes of this room, with what each means. */
+/** Finding codes of the iptables parsers. */
 import type { Finding, FindingTable } from '#base/finding'
 
 export const findingCodes = {
@@ -46,7 +46,6 @@ export const findingCodes = {
 
 export type FindingCode = keyof typeof findingCodes
 
-/** A finding about a line of a ruleset. */
 export function rulesetFinding(
   code: FindingCode,
   told: { readonly message: string; readonly file: string; readonly line: number; readonly hint?: string },

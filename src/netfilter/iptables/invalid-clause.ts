@@ -1,15 +1,15 @@
-/** Clauses that read well and say nothing a kernel would take: a port that is no number, an option its match does not have. */
+/** Detects clauses that parse but that iptables would reject, such as a non-numeric port or an unknown option. */
 import { parseIp } from '#base/ip'
 import { parsePortRange } from '#base/port-range'
 import { parsePrefix } from '#base/prefix'
 import type { Clause, Option } from './rule'
 
-/** The words in doubt, and why. */
+/** The invalid tokens and the reason. */
 export type ClauseProblem = { readonly words: readonly string[]; readonly why: string }
 
 const ports = ['--sport', '--dport']
 
-/** Options of matches as iptables 1.8.9 knows them; a match that is not here may have any. */
+/** The options of each match in iptables 1.8.9. Matches that are not listed accept any option. */
 const optionsOf: ReadonlyMap<string, ReadonlySet<string>> = new Map(
   Object.entries({
     tcp: [...ports, '--tcp-flags', '--syn', '--tcp-option'],
@@ -35,7 +35,7 @@ const optionsOf: ReadonlyMap<string, ReadonlySet<string>> = new Map(
   }).map(([name, flags]) => [name, new Set(flags)]),
 )
 
-/** Names of /etc/protocols that iptables-save prints or rules use; any other name is a doubt, any number is none. */
+/** The known names from /etc/protocols. Any other name is invalid, and any number is valid. */
 const protocols = new Set(
   (
     'all ip icmp igmp ggp ipencap st tcp egp igp pup udp hmp xns-idp rdp iso-tp4 dccp xtp ddp idpr-cmtp ipv6 ipv6-route ' +
@@ -45,7 +45,7 @@ const protocols = new Set(
   ).split(' '),
 )
 
-/** Of the first clause in doubt. */
+/** Returns the problem of the first invalid clause. */
 export function clauseProblem(clauses: readonly Clause[]): ClauseProblem | undefined {
   for (const clause of clauses) {
     const doubt = clause.kind === 'match' ? doubtOfMatch(clause.name, clause.options) : doubtOfHeader(clause)
@@ -85,7 +85,7 @@ function doubtOfMatch(name: string, options: readonly Option[]): ClauseProblem |
   return undefined
 }
 
-/** A service's name is a port only to a system that knows it; iptables-save prints numbers. */
+/** iptables-save prints port numbers. A service name would depend on the host's /etc/services. */
 function badPort(values: readonly string[]): string | undefined {
   return values[1] ?? (values[0] ?? '').split(',').find((port) => parsePortRange(port) === undefined)
 }

@@ -1,9 +1,9 @@
-/** Rulesets of several texts as those of one node: tables of one family and variant belong together. */
+/** Merges rulesets from several files of one node, by IP family and variant. */
 import type { Finding } from '#base/finding'
 import { rulesetFinding } from './findings'
 import type { Ruleset, Table } from './rule'
 
-/** Adds to `known`. A table that is there already is replaced, and told. */
+/** Adds to `known`. A duplicate table replaces the earlier one and is reported. */
 export function joinRulesets(known: Ruleset[], added: readonly Ruleset[], file: string): readonly Finding[] {
   const findings: Finding[] = []
   for (const ruleset of added) {

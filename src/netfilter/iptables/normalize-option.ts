@@ -1,4 +1,4 @@
-/** Options of matches and targets as iptables-save writes them back (iptables 1.8.9), whatever way they were given. */
+/** Normalizes match and target options to the form that iptables-save 1.8.9 prints. */
 
 import type { Family } from '#base/ip'
 import { lookupTable } from '#base/lookup-table'
@@ -26,7 +26,7 @@ function parseMark(text: string): { readonly value: number; readonly mask: numbe
   return { value: toNumber(match[1]), mask }
 }
 
-/** strtoul takes a leading zero for octal. */
+/** strtoul reads a number with a leading zero as octal. */
 function toNumber(text: string): number {
   return /^0\d+$/.test(text) ? Number.parseInt(text, 8) : Number(text)
 }
@@ -35,7 +35,7 @@ function hex(value: number): string {
   return `0x${(value >>> 0).toString(16)}`
 }
 
-/** Rewrites each option that has a rule of its own; the others stay. */
+/** Rewrites the options for which `rewrite` returns a value, and keeps the others. */
 function eachOption(rewrite: (given: Option) => Option | undefined): Normalizer {
   return (options) => options.map((given) => rewrite(given) ?? given)
 }
@@ -47,7 +47,7 @@ const markMatch = eachOption(({ flag, not, values }) => {
   return { flag, not, values: [mark.mask === allOnes ? hex(mark.value) : `${hex(mark.value)}/${hex(mark.mask)}`] }
 })
 
-/** The five ways to set a mark are one in the kernel: clear the bits of the mask, then flip those of the value. */
+/** The kernel stores all five ways to set a mark as one operation: clear the mask's bits, then XOR the value. */
 const markTarget = eachOption(({ flag, values }) => {
   const mark = parseMark(values[0] ?? '')
   if (mark === undefined) return undefined
@@ -84,7 +84,7 @@ const states = eachOption(({ flag, not, values }) => {
 
 const recentOrder = ['--set', '--rcheck', '--update', '--remove', '--seconds', '--reap', '--hitcount', '--rttl']
 
-/** The list's name, the mask and the side come last, and are there even when they were not given. */
+/** iptables-save always prints the list name, mask and address side, and prints them last. */
 const recent: Normalizer = (options, family) => {
   const given = (flag: string): Option | undefined => options.find((candidate) => candidate.flag === flag)
   const everyBit = family === 'ipv4' ? '255.255.255.255' : Array<string>(8).fill('ffff').join(':')
@@ -110,7 +110,7 @@ const rejectReasons: Readonly<Record<Family, string>> = {
   ipv6: 'icmp6-port-unreachable',
 }
 
-/** The short names of reject reasons that iptables knows beside those it saves. */
+/** Aliases of the reject reasons. */
 const shortReasons: Readonly<Record<Family, ReadonlyMap<string, string>>> = {
   ipv4: new Map([
     ['net-unreach', 'icmp-net-unreachable'],
@@ -138,7 +138,7 @@ const reject: Normalizer = (options, family) => {
   }))
 }
 
-/** Seconds of each unit, longest first; iptables counts a rate in ten-thousandths of a second between packets. */
+/** The length of each unit in iptables' 1/10,000 second ticks, longest first. */
 const rateUnits = [
   { name: 'day', ticks: 864_000_000 },
   { name: 'hour', ticks: 36_000_000 },
@@ -192,7 +192,7 @@ const connmarkMasks = eachOption(({ flag, not, values }) => {
   return flag === '--set-xmark' ? { flag, not, values: [`${hex(mark.value)}/${hex(mark.mask)}`] } : undefined
 })
 
-/** Saving and restoring a connection's mark is saved with both masks. */
+/** `--save-mark` and `--restore-mark` are printed with both masks. */
 const connmarkTarget: Normalizer = (options, family) => {
   const copies = options.some(({ flag }) => flag === '--save-mark' || flag === '--restore-mark')
   if (!copies) return connmarkMasks(options, family)
@@ -216,7 +216,7 @@ const log: Normalizer = (options) =>
     return number === '4' ? [] : [{ ...given, values: [number] }]
   })
 
-/** Options that are saved in an order of their own; any other stays behind them. */
+/** Sorts options into the order of iptables-save. Unlisted options come last. */
 function inOrder(order: readonly string[], normalizer: Normalizer = (options) => options): Normalizer {
   const rank = ({ flag }: Option): number => (order.includes(flag) ? order.indexOf(flag) : order.length)
   return (options, family) => {

@@ -1,4 +1,4 @@
-/** A rule as the kernel gives it back: what iptables-save prints for a rule however it was written. */
+/** Normalizes a rule to the form that iptables-save prints. */
 import { type Family, parseIp, printIp } from '#base/ip'
 import { bitsOf, hostPrefix, lengthOfMask, type Prefix, parsePrefix, prefixOf, printPrefix } from '#base/prefix'
 import { normalizeMatch, normalizeTarget } from './normalize-option'
@@ -26,7 +26,7 @@ const headerRank: Readonly<Record<HeaderKind | 'fragment', number>> = {
   fragment: 5,
 }
 
-/** Idempotent. What it does not know it leaves as written. */
+/** Idempotent. Unknown options are left unchanged. */
 export function normalizeRule({ clauses, action, line, counters }: Rule, family: Family): Rule {
   const headers: Header[] = []
   const matches: Clause[] = []
@@ -61,7 +61,7 @@ function normalizeAction(action: Action, family: Family): Action {
   return options === action.options ? action : { ...action, options }
 }
 
-/** Undefined for a header that matches everything: the kernel keeps nothing of it. */
+/** Returns undefined for a clause that matches everything, which the kernel does not store. */
 function normalizeHeader(clause: Header, family: Family): Header | undefined {
   switch (clause.kind) {
     case 'source':
@@ -87,7 +87,7 @@ function withValue(clause: Exclude<Header, { readonly kind: 'fragment' }>, value
   return value === clause.value ? clause : { ...clause, value }
 }
 
-/** A length is always saved, host bits never; a mask is turned into a length where it has one. */
+/** Adds the prefix length, clears host bits, and converts a contiguous mask into a length. */
 function normalizeAddress(text: string, family: Family): string {
   const slash = text.indexOf('/')
   if (slash < 0) {
@@ -112,7 +112,7 @@ function normalizeMasked(addressText: string, maskText: string, family: Family):
   return `${printIp(masked.ip)}/${printIp(mask)}`
 }
 
-/** Of the protocols that iptables itself knows by name (xtables_chain_protos, 1.8.9). */
+/** The protocol names built into iptables (xtables_chain_protos, 1.8.9). */
 const protocolNames: ReadonlyMap<string, string> = new Map([
   ['0', 'all'],
   ['1', 'icmp'],
@@ -134,15 +134,15 @@ function normalizeProtocol(text: string): string {
 }
 
 /**
- * The order of tables in a save. The legacy variant lists the table that was used last first: this is its order after
- * filter, nat and mangle, as kube-proxy uses them. Nothing should rely on it.
+ * The order of tables in iptables-save. The legacy variant lists the most recently used table first, so this is only its
+ * order after a kube-proxy sync.
  */
 const tableOrder: Readonly<Record<Variant, readonly string[]>> = {
   nf_tables: ['mangle', 'security', 'raw', 'filter', 'nat'],
   legacy: ['security', 'raw', 'mangle', 'nat', 'filter'],
 }
 
-/** A ruleset as a save would show it: rules normalised, built-in chains first and the others by name. */
+/** Normalizes all rules, and sorts chains like iptables-save: built-in chains first, then by name. */
 export function normalizeRuleset(ruleset: Ruleset, variant: Variant = ruleset.variant ?? 'nf_tables'): Ruleset {
   const order = tableOrder[variant]
   const rank = (name: string): number => (order.includes(name) ? order.indexOf(name) : order.length)

@@ -1,4 +1,4 @@
-/** Lines of a ruleset that begin with a command: `-A`, and what `iptables -S` and scripts for iptables-restore use beside it. */
+/** Parses command lines in a ruleset: `-A`, and the other commands of `iptables -S` and iptables-restore scripts. */
 
 import { normalizeRule } from './normalize-rule'
 import { addFinding, appendRule, chainOf, excerpt, ignoreLine, openGroup, type Reader, skipLine } from './parse-reader'
@@ -23,7 +23,7 @@ export function applyCommand(reader: Reader, text: string, line: number): void {
   else skipLine(reader, text, line)
 }
 
-/** `iptables -S` names no table: a policy that is there already, or comes after rules, is another table's. */
+/** `iptables -S` does not name tables, so a repeated policy, or one after rules, starts a new table. */
 function setPolicy(reader: Reader, given: { name: string; value: string; text: string; line: number }): void {
   const { name, value, text, line } = given
   const { group } = reader
@@ -75,7 +75,7 @@ function flush(reader: Reader, name: string | undefined, place: Place): void {
   }
 }
 
-/** `-I CHAIN [N] …`: at place N, the first when there is none. */
+/** `-I CHAIN [N] …` inserts at position N, or first. */
 function insert(reader: Reader, text: string, line: number): void {
   const match = /^-I (\S+) (?:(\d+) )?(.*)$/.exec(text)
   if (match === null) {
@@ -92,7 +92,7 @@ function insert(reader: Reader, text: string, line: number): void {
   if (added !== undefined) chain.rules.splice(at - 1, 0, added)
 }
 
-/** The rule of a line, read as if it were appended. */
+/** Parses a line's rule by appending it to the chain and removing it again. */
 function takeAppended(reader: Reader, chain: DraftChain, place: Place): Rule | undefined {
   const before = chain.rules.length
   appendRule(reader, place)
@@ -114,7 +114,7 @@ function replace(reader: Reader, text: string, line: number): void {
   chain.rules.splice(at - 1, 1, added)
 }
 
-/** `-D CHAIN N`, or `-D CHAIN …` for the first rule that says the same. */
+/** `-D CHAIN N` deletes by position, and `-D CHAIN …` deletes the first equal rule. */
 function deleteRule(reader: Reader, text: string, line: number): void {
   const [, name = '', number] = /^-D (\S+) (?:(\d+)$)?/.exec(text) ?? []
   const chain = reader.group?.chains.get(name)

@@ -1,4 +1,4 @@
-/** The text of `ipset save` (and `ipset list`'s members are not read): sets by name, with their types and members. */
+/** Parses the output of `ipset save`. The member format of `ipset list` is not supported. */
 import type { Finding } from '#base/finding'
 import { type Ip, parseIp } from '#base/ip'
 import { type PortRange, parsePortRange } from '#base/port-range'
@@ -22,7 +22,7 @@ export type IpSet = {
   readonly dimensions: readonly string[]
   readonly family: 'ipv4' | 'ipv6' | undefined
   readonly members: readonly SetMember[]
-  /** Members with one exact address first, by that address: the fast way in. */
+  /** An index of the members whose first part is a single address. */
   readonly byAddress: ReadonlyMap<string, readonly SetMember[]>
 }
 
@@ -41,7 +41,7 @@ export function isIpsetText(text: string): boolean {
   return createLine.test(text)
 }
 
-/** The text with the lines of `ipset save` emptied, so that what is left keeps its line numbers. */
+/** Blanks the lines of `ipset save`, so that the remaining text keeps its line numbers. */
 export function withoutIpset(text: string): string {
   return text.replace(/^[ \t]*(?:create \S+ (?:hash|bitmap|list):|add (\S+) ).*$/gm, (line, set: string | undefined) =>
     set !== undefined && nftObjects.has(set) ? line : '',

@@ -1,4 +1,4 @@
-/** What reading a dump has come to so far, and the ways a line adds to it. */
+/** The state of the iptables parser, and the functions that add a line to it. */
 import type { Finding } from '#base/finding'
 import type { Family } from '#base/ip'
 import { type FindingCode, rulesetFinding } from './findings'
@@ -14,7 +14,7 @@ export type Reader = {
   readonly file: string
   readonly groups: TableDraft[]
   group: TableDraft | undefined
-  /** The chain of the rule before: a damaged line behind it may be one of its rules. */
+  /** The chain of the previous rule, to which a damaged line probably belongs. */
   latest: DraftChain | undefined
   header: { family?: Family; variant?: Variant }
   readonly findings: Finding[]
@@ -72,7 +72,7 @@ export function chainOf(reader: Reader, name: string, line: number): DraftChain 
 
 const hint = 'save the dump again; a verdict that depends on this rule is unknown'
 
-/** `text` is `-A CHAIN …`. A rule that cannot be read stands in its chain all the same: what it does is not known. */
+/** `text` is `-A CHAIN …`. An unparsable rule is kept in its chain with an unknown effect. */
 export function appendRule(reader: Reader, place: { text: string; line: number; counters?: Counters }): void {
   const { text, line } = place
   const { chain: name, parse } = parseRuleLine(text)
@@ -105,7 +105,7 @@ export function appendRule(reader: Reader, place: { text: string; line: number; 
   if (rule.target !== undefined && !isKnownTarget(rule.target)) chain.jumps.push({ target: rule.target, rule })
 }
 
-/** Inside a table, a line with a target is what is left of a rule: of the chain of the rule before, as far as can be told. */
+/** Inside a table, a line with a target is treated as a damaged rule of the previous rule's chain. */
 export function skipLine(reader: Reader, text: string, line: number): void {
   const { group, latest } = reader
   if (group?.table === undefined || !/(^|\s)-[jg] \S|:[A-Z]+ (?:ACCEPT|DROP)/.test(text)) {

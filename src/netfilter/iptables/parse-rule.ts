@@ -1,8 +1,8 @@
-/** One rule line (`-A CHAIN …`), as `iptables-save`, `iptables -S` and kube-proxy's restore input write it, into a Rule. */
+/** Parses one `-A CHAIN …` line of `iptables-save`, `iptables -S` or kube-proxy's restore input. */
 import { clauseProblem } from './invalid-clause'
 import type { Action, Clause, Counters, HeaderKind, Option } from './rule'
 
-/** `doubt` says why the rule may not do what its clauses say; a clause that nothing can decide is then among them. */
+/** `doubt` explains why the rule may not behave as written. The clauses then include one that cannot be evaluated. */
 export type RuleParse =
   | {
       readonly kind: 'rule'
@@ -29,7 +29,7 @@ const headerFlags: ReadonlyMap<string, HeaderKind> = new Map([
   ['--proto', 'protocol'],
 ])
 
-/** Options whose one value may begin with a dash or be anything at all. */
+/** Options with one free-text value, which can start with a dash. */
 const freeText = new Set(['--comment', '--log-prefix', '--nflog-prefix', '--string', '--hex-string', '--ulog-prefix'])
 
 /** Options that `-p tcp --dport 80` may give without `-m tcp`. */
@@ -56,7 +56,7 @@ type Draft = {
   counters?: Counters
 }
 
-/** The words of a line, where its clauses begin, and which words are values whatever they look like. */
+/** `from` is the index of the first clause. `literal` has the indexes of quoted tokens, which are always values. */
 export type WordsFrom = { readonly from: number; readonly literal: ReadonlySet<number> | undefined }
 
 export function parseRuleWords(words: readonly string[], { from, literal }: WordsFrom): RuleParse {
@@ -104,7 +104,7 @@ type Place = {
   readonly not: boolean
 }
 
-/** Takes one flag with its values; returns the index of the last word used, or why it cannot be read. */
+/** Parses one flag and its values. Returns the index of the last token used, or an error message. */
 function takeWord(draft: Draft, place: Place): number | string {
   const { words, index, not } = place
   const flag = words[index] ?? ''
@@ -198,7 +198,7 @@ function takeOption(draft: Draft, place: Place): number | string {
   return index
 }
 
-/** `-p tcp --dport 80` loads the match of the protocol's name, as iptables does. */
+/** As in iptables, `-p tcp --dport 80` implicitly loads the tcp match. */
 function openImplicitMatch(draft: Draft): void {
   const last = draft.clauses.findLast((clause) => clause.kind === 'match')
   if (last?.kind === 'match' && ['tcp', 'udp', 'sctp', 'icmp', 'icmp6', 'dccp', 'udplite'].includes(last.name)) return

@@ -1,4 +1,4 @@
-/** The text of a node's rules (`iptables-save`, `-S`, restore input, with whatever a terminal left around it) into rulesets. */
+/** Parses `iptables-save`, `iptables -S` or iptables-restore input, ignoring surrounding terminal output. */
 import type { Finding } from '#base/finding'
 import { countOf } from '#base/text'
 import { assembleRulesets } from './assemble-rulesets'
@@ -18,14 +18,14 @@ import type { Ruleset } from './rule'
 import { markCut, markUnreadPolicies } from './unread-rule'
 
 export type RulesetParse = {
-  /** One a family and variant that the text holds; empty when there is no rule or chain in it. */
+  /** One per IP family and variant in the text. Empty if it has no rules or chains. */
   readonly rulesets: readonly Ruleset[]
   readonly findings: readonly Finding[]
-  /** What else the text shows: a listing of `iptables -L`, nft text, a warning about the other variant. */
+  /** Other content found in the text: `iptables -L` output, nft text, or a warning about the other variant. */
   readonly signs: ReadonlySet<'list-output' | 'nft-text' | 'legacy-present' | 'nft-present'>
 }
 
-/** `file` names the text in findings. Never throws: what cannot be read is told beside what can. */
+/** `file` names the text in findings. Unparsable lines become findings, so this never throws. */
 export function parseSave(text: string, file: string): RulesetParse {
   const reader = createReader(file)
   const lastLine = readLines(reader, text)
@@ -40,7 +40,7 @@ export function parseSave(text: string, file: string): RulesetParse {
   return { rulesets: assembled.value, findings: [...reader.findings, ...assembled.findings], signs: reader.signs }
 }
 
-/** The number of the last line that is there. */
+/** Returns the number of the last line. */
 function readLines(reader: Reader, text: string): number {
   let start = 0
   let line = 0

@@ -1,4 +1,4 @@
-/** Tables as the text that `iptables-restore` reads. */
+/** Prints tables in the input format of `iptables-restore`. */
 import { printRule } from './print-rule'
 import type { RestoreChain, RestoreTable } from './restore-table'
 

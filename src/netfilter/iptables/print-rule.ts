@@ -1,10 +1,7 @@
-/** One rule as text: headers, matches with their options, then the target. */
+/** Prints one rule: header clauses, matches with their options, then the target. */
 import type { Clause, HeaderKind, Option, Rule } from './rule'
 
-/**
- * `given`: values are quoted where they must be, as kube-proxy writes its input.
- * `saved`: as iptables-save prints them, which quotes free text unless it is one plain word.
- */
+/** `given` quotes only where necessary, like kube-proxy. `saved` quotes all free text except a plain word, like iptables-save. */
 export type Quoting = 'given' | 'saved'
 
 const headerFlags: Readonly<Record<HeaderKind, string>> = {
@@ -15,10 +12,10 @@ const headerFlags: Readonly<Record<HeaderKind, string>> = {
   protocol: '-p',
 }
 
-/** Matches that need `-p`; kube-proxy writes `-m tcp -p tcp -d ADDRESS --dport PORT`, the options behind the headers. */
+/** Matches that need `-p`. kube-proxy writes their options after the header clauses: `-m tcp -p tcp -d ADDRESS --dport PORT`. */
 const portMatches: ReadonlySet<string> = new Set(['tcp', 'udp', 'sctp', 'dccp', 'udplite'])
 
-/** The rule without `-A CHAIN`, with a blank before every word. */
+/** Omits `-A CHAIN`, and puts a space before every token. */
 export function printRule({ clauses, action }: Rule, quoting: Quoting): string {
   let text = ''
   for (let at = 0; at < clauses.length; at++) {
@@ -71,13 +68,13 @@ const freeText: ReadonlySet<string> = new Set([
   '--path',
 ])
 
-/** Options that are saved in quotes, whatever they hold. */
+/** Options that iptables-save always quotes. */
 const alwaysQuoted: ReadonlySet<string> = new Set(['--string', '--hex-string', '--u32', '--bytecode'])
 
 function saveValue(flag: string, value: string): string {
   if (alwaysQuoted.has(flag)) return quote(value)
   if (freeText.has(flag)) return isPlainWord(value) ? value : quote(value)
-  /** libxt_nfacct.c writes a blank of its own before the name. */
+  /** libxt_nfacct.c prints an extra space before the name. */
   if (flag === '--nfacct-name') return ` ${isPlainWord(value) ? value : quote(value)}`
   return quoteIfNeeded(value)
 }

@@ -1,12 +1,12 @@
-/** A ruleset as `iptables-save` prints it. Rules are printed as they stand: normalise them first if they came otherwise. */
+/** Prints a ruleset in the format of `iptables-save`. The rules must already be normalized. */
 import { printChain } from './print-restore'
 import { printRule } from './print-rule'
 import type { Ruleset, Variant } from './rule'
 
 export type SaveOptions = {
-  /** What stands after `on` in the header lines. */
+  /** The timestamp in the header comments. */
   readonly date: string
-  /** Of iptables. */
+  /** The iptables version in the header. */
   readonly version?: string
   /** Counters before each rule, as with `-c`. */
   readonly hasCounters?: boolean

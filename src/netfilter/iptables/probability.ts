@@ -1,8 +1,8 @@
-/** Probabilities of kube-proxy's balancing rules, in both spellings: as it writes them, and as the kernel keeps them. */
+/** Formats load balancing probabilities as kube-proxy writes them and as iptables-save prints them. */
 
 /** 1/n with ten decimals, as Go prints it. */
 export function printShare(n: number): string {
-  /** The one n whose eleventh decimal is an exact half: Go rounds it to even, `toFixed` would round it up. */
+  /** For n = 2048, the value is an exact tie. Go rounds it to even, but `toFixed` rounds up. */
   return n === 2048 ? '0.0004882812' : (1 / n).toFixed(10)
 }
 
@@ -12,7 +12,7 @@ const scale = 2 ** 31
 export function saveProbability(text: string): string {
   const kept = Math.floor(Number(text) * scale + 0.5)
   if (!Number.isFinite(kept)) return text
-  /** An odd part of 2¹² has a half behind the eleventh decimal: C rounds it to even, `toFixed` would round it up. */
+  /** An odd multiple of 2⁻¹² is an exact tie. C rounds it to even, but `toFixed` rounds up. */
   const parts = kept / 2 ** 19
   if (!Number.isInteger(parts) || parts % 2 === 0) return (kept / scale).toFixed(11)
   const below = Math.floor((parts * 5 ** 11) / 2)

@@ -1,10 +1,10 @@
-/** A table as `iptables-restore` takes it: chains to declare, then lines in the order they are written. */
+/** A table in `iptables-restore` form: chain declarations, then commands in order. */
 import type { Chain, Counters, Rule, Ruleset } from './rule'
 
-/** A chain of the document is created, or flushed if it is there; built-in chains have a policy. */
+/** Declaring a chain creates it, or flushes it if it exists. Built-in chains have a policy. */
 export type RestoreChain = { readonly name: string; readonly policy?: string; readonly counters?: Counters }
 
-/** `-A CHAIN RULE` for each rule of a run that goes to one chain, or `-X CHAIN`. */
+/** Consecutive `-A CHAIN RULE` lines for one chain, or `-X CHAIN`. */
 export type RestoreLine =
   | { readonly kind: 'append'; readonly chain: string; readonly rules: readonly Rule[] }
   | { readonly kind: 'delete'; readonly chain: string }

@@ -1,4 +1,4 @@
-/** Short words for building rules: clauses and actions as the renderers write them. */
+/** Builders for iptables clauses and actions. */
 import type { Action, Clause, Option, Rule } from './rule'
 
 export function rule(clauses: readonly Clause[], action?: Action): Rule {
@@ -60,7 +60,7 @@ export function ofProtocol(protocol: PortProtocol): readonly [Clause, Clause] {
   return [protocolMatches[protocol], protocolClauses[protocol]]
 }
 
-/** `-m tcp -p tcp [-d ADDRESS] --dport PORT`; the printer puts the port behind the headers that follow its match. */
+/** `-m tcp -p tcp [-d ADDRESS] --dport PORT`. The printer moves the port after the header clauses. */
 export function toPort(protocol: PortProtocol, port: number, address?: string): readonly Clause[] {
   const ports = match(protocol, option('--dport', String(port)))
   const own = protocolClauses[protocol]

@@ -1,4 +1,4 @@
-/** iptables rules as data: what the renderer builds, the printers print, the parser reads and the tracer walks. */
+/** The iptables data model that the renderers, printers, parsers and tracer share. */
 
 import type { Family } from '#base/ip'
 import { lookupTable } from '#base/lookup-table'
@@ -9,8 +9,8 @@ export type Option = { readonly flag: string; readonly not: boolean; readonly va
 export type HeaderKind = 'source' | 'destination' | 'in-interface' | 'out-interface' | 'protocol'
 
 /**
- * What a rule asks of a packet. Header values are text as written: an address with or without its length
- * (`10.0.0.1`, `10.0.0.0/8`, `10.0.0.0/255.0.255.0`), an interface name that may end in `+`, a protocol name or number.
+ * One condition of a rule. Header values are kept as written: an address (`10.0.0.1`, `10.0.0.0/8`,
+ * `10.0.0.0/255.0.255.0`), an interface name that can end in `+`, or a protocol name or number.
  */
 export type Clause =
   | { readonly kind: HeaderKind; readonly not: boolean; readonly value: string }
@@ -22,7 +22,7 @@ export type Action = { readonly kind: 'jump' | 'goto'; readonly target: string; 
 
 export type Counters = { readonly packets: number; readonly bytes: number }
 
-/** Clauses stand in written order. `line` and `text` are there when the rule was read from a ruleset. */
+/** Clauses are in written order. `line` and `text` are set for a parsed rule. */
 export type Rule = {
   readonly clauses: readonly Clause[]
   readonly action?: Action
@@ -31,7 +31,7 @@ export type Rule = {
   readonly counters?: Counters
 }
 
-/** `policy` is there for built-in chains alone. */
+/** Only built-in chains have a `policy`. */
 export type Chain = {
   readonly name: string
   readonly policy?: string
@@ -53,7 +53,7 @@ export type Ruleset = {
   readonly tables: ReadonlyMap<string, Table>
 }
 
-/** The chains the kernel calls, in the order `iptables-save` lists them. */
+/** The built-in chains of each table, in the order of `iptables-save`. */
 export const builtinChains: Readonly<Record<string, readonly string[]>> = lookupTable({
   raw: ['PREROUTING', 'OUTPUT'],
   mangle: ['PREROUTING', 'INPUT', 'FORWARD', 'OUTPUT', 'POSTROUTING'],

@@ -1,9 +1,8 @@
-/** A rule line kept as text and parsed when it is asked for: most rules of a large dump are never met. */
+/** A rule that is stored as text and parsed on demand, because most rules of a large dump are never evaluated. */
 import { parseRuleWords, type RuleParse } from './parse-rule'
 import type { Action, Clause, Counters, Rule } from './rule'
 import { tokenize } from './tokenize'
 
-/** The chain a rule line belongs to, and what the line says. */
 export type RuleLine = { readonly chain: string | undefined; readonly parse: RuleParse }
 
 export function parseRuleLine(text: string): RuleLine {
@@ -12,7 +11,7 @@ export function parseRuleLine(text: string): RuleLine {
   return { chain: split.words[1], parse: parseRuleWords(split.words, { from: 2, literal: split.literal }) }
 }
 
-/** Closed over its text: `clauses` and `action` appear on first use. The text has been parsed once without fault. */
+/** `clauses` and `action` are parsed on first use. The text is known to be valid. */
 export class SavedRule implements Rule {
   readonly line: number
   readonly text: string
@@ -36,7 +35,7 @@ export class SavedRule implements Rule {
 
   get action(): Action {
     const { parse } = this
-    // A rule without a target has no action; the type of an optional getter cannot say so.
+    // A rule without a target has no action, but TypeScript cannot declare an optional getter.
     return (parse.kind === 'rule' ? parse.action : undefined) as Action
   }
 
@@ -50,11 +49,11 @@ export class SavedRule implements Rule {
   }
 }
 
-/** The rules of one walk are asked again and again; keeping what every rule of a large dump says would fill the memory. */
+/** A bounded cache. A trace reads the same rules repeatedly, but caching all rules of a large dump would use too much memory. */
 const recent = new Map<string, RuleParse>()
 const mostRecent = 2000
 
-/** The target of any rule, without parsing one that was read. */
+/** Returns the target without parsing a stored rule. */
 export function targetOf(rule: Rule): string | undefined {
   return rule instanceof SavedRule ? rule.target : rule.action?.target
 }

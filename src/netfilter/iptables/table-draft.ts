@@ -1,8 +1,8 @@
-/** What the parser has read of a dump so far: one table's chains, before groups are joined into rulesets. */
+/** A partly parsed table section of a dump. */
 import type { Family } from '#base/ip'
 import type { Counters, Rule, Variant } from './rule'
 
-/** One `*table … COMMIT` group as read, before groups are joined into rulesets. */
+/** One `*table … COMMIT` section. */
 export type TableDraft = {
   table: string | undefined
   family: Family | undefined
@@ -12,11 +12,11 @@ export type TableDraft = {
   isCommitted: boolean
 }
 
-/** `jumps` are the rules whose target is no target of iptables' own: a user chain, if there is one of that name. */
+/** `jumps` lists the rules whose target is not built in, and so should be a user chain. */
 export type DraftChain = {
   name: string
   policy?: string
-  /** The line of its declaration, where that could not be read: its policy is not known. */
+  /** The line of an unparsable declaration, which leaves the chain's policy unknown. */
   unreadLine?: number
   counters?: Counters
   line: number

@@ -1,7 +1,7 @@
-/** The targets of iptables' own extensions, by what they do to the walk; any other name in `-j` is a user chain. */
+/** The targets of iptables extensions. Any other name after `-j` is a user chain. */
 import { lookupTable } from '#base/lookup-table'
 
-/** `ends`: the walk of this table ends here. `goes-on`: the next rule follows. */
+/** `ends` marks a terminating target. After a `goes-on` target, the next rule runs. */
 export const knownTargets: Readonly<Record<string, 'ends' | 'goes-on'>> = lookupTable({
   ACCEPT: 'ends',
   DROP: 'ends',

@@ -1,9 +1,9 @@
-/** Splits a rule line into words as iptables-restore does: double quotes hold a word together, a backslash keeps the next character. */
+/** Splits a rule line into tokens like iptables-restore, honoring double quotes and backslash escapes. */
 
-/** `literal` are the words in quotes that look like an option or a negation and are neither. */
+/** `literal` has the indexes of quoted tokens that look like an option or a negation. */
 export type Words = { readonly words: readonly string[]; readonly literal?: ReadonlySet<number> }
 
-/** Undefined when a quote is left open. */
+/** Returns undefined for an unterminated quote. */
 export function tokenize(line: string): Words | undefined {
   if (line.indexOf('"') < 0 && line.indexOf("'") < 0 && line.indexOf('\t') < 0) {
     const words = line.split(' ')

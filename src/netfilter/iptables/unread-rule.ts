@@ -1,10 +1,10 @@
-/** Rules that a dump should hold and that cannot be read: they stand in their chains as rules of unknown effect. */
+/** Represents missing or unparsable rules of a dump as rules with an unknown effect. */
 import type { Finding } from '#base/finding'
 import { rulesetFinding } from './findings'
 import { builtinChains, type Rule } from './rule'
 import type { DraftChain, TableDraft } from './table-draft'
 
-/** Whether it matches is open, and so is what it does. */
+/** Both its match and its target are unknown. */
 export function unreadRule(line: number, text: string): Rule {
   return {
     clauses: [{ kind: 'match', name: 'unreadable', options: [{ flag: '--line', not: false, values: [String(line)] }] }],
@@ -21,10 +21,10 @@ export function markUnreadPolicies(group: TableDraft): void {
   }
 }
 
-/** Where the text ends, for the group that was open there; a group cut in the middle ends with its last rule. */
+/** Where the text ends, and whether its last line is incomplete. */
 type End = { readonly lastLine: number; readonly isHalf: boolean }
 
-/** A saved table ends in COMMIT; one that does not was cut, and the last line of a text may be half a rule. */
+/** A table without COMMIT was truncated, and its last line may be a partial rule. */
 export function markCut(group: TableDraft, file: string, end: End | undefined): readonly Finding[] {
   if (group.isCommitted || group.table === undefined) return []
   const last = lastRule(group)
@@ -38,7 +38,7 @@ export function markCut(group: TableDraft, file: string, end: End | undefined): 
   return [rulesetFinding('ruleset.cut', { message, file, line, hint })]
 }
 
-/** Chains are saved in the order they are declared: the last that has rules may lack some, those behind it all. */
+/** Rules are saved in chain order, so after truncation the last chain with rules may be incomplete, and later ones empty. */
 function chainsAfter(group: TableDraft, last: DraftChain | undefined): readonly DraftChain[] {
   for (const name of builtinChains[group.table ?? ''] ?? []) {
     if (!group.chains.has(name)) group.chains.set(name, { name, line: group.line, rules: [], jumps: [] })

@@ -1,12 +1,9 @@
-/**
- * nftables expressions as data, in the words of nft's own JSON (libnftables-json(5)): what a statement looks at, compares
- * with, or writes.
- */
+/** nftables expressions as data, using the terms of libnftables-json(5). */
 
 export type Expression =
   | Value
   | { readonly kind: 'wildcard' }
-  /** Flags side by side: `established,related`. */
+  /** A list of flags: `established,related`. */
   | { readonly kind: 'list'; readonly items: readonly Expression[] }
   | { readonly kind: 'concat'; readonly parts: readonly Expression[] }
   | { readonly kind: 'prefix'; readonly address: Expression; readonly length: number }
@@ -23,12 +20,12 @@ export type Expression =
       readonly right: Expression
     }
   | Selector
-  /** What Portolan does not know, as it was written. */
+  /** An unsupported expression, kept as written. */
   | Other
 
 /**
- * A constant as nft's JSON has it: addresses, names and flags are texts, marks, ports and counts are numbers, `exists` and
- * `missing` are booleans. A number beyond 2^53 is a text that begins with `0x`.
+ * A constant as in nft's JSON. Addresses, names and flags are strings, marks, ports and counts are numbers, and `exists`
+ * and `missing` are Booleans. A number above 2^53 is a hex string.
  */
 export type Value = { readonly kind: 'value'; readonly value: string | number | boolean }
 
@@ -43,17 +40,17 @@ export type Element = {
   readonly comment?: string
   readonly timeoutMilliseconds?: number
   readonly expiresMilliseconds?: number
-  /** A counter, a limit, a quota: what the element keeps for itself. */
+  /** Per-element state, such as a counter, limit or quota. */
   readonly statements?: readonly State[]
 }
 
-/** Where a value comes from. */
+/** An expression that reads a value from the packet or the host. */
 export type Selector =
-  /** `tcp dport`; `th` stands for any transport protocol. */
+  /** `tcp dport`. The protocol `th` means any transport header. */
   | { readonly kind: 'payload'; readonly protocol: string; readonly field: string }
   /** `@th,16,16`; offset and length in bits. */
   | { readonly kind: 'raw-payload'; readonly base: string; readonly offset: number; readonly length: number }
-  /** An IPv6 extension header; without a field, whether it is there. */
+  /** An IPv6 extension header. Without a field, it tests whether the header exists. */
   | { readonly kind: 'exthdr'; readonly name: string; readonly field?: string }
   | { readonly kind: 'tcp-option'; readonly name: string; readonly field?: string }
   | {
@@ -78,7 +75,7 @@ export type Selector =
       readonly family?: 'ip' | 'ip6'
       readonly key: string
     }
-  /** `flags` are what is looked up: `saddr`, `daddr`, `mark`, `iif`, `oif`, in this order. */
+  /** `flags` are the lookup inputs, in the order `saddr`, `daddr`, `mark`, `iif`, `oif`. */
   | { readonly kind: 'fib'; readonly result: string; readonly flags: readonly string[] }
   | {
       readonly kind: 'numgen'
@@ -97,7 +94,6 @@ export type Selector =
 
 export type Direction = 'original' | 'reply'
 
-/** What ends a walk, or leads it on. */
 export type Verdict =
   | { readonly kind: 'accept' }
   | { readonly kind: 'drop' }
@@ -106,13 +102,13 @@ export type Verdict =
   | { readonly kind: 'jump'; readonly target: string }
   | { readonly kind: 'goto'; readonly target: string }
 
-/** What counts and bounds: it stands in rules, in elements, and as a template in the head of a set. */
+/** A stateful statement. It can appear in a rule, in an element, or as a template in a set definition. */
 export type State =
   | { readonly kind: 'counter'; readonly packets: number; readonly bytes: number }
   | Limit
   | { readonly kind: 'quota'; readonly isOver: boolean; readonly bytes: number; readonly usedBytes: number }
   | { readonly kind: 'ct-count'; readonly isOver: boolean; readonly count: number }
-  /** When a packet last came by; absent for never. */
+  /** The time since the last match. Absent if no packet has matched. */
   | { readonly kind: 'last'; readonly usedMilliseconds?: number }
   | Other
 
@@ -126,7 +122,7 @@ export type Limit = {
   readonly burst: number
 }
 
-/** Text as `nft list` has it, or the JSON of one object. */
+/** Unsupported syntax, as `nft list` text or as the JSON of one object. */
 export type Other = { readonly kind: 'other'; readonly syntax: 'text' | 'json'; readonly text: string }
 
 export function constant(value: Value['value']): Value {

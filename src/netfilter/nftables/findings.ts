@@ -1,4 +1,4 @@
-/** The finding codes of this room, with what each means. */
+/** Finding codes of the nftables parsers and renderer. */
 import type { Finding, FindingTable } from '#base/finding'
 import { type Meta, refOf } from '#model/meta'
 
@@ -73,7 +73,6 @@ export const findingCodes = {
 
 export type FindingCode = keyof typeof findingCodes
 
-/** A finding about one Service. */
 export function findingAt(meta: Meta, code: FindingCode, message: string): Finding {
   return { code, severity: findingCodes[code].severity, message, object: refOf(meta), origin: meta.origin }
 }

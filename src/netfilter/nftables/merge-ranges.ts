@@ -1,4 +1,4 @@
-/** Address ranges as the kernel keeps them in a rule's own set: sorted, and joined where they meet. */
+/** Sorts and merges address ranges as the kernel does for an anonymous set. */
 import { type Family, ipFromBigint, ipToBigint, printIp } from '#base/ip'
 import { bitsOf, type Prefix, parsePrefixOrIp } from '#base/prefix'
 import { constant, type Expression } from './expression'
@@ -6,8 +6,8 @@ import { constant, type Expression } from './expression'
 type Range = { readonly from: bigint; readonly to: bigint }
 
 /**
- * What `{ a, b }` becomes in a rule. One alone goes without braces. Addresses without a length stay apart unless a range
- * is among them: only then does the set hold intervals (nft 1.0.6).
+ * A single item has no braces. Plain addresses are merged only if the set also has a range, which makes it an interval set
+ * (nft 1.0.6).
  */
 export function rangesExpression(texts: readonly string[], family: Family): Expression {
   const prefixes = texts.flatMap((text) => parsePrefixOrIp(text) ?? [])
@@ -44,7 +44,7 @@ function prefixExpression({ ip, length }: Prefix): Expression {
   return length === bitsOf(ip.family) ? address : { kind: 'prefix', address, length }
 }
 
-/** A range that is a prefix is told as one. */
+/** A range that equals a prefix is printed as a prefix. */
 function rangeExpression({ from, to }: Range, family: Family): Expression {
   const start = ipFromBigint(family, from)
   const size = to - from + 1n

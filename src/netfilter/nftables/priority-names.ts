@@ -1,4 +1,4 @@
-/** Priorities by their names, where nft has one for the family and hook: `dstnat - 10`. */
+/** Converts chain priorities to and from nft's names, such as `dstnat - 10`. */
 import type { Hook, TableFamily } from './ruleset'
 
 type Named = { readonly name: string; readonly priority: number; readonly hooks?: readonly Hook[] }
@@ -19,7 +19,7 @@ const ofBridge: readonly Named[] = [
 ]
 const ofLink: readonly Named[] = [{ name: 'filter', priority: 0 }]
 
-/** A name counts for ten steps on either side. */
+/** nft uses a name for priorities within this distance of it. */
 const reach = 10
 
 /** What `nft list` (1.0.6) prints. */

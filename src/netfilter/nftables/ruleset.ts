@@ -1,6 +1,6 @@
 /**
- * An nftables ruleset as data: what the renderer builds, the printers print, the parser reads and the tracer walks. It
- * holds any node's tables, not kube-proxy's alone. Statements are in `statement.ts`, expressions in `expression.ts`.
+ * The nftables data model that the renderer, printers, parsers and tracer share. It can hold any table. Statements are in
+ * `statement.ts`, and expressions in `expression.ts`.
  */
 import type { Element, Expression, State } from './expression'
 import type { Dumped, Rule } from './statement'
@@ -17,7 +17,7 @@ export type Table = Dumped & {
   readonly comment?: string
   readonly flags: readonly string[]
   readonly objects: readonly NamedObject[]
-  /** Sets and maps are in one order and share their names. */
+  /** Sets and maps share one namespace and one order. */
   readonly sets: ReadonlyMap<string, NamedSet>
   readonly flowtables: ReadonlyMap<string, Flowtable>
   readonly chains: ReadonlyMap<string, Chain>
@@ -38,7 +38,7 @@ export type DataType =
 
 export type SetFlag = 'constant' | 'dynamic' | 'interval' | 'timeout'
 
-/** A map when it has `data`: verdicts and objects (`counter`, `ct helper`) are types of that name. */
+/** A set with `data` is a map. Verdicts and object kinds (`counter`, `ct helper`) are also data types. */
 export type NamedSet = Dumped & {
   readonly name: string
   readonly key: DataType
@@ -52,10 +52,10 @@ export type NamedSet = Dumped & {
   readonly size?: number
   readonly policy?: 'performance' | 'memory'
   readonly isAutoMerged: boolean
-  /** What each element gets for itself: `counter`. */
+  /** Stateful statements that each element gets, such as `counter`. */
   readonly statements: readonly State[]
   readonly elements: readonly Element[]
-  /** The listing left the elements out (`nft -t`): which there are is not known. */
+  /** The elements are unknown, because the listing omitted them (`nft -t`). */
   readonly isTerse?: boolean
 }
 
@@ -102,7 +102,7 @@ export type Flowtable = Dumped & {
   readonly flags: readonly string[]
 }
 
-/** A chain with `base` is called by the kernel, any other by jumps alone. */
+/** A chain with `base` is attached to a hook. Other chains are reached only by jumps. */
 export type Chain = Dumped & {
   readonly name: string
   readonly comment?: string

@@ -1,4 +1,4 @@
-/** The order in which `nft list` (1.0.6) shows the elements of a set, whichever order they were added in. */
+/** Sorts set elements in the order of `nft list` (1.0.6). */
 
 import { parseIp } from '#base/ip'
 import { lookupTable } from '#base/lookup-table'
@@ -7,9 +7,8 @@ import type { Element, Expression } from './expression'
 import { symbols } from './symbols'
 
 /**
- * Plain keys ascend. Concatenated ones are sorted by their bytes read as one little-endian number, so that the last byte
- * of the last part weighs most: the low byte of a port before its high byte, then the protocol, then the address from
- * its end. (nftables, src/mergesort.c.)
+ * Plain keys ascend. Concatenated keys are compared as one little-endian number, so the last byte of the last part is most
+ * significant (src/mergesort.c in nftables).
  */
 export function sortElements(elements: readonly Element[], types: readonly string[]): readonly Element[] {
   const keyed = elements.map((element) => ({ element, key: sortKey(element.key, types) }))
@@ -17,7 +16,7 @@ export function sortElements(elements: readonly Element[], types: readonly strin
   return keyed.map(({ element }) => element)
 }
 
-/** One character a byte, the weightiest first. */
+/** One character per byte, most significant first. */
 function sortKey(key: Expression, types: readonly string[]): string {
   if (key.kind !== 'concat') return partKey(key, types[0] ?? '')
   let text = ''
@@ -31,7 +30,7 @@ function reversed(text: string): string {
   return back
 }
 
-/** Of a range or a prefix, where it begins. */
+/** A range or prefix sorts by its first address. */
 function partKey(part: Expression, type: string): string {
   if (part.kind === 'range') return partKey(part.from, type)
   if (part.kind === 'prefix') return partKey(part.address, type)
@@ -40,7 +39,7 @@ function partKey(part: Expression, type: string): string {
   return numberKey(Number(part.value), widths[type] ?? 4)
 }
 
-/** Bytes of numbers; those of the host's byte order (`mark`) are left out here, as no set of kube-proxy has them. */
+/** The widths of numeric types in bytes. Host-order types such as `mark` are omitted, because kube-proxy's sets have none. */
 const widths: Readonly<Record<string, number>> = lookupTable({ inet_proto: 1, inet_service: 2, ether_type: 2 })
 
 function textKey(text: string, type: string): string {

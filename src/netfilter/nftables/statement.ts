@@ -1,19 +1,19 @@
-/** nftables statements as data, in the words of nft's own JSON (libnftables-json(5)): what a rule asks and does. */
+/** nftables statements as data, using the terms of libnftables-json(5). */
 import type { Element, Expression, Other, State, Verdict } from './expression'
 
 export type Statement =
   | Match
   | Verdict
   | State
-  /** A jump to rules that stand in the rule itself. */
+  /** A jump to an anonymous chain. */
   | { readonly kind: 'block'; readonly verdict: 'jump' | 'goto'; readonly rules: readonly Rule[] }
   /** The verdict that an element of `data`, a set or a reference, has for `key`. */
   | { readonly kind: 'vmap'; readonly key: Expression; readonly data: Expression }
   | ObjectUse
-  /** `meta mark set …`, `ip dscp set …`: writes into the packet or what the kernel keeps of it. */
+  /** Sets a packet field or metadata: `meta mark set …`, `ip dscp set …`. */
   | { readonly kind: 'mangle'; readonly key: Expression; readonly value: Expression }
   | Nat
-  /** Without a type: port unreachable, in the table's own protocol. */
+  /** The default is port unreachable, in the table's IP family. */
   | { readonly kind: 'reject'; readonly type?: RejectType; readonly code?: Expression }
   | Log
   | { readonly kind: 'queue'; readonly number?: Expression; readonly flags: readonly string[] }
@@ -40,13 +40,13 @@ export type Statement =
       readonly family?: 'ip' | 'ip6'
       readonly address?: Expression
     }
-  /** `reset tcp option …` takes the option out. */
+  /** `reset tcp option …` removes the option. */
   | { readonly kind: 'reset'; readonly option: Expression }
-  /** A match or target of iptables-nft that nft cannot tell in its own words. */
+  /** An iptables-nft match or target that nft cannot translate. */
   | { readonly kind: 'xt'; readonly type: string; readonly name: string }
   | Other
 
-/** Of flags, `in` asks whether any bit of `right` is set in `left`, and `!` whether none is. */
+/** For flags, `in` tests whether any bit of `right` is set in `left`, and `!` whether none is. */
 export type Match = {
   readonly kind: 'match'
   readonly operator: '==' | '!=' | '<' | '>' | '<=' | '>=' | 'in' | '!'
@@ -91,7 +91,7 @@ export type Log = {
   readonly flags: readonly string[]
 }
 
-/** `update @name { ip saddr timeout 1m }`: the packet's own values become an element. */
+/** `update @name { ip saddr timeout 1m }` adds an element built from the packet. */
 export type SetUpdate = {
   readonly kind: 'set-update'
   readonly operation: 'add' | 'update' | 'delete'
@@ -99,7 +99,7 @@ export type SetUpdate = {
   readonly element: Element
 }
 
-/** What is known of an object that was read: the line it begins at, its text there, the kernel's number for it. */
+/** The source line, original text and kernel handle of a parsed object. */
 export type Dumped = { readonly line?: number; readonly text?: string; readonly handle?: number }
 
 export type Rule = Dumped & { readonly statements: readonly Statement[]; readonly comment?: string }

@@ -1,4 +1,4 @@
-/** The names that nft prints for numbers of a data type. Without them `echo-reply-echo-request` could not be told as 0-8. */
+/** The names that nft prints for numeric values. They are needed to parse a range such as `echo-reply-echo-request`. */
 import { lookupTable } from '#base/lookup-table'
 
 type Names = Readonly<Record<string, number>>
@@ -9,7 +9,7 @@ const inOrder = (text: string, from = 0): Names =>
 const bits = (text: string): Names =>
   Object.fromEntries(text.split(' ').flatMap((name, at) => (name === '.' ? [] : [[name, 2 ** at] as const])))
 
-/** From /etc/protocols, as Debian has it: nft asks the system. */
+/** From Debian's /etc/protocols, which nft reads. */
 const protocols: Names = {
   ip: 0,
   icmp: 1,

@@ -1,4 +1,4 @@
-/** Data types of nftables: how nft 1.0.6 writes their values, and how many of them on a line of a named set. */
+/** nftables data types, with the formatting that nft 1.0.6 uses for each. */
 import { lookupTable } from '#base/lookup-table'
 import type { Expression, Selector } from './expression'
 import type { DataType } from './ruleset'
@@ -8,9 +8,9 @@ export type ValueType = {
   readonly name: string
   /** Elements of a named set on one line. */
   readonly perLine: 1 | 2 | 5
-  /** Numbers are hexadecimal, with at least so many digits. */
+  /** Numbers are printed in hex with at least this many digits. */
   readonly hexDigits?: number
-  /** Names stand in quotes; of some types a text of digits is no name. */
+  /** Whether all values are quoted, or only non-numeric names. */
   readonly quotes?: 'all' | 'names'
   readonly isBitmask?: boolean
   /** Seconds, written as `1h30m`. */
@@ -26,7 +26,7 @@ function valueType(name: string, perLine: ValueType['perLine'] = 1, traits: Trai
 }
 
 const integer = valueType('integer', 5)
-/** Of what has no name: `@th,16,16`. */
+/** The type of raw payloads such as `@th,16,16`. */
 const rawInteger = valueType('integer', 5, { hexDigits: 1 })
 
 const knownTypes: readonly ValueType[] = [
@@ -155,7 +155,7 @@ const ctTypes: Fields = {
 
 const fibTypes: Fields = { oif: 'iface_index', oifname: 'ifname', type: 'fib_addrtype' }
 
-/** The type of each part of a value: one, or as many as a concatenation has. */
+/** Returns one type per part of a concatenation. */
 export function typesOf(expression: Expression): readonly ValueType[] {
   switch (expression.kind) {
     case 'concat':
@@ -218,7 +218,7 @@ function selectorType(selector: Named): string {
   }
 }
 
-/** Maps to objects hold their names. */
+/** The values of an object map are object names. */
 const objectTypes = new Set([
   'counter',
   'quota',

@@ -1,4 +1,4 @@
-/** Every policy that Kubernetes' own semantics knows, in the order in which they are met. */
+/** Compiles all policies of the Kubernetes engine in evaluation order. */
 import { compareText } from '#base/text'
 import type { Cluster } from '#model/cluster'
 import { compileNetworkPolicy } from './compile-network-policy'
@@ -7,7 +7,7 @@ import type { CompiledPolicy, RuleTier } from './policy-rule'
 
 const tierOrder: Readonly<Record<RuleTier, number>> = { admin: 0, normal: 1, baseline: 2 }
 
-/** By tier, then priority; equal ones by name, so that answers do not depend on the order of the input. */
+/** Sorts by tier, priority and name, so that results do not depend on the input order. */
 export function compileKubernetesPolicies(cluster: Cluster): readonly CompiledPolicy[] {
   const tiers = [...cluster.tierPolicies.values()].flatMap(compileTierPolicy)
   const normal = [...cluster.networkPolicies.values()].flatMap(compileNetworkPolicy)

@@ -1,4 +1,4 @@
-/** NetworkPolicy as rules: one compiled policy for each of its policyTypes, which isolates whom it selects. */
+/** Compiles a NetworkPolicy into one isolating policy per entry of policyTypes. */
 import { type Meta, refOf } from '#model/meta'
 import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicyRule } from '#model/network-policy'
 import type { LabelSelector } from '#model/selector'

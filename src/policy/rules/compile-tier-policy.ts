@@ -1,4 +1,4 @@
-/** The cluster-wide policies as rules: they isolate nobody, and the first rule that matches counts. */
+/** Compiles admin and baseline policies. They do not isolate pods, and the first matching rule decides. */
 import { refOf } from '#model/meta'
 import type { NamespacedPods, TierPeer, TierPolicy, TierPort, TierRule } from '#model/tier-policy'
 import type { CompiledPolicy, PeerMatch, PodsMatch, PolicyRule, PortMatch } from './policy-rule'
@@ -37,8 +37,8 @@ function compileRule(rule: TierRule): PolicyRule {
 }
 
 /**
- * network-policy-api, v1alpha2 clusternetworkpolicy_types.go: with a peer that an implementation does not know, a rule
- * that accepts matches nothing, and one that denies or passes denies everything.
+ * If a peer has an unknown type, an Accept rule matches nothing, and a Deny or Pass rule denies everything
+ * (clusternetworkpolicy_types.go in network-policy-api v1alpha2).
  */
 function failClosed({ path, action }: TierRule): PolicyRule {
   const why = 'a peer has an unknown type, so the rule fails closed'

@@ -1,4 +1,4 @@
-/** The finding codes of compiled policies, with what each means. */
+/** Finding codes of the policy compilers. */
 import type { Finding, FindingTable } from '#base/finding'
 
 export const policyFindings = {

@@ -1,4 +1,4 @@
-/** Policies as data: what every kind of policy compiles to, each rule with its place in the object that wrote it. */
+/** The common form that all policy kinds compile to. Each rule keeps its field path in the source object. */
 import type { ObjectRef, Origin } from '#base/finding'
 import type { PortRange } from '#base/port-range'
 import type { Prefix } from '#base/prefix'
@@ -14,16 +14,16 @@ export type PolicyProtocol = (typeof policyProtocols)[number]
 export const tunnelProtocols = ['GRE', 'IPIP', 'IPV6', 'ESP', 'AH'] as const
 export type RuleProtocol = PolicyProtocol | (typeof tunnelProtocols)[number]
 
-/** Whether a peer is matched; `maybe` where the input cannot tell. */
+/** `maybe` means that the input does not decide the match. */
 export type Match = 'yes' | 'no' | 'maybe'
 
-/** The tiers of the cluster-wide policies, and between them all other policies. */
+/** `normal` holds all policies other than admin and baseline ones. */
 export type RuleTier = 'admin' | 'normal' | 'baseline'
 
 export type PolicySource = {
   readonly object: ObjectRef
   readonly origin: Origin
-  /** Where in the object the policy stands: `spec`, or `specs[1]` in Cilium's. */
+  /** The policy's field path: `spec`, or `specs[1]` in a Cilium policy. */
   readonly path: string
 }
 
@@ -31,11 +31,11 @@ export type PolicySource = {
 export type CompiledPolicy = {
   readonly source: PolicySource
   readonly tier: RuleTier
-  /** The lower one goes first within its tier; of the tier `normal` all have 0 unless the kind has an order. */
+  /** Lower values go first within a tier. In the `normal` tier it is 0, unless the kind defines an order. */
   readonly priority: number
   readonly direction: Direction
   readonly subject: SubjectMatch
-  /** Whether a subject is closed in this direction but for what rules allow. */
+  /** Whether the policy enables default deny for its subjects in this direction. */
   readonly isolates: boolean
   readonly rules: readonly PolicyRule[]
 }
@@ -51,9 +51,9 @@ export type PolicyRule = {
   readonly peers: 'any' | readonly PeerMatch[]
   /** One of them must match. */
   readonly ports: 'any' | readonly PortMatch[]
-  /** What follows a match beside the action, such as a redirection to a proxy; told, and never a reason to drop here. */
+  /** Side effects of a match, such as a proxy redirect. They are reported but do not change the decision. */
   readonly consequences?: readonly RuleConsequence[]
-  /** What a semantics of its own reads of the rule, such as Cilium's redirections. */
+  /** Engine-specific data, such as Cilium's redirects. */
   readonly detail?: unknown
 }
 
@@ -76,14 +76,14 @@ export type PodsMatch = {
 export type NodesMatch = { readonly kind: 'nodes'; readonly path: string; readonly selector: LabelSelector }
 
 /**
- * What a semantics of its own matches by, such as Cilium's identities: `text` is the match in a canonical form (equal
- * texts match alike), `detail` what that semantics reads.
+ * An engine-specific match, such as a Cilium identity selector. `text` is its canonical key, and only that engine reads
+ * `detail`.
  */
 export type OwnMatch = {
   readonly kind: 'own'
   readonly path: string
   readonly text: string
-  /** What the policy says, where several matches stand for it together, as of an entity. */
+  /** The peer as written in the policy, if it compiles to several matches, as an entity does. */
   readonly title?: string
   readonly detail: unknown
 }
@@ -102,11 +102,11 @@ export type PeerMatch =
   | NodesMatch
   | OwnMatch
   | AddressesMatch
-  /** Names of the DNS, whose addresses the input does not tell. */
+  /** Domain names, whose addresses are not in the input. */
   | { readonly kind: 'names'; readonly path: string; readonly names: readonly string[] }
   /** Matches nobody, or everybody, for the reason given. */
   | { readonly kind: 'nobody' | 'everybody'; readonly path: string; readonly why: string }
-  /** The input cannot tell whom it matches; `isOutside` if that is no pod in any case. */
+  /** The input does not show what the peer matches. `isOutside` means that it cannot be a pod. */
   | {
       readonly kind: 'unknown'
       readonly path: string
@@ -115,7 +115,7 @@ export type PeerMatch =
       readonly isMissingObject?: boolean
     }
 
-/** `protocol` is absent where every protocol with ports is meant. */
+/** Without `protocol`, the match applies to every protocol that has ports. */
 export type PortMatch =
   | { readonly kind: 'range'; readonly path: string; readonly protocol?: RuleProtocol; readonly range: PortRange }
   | {

@@ -1,4 +1,4 @@
-/** Topology hints: which zones and nodes an endpoint is meant for, by trafficDistribution or topology mode Auto. */
+/** Assigns topology hints to endpoints, for trafficDistribution and topology mode Auto. */
 import type { Endpoint, EndpointSlice } from '#model/endpoint-slice'
 import type { Service } from '#model/service'
 import type { SliceChanges, SliceDraft } from './pack-slices'
@@ -30,7 +30,7 @@ export function assignHints(changes: SliceChanges, service: Service, shares: Zon
   return { changes: eachSlice(changes, (endpoint) => withOwnHints(endpoint, hasNodeHints)) }
 }
 
-/** Applies a change of hints to every endpoint; a slice that stays the same as it was stays untouched. */
+/** Updates the hints of every endpoint. An unchanged slice is not rewritten. */
 function eachSlice(changes: SliceChanges, hint: (endpoint: Endpoint) => Endpoint): SliceChanges {
   const rewrite = (draft: SliceDraft): SliceDraft => ({ ...draft, endpoints: draft.endpoints.map(hint) })
   const toUpdate = changes.toUpdate.map(rewrite)
@@ -49,7 +49,7 @@ function withoutHints(endpoint: Endpoint): Endpoint {
   return rest
 }
 
-/** trafficdist.go (1.34): a ready endpoint is for its own zone, and with PreferSameNode also for its own node. */
+/** A ready endpoint gets a hint for its zone, and with PreferSameNode for its node (trafficdist.go, 1.34). */
 function withOwnHints(endpoint: Endpoint, hasNodeHints: boolean): Endpoint {
   if (endpoint.conditions.ready !== true) return endpoint
   const { zone } = endpoint
@@ -97,7 +97,7 @@ function countReady({ toCreate, toUpdate, unchanged }: SliceChanges): number {
   return count
 }
 
-/** Untouched slices keep their hints as long as these leave room for every zone's minimum. */
+/** Unchanged slices keep their hints as long as every zone can still reach its minimum. */
 function keepGoodHints(
   changes: SliceChanges,
   byZone: ReadonlyMap<string, Allocation>,
@@ -123,7 +123,7 @@ function isWithin(byZone: ReadonlyMap<string, Allocation>, zone: string, count: 
   return count <= (byZone.get(zone)?.maximum ?? -1)
 }
 
-/** Hints of a slice by zone; undefined when a ready endpoint has none, or one for a zone that needs none. */
+/** Counts a slice's hints by zone. Undefined if a ready endpoint has no hint, or one for a zone without an allocation. */
 function hintsOf(slice: EndpointSlice, byZone: ReadonlyMap<string, Allocation>): Map<string, number> | undefined {
   const own = new Map<string, number>()
   for (const { conditions, forZones } of slice.endpoints) {
@@ -137,7 +137,7 @@ function hintsOf(slice: EndpointSlice, byZone: ReadonlyMap<string, Allocation>):
   return own
 }
 
-/** Its own zone, unless that zone has to give endpoints away (topologycache/utils.go redistributeHints, 1.34). */
+/** An endpoint gets its own zone, unless that zone has a surplus (redistributeHints in topologycache/utils.go, 1.34). */
 function withSharedHint(endpoint: Endpoint, { giving, receiving }: Moves): Endpoint {
   const bare = withoutHints(endpoint)
   const { zone, conditions } = endpoint

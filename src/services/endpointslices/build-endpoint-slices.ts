@@ -1,4 +1,4 @@
-/** What the EndpointSlice controllers would write for a cluster: the slices of every Service, and mirrored Endpoints. */
+/** Computes the EndpointSlices that the controllers would write for all Services and mirrored Endpoints. */
 import type { Finding, Parsed } from '#base/finding'
 import { compareText, countOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
@@ -14,7 +14,7 @@ import { zoneShares } from './share-zones'
 
 export type SliceOptions = {
   readonly maxEndpointsPerSlice?: number
-  /** Whether the controllers find the slices of the input in place, or an empty cluster. */
+  /** Whether reconciliation starts from the input's slices or from none. */
   readonly start?: 'input' | 'nothing'
 }
 
@@ -22,8 +22,8 @@ export type SliceOptions = {
 const defaultMost = 100
 
 /**
- * Slices of other controllers, and of Services without a selector, are handed on as they are. The result is in
- * the order of Services by namespace and name, then the rest in input order.
+ * Passes through the slices of other controllers and of Services without a selector. The result is sorted by Service,
+ * followed by the remaining slices in input order.
  */
 export function buildEndpointSlices(cluster: Cluster, options: SliceOptions = {}): Parsed<readonly EndpointSlice[]> {
   const findings: Finding[] = []
@@ -66,7 +66,7 @@ type Given = {
   readonly others: readonly EndpointSlice[]
 }
 
-/** Sorts the slices of the input by who looks after them; the controllers' own go with their Service. */
+/** Groups the input's slices by managing controller and Service. */
 function sortGiven(slices: readonly EndpointSlice[], cluster: Cluster, findings: Finding[]): Given {
   const managed = new Map<string, EndpointSlice[]>()
   const mirrored = new Map<string, EndpointSlice[]>()
@@ -91,7 +91,7 @@ function orphan({ meta }: EndpointSlice, key: string): Finding {
   })
 }
 
-/** One finding for all Services, which would each tell the same. */
+/** Reports one finding instead of one per Service. */
 function noteNoPods(services: readonly Service[], given: readonly EndpointSlice[], findings: Finding[]): void {
   const [first] = services
   if (first === undefined) return
@@ -107,7 +107,7 @@ function push(map: Map<string, EndpointSlice[]>, key: string, slice: EndpointSli
   else list.push(slice)
 }
 
-/** Not `push(...more)`: a long list would not fit on the stack. */
+/** `push(...more)` would overflow the stack for a long list. */
 function append(list: EndpointSlice[], more: Iterable<EndpointSlice>): void {
   for (const slice of more) list.push(slice)
 }

@@ -1,4 +1,4 @@
-/** The endpoint that a pod is in a slice. */
+/** Builds the slice endpoint of a pod. */
 import { type Family, familyOf } from '#base/ip'
 import type { Conditions, Endpoint } from '#model/endpoint-slice'
 import { type ClusterNode, zoneLabel } from '#model/node'
@@ -40,14 +40,14 @@ function addressesOf(pod: Pod, family: Family): readonly string[] {
   return pod.podIPs.filter((ip) => familyOf(ip) === family).sort()
 }
 
-/** Every combination once: a cluster has few kinds of readiness and many endpoints. */
+/** Endpoints share these eight objects, to save memory. */
 const combinations: readonly Conditions[] = Array.from({ length: 8 }, (_, bits) => ({
   ready: (bits & 1) !== 0,
   serving: (bits & 2) !== 0,
   terminating: (bits & 4) !== 0,
 }))
 
-/** publishNotReadyAddresses raises `ready` and nothing else; a terminating pod is never ready without it. */
+/** publishNotReadyAddresses changes only `ready`. Without it, a terminating pod is never ready. */
 function conditionsOf(pod: Pod, service: Service): Conditions {
   const isTerminating = pod.meta.deletionTimestamp !== undefined
   const isReady = service.publishNotReadyAddresses || (pod.isReady && !isTerminating)
@@ -55,12 +55,12 @@ function conditionsOf(pod: Pod, service: Service): Conditions {
   return combinations[bits] ?? {}
 }
 
-/** What makes two endpoints the same one, whatever else changed (endpointslice/util/endpointset.go, 1.34). */
+/** The key that identifies an endpoint across changes (endpointslice/util/endpointset.go, 1.34). */
 export function identityOf({ addresses, hostname, targetRef }: Endpoint): string {
   return `${addresses.join()} ${hostname ?? ''} ${targetRef?.namespace ?? ''}/${targetRef?.name ?? ''}`
 }
 
-/** True when nothing else about two endpoints of one identity differs; hints are not looked at. */
+/** Compares two endpoints with the same key, ignoring hints. */
 export function isSameEndpoint(a: Endpoint, b: Endpoint): boolean {
   return (
     a.nodeName === b.nodeName &&
@@ -73,7 +73,7 @@ export function isSameEndpoint(a: Endpoint, b: Endpoint): boolean {
   )
 }
 
-/** Objects written by hand have no uid, which tells nothing. */
+/** A manifest can omit the UID, so a missing one matches any. */
 export function isSameUid(a: string | undefined, b: string | undefined): boolean {
   return a === undefined || b === undefined || a === b
 }

@@ -1,13 +1,13 @@
-/** What a slice rests on that the input did not say: the assumptions of its Service, pods and nodes, as its own paths. */
+/** Maps the assumed fields of a Service, its pods and their nodes to field paths in its slices. */
 import type { Endpoint } from '#model/endpoint-slice'
 import type { ClusterNode } from '#model/node'
 import type { Pod } from '#model/pod'
 import type { Service } from '#model/service'
 
-/** Paths below an endpoint by the endpoint's address; only endpoints with assumptions are in it. */
+/** Assumed field paths by endpoint address. */
 export type Assumptions = Map<string, readonly string[]>
 
-/** Where a pod's field ends up in its endpoint; any other assumed field touches the endpoint as a whole. */
+/** Maps a pod field to its endpoint field. Any other assumed field affects the whole endpoint. */
 const podFields: readonly (readonly [field: string, path: string])[] = [
   ['status.podIP', 'addresses'],
   ['status.conditions', 'conditions'],
@@ -33,7 +33,7 @@ export function noteAssumed(
   if (paths.length > 0) assumptions.set(address, paths)
 }
 
-/** `endpoints[*].addresses` stands for all endpoints of the slice, `endpoints[3].zone` for one. */
+/** `endpoints[*].addresses` refers to all endpoints of the slice, and `endpoints[3].zone` to one. */
 export function assumedOf(
   service: Service,
   endpoints: readonly Endpoint[],

@@ -1,4 +1,4 @@
-/** Computed slices against those of the input, endpoint by endpoint: in which slice an endpoint sits does not matter. */
+/** Compares computed slices with the input's by endpoint, ignoring which slice holds each. */
 import type { ObjectRef } from '#base/finding'
 import { compareText } from '#base/text'
 import {
@@ -25,7 +25,7 @@ type EndpointPlace = {
   readonly service: ObjectRef
   readonly addressType: AddressType
   readonly address: string
-  /** The slice that holds the endpoint: of the input when it is there, else the computed one. */
+  /** The input's slice that holds the endpoint, or else the computed one. */
   readonly slice: string
 }
 
@@ -39,7 +39,7 @@ export type SliceDifference =
       readonly input: string
     })
 
-/** In the order of Services, then addresses, as text. Slices without a Service's name are left aside. */
+/** Sorted by Service and then address. Slices without a Service label are ignored. */
 export function diffSlices(
   computed: Iterable<EndpointSlice>,
   input: Iterable<EndpointSlice>,
@@ -93,7 +93,7 @@ function diffEndpoint(wanted: Seen | undefined, found: Seen | undefined): readon
   return differences
 }
 
-/** An absent condition means what the API says it means, so it is no difference from the same in words. */
+/** An absent condition equals its API default. */
 function compareConditions(
   a: Endpoint,
   b: Endpoint,
@@ -113,7 +113,7 @@ function printPorts(ports: readonly string[]): string {
   return [...new Set(ports)].sort(compareText).join(' ')
 }
 
-/** The uid is part of the text only where both sides tell one. */
+/** Includes the UID only if both sides have one. */
 function printTarget({ targetRef }: Endpoint, other: Endpoint): string {
   if (targetRef === undefined) return ''
   const name = `${targetRef.kind} ${targetRef.namespace ?? ''}/${targetRef.name}`

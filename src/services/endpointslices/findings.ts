@@ -1,4 +1,4 @@
-/** The finding codes of this room, with what each means. */
+/** Finding codes of the EndpointSlice model. */
 import type { Finding, FindingTable } from '#base/finding'
 import { type Meta, refOf } from '#model/meta'
 
@@ -59,7 +59,6 @@ export const findingCodes = {
 
 export type FindingCode = keyof typeof findingCodes
 
-/** A finding about one object. */
 export function findingAt(
   meta: Meta,
   code: FindingCode,

@@ -69,14 +69,14 @@ function openGroup(groups: Map<string, OpenGroup>, numbers: PortNumbers, familie
 type Troubles = {
   readonly withoutNode: Pod[]
   readonly withUnknownNode: Pod[]
-  /** Pods by the sentence that says which port they lack and why. */
+  /** Pods that lack a named port, grouped by message. */
   readonly withoutPort: Map<string, Pod[]>
   readonly addressed: Map<Family, boolean>
 }
 
 /**
- * The controller drops a pod whose Node does not exist, unless the Service publishes addresses that are not ready. Where
- * the input tells no node of the pod, or holds no nodes at all, nothing is known to be missing and the pod stays.
+ * The controller drops a pod whose Node does not exist, unless publishNotReadyAddresses is set. The pod is kept if the
+ * input has no nodes or does not name the pod's node.
  */
 function mayGoWithoutNode(
   pod: Pod,

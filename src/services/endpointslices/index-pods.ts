@@ -8,7 +8,7 @@ type NamespacePods = { readonly byLabel: Map<string, Map<string, Pod[]>> }
 
 export type PodIndex = ReadonlyMap<string, NamespacePods>
 
-/** Indexes the pods that may be endpoints, by the label keys that some selector of their namespace asks for. */
+/** Indexes the pods that can be endpoints, by the label keys that selectors in their namespace use. */
 export function indexPods(pods: Iterable<Pod>, services: Iterable<Service>): PodIndex {
   const index = new Map<string, NamespacePods>()
   for (const { meta, selector } of services) {
@@ -26,7 +26,7 @@ export function indexPods(pods: Iterable<Pod>, services: Iterable<Service>): Pod
   return index
 }
 
-/** The pods of a namespace that a selector picks, by name. */
+/** The matching pods of a namespace, sorted by name. */
 export function podsOf(index: PodIndex, namespace: string, selector: Labels): readonly Pod[] {
   const entry = index.get(namespace)
   if (entry === undefined) return []
@@ -57,7 +57,7 @@ function addPod(byValue: Map<string, Pod[]>, value: string | undefined, pod: Pod
   else pods.push(pod)
 }
 
-/** The controller's own order is random; by name, one input has one answer. */
+/** The controller's order is random. Sorting makes the result deterministic. */
 function byName(pods: readonly Pod[]): readonly Pod[] {
   const isSorted = pods.every((pod, at) => at === 0 || (pods[at - 1]?.meta.name ?? '') <= pod.meta.name)
   return isSorted ? pods : pods.toSorted((a, b) => compareText(a.meta.name, b.meta.name))

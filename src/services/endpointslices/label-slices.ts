@@ -20,12 +20,12 @@ export function labelsFor(service: Service): Labels {
   return labels
 }
 
-/** The reserved labels that a Service carries itself, in vain. */
+/** The reserved labels on the Service itself, which are not copied to its slices. */
 export function reservedOn(service: Service): readonly string[] {
   return reservedLabels.filter((key) => Object.hasOwn(service.meta.labels, key))
 }
 
-/** True when a slice has the Service's labels; a difference in the reserved ones alone does not count. */
+/** Whether a slice has the Service's labels, ignoring the reserved ones. */
 export function hasLabelsOf(slice: EndpointSlice, service: Service): boolean {
   const own = slice.meta.labels
   const wanted = service.meta.labels
@@ -52,7 +52,7 @@ export function ownerOf({
   return uid === undefined ? { kind, name, controller: true } : { kind, name, uid, controller: true }
 }
 
-/** A slice written by hand may name no owner at all: it is then taken for the Service's. */
+/** A slice without owner references is assumed to belong to the Service. */
 export function isOwnedBy(slice: EndpointSlice, service: Service): boolean {
   const { ownerReferences } = slice.meta
   if (ownerReferences.length === 0) return true

@@ -36,10 +36,7 @@ type Wanted = {
   readonly endpoints: Map<string, Endpoint>
 }
 
-/**
- * Mirrors pkg/controller/endpointslicemirroring (1.34). Where the input has mirrored slices but not the Endpoints
- * object they came from, nothing is known against them and they stay.
- */
+/** Mirrors pkg/controller/endpointslicemirroring (1.34). Mirrored slices are kept if their Endpoints object is not in the input. */
 export function mirrorEndpoints(
   service: Service,
   existing: readonly EndpointSlice[],
@@ -116,7 +113,7 @@ function addAddress(
   return true
 }
 
-/** A port of an Endpoints object without a name has the empty one in the slice. */
+/** An unnamed Endpoints port has an empty name in the slice. */
 function withName(port: EndpointPort): EndpointPort {
   return port.name === undefined ? { ...port, name: '' } : port
 }

@@ -1,4 +1,4 @@
-/** Names for new slices: the look of `generateName`, but the same input always gets the same names. */
+/** Generates deterministic slice names in the style of `generateName`. */
 import { sha256Hex } from '#base/hash'
 
 /** The characters that the API server's name generator uses: no vowels, nothing that is easily misread. */
@@ -12,11 +12,11 @@ export type NameSource = {
   readonly namespace: string
   /** The Service's or Endpoints' name. */
   readonly owner: string
-  /** Whatever else tells this slice from the owner's others. */
+  /** Other values that distinguish this slice from the owner's other slices. */
   readonly traits: string
 }
 
-/** Gives out names and never the same one twice in a namespace; `taken` holds `namespace/name` of slices that exist. */
+/** Returns a generator of names that are unique per namespace. `taken` lists existing slices as `namespace/name`. */
 export function sliceNamer(taken: Iterable<string>): (source: NameSource) => string {
   const used = new Set(taken)
   const numbers = new Map<string, number>()

@@ -34,7 +34,7 @@ type Packing = {
   unchanged: EndpointSlice[]
 }
 
-/** Mirrors endpointslice/reconciler.go reconcileByPortMapping (1.34), with names and order instead of chance. */
+/** Mirrors reconcileByPortMapping in endpointslice/reconciler.go (1.34), but in a deterministic order. */
 export function packGroup(group: Group, options: PackOptions): SliceChanges {
   if (options.existing.length === 0) {
     return { toCreate: newDrafts(group, group.endpoints, options.most), toUpdate: [], toDelete: [], unchanged: [] }
@@ -51,7 +51,7 @@ export function packGroup(group: Group, options: PackOptions): SliceChanges {
   return { toCreate, toUpdate: packing.toUpdate, toDelete: packing.toDelete, unchanged: packing.unchanged }
 }
 
-/** Step 1: a slice keeps what is still wanted, and is written again only if something in it changed. */
+/** Step 1: each slice keeps its desired endpoints, and is rewritten only if it changed. */
 function keepWanted(packing: Packing, slice: EndpointSlice, hasRightLabels: boolean): void {
   const kept: Endpoint[] = []
   let isChanged = false
@@ -80,7 +80,7 @@ function fillRewritten({ left, toUpdate }: Packing, most: number): void {
   }
 }
 
-/** Step 3: a rest that is not a whole slice goes into one untouched slice if one can take all of it. */
+/** Step 3: a remainder smaller than a full slice goes into one unchanged slice, if it fits. */
 function placeRest(packing: Packing, group: Group, most: number): SliceDraft[] {
   const created: SliceDraft[] = []
   while (packing.left.size > 0) {
@@ -96,7 +96,7 @@ function placeRest(packing: Packing, group: Group, most: number): SliceDraft[] {
   return created
 }
 
-/** The slice that is closest to full once it has taken the rest. */
+/** The slice that would be fullest after taking the remainder. */
 function sliceToFill(slices: readonly EndpointSlice[], rest: number, most: number): EndpointSlice | undefined {
   let best: EndpointSlice | undefined
   let bestRoom = most

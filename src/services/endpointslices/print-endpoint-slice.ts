@@ -3,7 +3,6 @@ import type { ObjectRef } from '#base/finding'
 import type { Endpoint, EndpointPort, EndpointSlice } from '#model/endpoint-slice'
 import type { Labels, Meta, OwnerReference } from '#model/meta'
 
-/** A value that JSON can hold. */
 export type JsonObject = { readonly [key: string]: JsonValue }
 export type JsonValue = string | number | boolean | readonly JsonValue[] | JsonObject
 

@@ -16,7 +16,7 @@ import { packGroup, type SliceChanges, type SliceDraft } from './pack-slices'
 import { portsKey } from './resolve-ports'
 import type { ZoneShares } from './share-zones'
 
-/** What the controller knows beside the Service at hand. */
+/** The controller state that all Services share. */
 export type Controller = {
   readonly cluster: Cluster
   readonly pods: PodIndex
@@ -26,7 +26,7 @@ export type Controller = {
   readonly findings: Finding[]
 }
 
-/** The slices of a Service afterwards; `existing` are those that the controller finds, in name order or any other. */
+/** Returns the Service's slices after reconciliation. `existing` can be in any order. */
 export function reconcileService(
   service: Service,
   existing: readonly EndpointSlice[],
@@ -91,7 +91,7 @@ function packAll(
   return { toCreate, toUpdate, toDelete, unchanged }
 }
 
-/** A family never goes without a slice: an empty one holds its place, and one that is in place stays. */
+/** Every IP family keeps at least one slice, which can be an empty placeholder. */
 function withPlaceholder(changes: SliceChanges, existing: readonly EndpointSlice[]): SliceChanges {
   if (existing.length !== changes.toDelete.length || changes.toCreate.length > 0) return changes
   const [only] = changes.toDelete
@@ -109,7 +109,7 @@ type Writer = {
   readonly assumptions: Assumptions
 }
 
-/** reconciler.go finalize (1.34): a slice that would go is written over with one that would come. */
+/** A slice that would be deleted is reused for one that would be created (finalize in reconciler.go, 1.34). */
 function finish(changes: SliceChanges, writer: Writer): readonly EndpointSlice[] {
   const { service } = writer
   const toCreate = [...changes.toCreate]
@@ -128,7 +128,7 @@ function writeSlice(draft: SliceDraft, writer: Writer): EndpointSlice {
   return draft.existing === undefined ? createSlice(draft, writer) : rewriteSlice(draft.existing, draft, writer)
 }
 
-/** The trigger time is taken off: it would be the time of a change that nobody has timed. */
+/** Removes the trigger time annotation, because the time of a computed change is unknown. */
 function rewriteSlice(existing: EndpointSlice, draft: SliceDraft, writer: Writer): EndpointSlice {
   const { [triggerTimeAnnotation]: _time, ...annotations } = existing.meta.annotations
   const assumed = assumedOf(writer.service, draft.endpoints, writer.assumptions)

@@ -1,4 +1,4 @@
-/** The ports of a Service on one pod: numbers as they are, names looked up on the pod's containers. */
+/** Resolves a Service's target ports on a pod, including named ports. */
 import type { EndpointPort } from '#model/endpoint-slice'
 import type { Container, Pod } from '#model/pod'
 import type { Service, ServicePort } from '#model/service'
@@ -6,7 +6,7 @@ import type { Service, ServicePort } from '#model/service'
 /** One number for each Service port, in order; `undefined` where the pod has no such port. */
 export type PortNumbers = readonly (number | undefined)[]
 
-/** Numbers that hold for every pod, or undefined when a port goes by name. */
+/** The port numbers for every pod, or undefined if any port is named. */
 export function fixedPorts(service: Service): PortNumbers | undefined {
   const numbers: number[] = []
   for (const { targetPort } of service.ports) {
@@ -20,7 +20,7 @@ export function resolvePorts(service: Service, pod: Pod): PortNumbers {
   return service.ports.map((port) => findPort(pod, port))
 }
 
-/** The slice ports that the numbers make; ports the pod lacks are left out. */
+/** Builds the slice's ports, omitting those that the pod lacks. */
 export function buildPorts(service: Service, numbers: PortNumbers): EndpointPort[] {
   return service.ports.flatMap(({ name, protocol, appProtocol }, at) => {
     const port = numbers[at]

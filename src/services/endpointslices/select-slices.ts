@@ -1,4 +1,4 @@
-/** The slices that everything else works with: computed from the pods, or those of the input as they are. */
+/** Selects the slices that queries use: computed from pods, or taken from the input. */
 import type { Finding, Parsed } from '#base/finding'
 import { countOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
@@ -23,7 +23,7 @@ export function selectSlices(
   }
 }
 
-/** One finding for all Services, which would each tell the same. */
+/** Reports one finding instead of one per Service. */
 function noteNoSlices({ services, slices }: Cluster): readonly Finding[] {
   if (slices.size > 0) return []
   const served = [...services.values()].filter(({ type }) => type !== 'ExternalName')

@@ -2,7 +2,7 @@
 import { compareText } from '#base/text'
 import { type ClusterNode, zoneLabel } from '#model/node'
 
-/** Parts of all allocatable CPU by zone, in zone order; they add up to 1. */
+/** Each zone's share of the allocatable CPU, sorted by zone. The shares add up to 1. */
 export type ZoneShares = ReadonlyMap<string, number>
 
 export type Allocation = { readonly minimum: number; readonly maximum: number; readonly desired: number }
@@ -17,8 +17,8 @@ const overload = 0.2
 const excludedLabels = ['node-role.kubernetes.io/control-plane', 'node-role.kubernetes.io/master']
 
 /**
- * Mirrors topologycache.go SetNodes (1.34): control-plane nodes and nodes that are not ready do not count, and one
- * node without a zone or without CPU spoils it for all.
+ * Mirrors SetNodes in topologycache.go (1.34). Control plane and unready nodes are ignored. One node without a zone or CPU
+ * disables hints.
  */
 export function zoneShares(nodes: Iterable<ClusterNode>): ZoneShares | undefined {
   const cpuByZone = new Map<string, number>()

@@ -7,11 +7,11 @@ export type ChooseOptions = {
   readonly usesClusterEndpoints: boolean
   readonly usesLocalEndpoints: boolean
   readonly node: Pick<ProxyNode, 'name' | 'labels'>
-  /** Hints for nodes count, not only those for zones. */
+  /** Whether node hints apply in addition to zone hints. */
   readonly hasNodeHints: boolean
 }
 
-/** Mirrors pkg/proxy/topology.go CategorizeEndpoints (1.34); where that leaves the order to chance, ours is by text. */
+/** Mirrors CategorizeEndpoints in pkg/proxy/topology.go (1.34), but with endpoints sorted by `ip:port`. */
 export function chooseEndpoints(endpoints: readonly PlannedEndpoint[], options: ChooseOptions): ChosenEndpoints {
   const { usesClusterEndpoints, usesLocalEndpoints } = options
   const mode = usesClusterEndpoints ? topologyModeOf(endpoints, options) : undefined
@@ -55,7 +55,7 @@ function fits({ endpoint }: PlannedEndpoint, mode: TopologyMode | undefined, nod
   }
 }
 
-/** A mode holds only if every ready endpoint is hinted and one of them is for here: one without hints ends it for all. */
+/** Hints apply only if every ready endpoint has one, and at least one names this node or zone. */
 function topologyModeOf(endpoints: readonly PlannedEndpoint[], options: ChooseOptions): TopologyMode | undefined {
   const { node, hasNodeHints } = options
   if (hasNodeHints && node.name !== undefined) {
@@ -81,7 +81,7 @@ function isHinted(
   return hasOneForHere
 }
 
-/** True when hints are there but do not lead to a mode: some ready endpoint has none, or none is for here. */
+/** Whether hints exist but do not apply, because a ready endpoint lacks one or none names this node or zone. */
 export function ignoresHints(endpoints: readonly PlannedEndpoint[], mode: TopologyMode | undefined): boolean {
   return (
     mode === undefined && endpoints.some(({ isReady, endpoint }) => isReady && (endpoint.forZones?.length ?? 0) > 0)

@@ -13,7 +13,7 @@ import type { Service, ServicePort } from '#model/service'
 import { findingAt } from './findings'
 import type { PlannedEndpoint } from './service-plan'
 
-/** The slices of one family by `namespace/name` of their Service; the ones that kube-proxy never sees are left out. */
+/** Groups the slices of one IP family by Service, omitting those that kube-proxy does not watch. */
 export function indexSlices(
   slices: Iterable<EndpointSlice>,
   family: Family,
@@ -33,7 +33,7 @@ export function indexSlices(
   return index
 }
 
-/** The informers of kube-proxy ask for objects without these labels, whatever their values. */
+/** kube-proxy's informers exclude objects with these labels, regardless of their values. */
 export function isHidden({ meta }: EndpointSlice | Service): boolean {
   return Object.hasOwn(meta.labels, proxyNameLabel) || Object.hasOwn(meta.labels, headlessLabel)
 }
@@ -45,8 +45,8 @@ export type CollectOptions = {
 }
 
 /**
- * Mirrors pkg/proxy/endpointslicecache.go (1.34): ports agree by name and protocol, an absent `serving` counts as true,
- * and of the same `ip:port` in several slices the local one stays.
+ * Mirrors pkg/proxy/endpointslicecache.go (1.34). Ports match by name and protocol, and `serving` defaults to true. If
+ * slices repeat an `ip:port`, the local endpoint wins.
  */
 export function collectEndpoints(
   port: ServicePort,
@@ -98,7 +98,7 @@ function addEndpoints(
   }
 }
 
-/** Of the same text the first stays, unless a later one is local. */
+/** Keeps the first of equal addresses, unless a later one is local. */
 function withoutDoubles(sorted: readonly PlannedEndpoint[]): readonly PlannedEndpoint[] {
   if (sorted.every((endpoint, at) => at === 0 || sorted[at - 1]?.text !== endpoint.text)) return sorted
   const kept = new Map<string, PlannedEndpoint>()

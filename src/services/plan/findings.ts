@@ -1,4 +1,4 @@
-/** The finding codes of this room, with what each means. */
+/** Finding codes of the Service plan. */
 import type { Finding, FindingTable } from '#base/finding'
 import { type Meta, refOf } from '#model/meta'
 
@@ -85,7 +85,6 @@ export const findingCodes = {
 
 export type FindingCode = keyof typeof findingCodes
 
-/** A finding about one object. */
 export function findingAt(
   meta: Meta,
   code: FindingCode,

@@ -1,14 +1,14 @@
-/** The test that tells traffic of local pods, as both back-ends write it in their own words. */
+/** Describes how kube-proxy detects traffic from local pods, for both renderers. */
 import type { Family } from '#base/ip'
 import { parsePrefix, printPrefix } from '#base/prefix'
 import type { ProxySettings } from './proxy-settings'
 
-/** `source`: the packet comes from the CIDR. `interface`: it came in there; a prefix stands for all names it begins. */
+/** `source` matches a source CIDR. `interface` matches the incoming interface by name or prefix. */
 export type LocalTraffic =
   | { readonly kind: 'source'; readonly cidr: string }
   | { readonly kind: 'interface'; readonly name: string; readonly isPrefix: boolean }
 
-/** Undefined when kube-proxy has nothing to go by: it then leaves out the rules that need the test. */
+/** Returns undefined if detection is not configured. kube-proxy then omits the rules that need it. */
 export function localTraffic(
   { detectLocal }: ProxySettings,
   { family, podCIDRs }: { readonly family: Family; readonly podCIDRs: readonly string[] },
@@ -31,7 +31,7 @@ function ofInterface(name: string, isPrefix: boolean): LocalTraffic | undefined 
   return name === '' ? undefined : { kind: 'interface', name, isPrefix }
 }
 
-/** cmd/kube-proxy/app/server_linux.go (1.34): of several ranges of a family only the first counts. */
+/** Only the first CIDR of each IP family is used (cmd/kube-proxy/app/server_linux.go, 1.34). */
 function firstOfFamily(cidrs: readonly string[], family: Family): LocalTraffic | undefined {
   for (const text of cidrs) {
     const prefix = parsePrefix(text)?.prefix

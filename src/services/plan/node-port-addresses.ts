@@ -1,4 +1,4 @@
-/** On which of the node's addresses node ports answer. */
+/** Determines the node addresses that accept NodePort traffic. */
 import { type Family, parseIp } from '#base/ip'
 import { containsIp, overlaps, type Prefix, parsePrefix } from '#base/prefix'
 import { compareText } from '#base/text'
@@ -8,7 +8,7 @@ export type NodePortAddresses = { readonly kind: 'all' } | { readonly kind: 'som
 
 export type NodeAddresses = {
   readonly family: Family
-  /** Addresses of the node's interfaces in both families, the primary ones first; loopback need not be named. */
+  /** The node's addresses in both IP families, primary ones first. Loopback can be omitted. */
   readonly ips: readonly string[]
 }
 
@@ -34,8 +34,8 @@ export function nodePortAddresses(
 }
 
 /**
- * pkg/proxy/util/nodeport_addresses.go (1.34): a range that holds the start of 127.0.0.0/8, or lies in it, is enough;
- * and no range of the family stands for all.
+ * True if a CIDR overlaps the start of 127.0.0.0/8 or lies inside it, or if no IPv4 CIDR is set
+ * (pkg/proxy/util/nodeport_addresses.go, 1.34).
  */
 export function hasIpv4Loopback(settings: ProxySettings, { ips }: Pick<NodeAddresses, 'ips'>): boolean {
   const ranges = rangesOf(settings, { family: 'ipv4', ips }, 'all')

@@ -1,4 +1,4 @@
-/** What is worth telling about a Service before its rules are made: why it gets none, or fewer than it seems. */
+/** Reports why a Service gets no rules, or fewer than expected. */
 import type { Finding } from '#base/finding'
 import { type Family, familyOf } from '#base/ip'
 import { listOf } from '#base/text'
@@ -8,7 +8,7 @@ import { isHidden } from './collect-endpoints'
 import { findingAt } from './findings'
 import type { SkipReason } from './service-plan'
 
-/** Skips that everybody expects (ExternalName, a plain headless Service, the other family) are not told. */
+/** Expected cases are not reported: ExternalName, plain headless Services and the other IP family. */
 export function noteSkipped(service: Service, why: SkipReason, findings: Finding[]): void {
   switch (why) {
     case 'other-proxy': {
@@ -71,10 +71,7 @@ export function noteExposure(service: Service, findings: Finding[]): void {
   }
 }
 
-/**
- * pkg/proxy/servicechangetracker.go serviceToServiceMap (1.34): ports go into a map by name and protocol, so of two that
- * agree in both the later stays.
- */
+/** Of two ports with the same name and protocol, the later wins (serviceToServiceMap in pkg/proxy/servicechangetracker.go, 1.34). */
 export function keptPorts(service: Service, findings: Finding[]): readonly ServicePort[] {
   const last = new Map(service.ports.map((port) => [`${port.name}/${port.protocol}`, port]))
   if (last.size === service.ports.length) return service.ports
@@ -106,7 +103,7 @@ export function notePorts(service: Service, slices: readonly EndpointSlice[], fi
   }
 }
 
-/** Hands on the slices that kube-proxy sees, and tells of those that are hidden though their Service is not. */
+/** Yields the slices that kube-proxy watches, and reports hidden slices of visible Services. */
 export function* noteHiddenSlices(
   slices: Iterable<EndpointSlice>,
   options: { readonly services: ReadonlyMap<string, Service>; readonly family: Family; readonly findings: Finding[] },

@@ -1,4 +1,4 @@
-/** kube-proxy's settings out of its ConfigMap: the KubeProxyConfiguration under the data key `config.conf`. */
+/** Parses the KubeProxyConfiguration in the `config.conf` key of kube-proxy's ConfigMap. */
 import { load } from 'js-yaml'
 import type { Finding, Parsed } from '#base/finding'
 import { parsePrefix } from '#base/prefix'
@@ -9,7 +9,7 @@ import type { DetectLocal, ProxyMode, ProxySettings } from './proxy-settings'
 type Fields = Readonly<Record<string, unknown>>
 type Draft = { -readonly [Key in keyof ProxySettings]?: ProxySettings[Key] }
 
-/** Reads values and notes those that are of the wrong kind; absent and null fields are left to the defaults. */
+/** Reports values of the wrong type. Absent and null fields keep their defaults. */
 type Reader = {
   readonly note: (code: FindingCode, path: string, message: string) => void
 }

@@ -1,4 +1,4 @@
-/** Services and slices to the plan of one node and family, as kube-proxy derives it before it writes any rule. */
+/** Derives the Service plan of one node and IP family from Services and slices, as kube-proxy does. */
 import type { Finding, Parsed } from '#base/finding'
 import { type Family, familyOf, parseIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
@@ -26,7 +26,7 @@ import type {
 
 export type PlanOptions = {
   readonly family: Family
-  /** Left out: no endpoint is local. */
+  /** If absent, no endpoint is local. */
   readonly node?: ProxyNode
   readonly settings?: Partial<ProxySettings>
 }
@@ -41,7 +41,7 @@ type Planner = {
 
 export const noNode: ProxyNode = { ips: [], labels: {}, podCIDRs: [] }
 
-/** What kube-proxy on a node of the cluster knows of it; a name that no Node has still makes endpoints local. */
+/** A node name without a Node object still determines which endpoints are local. */
 export function proxyNodeOf(cluster: Cluster, name: string): ProxyNode {
   const node = cluster.nodes.get(name)
   if (node === undefined) return { ...noNode, name }
@@ -165,7 +165,7 @@ function planPort(
   if (usesClusterEndpoints && ignoresHints(endpoints, chosen.topologyMode))
     noteHints(shared.service, servicePort, planner)
   const hasLocal = chosen.local.length > 0
-  // Field by field: engines keep an object that is spread into many more fields as a table.
+  // Listed field by field, because V8 would store a large spread object in slow dictionary mode.
   const plan: ServicePortPlan = {
     service,
     clusterIP: shared.clusterIP,

@@ -1,6 +1,6 @@
-/** How a node's kube-proxy is set: what changes the rules it writes, with its own defaults. */
+/** The kube-proxy settings that affect its rules, with their defaults. */
 
-/** How kube-proxy tells traffic of this node's pods from other traffic. */
+/** How kube-proxy detects traffic from local pods. */
 export type DetectLocal =
   | { readonly kind: 'ClusterCIDR'; readonly cidrs: readonly string[] }
   /** The node's own pod ranges. */
@@ -31,11 +31,11 @@ export type ProxySettings = {
   readonly randomFully: boolean
   /** The sysctl nf_conntrack_tcp_be_liberal is set. */
   readonly conntrackTcpBeLiberal: boolean
-  /** The feature PreferSameTrafficDistribution: hints for nodes count. */
+  /** The PreferSameTrafficDistribution feature gate, which enables node hints. */
   readonly preferSameTrafficDistribution: boolean
 }
 
-/** Of kube-proxy 1.34 on a recent distribution. */
+/** The defaults of kube-proxy 1.34 on a recent distribution. */
 export const defaultSettings: ProxySettings = {
   mode: 'iptables',
   masqueradeAll: false,

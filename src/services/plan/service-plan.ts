@@ -7,9 +7,9 @@ import type { Service, ServicePort } from '#model/service'
 import type { LocalTraffic } from './local-traffic'
 import type { ProxySettings } from './proxy-settings'
 
-/** An endpoint of one Service port, conditions as kube-proxy takes them. */
+/** An endpoint of one Service port, with kube-proxy's defaults applied to its conditions. */
 export type PlannedEndpoint = {
-  /** `ip:port`, which names it and sorts it. */
+  /** `ip:port`, used as the key and for sorting. */
   readonly text: string
   readonly ip: string
   readonly port: number
@@ -28,9 +28,9 @@ export type ChosenEndpoints = {
   readonly cluster: readonly PlannedEndpoint[]
   /** For traffic with policy Local. */
   readonly local: readonly PlannedEndpoint[]
-  /** All that this node may send to. */
+  /** Every endpoint that this node can send to. */
   readonly reachable: readonly PlannedEndpoint[]
-  /** Some endpoint is usable somewhere in the cluster, though perhaps not from here. */
+  /** The cluster has a usable endpoint, even if this node cannot use it. */
   readonly hasAny: boolean
   readonly topologyMode?: TopologyMode
 }
@@ -40,7 +40,7 @@ export type ServicePortPlan = {
   readonly name: string
   readonly service: Service
   readonly servicePort: ServicePort
-  /** Lower case. */
+  /** Lowercase. */
   readonly protocol: 'tcp' | 'udp' | 'sctp'
   readonly clusterIP: string
   readonly port: number
@@ -49,7 +49,7 @@ export type ServicePortPlan = {
   readonly externalIPs: readonly string[]
   readonly loadBalancerVIPs: readonly string[]
   readonly loadBalancerSourceRanges: readonly string[]
-  /** A source range holds this node's own address. */
+  /** A source range contains this node's address. */
   readonly allowsNode: boolean
   /** 0 when there is none, or when it has no effect. */
   readonly healthCheckNodePort: number
@@ -82,7 +82,7 @@ export type SkippedService = { readonly service: ObjectRef; readonly why: SkipRe
 export type ProxyNode = {
   /** Absent when no node was named: no endpoint is local then. */
   readonly name?: string
-  /** Of both families, primary first. */
+  /** Both IP families, primary first. */
   readonly ips: readonly string[]
   readonly labels: Labels
   readonly podCIDRs: readonly string[]
@@ -92,9 +92,9 @@ export type ServicePlan = {
   readonly family: Family
   readonly node: ProxyNode
   readonly settings: ProxySettings
-  /** Absent when kube-proxy cannot tell local traffic. */
+  /** Absent if kube-proxy cannot detect local traffic. */
   readonly localTraffic?: LocalTraffic
-  /** By namespace and name of the Service, then in its own order. */
+  /** Sorted by Service, then in the Service's port order. */
   readonly ports: readonly ServicePortPlan[]
   readonly skipped: readonly SkippedService[]
   /** Endpoints of all ports together, usable or not. */

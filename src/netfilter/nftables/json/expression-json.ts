@@ -1,4 +1,4 @@
-/** Expressions as the JSON of nft 1.0.6, in its own order of keys. */
+/** Prints expressions as nft 1.0.6 JSON, with its key order. */
 import type { Element, Expression, Selector, State, Verdict } from '../expression'
 import { isVerdict } from '../print/print-expression'
 import type { Json, JsonObject } from './json-text'
@@ -41,7 +41,7 @@ export function dataJson(data: Expression | Verdict): Json {
   return isVerdict(data) ? verdictJson(data) : expressionJson(data)
 }
 
-/** A key alone, or with its value, or wrapped where there is more to tell of it. */
+/** A key, a key-value pair, or an `elem` object if the element has attributes. */
 export function elementJson(element: Element): Json {
   const key = keyJson(element)
   return element.data === undefined ? key : [key, dataJson(element.data)]
@@ -63,7 +63,7 @@ export function keyJson(element: Element): Json {
   }
 }
 
-/** nft tells whole seconds. */
+/** nft prints whole seconds. */
 export function secondsOf(milliseconds: number | undefined): number | undefined {
   return milliseconds === undefined ? undefined : Math.floor(milliseconds / 1000)
 }
@@ -123,7 +123,7 @@ function offsetJson(offset: number): number | undefined {
   return offset === 0 ? undefined : offset
 }
 
-/** nft writes a list of flags, and a single flag alone. */
+/** nft prints a single flag without a list. */
 export function oneOrMany(flags: readonly string[]): Json | undefined {
   return flags.length > 1 ? flags : flags[0]
 }

@@ -1,11 +1,11 @@
-/** Takes the JSON of `nft -j` apart, entry by entry, so that a cut text gives what it holds; and reads values out of it. */
+/** Splits `nft -j` output into entries, so that truncated output can still be read, and provides accessors. */
 import type { Json, JsonObject } from './json-text'
 
 export type JsonEntry = { readonly index: number; readonly json: Json | undefined }
 
 export type JsonEntries = { readonly entries: Iterable<JsonEntry>; readonly isCut: () => boolean }
 
-/** Undefined when no `{"nftables": [` is in the text. What a terminal left before and behind is passed over. */
+/** Returns undefined if the text has no `{"nftables": [`. Surrounding terminal output is ignored. */
 export function splitEntries(text: string): JsonEntries | undefined {
   const head = /\{\s*"nftables"\s*:\s*\[/.exec(text)
   if (head === null) return undefined
@@ -47,7 +47,7 @@ function endOfString(text: string, start: number): number {
   return -1
 }
 
-/** Numbers that a number cannot hold exactly become texts. */
+/** Integers too large for a JavaScript number become strings. */
 function parseJson(text: string): Json | undefined {
   const isLong = /\d{16}/.test(text)
   const exact = isLong ? text.replaceAll(/"(?:[^"\\]|\\.)*"|\d{16,}/g, quoteNumber) : text
@@ -83,13 +83,13 @@ export function numberOf(json: Json | undefined): number | undefined {
   return typeof json === 'string' && /^-?\d+$/.test(json) ? Number(json) : undefined
 }
 
-/** One text, or several: nft leaves the brackets out around one. */
+/** Accepts a list or a single string, because nft omits the brackets around one item. */
 export function textsOf(json: Json | undefined): string[] {
   if (isArray(json)) return json.flatMap((item) => textOf(item) ?? [])
   return typeof json === 'string' ? [json] : []
 }
 
-/** The one key of `{"match": …}` and what it holds. */
+/** The single key and value of an object such as `{"match": …}`. */
 export function onlyEntry(json: Json | undefined): readonly [string, Json] | undefined {
   if (!isObject(json)) return undefined
   for (const key in json) return [key, json[key] ?? null]

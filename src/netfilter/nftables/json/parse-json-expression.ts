@@ -1,4 +1,4 @@
-/** Expressions out of nft's JSON. Undefined stands for what is not the JSON of an expression. */
+/** Parses expressions from nft's JSON. Each function returns undefined for invalid input. */
 import type { BinaryOperator, Element, Expression, State, Verdict } from '../expression'
 import { datatypesOf } from '../parse/parse-datatype'
 import { buildJsonConstant } from '../parse/parse-value'
@@ -78,7 +78,7 @@ function partOf(context: JsonContext, at: number): JsonContext {
   return { ...context, datatypes: [context.datatypes[at] ?? ''] }
 }
 
-/** Newer ones of nft have more than two sides in one list. */
+/** Newer nft versions put more than two operands in one list. */
 function parseBinary(operator: BinaryOperator, json: Json, context: JsonContext): Expression | undefined {
   if (!isArray(json) || json.length < 2) return undefined
   let left = parseJsonExpression(json[0], context)
@@ -177,7 +177,7 @@ export function parseJsonVerdict(json: Json | undefined): Verdict | undefined {
   }
 }
 
-/** Undefined when one of them is. */
+/** Returns undefined if any item is undefined. */
 export function all<T>(items: readonly (T | undefined)[]): T[] | undefined {
   const found = items.filter((item) => item !== undefined)
   return found.length === items.length ? found : undefined

@@ -1,4 +1,4 @@
-/** Sets, maps, flowtables, named objects and base chains out of nft's JSON. */
+/** Parses sets, maps, flowtables, named objects and base chains from nft's JSON. */
 import type { Expression } from '../expression'
 import { findChainType, findHook } from '../parse/parse-base-chain'
 import { valueTypesOf } from '../parse/parse-datatype'
@@ -38,7 +38,7 @@ export function parseJsonSet(json: JsonObject, scope: Scope): DraftSet | undefin
   return draft
 }
 
-/** Adds what can be read; says how many elements cannot. */
+/** Adds the valid elements, and returns the number of invalid ones. */
 export function addJsonElements(set: DraftSet, json: Json | undefined, scope: Scope): number {
   const want = {
     key: { scope, datatypes: valueTypesOf(set.key) },
@@ -54,7 +54,7 @@ export function addJsonElements(set: DraftSet, json: Json | undefined, scope: Sc
   return bad
 }
 
-/** JSON does not say that a map's values may be ranges; they say it. */
+/** The JSON has no flag for interval values, so it is inferred from the elements. */
 export function hasIntervalData({ elements }: DraftSet): boolean {
   return elements.some(({ data }) => data !== undefined && isInterval(data))
 }
@@ -86,7 +86,7 @@ export function parseJsonFlowtable(json: JsonObject): Flowtable | undefined {
   }
 }
 
-/** Undefined for a chain that the kernel does not call. */
+/** Returns undefined for a regular chain. */
 export function parseJsonBase(json: JsonObject): BaseChain | undefined {
   const type = findChainType(textOf(json.type) ?? '')
   const hook = findHook(textOf(json.hook) ?? '')

@@ -1,4 +1,4 @@
-/** Selectors out of nft's JSON. */
+/** Parses selectors from nft's JSON. */
 import type { Direction, Expression, Selector } from '../expression'
 import { canonicalCtKey, canonicalMetaKey, sortFibFlags } from '../parse/parse-selector'
 import type { Scope } from '../parse/tokenize-nft'

@@ -1,4 +1,4 @@
-/** Counters, limits, quotas and their like out of nft's JSON. */
+/** Parses counters, limits, quotas and other stateful statements from nft's JSON. */
 import { lookupTable } from '#base/lookup-table'
 import type { State } from '../expression'
 import type { Json } from './json-text'
@@ -7,7 +7,7 @@ import { fieldOf, isObject, numberOf, textOf } from './parse-json-entries'
 const unitBytes: Readonly<Record<string, number>> = lookupTable({ bytes: 1, kbytes: 1024, mbytes: 1024 * 1024 })
 const periods = ['second', 'minute', 'hour', 'day', 'week'] as const
 
-/** Undefined for any other key, and for what is no state of it. */
+/** Returns undefined for another key or invalid content. */
 export function parseJsonState(key: string, json: Json): State | undefined {
   switch (key) {
     case 'counter':
@@ -30,13 +30,13 @@ export function parseJsonState(key: string, json: Json): State | undefined {
   }
 }
 
-/** nft's JSON is signed, its counters are not. */
+/** nft prints unsigned 64-bit counters as signed numbers. */
 function countOf(json: Json, key: string): number {
   const count = numberOf(fieldOf(json, key)) ?? 0
   return count < 0 ? count + 2 ** 64 : count
 }
 
-/** Of statements, and with the same keys of objects. */
+/** Limit statements and limit objects have the same keys. */
 export function parseJsonLimit(json: Json): Extract<State, { readonly kind: 'limit' }> | undefined {
   const rate = numberOf(fieldOf(json, 'rate'))
   const per = periods.find((period) => period === (fieldOf(json, 'per') ?? 'second'))
@@ -50,7 +50,7 @@ export function parseJsonLimit(json: Json): Extract<State, { readonly kind: 'lim
   return { kind: 'limit', isOver, rate: bytes, unit: 'bytes', per, burst: (burst ?? 0) * burstFactor }
 }
 
-/** Of statements; objects tell plain bytes under other keys. */
+/** Only for statements. Quota objects use different keys. */
 function parseJsonQuota(json: Json): State | undefined {
   const bytes = bytesOf(json, 'val')
   if (bytes === undefined) return undefined

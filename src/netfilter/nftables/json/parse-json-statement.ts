@@ -1,4 +1,4 @@
-/** Statements out of nft's JSON. Undefined stands for what is not the JSON of a statement. */
+/** Parses statements from nft's JSON. Each function returns undefined for invalid input. */
 import { constant, type Element, type Expression, type State } from '../expression'
 import { buildLog, buildReject, sortSynproxyFlags } from '../parse/parse-action'
 import { datatypesOf } from '../parse/parse-datatype'
@@ -67,7 +67,7 @@ const parsers: ReadonlyMap<string, Parse> = new Map(
   }),
 )
 
-/** More than one where nft had no JSON and put the text of its statements there. */
+/** Can return several statements, because nft embeds plain text for those that have no JSON form. */
 export function parseJsonStatement(json: Json, scope: Scope): readonly Statement[] | undefined {
   if (typeof json === 'string') return parseTextStatement(json, scope)
   const entry = onlyEntry(json)
@@ -88,7 +88,7 @@ function parseTextStatement(text: string, scope: Scope): readonly Statement[] | 
   return cursor.failure === undefined ? statements : undefined
 }
 
-/** `{"counter": "name"}`; an object with keys of its own is not of this kind. */
+/** Parses a reference such as `{"counter": "name"}`, but not an inline definition. */
 function parseObjectUse(key: string, json: Json, context: JsonContext): Statement | undefined {
   const object = objectKinds.find((kind) => kind === key)
   if (object === undefined || (typeof json !== 'string' && fieldOf(json, 'map') === undefined)) return undefined
@@ -188,7 +188,7 @@ function withStates(element: Element, statements: readonly State[]): Element {
   return statements.length === 0 ? element : { ...element, statements }
 }
 
-/** One, or several. */
+/** Accepts a list or a single statement. */
 export function statesOf(json: Json | undefined): State[] {
   return (isArray(json) ? json : [json]).flatMap((one) => {
     const [key, inside] = onlyEntry(one) ?? []

@@ -1,4 +1,4 @@
-/** The JSON of `nft -j list ruleset`, or commands in nft's JSON, into a ruleset. */
+/** Parses the output of `nft -j list ruleset`, or a list of JSON commands. */
 
 import type { Expression, Verdict } from '../expression'
 import { checkLeads } from '../parse/parse-check'
@@ -37,7 +37,7 @@ import { parseJsonStatement } from './parse-json-statement'
 
 const families: readonly TableFamily[] = ['ip', 'ip6', 'inet', 'arp', 'bridge', 'netdev']
 
-/** `file` names the text in findings. Never throws: what cannot be read is told beside what can. */
+/** `file` names the text in findings. Unparsable entries become findings, so this never throws. */
 export function parseNftJson(text: string, file: string): NftParse {
   const notes = createNotes(file)
   const found = splitEntries(text)

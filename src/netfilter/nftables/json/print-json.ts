@@ -12,7 +12,7 @@ import { statementJson } from './statement-json'
 
 const metainfo = { version: '1.0.6', release_name: 'Lester Gooch #5', json_schema_version: 1 }
 
-/** Handles are there when they are known. */
+/** Includes handles if they are known. */
 export function printJson({ tables }: Ruleset): string {
   const objects = [{ metainfo }, ...Array.from(tables.values()).flatMap(tableJson)]
   return `{"nftables": [${objects.map(jsonText).join(', ')}]}\n`
@@ -55,7 +55,7 @@ function setJson(set: NamedSet, table: Table): JsonObject {
   }
 }
 
-/** The names behind `typeof` too. */
+/** Prints type names even for a `typeof` declaration. */
 function keyTypeJson(type: DataType): Json {
   const names = namesOf(type)
   return names.length === 1 ? (names[0] ?? '') : names

@@ -1,4 +1,4 @@
-/** What counts and bounds, as the JSON of nft 1.0.6. */
+/** Prints stateful statements as nft 1.0.6 JSON. */
 import type { Limit, State } from '../expression'
 import { scaleBytes } from '../print/print-state'
 import type { JsonObject } from './json-text'
@@ -22,7 +22,7 @@ export function stateJson(state: State): JsonObject {
   }
 }
 
-/** In the head of a set a counter has counted nothing yet. */
+/** A counter in a set definition has no values. */
 export function templateJson(state: State): JsonObject {
   return state.kind === 'counter' ? { counter: null } : stateJson(state)
 }

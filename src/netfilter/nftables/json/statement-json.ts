@@ -1,4 +1,4 @@
-/** Statements and rules as the JSON of nft 1.0.6, in its own order of keys. */
+/** Prints statements and rules as nft 1.0.6 JSON, with its key order. */
 
 import { isVerdict } from '../print/print-expression'
 import { defaultReject, printStatement, type StatementContext } from '../print/print-statement'

@@ -1,11 +1,11 @@
-/** Listings of `nft -t`, which leave out what sets and maps hold and do not say so. */
+/** Detects `nft -t` listings, which silently omit the elements of sets and maps. */
 
 import type { Statement } from '../statement'
 import { type DraftChain, type Lead, type Notes, noteFinding } from './parse-draft'
 
 /**
- * A table whose sets and maps are all empty, while chains that go on to others or translate are led to by nothing: only elements
- * can lead to them. Its sets are marked, so that no answer rests on their being empty.
+ * A table is terse if all its sets are empty while some active chains are unreachable, because only map elements could
+ * jump to them. Its sets are marked, so that no verdict assumes that they are empty.
  */
 export function findTerse(notes: Notes, leads: readonly Lead[]): void {
   for (const table of notes.tables.values()) {
@@ -34,7 +34,7 @@ const leading: ReadonlySet<Statement['kind']> = new Set([
   'redirect',
 ])
 
-/** Chains without a rule are what a program has emptied and will delete. */
+/** Ignores empty chains, which a program has flushed and will delete. */
 function isLeft({ name, base, rules }: DraftChain, led: ReadonlySet<string>): boolean {
   return (
     base === undefined &&

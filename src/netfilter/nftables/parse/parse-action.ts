@@ -1,4 +1,4 @@
-/** Statements that do something, as text: reject, log, queue, synproxy, updates of sets, meters. */
+/** Parses the reject, log, queue, synproxy, set update and meter statements. */
 import { constant, type Expression } from '../expression'
 import { defaultReject } from '../print/print-statement'
 import type { TableFamily } from '../ruleset'
@@ -26,7 +26,7 @@ export function parseReject(cursor: NftCursor): Statement {
   return buildReject(cursor.scope.family, type ?? 'icmp', parseRight(cursor, [`${type}_code`]))
 }
 
-/** What a table answers when it is not told is left out, as listings do. */
+/** Omits the table family's default reject type, as listings do. */
 export function buildReject(family: TableFamily, type: RejectType, code: Expression | undefined): Statement {
   const isUsual =
     type === defaultReject(family) &&
@@ -57,7 +57,7 @@ function takeLogFlags(cursor: NftCursor, flags: Set<string>): void {
   while (cursor.take(','))
 }
 
-/** The usual level is left out, and all flags together are `all`, as listings do. */
+/** As in listings, the default level is omitted and the full set of flags becomes `all`. */
 export function buildLog(log: Log, flags: ReadonlySet<string>): Log {
   const { level, ...rest } = log
   const known = logFlags.filter((flag) => flags.has(flag))

@@ -1,4 +1,4 @@
-/** What makes a chain one that the kernel calls: `type filter hook input priority filter; policy accept;`. */
+/** Parses a base chain definition: `type filter hook input priority filter; policy accept;`. */
 import { priorityOf } from '../priority-names'
 import type { BaseChain, Hook, TableFamily } from '../ruleset'
 import type { NftCursor } from './tokenize-nft'
@@ -6,7 +6,7 @@ import type { NftCursor } from './tokenize-nft'
 const types: readonly BaseChain['type'][] = ['filter', 'nat', 'route']
 const hooks: readonly Hook[] = ['ingress', 'prerouting', 'input', 'forward', 'output', 'postrouting', 'egress']
 
-/** Up to the end of the statement; policy and flags are statements of their own. A failure is left in the cursor. */
+/** Parses one statement. The policy and flags are separate statements. Errors are recorded in the cursor. */
 export function parseBaseChain(cursor: NftCursor): BaseChain {
   cursor.advance()
   const type = types.find((one) => cursor.is(one))
@@ -63,7 +63,7 @@ export function parsePriority(cursor: NftCursor, hook: Hook): number {
   return (base ?? 0) + step
 }
 
-/** Newer ones of nft name `dstnat` at other hooks too. */
+/** Newer nft versions also use names such as `dstnat` at other hooks. */
 function namedPriority(family: TableFamily, hook: Hook, name: string): number | undefined {
   const at: readonly Hook[] = [hook, 'prerouting', 'postrouting', 'output']
   return at.map((one) => priorityOf(family, one, name)).find((priority) => priority !== undefined)

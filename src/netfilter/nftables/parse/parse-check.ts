@@ -1,4 +1,4 @@
-/** What a ruleset that was read lacks: chains that are led to, sets that are looked into; and chains that lead back to themselves. */
+/** Checks a parsed ruleset for missing chains, missing sets and jump loops. */
 import { findTerse } from './find-terse'
 import { type DraftTable, type Lead, type Notes, noteFinding } from './parse-draft'
 
@@ -13,7 +13,7 @@ export function checkLeads(notes: Notes): void {
   if (!notes.signs.has('nft-script')) findTerse(notes, jumps)
 }
 
-/** The chain of a map's own leads is the map, as `@name`. */
+/** Jumps from a map's elements use `@name` as their source chain. */
 function leadsOfMaps(tables: Iterable<DraftTable>): Lead[] {
   const leads: Lead[] = []
   for (const table of tables) {
@@ -27,7 +27,7 @@ function leadsOfMaps(tables: Iterable<DraftTable>): Lead[] {
   return leads
 }
 
-/** Each name once a table, and of many the first three. */
+/** Reports each name once per table, and at most three names. */
 function noteMissing(notes: Notes, leads: readonly Lead[], what: 'chain' | 'set'): void {
   const told = new Set<string>()
   for (const { table, chain, to, line } of leads) {
@@ -51,7 +51,7 @@ function noteMissing(notes: Notes, leads: readonly Lead[], what: 'chain' | 'set'
 
 type Node = { readonly lead: Lead; readonly next: Node[]; state: 'new' | 'open' | 'done' }
 
-/** A walk in depth, without recursion: chains may follow each other by the thousand. */
+/** An iterative depth-first search, because chains can nest thousands deep. */
 function noteLoops(notes: Notes, jumps: readonly Lead[], lookups: readonly Lead[]): void {
   const nodes = new Map<DraftTable, Map<string, Node>>()
   const nodeOf = (lead: Lead, name: string): Node => {

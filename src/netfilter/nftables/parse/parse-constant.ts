@@ -5,7 +5,7 @@ import { symbolTableOf } from './parse-symbols'
 import { buildConstant, buildWord, isNumeral } from './parse-value'
 import type { NftCursor } from './tokenize-nft'
 
-/** Types that hold more names than the table: those of the machine's own files. */
+/** Types with additional names that come from files on the host. */
 const openTypes = new Set(['inet_service', 'inet_proto', 'devgroup', 'ether_type'])
 const address = /^[0-9a-fA-F:.]*[.:][0-9a-fA-F:.]*$/
 
@@ -13,7 +13,7 @@ export function parseConstant(cursor: NftCursor, datatype: string): Expression {
   const { isQuoted } = cursor
   const from = parseEnd(cursor, datatype)
   if (cursor.take('-')) return { kind: 'range', from, to: parseEnd(cursor, datatype) }
-  // `"lo"-5` is one range, a text and a word.
+  // `"lo"-5` is one range, although it is two tokens.
   if (!isQuoted || cursor.isQuoted || !cursor.word.startsWith('-') || cursor.at !== cursor.lastEnd) return from
   const to = buildWord(cursor.word.slice(1), datatype)
   cursor.advance()
@@ -36,12 +36,12 @@ function parseEnd(cursor: NftCursor, datatype: string): Expression {
     cursor.advance()
     return buildConstant(`${word}:${cursor.takeText('the class')}`, 'string')
   }
-  // nft says so of a value whose type it has lost, and prints the number.
+  // nft appends `[invalid type]` to a number whose type it does not know.
   if (cursor.take('[')) for (const more of ['invalid', 'type', ']']) cursor.expect(more)
   return parseWord(word, datatype)
 }
 
-/** One word may hold two ends or a length: `0-2`, `10.0.0.1-10.0.0.9`, `fd00::/8`; but `echo-request` is one name. */
+/** A token can be a range or prefix (`0-2`, `10.0.0.1-10.0.0.9`, `fd00::/8`), but `echo-request` is one name. */
 function parseWord(word: string, datatype: string): Expression {
   const dash = word.indexOf('-')
   const slash = word.indexOf('/')

@@ -1,11 +1,11 @@
-/** Which data type a value has that is compared with an expression, or written into one; `''` is not known. */
+/** Infers the data type of a value from the expression that it is compared with or assigned to. `''` means unknown. */
 import type { Expression } from '../expression'
 import type { DataType, NamedSet } from '../ruleset'
 import { typesOf, typesOfData } from '../value-type'
 
 type Sets = ReadonlyMap<string, NamedSet>
 
-/** One type a part of a concatenation. */
+/** Returns one type per part of a concatenation. */
 export function datatypesOf(expression: Expression, sets: Sets): readonly string[] {
   switch (expression.kind) {
     case 'concat':

@@ -1,4 +1,4 @@
-/** Puts the values of a script's variables in their places: `define lan = { eth1, eth2 }`, then `iifname $lan`. */
+/** Expands the variables of an nft script: `define lan = { eth1, eth2 }`, then `iifname $lan`. */
 
 const definition = /^[ \t]*(?:re)?define[ \t]+([A-Za-z_][\w.-]*)[ \t]*=[ \t]*/
 
@@ -36,7 +36,7 @@ function withoutComment(text: string): string {
   return text.replace(/(^|\s)#.*$/, '').trimEnd()
 }
 
-/** Braces that are open, or a backslash at the end, go on in the next line. */
+/** A definition continues on the next line after an open brace or a trailing backslash. */
 function isOpen(value: string): boolean {
   return value.endsWith('\\') || value.split('{').length > value.split('}').length
 }

@@ -1,4 +1,4 @@
-/** A ruleset while it is read, and what its reader notes on the way. */
+/** The state of a partly parsed nftables ruleset. */
 import type { Finding } from '#base/finding'
 import type { Element } from '../expression'
 import { type FindingCode, nftFinding } from '../findings'
@@ -6,14 +6,14 @@ import type { BaseChain, Flowtable, NamedObject, NamedSet, Ruleset, TableFamily 
 import { tableKey } from '../ruleset'
 import type { Rule } from '../statement'
 
-/** What else a text shows. */
+/** Other formats or features found in the text. */
 export type NftSign = 'iptables-nft' | 'iptables-save-text' | 'nft-json' | 'nft-script'
 
 export type NftParse = {
   readonly ruleset: Ruleset
   readonly findings: readonly Finding[]
   readonly signs: ReadonlySet<NftSign>
-  /** The line at which the first table begins; absent without one, and of JSON. */
+  /** The line of the first table. Absent if there is none, and for JSON. */
   readonly startLine?: number
 }
 
@@ -41,7 +41,7 @@ export type DraftTable = {
   readonly chains: Map<string, DraftChain>
 }
 
-/** Where a chain leads: checked when all is read. */
+/** A reference to a chain or set, which is checked after parsing. */
 export type Lead = { readonly table: DraftTable; readonly chain: string; readonly to: string; readonly line?: number }
 
 export type Notes = {
@@ -49,10 +49,10 @@ export type Notes = {
   readonly tables: Map<string, DraftTable>
   readonly findings: Finding[]
   readonly signs: Set<NftSign>
-  /** To chains, and to sets. */
+  /** References to chains and to sets. */
   readonly jumps: Lead[]
   readonly lookups: Lead[]
-  /** Tables that a warning calls iptables-nft's. */
+  /** Tables that nft's warning attributes to iptables-nft. */
   readonly managed: Set<string>
 }
 
@@ -107,7 +107,7 @@ export function noteFinding(
   notes.findings.push(nftFinding(code, { ...told, file: notes.file }))
 }
 
-/** A line in a message: short, and without what a terminal would obey. */
+/** Shortens a line for a message, and replaces control characters. */
 export function excerpt(text: string): string {
   const shown = text.length > 80 ? `${text.slice(0, 77)}…` : text
   return `\`${shown.replaceAll(/[^\x20-\x7e…]/g, '?')}\``

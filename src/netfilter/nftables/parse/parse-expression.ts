@@ -1,4 +1,4 @@
-/** Expressions as text: what to compare with, values made of selectors, bit operations and maps, and sets of elements. */
+/** Parses nftables expressions: selectors, constants, bitwise operations, maps and sets. */
 import type { AnonymousSet, BinaryOperator, Element, Expression, State, Verdict } from '../expression'
 import { parseConstant } from './parse-constant'
 import { datatypesOf } from './parse-datatype'
@@ -6,7 +6,7 @@ import { parseSelector } from './parse-selector'
 import { parseState, takeDuration } from './parse-state'
 import type { NftCursor } from './tokenize-nft'
 
-/** Which types the parts of a value have, and whether it may be taken from the packet. */
+/** The expected types of a value's parts, and whether selectors are allowed. */
 export type Want = { readonly datatypes: readonly string[]; readonly hasSelectors: boolean }
 
 export type ElementWant = { readonly key: Want; readonly data: Want }
@@ -26,12 +26,12 @@ const operators: ReadonlyMap<string, { readonly operator: BinaryOperator; readon
 
 const unknownSelector: Want = { datatypes: [''], hasSelectors: true }
 
-/** What stands on the left of a match: `ip saddr . tcp dport`, `meta mark & 0xff`. */
+/** The left side of a match: `ip saddr . tcp dport`, `meta mark & 0xff`. */
 export function parseLeft(cursor: NftCursor): Expression {
   return parseConcat(cursor, unknownSelector)
 }
 
-/** What stands on the right of a match: a constant, several flags, a set or the name of one. */
+/** The right side of a match: a constant, a list of flags, a set or a set reference. */
 export function parseRight(cursor: NftCursor, datatypes: readonly string[]): Expression {
   const want = { datatypes, hasSelectors: false }
   if (cursor.is('{')) return parseSet(cursor, { key: want, data: { datatypes: [''], hasSelectors: false } })
@@ -43,7 +43,7 @@ export function parseRight(cursor: NftCursor, datatypes: readonly string[]): Exp
   return { kind: 'list', items }
 }
 
-/** A value to write: also of the packet, of a map, or reckoned. */
+/** A value to assign, which can be a selector, a map lookup or a computed value. */
 export function parseValue(cursor: NftCursor, datatypes: readonly string[]): Expression {
   if (cursor.is('{')) return parseRight(cursor, datatypes)
   const key = parseConcat(cursor, { datatypes, hasSelectors: true })
@@ -108,7 +108,7 @@ function parseAtom(cursor: NftCursor, want: PartWant): Expression {
   return selector ?? parseConstant(cursor, want.datatype)
 }
 
-/** `{ 22, 80-90 }`, with `: data` in maps; sets inside of sets are those of variables. */
+/** `{ 22, 80-90 }`, with `: data` in maps. Nested sets come from expanded variables. */
 export function parseSet(cursor: NftCursor, want: ElementWant): AnonymousSet {
   const elements: Element[] = []
   cursor.open('{')
@@ -121,7 +121,7 @@ export function parseSet(cursor: NftCursor, want: ElementWant): AnonymousSet {
   return { kind: 'set', elements: isTwiceTheSame(elements) ? elements.slice(1) : elements }
 }
 
-/** Scripts say an element twice to have a set of one, which nft would else make a value. */
+/** Scripts repeat an element to keep a one-element set, which nft would otherwise turn into a value. */
 function isTwiceTheSame(elements: readonly Element[]): boolean {
   const [first, second, third] = elements
   if (first === undefined || second === undefined || third !== undefined) return false
@@ -155,7 +155,7 @@ function parseAttributes(cursor: NftCursor, attributes: Attributes): Attributes 
   }
 }
 
-/** Undefined, and nothing taken, when none stands here. */
+/** Returns undefined and consumes nothing if the next token is not a verdict. */
 export function parseVerdict(cursor: NftCursor): Verdict | undefined {
   if (cursor.isQuoted) return undefined
   const { word } = cursor

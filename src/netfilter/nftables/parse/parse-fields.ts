@@ -1,4 +1,4 @@
-/** The words that stand behind a protocol, behind `meta`, behind `ct`: by them a selector is told from a value. */
+/** The field names of protocols, `meta` and `ct`, which distinguish a selector from a value. */
 
 type Fields = ReadonlyMap<string, ReadonlySet<string>>
 
@@ -48,7 +48,7 @@ export const metaKeys =
   oifkind ibrname obrname iiftype oiftype skuid skgid nftrace rtclassid secmark pkttype cpu iifgroup oifgroup cgroup
   random ipsec time day hour ibrpvid ibrvproto ibrhwaddr broute`)
 
-/** These stand without `meta` before them too. */
+/** Keys that can be written without `meta`. */
 export const plainMetaKeys =
   wordsOf(`mark iif iifname iiftype oif oifname oiftype skuid skgid nftrace rtclassid ibriport
   ibridgename obriport obridgename pkttype cpu iifgroup oifgroup cgroup ibrname obrname`)

@@ -1,4 +1,4 @@
-/** The text of `nft list ruleset`, with whatever a terminal left around it, or a script for `nft -f`, into a ruleset. */
+/** Parses the output of `nft list ruleset` or a script for `nft -f`, ignoring surrounding terminal output. */
 import { countOf } from '#base/text'
 import { rulesetOf, tableKey } from '../ruleset'
 import { checkLeads } from './parse-check'
@@ -8,7 +8,7 @@ import { columnOf, createReader, type Reader, skipBadStatement, skipForeignLine 
 import { isCommand, parseCommand, takeTableName } from './parse-script'
 import { parseTableBody } from './parse-table'
 
-/** `file` names the text in findings. Never throws: what cannot be read is told beside what can. */
+/** `file` names the text in findings. Unparsable lines become findings, so this never throws. */
 export function parseNftList(text: string, file: string): NftParse {
   const reader = createReader(expandDefines(text), file)
   const { cursor, notes } = reader
@@ -41,7 +41,7 @@ function parseTopLine(reader: Reader): void {
   } else skipForeignLine(reader, start)
 }
 
-/** iptables-save in the same file is another parser's. */
+/** Recognizes iptables-save lines in the same file, which another parser reads. */
 function isSaveLine(line: string): boolean {
   return /^(?:\*\w+\s*$|:\S+ \S+ \[\d+:\d+\]|(?:\[\d+:\d+\] )?-[ANPI] |COMMIT\s*$)/.test(line)
 }
@@ -58,7 +58,7 @@ function parseComment(reader: Reader): void {
   cursor.reset({ at: end, depth: 0 })
 }
 
-/** In a listing a table is told whole; in a script it adds to what the table has. */
+/** A listing has the complete table, but a script adds to an existing one. */
 function parseTopTable(reader: Reader): void {
   const { cursor, notes } = reader
   const start = cursor.place()
@@ -79,7 +79,7 @@ function parseTopTable(reader: Reader): void {
   else notes.tables.set(key, known === undefined ? table : joinTables(reader, known, table))
 }
 
-/** A block of the same table that names other things adds them; one that names the same is a later listing. */
+/** A second block of a table adds its new objects. If it repeats names, it is a later listing. */
 function joinTables(reader: Reader, known: DraftTable, later: DraftTable): DraftTable {
   if (known === later) return known
   const isSame = [...later.chains.keys()].some((name) => known.chains.has(name))

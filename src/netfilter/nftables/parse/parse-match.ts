@@ -1,4 +1,4 @@
-/** Comparisons and assignments as text (`tcp dport 80`, `meta mark set 1`, `ct state vmap {…}`), and the one form of each. */
+/** Parses and normalizes matches and assignments: `tcp dport 80`, `meta mark set 1`, `ct state vmap {…}`. */
 import type { Expression } from '../expression'
 import type { NamedSet } from '../ruleset'
 import type { Match, ObjectKind, Statement } from '../statement'
@@ -26,14 +26,14 @@ const operatorWords: ReadonlyMap<string, Operator> = new Map<string, Operator>([
   ['!', '!'],
 ])
 
-/** What `ct helper set "ftp"` and its like name. */
+/** The object kinds that statements such as `ct helper set "ftp"` refer to. */
 const objectKeys: ReadonlyMap<string, ObjectKind> = new Map<string, ObjectKind>([
   ['helper', 'ct helper'],
   ['timeout', 'ct timeout'],
   ['expectation', 'ct expectation'],
 ])
 
-/** A statement that begins with what it looks at. */
+/** Parses a statement that starts with a selector. */
 export function parseMatch(cursor: NftCursor): Statement {
   const object = parseObjectSet(cursor)
   if (object !== undefined) return object
@@ -83,8 +83,8 @@ function parseAssignment(cursor: NftCursor, key: Expression, datatypes: readonly
 }
 
 /**
- * Listings differ in how they tell of flags. One form for each question: `in` for any of them, `!` for none of them, a mask
- * for some of them (`syn / fin,syn`, `& (fin | syn) == syn`).
+ * nft versions print flag tests differently. The normal forms are `in` for any flag, `!` for none, and a mask for a subset
+ * (`syn / fin,syn`, `& (fin | syn) == syn`).
  */
 export function buildMatch(
   told: { readonly operator: Operator | undefined; readonly left: Expression; readonly right: Expression },

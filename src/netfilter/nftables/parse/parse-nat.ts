@@ -1,4 +1,4 @@
-/** Statements that send a packet elsewhere, as text: snat, dnat, masquerade, redirect, tproxy, dup, fwd. */
+/** Parses the snat, dnat, masquerade, redirect, tproxy, dup and fwd statements. */
 import type { Expression } from '../expression'
 import type { TableFamily } from '../ruleset'
 import type { Nat, NatFlag, Statement } from '../statement'
@@ -9,7 +9,7 @@ type Family = 'ip' | 'ip6'
 
 const natFlags: readonly NatFlag[] = ['random', 'fully-random', 'persistent']
 
-/** After the kind's word. `addr . port` and `interval` are told by the value itself, and nft does not list them. */
+/** Starts after the keyword. `addr . port` and `interval` follow from the value, and nft does not list them. */
 export function parseNat(cursor: NftCursor, kind: Nat['kind']): Statement {
   const family = takeFamily(cursor)
   const isPrefix = takeForm(cursor)
@@ -85,7 +85,7 @@ export function parseTproxy(cursor: NftCursor): Statement {
   return { kind: 'tproxy', ...(family && { family }), ...takeTarget(cursor, family) }
 }
 
-/** After `dup`: in netdev tables a device stands where others have an address. */
+/** Starts after `dup`. In netdev tables, the target is a device instead of an address. */
 export function parseDup(cursor: NftCursor): Statement {
   if (!cursor.take('to')) return { kind: 'dup' }
   const isDevice = cursor.scope.family === 'netdev'

@@ -1,4 +1,4 @@
-/** The inside of named objects and flowtables: counters, quotas, limits, helpers, timeouts, expectations. */
+/** Parses flowtables and named objects: counters, quotas, limits, helpers, timeouts and expectations. */
 
 import type { Flowtable, NamedObject, ObjectBody } from '../ruleset'
 import type { ObjectKind } from '../statement'
@@ -79,7 +79,7 @@ function parseWhole(cursor: NftCursor, kind: 'counter' | 'quota' | 'limit' | 'se
   }
 }
 
-/** Its parts stand in lines. */
+/** A synproxy object has one setting per line. */
 function parseSynproxyPart(cursor: NftCursor, draft: Draft): void {
   const { at } = cursor
   const before = draft.body?.kind === 'synproxy' ? draft.body : { flags: [] }

@@ -1,4 +1,4 @@
-/** What reads a whole text of nft: a cursor that knows its lines, and goes on behind what cannot be read. */
+/** The state of the nft text parser: line tracking and error recovery. */
 
 import type { FindingCode } from '../findings'
 import { createNotes, createTable, excerpt, type Notes, noteFinding } from './parse-draft'
@@ -7,13 +7,13 @@ import { isTableHead, NftCursor, type SourcePosition } from './tokenize-nft'
 export type Reader = {
   readonly cursor: NftCursor
   readonly notes: Notes
-  /** Of a place that is not before the last one asked for. */
+  /** The line number of an offset. Offsets must not decrease between calls. */
   readonly lineAt: (at: number) => number
   readonly foreign: { count: number; line: number; text: string }
-  /** Where the text ends although braces are open. */
+  /** The last line, if the text ends with unclosed braces. */
   cutLine: number | undefined
   startLine: number | undefined
-  /** How far the table in hand is indented. */
+  /** The indentation of the current table. */
   column: number
 }
 
@@ -50,7 +50,7 @@ export function columnOf(text: string, at: number): number {
   return at - (text.lastIndexOf('\n', at - 1) + 1)
 }
 
-/** Lines that are not nft's are counted, and the first is shown. */
+/** Counts lines that are not nft syntax, and keeps the first for the message. */
 export function skipForeignLine(reader: Reader, from: SourcePosition): void {
   const { cursor, foreign } = reader
   const end = cursor.endOfLine(from.at)
@@ -62,7 +62,7 @@ export function skipForeignLine(reader: Reader, from: SourcePosition): void {
   cursor.reset({ ...from, at: Math.max(end, from.at + 1) })
 }
 
-/** Tells what cannot be read and goes on behind the statement, or behind the line where its braces do not close. */
+/** Reports the error and resumes after the statement, or after the line if its braces do not close. */
 export function skipBadStatement(reader: Reader, from: SourcePosition, code: FindingCode): void {
   const { cursor, notes } = reader
   const why = cursor.failure?.why ?? 'it cannot be parsed'
@@ -101,12 +101,12 @@ function endOfStatement(text: string, from: number): number {
   return lineEnd < 0 ? text.length : lineEnd
 }
 
-/** Only a script breaks a statement over lines, behind a brace or a comma. */
+/** Only scripts continue a statement on the next line, after a brace, comma or backslash. */
 function goesOn(text: string, lineEnd: number): boolean {
   return /[{,\\][ \t\r]*$/.test(text.slice(Math.max(0, lineEnd - 20), lineEnd))
 }
 
-/** `# handle 5` behind an opening brace or a rule. */
+/** Parses `# handle 5` after an opening brace or a rule. */
 export function handleAt(text: string, at: number): number | undefined {
   const handle = /\s*\{?[ \t]*# handle (\d+)/y
   handle.lastIndex = at

@@ -1,15 +1,15 @@
-/** A rule kept as text and parsed when it is asked for: most rules of a large listing are never met. */
+/** A rule that is stored as text and parsed on demand, because most rules of a large listing are never evaluated. */
 
 import type { Rule, Statement } from '../statement'
 import { parseStatements, type RuleParse } from './parse-statement'
 import { NftCursor, type Scope } from './tokenize-nft'
 
-/** Closed over its text and the table it stands in. The text has been parsed once without fault. */
+/** Keeps its text and its table's scope. The text is known to be valid. */
 export class ListedRule implements Rule {
   readonly line: number
   readonly text: string
   declare readonly handle?: number
-  /** Not for anyone who lists the rule's own fields: the table holds the rule. */
+  /** Private, so that enumerating the rule's fields does not lead back to its table. */
   readonly #scope: Scope
   #parsed: RuleParse | undefined
 
@@ -25,7 +25,7 @@ export class ListedRule implements Rule {
   }
 
   get comment(): string {
-    // A rule without a comment has none; the type of an optional getter cannot say so.
+    // The comment can be absent, but TypeScript cannot declare an optional getter.
     return this.#parse().comment as string
   }
 

@@ -1,4 +1,4 @@
-/** The commands of a script for `nft -f`, done to the tables that are read: `add rule …`, `flush chain …`, `delete element …`. */
+/** Applies the commands of an `nft -f` script: `add rule …`, `flush chain …`, `delete element …`. */
 import type { Element } from '../expression'
 import { type TableFamily, tableKey } from '../ruleset'
 import { chainOf, createTable, type DraftTable, noteFinding, tableOf } from './parse-draft'

@@ -5,7 +5,7 @@ import { printDuration } from './print-duration'
 import { printState } from './print-state'
 import { printRangeEnd, printValue } from './print-value'
 
-/** `types` are those of the parts of the value: of what it is compared with, or of what it is written to. */
+/** `types` are the data types of the value's parts. */
 export function printExpression(expression: Expression, types: readonly ValueType[]): string {
   switch (expression.kind) {
     case 'value':
@@ -35,7 +35,7 @@ export function printExpression(expression: Expression, types: readonly ValueTyp
   }
 }
 
-/** What stands on the left side of a match: it has a type of its own. */
+/** The left side of a match determines its own type. */
 export function printLeft(expression: Expression): string {
   return printExpression(expression, typesOf(expression))
 }
@@ -79,7 +79,7 @@ function printAnonymousSet(elements: readonly Element[], key: readonly ValueType
   return `{ ${elements.map((element) => printElement(element, types)).join(', ')} }`
 }
 
-/** `key map { … }`; the values have the type of what the map's result is for. */
+/** `key map { … }`. `types` are those of the map's values. */
 function printMap(map: Extract<Expression, { readonly kind: 'map' }>, types: readonly ValueType[]): string {
   const { key, data } = map
   const written =
@@ -106,7 +106,7 @@ function printEnd(end: Expression, types: readonly ValueType[]): string {
 }
 
 const integer = [valueTypeOf('integer')]
-/** The tighter an operator binds, the lower. */
+/** A lower value binds tighter. */
 const precedence = { '<<': 1, '>>': 1, '&': 2, '^': 3, '|': 4 } as const
 
 function printBinary(
@@ -122,7 +122,7 @@ function printBinary(
   return `${print(left, types)} ${operator} ${print(right, isShift ? integer : types)}`
 }
 
-/** `meta` is left out before these. */
+/** nft omits `meta` before these keys. */
 const plainMeta = new Set(['iif', 'oif', 'iifname', 'oifname', 'iifgroup', 'oifgroup'])
 
 export function printSelector(selector: Selector): string {

@@ -35,13 +35,13 @@ function typeLine({ key, data, isDataInterval }: NamedSet): string {
   return data === undefined ? start : `${start} : ${isDataInterval ? 'interval ' : ''}${printDataType(data)}`
 }
 
-/** A timeout of the set says already that its elements have one. */
+/** A set with a default timeout implies the `timeout` flag. */
 function flagsOf({ flags, timeoutMilliseconds }: NamedSet): string {
   const isTold = flags.some((flag) => flag !== 'timeout' || timeoutMilliseconds === undefined)
   return isTold ? flags.join(',') : ''
 }
 
-/** nft fills a line with as many elements as their type is short. */
+/** The number of elements per line depends on their type. */
 function printElements(set: NamedSet): string {
   const types = elementTypes(set)
   const perLine = types.key.length === 1 ? (types.key[0]?.perLine ?? 1) : 1

@@ -1,4 +1,4 @@
-/** What counts and bounds, as `nft list` (1.0.6) writes it in rules, in elements and in heads of sets. */
+/** Prints stateful statements as `nft list` (1.0.6) does in rules, elements and set definitions. */
 import type { Limit, State } from '../expression'
 import { printDuration } from './print-duration'
 
@@ -23,12 +23,12 @@ export function printState(state: State): string {
   }
 }
 
-/** In the head of a set a counter has counted nothing yet, and its numbers are left out. */
+/** A counter in a set definition has no values. */
 export function printTemplate(state: State): string {
   return state.kind === 'counter' ? 'counter' : printState(state)
 }
 
-/** `rate over 5/second burst 10 packets`; a burst that is the usual one is left out. */
+/** `rate over 5/second burst 10 packets`. The default burst is omitted. */
 export function printRate({ isOver, rate, unit, per, burst }: Limit): string {
   const amount = unit === 'bytes' ? `${printBytes(rate)}/${per}` : `${rate}/${per}`
   const isUsual = burst === (unit === 'bytes' ? 0 : usualPacketBurst)
@@ -36,14 +36,13 @@ export function printRate({ isOver, rate, unit, per, burst }: Limit): string {
   return `rate ${over(isOver)}${amount}${more}`
 }
 
-/** What a limit of packets gets when its burst is not told. */
 const usualPacketBurst = 5
 
 export function printQuota({ isOver, bytes }: Extract<State, { readonly kind: 'quota' }>): string {
   return `${over(isOver)}${printBytes(bytes)}`
 }
 
-/** `10 mbytes`: in the largest unit that leaves no rest. */
+/** Uses the largest unit that divides the value: `10 mbytes`. */
 export function printBytes(bytes: number): string {
   const { amount, unit } = scaleBytes(bytes)
   return `${amount} ${unit}`

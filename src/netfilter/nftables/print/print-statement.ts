@@ -6,7 +6,7 @@ import { typesOf, type ValueType, valueTypeOf } from '../value-type'
 import { isVerdict, printElement, printExpression, printLeft, printVerdict, printVerdictMap } from './print-expression'
 import { printState } from './print-state'
 
-/** `isScript`: for `nft -f`, where a few statements want another spelling than lists have. */
+/** `isScript` selects the syntax of `nft -f`, which differs from listings for a few statements. */
 export type StatementContext = { readonly family: TableFamily; readonly indent: string; readonly isScript: boolean }
 
 export function printRule({ statements, comment }: Rule, place: StatementContext): string {
@@ -121,13 +121,13 @@ function printMatch({ operator, left, right }: Match, { isScript }: StatementCon
   return `${printExpression(left, types)} ${sign}${printExpression(isScript ? keptSet(right) : right, types)}`
 }
 
-/** nft makes a value of a set with one element; the same element twice is still a set of one. */
+/** nft turns a one-element set into a value, but keeps a set if the element is repeated. */
 function keptSet(right: Expression): Expression {
   if (right.kind !== 'set' || right.elements.length !== 1) return right
   return { kind: 'set', elements: [...right.elements, ...right.elements] }
 }
 
-/** `==` and `in` go without saying, but a flag without a sign means `in`, and after an operator a sign must follow. */
+/** `==` and `in` are normally omitted. `==` is needed for flags, where the default is `in`, and after a binary operator. */
 function needsSign(
   operator: Match['operator'],
   left: Expression,
@@ -138,7 +138,7 @@ function needsSign(
   return operator !== '==' || left.kind === 'binary' || (type?.isBitmask === true && right.kind === 'value')
 }
 
-/** `tcp flags syn / fin,syn,rst,ack`: the value, then which flags it is about. */
+/** `tcp flags syn / fin,syn,rst,ack`: the value, then the mask. */
 function printFlagMatch(
   operator: Match['operator'],
   left: Extract<Expression, { readonly kind: 'binary' }>,
@@ -182,7 +182,7 @@ function printTproxy({ address, port: toPort }: Extract<Statement, { readonly ki
   return toPort === undefined ? host : `${host}:${printExpression(toPort, port)}`
 }
 
-/** In family netdev a device stands where other families have an address. */
+/** In netdev tables, the target is a device instead of an address. */
 function printDup({ address, device }: Extract<Statement, { readonly kind: 'dup' }>, family: TableFamily): string {
   const types = family === 'netdev' ? interfaceIndex : []
   const to = address === undefined ? '' : ` to ${printExpression(address, types)}`
@@ -193,7 +193,7 @@ function printSetUpdate({ operation, set, element }: SetUpdate): string {
   return `${operation} @${set} ${braces(element)}`
 }
 
-/** Here the states of an element come after its timeout. */
+/** Here, an element's stateful statements follow its timeout. */
 function braces(element: Element): string {
   const { statements = [], data, ...rest } = element
   const types = { key: typesOf(element.key), data: data === undefined || isVerdict(data) ? [] : typesOf(data) }
@@ -233,7 +233,7 @@ function printLog({ prefix, group, snaplen, queueThreshold, level, flags }: Log)
   return `${start}${numbers}${level === undefined ? '' : ` level ${level}`}${printLogFlags(flags)}`
 }
 
-/** Both flags of TCP share one word. */
+/** The TCP flags share one `tcp` keyword. */
 function printLogFlags(flags: readonly string[]): string {
   const ofTcp = flags.filter((flag) => flag.startsWith('tcp ')).map((flag) => flag.slice(4))
   const others = flags.filter((flag) => !flag.startsWith('tcp '))

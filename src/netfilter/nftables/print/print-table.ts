@@ -9,7 +9,7 @@ import { printRule, type StatementContext } from './print-statement'
 export type TableOptions = {
   /** As `nft -a` does, where handles are known. */
   readonly hasHandles?: boolean
-  /** For `nft -f`, where a few statements want another spelling than lists have. */
+  /** Use the syntax of `nft -f`, which differs from listings for a few statements. */
   readonly isScript?: boolean
 }
 
@@ -68,7 +68,7 @@ function printChain(chain: Chain, family: TableFamily, options: TableOptions): s
   return out.join('')
 }
 
-/** `type filter hook input priority filter; policy accept;`. One device stands in quotes, several do not. */
+/** `type filter hook input priority filter; policy accept;`. A single device is quoted, but a list is not. */
 export function baseLine({ type, hook, priority, devices, policy, flags }: BaseChain, family: TableFamily): string {
   const [first, ...others] = devices
   const on =

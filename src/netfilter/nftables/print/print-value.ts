@@ -9,7 +9,7 @@ export function printValue(value: Value['value'], type: ValueType | undefined): 
   return type?.isDuration === true ? printDuration(value * 1000) : printNumber(value, type)
 }
 
-/** In a range nft writes the numbers behind names, and a duration in seconds. */
+/** In a range, nft prints numbers instead of names, and durations in seconds. */
 export function printRangeEnd(value: Value['value'], type: ValueType | undefined): string {
   const known = typeof value === 'string' ? type?.symbols?.[value] : undefined
   if (known !== undefined) return printNumber(known, type)
