@@ -1,4 +1,4 @@
-/** CoreDNS as a value: the server blocks of the Corefile with their plugins over the cluster's objects, and one function that answers. */
+/** Models CoreDNS: builds a query handler from the Corefile's server blocks and the cluster's objects. */
 import type { Finding, Origin, Parsed } from '#base/finding'
 import { listOf } from '#base/text'
 import type { Cluster, ConfigMap } from '#model/cluster'
@@ -18,19 +18,19 @@ export type DnsServerInput = {
   readonly slices: readonly EndpointSlice[]
   /** The zone to serve when the input has no Corefile. */
   readonly clusterDomain: string
-  /** The search list of the nodes, which CoreDNS has too. */
+  /** The nodes' search list, which CoreDNS inherits. */
   readonly nodeSearch?: readonly string[]
 }
 
 export type DnsServer = {
   readonly answer: Handler
-  /** The zones of cluster names, the reverse ones left out, folded. */
+  /** The cluster's forward zones, in lowercase. */
   readonly clusterZones: readonly string[]
-  /** True when questions of other classes than IN reach the plugins. */
+  /** Whether queries of classes other than IN reach the plugins. */
   readonly takesOtherClasses: boolean
 }
 
-/** Names within names are looked up so many times; then CoreDNS gives up. */
+/** The limit on nested lookups, after which CoreDNS gives up. */
 const mostLookups = 10
 
 export function buildDnsServer(input: DnsServerInput): Parsed<DnsServer> {
@@ -64,7 +64,7 @@ export function buildDnsServer(input: DnsServerInput): Parsed<DnsServer> {
   return { value, findings: [...findings, ...notes.findings, ...missingPlugin(corefile, zones, origin)] }
 }
 
-/** With any of these CoreDNS lets other classes in (core/dnsserver/server.go, EnableChaos). */
+/** Any of these plugins makes CoreDNS accept other classes (EnableChaos in core/dnsserver/server.go). */
 const openers: ReadonlySet<string> = new Set(['chaos', 'forward', 'proxy'])
 
 function dispatch(question: Question, chains: ReadonlyMap<string, Handler>): Reply {
@@ -104,8 +104,8 @@ function readCorefile({ cluster, clusterDomain }: DnsServerInput): Parsed<Corefi
 }
 
 /**
- * A file is a key of the ConfigMap that CoreDNS mounts beside its Corefile; `/etc/coredns/custom` is ConfigMap coredns-custom in
- * AKS and k3s, where a pattern that finds nothing is no mistake.
+ * An imported file is a key of CoreDNS's ConfigMap. On AKS and k3s, `/etc/coredns/custom` is the coredns-custom ConfigMap,
+ * and a pattern may match nothing.
  */
 function importReader(cluster: Cluster, own: ConfigMap): (pattern: string) => readonly string[] | undefined {
   return (pattern) => {
@@ -131,7 +131,7 @@ function fileReader(cluster: Cluster): (path: string) => string | undefined {
   return (path) => files.get(path.split('/').at(-1) ?? '')
 }
 
-/** Blocks of plain DNS on the port that the DNS Service sends to: 53, unless no block has it. */
+/** The plain DNS server blocks on the DNS Service's target port, which is 53 unless no block uses it. */
 function servedBlocks({ blocks }: Corefile, cluster: Cluster): readonly ServerBlock[] {
   const plain = blocks.filter(({ transport }) => transport === 'dns')
   const target = clusterNameservers(cluster).port

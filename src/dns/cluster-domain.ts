@@ -1,4 +1,4 @@
-/** Which domain the kubelets are taken to have, and what differs from the zones that CoreDNS serves. */
+/** Chooses the kubelets' cluster domain, and reports if CoreDNS does not serve it. */
 import type { Finding, Parsed } from '#base/finding'
 import { listOf } from '#base/text'
 import { fqdn } from './domain-name'
@@ -6,7 +6,7 @@ import { dnsFinding } from './findings'
 
 export const defaultClusterDomain = 'cluster.local'
 
-/** Without one given it is the first zone of the Corefile, else the usual one. `zones` are folded, with the closing dot. */
+/** Defaults to the Corefile's first zone, and then to cluster.local. `zones` are lowercase with a trailing dot. */
 export function chooseClusterDomain(given: string | undefined, zones: readonly string[]): Parsed<string> {
   const [first] = zones
   const served = first === undefined || first === '.' ? undefined : first.slice(0, -1)

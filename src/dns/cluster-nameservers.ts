@@ -1,14 +1,14 @@
-/** The cluster's DNS as a Service: where pods send their questions. */
+/** Finds the cluster DNS Service. */
 import type { Cluster } from '#model/cluster'
 import { isHeadless, type Service } from '#model/service'
 
 export type ClusterNameservers = {
   readonly service?: { readonly name: string; readonly namespace: string; readonly addresses: readonly string[] }
-  /** The port of CoreDNS itself that the Service sends UDP to. */
+  /** The Service's UDP target port. */
   readonly port: number
 }
 
-/** Named kube-dns by long custom, or marked by its label. */
+/** The Service is named kube-dns by convention, or has its label. */
 export function clusterNameservers({ services }: Cluster): ClusterNameservers {
   const found = services.get('kube-system/kube-dns') ?? services.get('kube-system/coredns') ?? findLabelled(services)
   if (found === undefined || isHeadless(found) || found.clusterIPs.length === 0) return { port: 53 }

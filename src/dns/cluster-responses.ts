@@ -1,4 +1,4 @@
-/** What a resolver hears in a cluster: CoreDNS's answers, and what is assumed of names outside its zone. */
+/** The responses that a pod's resolver gets: CoreDNS's answers, and assumed ones for external names. */
 import { countOf, listOf } from '#base/text'
 import type { DnsServer } from './build-dns-server'
 import { foldName, isWithin, labelsOf } from './domain-name'
@@ -8,11 +8,11 @@ import type { DnsResponse, SendQuery } from './resolver/attempt'
 export type QueryContext = {
   readonly typed: string
   readonly client?: Client
-  /** Whether a folded name is that of a Service, as NAME.NAMESPACE, or one below it. */
+  /** Whether a lowercase name is NAME.NAMESPACE of a Service, or a subdomain of it. */
   readonly isService?: (name: string) => boolean
 }
 
-/** The name as typed counts as answered outside; what the search list makes of it is assumed not to be there. */
+/** The name as typed is assumed to exist upstream. Its search list expansions are assumed not to. */
 export function queryCluster(server: DnsServer, { typed, client, isService }: QueryContext): SendQuery {
   const asTyped = foldName(typed)
   return (name, type) => {
@@ -23,7 +23,7 @@ export function queryCluster(server: DnsServer, { typed, client, isService }: Qu
       const outside = { isTyped: foldName(name) === asTyped, how: reply.because, isService }
       return { ...hearOutside(name, outside), ...doubts }
     }
-    // An alias is of no use when nobody has the name that it leads to.
+    // A CNAME does not help if its target does not exist.
     const absence = explainAbsence(reply.forwarded.name, isService)
     if (absence === undefined) return hearReply(reply)
     const because = `${reply.because}; assumed absent there: ${absence}`
@@ -39,7 +39,7 @@ export function queryCluster(server: DnsServer, { typed, client, isService }: Qu
   }
 }
 
-/** A nameserver that is not the cluster's: it knows no name of the cluster. */
+/** An external nameserver, which knows no cluster names. */
 export function queryUpstream(clusterZones: readonly string[], { typed, isService }: QueryContext): SendQuery {
   const asTyped = foldName(typed)
   return (name) => {
@@ -50,7 +50,7 @@ export function queryUpstream(clusterZones: readonly string[], { typed, isServic
   }
 }
 
-/** An empty resolv.conf: the C library asks 127.0.0.1, where a pod has no nameserver, and hears so at once. */
+/** With an empty resolv.conf, the C library queries 127.0.0.1 and is refused immediately. */
 export const queryUnreachable: SendQuery = () => ({
   rcode: 'REFUSED',
   answers: [],
@@ -58,7 +58,7 @@ export const queryUnreachable: SendQuery = () => ({
   because: 'resolv.conf has no nameserver, so queries go to 127.0.0.1, where nothing listens',
 })
 
-/** musl sends to all nameservers at once; where these do not say the same, chance decides. */
+/** musl queries all nameservers at once, so the result is a race if they disagree. */
 export function queryClusterAndUpstream(cluster: SendQuery, outside: SendQuery): SendQuery {
   return (name, type) => {
     const heard = cluster(name, type)
@@ -84,7 +84,7 @@ function hearReply({ rcode, answers, because, forwarded, unsure, by, isServiceNa
   }
 }
 
-/** Header and question; then a record whose name is a pointer to the question's has 12 bytes before its data. */
+/** Counts the records that fit after the header and question. With a compressed name, each has 12 bytes before its data. */
 function countFitting(answers: readonly DnsRecord[]): number {
   const [first] = answers
   if (first === undefined) return 0
@@ -107,7 +107,7 @@ function hearOutside(name: string, { isTyped, how, isService }: Outside): DnsRes
   return { rcode: 'NOERROR', answers: [], isPositive: true, because, isForwarded: true }
 }
 
-/** Why no nameserver outside is taken to have the name. */
+/** Explains why the name is assumed not to exist upstream. */
 export function explainAbsence(name: string, isService: QueryContext['isService']): string | undefined {
   const labels = labelsOf(name)
   if (labels.length < 2) return 'it has one label'
@@ -119,10 +119,10 @@ function assumedMissing(because: string): DnsResponse {
   return { rcode: 'NXDOMAIN', answers: [], isPositive: false, because, isAssumed: true }
 }
 
-/** The longest text of records that a column takes. */
+/** The maximum width of the records column. */
 const longestData = 48
 
-/** `10.96.0.20`, `NXDOMAIN`, `no records`: what one attempt brought, in short. */
+/** Summarizes one response: `10.96.0.20`, `NXDOMAIN`, `no records`. */
 export function describeResponse({ rcode, answers, isForwarded }: DnsResponse): string {
   if (rcode !== 'NOERROR') return rcode
   const data = listOf(answers.map(printRecordData))

@@ -1,13 +1,13 @@
-/** Domain names: written with the closing dot, compared without regard to case, and the names that stand for addresses. */
+/** Domain name operations: trailing dots, case folding, zones and reverse names. */
 import { canonicalIp, ipFromBigint, parseIp, printIp } from '#base/ip'
 import { type Prefix, parsePrefix } from '#base/prefix'
 
-/** The name with its closing dot; the root is `.`. */
+/** Adds the trailing dot. The root is `.`. */
 export function fqdn(name: string): string {
   return name.endsWith('.') ? name : `${name}.`
 }
 
-/** DNS knows only ASCII letters as equal in both cases. */
+/** DNS ignores case only for ASCII letters. */
 export function foldName(name: string): string {
   return fqdn(name).replace(/[A-Z]+/g, (letters) => letters.toLowerCase())
 }
@@ -18,7 +18,7 @@ export function labelsOf(name: string): readonly string[] {
   return bare === '' ? [] : bare.split('.')
 }
 
-/** Both names folded: true for the zone itself and for every name below it. */
+/** Whether a name is the zone or below it. Both must be folded. */
 export function isWithin(name: string, zone: string): boolean {
   return zone === '.' || name === zone || name.endsWith(`.${zone}`)
 }
@@ -46,7 +46,7 @@ export function reverseName(address: string): string {
   return `${[...digits].reverse().join('.')}.${ipv6Zone}`
 }
 
-/** The canonical address that a folded reverse name stands for; undefined for any other name, and for a part of one. */
+/** The address of a folded reverse name. Undefined for other names and partial reverse names. */
 export function addressOfReverse(name: string): string | undefined {
   if (name.endsWith(`.${ipv4Zone}`)) {
     return canonicalIp(
@@ -84,7 +84,7 @@ function reverseZone({ ip }: Prefix, length: number, index: number): string {
   return `${labels.slice(labels.length - 2 - kept).join('.')}.`
 }
 
-/** Why a typed name cannot be asked for, as a sentence; undefined when it can. */
+/** Explains why a name is invalid, or returns undefined. */
 export function explainBadName(name: string): string | undefined {
   if (name === '' || name === '.') return 'a name must have at least one label'
   const labels = labelsOf(name)

@@ -1,4 +1,4 @@
-/** The finding codes of this room, with what each means. */
+/** Finding codes of the DNS model. */
 import type { Finding, FindingTable, ObjectRef, Origin } from '#base/finding'
 
 export const findingCodes = {
@@ -113,7 +113,6 @@ export function dnsFinding(code: DnsFindingCode, told: Reported): Finding {
   return { code, severity: findingCodes[code].severity, ...told }
 }
 
-/** A finding about the Corefile. */
 export function corefileFinding(code: DnsFindingCode, told: Reported): Finding {
   return dnsFinding(code, { object: { kind: 'ConfigMap', namespace: 'kube-system', name: 'coredns' }, ...told })
 }

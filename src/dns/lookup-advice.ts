@@ -1,4 +1,4 @@
-/** How a lookup could cost fewer questions: each suggestion is tried and counted before it is made. */
+/** Suggests ways to reduce the queries of a lookup. Each suggestion is simulated first. */
 import { countOf } from '#base/text'
 import { foldName } from './domain-name'
 import { countQueries, type Resolution, type SendQuery } from './resolver/attempt'
@@ -28,7 +28,7 @@ function withDot({ lookup, settings, ask }: LookupCost, found: string): Advice |
   return { change: 'trailing-dot', queries, sentence }
 }
 
-/** The largest ndots that costs least: short names keep their search list. */
+/** Chooses the largest ndots among those with the fewest queries, so that short names keep using the search list. */
 function withNdots(priced: LookupCost, found: string): Advice | undefined {
   const { settings } = priced
   let best: { readonly ndots: number; readonly queries: number } | undefined

@@ -1,10 +1,10 @@
-/** What a name below the cluster's zone asks for (CoreDNS 1.14, plugin/kubernetes/parse.go). */
+/** Parses a name in the cluster zone (plugin/kubernetes/parse.go, CoreDNS 1.14). */
 import { labelsOf } from './domain-name'
 
 export type ParsedQuestion =
-  /** The zone itself, `svc` or `pod` in it: these exist and hold nothing. */
+  /** The zone itself, or its `svc` or `pod` subdomain. These names exist but have no records. */
   | { readonly kind: 'apex' }
-  /** The label that should say `svc` or `pod` says something else, or there are too many labels. */
+  /** The name has neither `svc` nor `pod` in the right place, or has too many labels. */
   | { readonly kind: 'invalid'; readonly because: string }
   | { readonly kind: 'namespace'; readonly branch: Branch; readonly namespace: string }
   | ({ readonly kind: 'object' } & ObjectQuestion)
@@ -47,7 +47,7 @@ export function parseQuestion(name: string, zone: string, isZonal: boolean): Par
   return { ...base, topology: { zone: more.toReversed().join('.'), prefers: second === 'prefer' } }
 }
 
-/** The underscores are customary and may be left out. */
+/** The leading underscore is optional. */
 function withoutUnderscore(label: string): string {
   return label.startsWith('_') ? label.slice(1) : label
 }

@@ -1,9 +1,9 @@
-/** One line of a zone file as a record, for the types that DNS answers here have. */
+/** Parses one zone file line, for the supported record types. */
 import { canonicalIp } from '#base/ip'
 import { fqdn } from './domain-name'
 import type { DnsRecord } from './record'
 
-/** Undefined for other types, and for text that is no record. Without a TTL it is an hour, as CoreDNS's parser has it. */
+/** Returns undefined for other types and invalid text. The default TTL is one hour, as in CoreDNS. */
 export function parseRecord(text: string): DnsRecord | undefined {
   const words = text.replaceAll(/[()]/g, ' ').trim().split(/\s+/)
   const [owner, ...rest] = words

@@ -1,4 +1,4 @@
-/** A lookup as text for people: every question in order with its result and why, the answers, the cost, and how to lower it. */
+/** Prints a lookup: each query with its result and reason, the answers, the cost and ways to reduce it. */
 
 import { printTable, type TerminalStyle } from '#base/terminal'
 import { countOf, listOf, plainText } from '#base/text'
@@ -79,14 +79,14 @@ function sentenceOf(resolution: ClusterResolution): string {
   }
 }
 
-/** Of a name that the cluster's DNS knows in part, the types that it does not. */
+/** For a name that the cluster DNS answers in part, the record types that it forwards. */
 function forwardedTypes({ attempts, found }: ClusterResolution): readonly string[] {
   const own = attempts.filter(({ name }) => name === found)
   const isKnown = own.some(({ answers, isForwarded }) => answers.length > 0 && isForwarded !== true)
   return isKnown ? own.filter(({ isForwarded }) => isForwarded === true).map(({ type }) => type) : []
 }
 
-/** Of several names the one of a Service that is there tells most. */
+/** Prefers the reason for a name that belongs to an existing Service. */
 function explainNotFound({ attempts, lookup }: ClusterResolution): string {
   const names = new Set(attempts.map(({ name }) => name))
   const telling = attempts.find(({ isServiceName }) => isServiceName === true)
@@ -96,7 +96,7 @@ function explainNotFound({ attempts, lookup }: ClusterResolution): string {
   return rcode === 'NOERROR' ? `${name} has no ${type} record: ${because}` : `${name} does not exist: ${because}`
 }
 
-/** The longest list of records that a sentence takes. */
+/** The maximum length of a record list in a message. */
 const longestData = 72
 
 function costOf({ queries, seconds, passes, answers }: ClusterResolution): string {

@@ -27,10 +27,10 @@ export type DnsRecord = AddressRecord | PointerRecord | ServiceRecord | TextReco
 
 export type Rcode = 'NOERROR' | 'FORMERR' | 'SERVFAIL' | 'NXDOMAIN' | 'NOTIMP' | 'REFUSED'
 
-/** Who asks: the pod's namespace, and its address when it has one. */
+/** The querying pod's namespace, and its address if it has one. */
 export type Client = { readonly namespace?: string; readonly address?: string }
 
-/** `name` has its closing dot and the asked case; `type` is `A`, `SRV`, `TYPE65` …; `depth` counts lookups within lookups. */
+/** `name` has a trailing dot and the query's case. `type` is like `A`, `SRV` or `TYPE65`. `depth` counts nested lookups. */
 export type Question = {
   readonly name: string
   readonly type: string
@@ -38,7 +38,7 @@ export type Question = {
   readonly depth?: number
 }
 
-/** Where a question left the cluster: nobody in it can tell what comes back. */
+/** The upstream servers that a query was forwarded to. Their answer is unknown. */
 export type Forwarded = { readonly name: string; readonly to: readonly string[] }
 
 export type Reply = {
@@ -53,7 +53,7 @@ export type Reply = {
   /** The name belongs to an existing Service, whether or not it has records. */
   readonly isServiceName?: boolean
   readonly forwarded?: Forwarded
-  /** What Portolan does not know but would have to, such as plugins that may answer first. */
+  /** Unknowns that could change the reply, such as unmodeled plugins that might answer first. */
   readonly unsure?: readonly string[]
 }
 
@@ -62,7 +62,7 @@ export function emptyReply(rcode: Rcode, by: string, because: string): Reply {
   return { rcode, answers: [], authority: [], additional: [], isAuthoritative: false, by, because }
 }
 
-/** A reply that another plugin's would have to be known for. */
+/** Marks a reply as uncertain. */
 export function withDoubt(reply: Reply, doubt: string): Reply {
   return { ...reply, unsure: [doubt, ...(reply.unsure ?? []).filter((other) => other !== doubt)] }
 }

@@ -1,4 +1,4 @@
-/** A pod's lookup from the name it types to the answer: its resolv.conf, its C library, and the DNS of its cluster. */
+/** Resolves a name for a pod, using its resolv.conf, its C library and the cluster DNS. */
 import { canonicalIp } from '#base/ip'
 import type { DnsServer } from './build-dns-server'
 import { queryCluster, queryClusterAndUpstream, queryUnreachable, queryUpstream } from './cluster-responses'
@@ -21,16 +21,16 @@ export type ClusterLookup = {
   readonly source: DnsSource
   readonly client?: Client
   readonly hosts: readonly HostsEntry[]
-  /** Addresses under which the cluster's DNS is asked. */
+  /** The addresses of the cluster DNS. */
   readonly clusterDns: readonly string[]
   readonly clusterDomain: string
-  /** Whether a folded name is that of a Service, as NAME.NAMESPACE, or one below it. */
+  /** Whether a lowercase name is NAME.NAMESPACE of a Service, or a subdomain of it. */
   readonly isService?: (name: string) => boolean
 }
 
 export type Outcome = 'resolved' | 'forwarded' | 'not-found' | 'failed' | 'unknown'
 
-/** How the pod's nameservers stand to the cluster's DNS: of several, glibc hears the first as long as that says anything. */
+/** Which nameservers the pod queries. With several, glibc uses the first as long as it responds. */
 export type QueryTarget = 'cluster' | 'outside' | 'cluster-first' | 'outside-first' | 'nobody'
 
 export type ClusterResolution = {
@@ -48,7 +48,7 @@ export type ClusterResolution = {
   readonly unsure: readonly string[]
   readonly advice: readonly Advice[]
   readonly asks: QueryTarget
-  /** The line of /etc/hosts that answered without a question. */
+  /** The /etc/hosts entry that answered without a query. */
   readonly hostsEntry?: HostsEntry
 }
 
@@ -103,7 +103,7 @@ function chooseAsk(
   }
 }
 
-/** The cluster's policy leads to its DNS; other nameservers are compared with its addresses. */
+/** The ClusterFirst policy uses the cluster DNS. Other nameservers are compared with its addresses. */
 function whomItAsks({ source, clusterDns, conf }: ClusterLookup, { nameservers }: ResolverSettings): QueryTarget {
   if (source === 'none' && conf.nameservers.length === 0) return 'nobody'
   const own =
@@ -119,7 +119,7 @@ function outcomeOf({ end }: Resolution, answered: readonly Attempt[]): Outcome {
   return end === 'failed' || end === 'stopped' ? 'failed' : 'not-found'
 }
 
-/** A record that both replies hold, such as a CNAME, stands once. */
+/** Removes records that both replies have, such as a CNAME. */
 function mergeAnswers(attempts: readonly Attempt[]): readonly DnsRecord[] {
   const merged = new Map<string, DnsRecord>()
   for (const record of attempts.flatMap(({ answers }) => answers)) merged.set(JSON.stringify(record), record)

@@ -1,4 +1,4 @@
-/** From one message to its reply, in CoreDNS's order: the message, its class, its EDNS version, then the plugins (core/dnsserver). */
+/** Answers one DNS message, checking its format, class and EDNS version in CoreDNS's order (core/dnsserver). */
 import type { Handler } from '#dns/plugins/plugin'
 import type { Client, Reply } from '#dns/record'
 import { badVersion, classIn, rcodes, typeName } from './codes'
@@ -7,7 +7,7 @@ import { writeHeader, writeRefusal, writeReply } from './write-reply'
 
 export type Transport = 'udp' | 'tcp'
 
-/** One line of news about a question that got a reply. */
+/** A log record of an answered query. */
 export type Answered = {
   readonly from: string
   readonly transport: Transport
@@ -18,16 +18,16 @@ export type Answered = {
 
 export type Answering = {
   readonly answer: Handler
-  /** Questions of other classes than IN reach the plugins, as they do when forward is one of them. */
+  /** Whether queries of classes other than IN reach the plugins, as they do with the forward plugin. */
   readonly takesOtherClasses: boolean
-  /** Who is taken to ask, whatever address the message came from. */
+  /** The assumed client, regardless of the message's source address. */
   readonly client?: Client
   readonly note?: (answered: Answered) => void
 }
 
 type Sender = { readonly address: string; readonly transport: Transport }
 
-/** Undefined when nothing is sent back. Never throws: a bug in answering is SERVFAIL, as CoreDNS recovers from a panic. */
+/** Returns undefined if no reply is sent. An exception gives SERVFAIL, as a panic does in CoreDNS. */
 export function answerMessage(message: Buffer, sender: Sender, answering: Answering): Buffer | undefined {
   const evaluated = readQuery(message)
   switch (evaluated.kind) {
@@ -60,7 +60,7 @@ function answerQuery(query: Query, { address, transport }: Sender, answering: An
 const leastSize = 512
 const mostSize = 65535
 
-/** Over UDP what the asker says it can take, and never less than 512. */
+/** For UDP, the client's advertised size, and at least 512 bytes. */
 function sizeLimit(payloadSize: number, transport: Transport): number {
   return transport === 'tcp' ? mostSize : Math.max(leastSize, payloadSize)
 }

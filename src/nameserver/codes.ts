@@ -1,4 +1,4 @@
-/** The numbers of DNS: replies, types and classes. */
+/** DNS response codes, types and classes. */
 import type { Rcode } from '#dns/record'
 
 export const rcodes: Readonly<Record<Rcode, number>> = {
@@ -10,7 +10,7 @@ export const rcodes: Readonly<Record<Rcode, number>> = {
   REFUSED: 5,
 }
 
-/** BADVERS: its upper bits stand in the OPT record. */
+/** BADVERS, whose upper bits are in the OPT record. */
 export const badVersion = 16
 
 export const classIn = 1

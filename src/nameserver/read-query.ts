@@ -1,4 +1,4 @@
-/** One DNS message from outside, judged as CoreDNS's library judges it before any plugin sees it (miekg/dns, acceptfunc.go). */
+/** Validates an incoming DNS message as CoreDNS does before any plugin runs (acceptfunc.go in miekg/dns). */
 import type DNS from 'dns2'
 import { Packet } from 'dns2'
 import { rcodes } from './codes'
@@ -14,7 +14,7 @@ export type Query = {
 
 export type Evaluated =
   | { readonly kind: 'query'; readonly query: Query }
-  /** No reply: it is no message, or a reply itself, or nobody could read the answer. */
+  /** No reply is sent, for example to an unparsable message or a response. */
   | { readonly kind: 'drop' }
   | { readonly kind: 'refuse'; readonly header: Header; readonly rcode: number }
 
@@ -48,12 +48,12 @@ export function readQuery(message: Buffer): Evaluated {
   }
 }
 
-/** The reader takes bits beyond the end for zeros. */
+/** The reader returns zeros past the end instead of failing. */
 function isPast(reader: DNS.Packet.Reader, message: Buffer): boolean {
   return reader.offset > message.length * 8
 }
 
-/** A dot inside a label would be read as the border of two; no name of a cluster has one. */
+/** A dot inside a label would be mistaken for a separator. No cluster name has one. */
 function hasDotInLabel(message: Buffer, start: number): boolean {
   for (let at = start; at < message.length; ) {
     const length = message[at] ?? 0

@@ -1,4 +1,4 @@
-/** DNS on the wire: one address, UDP and TCP, until it is closed. What comes in from outside never ends it. */
+/** A DNS server on UDP and TCP. Invalid input never stops it. */
 import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
@@ -10,7 +10,7 @@ export type ListenAddress = { readonly address: string; readonly port: number }
 
 export type Nameserver = ListenAddress & { readonly close: () => Promise<void> }
 
-/** Port 0 takes any that is free for both. Throws `Failure` when the address cannot be had. */
+/** Port 0 selects a port that is free for both protocols. Throws a `Failure` if the address cannot be bound. */
 export async function serveDns(listen: ListenAddress, answering: Answering): Promise<Nameserver> {
   const connections = new Set<Socket>()
   const tcp = createServer((socket) => {
@@ -39,17 +39,17 @@ function serveDatagrams(socket: UdpSocket, answering: Answering): void {
   socket.on('error', () => {})
   socket.on('message', (message, sender) => {
     const reply = answerMessage(message, { address: plainAddress(sender.address), transport: 'udp' }, answering)
-    // A reply that cannot be sent is the sender's loss alone.
+    // A failed send affects only that client.
     if (reply !== undefined) socket.send(reply, sender.port, sender.address, () => {})
   })
 }
 
-/** On `::` addresses of IPv4 come written as IPv6. */
+/** A socket bound to `::` reports IPv4 clients as IPv4-mapped addresses. */
 function plainAddress(address: string): string {
   return address.replace(/^::ffff:(?=\d+\.)/, '')
 }
 
-/** A connection that is silent for so long is closed, and so many at most are open at once. */
+/** Limits on a connection's idle time, the number of connections, and unsent bytes. */
 const idleMilliseconds = 10_000
 const mostConnections = 256
 const mostUnread = 1 << 20
@@ -75,13 +75,13 @@ function closing(server: { close: (done: () => void) => unknown }): Promise<void
     try {
       server.close(() => done())
     } catch {
-      // One that never listened has nothing to close.
+      // A socket that never listened cannot be closed.
       done()
     }
   })
 }
 
-/** Messages follow one another, each behind its length in two bytes. */
+/** Each TCP message has a two-byte length prefix. */
 function serveConnection(socket: Socket, answering: Answering): void {
   const address = plainAddress(socket.remoteAddress ?? '')
   let held: Buffer = Buffer.alloc(0)
@@ -100,7 +100,7 @@ function serveConnection(socket: Socket, answering: Answering): void {
       const prefix = Buffer.alloc(2)
       prefix.writeUInt16BE(reply.length, 0)
       socket.write(Buffer.concat([prefix, reply]))
-      // One that asks and never reads is not waited for.
+      // Disconnects a client that sends queries but does not read the replies.
       if (socket.writableLength > mostUnread) socket.destroy()
     }
   })

@@ -1,4 +1,4 @@
-/** A reply on the wire: names shortened, cut at a record when it is too long, as CoreDNS cuts it (request/request.go, Scrub). */
+/** Encodes a reply with name compression, and truncates it at a record boundary (Scrub in CoreDNS's request/request.go). */
 import type DNS from 'dns2'
 import { Packet } from 'dns2'
 import type { DnsRecord, Reply } from '#dns/record'
@@ -8,7 +8,7 @@ import type { Query } from './read-query'
 /** The header's flags and the reply's code, which may have upper bits when there is an OPT record. */
 export type ReplyHeader = { readonly rcode: number; readonly isAuthoritative?: boolean; readonly isRecursive?: boolean }
 
-/** A reply with records, at most `most` bytes long; answers that do not fit set the flag TC. */
+/** Encodes a reply of at most `most` bytes, and sets TC if answers do not fit. */
 export function writeReply(query: Query, reply: Reply, most: number): Buffer {
   const { answers, authority, additional } = reply
   const header = {
@@ -19,12 +19,12 @@ export function writeReply(query: Query, reply: Reply, most: number): Buffer {
   return writeMessage(query, header, { sections: [answers, authority, additional], most })
 }
 
-/** A reply that says no more than its code. */
+/** Encodes a reply with only a response code. */
 export function writeRefusal(query: Query, rcode: number): Buffer {
   return writeMessage(query, { rcode }, { sections: [], most: 512 })
 }
 
-/** A message that could not be read has only its header to answer to. */
+/** A reply to an unparsable message has only a header. */
 export function writeHeader({ id, rd, opcode }: DNS.Packet.Header, rcode: number): Buffer {
   const isKnown = rcode === rcodes.NOTIMP
   const counts = { qdcount: 0, ancount: 0, nscount: 0, arcount: 0 }
@@ -56,7 +56,7 @@ function writeMessage(query: Query, header: ReplyHeader, { sections, most }: Bod
   ])
 }
 
-/** Every record that fits in whole, with how many of each section they are; nothing after the first that does not. */
+/** Writes records until one does not fit, and returns the count per section. */
 function writeSections(
   writer: DNS.Packet.Writer,
   sections: Body['sections'],
@@ -75,7 +75,7 @@ function writeSections(
   return { counts, end }
 }
 
-/** The library shortens names when it finds a table of them; the bytes are taken once, at the end. */
+/** The library compresses names if the writer has a name table. The bytes are extracted once, at the end. */
 function startWriter(): DNS.Packet.Writer {
   const nothing = Buffer.alloc(0)
   return Object.assign(new Packet.Writer(), { names: new Map<string, number>(), toBuffer: () => nothing })
@@ -98,7 +98,7 @@ function headerOf({ header }: Query, reply: ReplyHeader, isCut: boolean): DNS.Pa
   })
 }
 
-/** The asker's own OPT record comes back, without its options. */
+/** Echoes the client's OPT record without its options. */
 function optRecord(edns: NonNullable<Query['edns']>, { rcode }: ReplyHeader): Buffer {
   const record = Buffer.alloc(optSize)
   record.writeUInt16BE(typeNumbers.OPT ?? 41, 1)

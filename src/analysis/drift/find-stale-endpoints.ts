@@ -1,4 +1,4 @@
-/** Targets of kube-proxy's rules that no EndpointSlice has. */
+/** Finds targets of kube-proxy's rules that are in no EndpointSlice. */
 import type { Finding } from '#base/finding'
 import { parseIp, printEndpoint, printIp } from '#base/ip'
 import type { EndpointSlice } from '#model/endpoint-slice'
@@ -10,7 +10,7 @@ import { verifyFinding } from './findings'
 
 type Rules = { readonly rulesets: readonly Ruleset[]; readonly nft?: NftRuleset }
 
-/** Slices without any endpoint say nothing about what there is. */
+/** If the slices have no endpoints at all, nothing is reported as stale. */
 export function findStaleEndpoints(rules: Rules, slices: readonly EndpointSlice[]): readonly Finding[] {
   const known = new Set(slices.flatMap(placesOf))
   if (known.size === 0) return []

@@ -1,4 +1,4 @@
-/** The finding codes of this room, with what each means. */
+/** Finding codes for the analysis of a node's rules. */
 import type { Finding, FindingTable } from '#base/finding'
 
 export const findingCodes = {

@@ -1,4 +1,4 @@
-/** The destinations that the nat and filter tables of iptables translate or refuse. */
+/** Lists the destinations that the iptables nat and filter tables translate or reject. */
 import { printIp } from '#base/ip'
 import { parsePort } from '#base/port-range'
 import { commentOf, type Rule, type Ruleset, type Table } from '#netfilter/iptables/rule'
@@ -27,7 +27,7 @@ export function listEntries(ruleset: Ruleset): Entries {
 
 type Site = { readonly ruleset: Ruleset; readonly table: Table }
 
-/** INPUT sees what is for the node itself; POSTROUTING changes no destination. */
+/** INPUT sees only local destinations, and POSTROUTING never changes a destination. */
 function rootsOf(table: Table): ReadonlyMap<string, Reach> {
   const roots = new Map<string, Reach>()
   for (const chain of table.chains.values()) {
@@ -81,7 +81,7 @@ function entriesOfRule({ ruleset, table }: Site, { chain, reach, rule }: Met): E
 
 const none: Entries = { entries: [], hidden: [] }
 
-/** What a rule asks of the destination: one place, with exact ports or none, or something that is not one place. */
+/** The destination that a rule matches: one address with optional exact ports, or a wider match. */
 type Asked = { readonly isLocal: boolean } & (
   | {
       readonly kind: 'place'
@@ -138,7 +138,7 @@ function exactAddress(text: string): string | undefined {
   return isHost ? printIp(prefix.ip) : undefined
 }
 
-/** The single ports of `--dport` and `--dports`, or why there are none to show. */
+/** The single ports of `--dport` and `--dports`, or the reason why they cannot be listed. */
 function portsOf(rule: Rule): readonly number[] | string {
   for (const clause of rule.clauses) {
     if (clause.kind !== 'match') continue

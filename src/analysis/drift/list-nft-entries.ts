@@ -1,4 +1,7 @@
-/** The destinations that nftables rules translate or refuse: kube-proxy's maps, and rules that name an address and a port. */
+/**
+ * Lists the destinations that nftables rules translate or reject, from kube-proxy's maps and from rules with an address
+ * and port.
+ */
 import { type Family, parseIp, printIp } from '#base/ip'
 import type { Element, Expression } from '#netfilter/nftables/expression'
 import type { Chain, NamedSet, Table } from '#netfilter/nftables/ruleset'
@@ -44,14 +47,14 @@ function entriesOfMap(table: Table, map: (typeof proxyMaps)[number]): readonly E
   })
 }
 
-/** kube-proxy lists the addresses that take node ports, which are the node's own, unless all of them do. */
+/** kube-proxy lists the node's NodePort addresses in a set, unless every address accepts NodePorts. */
 function nodePortAddress(table: Table): Extract<Entry['at'], { readonly kind: 'node' }> {
   const [first] = table.sets.get('nodeport-ips')?.elements ?? []
   const text = first === undefined ? undefined : constantOf(first.key)
   return typeof text === 'string' ? { kind: 'node', text } : { kind: 'node' }
 }
 
-/** `service-KHN6ECMT-shop/web/tcp/http` is of shop/web:http. */
+/** The chain `service-KHN6ECMT-shop/web/tcp/http` belongs to shop/web:http. */
 function nameOfChain({ data }: Element, map: string): string {
   const target = data?.kind === 'goto' || data?.kind === 'jump' ? data.target : ''
   const match = /^[a-z]+-[A-Z0-9]+-([^/]+\/[^/]+)\/[^/]+\/([^/]*)$/.exec(target)
@@ -118,7 +121,7 @@ type Asked = {
   protocol?: Entry['protocol']
   ports: readonly number[]
   isLocal: boolean
-  /** Why there is no single place to show. */
+  /** Why the rule has no single destination. */
   why?: string
 }
 

@@ -1,4 +1,4 @@
-/** Who wrote a node's rules, and what that means for a question about Services. */
+/** Recognizes the programs that wrote a node's rules, and reports how they affect Service traces. */
 import type { Finding } from '#base/finding'
 import { countOf } from '#base/text'
 import type { RulesetParse } from '#netfilter/iptables/parse-save'
@@ -6,7 +6,7 @@ import type { Rule, Ruleset, Table } from '#netfilter/iptables/rule'
 import { targetOf } from '#netfilter/iptables/saved-rule'
 import { verifyFinding } from './findings'
 
-/** The makers whose chains a ruleset shows, by the chain names they use. */
+/** Programs and the chain names that identify them. */
 const makers: readonly { readonly name: string; readonly chain: RegExp }[] = [
   { name: 'kube-proxy', chain: /^KUBE-(SVC|SEP|SERVICES|NODEPORTS|EXT|FW|XLB|SVL)/ },
   { name: 'IPVS', chain: /^IPVS$/ },
@@ -31,7 +31,7 @@ export function ruleOwnersOf(rulesets: readonly Ruleset[]): readonly string[] {
   return makers.filter((maker) => chains.some((name) => maker.chain.test(name))).map((maker) => maker.name)
 }
 
-/** What a person who asks for a Service must know of this dump before any answer. */
+/** Reports the properties of a dump that affect any Service verdict. */
 export function recognizeNode({ rulesets, signs }: Pick<RulesetParse, 'rulesets' | 'signs'>): readonly Finding[] {
   const findings: Finding[] = []
   const hasServices = rulesets.some(hasServiceChains)

@@ -1,11 +1,11 @@
-/** A destination that rules translate or refuse, and the rules that have none to show. */
+/** A destination that rules translate or reject, and the rules without a single destination. */
 import type { Family } from '#base/ip'
 import { countOf } from '#base/text'
 
 export type Entry = {
   /** `shop/web:http`, or the chain in parentheses. */
   readonly name: string
-  /** An address; or any address of the node, one of which may be told; or any address at all. */
+  /** A specific address, any address of the node (with an optional example), or any address. */
   readonly at:
     | { readonly kind: 'address'; readonly text: string }
     | { readonly kind: 'node'; readonly text?: string }
@@ -13,7 +13,7 @@ export type Entry = {
   readonly family: Family
   readonly port: number
   readonly protocol: 'tcp' | 'udp' | 'sctp'
-  /** A rule that should send somewhere, not one that refuses. */
+  /** The rule translates the destination instead of rejecting it. */
   readonly isTranslation: boolean
 }
 
@@ -21,7 +21,7 @@ export type HiddenRule = { readonly why: string; readonly line: number | undefin
 
 export type Entries = { readonly entries: readonly Entry[]; readonly hidden: readonly HiddenRule[] }
 
-/** Each destination once, the first rule's. */
+/** Keeps the first entry for each destination. */
 export function uniqueEntries(entries: readonly Entry[]): readonly Entry[] {
   const unique = new Map<string, Entry>()
   for (const entry of entries) {
@@ -48,7 +48,7 @@ export function summarizeHidden(hidden: readonly HiddenRule[]): string | undefin
   return `${countOf(hidden.length, 'rule')} not shown: ${parts.join(', ')}`
 }
 
-/** A comment of kube-proxy's names a Service; any other rule is told by its chain. */
+/** The Service in a kube-proxy comment, or else the rule's chain. */
 export function nameOfRule(comment: string | undefined, chain: string): string {
   const text = comment?.replace(
     / (cluster IP|external IP|loadbalancer IP|has no (local )?endpoints|external destinations|loadbalancer ingress)$/,

@@ -1,20 +1,20 @@
-/** From where a chain is entered: with every destination, with the node's own, with some, or with one that is shown already. */
+/** Computes which destinations can reach each chain. */
 
-/** From the narrowest to the widest. `shown`: only by rules that stand in the survey themselves. */
+/** From narrowest to widest. `shown` means only through rules that the survey already lists. */
 export type Reach = 'shown' | 'some' | 'local' | 'any'
 
 const widths: Readonly<Record<Reach, number>> = { shown: 0, some: 1, local: 2, any: 3 }
 
-/** `reach` says what the jump itself asks of the destination. */
+/** `reach` is the jump's own restriction on the destination. */
 export type Jump = { readonly target: string; readonly reach: Reach }
 
 export type ReachInput = {
-  /** The chains the kernel calls, with what it calls them for. */
+  /** The base chains, with the destinations that each one sees. */
   readonly roots: ReadonlyMap<string, Reach>
   readonly jumpsOf: (chain: string) => readonly Jump[]
 }
 
-/** Chains that nothing enters are left out. Each is walked again only when it turns out to be wider. */
+/** Omits unreachable chains. A chain is visited again only if its reach widens. */
 export function reachOf({ roots, jumpsOf }: ReachInput): ReadonlyMap<string, Reach> {
   const found = new Map<string, Reach>()
   const open = [...roots].map(([target, reach]): Jump => ({ target, reach }))

@@ -1,4 +1,4 @@
-/** Traces every destination that a ruleset translates or refuses: the answer to "explain this iptables-save". */
+/** Traces every destination that a ruleset translates or rejects. */
 import type { Finding } from '#base/finding'
 import { type Family, parseIp, printEndpoint } from '#base/ip'
 import { compareText, countOf } from '#base/text'
@@ -11,18 +11,18 @@ import { listNftEntries } from './list-nft-entries'
 import { type Entry, type HiddenRule, uniqueEntries } from './survey-entry'
 
 export type SurveyRow = {
-  /** `shop/web:http`, or in parentheses the chain of the rule that takes it. */
+  /** `shop/web:http`, or the rule's chain in parentheses. */
   readonly name: string
   /** `10.96.0.20:80`, `this node:30080`, or `any:25`. */
   readonly destination: string
   readonly family: Family
   readonly protocol: PacketProtocol
   readonly trace: Trace
-  /** What is unusual about the answer, as sentences. */
+  /** Messages about anything unusual in the result. */
   readonly anomalies: readonly string[]
 }
 
-/** RFC 5737 and RFC 3849 addresses stand for the node where its own are not given, and for any other address. */
+/** Documentation addresses (RFC 5737, RFC 3849) represent an unknown node address and an arbitrary destination. */
 const standIn = { ipv4: '192.0.2.1', ipv6: '2001:db8::1' } as const
 const elsewhere = { ipv4: '198.51.100.1', ipv6: '2001:db8:1::1' } as const
 
@@ -32,7 +32,7 @@ export type Survey = {
   /** By name, then destination. */
   readonly rows: readonly SurveyRow[]
   readonly hidden: readonly HiddenRule[]
-  /** What the traces told, each kind once. */
+  /** The findings of all traces, one per code. */
   readonly findings: readonly Finding[]
 }
 
@@ -40,7 +40,7 @@ export function surveyServices(input: SurveyInput): readonly SurveyRow[] {
   return surveyRules(input).rows
 }
 
-/** Each row costs what its own trace costs: long chains are entered by address and port. */
+/** Long chains are indexed by address and port, so the cost per row does not grow with the ruleset. */
 export function surveyRules(input: SurveyInput): Survey {
   const found = [...input.rulesets.map(listEntries), ...nftTablesOf(input).map(listNftEntries)]
   const findings = new Map<string, Finding>()
@@ -54,7 +54,7 @@ export function surveyRules(input: SurveyInput): Survey {
   }
 }
 
-/** Without those that iptables-nft keeps and that the input has as iptables rules too. */
+/** Omits iptables-nft tables that the input also has as iptables rules. */
 function nftTablesOf({ rulesets, nft }: SurveyInput): readonly Table[] {
   const twins = rulesets
     .filter((ruleset) => ruleset.variant !== 'legacy')

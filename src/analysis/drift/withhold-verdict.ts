@@ -1,4 +1,4 @@
-/** When a ruleset is no ground to say "allowed": it holds nothing about the packet, or something else translates Services. */
+/** Withholds an allowed verdict if the ruleset has no rules for the packet, or if another component translates Services. */
 import type { Family } from '#base/ip'
 import type { Reason, Trace, Verdict } from '#model/trace'
 import type { Ruleset } from '#netfilter/iptables/rule'
@@ -8,11 +8,11 @@ export type VerdictBasis = {
   readonly family: Family
   readonly rulesets: readonly Ruleset[]
   readonly nft?: NftRuleset
-  /** The codes of what was found out about the node. */
+  /** The finding codes reported for the node. */
   readonly codes: ReadonlySet<string>
 }
 
-/** The trace, or `unknown` in place of an `allowed` that rests on nothing. */
+/** Replaces an unsupported `allowed` verdict with `unknown`. */
 export function withholdVerdict(trace: Trace, ground: VerdictBasis): Trace {
   const reason = reasonToDoubt(ground)
   const { kind, because } = trace.verdict
@@ -50,7 +50,7 @@ export function reasonToDoubt({ family, rulesets, nft, codes }: VerdictBasis): R
     const sentence = 'the listing omits set and map elements (nft -t), so their targets are unknown'
     return { code: 'trace.incomplete', sentence }
   }
-  // nft tells all chains of a table before their rules: of a listing that was cut, a chain may look empty that is not.
+  // nft lists all chains before their rules, so a chain in a truncated listing can look empty.
   if (codes.has('nft.cut-json')) {
     return {
       code: 'trace.incomplete',
@@ -70,7 +70,7 @@ export function reasonToDoubt({ family, rulesets, nft, codes }: VerdictBasis): R
   return undefined
 }
 
-/** What `nft list chains`, `list chain`, `list sets` and `list map` print: things that rules lead to, without the rules. */
+/** Recognizes partial listings, such as the output of `nft list chains`, `list chain`, `list sets` and `list map`. */
 export function isPartOfRuleset({ tables }: NftRuleset): boolean {
   const chains = [...tables.values()].flatMap((table) => [...table.chains.values()])
   const hasBase = chains.some(({ base }) => base !== undefined)

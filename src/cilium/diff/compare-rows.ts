@@ -1,4 +1,4 @@
-/** Two sets of rows by key: findings for what one has and the other has not, and for fields that differ. */
+/** Compares two sets of map entries by key, and reports missing, extra and different ones. */
 import type { Finding } from '#base/finding'
 import { compareText } from '#base/text'
 import type { RowSource } from '#cilium/maps/map-source'
@@ -32,7 +32,7 @@ type Pairs = {
   readonly stale: readonly ParsedEntry[]
 }
 
-/** Keys of a dump may tell less than ours: no protocol before 1.17, and no port of a backend from 1.18 on. */
+/** A dump's keys can be less specific: they have no protocol before 1.17, and no backend port since 1.18. */
 export function pairRows(expected: ExpectedRows, map: ParsedMap): Pairs {
   const byShort = new Map<string, string[]>()
   for (const key of expected.keys())
@@ -66,7 +66,7 @@ function isPassedOver(kind: ParsedMap['kind'], { key, fields }: ParsedEntry): bo
   return isAddress && (['1', '4', '8'].includes(fields.identity ?? '') || isRouter(fields))
 }
 
-/** Routers and health endpoints of other nodes have rows that only CiliumNode objects imply. */
+/** Only CiliumNode objects show the router and health addresses of other nodes. */
 function isRouter({ identity, node }: ParsedEntry['fields']): boolean {
   return identity === '6' && node !== undefined && node !== 'none'
 }
@@ -125,7 +125,7 @@ export function hintOf({ unread = 0 }: ParsedMap): Pick<Finding, 'hint'> {
   return { hint: `it may be ${unread === 1 ? 'the entry' : `one of the ${unread} entries`} that could not be parsed` }
 }
 
-/** An object stands before the message; what no object implies is told behind it. */
+/** A suffix that explains an entry which has no source object. */
 function byNote({ object, note }: RowSource): string {
   return object === undefined ? ` (${note ?? 'added by the agent'})` : ''
 }

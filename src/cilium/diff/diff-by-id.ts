@@ -1,4 +1,4 @@
-/** Maps whose rows are numbers of the node's own: what they stand for its other dumps tell, and what they should hold the objects. */
+/** Compares maps that hold node-allocated IDs, resolving the IDs through the node's other dumps. */
 import type { Finding } from '#base/finding'
 import { type Family, printEndpoint, printIp } from '#base/ip'
 import { countOf, listOf } from '#base/text'
@@ -9,15 +9,15 @@ import { serviceFlags } from '#cilium/maps/service-flags'
 import { locationOf } from './compare-rows'
 import { diffFinding } from './findings'
 
-/** Numbers of the dumped maps, by family where each family has maps of its own. */
+/** The IDs found in the dumped maps. */
 export type NodeNumbers = {
-  /** Frontends, as `10.96.0.50:80/TCP`, by their number. */
+  /** Frontends such as `10.96.0.50:80/TCP`, by ID. */
   readonly services: ReadonlyMap<number, string>
-  /** Addresses of backends by number; absent where no dump of backends tells numbers. */
+  /** Backend addresses by ID. Undefined if no dump has backend IDs. */
   readonly backends: ReadonlyMap<number, string> | undefined
   /** A raw dump has one backend map per IP family, and can lack one. */
   readonly backendFamilies: ReadonlySet<Family>
-  /** All numbers of reverse NAT that the dumps know; absent where none tells them. */
+  /** All reverse NAT IDs in the dumps. Undefined if no dump has them. */
   readonly reverse: ReadonlySet<number> | undefined
   /** The node's own addresses, including those that no object lists. */
   readonly hostIps: ReadonlySet<string>
@@ -112,14 +112,14 @@ type Counting = {
   readonly tell: (message: string) => readonly Finding[]
 }
 
-/** Without numbers of backends: each must have its turn. */
+/** Without backend IDs, only the number of distinct backends can be checked. */
 function compareCounts(table: readonly number[], { frontend, service, tell }: Counting): readonly Finding[] {
   const there = new Set(table).size
   if (there === service.slots.length) return []
   return tell(`the Maglev table of ${frontend} has ${countOf(there, 'backend')}, expected ${service.slots.length}`)
 }
 
-/** Members are pairs of a backend and a Service with affinity. */
+/** Each entry pairs a backend with a Service that has session affinity. */
 export function compareAffinity(maps: NodeMaps, map: ParsedMap, numbers: NodeNumbers): readonly Finding[] {
   const wanted = new Map(maps.lb.services.map((service) => [frontendText(service), service]))
   return [...staleAffinity(wanted, map, numbers), ...(map.isCut ? [] : missingAffinity(wanted, map, numbers))]

@@ -1,4 +1,4 @@
-/** A node's dumped maps against those that the objects imply: what is missing, what is stale, what says something else. */
+/** Compares a node's dumped maps with the expected ones, and reports missing, stale and different entries. */
 
 import type { Finding } from '#base/finding'
 import { countOf, listOf } from '#base/text'
@@ -22,12 +22,12 @@ import { readAllocatedIds } from './read-allocated-ids'
 
 export type MapsDiff = {
   readonly maps: NodeMaps
-  /** Of the comparison alone. */
+  /** Only the findings of the comparison. */
   readonly findings: readonly Finding[]
   readonly compared: number
 }
 
-/** `states` are dumps of connections and translations, which traffic makes. */
+/** `states` are conntrack and NAT dumps. */
 export function diffMaps(
   cluster: Cluster,
   found: readonly ParsedMap[],
@@ -49,7 +49,7 @@ export function diffMaps(
   return { maps, findings: dedupe(findings), compared: found.length + states.length }
 }
 
-/** Two commands may show one map. */
+/** Two dumps can show the same map. */
 function dedupe(findings: readonly Finding[]): readonly Finding[] {
   return [...new Map(findings.map((finding) => [`${finding.code} ${finding.message}`, finding])).values()]
 }
@@ -102,7 +102,7 @@ function unusedIdentities({ world: context }: NodeMaps, map: ParsedMap): readonl
   return [diffFinding('maps-diff.identity-unused', { message, origin: unused[0]?.origin ?? map.origin })]
 }
 
-/** Rows of the host are the node's own: a wrong `--node` is told before all that differs for it. */
+/** Host entries identify the node, so a wrong `--node` is reported before the differences that it causes. */
 function reportOtherNode({ nodes, ciliumNodes }: Cluster, map: ParsedMap, node: string): readonly Finding[] {
   if (map.kind !== 'ipcache') return []
   const owners = new Map([

@@ -1,4 +1,4 @@
-/** Rows that traffic left on a node: connections and translations to what is gone, or that get into each other's way. */
+/** Checks conntrack and NAT entries for deleted pods, collisions and port exhaustion. */
 import type { Finding, Origin } from '#base/finding'
 import { type Ip, printEndpoint, printIp } from '#base/ip'
 import { containsIp } from '#base/prefix'
@@ -15,7 +15,7 @@ import { type NodeState, newState } from '#cilium/path/state-tables'
 import type { NodeNumbers } from './diff-by-id'
 import { diffFinding, type MapsDiffCode } from './findings'
 
-/** Dumps of `bpf ct list` and `bpf nat list`, as text or JSON, with what a sysdump wraps around them; and of their maps as bytes. */
+/** Recognizes `bpf ct list` and `bpf nat list` as text or JSON, also inside a sysdump, and raw dumps of those maps. */
 export function isStateDump({ file, text }: DumpFile): boolean {
   const body = unwrap(text).text.trimStart()
   if (isRawStart(body)) return firstRaw(file, body).some((row) => stateMapOf(file, row) !== undefined)
@@ -27,7 +27,7 @@ function isRawStart(body: string): boolean {
   return /^key:/.test(body) || /^\[\s*\{\s*"key"/.test(body)
 }
 
-/** Enough of it to know the map by. */
+/** Parses only enough to identify the map. */
 function firstRaw(file: string, body: string): readonly RawRow[] {
   if (body.startsWith('key:')) return parseRawText(file, `${body.slice(0, 4000)}\nkey:`)?.rows.slice(0, 1) ?? []
   const end = body.indexOf('}')
@@ -111,7 +111,7 @@ function connectionFindings({ ct }: NodeState, { maps, numbers, origin }: Asked)
   ]
 }
 
-/** Addresses in the pod ranges that are neither a pod's nor the node's own; without ranges nothing is called gone. */
+/** Matches addresses in the pod CIDRs that no pod or node owns. Without known CIDRs, it matches nothing. */
 function goneFrom({ world: context, lxc }: NodeMaps): (ip: Ip) => boolean {
   const { cluster } = context
   const ranges = podRanges({ cluster })
@@ -165,7 +165,7 @@ function ownAddresses({ world: context, lxc, egress }: NodeMaps): (ip: Ip) => bo
   return (ip) => texts.has(printIp(ip))
 }
 
-/** To one destination each translated port is one connection's: of two the answers go to one of them alone. */
+/** If two connections to one destination share a translated port, only one of them gets the replies. */
 function collisions(forward: readonly NatRow[], origin: Origin): readonly Finding[] {
   const groups = groupBy(forward, (row) => `${row.protocol} ${natTarget(row)} → ${endText(row.destination, row.port)}`)
   const twice = [...groups].filter(
@@ -183,7 +183,7 @@ function collisions(forward: readonly NatRow[], origin: Origin): readonly Findin
   })
 }
 
-/** Each is written with its twin; one that is alone was evicted, and its answers are the host’s own. */
+/** NAT entries are created in pairs. If one was evicted, replies go to the host. */
 function unpaired(forward: readonly NatRow[], reverse: readonly NatRow[], origin: Origin): readonly Finding[] {
   const [ahead, back] = [new Set(forward.map(forwardKey)), new Set(reverse.map(reverseKey))]
   const alone = [
@@ -202,12 +202,12 @@ function forwardKey({ protocol, source, sourcePort, destination, port, to }: Nat
   return [protocol, endText(source, sourcePort), endText(destination, port), endText(to.ip, to.port)].join(' ')
 }
 
-/** From the world to the translated address, and back to the source. */
+/** The key of the reverse entry, from the destination to the translated address. */
 function reverseKey({ protocol, source, sourcePort, destination, port, to }: NatRow): string {
   return [protocol, endText(to.ip, to.port), endText(source, sourcePort), endText(destination, port)].join(' ')
 }
 
-/** Ports from 32768 on are shared by all that one address hides, towards one destination. */
+/** All connections from one address to one destination share the ports from 32768 up. */
 const portCount = 32_768
 
 function scarce(forward: readonly NatRow[], origin: Origin): readonly Finding[] {

@@ -1,4 +1,4 @@
-/** What the objects imply, in the form that dumps are read into. */
+/** Converts the expected maps into the form of parsed dumps. */
 
 import { printIp } from '#base/ip'
 import { printPrefix } from '#base/prefix'
@@ -16,7 +16,7 @@ export type ExpectedRow = {
   readonly source: RowSource
   /** A healthy node may lack the entry. */
   readonly isOptional?: boolean
-  /** Other values that are as right, by field. */
+  /** Other acceptable values, by field. */
   readonly others?: Readonly<Record<string, readonly string[]>>
 }
 
@@ -50,7 +50,7 @@ export function expectedRows(maps: NodeMaps, kind: PlainKind): ExpectedRows {
   return readers[kind]()
 }
 
-/** Numbers of endpoints that are made up are no news of the node. */
+/** Placeholder endpoint IDs are not compared. */
 function lxcRows({ lxc, world: context }: NodeMaps): ExpectedRows {
   const madeUp = new Set(context.endpoints.filter(({ isNumbered }) => isNumbered).map(({ id }) => id))
   return new Map(

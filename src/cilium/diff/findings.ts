@@ -1,4 +1,4 @@
-/** What differs between the maps of a real node and those that the objects imply. */
+/** Finding codes for differences between a node's maps and the expected ones. */
 import type { Finding, FindingTable } from '#base/finding'
 
 export const mapsDiffFindings = {

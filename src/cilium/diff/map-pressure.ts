@@ -1,4 +1,4 @@
-/** Maps that are nearly full: what comes next finds no room. */
+/** Reports maps that are nearly full. */
 import type { Finding } from '#base/finding'
 import { ipcacheLayout, lbLayout, lxcLayout, policyLayout } from '#cilium/maps/map-layouts'
 import type { NodeMaps } from '#cilium/maps/node-maps'

@@ -1,4 +1,4 @@
-/** Numbers that a node drew for itself, as its dump tells them: of endpoints, of label sets and of prefixes. */
+/** Reads the IDs that a node allocated for endpoints, label sets and prefixes from its dump. */
 import { parsePrefix } from '#base/prefix'
 import type { GivenIdentity } from '#cilium/identities/identities'
 import { type LabelSet, labelSet, parseLabel, printLabelSet } from '#cilium/identities/label'
@@ -7,7 +7,7 @@ import { prefixLabels } from '#cilium/identities/prefix-identities'
 import type { AllocatedIds, NodeContext } from '#cilium/maps/node-context'
 import type { ParsedEntry, ParsedMap } from '#cilium/maps/parse/parsed-map'
 
-/** `world` is the node without any of them: whose labels are in question. */
+/** `context` is the node's state without these IDs. */
 export function readAllocatedIds(context: NodeContext, maps: readonly ParsedMap[]): AllocatedIds {
   const rows = (kind: ParsedMap['kind']): readonly ParsedEntry[] =>
     maps.filter((map) => map.kind === kind).flatMap((map) => map.rows)
@@ -34,7 +34,7 @@ function isOfPods(number: number): boolean {
   return number >= firstClusterNumber && number < firstLocalNumber - 1
 }
 
-/** Pods of one set of labels share a number: the one that most of their addresses have on the node. */
+/** Pods with the same labels share an identity, so the ID that most of their addresses have wins. */
 function voted(
   context: NodeContext,
   rows: readonly ParsedEntry[],

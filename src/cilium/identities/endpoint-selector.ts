@@ -10,12 +10,12 @@ export type Requirement = {
   readonly values: readonly string[]
 }
 
-/** All requirements must hold; none at all is the wildcard. */
+/** All requirements must match. An empty list is the wildcard. */
 export type EndpointSelector = { readonly requirements: readonly Requirement[] }
 
 export const wildcardSelector: EndpointSelector = { requirements: [] }
 
-/** Keys of Kubernetes' own kinds are of the source `k8s` as they stand; Cilium's name a source, or mean any. */
+/** Keys in Kubernetes policies have the source `k8s`. Keys in Cilium policies can name a source, and default to `any`. */
 export function endpointSelector(selector: LabelSelector, source: 'any' | 'k8s' = anySource): EndpointSelector {
   const labels = Object.entries(selector.matchLabels).map(([key, value]) => ({
     ...placeOf(key, source),
@@ -63,7 +63,7 @@ function printRequirement({ source, key, operator, values }: Requirement): strin
   return `${name} ${operator} (${values.join(', ')})`
 }
 
-/** Node affinity alone knows Gt and Lt: such an expression can select nothing. */
+/** Gt and Lt are valid only in node affinity, so such an expression selects nothing. */
 function requirementOf({ key, operator, values }: Expression, source: 'any' | 'k8s'): Requirement {
   const at = placeOf(key, source)
   if (operator === 'Gt' || operator === 'Lt') return { ...at, operator: 'In', values: [] }

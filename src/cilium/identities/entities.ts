@@ -3,7 +3,7 @@ import { ciliumEntities } from '#model/cilium-policy'
 import { addRequirement, type EndpointSelector, wildcardSelector } from './endpoint-selector'
 import { clusterKey } from './label'
 
-/** Two of them the agent knows and the CRD refuses. */
+/** The agent knows world-ipv4 and world-ipv6, but the CRD rejects them. */
 export const entityNames = [...ciliumEntities, 'world-ipv4', 'world-ipv6'] as const
 export type EntityName = (typeof entityNames)[number]
 
@@ -11,7 +11,7 @@ export function isEntity(text: string): text is EntityName {
   return (entityNames as readonly string[]).includes(text)
 }
 
-/** Any of the selectors may match. `none` names an identity that nobody has. */
+/** An endpoint matches if any of the selectors does. `none` selects an identity that no endpoint has. */
 export function entitySelectors(name: EntityName, clusterName: string): readonly EndpointSelector[] {
   if (name === 'all') return [wildcardSelector]
   if (name === 'world') return ['world', 'world-ipv4', 'world-ipv6'].map(reserved)

@@ -1,6 +1,6 @@
 /**
- * The identities of a cluster: one number for each set of labels that pods have. CiliumIdentity objects in the input tell
- * the numbers; other sets are numbered from the cluster's first in the order of their printed labels, where Cilium would draw at random.
+ * Assigns one identity to each set of pod labels. IDs come from CiliumIdentity objects, or else are sequential in label
+ * order, where Cilium would pick them at random.
  */
 import { compareText } from '#base/text'
 import { type LabelSet, printLabelSet } from './label'
@@ -18,7 +18,7 @@ export type GivenIdentity = { readonly number: number; readonly labels: LabelSet
 /** By the printed set of labels. */
 export type IdentityTable = ReadonlyMap<string, Identity>
 
-/** Of two given numbers for one set the lower one counts. Numbers beyond the range of pods are taken as they are given. */
+/** If a label set has two given IDs, the lower one wins. IDs outside the pod range are accepted. */
 export function allocateIdentities(
   sets: Iterable<LabelSet>,
   given: readonly GivenIdentity[] = [],

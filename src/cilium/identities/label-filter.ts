@@ -1,7 +1,7 @@
 /**
- * Which labels count for an identity: the default filter and configured ones. Mirrors pkg/labelsfilter, Cilium 1.16 to 1.19.
- * A label is left out where a pattern with `!` matches, unless one without matches more of it than the shortest of those;
- * one configured pattern without `!` leaves out all that no pattern without `!` matches.
+ * Selects the identity-relevant labels. Mirrors pkg/labelsfilter, Cilium 1.16 to 1.19. A label is excluded if a `!`
+ * pattern matches, unless an include pattern matches more of it than the shortest exclusion. Configuring any include
+ * pattern excludes all labels that match none.
  */
 import { type CiliumVersion, defaultCiliumVersion, supports } from '#model/cilium-version'
 import type { Label } from './label'
@@ -11,7 +11,7 @@ type Pattern = { readonly source: string; readonly regexp: RegExp; readonly isEx
 export type LabelFilter = {
   readonly patterns: readonly Pattern[]
   readonly keepsOthers: boolean
-  /** Answers by `source:key`: a cluster has few keys and many labels. */
+  /** Cached by `source:key`, because a cluster has few keys and many labels. */
   readonly known: Map<string, boolean>
 }
 
@@ -31,7 +31,7 @@ function defaultsOf(version: CiliumVersion): readonly string[] {
     String.raw`!apps\.kubernetes\.io/pod-index`,
     String.raw`!batch\.kubernetes\.io/job-completion-index`,
     String.raw`!batch\.kubernetes\.io/controller-uid`,
-    // The documentation has it without `.*`, which the source of no version does.
+    // The documentation omits the leading `.*`, but the source of every release has it.
     String.raw`!.*beta\.kubernetes\.io`,
     String.raw`!k8s\.io`,
     '!pod-template-generation',
@@ -40,14 +40,14 @@ function defaultsOf(version: CiliumVersion): readonly string[] {
     '!annotation.*',
     '!controller-uid',
     '!etcd_node',
-    // Since Kubernetes 1.35 pods have those of their node.
+    // Since Kubernetes 1.35, pods inherit their node's topology labels.
     ...(supports(version, 'topologyLabelsFiltered') ? [String.raw`!topology\.kubernetes\.io`] : []),
   ]
 }
 
 /**
- * `configured` is the value of the option `labels`: patterns apart by blanks, each with `!` behind its source, if it has one
- * (`k8s:!job`). A pattern that is no regular expression is left out.
+ * `configured` is the `labels` option: space-separated patterns, with any `!` after the source (`k8s:!job`). Invalid
+ * regular expressions are ignored.
  */
 export function parseLabelFilter(configured = '', version: CiliumVersion = defaultCiliumVersion): LabelFilter {
   const own = configured
@@ -81,7 +81,7 @@ function asksPatterns(source: string, key: string, { patterns, keepsOthers }: La
   return (keepsOthers && leftOut === 0) || kept > leftOut
 }
 
-/** A source is compared as it is written: `any` is none that a label has. */
+/** The source is compared literally, so `any` matches no label. */
 function parsePattern(text: string): Pattern | undefined {
   const colon = text.indexOf(':')
   const source = text.slice(0, Math.max(colon, 0))

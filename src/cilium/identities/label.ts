@@ -3,11 +3,11 @@ import { compareText } from '#base/text'
 
 export type Label = { readonly source: string; readonly key: string; readonly value: string }
 
-/** Labels by key, as a selector without source asks for any source; sorted, so that equal sets print equal. */
+/** A sorted label set, indexed by key for selectors that match any source. */
 export type LabelSet = {
   readonly labels: readonly Label[]
   readonly byKey: ReadonlyMap<string, readonly Label[]>
-  /** All of them, printed. */
+  /** The printed form of the whole set. */
   readonly text: string
 }
 
@@ -20,7 +20,7 @@ export const anySource = 'any'
 
 const reservedPrefix = 'reserved.'
 
-/** `k8s:app=web`; a text without source counts as `otherwise`. */
+/** Parses `k8s:app=web`. `otherwise` is the default source. */
 export function parseLabel(text: string, otherwise = 'unspec'): Label {
   const { source, key: rest } = splitKey(text, otherwise)
   const equals = rest.indexOf('=')
@@ -29,8 +29,8 @@ export function parseLabel(text: string, otherwise = 'unspec'): Label {
 }
 
 /**
- * Splits `k8s:app`: whatever stands before a colon is the source, known or not. `$host` and `reserved.host` are short for
- * `reserved:host`, but `k8s.app` is a key as it stands. Mirrors parseSource.
+ * Splits `k8s:app` at the colon. `$host` and `reserved.host` mean `reserved:host`, but `k8s.app` is a plain key. Mirrors
+ * parseSource.
  */
 export function splitKey(text: string, otherwise: string): { readonly source: string; readonly key: string } {
   if (text.startsWith('$')) return { source: 'reserved', key: text.slice(1) }

@@ -19,15 +19,15 @@ export type ReservedName = keyof typeof identityNumbers
 
 export const reservedNames = Object.keys(identityNumbers) as readonly ReservedName[]
 
-/** The first number that a pod can have, and the last in a cluster whose id is 0. */
+/** The range of pod identities in a cluster with ID 0. */
 export const firstClusterNumber = 256
 export const lastClusterNumber = 65535
-/** Where a cluster's own numbers begin: a mesh parts them by 16 bits, and by 15 where it may have 511 clusters. */
+/** The first identity of a cluster in a mesh. The cluster ID is shifted by 16 bits, or by 15 in a mesh of up to 511 clusters. */
 export function firstNumberOf(clusterId: number, mostClusters: 255 | 511): number {
   return clusterId === 0 ? firstClusterNumber : clusterId * (mostClusters === 511 ? 2 ** 15 : 2 ** 16)
 }
 
-/** Numbers of prefixes and names belong to one node, and so do those of nodes told apart by labels. */
+/** CIDR, FQDN and per-node identities are local to one node. */
 export const firstLocalNumber = 0x01000001
 export const firstRemoteNodeNumber = 0x02000001
 
@@ -43,7 +43,7 @@ export function scopeOf(number: number): 'reserved' | 'cluster' | 'local' | 'rem
   return number < firstClusterNumber ? 'reserved' : 'cluster'
 }
 
-/** As the datapath asks: world and prefixes are outside. */
+/** As in the datapath, the world and CIDR identities are outside the cluster. */
 export function isInCluster(number: number): boolean {
   return number !== 2 && number !== 9 && number !== 10 && scopeOf(number) !== 'local'
 }

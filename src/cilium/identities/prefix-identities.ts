@@ -1,6 +1,6 @@
 /**
- * Identities of prefixes: each prefix that a policy names has one, on each node of its own, and an address has that of
- * its longest prefix. Mirrors pkg/ipcache and pkg/labels/cidr, Cilium 1.18.
+ * CIDR identities. Each node allocates one per prefix that a policy names, and an address gets that of its longest prefix.
+ * Mirrors pkg/ipcache and pkg/labels/cidr, Cilium 1.18.
  */
 import type { Ip } from '#base/ip'
 import { compareIp } from '#base/ip'
@@ -11,7 +11,7 @@ import { firstLocalNumber } from './numbers'
 
 export type PrefixIdentity = Identity & {
   readonly prefix: Prefix
-  /** Names of the DNS that the address was learned for. */
+  /** The DNS names for which the address was learned. */
   readonly names: readonly string[]
 }
 
@@ -21,7 +21,7 @@ export type PrefixTable = {
   readonly identities: readonly PrefixIdentity[]
 }
 
-/** What else is known of a prefix than that policies name it. */
+/** A prefix with its additional names and labels. */
 export type PrefixFacts = {
   readonly prefix: Prefix
   readonly names?: readonly string[]
@@ -51,7 +51,7 @@ export function numberPrefixes(facts: readonly PrefixFacts[], isDualStack: boole
   return { isDualStack, identities: identities.sort((a, b) => b.prefix.length - a.prefix.length) }
 }
 
-/** Colons cannot stand in a label, so IPv6 is written with dashes. */
+/** Labels cannot contain colons, so IPv6 addresses use dashes. */
 export function prefixLabels(prefix: Prefix, isDualStack: boolean, added: readonly Label[] = []): LabelSet {
   const key = printPrefix(prefix).replaceAll(':', '-').replace(/^-/, '0-').replace('-/', '-0/')
   const cidr = { source: 'cidr', key, value: '' }
@@ -63,7 +63,7 @@ export function worldName(ip: Ip, isDualStack: boolean): 'world' | 'world-ipv4' 
   return ip.family === 'ipv4' ? 'world-ipv4' : 'world-ipv6'
 }
 
-/** Undefined for the rest of the world. */
+/** Returns undefined for an address with the plain world identity. */
 export function identityOfAddress(table: PrefixTable, ip: Ip): PrefixIdentity | undefined {
   return table.identities.find(({ prefix }) => containsIp(prefix, ip))
 }

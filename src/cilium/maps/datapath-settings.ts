@@ -1,4 +1,7 @@
-/** How a node's datapath is set: the ConfigMap cilium-config, then the agent's defaults. Mirrors pkg/option and pkg/loadbalancer/config.go, Cilium 1.16 to 1.19. */
+/**
+ * A node's datapath settings, from cilium-config or the agent's defaults. Mirrors pkg/option and
+ * pkg/loadbalancer/config.go, Cilium 1.16 to 1.19.
+ */
 import type { Finding } from '#base/finding'
 import { type Family, familyOf } from '#base/ip'
 import { invalidValues, readFlag } from '#cilium/policy/config-values'
@@ -16,7 +19,7 @@ export type DatapathSettings = {
   readonly families: readonly Family[]
   readonly isTunnel: boolean
   readonly tunnelProtocol: string
-  /** Node ports, external addresses and host ports are Cilium's own. */
+  /** Cilium handles NodePorts, external IPs and hostPorts. */
   readonly replacesKubeProxy: boolean
   readonly lbMode: 'snat' | 'dsr' | 'hybrid'
   /** `bpf-lb-mode-annotation`: a Service can choose its own forwarding mode. */
@@ -34,7 +37,7 @@ export type DatapathSettings = {
   readonly hasExternalClusterIp: boolean
   readonly checksSourceRanges: boolean
   readonly checksRangesOfAllTypes: boolean
-  /** Keys of services hold the protocol; without it TCP and UDP share one row. */
+  /** Service keys include the protocol. Otherwise TCP and UDP share an entry. */
   readonly tellsProtocols: boolean
   readonly hasServiceTopology: boolean
   readonly hasEgressGateway: boolean
@@ -94,7 +97,7 @@ export function datapathSettings(cluster: Cluster, options: CiliumOptions = {}):
   return { settings, findings: [...(config === undefined ? [noConfig()] : []), ...findings] }
 }
 
-/** The agent knows `tunnel` no more (cilium/cilium#29053), and what it does not know it passes over. */
+/** The `tunnel` option was removed (cilium/cilium#29053), and the agent ignores unknown options. */
 function reportWords(config: ConfigMap | undefined): readonly Finding[] {
   if (config === undefined) return []
   const about = { object: refOf(config.meta), origin: config.meta.origin }
@@ -119,13 +122,13 @@ function noConfig(): Finding {
   })
 }
 
-/** `true`, and the words of releases before 1.14. */
+/** Accepts `true` and the values of releases before 1.14. */
 function replacement(config: ConfigMap | undefined): boolean {
   if (config === undefined) return true
   return ['true', 'strict', 'probe'].includes(config.data['kube-proxy-replacement'] ?? 'false')
 }
 
-/** Without a word on it the addresses of pods and nodes tell. */
+/** If the configuration does not set the IP families, they are inferred from pod and node addresses. */
 function familiesOf(cluster: Cluster, data: ConfigMap['data']): readonly Family[] {
   const seen = new Set<Family>()
   for (const { podIPs } of cluster.pods.values()) for (const ip of podIPs) seen.add(familyOf(ip))

@@ -1,4 +1,4 @@
-/** Which node is the gateway of an egress policy, and which address it lends. Mirrors pkg/egressgateway, Cilium 1.16 to 1.19. */
+/** Selects the gateway node and egress IP of an egress gateway policy. Mirrors pkg/egressgateway, Cilium 1.16 to 1.19. */
 import { type Family, type Ip, parseIp, printIp } from '#base/ip'
 import { compareText } from '#base/text'
 import type { CiliumEgressGatewayPolicy, EgressGateway } from '#model/cilium-network'
@@ -15,12 +15,12 @@ export type ChosenGateway = {
   readonly node?: string
   /** Absent on other nodes, and where the gateway has no such address. */
   readonly egressIp?: Ip
-  /** The node is this one, and nothing of the input tells its address. */
+  /** This node is the gateway, but the input does not show its egress IP. */
   readonly isUnknown: boolean
   readonly path: string
 }
 
-/** By address; of several each pod has one, by a hash that the agent takes of its endpoint's uid. */
+/** Sorted by address. With several gateways, the agent assigns each pod one by a hash of its endpoint UID. */
 export function gatewaysOf(
   context: NodeContext,
   policy: CiliumEgressGatewayPolicy,
@@ -51,7 +51,7 @@ function listed(context: NodeContext, { gateways, meta }: CiliumEgressGatewayPol
 
 type Wanted = { readonly gateway: EgressGateway; readonly family: Family }
 
-/** The first node by name; its InternalIP of IPv4, for IPv6 as well. */
+/** Selects the first matching node by name, and uses its IPv4 InternalIP even for IPv6. */
 function chooseGateway(
   context: NodeContext,
   policy: CiliumEgressGatewayPolicy,
@@ -80,7 +80,7 @@ function chooseGateway(
 
 type NoGateway = { readonly gateway: EgressGateway; readonly node: string | undefined }
 
-/** Rows of both families name the gateway by its IPv4 address. */
+/** Entries of both IP families identify the gateway by its IPv4 address. */
 function reportNone(
   { findings }: NodeContext,
   { meta }: CiliumEgressGatewayPolicy,
@@ -107,8 +107,8 @@ function internalIp(context: NodeContext, name: string, family: Family): Ip | un
 }
 
 /**
- * The address of egressIP if a device has it, the first of the interface, or the first of the device with the default
- * route: of devices the input knows what the caller tells and what the Node object does.
+ * Uses egressIP if a device has it, else the first address of the named interface or of the default route's device.
+ * Devices are known only from the caller and the Node object.
  */
 function egressIpOf(
   context: NodeContext,
@@ -143,7 +143,7 @@ function egressIpOf(
   return internalIp(context, context.node, family)
 }
 
-/** Where the caller names no device, an address is taken to be there, as the Node object tells few of them. */
+/** Without device information, the address is assumed to exist, because a Node object lists few addresses. */
 function hasAddress(context: NodeContext, text: string): boolean {
   if (context.devices.size === 0) return true
   if ([...context.devices.values()].some((own) => own.includes(text))) return true

@@ -1,4 +1,4 @@
-/** Every finding about the maps of a node: its code, how bad it is, and what it means. */
+/** Finding codes for a node's computed maps. */
 import type { Finding, FindingTable } from '#base/finding'
 
 export const mapsFindings = {

@@ -1,4 +1,4 @@
-/** The addresses that a node answers for Services: which frontends a Service port has. Mirrors pkg/k8s/watchers and pkg/loadbalancer, Cilium 1.16 to 1.19. */
+/** Lists the frontends of a Service port on a node. Mirrors pkg/k8s/watchers and pkg/loadbalancer, Cilium 1.16 to 1.19. */
 
 import { type Family, familyOf, type Ip, isSameIp, parseIp, printIp } from '#base/ip'
 import { containsIp, type Prefix, parsePrefix } from '#base/prefix'
@@ -13,7 +13,7 @@ export type FrontendAddress = {
   readonly type: FrontendType
   readonly ip: Ip
   readonly port: number
-  /** 0.0.0.0 or ::, which stands for every address of the node and is never met itself. */
+  /** The frontend is 0.0.0.0 or ::, a surrogate for all node addresses that no packet matches directly. */
   readonly isSurrogate: boolean
   readonly path: string
 }
@@ -98,7 +98,7 @@ export function unspecified(family: Family): Ip {
   return { family, words: family === 'ipv4' ? [0] : [0, 0, 0, 0] }
 }
 
-/** Addresses of devices: the Node's InternalIPs and what the caller tells; an ExternalIP may be a router's. */
+/** The Node's InternalIPs and the caller's device addresses. An ExternalIP is excluded, because it can belong to a router. */
 export function nodePortIps(context: NodeContext, family: Family): readonly Ip[] {
   const ranges = context.settings.nodePortAddresses.flatMap((text) => parsePrefix(text)?.prefix ?? [])
   const ofNode = nodeAddresses(context, context.node)

@@ -6,7 +6,7 @@ import { sourceOf } from './map-source'
 import type { NodeContext, PodEndpoint } from './node-context'
 import { serviceFlags } from './service-flags'
 
-/** A pod on the host's network has its ports there already. The agent ignores a host port in the node port range. */
+/** Host-network pods need no frontend. The agent ignores a hostPort in the NodePort range. */
 export function hostPortFrontends(context: NodeContext, lb: Lb): readonly NewFrontend[] {
   if (!context.settings.replacesKubeProxy) return []
   return context.pods.filter(({ pod }) => pod.nodeName === context.node).flatMap((one) => ofPod(context, lb, one))

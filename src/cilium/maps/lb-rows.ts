@@ -1,4 +1,4 @@
-/** Rows of the load balancer as they are gathered: numbers of services and of backends are given in this order. */
+/** Collects load balancer entries, and assigns Service and backend IDs in order. */
 import { type Ip, parseIp, printEndpoint, printIp } from '#base/ip'
 import type { Prefix } from '#base/prefix'
 import { protocolNumbers } from '#cilium/policy/map/policy-entry'
@@ -12,7 +12,7 @@ export type BackendRow = {
   readonly id: number
   readonly ip: Ip
   readonly port: number
-  /** 0 before protocols were told apart. */
+  /** 0 in releases that do not distinguish protocols. */
   readonly protocol: number
   readonly state: BackendState
   readonly source: RowSource
@@ -29,7 +29,7 @@ export type ServiceRow = {
   readonly isWildcard: boolean
   readonly flags: number
   readonly revNat: number
-  /** 0 the node's own, 1 random, 2 Maglev. */
+  /** 0 for the agent's default, 1 for random, 2 for Maglev. */
   readonly algorithm: number
   readonly affinitySeconds?: number
   readonly slots: readonly BackendRow[]
@@ -56,7 +56,7 @@ export type Lb = {
   readonly backendOf: (backend: PortBackend, protocol: Protocol) => BackendRow
 }
 
-/** One pool of numbers serves both families, for services as for backends. */
+/** Both IP families share one ID pool for Services and one for backends. */
 export function startLb({ settings }: NodeContext): Lb {
   const services: ServiceRow[] = []
   const places = new Map<string, number>()
@@ -94,7 +94,7 @@ export function startLb({ settings }: NodeContext): Lb {
       // A load balancer IP can be a node IP, as with the ServiceLB of k3s. The Service keeps its frontend.
       const isService = owner !== undefined && owner.type !== 'HostPort' && owner.type !== 'LocalRedirect'
       if (isService && frontend.type === 'HostPort') return owner
-      // Where the protocol is not told the last Service at an address and port has it.
+      // If keys have no protocol, the last Service at an address and port wins.
       const revNat = (there ?? services.length) + 1
       const row = { ...frontend, protocol: number, revNat, isWildcard: false }
       places.set(key, revNat - 1)

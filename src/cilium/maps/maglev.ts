@@ -1,4 +1,4 @@
-/** Maglev's lookup tables: which backend each row of a service's table names. Mirrors pkg/maglev, Cilium 1.16 to 1.19. */
+/** Computes Maglev lookup tables. Mirrors pkg/maglev, Cilium 1.16 to 1.19. */
 import { compareText } from '#base/text'
 import { murmur128 } from './murmur'
 
@@ -30,17 +30,17 @@ export function parseMaglevSeed(text: string): Uint8Array | undefined {
 
 type Row = { readonly id: number; readonly weight: number; readonly skip: number; at: number; turns: number }
 
-/** The id of a backend for each row; undefined without backends, for which there is no table. */
+/** Returns the backend ID of each table slot, or undefined if there are no backends. */
 export function maglevTable(backends: readonly MaglevBackend[], options: MaglevOptions): Uint32Array | undefined {
   if (backends.length === 0) return undefined
   const rows = sortBackends(backends).map((backend) => rowOf(backend, options, backends.length))
   const total = rows.reduce((sum, { weight }) => sum + weight, 0)
-  // Weights that are all the same give every backend its turn, which is what no weights do.
+  // Equal weights give the same table as no weights.
   const isWeighted = Math.trunc(total / rows.length) > 1 && rows.some(({ weight }) => weight !== rows[0]?.weight)
   return isWeighted ? fillByWeight(rows, total, options.size) : fillInTurn(rows, options.size)
 }
 
-/** Rows as numbers alone: this runs for each row of each table. */
+/** Uses typed arrays, because this loop runs for every slot of every table. */
 function fillInTurn(rows: readonly Row[], size: number): Uint32Array {
   const count = rows.length
   const [ids, skips, places] = [
@@ -83,7 +83,7 @@ function fillByWeight(rows: readonly Row[], total: number, size: number): Uint32
   return table
 }
 
-/** A backend whose share is used up passes its turn on. */
+/** Skips a backend that has used up its share. */
 function takeTurn(rows: readonly Row[], from: number, { placed, total }: { placed: number; total: number }): number {
   let number = from
   for (;;) {

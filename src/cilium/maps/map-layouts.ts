@@ -1,4 +1,4 @@
-/** Every map of a node by version: its name, kind, sizes and who fills it. Mirrors pkg/maps and bpf/lib, Cilium 1.16 to 1.19. */
+/** The name, type, sizes and writer of every Cilium map, by release. Mirrors pkg/maps and bpf/lib, Cilium 1.16 to 1.19. */
 import type { Family } from '#base/ip'
 import type { MapType } from '#bpf/assembler/map-shape'
 import { type CiliumVersion, supports } from '#model/cilium-version'
@@ -12,7 +12,7 @@ export type MapLayout = {
   readonly valueSize: number
   readonly maxEntries: number
   readonly by: Component
-  /** What prints it on a node; absent where nothing does. */
+  /** The command that lists the map on a node, if there is one. */
   readonly command?: string
   readonly holds: string
 }
@@ -62,7 +62,7 @@ export function policyLayout(version: CiliumVersion, endpointId: number, maxEntr
 
 export type LbMapName = 'services' | 'backends' | 'reverseNat' | 'maglev' | 'sourceRange'
 
-/** Maps of the load balancer, one of each for a family. */
+/** The load balancer has one of each map per IP family. */
 export function lbLayout(name: LbMapName, family: Family, settings: DatapathSettings): MapLayout {
   const is4 = family === 'ipv4'
   const number = is4 ? 4 : 6
@@ -168,7 +168,7 @@ export function callLayout(direction: 'ingress' | 'egress'): MapLayout {
   }
 }
 
-/** Those that traffic fills: empty as long as no packet has passed. */
+/** The maps that only traffic fills. */
 export function trafficLayouts({ families, policy, hasAffinity }: DatapathSettings): readonly MapLayout[] {
   const { version } = policy
   const of = (name: string, layout: Layout): MapLayout => ({ name, ...layout })

@@ -1,4 +1,4 @@
-/** Where a row of a map comes from: the object and its field, and the part of the agent that writes it. */
+/** The source of a map entry: an object's field, and the agent component that writes it. */
 import type { ObjectRef, Origin } from '#base/finding'
 import { type Meta, refOf } from '#model/meta'
 
@@ -17,7 +17,7 @@ export type Component = keyof typeof components
 
 export type RowSource = {
   readonly by: Component
-  /** Absent for what the agent writes of its own. */
+  /** Absent for entries that the agent adds by itself. */
   readonly object?: ObjectRef
   readonly origin?: Origin
   readonly path?: string
@@ -26,7 +26,7 @@ export type RowSource = {
 
 export type SourceOptions = { readonly path?: string; readonly note?: string }
 
-/** Written out field by field: every row of every map has one. */
+/** Avoids spreads for speed, because every map entry has a source. */
 export function sourceOf(by: Component, meta: Meta | undefined, { path, note }: SourceOptions = {}): RowSource {
   const source: { -readonly [Key in keyof RowSource]: RowSource[Key] } = { by }
   if (meta !== undefined) {

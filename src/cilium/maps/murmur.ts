@@ -4,7 +4,7 @@ const mask = 0xffffffffffffffffn
 const c1 = 0x87c37b91114253d5n
 const c2 = 0x4cf5ad432745937fn
 
-/** Both halves; the seed stands in both lanes at the start. */
+/** Returns both 64-bit halves. The seed initializes both. */
 export function murmur128(bytes: Uint8Array, seed: number): readonly [bigint, bigint] {
   let h1 = BigInt(seed)
   let h2 = BigInt(seed)

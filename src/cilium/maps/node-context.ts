@@ -16,12 +16,12 @@ import type { Pod } from '#model/pod'
 import { type DatapathSettings, datapathSettings } from './datapath-settings'
 import { mapsFinding } from './findings'
 
-/** What a node told beside the objects: its numbers are its own, and no object holds them. */
+/** Node-allocated IDs, which come from a dump because no object has them. */
 export type AllocatedIds = {
   readonly identities: readonly GivenIdentity[]
   /** Endpoint IDs by address. The key of the host endpoint is `host`. */
   readonly endpointIds: ReadonlyMap<string, number>
-  /** Numbers of prefixes, as they are printed. */
+  /** CIDR identities by printed prefix. */
   readonly prefixNumbers: ReadonlyMap<string, number>
 }
 
@@ -32,11 +32,11 @@ export type NodeContextOptions = {
   readonly slices: readonly EndpointSlice[]
   readonly cilium?: CiliumOptions
   readonly learned?: AllocatedIds
-  /** Addresses of the node's devices, first ones first, beyond what its Node object tells. */
+  /** The addresses of the node's devices, primary first, in addition to those of its Node object. */
   readonly devices?: ReadonlyMap<string, readonly string[]>
 }
 
-/** A pod with an address and an identity: anywhere in the cluster. */
+/** A pod anywhere in the cluster that has an address and an identity. */
 export type PodEndpoint = {
   readonly pod: Pod
   readonly ips: readonly { readonly ip: Ip; readonly path: string }[]
@@ -44,10 +44,10 @@ export type PodEndpoint = {
   readonly labels: LabelSet
 }
 
-/** What has a number on this node. */
+/** An endpoint on this node. */
 export type LocalEndpoint = {
   readonly id: number
-  /** The number is made up: neither an object nor a dump tells it. */
+  /** The ID is a placeholder, because no object or dump gives it. */
   readonly isNumbered: boolean
   readonly kind: 'pod' | 'health' | 'ingress' | 'host'
   readonly identity: number
@@ -98,7 +98,7 @@ export function createNodeContext(cluster: Cluster, options: NodeContextOptions)
   }
 }
 
-/** Numbers of prefixes are each node's own; where the node told them they count. */
+/** CIDR identities are node-local, so IDs from the node's dump replace the computed ones. */
 function renumber(table: CiliumIdentities['prefixes'], { prefixNumbers }: AllocatedIds): CiliumIdentities['prefixes'] {
   if (prefixNumbers.size === 0) return table
   const taken = new Set(prefixNumbers.values())
@@ -116,7 +116,7 @@ function prefixText({ labels }: { readonly labels: LabelSet }): string {
   return labels.labels.find(({ source }) => source === 'cidr')?.key ?? ''
 }
 
-/** Ended pods have no address any more, and pods on the host's network are the host. */
+/** Skips terminated pods, which have no address, and host-network pods. */
 function podEndpoints(identities: CiliumIdentities, findings: Finding[]): readonly PodEndpoint[] {
   const { cluster } = identities
   const hasObjects = cluster.ciliumEndpoints.size > 0
@@ -163,7 +163,7 @@ function unmanaged({ meta }: Pod, hasObject: boolean): Finding {
 
 type LocalFacts = Pick<NodeContext, 'cluster' | 'node' | 'pods' | 'learned' | 'settings'>
 
-/** Those of CiliumEndpoint objects have their numbers, others the first that are free, in the order of their names. */
+/** Uses the IDs of CiliumEndpoint objects, and gives other endpoints the first free IDs in name order. */
 function localEndpoints({ cluster, node, pods, learned, settings }: LocalFacts): readonly LocalEndpoint[] {
   const own = pods.filter(({ pod }) => pod.nodeName === node)
   const told = own.map((one) => toldId(cluster, one, learned))

@@ -1,4 +1,4 @@
-/** All maps of one node, row by row, as its agent would write them for the objects of a cluster. */
+/** Computes all maps that a node's agent would write for the cluster's objects. */
 import type { Finding } from '#base/finding'
 import { printEndpoint, printIp } from '#base/ip'
 import { supports } from '#model/cilium-version'
@@ -25,7 +25,7 @@ import { type LbMaps, renderServices } from './render-services'
 
 export type MaglevRow = {
   readonly service: ServiceRow
-  /** An id of a backend for each row of the table. */
+  /** The backend ID of each slot. */
   readonly table: Uint32Array
 }
 
@@ -66,7 +66,7 @@ export function nodeMaps(cluster: Cluster, options: NodeContextOptions): NodeMap
   return { ...maps, findings: context.findings }
 }
 
-/** Tables are for what is met from outside; services with the same backends share one. */
+/** Only externally reachable frontends get a table. Services with the same backends share one. */
 function maglevRows(settings: DatapathSettings, services: readonly ServiceRow[]): readonly MaglevRow[] {
   const tables = new Map<string, Uint32Array>()
   return services.flatMap((service) => {

@@ -98,7 +98,7 @@ export type PodRange = {
   readonly path: string
 }
 
-/** A CiliumNode tells its ranges before the Node does. */
+/** The CIDRs of a CiliumNode take precedence over those of the Node. */
 export function podRanges({ cluster }: Pick<NodeContext, 'cluster'>): readonly PodRange[] {
   const names = [...new Set([...cluster.nodes.keys(), ...cluster.ciliumNodes.keys()])].sort(compareText)
   return names.flatMap((name) => {
@@ -144,7 +144,10 @@ function nodeRows(context: NodeContext): readonly Facts[] {
   })
 }
 
-/** The router's address stands behind the tunnel; others do only where the nodes' own traffic is encrypted or filtered. */
+/**
+ * The router address is always reached through the tunnel. Other node addresses are only if node traffic is encrypted or
+ * filtered.
+ */
 function hasTunnel({ settings }: NodeContext, type: string): boolean {
   return type === 'CiliumInternalIP' || settings.encryptsNodes || (settings.isTunnel && settings.policy.hasHostFirewall)
 }
@@ -205,7 +208,7 @@ function reportLost({ findings }: NodeContext, meta: Meta, nodeName: string): vo
   )
 }
 
-/** The node's InternalIP, of IPv4 unless the node has none; before 1.18 there is no room for another. */
+/** The node's IPv4 InternalIP, or else its IPv6 one, which the maps can hold only since 1.18. */
 export function tunnelAddress(context: Pick<NodeContext, 'cluster' | 'settings'>, name: string): Ip | undefined {
   const own = nodeAddresses(context, name).filter(({ type }) => type === 'InternalIP')
   const ipv4 = own.find(({ ip }) => ip.family === 'ipv4')?.ip

@@ -29,7 +29,7 @@ type Config = {
   readonly masksLinkLocalIpv6: boolean
 }
 
-/** Link-local destinations are added unless the configuration masks them. */
+/** Link-local destinations are added unless the configuration masquerades them. */
 export function renderIpMasq(context: NodeContext): readonly IpMasqRow[] {
   if (!context.settings.hasIpMasqAgent) return []
   const config = [...context.cluster.configMaps.values()].find(({ meta }) => meta.name === 'ip-masq-agent')
@@ -53,7 +53,7 @@ export function renderIpMasq(context: NodeContext): readonly IpMasqRow[] {
   return [...rows.values()]
 }
 
-/** Ranges that an agent of any network plugin leaves alone, where its ConfigMap is in the input. */
+/** The non-masquerade CIDRs of ip-masq-agent, for any network plugin. Undefined if its ConfigMap is not in the input. */
 export function rangesWithoutMasquerade({ configMaps }: Cluster): readonly Prefix[] | undefined {
   const config = [...configMaps.values()].find(({ meta }) => meta.name === 'ip-masq-agent')
   if (config === undefined) return undefined
@@ -86,7 +86,7 @@ function readConfig({ findings }: Pick<NodeContext, 'findings'>, config: ConfigM
   }
 }
 
-/** Undefined for an empty text, null for one that is no YAML. */
+/** Returns undefined for an empty text, and null for invalid YAML. */
 function parseYaml(text: string): unknown {
   if (text.trim() === '') return undefined
   try {

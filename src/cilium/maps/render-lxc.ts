@@ -11,7 +11,7 @@ export type LxcRow = {
   readonly source: RowSource
 }
 
-/** An address of the node itself, and an endpoint in the host's own namespace: both go to the host's stack. */
+/** Flags for a node address and for an endpoint in the host namespace. Both are delivered to the host stack. */
 export const hostFlag = 1
 const atHostFlag = 2
 
@@ -37,7 +37,7 @@ function hostAddresses(context: NodeContext): readonly NodeAddress[] {
   return nodeAddresses(context, context.node).filter(({ ip }) => context.settings.families.includes(ip.family))
 }
 
-/** Those of the Node, then what its CiliumNode tells beyond: the router's. */
+/** The Node's addresses, followed by the router address from its CiliumNode. */
 export function nodeAddresses({ cluster }: Pick<NodeContext, 'cluster'>, name: string): readonly NodeAddress[] {
   const node = cluster.nodes.get(name)
   const object = cluster.ciliumNodes.get(name)

@@ -10,10 +10,10 @@ import type { NodeContext } from './node-context'
 import { podRanges, tunnelAddress } from './render-ipcache'
 import { nodeAddresses } from './render-lxc'
 
-/** The key is the range's first address alone: the datapath masks what it asks for. */
+/** The key is the CIDR's first address, because the datapath masks the destination before the lookup. */
 export type TunnelRow = { readonly range: Prefix; readonly nodeIp: Ip; readonly source: RowSource }
 
-/** Numbers of nodes are each agent's own; ours are in the order of names, and the node itself is 0. */
+/** Each agent allocates its own node IDs. These are in name order, and the local node is 0. */
 export type NodeIdRow = { readonly ip: Ip; readonly nodeId: number; readonly spi: number; readonly source: RowSource }
 
 export type RouteRow = {
@@ -23,7 +23,7 @@ export type RouteRow = {
   readonly source: RowSource
 }
 
-/** Up to 1.17; later the ipcache holds the ranges. */
+/** Only up to 1.17. Later releases keep the CIDRs in the ipcache. */
 export function renderTunnels(context: NodeContext): readonly TunnelRow[] {
   const { settings, node } = context
   if (!settings.isTunnel || supports(settings.policy.version, 'podCidrsInIpcache')) return []
@@ -48,7 +48,7 @@ export function renderNodeIds(context: NodeContext): readonly NodeIdRow[] {
   return [...of(node, 0), ...names.flatMap((name, index) => of(name, index + 1))]
 }
 
-/** To pods of other nodes: through the tunnel's router, to the node itself with direct routes, or left to the network. */
+/** Routes to other nodes' pods: through the router in tunnel mode, through the node with direct routes, or none. */
 export function renderRoutes(context: NodeContext): readonly RouteRow[] {
   const { settings, node } = context
   const routers = nodeAddresses(context, node).filter(({ type }) => type === 'CiliumInternalIP')
@@ -69,7 +69,7 @@ export function renderRoutes(context: NodeContext): readonly RouteRow[] {
   })
 }
 
-/** Two nodes that answer for one address: packets go to one of them alone. */
+/** Reports overlapping pod CIDRs, whose packets reach only one of the nodes. */
 export function reportOverlaps(context: NodeContext): void {
   const ranges = podRanges(context)
   for (const [index, one] of ranges.entries()) {

@@ -15,9 +15,9 @@ import type { LocalEndpoint, NodeContext } from './node-context'
 
 export type PolicyMapRow = {
   readonly entry: PolicyEntry
-  /** 0 without redirection. The proxy draws the number; ours are in the order of parsers and directions. */
+  /** 0 without a redirect. Real ports are allocated at run time, and these are in parser and direction order. */
   readonly proxyPort: number
-  /** Where the list of origins stands; numbered from 1 in the order of rows. */
+  /** Identifies the entry's list of origins. Numbered from 1 in entry order. */
   readonly cookie: number
 }
 
@@ -25,7 +25,7 @@ export type EndpointPolicy = {
   readonly endpoint: LocalEndpoint
   /** Denies first, then by direction and identity, as `cilium-dbg bpf policy get` sorts them. */
   readonly rows: readonly PolicyMapRow[]
-  /** Entries that found no room. */
+  /** The number of entries that did not fit in the map. */
   readonly lost: number
 }
 
@@ -110,7 +110,7 @@ function withNumbers(context: NodeContext, endpoint: LocalEndpoint, { entries, p
   return { endpoint, rows, lost }
 }
 
-/** What is outside is what such rules are about. */
+/** Such rules apply to addresses outside the cluster. */
 function reportOpen({ maker, settings, findings }: NodeContext, endpoint: PolicyEndpoint): void {
   const identity = settings.policy.isDualStack ? identityNumbers['world-ipv4'] : identityNumbers.world
   for (const direction of ['ingress', 'egress'] as const) {

@@ -49,7 +49,7 @@ export function renderServices(context: NodeContext): LbMaps {
   return { services: lb.services, backends: [...lb.backends.values()], sourceRanges: lb.sourceRanges }
 }
 
-/** Both families of one Service stand together, as its numbers do. */
+/** The IP families of one Service are adjacent, so that its IDs are too. */
 function portPlans(context: NodeContext, slices: readonly EndpointSlice[]): readonly ServicePortPlan[] {
   const node = proxyNodeOf(context.cluster, context.node)
   const plans = context.settings.families.map((family): ServicePlan => {
@@ -92,7 +92,7 @@ function addPort(context: NodeContext, lb: Lb, { plan, redirected, nodeIps, weig
 
 type Scope = 'external' | 'internal'
 
-/** Two rows where inside and outside traffic have different backends; a ClusterIP is met from inside alone. */
+/** A frontend has two scopes if internal and external traffic use different backends. A ClusterIP has only one. */
 function scopesOf(plan: ServicePortPlan, { type }: FrontendAddress): readonly Scope[] {
   const { isExternalLocal, isInternalLocal } = plan
   return isExternalLocal !== isInternalLocal && type !== 'ClusterIP' ? ['external', 'internal'] : ['external']
@@ -185,7 +185,7 @@ function reportEmpty(
   )
 }
 
-/** Frontends that a policy redirects are taken from their Service. */
+/** A local redirect policy replaces the Service's frontend. */
 function addRedirects(context: NodeContext, lb: Lb): ReadonlySet<string> {
   const taken = new Set<string>()
   for (const { policy, ip, port, protocol, backends } of localRedirects(context)) {

@@ -18,7 +18,7 @@ export const serviceFlags = {
   loopback: 1 << 11,
   internalLocal: 1 << 12,
   twoScopes: 1 << 13,
-  /** Of a slot that its backend is quarantined, of a master that the source ranges deny. */
+  /** On a backend slot, this bit means quarantined. On slot 0, it means that the source ranges deny. */
   quarantined: 1 << 14,
   dsr: 1 << 15,
 } as const
@@ -56,7 +56,7 @@ export function flagsOfFrontend(facts: FlagFacts): number {
   )
 }
 
-/** The type, then what is set in upstream's order, and what is not routable. */
+/** Prints the type, the flags in upstream's order, and whether the frontend is non-routable. */
 export function printServiceFlags(flags: number): string {
   const has = (flag: number): boolean => (flags & flag) !== 0
   const type = typeOfFlags(flags)

@@ -17,7 +17,7 @@ export function putU32(bytes: Uint8Array, at: number, value: number): void {
   putU16(bytes, at + 2, value >>> 16)
 }
 
-/** Four bytes of IPv4, sixteen of IPv6; where an IPv4 address has room for sixteen the rest stays zero. */
+/** Writes 4 bytes for IPv4 and 16 for IPv6. */
 export function putIp(bytes: Uint8Array, at: number, { words }: Ip): void {
   for (const [index, word] of words.entries()) {
     putBe16(bytes, at + 4 * index, word >>> 16)

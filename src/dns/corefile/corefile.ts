@@ -8,7 +8,7 @@ export type Directive = {
 }
 
 export type ServerBlock = {
-  /** Folded, with the closing dot. */
+  /** Lowercase, with a trailing dot. */
   readonly zones: readonly string[]
   readonly port: number
   readonly transport: string

@@ -1,4 +1,4 @@
-/** Corefile text as data: snippets and imports put in their place, zones and ports of each server block told apart. */
+/** Parses a Corefile, expanding snippets and imports. */
 
 import type { Finding, Origin, Parsed } from '#base/finding'
 import { lookupTable } from '#base/lookup-table'
@@ -7,7 +7,7 @@ import { corefileFinding } from '../findings'
 import type { Corefile, Directive, ServerBlock } from './corefile'
 import { type Token, tokenizeCorefile } from './tokenize-corefile'
 
-/** The texts that an import's path or pattern names; undefined when the input does not hold them. */
+/** Returns the files that an import pattern matches, or undefined if they are not in the input. */
 export type ReadImport = (pattern: string) => readonly string[] | undefined
 
 type Reading = {
@@ -15,9 +15,9 @@ type Reading = {
   readonly origin: Origin
   readonly readImport: ReadImport
   readonly snippets: Map<string, readonly Token[]>
-  /** How many imports stand in one another. */
+  /** The nesting depth of imports. */
   readonly depth: number
-  /** How many imports are still followed in all: those that stand in themselves multiply. */
+  /** The number of imports still allowed, because recursive imports multiply. */
   readonly budget: { left: number }
 }
 
@@ -59,7 +59,7 @@ function parseBlocks(tokens: readonly Token[], reading: Reading): readonly Serve
   return blocks
 }
 
-/** Keys end at the brace; without one at the end of their line, unless a comma says that more follow. */
+/** Keys end at a brace, or at the end of the line unless it ends with a comma. */
 function keysEnd(tokens: readonly Token[], start: number): number {
   let at = start
   while (at < tokens.length) {
@@ -121,7 +121,7 @@ function parseKey(key: string): {
   return { transport, port: port === undefined ? (usualPorts[transport] ?? 53) : Number(port), zones }
 }
 
-/** Each line is a directive: its name, its arguments, and lines of its own between braces. */
+/** Each line is a directive with a name, arguments and an optional block. */
 function parseDirectives(tokens: readonly Token[], reading: Reading): readonly Directive[] {
   const directives: Directive[] = []
   let at = 0
@@ -150,7 +150,7 @@ function deeper(reading: Reading): Reading {
 
 const deepest = 8
 
-/** A snippet's words, or those of the files; imports in imports end somewhere. */
+/** Returns the tokens of a snippet or of the imported files, within the depth and count limits. */
 function importTokens(path: string, line: number, reading: Reading): readonly Token[] {
   reading.budget.left -= 1
   if (reading.depth >= deepest || reading.budget.left < 0) return []

@@ -1,4 +1,4 @@
-/** The words of a Corefile: quotes, comments and blanks as Caddy's lexer reads them. */
+/** Tokenizes a Corefile like Caddy's lexer. */
 
 export type Token = { readonly text: string; readonly line: number; readonly isQuoted: boolean }
 

@@ -1,4 +1,4 @@
-/** The plugins of one server block, in CoreDNS's own order whatever order the Corefile has. */
+/** Builds a server block's plugin chain in CoreDNS's fixed order, regardless of the Corefile's. */
 import type { Cluster } from '#model/cluster'
 import type { EndpointSlice } from '#model/endpoint-slice'
 import { clusterNameservers } from '../cluster-nameservers'
@@ -46,7 +46,7 @@ export function buildChain(block: ServerBlock, input: ChainInput): Chain {
   return { answer: chainPlugins(plugins, last), zones: options?.zones ?? [] }
 }
 
-/** A plugin that is built in by somebody else may stand anywhere: it is taken to stand first. */
+/** An unknown plugin could be anywhere in the chain, so it is assumed to be first. */
 function placeOf(name: string): number {
   return pluginOrder.indexOf(name)
 }

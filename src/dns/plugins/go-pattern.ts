@@ -1,4 +1,4 @@
-/** Go's regular expressions in JavaScript's words, as far as Corefiles use them. */
+/** Converts the Go regular expression syntax that Corefiles use to JavaScript. */
 
 /** Undefined when the pattern cannot be read. */
 export function goPattern(text: string): RegExp | undefined {

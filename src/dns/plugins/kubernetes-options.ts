@@ -6,7 +6,7 @@ import type { Fallthrough } from './fallthrough'
 export type PodMode = 'disabled' | 'insecure' | 'verified'
 
 export type KubernetesOptions = {
-  /** Folded, with the closing dot; reverse zones among them answer PTR. */
+  /** Lowercase, with a trailing dot. Reverse zones answer PTR queries. */
   readonly zones: readonly string[]
   readonly pods: PodMode
   readonly usesPodNames: boolean

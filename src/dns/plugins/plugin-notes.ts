@@ -1,4 +1,4 @@
-/** What reading the Corefile's plugins finds out beside their options: findings, each at its line. */
+/** Collects findings about the Corefile's plugins, with their line numbers. */
 import type { Finding, Origin } from '#base/finding'
 import type { Directive } from '../corefile/corefile'
 import { corefileFinding, type DnsFindingCode } from '../findings'

@@ -1,4 +1,4 @@
-/** The plugins of CoreDNS in the order they are asked (plugin.cfg, 1.14), and what each of them can do to an answer. */
+/** The order of CoreDNS's plugins (plugin.cfg, 1.14), and the queries that each can answer. */
 
 import { lookupTable } from '#base/lookup-table'
 import type { Directive } from '../corefile/corefile'
@@ -8,16 +8,16 @@ import type { Question } from '../record'
 const silent =
   'root metadata geoip cancel tls quic timeouts multisocket proxyproto reload nsid bufsize bind debug trace ready health pprof prometheus errors log dnstap chaos loadbalance tsig header dnssec minimal transfer loop on sign grpc_server https https3'
 
-/** Plugins that change no answer to a question of a pod. */
+/** Plugins that do not change any answer. */
 export const silentPlugins: ReadonlySet<string> = new Set(silent.split(' '))
 
-/** Those that answer, in order. */
+/** The plugins that can answer, in order. */
 export const pluginOrder: readonly string[] =
   'view local dns64 acl any cache rewrite autopath template hosts route53 azure clouddns k8s_external kubernetes file auto secondary etcd forward grpc proxy erratic whoami nomad'.split(
     ' ',
   )
 
-/** Plugins that Portolan knows of but whose records it has not: which questions one may answer. */
+/** Known plugins that are not modeled, with the queries that each might answer. */
 const scopes: Readonly<Record<string, (question: Question, directive: Directive) => boolean>> = lookupTable({
   view: () => true,
   local: ({ name }) => /^(localhost\.|(.*\.)?(0|127|255)\.in-addr\.arpa\.$)/.test(foldName(name)),
@@ -41,7 +41,7 @@ const scopes: Readonly<Record<string, (question: Question, directive: Directive)
   whoami: () => true,
 })
 
-/** True when the plugin, which is not modelled, may answer the question; always for one that nobody knows. */
+/** Whether an unmodeled plugin might answer the query. Always true for an unknown plugin. */
 export function mayAnswer(directive: Directive, question: Question): boolean {
   const scope = scopes[directive.name]
   return scope === undefined || scope(question, directive)
@@ -55,7 +55,7 @@ function beforeColon(text: string): string {
   return text.split(':')[0] ?? ''
 }
 
-/** Without zones of its own a plugin takes those of its server block, where the question already is. */
+/** A plugin without zones uses those of its server block, which the query already matches. */
 function isInAny(name: string, zones: readonly string[]): boolean {
   return zones.length === 0 || matchZone(foldName(name), zones.flatMap(zonesOfOrigin)) !== undefined
 }

@@ -17,7 +17,7 @@ export function readKubernetes(directive: Directive, zones: readonly string[], n
   return draft
 }
 
-/** Options that tell how CoreDNS reaches the API server; they change no answer. */
+/** Options for the API server connection, which do not affect answers. */
 const silent = new Set([
   'endpoint',
   'tls',

@@ -1,4 +1,4 @@
-/** The autopath plugin: CoreDNS walks the client's search list itself, so that the client asks once (plugin/autopath, 1.14). */
+/** The autopath plugin, which follows the client's search list on the server (plugin/autopath, 1.14). */
 import type { Directive } from '../corefile/corefile'
 import { foldName, isWithin, matchZone, zonesOfOrigin } from '../domain-name'
 import type { Client, Question, Reply } from '../record'
@@ -29,7 +29,7 @@ export function serveAutopath({ args }: Directive, serverZones: readonly string[
   }
 }
 
-/** Only a running pod that CoreDNS knows by its address has a search list; without an address any pod of the namespace will do. */
+/** CoreDNS needs a running pod with the client's address. If the client has no address, any pod of its namespace is used. */
 function podSearch(
   folded: string,
   client: Client | undefined,
@@ -46,7 +46,7 @@ function podSearch(
   return [`${namespace}.svc.${below}`, `svc.${below}`, zone, ...nodeSearch.map(foldName), '']
 }
 
-/** The first candidate that does not fail is the answer, with a CNAME from the asked name; when all fail, the first reply is. */
+/** Answers with the first successful candidate and a CNAME to it. If all fail, returns the first reply. */
 function walk(question: Question, search: readonly string[], next: (question: Question) => Reply): Reply {
   const [first = ''] = search
   const base = question.name.slice(0, question.name.length - first.length)

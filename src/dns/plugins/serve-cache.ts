@@ -1,4 +1,4 @@
-/** The cache plugin, as far as an answer shows it: it sets one TTL for all records of a reply (plugin/cache, 1.14). */
+/** The visible effect of the cache plugin: one TTL for all records of a reply (plugin/cache, 1.14). */
 import type { Directive } from '../corefile/corefile'
 import { foldName, matchZone, zonesOfOrigin } from '../domain-name'
 import type { DnsRecord, Reply } from '../record'
@@ -22,7 +22,7 @@ export function serveCache(directive: Directive, serverZones: readonly string[])
   }
 }
 
-/** `cache [TTL] [ZONES…]` sets the most; `success` and `denial` take a capacity, the most and the least. */
+/** `cache [TTL] [ZONES…]` sets the maximum TTL. `success` and `denial` take a capacity, a maximum and a minimum. */
 function readCache({ args, block }: Directive, serverZones: readonly string[]): CacheOptions {
   const [first = '', ...rest] = args
   const hasTtl = /^\d+$/.test(first)
@@ -39,7 +39,7 @@ function readCache({ args, block }: Directive, serverZones: readonly string[]): 
   }
 }
 
-/** Text that is no number of seconds counts as left out. */
+/** An invalid number selects the default. */
 function secondsOf(text: string | undefined, usual: number): number {
   return text !== undefined && /^\d{1,9}$/.test(text) ? Number(text) : usual
 }

@@ -1,4 +1,4 @@
-/** The forward plugin: names that leave the cluster, which nobody in it can answer for. */
+/** The forward plugin, which sends queries to upstream nameservers. */
 import type { Directive } from '../corefile/corefile'
 import { foldName, isWithin, zonesOfOrigin } from '../domain-name'
 import { emptyReply } from '../record'

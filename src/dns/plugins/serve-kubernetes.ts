@@ -19,7 +19,7 @@ import { fallsThrough } from './fallthrough'
 import { primaryZone } from './kubernetes-options'
 import type { Handler, Plugin } from './plugin'
 
-/** `lookUp` asks the whole server, as a name outside the zone needs; `own` are the addresses of CoreDNS's own Service. */
+/** `lookUp` queries the whole server, for names outside the zone. `own` is CoreDNS's own Service. */
 export type KubernetesDeps = ZoneView & { readonly lookUp: Handler; readonly own?: OwnService }
 
 export type OwnService = { readonly name: string; readonly namespace: string; readonly addresses: readonly string[] }
@@ -52,7 +52,7 @@ export function serveKubernetes(deps: KubernetesDeps): Plugin {
   }
 }
 
-/** `name` is folded in `folded`; `zone` has the asked case, `matched` has none. */
+/** `folded` and `matched` are the lowercase name and zone. `zone` keeps the query's case. */
 type Place = { readonly deps: KubernetesDeps; readonly zone: string; readonly folded: string; readonly matched: string }
 
 type Outcome =
@@ -64,7 +64,7 @@ type Outcome =
       readonly additional?: readonly DnsRecord[]
       readonly forwarded?: Forwarded
       readonly unsure?: readonly string[]
-      /** The names lead nowhere, and `because` tells all of them. */
+      /** The CNAME chain does not resolve, and `because` lists its names. */
       readonly isLost?: boolean
     }
 
@@ -145,7 +145,7 @@ function locate({ deps, folded, matched }: Place): Located {
   return targets === undefined ? { kind: 'missing', because } : { kind: 'there', because, targets }
 }
 
-/** At most so many names in a row stand for another. */
+/** The maximum length of a CNAME chain. */
 const mostAliases = 10
 
 function answerAddresses(question: Question, place: Place, above: readonly PointerRecord[]): Outcome {
@@ -176,7 +176,7 @@ type Alias = {
   readonly because: string
 }
 
-/** A name in the same zone is looked up here, any other by the whole server, as a client would ask it. */
+/** A target in the same zone is resolved by this plugin, and any other by the whole server. */
 function followAlias(question: Question, place: Place, { target, above, because }: Alias): Outcome {
   const to = fqdn(target.name)
   const folded = foldName(to)
@@ -269,7 +269,7 @@ function answerPointer(question: Question, place: Place): Outcome {
   )
 }
 
-/** The option `namespaces` hides these names too, `namespace_labels` alone does not. */
+/** The `namespaces` option also hides PTR records, but `namespace_labels` alone does not. */
 function pointerNames(address: string, { index, options }: KubernetesDeps): readonly string[] {
   const isShown = (namespace: string): boolean => options.namespaces === undefined || index.hasNamespace(namespace)
   const service = index.serviceAt(address)
@@ -288,7 +288,7 @@ function pointerNames(address: string, { index, options }: KubernetesDeps): read
     })
 }
 
-/** `ns.dns` below the zone stands for CoreDNS itself. */
+/** `ns.dns` in the zone is the name of CoreDNS itself. */
 function ownAddresses(question: Question, { deps, folded, matched }: Place): Outcome | undefined {
   if (folded !== `ns.dns.${matched}`) return undefined
   const { ttl } = deps.options

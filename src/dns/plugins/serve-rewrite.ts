@@ -33,7 +33,7 @@ export function readRewrite(at: Directive, notes: Notes): readonly RewriteRule[]
   return rule === undefined ? [] : [rule]
 }
 
-/** All rules of a server block, in order; the first that matches is the last, unless it says `continue`. */
+/** Applies a server block's rules in order. The first match stops, unless it has `continue`. */
 export function serveRewrites(rules: readonly RewriteRule[]): Plugin {
   return {
     name: 'rewrite',
@@ -112,7 +112,7 @@ function nameRule({ words, at, notes, goesOn }: Source): RewriteRule | undefined
 
 type Rename = (name: string) => string | undefined
 
-/** Names are matched folded and with the closing dot, which `exact` and `suffix` need not write. */
+/** Names are matched in lowercase with a trailing dot, which `exact` and `suffix` rules can omit. */
 function renamer(kind: MatchKind, from: string, to: string): Rename | undefined {
   const plain = from.toLowerCase()
   switch (kind) {
@@ -137,7 +137,7 @@ function patternRenamer(from: string, to: string): Rename | undefined {
   const pattern = goPattern(from)
   if (pattern === undefined) return undefined
   return (name) => {
-    // CoreDNS tries the name with its closing dot, then without.
+    // CoreDNS tries the name with its trailing dot, then without.
     const match = pattern.exec(name) ?? pattern.exec(name.slice(0, -1))
     return match === null
       ? undefined

@@ -21,7 +21,7 @@ export type Template = {
 
 const rcodes = ['NOERROR', 'FORMERR', 'SERVFAIL', 'NXDOMAIN', 'NOTIMP', 'REFUSED'] as const satisfies readonly Rcode[]
 
-/** Undefined for a template of another class, which no question here is of. */
+/** Returns undefined for a template of a class other than IN. */
 export function readTemplate(directive: Directive, serverZones: readonly string[], notes: Notes): Template | undefined {
   const [group = '', type = '', ...own] = directive.args
   if (!/^(IN|ANY)$/i.test(group)) return undefined
@@ -98,7 +98,7 @@ function fillReply(question: Question, template: Template, { zone, match, lookUp
   return doubts.reduce(withDoubt, followAlias(question, reply, lookUp))
 }
 
-/** A CNAME is answered together with what its target has. */
+/** The answer to a CNAME includes its target's records. */
 function followAlias(question: Question, reply: Reply, lookUp: Handler): Reply {
   const alias = reply.answers.find((record) => record.type === 'CNAME')
   if (alias?.type !== 'CNAME' || (question.type !== 'A' && question.type !== 'AAAA')) return reply
@@ -111,7 +111,7 @@ function followAlias(question: Question, reply: Reply, lookUp: Handler): Reply {
   }
 }
 
-/** The fields that templates of DNS records use; undefined when one asks for more. */
+/** Fills in the common template fields. Returns undefined if the template uses others. */
 function fillTemplate(
   line: string,
   { name, type, client }: Question,

@@ -1,10 +1,10 @@
-/** Answers for names outside the cluster where a real client must hear something: addresses that documents use, and no such name. */
+/** Synthesizes answers for external names when serving real clients: documentation addresses or NXDOMAIN. */
 
 import { explainAbsence } from '../cluster-responses'
 import { foldName, fqdn, isWithin, matchZone } from '../domain-name'
 import type { DnsRecord, Question, Reply } from '../record'
 
-/** RFC 5737 and RFC 3849: nobody has these. */
+/** Documentation addresses from RFC 5737 and RFC 3849. */
 const addresses = { A: '192.0.2.1', AAAA: '2001:db8::1' } as const
 
 type Setting = {
@@ -14,9 +14,8 @@ type Setting = {
 }
 
 /**
- * A name below a search domain was made by a search list and does not exist; nor does one of a single label, or that of a
- * Service without the zone. Every other name counts as answered, and its addresses stand in for those that a nameserver outside
- * would give.
+ * Search list expansions, single labels and Service names without the zone get NXDOMAIN. Every other name gets placeholder
+ * addresses.
  */
 export function syntheticAnswer({
   clusterZones,

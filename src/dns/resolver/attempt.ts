@@ -1,20 +1,20 @@
-/** One question of a resolver, what came back, and how often it was sent. */
+/** One resolver query, its response, and how often it was sent. */
 import type { DnsRecord, Rcode } from '../record'
 
-/** What a nameserver says to one question; silence is an outcome too. */
+/** A nameserver's response, or a timeout. */
 export type DnsResponse = {
   readonly rcode: Rcode | 'TIMEOUT'
   readonly answers: readonly DnsRecord[]
-  /** True when the resolver takes it for an answer with records. */
+  /** Whether the resolver treats it as an answer with records. */
   readonly isPositive: boolean
   readonly because: string
   /** The name belongs to an existing Service, whether or not it has records. */
   readonly isServiceName?: boolean
-  /** The name is outside the cluster: what is said of it is Portolan's assumption. */
+  /** The name is external, so the response is an assumption. */
   readonly isAssumed?: boolean
-  /** The question went to a nameserver outside and counts as answered. */
+  /** The query was forwarded upstream and is assumed to succeed. */
   readonly isForwarded?: boolean
-  /** How many of the records a reply over UDP can hold, when not all. */
+  /** The number of records that fit in a UDP reply, if it is truncated. */
   readonly fitting?: number
   readonly unsure?: readonly string[]
 }
@@ -24,8 +24,8 @@ export type Attempt = DnsResponse & { readonly name: string; readonly type: stri
 export type SendQuery = (name: string, type: string) => DnsResponse
 
 /**
- * How the questions for one name ended: `found` ends the search, `missing` and `empty` (no records of the type) differ in
- * musl alone, `failed` is a failure of the server, `stopped` one that ends the walk of the search list.
+ * `found` ends the search. Only musl distinguishes `missing` from `empty` (no records of the type). `failed` is a server
+ * failure, and `stopped` a failure that ends the search.
  */
 export type ExchangeEnd = 'found' | 'missing' | 'empty' | 'failed' | 'stopped'
 
@@ -37,7 +37,7 @@ export type Resolution = {
   /** The candidate that was found. */
   readonly found?: string
   readonly seconds: number
-  /** How often glibc did all of it, when more than once: its first buffer was too small for the addresses. */
+  /** The number of times that glibc repeated the whole lookup, because its buffer was too small. */
   readonly passes?: number
 }
 

@@ -1,4 +1,4 @@
-/** One name asked by glibc: A and AAAA together, retries, and what it makes of the replies (resolv/res_send.c, res_query.c, 2.36). */
+/** Models glibc's A and AAAA queries for one name, including retries (resolv/res_send.c and res_query.c, 2.36). */
 import {
   type Attempt,
   type DnsResponse,
@@ -10,7 +10,7 @@ import {
 } from './attempt'
 import type { ResolverSettings } from './resolver-settings'
 
-/** After a reply that never came glibc asks one question at a time, then from a new socket, for the rest of its life. */
+/** After a timeout, glibc sends queries one at a time, and then from a new socket, for the rest of the process. */
 export type GlibcState = { pace: 'together' | 'one-by-one' | 'reopened' }
 
 type Asked = { readonly name: string; readonly types: readonly string[]; readonly ask: SendQuery }
@@ -27,7 +27,7 @@ export function exchangeGlibc({ name, types, ask }: Asked, settings: ResolverSet
   return { attempts, end: endOf(seen), seconds }
 }
 
-/** How often each question is sent, how long it takes, and the replies that count in the end. */
+/** How often each query is sent, the total time, and the replies that count. */
 type Sending = {
   readonly sends: readonly [number, number]
   readonly seconds: number
@@ -40,7 +40,7 @@ function sendPair(a: DnsResponse | undefined, b: DnsResponse | undefined, { sett
   const rounds = settings.attempts * settings.nameservers.length
   const patience = patienceOf(settings)
   if (a === undefined) return { sends: [0, 0], seconds: 0, seen: [] }
-  // A reply that was cut makes glibc ask everything again over TCP.
+  // A truncated reply makes glibc repeat both queries over TCP.
   if (a.fitting !== undefined || b?.fitting !== undefined)
     return { sends: [2, 2], seconds: 0, seen: b === undefined ? [a] : [a, b] }
   if (b === undefined) {
@@ -56,7 +56,7 @@ function sendPair(a: DnsResponse | undefined, b: DnsResponse | undefined, { sett
   return { sends: [1, 1], seconds: 0, seen: [a, b].filter((heard) => !isFailure(heard)) }
 }
 
-/** Every attempt waits once for each server; the servers after the first share their longer time. */
+/** Each attempt waits once per server. Servers after the first get a longer timeout, divided among them. */
 function patienceOf({ attempts, nameservers, timeoutSeconds }: ResolverSettings): number {
   const count = nameservers.length
   const each = nameservers.map((_, index) =>
@@ -65,14 +65,14 @@ function patienceOf({ attempts, nameservers, timeoutSeconds }: ResolverSettings)
   return attempts * each.reduce((sum, seconds) => sum + seconds, 0)
 }
 
-/** The pair is sent again one by one, then from a new socket; the first reply stands in the end. */
+/** Both queries are sent again one at a time, then from a new socket. The first reply is used in the end. */
 function waitForSecond(a: DnsResponse, { timeoutSeconds }: ResolverSettings, state: GlibcState): Sending {
   const times = { together: 3, 'one-by-one': 2, reopened: 1 }[state.pace]
   state.pace = 'reopened'
   return { sends: [times, times], seconds: times * timeoutSeconds, seen: [a] }
 }
 
-/** One by one the second question waits for the first reply, and so is never sent again. */
+/** In sequential mode, the second query waits for the first reply, so it is never sent again. */
 function waitForFirst(a: DnsResponse, { settings, state }: Setting): Sending {
   const rounds = settings.attempts * settings.nameservers.length
   const isTogether = state.pace === 'together'
@@ -81,7 +81,7 @@ function waitForFirst(a: DnsResponse, { settings, state }: Setting): Sending {
   return { sends: [sends, isTogether ? 1 : 0], seconds: sends * settings.timeoutSeconds, seen: [a] }
 }
 
-/** SERVFAIL lets the walk go on, other failures and silence end it. */
+/** The search continues after SERVFAIL, and stops after other failures and timeouts. */
 function endOf(seen: readonly DnsResponse[]): ExchangeEnd {
   if (seen.some(({ isPositive }) => isPositive)) return 'found'
   const [first] = seen

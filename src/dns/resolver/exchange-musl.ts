@@ -1,4 +1,7 @@
-/** One name asked by musl: all servers at once, and any NXDOMAIN counts (src/network/res_msend.c, lookup_name.c, 1.2). */
+/**
+ * Models musl's queries for one name: all servers at once, and any NXDOMAIN counts (src/network/res_msend.c and
+ * lookup_name.c, 1.2).
+ */
 import {
   type Attempt,
   type DnsResponse,
@@ -29,9 +32,8 @@ export function exchangeMusl({ name, types, ask }: Asked, settings: ResolverSett
 type Sending = { readonly settings: ResolverSettings; readonly refusals: number; readonly types: number }
 
 /**
- * A question without a usable reply is sent once an attempt to every server. After SERVFAIL it is sent at once again, as often
- * as twice the number of questions. That budget is one for all: which question takes more of it depends on whose replies come
- * first, so each is given an even part, and only the sum is certain.
+ * An unanswered query is sent to every server once per attempt. SERVFAIL triggers immediate retries from a shared budget
+ * of two per query. The split depends on timing, so it is assumed to be even, and only the sum is exact.
  */
 function countSends(reply: DnsResponse, { settings, refusals, types }: Sending): number {
   const { attempts, nameservers } = settings

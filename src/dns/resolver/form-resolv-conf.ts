@@ -4,7 +4,7 @@ import type { DnsOption, PodDnsConfig } from '#model/pod'
 import { dnsFinding } from '../findings'
 import { emptyResolvConf, mergeOptions, type ResolvConf } from './resolv-conf'
 
-/** What of a pod the kubelet looks at. */
+/** The pod fields that the kubelet uses for DNS. */
 export type PodDns = {
   readonly namespace: string
   readonly dnsPolicy: string
@@ -12,7 +12,7 @@ export type PodDns = {
   readonly dnsConfig?: PodDnsConfig
 }
 
-/** What the kubelet is told: `clusterDNS`, `clusterDomain`, and the file of `resolvConf`, which may be none. */
+/** The kubelet's `clusterDNS` and `clusterDomain` settings, and the content of its `resolvConf` file, if any. */
 export type KubeletDns = {
   readonly clusterDns: readonly string[]
   readonly clusterDomain: string
@@ -53,7 +53,7 @@ function chooseSource({ dnsPolicy, hostNetwork }: PodDns, { clusterDns }: Kubele
   return 'node'
 }
 
-/** On the host's network ClusterFirst is Default. */
+/** For a host-network pod, ClusterFirst behaves like Default. */
 function sourceOf(policy: string, hostNetwork: boolean): DnsSource | undefined {
   switch (policy) {
     case 'None':
@@ -125,7 +125,7 @@ function cutToLimits({ nameservers, searches, options }: ResolvConf, findings: F
   return { nameservers: kept, searches: domains, options }
 }
 
-/** First the number, then domains that are too long, then from the end what is too much for the line. */
+/** Applies the kubelet's limits in order: the number of domains, each domain's length, then the line's length. */
 function cutSearches(searches: readonly string[]): readonly string[] {
   const domains = searches.slice(0, mostSearches).filter((domain) => domain.length <= longestDomain)
   let count = domains.length

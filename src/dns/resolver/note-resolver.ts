@@ -1,4 +1,4 @@
-/** What of a pod's resolver goes wrong without a word: lines that are skipped, and nameservers that do not know the cluster. */
+/** Reports silent resolver problems: ignored lines, and nameservers that do not know cluster names. */
 import type { Finding } from '#base/finding'
 import { listOf } from '#base/text'
 import { dnsFinding } from '../findings'

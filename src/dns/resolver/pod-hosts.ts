@@ -1,12 +1,12 @@
-/** The /etc/hosts that the kubelet writes into a pod: both C libraries look there before they ask (pkg/kubelet/kubelet_pods.go). */
+/** The /etc/hosts that the kubelet writes for a pod, which both C libraries check before DNS (pkg/kubelet/kubelet_pods.go). */
 import type { Pod } from '#model/pod'
 
 export type HostsEntry = { readonly address: string; readonly names: readonly string[] }
 
-/** A pod on the host's network has the node's file, which the input does not hold beyond these first lines. */
+/** A host-network pod uses the node's file, which is not in the input, so only the default entries apply. */
 export function podHosts(pod: Pod, clusterDomain: string): readonly HostsEntry[] {
   if (pod.hostNetwork) return defaultEntries
-  // A hostname that is cut does not end in a dash or a dot (truncatePodHostnameIfNeeded).
+  // A truncated hostname never ends in a dash or dot (truncatePodHostnameIfNeeded).
   const hostname =
     pod.hostname ?? (pod.meta.name.length > 63 ? pod.meta.name.slice(0, 63).replace(/[-.]+$/, '') : pod.meta.name)
   const { namespace } = pod.meta
@@ -22,7 +22,7 @@ export const defaultEntries: readonly HostsEntry[] = [
   { address: 'fe00::2', names: ['ip6-allrouters'] },
 ]
 
-/** Only addresses are looked up there; a closing dot keeps the name out of the file. */
+/** Applies only to address lookups. A name with a trailing dot never matches. */
 export function lookUpHosts(
   entries: readonly HostsEntry[],
   name: string,

@@ -21,8 +21,8 @@ export function printResolvConf({ nameservers, searches, options }: ResolvConf):
 }
 
 /**
- * Mirrors parseResolvConf of pkg/kubelet/network/dns (1.34): the last search line counts, options add up by name, a search
- * domain loses its closing dot.
+ * Mirrors parseResolvConf in pkg/kubelet/network/dns (1.34). The last search line wins, options merge by name, and search
+ * domains lose their trailing dot.
  */
 export function parseNodeResolvConf(text: string, file: string): Parsed<ResolvConf> {
   const nameservers: string[] = []
@@ -43,7 +43,7 @@ export function parseNodeResolvConf(text: string, file: string): Parsed<ResolvCo
   return { value: { nameservers, searches, options }, findings }
 }
 
-/** A later option of the same name takes the place of an earlier one. The kubelet's order is that of a Go map: none. */
+/** A later option replaces an earlier one with the same name. The kubelet's order is random. */
 export function mergeOptions(options: readonly string[], later: readonly string[]): readonly string[] {
   const merged = new Map<string, string>()
   for (const option of [...options, ...later]) merged.set(option.split(':')[0] ?? '', option)

@@ -18,7 +18,10 @@ export function resolveName(lookup: Lookup, settings: ResolverSettings, ask: Sen
     : walkMusl(asked, settings, ask)
 }
 
-/** glibc 2.36, nss/getaddrinfo.c: a buffer of 1024 bytes, doubled and the whole lookup done again until all addresses fit. */
+/**
+ * glibc starts with a 1,024-byte buffer, and doubles it and repeats the lookup until all addresses fit (nss/getaddrinfo.c,
+ * 2.36).
+ */
 const firstBuffer = 1024
 const bytesOfAddress = 40
 
@@ -33,10 +36,10 @@ function repeatForRoom(resolution: Resolution, types: readonly string[]): Resolu
   return { ...resolution, attempts, seconds: resolution.seconds * passes, passes }
 }
 
-/** One name of the walk with its exchange. */
+/** One candidate name and its queries. */
 type Step = { readonly name: string; readonly exchange: Exchange }
 
-/** The walk ended as its last step did. */
+/** The last step determines the result. */
 function sumUp(steps: readonly Step[]): Resolution {
   const last = steps.at(-1)
   return {
@@ -51,10 +54,13 @@ function countDots(name: string): number {
   return name.split('.').length - 1
 }
 
-/** The most characters of a name, its closing dot left out. */
+/** The maximum length of a name without its trailing dot. */
 const longestName = 253
 
-/** glibc 2.36, resolv/res_query.c: as it is first when it has enough dots, else last, and once in any case. */
+/**
+ * glibc tries the name unchanged exactly once: first if it has at least ndots dots, and otherwise last
+ * (resolv/res_query.c, 2.36).
+ */
 function walkGlibc({ name, types }: Lookup, settings: ResolverSettings, ask: SendQuery): Resolution {
   const steps: Step[] = []
   const state: GlibcState = { pace: 'together' }
@@ -78,7 +84,7 @@ function walkGlibc({ name, types }: Lookup, settings: ResolverSettings, ask: Sen
   return sumUp(steps)
 }
 
-/** musl 1.2, src/network/lookup_name.c: the search list is for names with too few dots, and other types have none. */
+/** musl uses the search list only for address lookups of names with fewer than ndots dots (src/network/lookup_name.c, 1.2). */
 function walkMusl({ name, types }: Lookup, settings: ResolverSettings, ask: SendQuery): Resolution {
   const steps: Step[] = []
   const askFor = (candidate: string): ExchangeEnd => {
@@ -90,7 +96,7 @@ function walkMusl({ name, types }: Lookup, settings: ResolverSettings, ask: Send
   for (const domain of isSearched ? settings.search : []) {
     const candidate = `${name}.${domain}`
     if (candidate.length >= longestMuslName) continue
-    // A domain `.` makes an empty label, which no question can hold: what musl 1.2.3 sends cannot be read, and it waits and gives up.
+    // The search domain `.` creates an empty label. musl 1.2.3 sends an invalid query and times out.
     if (candidate.includes('..')) return { ...sumUp(steps), end: 'stopped', seconds: settings.timeoutSeconds }
     if (askFor(fqdn(candidate)) !== 'missing') return sumUp(steps)
   }
@@ -98,7 +104,7 @@ function walkMusl({ name, types }: Lookup, settings: ResolverSettings, ask: Send
   return sumUp(steps)
 }
 
-/** musl's buffer for a name takes 256 characters, its end among them. */
+/** musl's name buffer has 256 bytes, including the terminator. */
 const longestMuslName = 256
 
 function isAddressType(type: string): boolean {

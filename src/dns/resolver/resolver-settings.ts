@@ -1,4 +1,4 @@
-/** What glibc and musl read out of a resolv.conf: each has limits and slips of its own. */
+/** Parses resolv.conf as glibc and musl do, with the limits and quirks of each. */
 import { parseIp } from '#base/ip'
 
 export type Libc = 'glibc' | 'musl'
@@ -10,9 +10,9 @@ export type ResolverSettings = {
   readonly ndots: number
   readonly attempts: number
   readonly timeoutSeconds: number
-  /** glibc 2.36's option no-aaaa: only addresses of IPv4 are asked for. */
+  /** The no-aaaa option of glibc 2.36, which suppresses AAAA queries. */
   readonly isWithoutAaaa: boolean
-  /** musl left out a line of 255 or more characters. */
+  /** musl ignored a search line of 255 or more characters. */
   readonly isSearchIgnored: boolean
 }
 
@@ -37,7 +37,7 @@ export function readResolverSettings(text: string, libc: Libc): ResolverSettings
 
 const mostNameservers = 3
 
-/** glibc 2.36, resolv/res_init.c: the keyword stands at the start, the last search or domain line counts, options add up. */
+/** The keyword must start the line, the last search or domain line wins, and options accumulate (resolv/res_init.c, glibc 2.36). */
 function readGlibcLine(line: string, draft: Draft): void {
   const match = /^(nameserver|search|domain|options)[ \t]+(\S.*)$/.exec(line)
   if (match === null) return
@@ -49,7 +49,7 @@ function readGlibcLine(line: string, draft: Draft): void {
   else for (const word of words) readGlibcOption(word, draft)
 }
 
-/** Text that is no number counts as 0, as atoi has it. */
+/** As with atoi, a non-numeric value is 0. */
 function readGlibcOption(word: string, draft: Draft): void {
   const [name, value = ''] = word.split(':')
   const number = Number(/^\d+/.exec(value)?.[0] ?? 0)
@@ -59,7 +59,7 @@ function readGlibcOption(word: string, draft: Draft): void {
   if (word === 'no-aaaa') draft.isWithoutAaaa = true
 }
 
-/** The longest line that musl's buffer of 256 holds together with its end. */
+/** The longest line that fits in musl's 256-byte buffer with its newline and terminator. */
 const longestMuslLine = 254
 
 /** musl 1.2, src/network/resolvconf.c: a longer line is skipped; options are found anywhere in their line. */

@@ -1,4 +1,4 @@
-/** Why a name is not there, in words that name the object to mend. */
+/** Explains why a name does not resolve, and names the object to fix. */
 import { countOf, listOf } from '#base/text'
 import type { Endpoint, EndpointSlice } from '#model/endpoint-slice'
 import type { Service } from '#model/service'
@@ -63,7 +63,7 @@ function isCalled(endpoint: Endpoint, label: string): boolean {
   return names.includes(label)
 }
 
-/** Two neighbouring letters swapped, or one more, one less or another. */
+/** Whether two strings differ by one insertion, deletion, substitution or adjacent swap. */
 export function isNear(a: string, b: string): boolean {
   if (Math.abs(a.length - b.length) > 1 || a.length < 3 || b.length < 3) return false
   let start = 0

@@ -1,4 +1,4 @@
-/** What a name below the zone stands for: the addresses or the other name of a Service, of one endpoint, or of a pod. */
+/** Resolves a name in the cluster zone to the addresses or CNAME of a Service, endpoint or pod. */
 import { type Family, familyOf, parseIp, printIp } from '#base/ip'
 import { countOf, listOf } from '#base/text'
 import type { Endpoint, EndpointSlice } from '#model/endpoint-slice'
@@ -14,7 +14,7 @@ export type Target = { readonly owner: string; readonly port: number } & (
   | { readonly kind: 'name'; readonly name: string }
 )
 
-/** Undefined targets: the name does not exist. No targets: it exists and holds nothing. */
+/** Undefined `targets` means that the name does not exist. An empty list means that it has no records. */
 export type Found = { readonly targets?: readonly Target[]; readonly because: string }
 
 export type ZoneView = { readonly index: ZoneIndex; readonly options: KubernetesOptions }
@@ -76,7 +76,7 @@ function findAddresses(question: ObjectQuestion, service: Service): Found {
   return { targets, because: `Service ${namespace}/${name} has ${listOf(service.clusterIPs) || 'no address'}` }
 }
 
-/** A slice without ports stands in the plugin as one with port -1 and no name. */
+/** The plugin represents a slice without ports as one unnamed port -1. */
 const noPort = { name: '', protocol: '', port: -1 }
 
 function findEndpoints(question: ObjectQuestion, service: Service, view: ZoneView): Found {
@@ -147,13 +147,13 @@ function hasServed({ index }: ZoneView, { meta }: Service): boolean {
 
 type Port = { readonly name?: string; readonly protocol: string }
 
-/** An empty label asks for any; names and protocols are compared without regard to case. */
+/** An empty label matches anything. Names and protocols ignore case. */
 function matchesPort({ port, protocol }: ObjectQuestion, { name = '', protocol: has }: Port): boolean {
   const isPort = (port ?? '') === '' || port?.toLowerCase() === name.toLowerCase()
   return isPort && ((protocol ?? '') === '' || protocol?.toLowerCase() === has.toLowerCase())
 }
 
-/** More labels before the pod's name are not looked at, as in CoreDNS. */
+/** As in CoreDNS, extra labels before the pod's name are ignored. */
 function findPod({ namespace, name }: ObjectQuestion, { index, options }: ZoneView): Found {
   if (options.pods === 'disabled')
     return { because: 'pod records are disabled: the Corefile does not set pods insecure or verified' }

@@ -1,4 +1,4 @@
-/** SRV records: one a port and name, each with a share of the weight, and the addresses of the names beside them. */
+/** Builds SRV records, one per port and target, with their weights and additional address records. */
 
 import type { AddressRecord, ServiceRecord } from '../record'
 import type { Target } from './find-targets'

@@ -1,4 +1,4 @@
-/** The SOA record that stands in every negative answer. */
+/** The SOA record of negative answers. */
 import type { SoaRecord } from '../record'
 
 /** CoreDNS's serial is the time of the last change, which the input does not hold. */

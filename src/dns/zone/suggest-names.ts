@@ -1,4 +1,4 @@
-/** What a person may have meant by a name that is not there, or that leaves the cluster. */
+/** Suggests the name that the user may have meant, if a name does not resolve or leaves the cluster. */
 import type { Finding } from '#base/finding'
 import { listOf } from '#base/text'
 import type { Cluster } from '#model/cluster'
@@ -34,7 +34,7 @@ export function isServiceName(name: string, { services }: Cluster): boolean {
   return below.length <= 2 && services.has(`${namespace}/${service}`)
 }
 
-/** A name in a namespace that was asked already is not asked better with the namespace written out. */
+/** Skips namespaces that the search list already tried. */
 function suggestNamespaces(name: string, { attempts }: ClusterResolution, { services }: Cluster): readonly string[] {
   const wasAsked = (namespace: string): boolean =>
     attempts.some((attempt) => foldName(attempt.name).startsWith(`${name}.${namespace}.svc.`))
@@ -46,7 +46,7 @@ function suggestNamespaces(name: string, { attempts }: ClusterResolution, { serv
   return [`a Service ${name} is in ${noun} ${listOf(places, 5)}: use ${name}.${places[0]}`]
 }
 
-/** What of the cluster a name that leaves it was meant for, whoever else has such a name. */
+/** Recognizes an external name that was probably meant to be a cluster name. */
 function explainMistake(
   labels: readonly string[],
   { attempts, lookup }: ClusterResolution,

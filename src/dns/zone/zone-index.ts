@@ -1,4 +1,4 @@
-/** The objects that the kubernetes plugin answers from, each found by one look-up, as its informers index them. */
+/** Indexes the objects that the kubernetes plugin answers from, like its informers. */
 import type { Cluster } from '#model/cluster'
 import { type Endpoint, type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
 import type { Pod } from '#model/pod'
@@ -22,7 +22,7 @@ export type ZoneIndex = {
 
 type Source = { readonly cluster: Cluster; readonly slices: readonly EndpointSlice[] }
 
-/** Tables that few questions need are made when the first of them comes. */
+/** Rarely used indexes are built on first use. */
 export function indexZone({ cluster, slices }: Source, options: KubernetesOptions): ZoneIndex {
   const { selector, namespaceSelector, namespaces, hasEndpoints } = options
   const isSelected = (meta: Service['meta']): boolean => selector === undefined || selector(meta.labels)
@@ -55,7 +55,7 @@ export function indexZone({ cluster, slices }: Source, options: KubernetesOption
   }
 }
 
-/** CoreDNS takes an absent `ready` for true, and looks at nothing else. */
+/** CoreDNS checks only `ready`, which defaults to true. */
 export function isServed({ conditions }: Endpoint): boolean {
   return conditions.ready ?? true
 }
@@ -109,7 +109,7 @@ function groupEndpoints(
   return groups
 }
 
-/** Pods that have ended or are ending are not in the plugin's cache; it knows the first address of each alone. */
+/** The plugin's cache omits terminated and terminating pods, and has only each pod's first IP. */
 function groupPods({ pods }: Cluster, isSelected: IsSelected): ReadonlyMap<string, Pod[]> {
   const groups = new Map<string, Pod[]>()
   for (const pod of pods.values()) {

@@ -75,7 +75,7 @@ export function dumpIpcache({ ipcache, settings }: NodeMaps): DumpedMap {
   return { layout: ipcacheLayout(version), rows, untold: [], table: pairs('IP PREFIX/ADDRESS', 'IDENTITY') }
 }
 
-/** Cluster, padding and family count before the address. */
+/** The prefix length includes the cluster ID, padding and family fields. */
 function ipcacheKey({ prefix }: IpcacheRow): Uint8Array {
   const bytes = new Uint8Array(24)
   putU32(bytes, 0, 32 + prefix.length)

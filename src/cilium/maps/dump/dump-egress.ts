@@ -58,7 +58,7 @@ export function gatewayText(ip: Ip): string {
   return isSameIp(ip, excludedRange) ? 'Excluded CIDR' : printIp(ip)
 }
 
-/** The source counts whole, the destination as far as its mask says. */
+/** The prefix covers the whole source address and the destination's prefix length. */
 function egressKey({ sourceIp, destination }: EgressRow): Uint8Array {
   const size = sourceIp.words.length * 4
   const bytes = new Uint8Array(4 + 2 * size)

@@ -1,4 +1,4 @@
-/** All maps of a node as bytes and text, in the order of a packet's way; those that traffic fills come last and are empty. */
+/** Serializes all maps of a node, in the order that a packet uses them. Maps that traffic fills come last and are empty. */
 import { supports } from '#model/cilium-version'
 import { callLayout, trafficLayouts } from '../map-layouts'
 import { sourceOf } from '../map-source'
@@ -28,7 +28,7 @@ export function dumpMaps(maps: NodeMaps): readonly DumpedMap[] {
   ]
 }
 
-/** What stands in the value is known to the kernel alone. */
+/** Only the kernel knows the values, which are program IDs. */
 function dumpCalls({ world: context }: NodeMaps, direction: 'ingress' | 'egress'): DumpedMap {
   const rows = context.endpoints
     .filter(({ kind }) => kind !== 'host')

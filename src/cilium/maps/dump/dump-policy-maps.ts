@@ -86,7 +86,7 @@ export function labelsByNumber({ identities }: NodeContext): ReadonlyMap<number,
   return new Map(known.map(({ number, labels }) => [number, labels.labels]))
 }
 
-/** The value of a row in its version's layout. */
+/** Encodes an entry's value in the release's layout. */
 export function policyValueBytes({ entry, proxyPort, cookie }: PolicyMapRow, version: CiliumVersion): Uint8Array {
   const { key, isDeny, auth } = entry
   if (!supports(version, 'policyMapV2')) {
@@ -133,7 +133,7 @@ export function policyValueText({ entry, proxyPort }: PolicyMapRow, version: Cil
   return parts.filter((part) => part !== '').join(', ')
 }
 
-/** The rest of an identity's labels stand below the first. */
+/** Further labels of an identity go on continuation lines. */
 function linesOf(
   { entry, proxyPort, cookie }: PolicyMapRow,
   version: CiliumVersion,

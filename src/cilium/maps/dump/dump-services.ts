@@ -80,7 +80,7 @@ export function masterText({ ip, revNat, flags }: ServiceRow): string {
   return `${any} (${revNat}) (0) [${printServiceFlags(flags)}] `
 }
 
-/** Before 1.17 all slots stand under one address, without its protocol. */
+/** Before 1.17, the key has no protocol. */
 export function serviceText(
   { settings }: Pick<NodeMaps, 'settings'>,
   { ip, port, protocol, scope }: Pick<ServiceRow, 'ip' | 'port' | 'protocol' | 'scope'>,
@@ -162,7 +162,7 @@ function reverseRow({ ip, port, revNat, source }: ServiceRow): DumpedRow {
   return { key: String(revNat), value: printEndpoint(printIp(ip), port), keyBytes, valueBytes, source }
 }
 
-/** Number of the service and padding count before the address. */
+/** The prefix length includes the Service ID and padding fields. */
 function rangeRow({ prefix, revNat, source }: SourceRangeRow): DumpedRow {
   const keyBytes = new Uint8Array(8 + prefix.ip.words.length * 4)
   putU32(keyBytes, 0, 32 + prefix.length)

@@ -1,4 +1,4 @@
-/** A map as it stands on a node: rows of bytes, each with the text that Cilium prints for it and where it comes from. */
+/** A serialized map: the bytes of each entry, the text that Cilium prints for it, and its source. */
 import type { MapLayout } from '../map-layouts'
 import type { RowSource } from '../map-source'
 
@@ -11,18 +11,18 @@ export type DumpedRow = {
   readonly source: RowSource
 }
 
-/** Bytes of a value that no object tells: numbers of interfaces and the like. They are zero here, and compared with nothing. */
+/** Bytes that no object determines, such as interface indexes. They are zero and are never compared. */
 export type UnknownBytes = { readonly from: number; readonly to: number; readonly what: string }
 
 export type DumpedMap = {
   readonly layout: MapLayout
   readonly rows: readonly DumpedRow[]
   readonly untold: readonly UnknownBytes[]
-  /** Columns of its own; the usual two are key and value under the given titles. */
+  /** The map's text table. Most have a key column and a value column. */
   readonly table: DumpedTable
-  /** As `-o json` prints it; rows under their keys without one. */
+  /** The output of `-o json`. By default, values are grouped by key. */
   readonly json?: () => unknown
-  /** Names rows of a lookup table of Maglev by service. */
+  /** The inner Maglev table of each Service entry. */
   readonly inner?: ReadonlyMap<DumpedRow, Uint32Array>
 }
 

@@ -1,4 +1,4 @@
-/** From objects to rows: each row with the object, field and part of the agent it comes from, as text, JSON and a drawing. */
+/** Shows the object, field and agent component behind each map entry, as text, JSON or a diagram. */
 
 import { printOrigin, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
@@ -43,7 +43,7 @@ export function explainedRows({ layout, rows }: DumpedMap): readonly ExplainedRo
   })
 }
 
-/** More of one kind than these stand as one box. */
+/** More objects of one kind are drawn as a single box. */
 const mostOfOneKind = 12
 
 /** A Mermaid flowchart: objects, the parts of the agent that read them, and the maps that these write. */

@@ -3,7 +3,7 @@ import { compareText, countOf } from '#base/text'
 import { printHex } from '../struct-bytes'
 import type { DumpedMap, DumpedRow } from './dumped-map'
 
-/** Columns three blanks apart, and at least five wide. */
+/** Columns are three spaces apart and at least five characters wide. */
 export function printColumns(lines: readonly (readonly string[])[]): string {
   const widths: number[] = []
   for (const line of lines) {
@@ -42,7 +42,7 @@ export function mapJson({ rows, json }: DumpedMap): unknown {
   return json === undefined ? Object.fromEntries(groupByKey(rows)) : json()
 }
 
-/** One row a line and their number, as `bpftool map dump` prints them. */
+/** Prints one entry per line and the count, like `bpftool map dump`. */
 export function printMapRaw(map: DumpedMap): string {
   const lines = map.rows.map((row) => `key: ${printHex(row.keyBytes)}  value: ${printHex(rowValue(map, row))}\n`)
   return `${lines.join('')}Found ${countOf(lines.length, 'element')}\n`
@@ -54,7 +54,7 @@ export function mapRawJson(map: DumpedMap): unknown {
   return map.rows.map((row) => ({ key: bytes(row.keyBytes), value: bytes(rowValue(map, row)) }))
 }
 
-/** Of a map of maps the inner one's content, which says more than its number. */
+/** For a map of maps, returns the inner map's content instead of its ID. */
 function rowValue({ inner }: DumpedMap, row: DumpedRow): Uint8Array {
   const table = inner?.get(row)
   return table === undefined ? row.valueBytes : new Uint8Array(table.buffer)

@@ -1,4 +1,4 @@
-/** Raw rows of a map, as bpftool dumps them, in one form with what `cilium-dbg` prints; sizes tell the version's layout. */
+/** Decodes raw bpftool entries into the same form as `cilium-dbg` output. Entry sizes identify the layout version. */
 
 import type { Origin } from '#base/finding'
 import { type Ip, printEndpoint, printIp } from '#base/ip'
@@ -46,7 +46,7 @@ export type RawMap = {
   readonly versions?: readonly CiliumVersion[]
 }
 
-/** Undefined for a map that is not compared. Slots of services name backends by number, which their map translates. */
+/** Returns undefined for a map that is not compared. `backends` resolves the backend IDs in Service slots. */
 export function decodeRaw(
   name: string,
   rows: readonly RawRow[],
@@ -83,7 +83,7 @@ function policyVersions(name: string, endpoint: number, size: number | undefined
   })
 }
 
-/** Addresses and ports by the numbers of backends. */
+/** Backend addresses and ports by ID. */
 export function backendsByNumber(rows: readonly RawRow[]): ReadonlyMap<number, string> {
   return new Map(
     rows.flatMap(({ key, value }) => {
@@ -144,7 +144,7 @@ function decodeIpcache({ key, value }: RawRow): Omit<ParsedEntry, 'origin'> | un
   return { key: printPrefix(prefix), fields: { identity: String(getU32(value, 0)), node }, details }
 }
 
-/** The layout of 24 bytes, without lengths in its values, is that of 1.16. */
+/** The 24-byte value without a prefix length is the layout of 1.16. */
 function decodePolicy({ key, value }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   if (key.length !== 12 || ![24, 12, 8].includes(value.length)) return undefined
   const length = getU32(key, 0) - 40
@@ -198,7 +198,7 @@ function decodeNodeId({ key, value }: RawRow): Omit<ParsedEntry, 'origin'> | und
   return { key: ip, fields: value.length === 4 ? { spi: String(value[2] ?? 0) } : {} }
 }
 
-/** Both numbers are the node's own: what they stand for its other maps tell. */
+/** Both IDs are node-allocated, and are resolved through other maps. */
 function decodeAffinity({ key }: RawRow): Omit<ParsedEntry, 'origin'> | undefined {
   if (key.length !== 8) return undefined
   return { key: `${getU32(key, 0)} ${getBe16(key, 4)}`, fields: {}, number: getBe16(key, 4), table: [getU32(key, 0)] }

@@ -1,4 +1,4 @@
-/** Cells of the tables that `cilium-dbg` prints, as rows in one form. */
+/** Parses the table cells that `cilium-dbg` prints. */
 
 import { type Ip, parseEndpoint, parseIp, printEndpoint, printIp } from '#base/ip'
 import { parsePrefixOrIp, printPrefix } from '#base/prefix'
@@ -47,7 +47,7 @@ export function ipcacheDetails(key: string | undefined, flags: string | undefine
   }
 }
 
-/** No node is written as either family's zero address. */
+/** The zero address of either IP family means no node. */
 export function nodeText(text: string): string {
   const ip = parseIp(text)
   return ip === undefined || ip.words.every((word) => word === 0) ? 'none' : printIp(ip)
@@ -79,7 +79,7 @@ export function addressCell(value: string): Cell | undefined {
 export type ServiceLine = {
   readonly frontend: string
   readonly flags?: string
-  /** Of its reverse NAT. */
+  /** The reverse NAT ID. */
   readonly number?: number
   readonly backend?: string
   readonly lost?: string
@@ -124,7 +124,7 @@ export function cachedServiceLine(key: string, value: string): ServiceLine | und
   }
 }
 
-/** `10.96.0.50:80/TCP/i (1)` without its slot; a protocol that is not told counts as any. */
+/** Normalizes `10.96.0.50:80/TCP/i (1)` without its slot. A missing protocol means ANY. */
 export function frontendText(text: string): string | undefined {
   const [, address = '', protocol = 'ANY', scope = ''] =
     /^(\S+?)(?:\/([A-Z]+))?(\/i)?(?: \(\d+\))?$/.exec(text.trim()) ?? []
@@ -165,7 +165,7 @@ function gatewayOf(text: string): string {
   return word === 0 ? 'Not Found' : word === 1 ? 'Excluded CIDR' : printIp(ip)
 }
 
-/** `[5]/v4` and `[3 1 2 …]`: the number of a Service, and a backend for each row. */
+/** Parses `[5]/v4` and `[3 1 2 …]`: a Service ID, and the backend of each slot. */
 export function maglevCell(key: string, value: string): Cell | undefined {
   const [, number, family] = /^\[(\d+)\]\/(v[46])$/.exec(key.trim()) ?? []
   const inner = /^\[([\d ,]*)\]$/.exec(value.trim())?.[1]
@@ -177,7 +177,7 @@ export function maglevCell(key: string, value: string): Cell | undefined {
   return { key: `${number} ${family}`, fields: {}, number: Number(number), table }
 }
 
-/** `0x1f` or a number; nodes are told by their address, as each agent numbers them by itself. */
+/** Nodes are keyed by address, because each agent allocates its own node IDs. */
 export function nodeIdCell(address: string, spi: string): Cell | undefined {
   const ip = parseIp(address.trim())
   if (ip === undefined) return undefined

@@ -1,4 +1,4 @@
-/** JSON of `cilium-dbg … -o json` and `bpftool -j map dump`, recognised by its shape. */
+/** Parses the JSON of `cilium-dbg … -o json` and `bpftool -j map dump`, recognized by its structure. */
 
 import type { Origin } from '#base/finding'
 import { parseIp, printEndpoint, printIp } from '#base/ip'
@@ -28,18 +28,18 @@ type Json = Readonly<Record<string, unknown>>
 
 export type JsonDump =
   | { readonly kind: 'maps'; readonly maps: readonly ParsedMap[] }
-  /** Bytes, whose map the file's name tells. */
+  /** Raw bytes. The file name identifies the map. */
   | { readonly kind: 'raw'; readonly rows: readonly RawRow[] }
 
 export type JsonFile = { readonly file: string; readonly isCut: boolean; readonly endpoint?: number }
 
-/** Undefined for what none of the commands prints. */
+/** Returns undefined for JSON that no supported command prints. */
 export function parseDumpJson(value: unknown, at: JsonFile): JsonDump | undefined {
   if (Array.isArray(value)) return parseRanges(value, at) ?? parseList(value.filter(isJson), at)
   return isJson(value) ? parsePairs(value, at) : undefined
 }
 
-/** The masquerade agent's list is one of ranges alone. */
+/** The ip-masq-agent map is a plain list of CIDRs. */
 function parseRanges(values: readonly unknown[], at: JsonFile): JsonDump | undefined {
   const origin = { file: at.file }
   const rows = values.flatMap((value) => {
@@ -177,7 +177,7 @@ function parseAll(items: readonly Json[], at: JsonFile): JsonDump {
   return { kind: 'maps', maps }
 }
 
-/** Ports stand in network order. */
+/** Ports are in network byte order. */
 function policyRow(item: Json, origin: Origin): readonly ParsedEntry[] {
   const key = inside(item, 'Key')
   const number = (name: string): number => Number(text(inside(key, name)))

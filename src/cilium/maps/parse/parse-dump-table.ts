@@ -1,4 +1,4 @@
-/** Tables of `cilium-dbg` by their header: columns are found by name, so that unknown ones do no harm. */
+/** Parses `cilium-dbg` tables. Columns are found by name, so unknown columns are harmless. */
 
 import type { Origin } from '#base/finding'
 import { ciliumVersions, supports } from '#model/cilium-version'
@@ -22,7 +22,7 @@ import type { ParsedEntry, ParsedKind, ParsedMap } from './parsed-map'
 
 export type TableText = {
   readonly file: string
-  /** With the number of the first one. */
+  /** `firstLine` is the line number of the first line. */
   readonly lines: readonly string[]
   readonly firstLine: number
   readonly isCut: boolean
@@ -40,7 +40,7 @@ type Reader = {
   readonly read: (lines: readonly Line[], bad: number[]) => readonly ParsedEntry[]
 }
 
-/** The first whose titles are all there. */
+/** The first reader whose column titles are all present is used. */
 const readers: readonly Reader[] = [
   pairReader('lxc', ['IP ADDRESS', 'LOCAL ENDPOINT INFO'], lxcCell),
   pairReader('ipcache', ['IP PREFIX/ADDRESS', 'IDENTITY'], ipcacheCell),
@@ -99,7 +99,7 @@ const readers: readonly Reader[] = [
   },
 ]
 
-/** Undefined where no line is a header that is known. */
+/** Returns undefined if no line is a known header. */
 export function parseTable({ file, lines, firstLine, isCut, endpoint }: TableText): TableParse | undefined {
   for (const [at, header] of lines.entries()) {
     const columns = columnsOf(header)
@@ -173,7 +173,7 @@ function columnsOf(header: string): readonly Column[] {
   return [...header.matchAll(/\S+(?: \S+)*/g)].map((found) => ({ name: found[0], from: found.index }))
 }
 
-/** By the places of the header's words; a line that runs over them is told by its gaps. */
+/** Splits at the header's column positions, or at whitespace if the line is not aligned. */
 function cellsOf(text: string, columns: readonly Column[]): Readonly<Record<string, string>> {
   const isAligned = columns.every(({ from }) => from === 0 || from >= text.length || text[from - 1] === ' ')
   const parts = isAligned
@@ -200,7 +200,7 @@ function pairReader(
   return { kind, titles: [key, value], read: rowsOf(({ cells }) => read(cells[key] ?? '', cells[value] ?? '')) }
 }
 
-/** A key that is empty is the one above. */
+/** An empty key repeats the one above. */
 function serviceRows(key: string, value: string, view: 'bpf' | 'ids' = 'bpf'): Reader['read'] {
   return (lines, bad) => {
     let last = ''
@@ -238,7 +238,7 @@ function serviceListRows(lines: readonly Line[], bad: number[]): readonly Parsed
   return joinServices(parts, 'agent')
 }
 
-/** Labels stand one a line, the first beside the other cells. */
+/** Each label has its own line, and the first shares it with the other cells. */
 function policyRows(lines: readonly Line[]): readonly ParsedEntry[] {
   type Draft = { readonly labels: string[]; readonly line: Line }
   const drafts: Draft[] = []
@@ -281,7 +281,7 @@ function identityRows(lines: readonly Line[]): readonly ParsedEntry[] {
   return found.map(({ id, labels, origin }) => ({ key: id, fields: { labels: labels.sort().join(';') }, origin }))
 }
 
-/** Identities stand here by their number or by their labels; labels alone say too little to compare. */
+/** An identity is printed as a number or as labels. Labels alone are not compared. */
 function ipListRows(lines: readonly Line[]): readonly ParsedEntry[] {
   return lines.flatMap(({ cells, origin }) => {
     const { IP: ip = '', IDENTITY: identity = '' } = cells

@@ -1,4 +1,4 @@
-/** One file of a dump: a table, JSON, or bytes, with what a sysdump wraps around it; what is cut short is read as far as it goes. */
+/** Parses dump files in table, JSON or raw format, also inside a sysdump. A truncated file is read as far as possible. */
 import type { Finding, Origin } from '#base/finding'
 import { countOf } from '#base/text'
 import { mapsFinding } from '../findings'
@@ -9,21 +9,21 @@ import type { ParsedMap } from './parsed-map'
 import { parseRawText, type RawRows } from './raw-rows'
 import { splitListings } from './split-listings'
 
-/** Of a folder much is no dump of a map, which is told once. */
+/** `isPart` marks a file from a directory. Unrecognized files of a directory are reported once. */
 export type DumpFile = { readonly file: string; readonly text: string; readonly isPart?: boolean }
 export type DumpParse = { readonly maps: readonly ParsedMap[]; readonly findings: readonly Finding[] }
 
 type Raw = {
   readonly name: string
   readonly rows: readonly RawRow[]
-  /** Rows that are no bytes. */
+  /** The number of entries that could not be parsed as bytes. */
   readonly unread: number
   readonly isCut: boolean
   readonly file: string
 }
 type Draft = { readonly maps: ParsedMap[]; readonly raws: Raw[]; readonly findings: Finding[] }
 
-/** Maps of bytes are translated once all are read, as slots name backends of another map. */
+/** Raw maps are decoded last, because Service slots refer to backends in another map. */
 export function parseDump(files: readonly DumpFile[]): DumpParse {
   const draft: Draft = { maps: [], raws: [], findings: [] }
   const unknown = files.filter((file) => !parseFile(file, draft))
@@ -57,7 +57,7 @@ function addRaw(
   maps.push({ ...map, isCut, unread: unread + bad.length, origin: { file } })
 }
 
-/** False for what no command that is compared prints. */
+/** Returns false for the output of an unsupported command. */
 function parseFile({ file, text }: DumpFile, draft: Draft): boolean {
   const body = unwrap(text)
   const trimmed = body.text.trim()
@@ -132,7 +132,7 @@ function parseJsonText(file: string, text: string, { maps, raws, findings }: Dra
   return true
 }
 
-/** What was cut short is ended at the last whole entry. */
+/** Truncated JSON is closed after its last complete entry. */
 function readJson(text: string): { readonly value: unknown; readonly isCut: boolean } {
   const whole = tryJson(text)
   if (whole !== undefined) return { value: whole, isCut: false }

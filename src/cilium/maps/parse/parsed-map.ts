@@ -1,4 +1,4 @@
-/** Rows of a real node in one form, whichever command printed them: what `cilium-dbg`, `bpftool` and our own maps have in common. */
+/** A common form for map entries from `cilium-dbg`, `bpftool` and the computed maps. */
 
 import type { Origin } from '#base/finding'
 import type { CiliumVersion } from '#model/cilium-version'
@@ -22,16 +22,16 @@ export const parsedKinds = {
 } as const
 export type ParsedKind = keyof typeof parsedKinds
 
-/** `fields` are those that the dump tells; another command may tell more or fewer. */
+/** `fields` has only what the dump shows, which differs between commands. */
 export type ParsedEntry = {
   readonly key: string
   readonly fields: Readonly<Record<string, string>>
   /** Compared like `fields`, but omitted where a message describes the whole entry. */
   readonly details?: Readonly<Record<string, string>>
   readonly origin: Origin
-  /** What the node numbered it by: a backend, a Service (its reverse NAT). Told beside the fields, as each node draws its own. */
+  /** The node-allocated ID of a backend or Service. It is kept apart from `fields`, because it differs between nodes. */
   readonly number?: number
-  /** Of a Maglev table: the backend of each row. */
+  /** For a Maglev table, the backend of each slot. */
   readonly table?: readonly number[]
   readonly frontend?: ParsedFrontend
 }
