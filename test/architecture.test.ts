@@ -7,23 +7,23 @@ import { expect, test } from 'vitest'
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
 const read = (path: string): string => readFileSync(join(root, path), 'utf8')
 
-type Room = { readonly name: string; readonly floor: number; readonly isPure: boolean }
-type File = { readonly path: string; readonly text: string; readonly room: Room | undefined }
+type Module = { readonly name: string; readonly layer: number; readonly isPure: boolean }
+type File = { readonly path: string; readonly text: string; readonly module: Module | undefined }
 type Import = { readonly from: File; readonly name: string; readonly to: string }
 
 const map = read('ARCHITECTURE.md')
-const rooms: readonly Room[] = [...map.matchAll(/^\| (\d+) \| (.+?) \| (pure|I\/O) \|/gm)].flatMap(
-  ([, floor, names, kind]) =>
+const modules: readonly Module[] = [...map.matchAll(/^\| (\d+) \| (.+?) \| (pure|I\/O) \|/gm)].flatMap(
+  ([, layer, names, kind]) =>
     String(names)
       .split(' · ')
-      .map((name) => ({ name, floor: Number(floor), isPure: kind === 'pure' })),
+      .map((name) => ({ name, layer: Number(layer), isPure: kind === 'pure' })),
 )
 const purePackages = [
   ...(/Pure modules may use these npm packages: (.+)\./.exec(map)?.[1] ?? '').matchAll(/`([^`]+)`/g),
 ].map(([, name]) => name)
 
-function roomOf(path: string): Room | undefined {
-  return rooms.find((room) => path.startsWith(`src/${room.name}/`))
+function moduleOf(path: string): Module | undefined {
+  return modules.find((module) => path.startsWith(`src/${module.name}/`))
 }
 
 function filesUnder(directory: string): readonly string[] {
@@ -32,8 +32,8 @@ function filesUnder(directory: string): readonly string[] {
     .map((name) => `${directory}/${name.replaceAll('\\', '/')}`)
 }
 
-const allFiles: readonly File[] = filesUnder('src').map((path) => ({ path, text: read(path), room: roomOf(path) }))
-/** Of the product: tests and what builds values for them are left out. */
+const allFiles: readonly File[] = filesUnder('src').map((path) => ({ path, text: read(path), module: moduleOf(path) }))
+/** Source files, without tests and their support code. */
 const files = allFiles.filter((file) => !/\.test\.ts$|\/support\//.test(file.path))
 const importPattern =
   /^\s*(?:import|export)\b(?:[^'";]*?\bfrom)?\s*['"]([^'"]+)['"]|\bimport\(\s*['"]([^'"]+)['"]\s*\)/gm
@@ -54,52 +54,52 @@ function resolve(from: string, name: string): string {
 
 const imports = files.flatMap(importsOf)
 
-test('the map in ARCHITECTURE.md names every folder of src', () => {
-  expect(rooms.length).toBeGreaterThan(20)
-  expect(allFiles.filter((file) => file.room === undefined).map((file) => file.path)).toEqual([])
+test('the layer table in ARCHITECTURE.md covers every directory of src', () => {
+  expect(modules.length).toBeGreaterThan(20)
+  expect(allFiles.filter((file) => file.module === undefined).map((file) => file.path)).toEqual([])
 })
 
-test('imports point down the map, and rooms of one floor do not know each other', () => {
+test('imports point down the layers, and modules of one layer do not import each other', () => {
   const wrong = imports.filter(({ from, to }) => {
-    const target = roomOf(to)
-    return target !== undefined && from.room !== undefined && target !== from.room && target.floor >= from.room.floor
+    const target = moduleOf(to)
+    return target !== undefined && from.module !== undefined && target !== from.module && target.layer >= from.module.layer
   })
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
 })
 
-test('every import of our own resolves to a file', () => {
+test('every internal import resolves to a file', () => {
   const paths = new Set(allFiles.map((file) => file.path))
   const lost = imports.filter(({ name, to }) => (name.startsWith('#') || name.startsWith('.')) && !paths.has(to))
   expect(lost.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
 })
 
-test('a relative import stays in its room, and a neighbour file is imported by one', () => {
+test('relative imports stay in their module, and files in one directory use them', () => {
   const wrong = imports.filter(({ from, name, to }) => {
     if (name.startsWith('#')) return dirname(to) === dirname(from.path)
-    return name.startsWith('.') && roomOf(to) !== from.room
+    return name.startsWith('.') && moduleOf(to) !== from.module
   })
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
 })
 
-test('pure rooms reach no node: module and only the packages that ARCHITECTURE.md lists', () => {
+test('pure modules import no node: module and only the packages that ARCHITECTURE.md lists', () => {
   const wrong = imports.filter(({ from, name }) => {
-    if (from.room?.isPure !== true || name.startsWith('#') || name.startsWith('.')) return false
+    if (from.module?.isPure !== true || name.startsWith('#') || name.startsWith('.')) return false
     return !purePackages.some((allowed) => name === allowed || name.startsWith(`${allowed}/`))
   })
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
 })
 
-test('pure rooms have no clock, no randomness and no async', () => {
+test('pure modules have no clock, no randomness and no async', () => {
   const forbidden =
     /\b(Date\.now|new Date\(\)|Math\.random|performance\.now|process\.|setTimeout|async |await |fetch\()/
-  const wrong = files.filter((file) => file.room?.isPure === true && forbidden.test(withoutComments(file.text)))
+  const wrong = files.filter((file) => file.module?.isPure === true && forbidden.test(withoutComments(file.text)))
   expect(wrong.map((file) => file.path)).toEqual([])
 })
 
-test('every pure room is in the type check without Node', () => {
+test('every pure module is in the type check without Node', () => {
   const included = JSON.parse(read('tsconfig.pure.json')).include as readonly string[]
   const missing = files.filter(
-    (file) => file.room?.isPure === true && !included.some((directory) => file.path.startsWith(`${directory}/`)),
+    (file) => file.module?.isPure === true && !included.some((directory) => file.path.startsWith(`${directory}/`)),
   )
   expect(missing.map((file) => file.path)).toEqual([])
 })
@@ -128,12 +128,12 @@ function findCycle(graph: ReadonlyMap<string, readonly string[]>): readonly stri
   return []
 }
 
-test('every file opens with one sentence that says what it holds', () => {
+test('every file starts with a comment', () => {
   const wrong = files.filter((file) => !/^(#![^\n]*\n)?\/\*\*[ \n]/.test(file.text))
   expect(wrong.map((file) => file.path)).toEqual([])
 })
 
-test('files are named in kebab case, and none is a drawer for everything', () => {
+test('files are named in kebab case, and none has a generic name such as utils', () => {
   const bad = /(^|-)(utils?|helpers?|common|misc|shared|types|manager|impl|data)(-|$)/
   const wrong = allFiles.filter(({ path }) => {
     const name =
@@ -146,15 +146,15 @@ test('files are named in kebab case, and none is a drawer for everything', () =>
   expect(wrong.map((file) => file.path)).toEqual([])
 })
 
-test('no file of the product is longer than 400 lines, no test longer than 600', () => {
+test('no source file is longer than 400 lines, no test longer than 600', () => {
   const wrong = allFiles.filter(
     (file) => file.text.split('\n').length - 1 > (file.path.endsWith('.test.ts') ? 600 : 400),
   )
   expect(wrong.map((file) => file.path)).toEqual([])
 })
 
-test('doors alone throw failures, and nobody throws a plain error', () => {
-  const throwing = files.filter((file) => /\bthrow new Failure\(/.test(file.text) && file.room?.isPure === true)
+test('only I/O modules throw a Failure, and no module throws a plain Error', () => {
+  const throwing = files.filter((file) => /\bthrow new Failure\(/.test(file.text) && file.module?.isPure === true)
   const plain = files.filter((file) => /\bthrow new Error\(/.test(file.text) && file.path !== 'src/base/invariant.ts')
   expect([...throwing, ...plain].map((file) => file.path)).toEqual([])
 })

@@ -1,4 +1,5 @@
 import { Packet } from 'dns2'
+import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { emptyReply, type Question, type Reply } from '#dns/record'
 import { type Answering, answerMessage } from './answer-message'
@@ -186,19 +187,16 @@ describe('any bytes at all', () => {
     }
   })
 
-  test('random bytes behind a header that promises one question', () => {
-    let state = 1
-    const next = (): number => {
-      state = (state * 1103515245 + 12345) % 2147483648
-      return state & 255
-    }
-    for (let round = 0; round < 3000; round++) {
-      const message = Buffer.from(Array.from({ length: 12 + (next() % 60) }, next))
+  test('never throws on random bytes after a header that announces one question', () => {
+    const bytes = fc.uint8Array({ minLength: 12, maxLength: 72, size: 'max' })
+    const property = fc.property(bytes, fc.nat(2), (content, additionals) => {
+      const message = Buffer.from(content)
       message.writeUInt16BE(0x0100, 2)
       message.writeUInt16BE(1, 4)
       message.writeUInt32BE(0, 6)
-      message.writeUInt16BE(next() % 3, 10)
+      message.writeUInt16BE(additionals, 10)
       expect(() => answerMessage(message, sender, answering)).not.toThrow()
-    }
+    })
+    fc.assert(property, { numRuns: 3000, seed: 1 })
   })
 })

@@ -264,9 +264,9 @@ describe('the proof', () => {
     expect(proofOf('web')).toMatchObject({ connections: 1, allowed: 1 })
   })
 
-  test('names what an API server would refuse', () => {
+  test('reports the field that the API server would reject', () => {
     const [first] = prove([closed.replace('[Ingress]', '[Sideways]')]).faults
-    expect(first).toBeDefined()
+    expect(JSON.stringify(first)).toMatch(/policyTypes|Sideways/)
   })
 
   test('a connection of pods without known labels is unknown, and no fault', () => {
