@@ -1,8 +1,8 @@
 /** Rows that are refused, each for the field that is wrong, and keys that tell flows apart. */
 import { describe, expect, test } from 'vitest'
+import { flowKeyText, type KeyedFlow } from '../../test/support/flow-key'
 import { checkFlow } from './check-flow'
 import type { IncomingFlow } from './flow'
-import { flowKeyText, type KeyedFlow } from './flow-key'
 import { parseInstant } from './instant'
 
 const now = parseInstant('2026-07-23T10:00:00') ?? 0

@@ -10,8 +10,6 @@ import {
 import { type Direction, type Entry, type PathClass, pathClasses } from '#bpf/traffic-policy/entry'
 import { type Decision, isSameDecision } from '#bpf/traffic-policy/policy-packet'
 import { fallbackReasons } from '#bpf/traffic-policy/reasons'
-import { createReference } from '#bpf/traffic-policy/reference-connection'
-import { parsePacket } from '#bpf/traffic-policy/reference-parse'
 import type { Snapshot } from '#bpf/traffic-policy/snapshot'
 import { readBatches } from '#kernel/bpf/map-batch'
 import { numberKey, rowSize, update } from '#kernel/bpf/maps'
@@ -21,6 +19,8 @@ import { randomEntry, randomPortEntry } from '../random/random-entry'
 import { answerOf, randomError, randomFrame, randomTalk, type Talk } from '../random/random-frame'
 import { bindAll, type DatapathCase, giveToken, snapshotOf } from './datapath-case'
 import { type PacketRunner, segmentsOfTest, type TestPacket } from './packet-runner'
+import { createReference } from './reference-connection'
+import { parsePacket } from './reference-parse'
 
 export const slotsInUse = 64
 const directions = ['ingress', 'egress'] as const

@@ -1,5 +1,5 @@
 /** The flow key: what makes two sightings of one day the same flow. */
-import type { Direction, Peer } from './flow'
+import type { Direction, Peer } from '../../src/flows/flow'
 
 export type KeyedFlow = {
   readonly pod: {

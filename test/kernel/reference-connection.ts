@@ -1,11 +1,11 @@
 /** A reference implementation of the datapath's connection tracking, which the BPF program is tested against. */
 import { type Ip, printIp } from '#base/ip'
-import { timeoutSeconds } from './connection-timeouts'
-import type { Direction, EntryProtocol, PathClass } from './entry'
-import { evaluateEntries } from './evaluate-entries'
-import type { Decision, PolicyPacket } from './policy-packet'
+import { timeoutSeconds } from '../../src/bpf/traffic-policy/connection-timeouts'
+import type { Direction, EntryProtocol, PathClass } from '../../src/bpf/traffic-policy/entry'
+import { evaluateEntries } from '../../src/bpf/traffic-policy/evaluate-entries'
+import type { Decision, PolicyPacket } from '../../src/bpf/traffic-policy/policy-packet'
+import type { Snapshot } from '../../src/bpf/traffic-policy/snapshot'
 import { type ParsedInner, type ParsedPacket, type ParsedTransport, parsePacket, type Signal } from './reference-parse'
-import type { Snapshot } from './snapshot'
 
 export type ReferencePacket = {
   readonly frame: Uint8Array
