@@ -62,7 +62,9 @@ test('the layer table in ARCHITECTURE.md covers every directory of src', () => {
 test('imports point down the layers, and modules of one layer do not import each other', () => {
   const wrong = imports.filter(({ from, to }) => {
     const target = moduleOf(to)
-    return target !== undefined && from.module !== undefined && target !== from.module && target.layer >= from.module.layer
+    return (
+      target !== undefined && from.module !== undefined && target !== from.module && target.layer >= from.module.layer
+    )
   })
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
 })
