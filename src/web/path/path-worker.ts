@@ -4,11 +4,8 @@ import { parseManifestText } from '#manifests/parse-text'
 import { parseInputs } from '#query/analyze'
 import { describePath, describeTrace } from '#query/map/describe-path'
 import { listTargets } from '#query/map/list-targets'
+import { isNodeDump } from '#query/trace/is-node-dump'
 import type { LocalRequest, LocalResult } from './local-files'
-
-/** The start of a table in iptables-save or nft output, or of a set in ipset output. */
-const rulesetPattern =
-  /^(\*(filter|nat|mangle|raw|security)\s*$|table \w+ \S+ \{|create \S+ (hash|bitmap|list):|\{\s*"nftables")/m
 
 addEventListener('message', async ({ data }: MessageEvent<LocalRequest>) => postMessage(await run(data)))
 
@@ -16,7 +13,7 @@ async function run({ files, request }: LocalRequest): Promise<LocalResult> {
   let targets = listTargets(directoryOfCluster())
   try {
     const texts = await Promise.all(files.map(async (file) => ({ name: file.name, text: await file.text() })))
-    const rulesets = texts.filter(({ text }) => rulesetPattern.test(text))
+    const rulesets = texts.filter(({ text }) => isNodeDump(text))
     const manifests = texts.filter((text) => !rulesets.includes(text))
     const context = parseInputs({ rulesets, ...(manifests.length > 0 && { manifests }) })
     targets = listTargets(directoryOfCluster(context.cluster))

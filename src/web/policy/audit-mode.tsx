@@ -1,6 +1,7 @@
 /** Starts the draft in the broker's audit mode, and shows its results as new flows arrive. */
 import { useMutation, useQuery } from '@tanstack/react-query'
 import type { ReactNode } from 'react'
+import { syntaxOf } from '#query/map/rule-syntax'
 import type { PolicyReview } from '#wire/analysis-record'
 import { api, bodyOf } from '../api/client'
 import { plural, printTime } from '../parts/format'
@@ -23,7 +24,7 @@ export function AuditMode({ policy, text }: { readonly policy: Policy; readonly 
   )
   const change = useMutation({
     mutationFn: async (action: 'start' | 'stop') => {
-      const semantics = kind === 'NetworkPolicy' ? 'k8s' : 'cilium'
+      const { semantics } = syntaxOf(kind)
       if (action === 'stop') await bodyOf(api.DELETE(route, { params: { path, query: { kind } } }))
       else
         await bodyOf(

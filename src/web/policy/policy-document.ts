@@ -1,9 +1,16 @@
 /** Reads and edits the rules of a policy's YAML. Edits go through the syntax tree, so comments survive. */
 import { type Document, isCollection, isNode, isSeq, parseDocument, visit } from 'yaml'
-import { isRecord } from '#manifests/text/raw-object'
+import {
+  describeRule,
+  missingPolicyTypes,
+  type NewRule,
+  renderRule,
+  rulesIn,
+  type Section,
+  sections,
+  syntaxOf,
+} from '#query/map/rule-syntax'
 
-export const sections = ['ingress', 'egress', 'ingressDeny', 'egressDeny'] as const
-export type Section = (typeof sections)[number]
 export type Span = { readonly from: number; readonly to: number }
 
 export type Rule = {
@@ -17,33 +24,17 @@ export type Rule = {
   readonly comment: string
 }
 
-export type NewRule = {
-  readonly section: 'ingress' | 'egress'
-  readonly peer: string
-  readonly namespace: string
-  readonly port: string
-  readonly protocol: string
-}
-
-const namespaceLabel = 'kubernetes.io/metadata.name'
-const ciliumNamespaceLabel = 'k8s:io.kubernetes.pod.namespace'
-
-const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : [])
-const field = (value: unknown, name: string): unknown => (isRecord(value) ? value[name] : undefined)
-
 /** Undefined while the YAML has a syntax error. */
 export function rulesOf(document: Document): readonly Rule[] | undefined {
   if (document.errors.length > 0) return undefined
   try {
     const policy: unknown = document.toJS()
-    const isCilium = field(policy, 'kind') !== 'NetworkPolicy'
     return sections.flatMap((section) =>
-      listOf(field(field(policy, 'spec'), section)).map((rule, index) => ({
+      rulesIn(policy, section).map((rule, index) => ({
         section,
         index,
         path: `spec.${section}[${index}]`,
-        peers: peersOf(rule, isCilium),
-        ports: portsOf(rule),
+        ...describeRule(document.get('kind'), rule),
         comment: commentOf(document, section, index),
       })),
     )
@@ -56,48 +47,6 @@ export function rulesOf(document: Document): readonly Rule[] | undefined {
 function commentOf(document: Document, section: Section, index: number): string {
   const node = document.getIn(index === 0 ? ['spec', section] : ['spec', section, index], true)
   return (isNode(node) && node.commentBefore?.trim()) || ''
-}
-
-function peersOf(rule: unknown, isCilium: boolean): readonly string[] {
-  const entries = Object.entries(isRecord(rule) ? rule : {}).filter(
-    ([key]) => /^(from|to)/.test(key) && key !== 'toPorts',
-  )
-  const peers = entries.flatMap(([, value]) => listOf(value).map(describePeer))
-  // An empty Cilium rule matches nothing. An empty NetworkPolicy rule matches everything.
-  return peers.length > 0
-    ? peers
-    : [isCilium && (entries.length > 0 || portsOf(rule).length === 0) ? 'No peer' : 'Any peer']
-}
-
-function describePeer(peer: unknown): string {
-  if (!isRecord(peer)) return String(peer)
-  if (peer.ipBlock !== undefined) return describePeer(peer.ipBlock)
-  if (peer.cidr !== undefined) return [peer.cidr, ...listOf(peer.except)].join(' except ')
-  if (peer.matchName ?? peer.matchPattern) return String(peer.matchName ?? peer.matchPattern)
-  if (Object.keys(peer).some((key) => !/^(podSelector|namespaceSelector|matchLabels|matchExpressions)$/.test(key)))
-    return JSON.stringify(peer)
-  const pods =
-    describeSelector(peer.podSelector ?? peer).replace(`${ciliumNamespaceLabel}=`, 'namespace ') || 'All pods'
-  if (peer.namespaceSelector === undefined) return pods
-  return `${pods} in ${describeSelector(peer.namespaceSelector).replace(`${namespaceLabel}=`, '') || 'any namespace'}`
-}
-
-function describeSelector(selector: unknown): string {
-  const labels = Object.entries(field(selector, 'matchLabels') ?? {}).map(([key, value]) => `${key}=${value}`)
-  const expressions = listOf(field(selector, 'matchExpressions')).map((one) =>
-    [field(one, 'key'), field(one, 'operator'), ...listOf(field(one, 'values'))].join(' '),
-  )
-  return [...labels, ...expressions].join(', ')
-}
-
-function portsOf(rule: unknown): readonly string[] {
-  const print = (port: unknown, protocol: string): string =>
-    `${[field(port, 'port') ?? 'all', field(port, 'endPort')].filter((part) => part !== undefined).join('-')}/${field(port, 'protocol') ?? protocol}`
-  return [
-    ...listOf(field(rule, 'ports')).map((port) => print(port, 'TCP')),
-    ...listOf(field(rule, 'toPorts')).flatMap((one) => listOf(field(one, 'ports')).map((port) => print(port, 'ANY'))),
-    ...(field(rule, 'icmps') === undefined ? [] : ['ICMP']),
-  ]
 }
 
 /** Where a field path is in the text. A missing field resolves to its closest parent. */
@@ -118,8 +67,8 @@ export function removeRule(text: string, { section, index }: Pick<Rule, 'section
   rules.delete(index)
   // Removing the last rule must deny the direction, not stop restricting it.
   if (rules.items.length === 0) {
-    if (document.get('kind') === 'NetworkPolicy') requirePolicyType(document, section)
-    else rules.add(document.createNode({}))
+    restrictDirection(document, section)
+    if (syntaxOf(document.get('kind')).deniesWithEmptyRule) rules.add(document.createNode({}))
   }
   return print(document, text)
 }
@@ -127,46 +76,21 @@ export function removeRule(text: string, { section, index }: Pick<Rule, 'section
 export function addRule(text: string, rule: NewRule): string {
   const document = parseDocument(text)
   if (!isCollection(document.get('spec'))) return text
-  const isCilium = document.get('kind') !== 'NetworkPolicy'
-  const value = isCilium ? ciliumRule(rule) : networkPolicyRule(rule)
+  const value = renderRule(document.get('kind'), rule)
   const rules = document.getIn(['spec', rule.section], true)
   if (isSeq(rules)) {
     rules.flow = false
     rules.add(document.createNode(value))
   } else document.setIn(['spec', rule.section], document.createNode([value]))
-  if (!isCilium) requirePolicyType(document, rule.section)
+  restrictDirection(document, rule.section)
   return print(document, text)
 }
 
-function requirePolicyType(document: Document, section: Section): void {
-  const type = section === 'ingress' ? 'Ingress' : 'Egress'
+function restrictDirection(document: Document, section: Section): void {
   const types = document.getIn(['spec', 'policyTypes'], true)
-  if (isSeq(types) && !types.toJSON().includes(type)) types.add(document.createNode(type))
-  if (!isSeq(types) && type === 'Egress')
-    document.setIn(['spec', 'policyTypes'], document.createNode(['Ingress', type]))
-}
-
-const labelsOf = (text: string): object =>
-  Object.fromEntries(text.split(',').map((pair) => pair.split('=').map((part) => part.trim())))
-
-function networkPolicyRule({ section, peer, namespace, port, protocol }: NewRule): object {
-  const selector = {
-    ...(namespace !== '' && { namespaceSelector: { matchLabels: { [namespaceLabel]: namespace } } }),
-    podSelector: { matchLabels: labelsOf(peer) },
-  }
-  return {
-    [section === 'ingress' ? 'from' : 'to']: [peer.includes('=') ? selector : { ipBlock: { cidr: peer } }],
-    ...(port !== '' && { ports: [{ protocol, port: Number(port) }] }),
-  }
-}
-
-function ciliumRule({ section, peer, namespace, port, protocol }: NewRule): object {
-  const side = section === 'ingress' ? 'from' : 'to'
-  const matchLabels = { ...labelsOf(peer), ...(namespace !== '' && { [ciliumNamespaceLabel]: namespace }) }
-  return {
-    ...(peer.includes('=') ? { [`${side}Endpoints`]: [{ matchLabels }] } : { [`${side}CIDR`]: [peer] }),
-    ...(port !== '' && { toPorts: [{ ports: [{ port, protocol }] }] }),
-  }
+  const missing = missingPolicyTypes(document.get('kind'), section, isSeq(types) ? types.toJSON() : undefined)
+  if (isSeq(types)) for (const type of missing) types.add(document.createNode(type))
+  else if (missing.length > 0) document.setIn(['spec', 'policyTypes'], document.createNode(missing))
 }
 
 function print(document: Document, original: string): string {

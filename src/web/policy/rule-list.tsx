@@ -1,11 +1,12 @@
 /** The policy's rules, each with the recorded flows that it matches. */
 import { Plus, Trash2 } from 'lucide-react'
 import { type ReactNode, useState } from 'react'
+import { type NewRule, sections } from '#query/map/rule-syntax'
 import type { PolicyReview } from '#wire/analysis-record'
 import { IconButton } from '../parts/controls'
 import { plural } from '../parts/format'
 import { Notice } from '../parts/states'
-import { addRule, type NewRule, type Rule, removeRule, sections } from './policy-document'
+import { addRule, type Rule, removeRule } from './policy-document'
 import { FlowSetList } from './policy-impact'
 
 type Props = {
