@@ -30,6 +30,8 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
     'portolan resolv-conf --pod shop/client --from samples/shop',
     'portolan resolv-conf -n shop --context staging',
   ],
+  top: ['portolan top --since 1h', 'portolan top --failing -n shop -o json'],
+  'policy list': ['portolan policy list --from samples/demo', 'portolan policy list shop/db --from samples/demo'],
   status: ['portolan status', 'portolan status --broker https://portolan.example.com -o json'],
   completion: ['source <(portolan completion bash)', 'portolan completion fish | source'],
   ui: ['portolan ui --from samples/demo', 'portolan ui --context staging'],

@@ -18,6 +18,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<AddC
     generate: async () => (await import('./generate/generate')).addGenerate,
   },
   'Query recorded traffic': {
+    top: async () => (await import('./broker/top')).addTop,
     flows: async () => (await import('./broker/flows')).addFlows,
     who: async () => (await import('./broker/who')).addWho,
     status: async () => (await import('./broker/status')).addStatus,

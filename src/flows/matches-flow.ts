@@ -43,6 +43,12 @@ function fits(condition: FlowCondition, flow: StoredFlow): boolean {
       return flow.direction === condition.direction
     case 'peer-kind':
       return (flow.peer?.kind ?? 'none') === condition.peerKind
+    case 'workload': {
+      // A client records the Service as its peer. The workload behind it is in the detail.
+      const backend = condition.side !== 'from' && flow.direction === 'EGRESS' ? flow.detail?.backend : undefined
+      const behind = backend === undefined ? [] : [{ ...backend, podName: backend.name, labels: null }]
+      return [...ends(flow, condition.side), ...behind].some((end) => fitsEnd(condition, end))
+    }
     default:
       return ends(flow, condition.side).some((end) => fitsEnd(condition, end))
   }

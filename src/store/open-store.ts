@@ -33,6 +33,7 @@ import { streamPages } from './reads/paging'
 import { readFlows } from './reads/read-flows'
 import { trafficReads } from './reads/read-traffic'
 import { sumTraffic } from './reads/traffic-rollup'
+import type { ActivityListener } from './reads/traffic-store'
 import { retain } from './retain'
 import { migrate } from './schema/migrate'
 import { daysFrom, ensureDays } from './schema/partitions'
@@ -107,6 +108,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
   const { engine, health } = watchHealth(opened)
   const writes = watchWrites(engine)
   const events = makeLiveEvents(engine, database)
+  const activityListeners: ActivityListener[] = []
   return {
     engine: engine.kind,
     notices,
@@ -138,7 +140,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
     edges: (query, page) => readEdges(engine, query, page),
     olderEdges: (query) => countOlderEdges(engine, query),
     verdicts: (query, limit) => readVerdicts(engine, query, limit),
-    traffic: trafficReads(engine),
+    traffic: trafficReads(engine, activityListeners),
     audit: {
       objects: () => readAuditObjects(engine),
       put: (objects, how) => putAuditObjects(engine, objects, how),
@@ -159,7 +161,7 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
       },
       list: () => listAgents(engine),
     },
-    passes: passesOf(engine),
+    passes: passesOf(engine, activityListeners),
     listen: events.listen,
     health: (waitMillis) => health(waitMillis ?? healthMillis),
     writeProblem: writes.problem,
@@ -173,14 +175,14 @@ export function storeOf(opened: Engine, notices: readonly string[], database: st
   }
 }
 
-function passesOf(engine: Engine): StoreJobs {
+function passesOf(engine: Engine, activityListeners: readonly ActivityListener[]): StoreJobs {
   return {
     lateResolve: (now, settings) => lateResolve(engine, now, settings),
     reviewOwners: () => reviewOwners(engine),
     sumTraffic: (now, minRows) => sumTraffic(engine, now, minRows),
     sweepStale: (now, settings) => sweepStale(engine, now, settings),
     retain: (now, settings) => retain(engine, now, settings),
-    foldEdges: () => aggregateEdges(engine),
+    foldEdges: () => aggregateEdges(engine, activityListeners),
     ensurePartitions: (now: Instant) =>
       runOnce(engine, 'ensure-partitions', async (session) => ({
         made: await ensureDays(session, daysFrom(now, daysAhead)),

@@ -24,6 +24,7 @@ const sets = [
       'unnest(pod_ends || peer_ends) from edge_batches',
       'from_end from edges',
       'to_end from edges',
+      'unnest(array[pod_end, peer_end]) from traffic_series',
       'pod_end from flows',
       'peer_end from flows',
     ],

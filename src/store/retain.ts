@@ -8,6 +8,7 @@ import { mergeFlowsSql, valueColumns } from './ingest/merge-flows-sql'
 import { type JobSession, runOnce } from './job-lock'
 import { instantSql } from './owners/pod-rows'
 import { pruneNames } from './prune-names'
+import { retainActivity } from './reads/activity-rollup'
 import { dropDay, ensureDays, listDays, lockForPartitions, microsPerDay, partitionName } from './schema/partitions'
 import type { JobResult, RetentionSettings } from './store'
 
@@ -38,6 +39,7 @@ export function retain(engine: Engine, now: Instant, settings: RetentionSettings
       const values = [now - (settings.verdictDays ?? 0) * microsPerDay]
       await deleteSome(session, 'audit_verdicts', `observed_at < ${instantSql(1)}`, { values, batchRows })
     }
+    await retainActivity(session, now, settings.flowDays)
     await pruneNames(session, now)
     return { droppedDays, carriedFlows, deletedPods }
   })

@@ -9,6 +9,8 @@ export const ServerRecord = Type.Object({
   isSample: Type.Boolean({ description: 'True for the demo' }),
   source: nullableText('The cluster or files that the objects come from'),
   warning: nullableText('Why the objects may be incomplete or outdated'),
+  newestFlowAgeSeconds: Type.Optional(Type.Integer({ description: 'Absent if no flow is recorded' })),
+  captureGaps: Type.Optional(Type.Array(Type.String(), { description: 'Why recorded flows may be incomplete' })),
 })
 
 const MapNode = Type.Object({
@@ -31,6 +33,12 @@ const MapEdge = Type.Object({
   service: Type.Optional(Type.String({ description: 'The node ID of the Service that the client called' })),
   servicePort: Type.Optional(Type.String({ description: 'The Service port that the client called' })),
   serviceAddress: Type.Optional(Type.String({ description: 'Set when the flows name only the Service IP' })),
+  firstSeen: Type.Optional(Type.String()),
+  lastSeen: Type.Optional(Type.String()),
+  cause: Type.Optional(word(['denied', 'refused', 'unanswered', 'dropped'], 'The cause of the latest failure')),
+  lastFailure: Type.Optional(Type.String()),
+  isFailing: Type.Optional(Type.Boolean({ description: 'The last failure is within 10 minutes of the newest flow' })),
+  isEstimate: Type.Optional(Type.Boolean({ description: 'The counts are a proportional share of a whole day' })),
 })
 
 export const MapRecord = Type.Object({

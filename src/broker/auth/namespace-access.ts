@@ -3,7 +3,7 @@ import type { FastifyRequest } from 'fastify'
 
 /** Each of these filters its response by `caller.namespaces`, or has no namespaced data. */
 const filteredRoutes = new Set([
-  ...['flows', 'flows/stream', 'edges', 'timeline', 'pods', 'services', 'targets', 'server'].map(
+  ...['flows', 'flows/stream', 'edges', 'timeline', 'top', 'pods', 'services', 'targets', 'server'].map(
     (path) => `/api/v1/${path}`,
   ),
   ...[

@@ -2,17 +2,20 @@
 import Type from 'typebox'
 import { draftPolicy } from '#query/builder/draft-policy'
 import { reviewPolicy } from '#query/builder/review-policy'
+import { accessChanges } from '#query/map/access-change'
+import { draftNamespace } from '#query/map/draft-namespace'
 import { PolicyDraft, PolicyReview } from '#wire/analysis-record'
+import { AccessChanges, NamespaceDraft } from '#wire/policy-list-record'
 import { Problem } from '#wire/problem'
 import { word } from '#wire/schema-parts'
 import type { App } from '../app'
 import type { Broker } from '../broker'
 import { closedQuery, v1Read } from '../routes/v1-parameters'
-import type { UiBackend } from './ui-backend'
+import { requireObjects, type UiBackend } from './ui-backend'
 import { workloadFlowReader } from './workload-flows'
 
 const parameters = {
-  target: Type.String({ pattern: '^[^/]+/[^/]+/[^/]+$', description: 'The workload, as NAMESPACE/KIND/NAME' }),
+  target: Type.String({ description: 'The workload, as NAMESPACE/KIND/NAME' }),
   since: Type.Optional(Type.String({ description: 'A time, or an age such as -7d. Defaults to -24h' })),
   until: Type.Optional(Type.String({ description: 'Defaults to now' })),
 }
@@ -32,6 +35,31 @@ export function addBuilderRoutes(app: App, backend: UiBackend, broker: Broker): 
     const recorded = await readFlows(query, reply, { isFresh: true })
     return recorded === undefined ? reply : draftPolicy({ ...backend.current(), ...recorded }, query.target, query.kind)
   })
+  const namespaceDraft = {
+    tags: ['ui'],
+    summary: 'Generate the policies of every workload in a namespace',
+    querystring: closedQuery({
+      namespace: Type.String({ minLength: 1 }),
+      since: parameters.since,
+      until: parameters.until,
+      kind: word(['networkpolicy', 'ciliumnetworkpolicy'], 'The kind of policy'),
+    }),
+    response: { 200: NamespaceDraft, 404: Problem },
+  }
+  app.get('/api/v1/builder/namespace', { config: v1Read, schema: namespaceDraft }, async ({ query }, reply) => {
+    const recorded = await readFlows({ ...query, target: `${query.namespace}/*/*` }, reply, { isFresh: true })
+    return recorded === undefined ? reply : draftNamespace(backend.current().context, recorded, query)
+  })
+  const access = {
+    tags: ['ui'],
+    summary: "List who gains or loses access if a draft replaces a workload's policies",
+    querystring: closedQuery({ target: parameters.target }),
+    body: Type.Object({ yaml: Type.String({ maxLength: 1_500_000 }) }),
+    response: { 200: AccessChanges, 404: Problem },
+  }
+  app.post('/api/v1/builder/access', { config: v1Read, schema: access }, ({ query, body }) => ({
+    items: accessChanges(requireObjects(backend).context, query.target, body.yaml),
+  }))
   const review = {
     tags: ['ui'],
     summary: "Lint a policy and evaluate it against a workload's recorded flows",

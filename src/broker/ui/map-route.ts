@@ -6,8 +6,9 @@ import { countOf } from '#base/text'
 import { type DirectoryIndex, emptyDirectory, indexDirectory } from '#flows/directory'
 import { printInstant } from '#flows/instant'
 import { allowedMap } from '#query/map/allowed-map'
+import { withCauses } from '#query/map/connection-policies'
 import type { NetworkMap } from '#query/map/network-map'
-import { observedMap } from '#query/map/observed-map'
+import { observedMap, type TrafficSum } from '#query/map/observed-map'
 import type { TrafficFilter } from '#store/reads/traffic-store'
 import type { Query } from '#wire/flow-query'
 import { MapRecord } from '#wire/map-record'
@@ -59,20 +60,22 @@ export function addMapRoute(app: App, backend: UiBackend): void {
   })
 }
 
-async function readObserved(
+export async function readObserved(
   backend: UiBackend,
   filter: TrafficFilter,
   visible: readonly string[] | undefined,
 ): Promise<NetworkMap> {
-  const { sums, isTruncated, asOf } = await requireBroker(backend).store.traffic.sums(filter, maxSums)
-  // Reading every pod is slow, and only these peers need a lookup.
-  const needsDirectory = sums.some(
-    ({ peer, detail }) => peer.kind === 'private-network' || (peer.kind === 'service' && detail?.backend === undefined),
-  )
-  const map = observedMap(
-    sums,
-    needsDirectory ? visiblePart(await backend.directory(), visible) : indexDirectory(emptyDirectory),
-  )
+  const { store, clock } = requireBroker(backend)
+  const [{ sums, isTruncated, asOf }, newest = 0] = await Promise.all([
+    store.traffic.sums(filter, maxSums, clock.now()),
+    store.traffic.newest(),
+  ])
+  const recorded = observedMap(sums, await directoryFor(backend, sums, visible), Math.min(newest, filter.until))
+  // A cause from the policies of another namespace would reveal them.
+  const map =
+    visible === undefined && recorded.edges.some(({ cause }) => cause)
+      ? withCauses(backend.current().context, recorded)
+      : recorded
   const notes = [
     ...(isTruncated ? ['Showing only drops and the busiest traffic. Add a filter or narrow the time range.'] : []),
     ...(asOf === undefined
@@ -80,6 +83,18 @@ async function readObserved(
       : [`Summarized at ${printInstant(asOf).slice(11, 19)} UTC. Choose a range under 3 hours to see newer flows.`]),
   ]
   return { ...map, notes }
+}
+
+/** Reading every pod is slow, and only some peers need a lookup. */
+export async function directoryFor(
+  backend: UiBackend,
+  sums: readonly TrafficSum[],
+  visible: readonly string[] | undefined,
+): Promise<DirectoryIndex> {
+  const isNeeded = sums.some(
+    ({ peer, detail }) => peer.kind === 'private-network' || (peer.kind === 'service' && detail?.backend === undefined),
+  )
+  return isNeeded ? visiblePart(await backend.directory(), visible) : indexDirectory(emptyDirectory)
 }
 
 function visiblePart(directory: DirectoryIndex, visible: readonly string[] | undefined): DirectoryIndex {

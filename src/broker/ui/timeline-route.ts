@@ -7,11 +7,13 @@ import { closedQuery, flowParameters, v1Read } from '../routes/v1-parameters'
 import { microsPerHour, readTrafficFilter } from './traffic-filter'
 
 const targetBuckets = 30
+const fineWidth = microsPerHour / 12
+const maxFineRange = 6.5 * microsPerHour
 
 export function addTimelineRoute(app: App, broker: Broker): void {
   const schema = {
     tags: ['ui'],
-    summary: 'Count connections in buckets of whole hours',
+    summary: 'Count connections in buckets of five minutes or whole hours',
     querystring: closedQuery(flowParameters),
     response: { 200: TimelineRecord },
   }
@@ -19,7 +21,14 @@ export function addTimelineRoute(app: App, broker: Broker): void {
     const filter = readTrafficFilter(request.query, broker, reply)
     if (filter === undefined) return reply
     const end = Math.min(filter.until, broker.clock.now() + 1)
-    const width = Math.max(1, Math.ceil((end - filter.since) / microsPerHour / targetBuckets)) * microsPerHour
+    const isShort = end - filter.since <= maxFineRange
+    const fineSince = Math.floor(filter.since / fineWidth) * fineWidth
+    const fine = isShort
+      ? await broker.store.traffic.minutes({ ...filter, since: fineSince }, broker.clock.now())
+      : undefined
+    const width = fine
+      ? fineWidth
+      : Math.max(1, Math.ceil((end - filter.since) / microsPerHour / targetBuckets)) * microsPerHour
     const start = Math.floor(filter.since / width) * width
     const buckets = Array.from({ length: Math.ceil((end - start) / width) }, (_, index) => ({
       since: printInstant(start + index * width),
@@ -27,7 +36,8 @@ export function addTimelineRoute(app: App, broker: Broker): void {
       connections: 0,
       dropped: 0,
     }))
-    for (const { hour, connections, dropped } of await broker.store.traffic.hours({ ...filter, since: start })) {
+    for (const { hour, connections, dropped } of fine ??
+      (await broker.store.traffic.hours({ ...filter, since: start }))) {
       const bucket = buckets[Math.floor((hour - start) / width)]
       if (bucket === undefined) continue
       bucket.connections += connections

@@ -2,14 +2,19 @@
 import { listTargets } from '#query/map/list-targets'
 import { ServerRecord, TargetList } from '#wire/map-record'
 import type { App } from '../app'
+import type { Broker } from '../broker'
 import { v1Read } from '../routes/v1-parameters'
 import { addBuilderRoutes } from './builder-routes'
+import { readCaptureGaps } from './capture-gaps'
 import { addChecksRoute } from './checks-route'
 import { addExplanationRoute } from './explanation-route'
 import { addMapRoute } from './map-route'
 import { addPageRoutes } from './page-routes'
 import { addPathRoute } from './path-route'
+import { addPoliciesRoute } from './policies-route'
 import { addTimelineRoute } from './timeline-route'
+import { addTopRoute } from './top-route'
+import { addTrafficMetrics } from './traffic-metrics'
 import { createUiBackend, type UiParts } from './ui-backend'
 
 export function addUiRoutes(app: App, parts: UiParts): void {
@@ -22,7 +27,8 @@ export function addUiRoutes(app: App, parts: UiParts): void {
       config: v1Read,
       schema: { tags: ['ui'], summary: 'Describe the data that this server has', response: { 200: ServerRecord } },
     },
-    () => ({
+    async ({ caller }) => ({
+      ...(broker && (await readFreshness(broker, caller?.namespaces === undefined))),
       version,
       isSample,
       hasFlows: broker !== undefined,
@@ -48,8 +54,33 @@ export function addUiRoutes(app: App, parts: UiParts): void {
   addMapRoute(app, backend)
   addPathRoute(app, backend)
   addChecksRoute(app, backend)
+  addPoliciesRoute(app, backend)
   if (broker === undefined) return
+  addTopRoute(app, backend, broker)
+  addTrafficMetrics(app, backend, broker)
   addTimelineRoute(app, broker)
   addExplanationRoute(app, backend, broker)
   addBuilderRoutes(app, backend, broker)
+}
+
+/** The views that need no flows must still open while the database is unavailable. */
+async function readFreshness(
+  broker: Broker,
+  namesNodes: boolean,
+): Promise<Pick<ServerRecord, 'newestFlowAgeSeconds' | 'captureGaps'>> {
+  try {
+    const [newest, captureGaps] = await Promise.all([
+      broker.store.traffic.newest(),
+      readCaptureGaps(broker, namesNodes),
+    ])
+    return {
+      captureGaps,
+      ...(newest !== undefined && {
+        newestFlowAgeSeconds: Math.max(0, Math.round((broker.clock.now() - newest) / 1e6)),
+      }),
+    }
+  } catch (error) {
+    broker.log.debug({ err: error }, 'cannot read the age of the newest flow')
+    return { captureGaps: ['The database is unavailable.'] }
+  }
 }

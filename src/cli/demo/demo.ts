@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { parseEndpoint, printIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
@@ -25,7 +25,13 @@ import { command, heading, type Names, paragraph, type Show, showStop, wordsOf }
 import { clusterCidr, recordedTour, tour } from './demo-tour'
 import { runLiveDemo } from './live-demo'
 
-type DemoFlags = { readonly tour?: true; readonly once?: true; readonly listen?: string; readonly data?: string }
+type DemoFlags = {
+  readonly size?: 'small' | 'large'
+  readonly tour?: true
+  readonly once?: true
+  readonly listen?: string
+  readonly data?: string
+}
 
 const usualListen = '127.0.0.1:8090'
 
@@ -33,6 +39,11 @@ export function addDemo(program: Command, context: CommandContext): void {
   program
     .command('demo')
     .description('Run the web UI with a sample cluster and simulated traffic')
+    .addOption(
+      new Option('--size <size>', 'Sample cluster; large has 200 workloads and five incidents')
+        .choices(['small', 'large'])
+        .conflicts(['tour', 'once']),
+    )
     .option('--tour', 'Print a command-line tour instead, and keep its broker running')
     .option('--once', 'Print the tour and exit')
     .option('--listen <ip:port>', `Listen address (default: ${usualListen}, or a free port)`)
@@ -48,7 +59,7 @@ export function addDemo(program: Command, context: CommandContext): void {
       try {
         const demo = { ...listen, folder: directory, data: flags.data ?? join(directory, 'data'), interrupted }
         if (interrupted === undefined || flags.tour === true) await runDemo(context, demo)
-        else await runLiveDemo(context.io, demo, interrupted)
+        else await runLiveDemo(context.io, { ...demo, isLarge: flags.size === 'large' }, interrupted)
       } finally {
         process.off('exit', remove)
         remove()

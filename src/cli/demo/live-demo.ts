@@ -1,4 +1,6 @@
 /** The default demo: a broker with a sample cluster and simulated traffic, for the web UI. */
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { systemClock } from '#broker/clock'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { feedFromFiles } from '#sources/object-feed'
@@ -9,29 +11,49 @@ import type { Io } from '../io'
 import { sampleDirectory } from '../sample-directory'
 import { version } from '../version'
 import { type DemoBrokerOptions, startOn } from './demo-broker'
+import { largeCluster } from './large-cluster'
+import { playLarge } from './play-large'
 import { playSample } from './play-sample'
 
-export async function runLiveDemo(io: Io, options: DemoBrokerOptions, interrupted: Promise<unknown>): Promise<void> {
+type LiveOptions = DemoBrokerOptions & { readonly folder: string; readonly isLarge: boolean }
+
+const smallHints = `Select "db" to see its callers and build its policy.
+Select the red edge to see why it is dropped.`
+const largeHints = `The cluster has 200 workloads and five incidents. Select one above the map.
+Select a namespace to step into it.`
+
+export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Promise<unknown>): Promise<void> {
   const cleanups: (() => unknown)[] = []
   try {
-    const objects = await feedFromFiles([sampleDirectory('demo')])
+    const large = options.isLarge ? largeCluster() : undefined
+    const source = large === undefined ? sampleDirectory('demo') : join(options.folder, 'objects')
+    if (large !== undefined) {
+      mkdirSync(source)
+      writeFileSync(
+        join(source, 'cluster.json'),
+        JSON.stringify({ apiVersion: 'v1', kind: 'List', items: large.objects }, undefined, 1),
+      )
+    }
+    const objects = await feedFromFiles([source])
     cleanups.push(objects.close)
     const store = await openStore({ data: options.data })
     cleanups.push(store.close)
     const broker = await startOn(io, { store, clock: systemClock, objects, isSample: true }, options)
     cleanups.push(broker.stop)
     const directory = directoryOfCluster(objects.read().cluster)
-    const traffic = await playSample(store, directory, async () => {
+    const reportAgents = async (): Promise<void> => {
       for (const { name } of directory.nodes)
         await reportAgent(store, name, directory.pods.filter(({ nodeName }) => nodeName === name).length)
-    })
+    }
+    const traffic = await (large
+      ? playLarge(store, directory, large, reportAgents)
+      : playSample(store, directory, reportAgents))
     cleanups.push(traffic.stop)
     io.out(`Portolan is running with sample data. Open the network map:
 
   ${broker.url}/
 
-Select "db" to see its callers and build its policy.
-Select the red edge to see why it is dropped.
+${large ? largeHints : smallHints}
 For the command-line tour, run: portolan demo --tour
 Press Ctrl-C to stop.
 `)

@@ -41,21 +41,7 @@ export async function playSample(
 async function playHistory(player: Player, now: Instant): Promise<void> {
   const { store, directory } = player
   const start = now - 25 * hour
-  for (const { namespace, name, addresses, selector, ports } of directory.services) {
-    const clusterIps = addresses.map((address) => ({ address, kind: 'cluster' as const }))
-    await store.putService(
-      {
-        namespace,
-        name,
-        selector,
-        addresses: clusterIps,
-        isComplete: true,
-        createdAt: start,
-        record: { spec: { selector, ports } },
-      },
-      start,
-    )
-  }
+  await putServices(store, directory, start)
   const running = directory.pods.filter(({ addresses }) => !addresses.includes(recycledAddress))
   for (const pod of running) await startPod(store, pod, start)
   for (let age = 24; age >= 0; age--) {
@@ -98,7 +84,25 @@ async function runBackup({ store, directory }: Player, address: string, start: I
   await store.markDead(pod, start + 3 * second)
 }
 
-async function startPod(store: Store, pod: SamplePod, startedAt: Instant): Promise<void> {
+export async function putServices(store: Store, directory: Directory, start: Instant): Promise<void> {
+  for (const { namespace, name, addresses, selector, ports } of directory.services) {
+    const clusterIps = addresses.map((address) => ({ address, kind: 'cluster' as const }))
+    await store.putService(
+      {
+        namespace,
+        name,
+        selector,
+        addresses: clusterIps,
+        isComplete: true,
+        createdAt: start,
+        record: { spec: { selector, ports } },
+      },
+      start,
+    )
+  }
+}
+
+export async function startPod(store: Store, pod: SamplePod, startedAt: Instant): Promise<void> {
   await store.putPod(
     { ...pod, startedAt, isHostNetwork: false, record: { metadata: { labels: pod.labels } } },
     startedAt,

@@ -7,9 +7,11 @@ import { addPolicyDiff } from './policy-diff'
 import { addPolicyEval } from './policy-eval'
 import { addPolicyExplain } from './policy-explain'
 import { addPolicyLint } from './policy-lint'
+import { addPolicyList } from './policy-list'
 import { addPolicyMatrix } from './policy-matrix'
 
 const commands: readonly AddCommand[] = [
+  addPolicyList,
   addPolicyEval,
   addPolicyMatrix,
   addPolicyDiff,

@@ -4,20 +4,13 @@ import { allConnections } from '#analysis/policy/connection-text'
 import type { ExternalEndpoint, MatrixEndpoint } from '#analysis/policy/matrix/matrix'
 import { ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
 import { listOf } from '#base/text'
-import { ownerOf } from '#flows/pod-workload'
-import type { Pod } from '#model/pod'
+import { policiesFor } from '#policy/evaluate/select-rules'
 import { type Context, perContext } from '#query/context'
 import { queryMatrix } from '#query/policy/matrix'
 import { policiesOf } from '#query/policy/policies'
-import {
-  anyWorkloadId,
-  type MapEdge,
-  type MapNode,
-  maxAddresses,
-  type NetworkMap,
-  objectNode,
-  outsideNode,
-} from './network-map'
+import { absentPeers } from './absent-peers'
+import { classesOf, podNode } from './connection-policies'
+import { anyWorkloadId, type MapEdge, type MapNode, maxAddresses, type NetworkMap, outsideNode } from './network-map'
 
 /** The matrix grows with the square of this number. */
 const maxWorkloads = 400
@@ -39,10 +32,16 @@ export function allowedMap(context: Context, namespaces: readonly string[], obse
     [...workloads.values()].filter((node) => observed === undefined && isWanted(node)).map((node) => [node.id, node]),
   )
   const usageOf = observed && usageIn(observed)
+  const { base } = policiesOf(context)
+  const isSelected = (node: MapNode, direction: 'ingress' | 'egress'): boolean =>
+    node.namespace !== null &&
+    classesOf(context, base, node).some((of) => policiesFor(base, direction, of).policies.length > 0)
   const edges = new Map<string, MapEdge>()
   for (const { src, dst, conn } of matrix.rows) {
     const [from, to] = [workloads.get(src) ?? nodeOf(src, 'clients'), workloads.get(dst) ?? nodeOf(dst, 'servers')]
     if (!isWanted(from) && !isWanted(to)) continue
+    // Between unprotected workloads, no rule can be removed.
+    if (usageOf !== undefined && !isSelected(from, 'egress') && !isSelected(to, 'ingress')) continue
     for (const ports of parseConnections(conn)) {
       const usage = usageOf?.({ src, dst, from, to, ports }) ?? 'allowed'
       if (usage === 'used') continue
@@ -66,7 +65,12 @@ export function allowedMap(context: Context, namespaces: readonly string[], obse
     notes.push('No network policy was found, so every connection is allowed.')
   if (merged.length > maxEdges)
     notes.push(`Showing ${maxEdges} of ${merged.length} allowed connections. Filter by namespace to see the rest.`)
-  return { nodes: [...nodes.values()], edges: merged.slice(0, maxEdges), notes: [...notes, ...(observed?.notes ?? [])] }
+  const absent = observed === undefined ? absentPeers(context, isWanted) : { nodes: [], edges: [], notes: [] }
+  return {
+    nodes: [...nodes.values(), ...absent.nodes],
+    edges: [...merged.slice(0, maxEdges), ...absent.edges.filter(({ from, to }) => nodes.has(from) || nodes.has(to))],
+    notes: [...notes, ...absent.notes, ...(observed?.notes ?? [])],
+  }
 }
 
 function limitScope(
@@ -88,12 +92,6 @@ function limitScope(
       `Showing only connections among ${kept.size} of ${total} workloads. Add namespace filters to choose up to ${maxWorkloads}.`,
     ],
   }
-}
-
-/** Uses the same owner as recorded flows, so that both maps have the same node IDs. */
-function podNode({ meta }: Pod): MapNode {
-  const owners = meta.ownerReferences.map((owner) => ({ ...owner, isController: owner.controller === true }))
-  return objectNode(meta.namespace, ownerOf({ owners, labels: meta.labels }) ?? { kind: 'Pod', name: meta.name })
 }
 
 function nodeOf(end: MatrixEndpoint, role: 'clients' | 'servers'): MapNode {

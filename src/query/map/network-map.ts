@@ -15,6 +15,10 @@ export type MapNode = {
 
 export type MapVerdict = 'allowed' | 'dropped' | 'mixed' | 'unused' | 'unknown'
 
+/** `dropped`: the source recorded no cause, and current policies do not explain it. */
+export const failureCauses = ['denied', 'refused', 'unanswered', 'dropped'] as const
+export type FailureCause = (typeof failureCauses)[number]
+
 export type MapEdge = {
   readonly from: string
   readonly to: string
@@ -29,6 +33,15 @@ export type MapEdge = {
   readonly servicePort?: string
   /** Set when the flows name only the Service IP, so a filter on the backend would not find them. */
   readonly serviceAddress?: string
+  readonly firstSeen?: string
+  readonly lastSeen?: string
+  /** The cause and time of the latest failure. */
+  readonly cause?: FailureCause
+  readonly lastFailure?: string
+  /** Set if failures were still occurring at the time of the map's newest flow. */
+  readonly isFailing?: boolean
+  /** Set if the counts are a proportional share of a whole day. */
+  readonly isEstimate?: boolean
 }
 
 export type NetworkMap = {
@@ -40,6 +53,9 @@ export type NetworkMap = {
 
 /** The source of a connection that policies allow from every workload. */
 export const anyWorkloadId = 'any-workload'
+
+/** A failure is current if the last one is at most this much older than the newest flow. */
+export const currentMicros = 600_000_000
 
 export const maxAddresses = 20
 

@@ -1,9 +1,18 @@
 /** Builds the map of observed traffic from flows that the store has summed by workload. */
 import type { DirectoryIndex } from '#flows/directory'
 import type { FlowDetail } from '#flows/flow-detail'
+import { type Instant, printInstant } from '#flows/instant'
 import type { Workload } from '#flows/ip-owner'
 import { backendsOf, portNumbersAt, targetPortOf } from '#flows/service-backends'
-import { type MapEdge, type MapNode, maxAddresses, type NetworkMap, objectNode, outsideNode } from './network-map'
+import {
+  currentMicros,
+  type MapEdge,
+  type MapNode,
+  maxAddresses,
+  type NetworkMap,
+  objectNode,
+  outsideNode,
+} from './network-map'
 
 export type TrafficEndpoint = {
   readonly kind: 'pod' | 'node' | 'service' | 'internet' | 'private-network' | 'unattributed'
@@ -23,7 +32,11 @@ export type TrafficSum = {
   readonly isDropped: boolean
   readonly connections: number
   readonly bytes: number | null
-  readonly detail: Pick<FlowDetail, 'dnsName' | 'service' | 'backend'> | null
+  readonly detail: Omit<FlowDetail, 'node'> | null
+  readonly firstSeen: Instant | null
+  readonly lastSeen: Instant | null
+  /** Set if the counts are a proportional share of a whole day. */
+  readonly isEstimate?: boolean
 }
 
 type Counters = { connections: number; dropped: number; bytes: number | null }
@@ -31,6 +44,7 @@ type Counters = { connections: number; dropped: number; bytes: number | null }
 type Draft = Pick<MapEdge, 'from' | 'to' | 'port'> & {
   readonly atSource: Counters
   readonly atDestination: Counters
+  readonly sums: TrafficSum[]
   service?: string
   servicePort?: string
   serviceAddress?: string | undefined
@@ -39,7 +53,11 @@ type Draft = Pick<MapEdge, 'from' | 'to' | 'port'> & {
 /** More unattributed IPs than this share one node. */
 const maxUnattributedNodes = 5
 
-export function observedMap(sums: readonly TrafficSum[], directory: DirectoryIndex): NetworkMap {
+export function observedMap(
+  sums: readonly TrafficSum[],
+  directory: DirectoryIndex,
+  knownNewest: Instant = 0,
+): NetworkMap {
   const nodes = new Map<string, MapNode>()
   const drafts = new Map<string, Draft>()
   const add = (node: MapNode, addresses: readonly string[]): string => {
@@ -52,19 +70,14 @@ export function observedMap(sums: readonly TrafficSum[], directory: DirectoryInd
   }
   const unattributed = new Set(sums.flatMap((sum) => (sum.peer.kind === 'unattributed' ? sum.peerAddresses : [])))
   for (const sum of sums) {
-    const own = add(podNode(sum.own), sum.ownAddresses)
-    const called = peerNode(sum, directory, unattributed.size > maxUnattributedNodes)
-    const backend =
-      (called.kind === 'service' || sum.detail?.backend !== undefined) && !sum.isIngress
-        ? backendOf(sum, called, directory)
-        : undefined
+    const { ownNode, called, backend, port } = resolveSum(sum, directory, unattributed.size > maxUnattributedNodes)
+    const own = add(ownNode, sum.ownAddresses)
     const peer = backend === undefined ? add(called, sum.peerAddresses) : add(backend.node, [])
-    const number = backend?.port ?? sum.port
-    const port = number === 0 ? sum.protocol : `${number}/${sum.protocol}`
     const [from, to] = sum.isIngress ? [peer, own] : [own, peer]
     const key = `${from}>${to} ${port}`
-    const draft = drafts.get(key) ?? { from, to, port, atSource: noCounters(), atDestination: noCounters() }
+    const draft = drafts.get(key) ?? { from, to, port, sums: [], atSource: noCounters(), atDestination: noCounters() }
     drafts.set(key, draft)
+    draft.sums.push(sum)
     const service = sum.detail?.service
     if (backend !== undefined) draft.serviceAddress = sum.peerAddresses[0]
     if (backend !== undefined && called.kind === 'service') draft.service = called.id
@@ -73,7 +86,44 @@ export function observedMap(sums: readonly TrafficSum[], directory: DirectoryInd
     if (calledPort) draft.servicePort ??= `${calledPort}/${sum.protocol}`
     count(sum.isIngress ? draft.atDestination : draft.atSource, sum)
   }
-  return { nodes: [...nodes.values()], edges: [...drafts.values()].map(edgeOf), notes: [] }
+  const newest = sums.reduce((time, { lastSeen }) => Math.max(time, lastSeen ?? 0), knownNewest)
+  const edges = [...drafts.values()].map((draft) => ({ ...edgeOf(draft), ...historyOf(draft.sums, newest) }))
+  return { nodes: [...nodes.values()], edges, notes: [] }
+}
+
+type Resolved = {
+  readonly ownNode: MapNode
+  readonly called: MapNode
+  readonly backend: ReturnType<typeof backendOf>
+  readonly port: string
+}
+
+/** The map nodes of a sum. The peer is `backend` if the Service that was called has a known one. */
+export function resolveSum(sum: TrafficSum, directory: DirectoryIndex, mergesUnattributed: boolean): Resolved {
+  const called = peerNode(sum, directory, mergesUnattributed)
+  const isTranslated = (called.kind === 'service' || sum.detail?.backend !== undefined) && !sum.isIngress
+  const backend = isTranslated ? backendOf(sum, called, directory) : undefined
+  const number = backend?.port ?? sum.port
+  return { ownNode: podNode(sum.own), called, backend, port: number === 0 ? sum.protocol : `${number}/${sum.protocol}` }
+}
+
+function historyOf(sums: readonly TrafficSum[], newest: Instant): Partial<MapEdge> {
+  let [first, last] = [Number.POSITIVE_INFINITY, 0]
+  let failed: TrafficSum | undefined
+  for (const sum of sums) {
+    first = Math.min(first, sum.firstSeen ?? first)
+    last = Math.max(last, sum.lastSeen ?? last)
+    if (sum.isDropped && (sum.lastSeen ?? 0) >= (failed?.lastSeen ?? 0)) failed = sum
+  }
+  return {
+    ...(last > 0 && { firstSeen: printInstant(first), lastSeen: printInstant(last) }),
+    ...(sums.some(({ isEstimate }) => isEstimate) && { isEstimate: true }),
+    ...(failed?.lastSeen && {
+      cause: failed.detail?.failure ?? 'dropped',
+      lastFailure: printInstant(failed.lastSeen),
+      isFailing: newest - failed.lastSeen <= currentMicros,
+    }),
+  }
 }
 
 const noCounters = (): Counters => ({ connections: 0, dropped: 0, bytes: null })
@@ -142,7 +192,9 @@ function backendOf(
 ): { readonly node: MapNode; readonly port: number } | undefined {
   const recorded = sum.detail?.backend
   if (recorded !== undefined)
-    return recorded.namespace && recorded.name ? { node: podNode(recorded), port: recorded.port } : undefined
+    return recorded.namespace && (recorded.workload || recorded.name)
+      ? { node: podNode(recorded), port: recorded.port }
+      : undefined
   const service = directory.servicesByName.get(`${namespace}/${name}`)?.[0]
   const targetPort = targetPortOf(service, sum)
   if (sum.isDropped || !service?.selector || Object.keys(service.selector).length === 0 || targetPort === undefined)

@@ -14,21 +14,24 @@ const lists = [
   ['protocols', 'protocol', 'protocol'],
   ['ports', 'port', `coalesce(case when direction = 'INGRESS' then own_port else peer_port end, 0)`],
   ['decisions', 'decision', 'decision'],
+  ['volumes', 'bytes', 'bytes'],
+  ['details', 'detail', 'detail'],
+  ['addresses', 'address', `case when decision = 'DROP' then peer_ip end`],
 ] as const
 
 /**
  * An `insert` of all rows of `sightings`, and of nothing when there are none. They have the columns of `flows`, and `seen` for their
  * time. Hits may be negative, of flows that go to another edge, or 0, when an edge was only seen for longer.
  */
-export function edgeBatchSql(sightings: string): string {
+export function edgeBatchSql(sightings: string, isCorrection = false): string {
   const gathered = lists.map(([, , kept]) => `array_agg(${kept})`)
-  return `insert into edge_batches (sightings, has_strangers, ${lists.map(([list]) => list).join(', ')})
-  select count(*), bool_or(pod_end is null), ${gathered.join(', ')} from ${sightings} having count(*) > 0`
+  return `insert into edge_batches (is_correction, sightings, has_strangers, ${lists.map(([list]) => list).join(', ')})
+  select ${isCorrection}, count(*), bool_or(pod_end is null), ${gathered.join(', ')} from ${sightings} having count(*) > 0`
 }
 
 /** The sightings of the batches in `batches`, one a row. */
 export function observationsSql(batches: string): string {
-  return `select ${lists.map(([list, element]) => `unnest(${list}) as ${element}`).join(', ')} from ${batches}`
+  return `select is_correction, ${lists.map(([list, element]) => `unnest(${list}) as ${element}`).join(', ')} from ${batches}`
 }
 
 /**
@@ -36,10 +39,13 @@ export function observationsSql(batches: string): string {
  * A row that stays on its edge adds no hits, but still marks its day's rollups as outdated.
  */
 export function moveEdgesSql(rows: string): string {
-  return edgeBatchSql(`(
-    select m.pod_namespace, m.pod_name, m.direction, m.protocol, m.own_port, m.peer_port, m.decision, side.*
-    from ${rows} m cross join lateral (values (m.old_pod_end, m.old_end, m.first_seen, -m.hits),
-      (m.pod_end, m.peer_end, m.first_seen, m.hits), (m.pod_end, m.peer_end, m.last_seen, 0)) side(pod_end, peer_end, seen, hits)
+  return edgeBatchSql(
+    `(
+    select m.pod_namespace, m.pod_name, m.direction, m.protocol, m.own_port, m.peer_port, m.decision, m.detail, m.peer_ip, side.*
+    from ${rows} m cross join lateral (values (m.old_pod_end, m.old_end, m.first_seen, -m.hits, -m.bytes),
+      (m.pod_end, m.peer_end, m.first_seen, m.hits, m.bytes), (m.pod_end, m.peer_end, m.last_seen, 0, null)) side(pod_end, peer_end, seen, hits, bytes)
     where m.old_end is not null and (side.hits = 0 or (m.old_pod_end, m.old_end) is distinct from (m.pod_end, m.peer_end))
-  ) s`)
+  ) s`,
+    true,
+  )
 }

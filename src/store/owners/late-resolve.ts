@@ -114,13 +114,13 @@ with chunk as (
   from changed c
   where f.day = c.day and f.flow_key = c.flow_key and c.peer_kind is null and f.inferred_kind is null and ${waiting}
   returning f.day, f.first_seen, f.last_seen, f.hits, f.pod_namespace, f.pod_name, f.pod_end, f.direction, f.protocol, f.own_port,
-    f.peer_port, f.decision, c.old_end, f.peer_end
+    f.peer_port, f.decision, c.old_end, f.peer_end, f.bytes, f.detail, f.peer_ip
 ), moved as (
   select day, first_seen, last_seen, hits, pod_namespace, pod_name, pod_end, direction, protocol, own_port, peer_port, decision,
-    old_end, peer_end from taken
+    old_end, peer_end, bytes, detail, peer_ip from taken
   union all
   select day, first_seen, last_seen, hits, pod_namespace, pod_name, pod_end, direction, protocol, own_port, peer_port, decision,
-    old_end, peer_end from explained
+    old_end, peer_end, bytes, detail, peer_ip from explained
 ), rolled as (
   ${moveEdgesSql('(select *, pod_end as old_pod_end from moved)')}
 )

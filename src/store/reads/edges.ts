@@ -8,14 +8,20 @@ import { type JobSession, runOnce } from '../job-lock'
 import { endpointIds } from '../name-sets'
 import { readWorkload } from '../owners/pod-rows'
 import type { Edge, EdgeEndpoint, EdgeQuery, JobResult, Page, PageRequest } from '../store'
+import { activityTablesSql } from './activity-rollup'
 import { Conditions } from './conditions'
 import { limitOf, pageOf, readCursor } from './paging'
+import { type ActivityJson, activityJsonSql, parseActivity } from './read-activity'
+import type { ActivityListener } from './traffic-store'
 
 const hours = Array.from({ length: 24 }, (_, hour) => hour + 1)
 const chunkSightings = 20_000
 
 /** Adds up what ingest appended since the last time. */
-export function aggregateEdges(engine: Engine): Promise<JobResult<{ readonly folded: number }>> {
+export function aggregateEdges(
+  engine: Engine,
+  listeners: readonly ActivityListener[] = [],
+): Promise<JobResult<{ readonly folded: number }>> {
   return runOnce(engine, 'fold-edges', async (session) => {
     for (let folded = 0; ; ) {
       const { rows } = await session.query<Waiting>({ text: waitingText })
@@ -24,7 +30,11 @@ export function aggregateEdges(engine: Engine): Promise<JobResult<{ readonly fol
       const strangers = rows.some(({ has_strangers }) => has_strangers)
         ? await nameStrangers(session, ids)
         : noStrangers
-      await session.query({ text: foldText, values: [ids, ...strangers] })
+      const added = await session.query<ActivityJson>({
+        text: foldText,
+        values: [ids, ...strangers, listeners.length > 0],
+      })
+      for (const listener of listeners) listener(parseActivity(added.rows[0]))
       const taken = rows.reduce((sum, { sightings }) => sum + sightings, 0)
       folded += taken
       // What has come meanwhile is the next pass's: there is always something while flows arrive.
@@ -55,7 +65,7 @@ const foldText = `with taken as (
     select s.*, coalesce(s.pod_end, stranger.end_id) as own_end, s.seen at time zone 'UTC' as at
     from sightings s left join unnest($2::text[], $3::text[], $4::int4[]) stranger(namespace, name, end_id)
       on s.pod_end is null and stranger.name = s.pod_name and stranger.namespace is not distinct from s.pod_namespace
-  ), hourly as (
+  ), ${activityTablesSql}, hourly as (
     select at::date as day, case when is_ingress then peer_end else own_end end as from_end,
       case when is_ingress then own_end else peer_end end as to_end, protocol, port, decision, is_ingress,
       date_part('hour', at)::int + 1 as hour, sum(hits)::int8 as hits, min(seen) as first_seen, max(seen) as last_seen
@@ -66,7 +76,7 @@ const foldText = `with taken as (
     from hourly group by 1, 2, 3, 4, 5, 6, 7
   ), changed as (
     insert into traffic_days as t (day) select distinct day from daily order by 1 on conflict (day) do update set version = t.version + 1
-  )
+  ), folded as (
   insert into edges as e (day, from_end, to_end, protocol, port, decision, is_ingress, hits_by_hour, first_seen, last_seen)
   select day, from_end, to_end, protocol, port, decision, is_ingress,
     case when first_hour = last_hour then array_fill(hits, array[1], array[first_hour])
@@ -78,7 +88,12 @@ const foldText = `with taken as (
       then array_fill(e.hits_by_hour[array_lower(e.hits_by_hour, 1)] + excluded.hits_by_hour[array_lower(e.hits_by_hour, 1)],
         array[1], array[array_lower(e.hits_by_hour, 1)])
       else array[${hours.map((hour) => `coalesce(e.hits_by_hour[${hour}], 0) + coalesce(excluded.hits_by_hour[${hour}], 0)`).join(', ')}] end,
-    first_seen = least(e.first_seen, excluded.first_seen), last_seen = greatest(e.last_seen, excluded.last_seen)`
+    first_seen = least(e.first_seen, excluded.first_seen), last_seen = greatest(e.last_seen, excluded.last_seen)
+  ), activity as (
+    select *, own_end as pod_end, 1 as buckets, first_seen as first_ever, 0 as previous_hits, null::timestamptz as previous_first,
+      null::timestamptz as previous_last
+    from counted where $5::boolean and not is_correction
+  ) ${activityJsonSql}`
 
 /** Namespaces, names and ends, side by side. */
 type ForeignEntries = readonly [string, string, string]

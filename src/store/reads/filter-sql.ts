@@ -38,6 +38,14 @@ const peer: EndColumns = {
   isAddress: `f.peer_range <> 'not-an-address'`,
 }
 
+/** A client records the Service as its peer. The workload behind it is in the detail. */
+const backend: EndColumns = {
+  ...peer,
+  namespace: `(f.detail #>> '{backend,namespace}')`,
+  workloadKind: `(f.detail #>> '{backend,workload,kind}')`,
+  workloadName: `(f.detail #>> '{backend,workload,name}')`,
+}
+
 export function addFilter(conditions: Conditions, filter: FlowFilter): void {
   if (filter.since !== undefined) {
     // A row's day is not before the day of its last sighting, so older partitions need no look.
@@ -85,7 +93,7 @@ function indexKeyOf(condition: FlowCondition): readonly [value: string, ...colum
     case 'ip':
       return [canonicalAddress(condition.address), pod.address, peer.address]
     case 'workload':
-      return [condition.name, pod.workloadName, peer.workloadName]
+      return [condition.name, pod.workloadName, peer.workloadName, backend.workloadName]
     case 'namespace':
     case 'pod':
       return condition.namespace === undefined ? undefined : [condition.namespace, pod.namespace, peer.namespace]
@@ -112,6 +120,11 @@ function conditionSql(on: Conditions, condition: FlowCondition): string {
       return `f.direction = ${on.parameter(condition.direction)}`
     case 'peer-kind':
       return condition.peerKind === 'none' ? 'f.peer_kind is null' : `f.peer_kind = ${on.parameter(condition.peerKind)}`
+    case 'workload': {
+      const atEnds = onSides(condition.side, (end) => endSql(on, condition, end))
+      if (condition.side === 'from') return atEnds
+      return `(coalesce(${atEnds}, false) or (f.direction = 'EGRESS' and ${endSql(on, condition, backend)}))`
+    }
     default:
       return onSides(condition.side, (end) => endSql(on, condition, end))
   }

@@ -1,12 +1,35 @@
 /** Sums the flows that match a filter: by workload for the map, and by hour for the histogram. */
 
+import { withExactCounts } from '#query/map/exact-counts'
 import type { TrafficEndpoint, TrafficSum } from '#query/map/observed-map'
 import type { Session } from '../engines/engine'
+import {
+  type EndRow,
+  microsSql,
+  parseEnds,
+  readActivity,
+  readExactCounts,
+  readMinutes,
+  readNewest,
+  unattributedEnd,
+} from './read-activity'
 import { trafficSource } from './traffic-rollup'
-import type { TrafficFilter, TrafficHour, TrafficReads, TrafficSums } from './traffic-store'
+import type { ActivityListener, TrafficFilter, TrafficHour, TrafficReads, TrafficSums } from './traffic-store'
 
-export function trafficReads(session: Session): TrafficReads {
-  return { sums: (filter, limit) => readSums(session, filter, limit), hours: (filter) => readHours(session, filter) }
+export function trafficReads(session: Session, listeners: ActivityListener[] = []): TrafficReads {
+  return {
+    sums: async (filter, limit, now) => {
+      const read = await readSums(session, filter, limit)
+      const needsCounts = now !== undefined && !read.isTruncated && read.sums.some(({ isEstimate }) => isEstimate)
+      const counts = needsCounts ? await readExactCounts(session, filter, now) : undefined
+      return counts === undefined ? read : { ...read, sums: withExactCounts(read.sums, counts) }
+    },
+    hours: (filter) => readHours(session, filter),
+    activity: (filter, now) => readActivity(session, filter, now),
+    minutes: (filter, now) => readMinutes(session, filter, now),
+    newest: () => readNewest(session),
+    watch: (listener) => void listeners.push(listener),
+  }
 }
 
 const isSameEdge = `e.day = g.day and e.is_ingress = g.is_ingress and e.protocol = g.protocol and e.port = g.port and e.decision = g.decision
@@ -23,14 +46,6 @@ const withCarriedHits = (total: string): string =>
   `greatest(${total}, case when (first at time zone 'UTC') < g.day and (last at time zone 'UTC') >= g.day then g.hits end)`
 
 type Text = string | null
-type EndRow = readonly [
-  id: number,
-  kind: TrafficEndpoint['kind'],
-  namespace: Text,
-  workloadKind: Text,
-  workloadName: Text,
-  name: Text,
-]
 type SumRow = readonly [
   own: number | null,
   ownName: Text,
@@ -44,6 +59,9 @@ type SumRow = readonly [
   connections: number,
   bytes: number | null,
   detail: TrafficSum['detail'],
+  firstSeen: number,
+  lastSeen: number,
+  isEstimate: boolean,
 ]
 
 /**
@@ -66,7 +84,8 @@ async function readSums(session: Session, filter: TrafficFilter, limit: number):
       )
       select (
         select json_agg(json_build_array(pod_end, own_name, peer_end, own_ips, peer_ips, is_ingress, protocol, port,
-          decision = 'DROP', greatest(1, round(hits * least(1, share))), round(bytes * least(1, share)), detail))::text
+          decision = 'DROP', greatest(1, round(hits * least(1, share))), round(bytes * least(1, share)), detail,
+          ${microsSql('first')}, ${microsSql('last')}, first < ${since} or last >= ${until}))::text
         from scaled where share > 0 or first >= ${since} or last < ${until}
       ) as sums, (
         select json_agg(json_build_array(end_id, kind, namespace, workload_kind, workload_name, name))::text
@@ -83,21 +102,27 @@ async function readSums(session: Session, filter: TrafficFilter, limit: number):
 }
 
 function parseSums(sums: readonly SumRow[], endRows: readonly EndRow[]): readonly TrafficSum[] {
-  const ends = new Map<number | null, TrafficEndpoint>(
-    endRows.map(([id, kind, namespace, workloadKind, workloadName, name]) => [
-      id,
-      {
-        kind,
-        namespace,
-        workload: workloadKind && workloadName ? { kind: workloadKind, name: workloadName } : null,
-        name,
-      },
-    ]),
-  )
+  const ends = parseEnds(endRows)
   return sums.map(
-    ([own, ownName, peer, ownIps, peerIps, isIngress, protocol, port, isDropped, connections, bytes, detail]) => ({
+    ([
+      own,
+      ownName,
+      peer,
+      ownIps,
+      peerIps,
+      isIngress,
+      protocol,
+      port,
+      isDropped,
+      connections,
+      bytes,
+      detail,
+      firstSeen,
+      lastSeen,
+      isEstimate,
+    ]) => ({
       own: ends.get(own) ?? unreportedPod(ownName ?? ''),
-      peer: ends.get(peer) ?? { kind: 'unattributed', namespace: null, workload: null, name: null },
+      peer: ends.get(peer) ?? unattributedEnd,
       ownAddresses: ownIps.filter((ip) => ip !== null),
       peerAddresses: peerIps.filter((ip) => ip !== null),
       isIngress,
@@ -107,6 +132,9 @@ function parseSums(sums: readonly SumRow[], endRows: readonly EndRow[]): readonl
       connections,
       bytes,
       detail,
+      firstSeen,
+      lastSeen,
+      isEstimate,
     }),
   )
 }

@@ -2,6 +2,7 @@
 import type { FlowFilter } from '#flows/filter'
 import type { Instant } from '#flows/instant'
 import type { TrafficSum } from '#query/map/observed-map'
+import type { Activity, ActivitySeries } from '#query/map/top-connections'
 
 export type TrafficFilter = Required<FlowFilter>
 export type TrafficSums = {
@@ -12,8 +13,18 @@ export type TrafficSums = {
 }
 export type TrafficHour = { readonly hour: Instant; readonly connections: number; readonly dropped: number }
 
+export type ActivityListener = (added: readonly ActivitySeries[]) => void
+
 export type TrafficReads = {
+  /** The range and the period of equal length before it. Requires a filter that `isWorkloadFilter` accepts. */
+  readonly activity: (filter: TrafficFilter, now: Instant) => Promise<Activity>
+  /** Five-minute buckets. Undefined if the rollup cannot answer for this filter or range. */
+  readonly minutes: (filter: TrafficFilter, now: Instant) => Promise<readonly TrafficHour[] | undefined>
+  /** The time of the newest aggregated flow. */
+  readonly newest: () => Promise<Instant | undefined>
+  /** Calls the listener with the flows that this process aggregates. Exactly one broker aggregates each flow. */
+  readonly watch: (listener: ActivityListener) => void
   /** Dropped traffic first, then the busiest. */
-  readonly sums: (filter: TrafficFilter, limit: number) => Promise<TrafficSums>
+  readonly sums: (filter: TrafficFilter, limit: number, now?: Instant) => Promise<TrafficSums>
   readonly hours: (filter: TrafficFilter) => Promise<readonly TrafficHour[]>
 }

@@ -2,6 +2,7 @@
 
 import { type Kysely, type Migration, sql } from 'kysely'
 import { agentSchema } from '../agents/schema'
+import { activitySchema } from './activity-schema'
 import { scaleSchema } from './scale-schema'
 
 /** In the order of their names. */
@@ -17,6 +18,7 @@ export const migrations: Readonly<Record<string, Migration>> = {
   '09-edges-by-batch': { up: (database) => runAll(database, edgesByBatch) },
   '10-agents': { up: (database) => runAll(database, agentSchema) },
   '11-scale': { up: (database) => runAll(database, scaleSchema) },
+  '12-activity': { up: (database) => runAll(database, activitySchema) },
 }
 
 async function runAll(database: Kysely<unknown>, statements: readonly string[]): Promise<void> {

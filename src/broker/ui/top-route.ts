@@ -1,0 +1,50 @@
+/** Failing, new, stopped and largest connections. */
+import Type from 'typebox'
+import { Failure } from '#base/failure'
+import { createContext } from '#query/context'
+import { queryTop } from '#query/map/top-connections'
+import type { Query } from '#wire/flow-query'
+import { word } from '#wire/schema-parts'
+import { TopRecord } from '#wire/top-record'
+import type { App } from '../app'
+import type { Broker } from '../broker'
+import { closedQuery, flowParameters, v1Read } from '../routes/v1-parameters'
+import { readCaptureGaps } from './capture-gaps'
+import { directoryFor } from './map-route'
+import { readTrafficFilter } from './traffic-filter'
+import type { UiBackend } from './ui-backend'
+
+const maxLimit = 1000
+
+export function addTopRoute(app: App, backend: UiBackend, broker: Broker): void {
+  const schema = {
+    tags: ['v1'],
+    summary: 'List failing, new, stopped and largest connections between workloads',
+    querystring: closedQuery({
+      ...flowParameters,
+      by: Type.Optional(word(['bytes', 'connections'], 'The order of new and largest connections. Defaults to bytes')),
+      limit: Type.Optional(Type.String({ description: `Items per list: 1 to ${maxLimit}, default 20` })),
+    }),
+    response: { 200: TopRecord },
+  }
+  app.get('/api/v1/top', { config: v1Read, schema }, async ({ query, caller }, reply) => {
+    const { by, limit: given = '20', ...others } = query as Query
+    const limit = Number(given)
+    if (!Number.isInteger(limit) || limit < 1 || limit > maxLimit)
+      throw new Failure('usage.bad-argument', `query.limit must be a whole number from 1 to ${maxLimit}`)
+    const filter = readTrafficFilter(others, broker, reply)
+    if (filter === undefined) return reply
+    const visible = caller?.namespaces
+    const [activity, captureGaps] = await Promise.all([
+      broker.store.traffic.activity(filter, broker.clock.now()),
+      readCaptureGaps(broker, visible === undefined),
+    ])
+    // Policy names from other namespaces are not for a caller with limited access.
+    const context = visible === undefined ? backend.current().context : createContext({})
+    const directory = await directoryFor(backend, activity.series, visible)
+    return {
+      ...queryTop(context, directory, activity, { by: by === 'connections' ? by : 'bytes', limit }),
+      captureGaps,
+    }
+  })
+}

@@ -1,0 +1,113 @@
+/** Prometheus series by workload pair. They name workloads, so they have their own endpoint, which needs a read token. */
+import { Counter, Gauge, Registry } from 'prom-client'
+import Type from 'typebox'
+import { explainFailure } from '#query/map/connection-policies'
+import type { MapNode } from '#query/map/network-map'
+import { type ActivitySeries, endsOf } from '#query/map/top-connections'
+import type { App } from '../app'
+import type { Broker } from '../broker'
+import { readAgentConditions } from './capture-gaps'
+import { directoryFor } from './map-route'
+import type { UiBackend } from './ui-backend'
+
+type Labels = Readonly<Record<string, string>>
+
+const maxPairs = 5000
+const maxFailingPairs = 2000
+const idleMicros = 6 * 3_600_000_000
+const pairLabels = ['source_namespace', 'source', 'destination_namespace', 'destination', 'reporter']
+const overflow = { source_namespace: '', source: '(other)', destination_namespace: '', destination: '(other)' }
+
+export function addTrafficMetrics(app: App, backend: UiBackend, broker: Broker): void {
+  let registry: Registry | undefined
+  const schema = {
+    tags: ['v1'],
+    summary: 'Prometheus metrics by workload pair; counting starts with the first request',
+    response: { 200: { description: 'As text.', content: { 'text/plain': { schema: Type.String() } } } },
+  }
+  app.get('/metrics/traffic', { config: { access: 'read' }, schema }, async (_request, reply) => {
+    registry ??= startCounting(backend, broker)
+    return reply
+      .type(registry.contentType)
+      .serializer(String)
+      .send(await registry.metrics())
+  })
+}
+
+function startCounting(backend: UiBackend, broker: Broker): Registry {
+  const registry = new Registry()
+  const counter = (name: string, help: string, most: number, more: readonly string[] = []) =>
+    bounded(
+      new Counter({
+        name: `portolan_traffic_${name}_total`,
+        help,
+        labelNames: [...pairLabels, ...more],
+        registers: [registry],
+      }),
+      most,
+    )
+  const connections = counter('connections', 'Connection attempts, including failed ones.', maxPairs)
+  const bytes = counter('bytes', 'IP bytes in both directions.', maxPairs)
+  const failures = counter('failures', 'Failed connection attempts, by cause.', maxFailingPairs, ['cause'])
+  new Gauge({
+    name: 'portolan_traffic_node_observed',
+    help: '1 if the agent of the node reports and its capture is complete.',
+    labelNames: ['node'],
+    registers: [registry],
+    async collect() {
+      const agents = await readAgentConditions(broker)
+      this.reset()
+      for (const { node, isSilent, isDegraded } of agents) this.set({ node }, Number(!isSilent && !isDegraded))
+    },
+  })
+  const count = async (added: readonly ActivitySeries[]): Promise<void> => {
+    const directory = await directoryFor(backend, added, undefined)
+    const now = broker.clock.now()
+    for (const one of [connections, bytes, failures]) one.expire(now - idleMicros)
+    for (const series of added) {
+      const ends = endsOf(series, directory)
+      const labels = {
+        ...labelsOf('source', ends.from),
+        ...labelsOf('destination', ends.to),
+        reporter: series.isIngress ? 'destination' : 'source',
+      }
+      connections.add(labels, series.connections, now)
+      if (series.bytes !== null) bytes.add(labels, series.bytes, now)
+      if (!series.isDropped) continue
+      const { cause } = explainFailure(backend.current().context, {
+        ...ends,
+        cause: series.detail?.failure ?? 'dropped',
+      })
+      failures.add({ ...labels, cause }, series.connections, now)
+    }
+  }
+  broker.store.traffic.watch((added) => {
+    count(added).catch((error: unknown) => broker.log.warn({ err: error }, 'traffic metrics missed some flows'))
+  })
+  return registry
+}
+
+const labelsOf = (side: string, { namespace, name }: MapNode): Labels => ({
+  [`${side}_namespace`]: namespace ?? '',
+  [side]: name,
+})
+
+/** Pairs beyond the limit share one series, so that totals stay correct. */
+function bounded(counter: Counter, most: number) {
+  const active = new Map<string, { readonly labels: Labels; readonly time: number }>()
+  return {
+    add: (labels: Labels, value: number, time: number): void => {
+      const key = JSON.stringify(labels)
+      const fits = active.has(key) || active.size < most
+      if (fits) active.set(key, { labels, time })
+      counter.inc(fits ? labels : { ...labels, ...overflow }, Math.max(0, value))
+    },
+    expire: (before: number): void => {
+      for (const [key, { labels, time }] of active) {
+        if (time >= before) continue
+        active.delete(key)
+        counter.remove(labels)
+      }
+    },
+  }
+}

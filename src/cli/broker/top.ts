@@ -1,0 +1,129 @@
+/** `portolan top`: failing, new, stopped and largest connections. */
+import { type Command, Option } from 'commander'
+import { Failure } from '#base/failure'
+import { printTable } from '#base/terminal'
+import { countOf, plainText } from '#base/text'
+import { printAge, printBytes, printCause, printEnd, printRate } from '#query/map/traffic-text'
+import { parseTimeOrAge } from '#wire/flow-query'
+import { type TopConnection, TopRecord } from '#wire/top-record'
+import type { CommandContext, ExitCode } from '../command'
+import { type Io, wrapProse } from '../io'
+import { addBrokerOptions, type BrokerFlags, openClient } from './broker-client'
+
+type TopFlags = BrokerFlags &
+  Readonly<Partial<Record<'failing' | 'new' | 'gone', true>>> &
+  Readonly<Partial<Record<'by' | 'until' | 'namespace', string>>> & {
+    readonly since: string
+    readonly limit: string
+    readonly output: 'text' | 'json'
+  }
+
+export function addTop(program: Command, { io, end }: CommandContext): void {
+  const command = program
+    .command('top')
+    .description('Show failing, new, stopped and largest connections')
+    .addOption(new Option('--failing', 'Show only failing connections').conflicts(['new', 'gone']))
+    .addOption(new Option('--new', 'Show only new connections').conflicts('gone'))
+    .option('--gone', 'Show only connections that stopped')
+    .addOption(new Option('--by <measure>', 'Rank by this measure (default: bytes)').choices(['bytes', 'connections']))
+    .option('--since <time>', 'Start of the range: a time, or an age such as 15m', '24h')
+    .option('--until <time>', 'End of the range (default: now)')
+    .option('-n, --namespace <name>', 'Only connections with an end in this namespace')
+    .option('--limit <count>', 'Rows per list', '10')
+  addBrokerOptions(command)
+    .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'json']).default('text'))
+    .action(async (flags: TopFlags) => {
+      const query = new URLSearchParams()
+      for (const name of ['since', 'until', 'by', 'namespace', 'limit'] as const) {
+        const value = flags[name]
+        if (value === undefined) continue
+        if ((name === 'since' || name === 'until') && parseTimeOrAge(value, Date.now() * 1000) === undefined)
+          throw new Failure(
+            'usage.bad-argument',
+            `--${name} ${value}: write a time such as 2026-07-23T10:00:00Z, or an age such as 15m`,
+          )
+        query.set(name, value)
+      }
+      const top = await openClient(flags).getJson(`/api/v1/top?${query}`, TopRecord)
+      io.out(flags.output === 'json' ? `${JSON.stringify(top, undefined, 2)}\n` : printTop(io, top, flags))
+      end(statusOf(top))
+    })
+}
+
+function statusOf({ failing, captureGaps, largest }: TopRecord): ExitCode {
+  return failing.current > 0 ? 1 : captureGaps.length > 0 || largest.total === 0 ? 3 : 0
+}
+
+const ago = (time: string): string => `${printAge((Date.now() - Date.parse(time)) / 1000)} ago`
+const ends = ({ from, to, port }: TopConnection): string[] => [printEnd(from), printEnd(to), port]
+const volume = (one: TopConnection): string[] => [
+  ...ends(one),
+  String(one.connections),
+  one.bytes === null ? '-' : printBytes(one.bytes),
+]
+
+function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
+  const { failing, largest } = top
+  const only = (['failing', 'new', 'gone'] as const).find((name) => flags[name]) ?? (flags.by && 'largest')
+  const section = (
+    name: 'failing' | 'new' | 'gone' | 'largest',
+    title: string,
+    header: string[],
+    rows: string[][],
+  ): string[] => {
+    if (only ? only !== name : rows.length === 0) return []
+    if (rows.length === 0) return [`${title}: none\n`]
+    const count = rows.length < top[name].total ? `${rows.length} of ${top[name].total}` : rows.length
+    return [
+      `${title} (${count})\n${printTable(
+        ['SOURCE', 'DESTINATION', 'PORT', ...header],
+        rows.map((row) => row.map(plainText)),
+      )}`,
+    ]
+  }
+  const when = flags.until === undefined ? 'now' : 'at the end of the range'
+  const verdict =
+    failing.current > 0
+      ? `FAIL   ${countOf(failing.current, 'connection is', 'connections are')} failing ${when}`
+      : largest.total === 0
+        ? 'UNKNOWN  No flows were recorded in this range'
+        : `${statusOf(top) === 0 ? 'OK    ' : 'UNKNOWN '} No failures ${when} among ${countOf(largest.total, 'recorded connection')}`
+  const causes = failing.items.filter(({ policies }) => policies.length > 0 && (only ?? 'failing') === 'failing')
+  const head = [
+    verdict,
+    ...causes.map(
+      (one) => `Cause  ${printEnd(one.from)} to ${printEnd(one.to)}: ${printCause(one.cause, one.policies)}`,
+    ),
+    ...(top.newestFlow === null ? [] : [`Data   The newest flow was recorded ${ago(top.newestFlow)}.`]),
+    ...[...top.captureGaps, ...top.notes].map((note) => `Note   ${note}`),
+  ]
+  return [
+    wrapProse(io, head.map((line) => `${plainText(line)}\n`).join('')),
+    ...section(
+      'failing',
+      'Failing',
+      ['CAUSE', 'COUNT', 'RATE', 'STARTED', 'LAST'],
+      failing.items.map((one) => [
+        ...ends(one),
+        one.cause,
+        String(one.connections),
+        printRate(one.perHour),
+        ago(one.firstSeen),
+        one.isCurrent ? 'ongoing' : ago(one.lastSeen),
+      ]),
+    ),
+    ...section(
+      'new',
+      'New',
+      ['CONNECTIONS', 'BYTES', 'FIRST'],
+      top.new.items.map((one) => [...volume(one), ago(one.firstSeen)]),
+    ),
+    ...section(
+      'gone',
+      'Stopped',
+      ['CONNECTIONS', 'BYTES', 'LAST'],
+      top.gone.items.map((one) => [...volume(one), ago(one.lastSeen)]),
+    ),
+    ...section('largest', `Largest by ${flags.by ?? 'bytes'}`, ['CONNECTIONS', 'BYTES'], largest.items.map(volume)),
+  ].join('\n')
+}

@@ -1,0 +1,87 @@
+/** Fills a store with one day of the large sample's traffic, and keeps adding to it. */
+import { repeat, systemClock } from '#broker/clock'
+import type { Directory } from '#flows/directory'
+import type { IncomingFlow } from '#flows/flow'
+import type { Instant } from '#flows/instant'
+import type { Store } from '#store/store'
+import type { Call, LargeCluster, LargePod, LargeWorkload } from './large-cluster'
+import { putServices, startPod } from './play-sample'
+import { flowAt, type SamplePod } from './sample-traffic'
+
+const hour = 3_600_000_000
+const tickSeconds = 10
+
+/** `everyTick` runs beside each batch of live flows. */
+export async function playLarge(
+  store: Store,
+  directory: Directory,
+  { calls }: LargeCluster,
+  everyTick: () => Promise<void>,
+): Promise<{ readonly stop: () => Promise<void> }> {
+  const start = systemClock.now()
+  // A kept database already has the history.
+  if ((await store.serviceByName('warehouse', 'redis')) === undefined) {
+    await putServices(store, directory, start - 48 * hour)
+    for (const pod of directory.pods) await startPod(store, pod, start - 48 * hour)
+    for (let age = 23; age >= 0; age--) {
+      const time = start - age * hour - 1e6
+      const load = 0.85 + 0.3 * Math.cos((age - 3) / 3.8)
+      const rows = calls
+        .filter((call) => isActive(call, age))
+        .flatMap((call) => flowsOf(call, time, Math.ceil(call.perHour * load)))
+      await store.ingest({ rows, now: time })
+    }
+    await store.passes.foldEdges(start)
+  }
+  await everyTick()
+  let tick = 0
+  return repeat(systemClock, { firstAfterMs: tickSeconds * 1000, thenEveryMs: tickSeconds * 1000 }, async () => {
+    const now = systemClock.now()
+    tick++
+    const rows = calls.flatMap((call, index) => {
+      const sentBy = (ticks: number): number => Math.floor((call.perHour * (ticks + index) * tickSeconds) / 3600)
+      const hits = sentBy(tick) - sentBy(tick - 1)
+      return hits > 0 && isActive(call, 0) ? flowsOf(call, now, hits) : []
+    })
+    await store.ingest({ rows, now })
+    await everyTick()
+  })
+}
+
+function isActive({ from, ages: [oldest, newest] = [24, 0] }: Call, age: number): boolean {
+  return age <= oldest && age >= newest && (!('kind' in from) || from.kind !== 'CronJob' || age % 12 === 6)
+}
+
+function podOf(end: Call['from'], time: Instant): (SamplePod & LargePod) | undefined {
+  if (!('pods' in end)) return undefined
+  const { namespace, kind, name, pods }: LargeWorkload = end
+  const pod = pods[Math.floor(time / hour) % pods.length]
+  return (
+    pod && { ...pod, namespace, addresses: [pod.address], labels: {}, workload: { kind, name }, nodeName: pod.node }
+  )
+}
+
+function flowsOf(
+  { from, to, failure, podPort, bytesEach }: Call,
+  time: Instant,
+  hits: number,
+): readonly IncomingFlow[] {
+  const [client, server] = [podOf(from, time), podOf(to, time)]
+  const sample = { time, hits, port: podPort ?? to.port }
+  const detail = failure === undefined ? {} : { failure }
+  const flows: IncomingFlow[] = []
+  if (client !== undefined && 'address' in to)
+    flows.push(
+      flowAt(client, 'EGRESS', { ...sample, peer: to.address, detail: { ...detail, dnsName: to.dnsName ?? '' } }),
+    )
+  if (server !== undefined && 'clusterIp' in to) {
+    const { address, namespace, name, workload } = server
+    const backend = { address, port: sample.port, namespace, name, workload }
+    const target =
+      podPort === undefined ? { peer: to.clusterIp, detail: { ...detail, backend } } : { peer: address, detail }
+    if (client !== undefined) flows.push(flowAt(client, 'EGRESS', { ...sample, ...target }))
+    const peer = 'address' in from ? from.address : (client?.address ?? '')
+    if (failure !== 'unanswered') flows.push(flowAt(server, 'INGRESS', { ...sample, peer, detail }))
+  }
+  return bytesEach === undefined ? flows : flows.map((flow) => ({ ...flow, bytes: hits * bytesEach }))
+}

@@ -1,0 +1,77 @@
+/** `portolan policy list`: the policies of a workload, or the workloads of each policy. */
+import { type Command, Option } from 'commander'
+import { Failure } from '#base/failure'
+import { printTable } from '#base/terminal'
+import { countOf, listOf, plainText } from '#base/text'
+import { listPolicies, type PolicyList } from '#query/map/list-policies'
+import { selectWorkloads } from '#query/map/select-workloads'
+import { policyFindings } from '#query/policy/policies'
+import type { CommandContext } from '../command'
+import { type ContextFlags, readContext } from '../input/read-context'
+import { wrapProse } from '../io'
+import { addObjectOptions } from '../options'
+import { printReport } from '../print-report'
+import { addEngineOptions } from './engine-options'
+
+type ListOptions = ContextFlags & { readonly output: 'text' | 'json' | 'yaml' }
+
+export function addPolicyList(policy: Command, { io, end }: CommandContext): void {
+  const command = policy
+    .command('list')
+    .description('List the policies of a workload, or the workloads of each policy')
+    .argument('[TARGET]', 'Workload or pod, as NS/NAME or NS/KIND/NAME')
+  addEngineOptions(addObjectOptions(command))
+    .addOption(new Option('-o, --output <format>', 'Output format').choices(['text', 'json', 'yaml']).default('text'))
+    .action(async (target: string | undefined, options: ListOptions) => {
+      const context = await readContext(io, options, { command: 'policy lint' })
+      const all = listPolicies(context)
+      const result = target === undefined ? all : selectWorkloads(all, target)
+      if (target !== undefined && result.workloads.length === 0)
+        throw new Failure('usage.not-found', `${target}: no such workload or pod; write NS/NAME or NS/KIND/NAME`)
+      const report = {
+        result,
+        status: result.gaps.length > 0 ? 'unknown' : 'ok',
+        findings: policyFindings(context),
+      } as const
+      const gaps = wrapProse(io, result.gaps.map((gap) => `Not covered  ${plainText(gap)}\n`).join(''))
+      end(
+        printReport(
+          io,
+          report,
+          options.output,
+          () => gaps + (target === undefined ? printAll(result) : printWorkloads(result)),
+        ),
+      )
+    })
+}
+
+function printAll({ policies, workloads, namespaces }: PolicyList): string {
+  const open = workloads.filter(({ ingress, egress }) => !ingress.isIsolated && !egress.isIsolated).length
+  const selects = policies.map(({ name, workloads: ids }) => [
+    name,
+    listOf(
+      ids.map((id) => id.replace(/\/.*\//, '/')),
+      3,
+    ) || 'no known workload',
+  ])
+  return [
+    `${countOf(policies.length, 'policy', 'policies')}; ${open} of ${countOf(workloads.length, 'workload')} not isolated in either direction\n`,
+    ...(selects.length > 0 ? [printTable(['POLICY', 'SELECTS'], selects)] : []),
+    printTable(
+      ['NAMESPACE', 'WORKLOADS', 'INGRESS ISOLATED', 'EGRESS ISOLATED'],
+      namespaces.map(({ name, workloads: count, ingress, egress }) => [name, count, ingress, egress].map(String)),
+    ),
+  ].join('\n')
+}
+
+function printWorkloads({ workloads }: PolicyList): string {
+  return workloads
+    .map((workload) => {
+      const rows = (['ingress', 'egress'] as const).map((direction) => {
+        const { isIsolated, policies } = workload[direction]
+        return [direction, isIsolated ? 'deny' : 'allow', policies.join(', ') || 'none']
+      })
+      return `${plainText(workload.id)}\n${printTable(['DIRECTION', 'DEFAULT', 'POLICIES'], rows)}`
+    })
+    .join('\n')
+}

@@ -1,0 +1,49 @@
+/** Placeholders for policy peers that match no known pod, such as the pods that an operator creates. */
+import { countOf } from '#base/text'
+import { matchPeer, policiesFor } from '#policy/evaluate/select-rules'
+import type { PolicyRule } from '#policy/rules/policy-rule'
+import type { Context } from '#query/context'
+import { policiesOf } from '#query/policy/policies'
+import { classesOf, podNode, podsByWorkload } from './connection-policies'
+import { type MapEdge, type MapNode, type NetworkMap, outsideNode } from './network-map'
+import { describePeer, describePorts } from './rule-text'
+
+export function absentPeers(context: Context, isWanted: (node: MapNode) => boolean): NetworkMap {
+  const { base } = policiesOf(context)
+  const workloads = [...podsByWorkload(context).values()].map(([pod]) => podNode(pod))
+  const classes = [...new Set(workloads.flatMap((node) => classesOf(context, base, node)))]
+  const known = new Map<PolicyRule, readonly MapNode[]>()
+  const absentIn = (rule: PolicyRule): readonly MapNode[] => {
+    const found =
+      known.get(rule) ??
+      (rule.action !== 'allow' || rule.peers === 'any' ? [] : rule.peers)
+        .filter((peer) => peer.kind === 'pods' && classes.every((of) => matchPeer(base, peer, of) === 'no'))
+        .map((peer) => ({
+          ...outsideNode('unattributed', describePeer(peer, true), 'Not in the input'),
+          id: `absent:${describePeer(peer)}`,
+        }))
+    known.set(rule, found)
+    return found
+  }
+  const nodes = new Map<string, MapNode>()
+  const edges = new Map<string, MapEdge>()
+  for (const workload of workloads.filter(isWanted))
+    for (const direction of ['ingress', 'egress'] as const)
+      for (const { rule } of classesOf(context, base, workload).flatMap((of) => policiesFor(base, direction, of).rules))
+        for (const node of absentIn(rule)) {
+          nodes.set(node.id, node)
+          const [from, to] = direction === 'ingress' ? [node.id, workload.id] : [workload.id, node.id]
+          for (const port of describePorts(rule))
+            edges.set(`${from}>${to} ${port}`, {
+              from,
+              to,
+              port,
+              verdict: 'unknown',
+              connections: 0,
+              dropped: 0,
+              bytes: null,
+            })
+        }
+  const note = `The input has no pod for ${countOf(nodes.size, 'policy selector')}, shown with a dashed border. An operator or another repository may create these pods.`
+  return { nodes: [...nodes.values()], edges: [...edges.values()], notes: nodes.size === 0 ? [] : [note] }
+}

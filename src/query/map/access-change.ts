@@ -1,0 +1,91 @@
+/** Who gains or loses access if a draft replaces the policies that select a workload now. */
+import { parseIp } from '#base/ip'
+import { printPrefix } from '#base/prefix'
+import { buildCluster } from '#manifests/build-cluster'
+import { parseManifestText } from '#manifests/parse-text'
+import type { Endpoint } from '#policy/evaluate/endpoint'
+import { decisionAt, type PortTable } from '#policy/evaluate/port-segments'
+import { tableOf } from '#policy/evaluate/port-table'
+import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
+import type { Direction } from '#policy/rules/policy-rule'
+import { type Context, createContext } from '#query/context'
+import { policiesOf } from '#query/policy/policies'
+import { QueryError } from '#query/query-error'
+import { podsByWorkload } from './connection-policies'
+
+export type AccessChange = {
+  readonly change: 'gains' | 'loses' | 'unknown'
+  readonly direction: Direction
+  readonly ports: string
+  readonly peers: string[]
+}
+
+/** An address from the range for benchmarks (RFC 2544), which policies are unlikely to name. */
+const otherAddress = parseIp('198.19.255.254')
+
+/** Cluster-wide tiers stay in place. Only the workload's own side of each connection is evaluated. */
+export function accessChanges(context: Context, workload: string, yaml: string): AccessChange[] {
+  const [pod] = podsByWorkload(context).get(workload) ?? []
+  if (pod === undefined)
+    throw new QueryError('usage.not-found', `${workload} has no pod now, so its current access is unknown.`)
+  const { value: draft, findings } = buildCluster(parseManifestText(yaml, 'draft').value)
+  if (
+    draft.networkPolicies.size + draft.ciliumPolicies.size === 0 ||
+    findings.some(({ severity }) => severity === 'error')
+  )
+    throw new QueryError('usage.bad-argument', 'Fix the policy to see who gains or loses access.')
+  const cluster = { ...context.cluster, networkPolicies: draft.networkPolicies, ciliumPolicies: draft.ciliumPolicies }
+  const before = policiesOf(context).world
+  const after = policiesOf(createContext({ cluster }, draft.ciliumPolicies.size > 0 ? {} : context.options)).world
+  const peers = new Map<string, Endpoint>(
+    [...podsByWorkload(context)].map(([id, [one]]) => [id, { kind: 'pod', pod: one }]),
+  )
+  for (const index of [before, after])
+    for (const prefix of index.semantics.rangesOf(index.policies))
+      peers.set(printPrefix(prefix), { kind: 'address', ip: prefix.ip })
+  if (otherAddress !== undefined) peers.set('other external IPs', { kind: 'address', ip: otherAddress })
+  const changes = new Map<string, AccessChange>()
+  for (const direction of ['ingress', 'egress'] as const)
+    for (const [name, peer] of peers) {
+      const table = (index: PolicyIndex): PortTable =>
+        tableOf(index, direction, {
+          subject: classOf(index, { kind: 'pod', pod }),
+          peer: classOf(index, peer),
+          locality: 'apart',
+        })
+      for (const [change, ports] of compare(table(before), table(after))) {
+        const key = `${change} ${direction} ${ports}`
+        const group = changes.get(key) ?? { change, direction, ports, peers: [] }
+        changes.set(key, group)
+        group.peers.push(name)
+      }
+    }
+  return [...changes.values()].sort((a, b) => a.change.localeCompare(b.change) || a.peers.length - b.peers.length)
+}
+
+function compare(before: PortTable, after: PortTable): readonly (readonly [AccessChange['change'], string])[] {
+  const pieces = (['TCP', 'UDP', 'SCTP'] as const).flatMap((protocol) => {
+    const [old, next] = [before.protocols[protocol], after.protocols[protocol]]
+    const ends = [...new Set([...old.ends, ...next.ends, 65_535])].filter((end) => end > 0).sort((a, b) => a - b)
+    return ends.map((end, index) => {
+      const start = (ends[index - 1] ?? 0) + 1
+      const [was, is] = [decisionAt(old, end), decisionAt(next, end)]
+      const change =
+        was === is
+          ? undefined
+          : was === 'unknown' || is === 'unknown'
+            ? 'unknown'
+            : is === 'allowed'
+              ? 'gains'
+              : 'loses'
+      return { change, size: end - start + 1, label: `${start === end ? start : `${start}-${end}`}/${protocol}` }
+    })
+  })
+  return (['gains', 'loses', 'unknown'] as const).flatMap((change) => {
+    const [own, rest] = [pieces.filter((one) => one.change === change), pieces.filter((one) => one.change !== change)]
+    const list = (some: typeof pieces): string => some.map(({ label }) => label).join(', ')
+    const isMost = rest.reduce((sum, { size }) => sum + size, 0) < 1000
+    const ports = rest.length === 0 ? 'all ports' : isMost ? `all ports except ${list(rest)}` : list(own)
+    return own.length === 0 ? [] : [[change, ports] as const]
+  })
+}

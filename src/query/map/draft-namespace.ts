@@ -1,0 +1,31 @@
+/** Drafts a policy for every workload of a namespace, as `generate -n` does. */
+import type { PolicyKind } from '#analysis/generate/generate-policies'
+import type { RecordedFlows } from '#query/builder/recorded-flows'
+import type { Context } from '#query/context'
+import { queryGenerate } from '#query/policy/generate'
+import { QueryError } from '#query/query-error'
+
+export function draftNamespace(
+  context: Context,
+  { flows, directory }: RecordedFlows,
+  { kind, namespace }: { readonly kind: PolicyKind; readonly namespace: string },
+): { readonly policies: { readonly name: string; readonly yaml: string }[]; readonly warnings: string[] } {
+  const query = queryGenerate(context, { kind, namespace, allowDns: true }, directory)
+  query.add(flows)
+  const { result, findings } = query.finish([])
+  if (result.policies.length === 0) {
+    const reason =
+      result.proof.faults.length > 0
+        ? 'they would deny recorded flows'
+        : (result.findings[0]?.message ?? 'it has no known workload')
+    throw new QueryError('usage.not-found', `Cannot generate policies for namespace ${namespace}: ${reason}`)
+  }
+  const warnings = [
+    ...result.findings.filter(({ severity }) => severity !== 'info'),
+    ...findings.filter(({ code }) => code === 'coverage.gap'),
+  ]
+  return {
+    policies: result.policies.map(({ fileName, text }) => ({ name: fileName, yaml: text })),
+    warnings: [...new Set(warnings.map(({ message }) => message))],
+  }
+}

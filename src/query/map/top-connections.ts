@@ -1,0 +1,236 @@
+/** The `top` query: failing, new, stopped and largest connections between workloads. */
+import type { DirectoryIndex } from '#flows/directory'
+import { type Instant, printInstant } from '#flows/instant'
+import type { Context } from '#query/context'
+import { explainFailure } from './connection-policies'
+import { currentMicros, type FailureCause, type MapNode } from './network-map'
+import { resolveSum, type TrafficSum } from './observed-map'
+
+/** The times of a period are null if it had no traffic. */
+export type ActivitySeries = TrafficSum & {
+  /** The number of time buckets with traffic in the range. */
+  readonly buckets: number
+  readonly firstEver: Instant
+  readonly previousConnections: number
+  readonly previousFirst: Instant | null
+  readonly previousLast: Instant | null
+}
+
+export type Activity = {
+  readonly since: Instant
+  readonly until: Instant
+  readonly bucketMicros: number
+  readonly series: readonly ActivitySeries[]
+  /** The oldest and the newest flow in the rollup, whatever the filter. */
+  readonly recordedSince: Instant | undefined
+  readonly newest: Instant | undefined
+}
+
+type End = Pick<MapNode, 'id' | 'namespace' | 'name'>
+type Connection = {
+  readonly from: End
+  readonly to: End
+  readonly port: string
+  readonly connections: number
+  readonly bytes: number | null
+  readonly firstSeen: string
+  readonly lastSeen: string
+}
+type Failing = Connection & {
+  readonly cause: FailureCause
+  readonly policies: string[]
+  readonly perHour: number | null
+  readonly isCurrent: boolean
+}
+type Ranked<Item> = { readonly total: number; readonly items: Item[] }
+
+export type Top = {
+  readonly since: string
+  readonly until: string
+  readonly newestFlow: string | null
+  readonly failing: Ranked<Failing> & { readonly current: number }
+  readonly new: Ranked<Connection>
+  readonly gone: Ranked<Connection>
+  readonly largest: Ranked<Connection>
+  readonly notes: string[]
+}
+
+export type TopRequest = { readonly by: 'bytes' | 'connections'; readonly limit: number }
+type Ends = { readonly from: MapNode; readonly to: MapNode; readonly port: string }
+type Group = Ends & { readonly series: ActivitySeries[] }
+type Totals = ReturnType<typeof totalsOf>
+
+const hourMicros = 3_600_000_000
+
+export function queryTop(
+  context: Context,
+  directory: DirectoryIndex,
+  activity: Activity,
+  { by, limit }: TopRequest,
+): Top {
+  const { since, until, recordedSince = until, newest } = activity
+  // Silence after the newest flow means that data is missing, not that traffic has stopped.
+  const end = Math.min(until, newest ?? since)
+  const groups = groupConnections(activity.series, directory)
+  const all = groups.map((group) => totalsOf(group, activity))
+  const active = all.filter(({ last }) => last > 0)
+  const failures = groups.flatMap((group) => failuresOf(context, group, activity, end))
+  const isCompared = recordedSince <= since - (until - since) + activity.bucketMicros
+  const size = (one: Totals): number => (by === 'bytes' ? (one.bytes ?? 0) : one.connections)
+  const bySize = (a: Totals, b: Totals): number => size(b) - size(a) || b.connections - a.connections
+  const rank = (list: Totals[], order: typeof bySize): Ranked<Connection> => ({
+    total: list.length,
+    items: list.sort(order).slice(0, limit).map(printConnection),
+  })
+  const weight = (one: Failing): number => (one.isCurrent ? (one.perHour ?? 0) : Date.parse(one.lastSeen))
+  failures.sort(
+    (a, b) => Number(b.isCurrent) - Number(a.isCurrent) || weight(b) - weight(a) || b.connections - a.connections,
+  )
+  return {
+    since: printInstant(since),
+    until: printInstant(until),
+    newestFlow: newest === undefined ? null : printInstant(newest),
+    failing: {
+      total: failures.length,
+      current: failures.filter(({ isCurrent }) => isCurrent).length,
+      items: failures.slice(0, limit),
+    },
+    new: rank(
+      active.filter((one) => isNew(one, activity)),
+      bySize,
+    ),
+    gone: rank(
+      all.filter((one) => isGone(one, activity, end)).map(withLastActivity),
+      (a, b) => b.connections - a.connections,
+    ),
+    largest: rank(active, bySize),
+    notes:
+      isCompared || newest === undefined
+        ? []
+        : [
+            `Recording began at ${printInstant(recordedSince).slice(0, 16).replace('T', ' ')} UTC, so new and stopped connections are based on less than a full previous period.`,
+          ],
+  }
+}
+
+export function endsOf(sum: TrafficSum, directory: DirectoryIndex): Ends {
+  // Only failures have a sample address, so it must not affect the identity of the peer.
+  const { ownNode, called, backend, port } = resolveSum({ ...sum, peerAddresses: [] }, directory, true)
+  const peer = backend?.node ?? { ...called, addresses: [...sum.peerAddresses] }
+  return sum.isIngress ? { from: peer, to: ownNode, port } : { from: ownNode, to: peer, port }
+}
+
+function groupConnections(series: readonly ActivitySeries[], directory: DirectoryIndex): readonly Group[] {
+  const groups = new Map<string, Group>()
+  for (const one of series) {
+    const { from, to, port } = endsOf(one, directory)
+    const key = `${from.id}>${to.id} ${port}`
+    const known = groups.get(key)?.series
+    known?.push(one)
+    if (known === undefined || one.isDropped) groups.set(key, { from, to, port, series: known ?? [one] })
+  }
+  return [...groups.values()]
+}
+
+function totalsOf({ from, to, port, series }: Group, { bucketMicros }: Activity) {
+  // Both ends can report the same connection, so the larger count applies.
+  const larger = (count: (one: ActivitySeries) => number): number => {
+    let [sent, received] = [0, 0]
+    for (const one of series) {
+      if (one.isIngress) received += count(one)
+      else sent += count(one)
+    }
+    return Math.max(sent, received)
+  }
+  const most = (value: (one: ActivitySeries) => number | null): number =>
+    series.reduce((max, one) => Math.max(max, value(one) ?? 0), 0)
+  const least = (value: (one: ActivitySeries) => number | null): number =>
+    series.reduce((min, one) => Math.min(min, value(one) ?? min), Number.POSITIVE_INFINITY)
+  const [first, last, buckets] = [
+    least((one) => one.firstSeen),
+    most((one) => one.lastSeen),
+    most((one) => one.buckets),
+  ]
+  return {
+    from,
+    to,
+    port,
+    first,
+    last,
+    buckets,
+    connections: larger((one) => one.connections),
+    bytes: series.some(({ bytes }) => bytes !== null)
+      ? Math.max(
+          0,
+          larger((one) => one.bytes ?? 0),
+        )
+      : null,
+    /** The average time between buckets with traffic. */
+    interval: Math.max(bucketMicros, buckets > 1 ? (last - first) / (buckets - 1) : 0),
+    firstEver: least((one) => one.firstEver),
+    previousConnections: larger((one) => one.previousConnections),
+    previousFirst: least((one) => one.previousFirst),
+    previousLast: most((one) => one.previousLast),
+    hasSucceeded: series.some(({ isDropped }) => !isDropped),
+    isJob: [from, to].some(({ detail }) => detail === 'CronJob' || detail === 'Job'),
+  }
+}
+
+function failuresOf(context: Context, group: Group, activity: Activity, end: Instant): readonly Failing[] {
+  const failed = group.series.filter(({ isDropped }) => isDropped)
+  if (failed.length === 0) return []
+  const totals = totalsOf({ ...group, series: failed }, activity)
+  if (totals.last === 0) return []
+  const latest = failed.reduce((a, b) => ((b.lastSeen ?? 0) > (a.lastSeen ?? 0) ? b : a))
+  const recorded =
+    failed.find(
+      ({ detail, lastSeen }) => detail?.failure === 'denied' && totals.last - (lastSeen ?? 0) <= currentMicros,
+    ) ?? latest
+  const { cause, policies } = explainFailure(context, { ...group, cause: recorded.detail?.failure ?? 'dropped' })
+  const continues = totals.first - totals.previousLast <= Math.max(currentMicros, 1.5 * totals.interval)
+  const span = totals.last - totals.first
+  // Each bucket stands for one interval, so the last one extends the span.
+  const duration = Math.max(60e6, totals.buckets > 1 ? (span * totals.buckets) / (totals.buckets - 1) : span)
+  return [
+    {
+      ...printConnection({ ...totals, first: continues ? totals.previousFirst : totals.first }),
+      cause,
+      policies: recorded.detail?.rule === undefined ? policies : [recorded.detail.rule],
+      perHour: span === 0 ? null : Math.round((10 * totals.connections * hourMicros) / duration) / 10,
+      isCurrent: end - totals.last <= currentMicros,
+    },
+  ]
+}
+
+/** The connection was absent for long enough, while flows were recorded, that its absence was not just a pause. */
+function isNew(one: Totals, { since, until, recordedSince = until }: Activity): boolean {
+  if (one.previousLast > 0 || !one.hasSucceeded || (one.isJob && one.firstEver < since)) return false
+  const silence = one.first - Math.max(recordedSince, since - (until - since))
+  return (
+    silence >= Math.min(until - since, 2 * one.interval) && (!one.isJob || one.first - recordedSince > 24 * hourMicros)
+  )
+}
+
+/** Absent from the range, or regular in the range and then silent for three intervals. Jobs end by design. */
+function isGone(one: Totals, { since }: Activity, end: Instant): boolean {
+  if (one.isJob || !one.hasSucceeded) return false
+  return one.last === 0 ? end - since > currentMicros : one.buckets >= 3 && end - one.last > 3 * one.interval
+}
+
+const withLastActivity = (one: Totals): Totals =>
+  one.last > 0
+    ? one
+    : { ...one, connections: one.previousConnections, first: one.previousFirst, last: one.previousLast }
+
+function printConnection({ from, to, port, connections, bytes, first, last }: Totals): Connection {
+  const endOf = ({ id, namespace, name }: MapNode): End => ({ id, namespace, name })
+  return {
+    from: endOf(from),
+    to: endOf(to),
+    port,
+    connections,
+    bytes,
+    firstSeen: printInstant(first),
+    lastSeen: printInstant(last),
+  }
+}

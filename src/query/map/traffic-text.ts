@@ -1,0 +1,26 @@
+/** Text for traffic figures, shared by the command line and the web UI. */
+import type { FailureCause } from './network-map'
+
+export function printBytes(bytes: number): string {
+  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3))
+  return `${Number((bytes / 1000 ** power).toPrecision(3))} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`
+}
+
+export function printAge(seconds: number): string {
+  if (seconds < 60) return `${Math.max(0, Math.round(seconds))} s`
+  if (seconds < 7200) return `${Math.floor(seconds / 60)} min`
+  return seconds < 172_800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86_400)} days`
+}
+
+export function printRate(perHour: number | null): string {
+  if (perHour === null) return '-'
+  return perHour >= 600 ? `${Math.round(perHour / 60)}/min` : `${Number(perHour.toPrecision(2))}/h`
+}
+
+export const printEnd = ({ namespace, name }: { readonly namespace: string | null; readonly name: string }): string =>
+  namespace === null ? name : `${namespace}/${name}`
+
+const causeTexts = { denied: 'Denied by policy', refused: 'Refused', unanswered: 'No reply', dropped: 'Dropped' }
+
+export const printCause = (cause: FailureCause, policies: readonly string[] = []): string =>
+  policies.length > 0 ? `Denied by ${policies.join(', ')}` : causeTexts[cause]
