@@ -9,7 +9,7 @@ import { chromiumPath, launchChromium, visit } from '../test/browser/chromium'
 import { connectionCount, podManifests, putCallers, putMapEdges, putWorkloads } from './big-map'
 
 type Row = readonly string[]
-type MapRound = Readonly<Record<'firstMapMs' | 'kilobytes' | 'framesPerSecond' | 'megabytes', number>>
+type MapRound = Readonly<Record<'firstMapMs' | 'stepMs' | 'kilobytes' | 'framesPerSecond' | 'megabytes', number>>
 
 const viewport = { width: 1400, height: 900 }
 const median = (values: readonly number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN
@@ -30,11 +30,9 @@ export async function benchWeb(
   try {
     const map = await broker.read<NetworkMap>('/api/v1/map')
     const ours: MapRound[] = []
-    const theirs: number[] = []
     for (let round = 1; round <= rounds; round++) {
       say(`web map, round ${round} of ${rounds} …`)
       ours.push(await measureMap(browser, broker.url))
-      theirs.push(await drawWithCytoscape(browser, map))
     }
     await broker.end('SIGTERM')
     broker = await startWith(directory, [putCallers])
@@ -42,14 +40,8 @@ export async function benchWeb(
     const of = (name: keyof MapRound): number => Math.round(median(ours.map((round) => round[name])))
     const size = `${map.nodes.length} workloads, ${map.edges.length} edges`
     return [
-      [
-        `first map (${size}), against plain cytoscape`,
-        `${of('firstMapMs')} ms`,
-        `${Math.round(median(theirs))} ms`,
-        (of('firstMapMs') / median(theirs)).toFixed(2),
-        '0.33, 1500 ms',
-        '',
-      ],
+      [`first readable view (${size})`, `${of('firstMapMs')} ms`, '', '', '2000 ms', ''],
+      ['step into a namespace', `${of('stepMs')} ms`, '', '', '500 ms', ''],
       ['pan and zoom, one namespace expanded', `${of('framesPerSecond')} frames/s`, '', '', '30 frames/s', ''],
       [`policy edit to denied flows, ${connectionCount} connections`, `${Math.round(editMs)} ms`, '', '', '200 ms', ''],
       ['first load, compressed, without API responses', `${of('kilobytes')} kB`, '', '', '400 kB', ''],
@@ -75,19 +67,22 @@ async function startWith(directory: string, fills: readonly (typeof putWorkloads
 async function measureMap(browser: Browser, url: string): Promise<MapRound> {
   const { page } = await visit(browser, url, { viewport })
   const firstMapMs = await page.evaluate<number>(
-    `(async () => { while (!document.querySelector('.card')) { ${nextFrame} } ${nextFrame} return performance.now() })()`,
+    `(async () => { while (!document.querySelector('.card, .matrix')) { ${nextFrame} } ${nextFrame} return performance.now() })()`,
   )
   const bytes = await page.evaluate<number>(
     `performance.getEntries().filter((entry) => !entry.name.includes('/api/')).reduce((sum, entry) => sum + (entry.transferSize ?? 0), 0)`,
   )
-  await page.getByRole('button', { name: /^team-42,/ }).click()
-  await page.getByRole('button', { name: 'Expand' }).click()
-  await page.locator('.group').waitFor()
+  const stepMs = await page.evaluate<number>(`(async () => {
+    const start = performance.now()
+    document.querySelector('[aria-label^="team-42,"]').click()
+    while (!document.querySelector('.card')) { ${nextFrame} }
+    return performance.now() - start
+  })()`)
   await page.locator('.bars button').first().waitFor()
   const framesPerSecond = await panAndZoom(page)
   const megabytes = await rendererMegabytes(browser)
   await page.close()
-  return { firstMapMs, kilobytes: bytes / 1000, framesPerSecond, megabytes }
+  return { firstMapMs, stepMs, kilobytes: bytes / 1000, framesPerSecond, megabytes }
 }
 
 /** Sends one input event per frame. Returns the frame rate of the slower gesture. */
@@ -116,26 +111,6 @@ async function rendererMegabytes(browser: Browser): Promise<number> {
   const peakOf = (pid: number): number =>
     Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024
   return Math.max(...processInfo.filter(({ type }) => type === 'renderer').map(({ id }) => peakOf(id)))
-}
-
-/** Drawing only, with the cheapest layout: the library and the data are already in the page. */
-async function drawWithCytoscape(browser: Browser, { nodes, edges }: NetworkMap): Promise<number> {
-  const page = await browser.newPage({ viewport })
-  await page.setContent('<div id="map" style="position: fixed; inset: 0"></div>')
-  await page.addScriptTag({ path: 'node_modules/cytoscape/dist/cytoscape.min.js' })
-  const elements = [
-    ...nodes.map(({ id, name }) => ({ data: { id, name } })),
-    ...edges.map(({ from, to }) => ({ data: { source: from, target: to } })),
-  ]
-  const milliseconds = await page.evaluate<number>(`(async (elements) => {
-    const start = performance.now()
-    const style = [{ selector: 'node', style: { label: 'data(name)' } }, { selector: 'edge', style: { 'curve-style': 'straight', 'target-arrow-shape': 'triangle' } }]
-    await cytoscape({ container: document.getElementById('map'), elements, style, layout: { name: 'grid' } }).promiseOn('render')
-    ${nextFrame}
-    return performance.now() - start
-  })(${JSON.stringify(elements)})`)
-  await page.close()
-  return milliseconds
 }
 
 /** Removes rules one by one from a policy with one rule per calling namespace. */

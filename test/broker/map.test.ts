@@ -56,6 +56,11 @@ describeBroker({}, (broker) => {
   test('a connection that both ends report is one edge and counts once', async () => {
     expect(await edges()).toEqual([
       {
+        cause: 'dropped',
+        isFailing: true,
+        firstSeen: '2026-09-10T02:10:00Z',
+        lastSeen: '2026-09-10T11:10:00Z',
+        lastFailure: '2026-09-10T11:10:00Z',
         from: 'shop/StatefulSet/web',
         to: 'shop/StatefulSet/db',
         service: 'shop/Service/db',

@@ -113,15 +113,15 @@ test('markup and formulas in names stay text in the page and in exports', async 
   expect(String(await downloaded(page, 'CSV'))).toContain(`,"'=1+1",`)
 })
 
-test('a large result starts collapsed, renders few rows, and loads further pages', async () => {
+test('a large result is a matrix, renders few rows, and loads further pages', async () => {
   await record(
     'big',
     Array.from({ length: 700 }, (_, index) => `pod-${index}`),
     600,
   )
   const { page } = await signIn('/?namespace=big')
-  await button(page, 'big, 700 workloads').click()
-  await link(details(page), 'Flows').click()
+  await page.locator('.matrix').waitFor()
+  await link(page.getByRole('navigation'), 'Flows').click()
   await page.locator('[aria-rowcount="501"]').waitFor()
   await page.locator('.flow-table').evaluate((table) => table.scrollTo(0, table.scrollHeight))
   await page.locator('[aria-rowcount="701"]').waitFor()

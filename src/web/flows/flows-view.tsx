@@ -65,6 +65,7 @@ function FlowList({ isLive }: { readonly isLive: boolean }): ReactNode {
     queryKey: ['flows', filters, range],
     queryFn: ({ pageParam }) => readPage({ ...filters, ...range }, pageParam),
     initialPageParam: '',
+    refetchInterval: ({ state }) => state.error !== null && state.data === undefined && 5000,
     getNextPageParam: (page) => page.next,
   })
   const live = useLiveFlows(filters, isLive && stored.data !== undefined)

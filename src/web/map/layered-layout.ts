@@ -2,7 +2,7 @@
 import { Graph as DagreGraph, layout as runDagre } from '@dagrejs/dagre'
 import { sha256Hex } from '#base/hash'
 import type { Graph, Link } from '#query/map/visible-graph'
-import { cardSize, margin, type Placement, type Point } from './geometry'
+import { cardSize, margin, type Placement, type Point, type Widths } from './geometry'
 import { labelWidth, linkLabel } from './link-label'
 
 /** A position whose `x` is a column number. */
@@ -10,7 +10,7 @@ type Slot = Point
 type Attempt = { readonly slots: ReadonlyMap<string, Slot>; readonly paths: ReadonlyMap<Link, readonly Slot[]> }
 
 /** dagre's result depends on the input order, so several fixed orders are tried and the clearest one is kept. */
-export function layeredLayout({ cards, links: all }: Graph): Placement | undefined {
+export function layeredLayout({ cards, links: all }: Graph, widths: Widths): Placement | undefined {
   const links = all.filter(({ from, to }) => from !== to)
   const count = Math.min(24, links.length * 2, Math.ceil(5000 / links.length ** 2))
   const [best] = Array.from({ length: count }, (_, seed) =>
@@ -19,7 +19,7 @@ export function layeredLayout({ cards, links: all }: Graph): Placement | undefin
     .filter((one) => one !== undefined)
     .map((one) => ({ ...one, clutter: clutterOf(one) }))
     .sort((a, b) => a.clutter - b.clutter)
-  return best && place(best)
+  return best && place(best, widths)
 }
 
 function shuffled<Item>(items: readonly Item[], seed: number): readonly Item[] {
@@ -29,7 +29,7 @@ function shuffled<Item>(items: readonly Item[], seed: number): readonly Item[] {
     .map(({ item }) => item)
 }
 
-function attempt({ cards, links }: Graph): Attempt | undefined {
+function attempt({ cards, links }: Pick<Graph, 'cards' | 'links'>): Attempt | undefined {
   const dagre = new DagreGraph({ compound: true })
   dagre.setGraph({ rankdir: 'LR', nodesep: 24, edgesep: 20, ranksep: 20 })
   for (const { id, namespace } of cards) {
@@ -81,27 +81,29 @@ function clutterOf(one: Attempt): number {
 }
 
 /** A gap between columns grows with the number of links that pass through it. */
-function place(best: Attempt): Placement {
+function place(best: Attempt, widths: Widths): Placement {
+  const widthAt = (column: number): number =>
+    Math.max(0, ...[...best.slots].map(([id, { x }]) => (x === column ? (widths.get(id) ?? 0) : 0)))
   const segments = segmentsOf(best)
   const slots = [...best.slots.values(), ...[...best.paths.values()].flat()]
   const lefts = [margin]
   for (let column = 0; column < Math.max(...slots.map(({ x }) => x)); column++) {
     const labels = segments.filter(({ left }) => left.x === column).map(({ link }) => labelWidth(linkLabel(link)))
-    lefts.push((lefts[column] ?? 0) + cardSize.width + Math.max(0, ...labels) + 32 + Math.min(200, 13 * labels.length))
+    lefts.push((lefts[column] ?? 0) + widthAt(column) + Math.max(0, ...labels) + 32 + Math.min(200, 13 * labels.length))
   }
   const shift = 2 * margin + cardSize.height / 2 - Math.min(...slots.map(({ y }) => y))
   const directionRulesOf = (path: readonly Slot[]): readonly Point[] =>
     path.slice(1, -1).flatMap(({ x, y }) => {
-      const offsets = (path[0]?.x ?? 0) < x ? [0, cardSize.width] : [cardSize.width, 0]
+      const offsets = (path[0]?.x ?? 0) < x ? [0, widthAt(x)] : [widthAt(x), 0]
       return offsets.map((offset) => ({ x: (lefts[x] ?? 0) + offset, y: y + shift }))
     })
   return {
-    width: (lefts.at(-1) ?? 0) + cardSize.width + margin,
+    width: (lefts.at(-1) ?? 0) + widthAt(lefts.length - 1) + margin,
     height: Math.max(...slots.map(({ y }) => y)) + shift + cardSize.height / 2 + margin,
     cards: new Map(
       [...best.slots].map(([id, { x, y }]) => [
         id,
-        { x: lefts[x] ?? 0, y: y + shift - cardSize.height / 2, ...cardSize },
+        { x: lefts[x] ?? 0, y: y + shift - cardSize.height / 2, ...cardSize, width: widthAt(x) },
       ]),
     ),
     classConnections: new Map([...best.paths].map(([{ id }, path]) => [id, directionRulesOf(path)])),

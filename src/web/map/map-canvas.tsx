@@ -1,12 +1,13 @@
 /** Draws the visible graph with its legend, zoom controls and export buttons. */
 import { Download, Maximize, Minus, Plus } from 'lucide-react'
-import { type ReactNode, useMemo, useRef, useState } from 'react'
+import { type ReactNode, useMemo, useRef } from 'react'
 import type { MapVerdict } from '#query/map/network-map'
 import type { Graph, Link } from '#query/map/visible-graph'
 import { IconButton } from '../parts/controls'
-import { plural } from '../parts/format'
 import { exportMap } from './export-map'
-import { extendLayout, layOut } from './layout'
+import type { Widths } from './geometry'
+import { extendLayout, type Layout } from './layout'
+import { isFailing } from './link-label'
 import { Arrowheads, CardShape, GroupShape, LinkLabel, LinkLine } from './map-shapes'
 import { placeLabels } from './place-labels'
 import { routeLinks } from './route-links'
@@ -16,10 +17,12 @@ type Props = {
   readonly graph: Graph
   readonly selected: string | null
   readonly onSelect: (id: string | null) => void
-  readonly onCollapse: (namespace: string) => void
+  readonly arranged: Graph
+  readonly base: Layout
+  readonly widths: Widths
+  readonly onArrange: () => void
 }
 
-const maxGridLinks = 150
 const legend: readonly (readonly [MapVerdict, string])[] = [
   ['allowed', 'Allowed'],
   ['dropped', '× Dropped'],
@@ -28,29 +31,38 @@ const legend: readonly (readonly [MapVerdict, string])[] = [
   ['unknown', '? Unknown'],
 ]
 
-/** The layout is computed once per mount, so live updates never rearrange the cards. */
-export function MapCanvas({ graph, selected, onSelect, onCollapse }: Props): ReactNode {
-  const [arranged, setArranged] = useState(graph)
-  const base = useMemo(() => layOut(arranged), [arranged])
-  const layout = useMemo(() => extendLayout(base, graph), [base, graph])
+export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, onArrange }: Props): ReactNode {
+  const layout = useMemo(() => extendLayout(base, graph, widths), [base, graph, widths])
   const firstCounts = useMemo(() => new Map(arranged.links.map((link) => [link.id, link.connections])), [arranged])
   const links = useMemo(() => graph.links.filter(({ from, to }) => from !== to), [graph])
   const curves = useMemo(
-    () => routeLinks(layout.isGrid ? mostRelevant(links, selected) : links, layout),
-    [links, layout, selected],
+    () =>
+      routeLinks(
+        links.toSorted((a, b) => Number(isFailing(a)) - Number(isFailing(b))),
+        layout,
+      ),
+    [links, layout],
   )
-  const labels = useMemo(() => (layout.isGrid ? [] : placeLabels(curves, [...layout.cards.values()])), [curves, layout])
+  const isDense = layout.isStraight && links.length > 20
+  const labels = useMemo(
+    () =>
+      placeLabels(
+        curves.filter(({ link }) => !isDense || isFailing(link) || touches(link, selected)),
+        [...layout.cards.values()],
+      ),
+    [curves, layout, isDense, selected],
+  )
   const viewport = useViewport(base)
   const svg = useRef<SVGSVGElement>(null)
   const near = new Set(links.filter((link) => touches(link, selected)).flatMap(({ from, to }) => [from, to]))
   const peak = Math.max(1, ...curves.map(({ link }) => link.connections))
   const stateOf = (link: Link): 'active' | 'dimmed' | 'faint' | '' => {
     if (selected !== null) return touches(link, selected) ? 'active' : 'dimmed'
-    return layout.isGrid && !hasDrops(link) ? 'faint' : ''
+    return isDense && !isFailing(link) ? 'faint' : ''
   }
-  const hasNews = layout !== base || (!layout.isGrid && links.some(({ id }) => !base.classConnections.has(id)))
+  const hasNews = layout !== base || (!layout.isStraight && links.some(({ id }) => !base.classConnections.has(id)))
   return (
-    <div className="canvas">
+    <>
       {/* biome-ignore lint/a11y: Escape also clears the selection */}
       <div
         className="frame"
@@ -63,7 +75,7 @@ export function MapCanvas({ graph, selected, onSelect, onCollapse }: Props): Rea
           <svg ref={svg} className="map" width={layout.width} height={layout.height} aria-label="Network map">
             <Arrowheads />
             {[...layout.groups].map(([namespace, box]) => (
-              <GroupShape key={namespace} namespace={namespace} box={box} onCollapse={onCollapse} />
+              <GroupShape key={namespace} namespace={namespace} box={box} />
             ))}
             {curves.map((curve) => (
               <LinkLine
@@ -71,7 +83,7 @@ export function MapCanvas({ graph, selected, onSelect, onCollapse }: Props): Rea
                 curve={curve}
                 state={stateOf(curve.link)}
                 peak={peak}
-                isBusy={!layout.isGrid && curve.link.connections > (firstCounts.get(curve.link.id) ?? 0)}
+                isBusy={!isDense && curve.link.connections > (firstCounts.get(curve.link.id) ?? 0)}
               />
             ))}
             {graph.cards.map((card) => {
@@ -79,14 +91,7 @@ export function MapCanvas({ graph, selected, onSelect, onCollapse }: Props): Rea
               const state = card.id === selected ? 'selected' : selected === null || near.has(card.id) ? '' : 'dimmed'
               return (
                 box && (
-                  <CardShape
-                    key={card.id}
-                    card={card}
-                    box={box}
-                    state={state}
-                    isNew={!base.cards.has(card.id)}
-                    onSelect={onSelect}
-                  />
+                  <CardShape key={card.id} card={card} box={box} state={state} hubs={graph.hubs} onSelect={onSelect} />
                 )
               )
             })}
@@ -107,17 +112,16 @@ export function MapCanvas({ graph, selected, onSelect, onCollapse }: Props): Rea
               {label}
             </span>
           ))}
-        {layout.isGrid ? (
-          <span>
-            {curves.length} of {plural(links.length, 'edge')} drawn. Select a card to see its edges.
+        {graph.hubs.map(({ id, name }, index) => (
+          <span key={id} title={`${id} is a hub. Its edges are drawn as badges.`}>
+            <i className={`hub hub-${index}`}>{name.charAt(0).toUpperCase()}</i> {name}
           </span>
-        ) : (
-          peak > 1 && <span>Thicker: more connections</span>
-        )}
+        ))}
+        {peak > 1 && graph.hubs.length === 0 && <span>Thicker: more connections</span>}
       </div>
       <div className="overlay tools">
         {hasNews && (
-          <button type="button" className="button primary" onClick={() => setArranged(graph)}>
+          <button type="button" className="button primary" onClick={onArrange}>
             Arrange new items
           </button>
         )}
@@ -136,23 +140,9 @@ export function MapCanvas({ graph, selected, onSelect, onCollapse }: Props): Rea
           </button>
         ))}
       </div>
-    </div>
+    </>
   )
 }
 
-const hasDrops = ({ verdict }: Link): boolean => verdict === 'dropped' || verdict === 'mixed'
-
 const touches = ({ id, from, to }: Link, selected: string | null): boolean =>
   id === selected || from === selected || to === selected
-
-/** A dense map draws the selection's links. With no selection it prefers drops, then expanded namespaces, then volume. */
-function mostRelevant(links: readonly Link[], selected: string | null): readonly Link[] {
-  if (selected !== null) return links.filter((link) => touches(link, selected))
-  const rank = (link: Link): number =>
-    (hasDrops(link) ? 3 : 0) - Number(link.from.startsWith('namespace:')) - Number(link.to.startsWith('namespace:'))
-  return links
-    .map((link) => ({ link, rank: rank(link) }))
-    .sort((a, b) => b.rank - a.rank || b.link.connections - a.link.connections)
-    .slice(0, maxGridLinks)
-    .map(({ link }) => link)
-}

@@ -2,23 +2,25 @@
 import { Crosshair, Route, Rows3, ShieldCheck } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { Link as Anchor } from 'wouter'
+import { groupBy } from '#base/group-by'
 import { anyWorkloadId, maxAddresses } from '#query/map/network-map'
 import type { Card, Graph, Link } from '#query/map/visible-graph'
 import { useServer } from '../api/use-server'
 import { LatestFlowPolicy } from '../flows/flow-policy'
-import { plural, printBytes, printCount } from '../parts/format'
+import { plural, printBytes, printCount, printTime } from '../parts/format'
 import { Panel } from '../parts/panel'
 import { Notice } from '../parts/states'
 import { Verdict } from '../parts/verdict'
+import { WorkloadPolicies } from '../policy/coverage'
 import { useUrl } from '../shell/use-url'
 import { portsOf } from './link-label'
 
 const maxRows = 100
 
-type CardProps = { readonly card: Card; readonly graph: Graph; readonly onOpen: (card: Card) => void }
+type CardProps = { readonly card: Card; readonly graph: Graph }
 
-export function CardDetails({ card, graph, onOpen }: CardProps): ReactNode {
-  const { link, update } = useUrl()
+export function CardDetails({ card, graph }: CardProps): ReactNode {
+  const { link, update, params } = useUrl()
   const hasFlows = useServer().data?.hasFlows === true
   return (
     <Panel
@@ -27,11 +29,6 @@ export function CardDetails({ card, graph, onOpen }: CardProps): ReactNode {
       onClose={() => update({ select: null })}
     >
       <div className="row wrap">
-        {card.kind === 'namespace' && (
-          <button type="button" className="button primary" onClick={() => onOpen(card)}>
-            Expand
-          </button>
-        )}
         {hasFlows && (card.kind === 'workload' || card.kind === 'pod') && (
           <Anchor className="button primary" href={link('/policy', { target: card.id })}>
             <ShieldCheck /> Build policy
@@ -42,11 +39,43 @@ export function CardDetails({ card, graph, onOpen }: CardProps): ReactNode {
             <Rows3 /> Flows
           </Anchor>
         )}
-        <button type="button" className="button" onClick={() => update({ focus: card.id })}>
-          <Crosshair /> Focus
+        {card.kind !== 'group' && (
+          <button type="button" className="button" onClick={() => update({ focus: card.id, in: null })}>
+            <Crosshair /> Focus
+          </button>
+        )}
+        <button
+          type="button"
+          className="button"
+          onClick={() =>
+            update({ hide: [...params.getAll('hide'), ...card.members.map(({ id }) => id)], select: null })
+          }
+        >
+          Hide
         </button>
       </div>
-      {card.kind === 'unattributed' && (
+      {card.kind === 'group' &&
+        [...groupBy(card.members, ({ namespace, name }) => namespace ?? name.split('.').slice(-2).join('.'))].map(
+          ([domain, members]) => (
+            <details key={domain}>
+              <summary>
+                {domain} ({members.length})
+              </summary>
+              {members.map(({ id, name }) => (
+                <button
+                  key={id}
+                  type="button"
+                  className="item"
+                  onClick={() => update({ focus: id, select: id, in: null })}
+                >
+                  {name}
+                </button>
+              ))}
+            </details>
+          ),
+        )}
+      {card.namespace !== null && <WorkloadPolicies id={card.id} />}
+      {card.kind === 'unattributed' && card.addresses.length > 0 && (
         <Notice>
           No pod matched this IP at flow time. A pod had the IP at another time, so Portolan does not attribute these
           flows to it. Select the IP to see its owners.
@@ -156,7 +185,12 @@ export function LinkDetails({ link: selected, graph }: { readonly link: Link; re
         {isSingle && [from, to].every(isTraceable) && (
           <Anchor
             className="button"
-            href={link('/path', { source: targetOf(from), target: targetOf(to), dport: port, proto: protocol })}
+            href={link('/path', {
+              source: targetOf(from),
+              target: edge.service?.replace('/Service/', '/svc/') ?? targetOf(to),
+              dport: edge.servicePort?.split('/')[0] ?? port,
+              proto: protocol,
+            })}
           >
             <Route /> Trace path
           </Anchor>
@@ -174,8 +208,14 @@ export function LinkDetails({ link: selected, graph }: { readonly link: Link; re
                 </small>
               )}
               {one.service !== undefined && <small>through Service {one.service.replace('/Service', '')}</small>}
+              {one.firstSeen && one.lastSeen && (
+                <small>
+                  {printTime(one.firstSeen, 'minute')} – {printTime(one.lastSeen, 'minute')}
+                </small>
+              )}
               {one.connections > 0 && (
                 <small>
+                  {one.isEstimate && 'About '}
                   {plural(one.connections, 'connection')}
                   {one.verdict === 'mixed' && `, ${printCount(one.dropped)} dropped`}
                   {one.bytes !== null && `, ${printBytes(one.bytes)}`}
@@ -205,7 +245,7 @@ function filterOf(card: Card, side: '' | 'from.' | 'to.'): Record<string, string
 }
 
 /** Tracing an unattributed IP would follow the pod that has it now. */
-const isTraceable = ({ kind, id }: Card): boolean => kind !== 'unattributed' && id !== anyWorkloadId
+const isTraceable = ({ kind, id }: Card): boolean => kind !== 'unattributed' && kind !== 'group' && id !== anyWorkloadId
 
 function targetOf(card: Card): string {
   if (card.namespace !== null) return card.id.toLowerCase()

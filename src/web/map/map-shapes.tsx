@@ -10,10 +10,9 @@ import {
   type LucideIcon,
   Network,
   Server,
-  SquareMinus,
 } from 'lucide-react'
 import type { ReactNode, SVGProps } from 'react'
-import type { Card } from '#query/map/visible-graph'
+import type { Card, Graph } from '#query/map/visible-graph'
 import { plural } from '../parts/format'
 import type { Box, Point } from './geometry'
 import { labelWidth, linkLabel, portsOf } from './link-label'
@@ -27,6 +26,7 @@ const kindIcons: Readonly<Record<Card['kind'], LucideIcon>> = {
   external: Globe,
   unattributed: CircleHelp,
   namespace: Boxes,
+  group: Globe,
 }
 const workloadIcons = new Map([
   ['StatefulSet', Database],
@@ -47,21 +47,15 @@ function asButton(activate: () => void): SVGProps<SVGGElement> {
   }
 }
 
-/** Names often differ only at the end, so the middle is cut. */
-function shorten(text: string, length: number): string {
-  return text.length <= length ? text : `${text.slice(0, length - 8)}…${text.slice(-7)}`
-}
-
 type CardProps = {
   readonly card: Card
   readonly box: Box
   readonly state: '' | 'selected' | 'dimmed'
-  /** Arrived after the layout, so it is outside its namespace frame. */
-  readonly isNew: boolean
+  readonly hubs: Graph['hubs']
   readonly onSelect: (id: string) => void
 }
 
-export function CardShape({ card, box, state, isNew, onSelect }: CardProps): ReactNode {
+export function CardShape({ card, box, state, hubs, onSelect }: CardProps): ReactNode {
   const Icon = workloadIcons.get(card.detail) ?? kindIcons[card.kind]
   const name = card.namespace === null ? card.name : `${card.namespace}/${card.name}`
   const label = `${name}, ${card.detail}${card.hasDrops ? ', has dropped connections' : ''}`
@@ -75,12 +69,22 @@ export function CardShape({ card, box, state, isNew, onSelect }: CardProps): Rea
       <rect className="face" width={box.width} height={box.height} rx={9} />
       <rect className="tile" x={8} y={box.height / 2 - 14} width={28} height={28} rx={7} />
       <Icon x={14} y={box.height / 2 - 8} size={16} />
-      <text className={card.name.length > 14 ? 'name long' : 'name'} x={43} y={box.height / 2 - 2}>
-        {shorten(card.name, 18)}
+      <text className="name" x={43} y={box.height / 2 - 2}>
+        {card.name}
       </text>
       <text className="detail" x={43} y={box.height / 2 + 13}>
-        {shorten(isNew && card.namespace !== null ? `New in ${card.namespace}` : card.detail, 20)}
+        {card.detail}
       </text>
+      {card.badges.map((hub, place) => (
+        <g
+          key={hub}
+          className={`hub hub-${hub}`}
+          transform={`translate(${box.width - 14 - 16 * place} ${box.height + 2})`}
+        >
+          <circle r={7} />
+          <text y={3.5}>{hubs[hub]?.name.charAt(0).toUpperCase()}</text>
+        </g>
+      ))}
       {card.hasDrops && (
         <g className="alarm" transform={`translate(${box.width - 4} 2)`}>
           <circle r={8} />
@@ -91,19 +95,13 @@ export function CardShape({ card, box, state, isNew, onSelect }: CardProps): Rea
   )
 }
 
-type GroupProps = { readonly namespace: string; readonly box: Box; readonly onCollapse: (namespace: string) => void }
-
-export function GroupShape({ namespace, box, onCollapse }: GroupProps): ReactNode {
+export function GroupShape({ namespace, box }: { readonly namespace: string; readonly box: Box }): ReactNode {
   return (
     <g className="group" transform={`translate(${box.x} ${box.y})`}>
       <rect width={box.width} height={box.height} rx={14} />
-      <g {...asButton(() => onCollapse(namespace))}>
-        <title>{`Collapse namespace ${namespace}`}</title>
-        <SquareMinus x={13} y={9} size={13} />
-        <text x={31} y={20}>
-          {shorten(namespace, Math.floor((box.width - 44) / 7))}
-        </text>
-      </g>
+      <text x={13} y={20}>
+        {namespace}
+      </text>
     </g>
   )
 }

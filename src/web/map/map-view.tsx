@@ -2,7 +2,7 @@
 import { useQuery } from '@tanstack/react-query'
 import { type ReactNode, useMemo, useState } from 'react'
 import type { MapNode, NetworkMap } from '#query/map/network-map'
-import { type Card, type GraphOptions, visibleGraph } from '#query/map/visible-graph'
+import { type GraphOptions, visibleGraph } from '#query/map/visible-graph'
 import { api, bodyOf } from '../api/client'
 import { useServer } from '../api/use-server'
 import { AddressHistory } from '../flows/address-history'
@@ -10,9 +10,10 @@ import { Checkbox, LiveButton, Segments } from '../parts/controls'
 import { FilterChips, FilterControls } from '../parts/filter-bar'
 import { Empty, Loaded, Notice } from '../parts/states'
 import { Histogram, RangeSelect } from '../parts/time-range'
-import { type Changes, useUrl } from '../shell/use-url'
-import { MapCanvas } from './map-canvas'
+import { useUrl } from '../shell/use-url'
+import { IncidentStrip } from '../top/top-view'
 import { CardDetails, LinkDetails } from './map-details'
+import { MapDrawing } from './map-drawing'
 import { MapSearch } from './map-search'
 
 const modes = ['observed', 'allowed', 'unused'] as const
@@ -36,13 +37,13 @@ export function MapView(): ReactNode {
     refetchInterval: ({ state }) =>
       isLive && (mode === 'observed' && (state.data?.edges.length ?? 0) < 500 ? 3000 : 20_000),
   })
-  const reveal = ({ id, namespace }: MapNode): void => {
+  const reveal = ({ id }: MapNode): void => {
     const edges = map.data?.edges.filter(({ from, to }) => from === id || to === id) ?? []
     update({
       select: id,
-      focus: (map.data?.nodes.length ?? 0) > 50 ? id : null,
+      focus: (map.data?.nodes.length ?? 0) > 30 ? id : null,
       ...(edges.length > 0 && edges.every(({ port }) => port.startsWith('53/')) && { dns: '1' }),
-      ...(namespace !== null && toggled(params, namespace, 'expand')),
+      in: null,
     })
   }
   const needsObjects = 'Start the broker with --watch-cluster or --from to evaluate policies'
@@ -84,11 +85,32 @@ export function MapView(): ReactNode {
             onChange={(isOn) => update({ services: isOn ? '1' : null })}
           />
         )}
+        {(map.data?.nodes.length ?? 0) > 30 && (
+          <Checkbox label="Hubs" isOn={params.has('hubs')} onChange={(isOn) => update({ hubs: isOn ? '1' : null })} />
+        )}
         <span className="spacer" />
         {mode !== 'allowed' && <RangeSelect />}
         {mode === 'observed' && <LiveButton isOn={isLive} onChange={setLive} />}
       </div>
       <FilterChips only={mode === 'observed' ? undefined : 'namespace'} />
+      {(params.has('in') || params.has('hide')) && (
+        <div className="toolbar chips">
+          {params.has('in') && (
+            <>
+              <button type="button" className="link" onClick={() => update({ in: null, select: null })}>
+                ← All namespaces
+              </button>
+              <h2>{params.get('in')}</h2>
+            </>
+          )}
+          {params.has('hide') && (
+            <button type="button" className="link" onClick={() => update({ hide: null })}>
+              Show hidden cards
+            </button>
+          )}
+        </div>
+      )}
+      {mode === 'observed' && !params.has('in') && (map.data?.nodes.length ?? 0) > 30 && <IncidentStrip />}
       <Loaded query={map}>{(loaded) => <MapBody key={JSON.stringify(query)} map={loaded} mode={mode} />}</Loaded>
       {mode === 'observed' && map.data && <Histogram isLive={isLive} />}
     </>
@@ -99,8 +121,12 @@ function MapBody({ map, mode }: { readonly map: NetworkMap; readonly mode: Mode 
   const { params, update } = useUrl()
   // A string, so that selecting a card does not recompute the graph.
   const options = JSON.stringify({
-    expanded: params.getAll('expand'),
-    collapsed: params.getAll('collapse'),
+    inside:
+      params.get('in') ??
+      params.get('expand') ??
+      (params.getAll('namespace').length === 1 && map.nodes.length > 30 ? params.get('namespace') : null),
+    hidden: params.getAll('hide'),
+    showsHubs: params.has('hubs'),
     focus: params.get('focus'),
     showsDns: params.has('dns'),
     showsServices: params.has('services'),
@@ -109,8 +135,12 @@ function MapBody({ map, mode }: { readonly map: NetworkMap; readonly mode: Mode 
   const card = graph.cards.find(({ id }) => id === params.get('select'))
   const link = graph.links.find(({ id }) => id === params.get('select'))
   const address = params.get('address')
-  const open = ({ kind, name, id }: Card): void =>
-    update(kind === 'namespace' ? { ...toggled(params, name, 'expand'), select: null } : { focus: id })
+  const select = (id: string | null): void => {
+    const picked = graph.cards.find((one) => one.id === id)
+    update(
+      picked?.kind === 'namespace' ? { in: picked.name, select: null, focus: null } : { select: id, address: null },
+    )
+  }
   return (
     <>
       {map.notes.map((note) => (
@@ -122,30 +152,16 @@ function MapBody({ map, mode }: { readonly map: NetworkMap; readonly mode: Mode 
         {graph.cards.length === 0 ? (
           <Empty title="Nothing to draw">{emptyHints[mode]}</Empty>
         ) : (
-          <MapCanvas
-            key={options}
-            graph={graph}
-            selected={(card ?? link)?.id ?? null}
-            onSelect={(id) => update({ select: id, address: null })}
-            onCollapse={(namespace) => update(toggled(params, namespace, 'collapse'))}
-          />
+          <MapDrawing key={options} graph={graph} selected={(card ?? link)?.id ?? null} onSelect={select} />
         )}
         {address !== null ? (
           <AddressHistory address={address} />
         ) : card ? (
-          <CardDetails card={card} graph={graph} onOpen={open} />
+          <CardDetails card={card} graph={graph} />
         ) : (
           link && <LinkDetails link={link} graph={graph} />
         )}
       </div>
     </>
   )
-}
-
-function toggled(params: URLSearchParams, namespace: string, action: 'expand' | 'collapse'): Changes {
-  const opposite = action === 'expand' ? 'collapse' : 'expand'
-  return {
-    [action]: [...params.getAll(action), namespace],
-    [opposite]: params.getAll(opposite).filter((other) => other !== namespace),
-  }
 }

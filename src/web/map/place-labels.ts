@@ -1,6 +1,6 @@
 /** Puts each link's label where it covers no card or label, and as little of other links as possible. */
 import { type Box, overlaps, type Point } from './geometry'
-import { labelWidth, linkLabel } from './link-label'
+import { isFailing, labelWidth, linkLabel } from './link-label'
 import { type Curve, pointOn } from './route-links'
 
 export type Label = { readonly curve: Curve; readonly at: Point }
@@ -34,7 +34,9 @@ export function placeLabels(curves: readonly Curve[], cards: readonly Box[]): re
         if (best === undefined || covered < best.covered) best = { at, box, covered }
         if (covered === 0) break
       }
-      if (best === undefined) return []
+      // A failure is always labeled.
+      if (best === undefined)
+        return isFailing(curve.link) ? candidates.slice(0, 1).map(({ at }) => ({ curve, at })) : []
       taken.push(best.box)
       return [{ curve, at: best.at }]
     })

@@ -3,7 +3,7 @@ import type { Link } from '#query/map/visible-graph'
 import type { Box, Placement, Point } from './geometry'
 
 /** A cubic curve that is horizontal at both ends. `bend` is the x of both control points. */
-type Arc = { readonly from: Point; readonly to: Point; readonly bend: number }
+type Arc = { readonly from: Point; readonly to: Point; readonly bend?: number }
 
 export type Curve = { readonly link: Link; readonly path: string; readonly arcs: readonly Arc[] }
 
@@ -11,7 +11,11 @@ type Anchor = { readonly x: number; y: number; readonly toward: number; readonly
 
 const arrowLength = 8
 
-export function routeLinks(links: readonly Link[], { cards, classConnections }: Placement): readonly Curve[] {
+export function routeLinks(
+  links: readonly Link[],
+  { cards, classConnections, isStraight }: Placement & { readonly isStraight: boolean },
+): readonly Curve[] {
+  if (isStraight) return links.flatMap((link) => straight(link, cards.get(link.from), cards.get(link.to)))
   const sides = new Map<string, Anchor[]>()
   const anchor = (box: Box, toward: Point, gap: number): Anchor => {
     const isRight = toward.x >= centerOf(box).x
@@ -45,6 +49,7 @@ export function routeLinks(links: readonly Link[], { cards, classConnections }: 
 /** `t` runs from 0 at the start to 1 at the end. */
 export function pointOn({ from, to, bend }: Arc, t: number): Point {
   const rest = 1 - t
+  if (bend === undefined) return { x: rest * from.x + t * to.x, y: rest * from.y + t * to.y }
   return {
     x: rest ** 3 * from.x + 3 * rest * t * bend + t ** 3 * to.x,
     y: from.y + (to.y - from.y) * t * t * (3 - 2 * t),
@@ -58,4 +63,16 @@ function spread(anchors: Anchor[]): void {
     const step = Math.min(20, anchor.box.height / anchors.length)
     anchor.y = centerOf(anchor.box).y + (index - (anchors.length - 1) / 2) * step
   }
+}
+
+/** The line is shifted sideways, so that the links of both directions stay apart. */
+function straight(link: Link, source: Box | undefined, target: Box | undefined): readonly Curve[] {
+  if (source === undefined || target === undefined || source === target) return []
+  const [a, b] = [centerOf(source), centerOf(target)]
+  const length = Math.hypot(b.x - a.x, b.y - a.y)
+  const [dx, dy] = [(b.x - a.x) / length, (b.y - a.y) / length]
+  const inside = ({ width, height }: Box): number => Math.min(width / 2 / Math.abs(dx), height / 2 / Math.abs(dy))
+  const at = (distance: number): Point => ({ x: a.x + dx * distance - dy * 4, y: a.y + dy * distance + dx * 4 })
+  const [from, to] = [at(inside(source)), at(length - inside(target) - arrowLength)]
+  return [{ link, arcs: [{ from, to }], path: `M${from.x},${from.y}L${to.x},${to.y}` }]
 }

@@ -2,6 +2,7 @@
 import { select } from 'd3-selection'
 import { type D3ZoomEvent, zoom, zoomIdentity, zoomTransform } from 'd3-zoom'
 import { type RefObject, useLayoutEffect, useMemo, useRef } from 'react'
+import { minScale } from './geometry'
 
 export type Viewport = {
   readonly frame: RefObject<HTMLDivElement | null>
@@ -58,9 +59,12 @@ function attach(frame: HTMLDivElement, sheet: HTMLDivElement): Controls {
   const zoomBy = (factor: number): void => behavior.scaleBy(target, factor)
   const showAll = (): void => {
     const [width, height] = [frame.clientWidth, frame.clientHeight - footerHeight]
-    const scale = Math.max(0.05, Math.min(1.35, width / sheet.offsetWidth, height / sheet.offsetHeight))
+    const scale = Math.max(minScale, Math.min(1.35, width / sheet.offsetWidth, height / sheet.offsetHeight))
     const [x, y] = [(width - scale * sheet.offsetWidth) / 2, (height - scale * sheet.offsetHeight) / 2]
-    behavior.transform(target, zoomIdentity.translate(x, y).scale(scale))
+    // The details panel can leave too little room. The selected card then stays in view.
+    const card = sheet.querySelector<SVGGElement>('.card.selected')?.transform.baseVal.consolidate()?.matrix
+    const left = x < 0 && card ? Math.max(2 * x, Math.min(0, width / 2 - scale * card.e)) : x
+    behavior.transform(target, zoomIdentity.translate(left, y).scale(scale))
     isMoved = false
   }
   target

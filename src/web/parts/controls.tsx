@@ -1,6 +1,7 @@
 /** Buttons and switches that several views use. */
 import { type LucideIcon, Pause, Play } from 'lucide-react'
 import type { ReactNode } from 'react'
+import { useServer } from '../api/use-server'
 
 type IconButtonProps = {
   readonly label: string
@@ -60,6 +61,8 @@ export function Checkbox({ label, isOn, onChange }: ToggleProps & { readonly lab
 }
 
 export function LiveButton({ isOn, onChange }: ToggleProps): ReactNode {
+  const { data, error } = useServer()
+  const isFresh = error === null && (data?.newestFlowAgeSeconds ?? Number.POSITIVE_INFINITY) <= 120
   return (
     <button
       type="button"
@@ -67,7 +70,7 @@ export function LiveButton({ isOn, onChange }: ToggleProps): ReactNode {
       aria-label={isOn ? 'Live: pause updates' : 'Paused: resume updates'}
       onClick={() => onChange(!isOn)}
     >
-      <span className={isOn ? 'dot live' : 'dot'} /> {isOn ? 'Live' : 'Paused'} {isOn ? <Pause /> : <Play />}
+      <span className={isOn && isFresh ? 'dot live' : 'dot'} /> {isOn ? 'Live' : 'Paused'} {isOn ? <Pause /> : <Play />}
     </button>
   )
 }

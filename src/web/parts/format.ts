@@ -9,10 +9,7 @@ export const printCount = (count: number): string => compact.format(count)
 export const plural = (count: number, noun: string): string =>
   `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`
 
-export function printBytes(bytes: number): string {
-  const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3))
-  return `${Number((bytes / 1000 ** power).toPrecision(3))} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`
-}
+export { printBytes } from '#query/map/traffic-text'
 
 export function printTime(time: string, precision: 'minute' | 'second' = 'second'): string {
   const date = new Date(time)

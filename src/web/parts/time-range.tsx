@@ -98,5 +98,6 @@ function timeOf(text: string): number {
 /** The histogram covers more than the selection, so that the user can move it. */
 function windowOf(since: string): string {
   const days = (Date.now() - timeOf(since)) / dayMs
+  if (days < 0.25) return days < 0.05 ? '-2h' : '-6h'
   return days > 7.5 ? '-14d' : days > 1.1 ? '-7d' : '-24h'
 }

@@ -79,7 +79,13 @@ export function PolicyEditor({ draft, target }: { readonly draft: PolicyDraft; r
         <Loaded query={review}>
           {(loaded) => (
             <>
-              <PolicyImpact review={loaded} findings={[...loaded.findings, ...draft.findings]} />
+              <PolicyImpact
+                review={loaded}
+                findings={[
+                  ...loaded.findings,
+                  ...draft.findings.filter(({ code }) => text === draft.yaml || code === 'coverage.gap'),
+                ]}
+              />
               {loaded.policy && <AuditMode policy={loaded.policy} text={text} />}
             </>
           )}

@@ -10,9 +10,10 @@ import { Segments } from '../parts/controls'
 import { Loaded, NoFlows } from '../parts/states'
 import { RangeSelect } from '../parts/time-range'
 import { useUrl } from '../shell/use-url'
+import { Coverage } from './coverage'
 import { PolicyEditor } from './policy-editor'
 
-const maxChoices = 90
+const maxChoices = 12
 
 export function PolicyView(): ReactNode {
   const target = useUrl().params.get('target')
@@ -104,6 +105,7 @@ function WorkloadPicker(): ReactNode {
           )
         }}
       </Loaded>
+      <Coverage />
     </div>
   )
 }

@@ -1,12 +1,14 @@
 /** The page frame: navigation, server status and the current view. */
-import { Activity, LogOut, Route as RouteIcon, Rows3, ShieldCheck, Waypoints } from 'lucide-react'
+import { Activity, LogOut, Route as RouteIcon, Rows3, ShieldCheck, Siren, Waypoints } from 'lucide-react'
 import { lazy, type ReactNode, Suspense } from 'react'
 import { Link, useLocation } from 'wouter'
+import { printAge } from '#query/map/traffic-text'
 import { hasToken, isUnauthorized, setToken } from '../api/client'
 import { useServer } from '../api/use-server'
 import { MapView } from '../map/map-view'
 import { IconButton } from '../parts/controls'
 import { Failed, Loading, Notice } from '../parts/states'
+import { TopView } from '../top/top-view'
 import { CrashBoundary } from './crash-boundary'
 import { SignIn } from './sign-in'
 import { ThemeButton } from './theme-button'
@@ -19,6 +21,7 @@ const HealthView = lazy(async () => ({ default: (await import('../health/health-
 
 const views = [
   { path: '/', title: 'Map', Icon: Waypoints, View: MapView, keepsFilters: true },
+  { path: '/top', title: 'Incidents', Icon: Siren, View: TopView, keepsFilters: false },
   { path: '/flows', title: 'Flows', Icon: Rows3, View: FlowsView, keepsFilters: true },
   { path: '/policy', title: 'Policy builder', Icon: ShieldCheck, View: PolicyView, keepsFilters: false },
   { path: '/path', title: 'Path', Icon: RouteIcon, View: PathView, keepsFilters: false },
@@ -31,6 +34,8 @@ export function App(): ReactNode {
   const [location] = useLocation()
   const { link, filters } = useUrl()
   const current = views.find(({ path }) => path === location) ?? views[0]
+  const age = server.data?.newestFlowAgeSeconds
+  const gaps = server.data?.captureGaps ?? []
   if (isUnauthorized(server.error)) return <SignIn />
   return (
     <>
@@ -51,6 +56,17 @@ export function App(): ReactNode {
           ))}
         </nav>
         <span className="spacer" />
+        {server.data?.hasFlows && (
+          <span
+            className={`badge ${server.error ? 'bad' : age === undefined || age > 120 || gaps.length > 0 ? 'warn' : 'good'}`}
+          >
+            {server.error
+              ? 'Broker unreachable'
+              : age === undefined
+                ? 'No recent flows'
+                : `Newest flow ${printAge(age)} ago`}
+          </span>
+        )}
         {server.data?.isSample ? (
           <span className="badge warn">Sample data</span>
         ) : (
@@ -62,6 +78,7 @@ export function App(): ReactNode {
       <main>
         <h1 className="visually-hidden">{current.title}</h1>
         {server.data?.warning && <Notice>{server.data.warning}</Notice>}
+        {gaps.length > 0 && current.path !== '/path' && <Notice>Flows may be missing. {gaps.join(' ')}</Notice>}
         {server.data ? (
           <CrashBoundary key={current.path}>
             <Suspense fallback={<Loading />}>

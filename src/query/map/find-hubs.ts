@@ -1,0 +1,31 @@
+/** Finds shared services, such as DNS, metrics and tracing, whose edges would cover the rest of a map. */
+import type { MapEdge, MapNode, NetworkMap } from './network-map'
+
+const minNamespaces = 8
+const maxHubs = 8
+
+/** A hub calls, or is called from, more than half of the namespaces. `hubOf` is -1 for an edge that stays drawn. */
+export function findHubs(
+  { nodes, edges }: NetworkMap,
+  isExempt: (node: MapNode) => boolean,
+): { readonly hubs: readonly MapNode[]; readonly hubOf: (edge: MapEdge) => number } {
+  const namespaces = new Map(nodes.map(({ id, namespace }) => [id, namespace]))
+  const least = Math.max(minNamespaces, new Set(namespaces.values()).size / 2)
+  const reach = { from: new Map<string, Set<string>>(), to: new Map<string, Set<string>>() }
+  for (const edge of edges)
+    for (const [side, other] of [
+      ['from', 'to'],
+      ['to', 'from'],
+    ] as const) {
+      const namespace = namespaces.get(edge[other])
+      if (namespace) reach[side].set(edge[side], (reach[side].get(edge[side]) ?? new Set<string>()).add(namespace))
+    }
+  const isHub = (side: 'from' | 'to', id: string): boolean => (reach[side].get(id)?.size ?? 0) > least
+  const hubs = nodes
+    .filter((node) => node.namespace !== null && !isExempt(node) && (isHub('from', node.id) || isHub('to', node.id)))
+    .sort((a, b) => a.id.localeCompare(b.id))
+    .slice(0, maxHubs)
+  const hubOf = ({ from, to, dropped }: MapEdge): number =>
+    dropped > 0 ? -1 : hubs.findIndex(({ id }) => (id === from && isHub('from', id)) || (id === to && isHub('to', id)))
+  return { hubs, hubOf }
+}

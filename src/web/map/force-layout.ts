@@ -1,0 +1,77 @@
+/** Places connected cards near each other inside a rectangle, with d3-force. */
+import { forceLink, forceManyBody, forceSimulation, forceX, forceY } from 'd3-force'
+import type { Graph } from '#query/map/visible-graph'
+import { type Box, cardSize, overlaps, type Placement, type Widths } from './geometry'
+
+type Body = { readonly id: string; readonly width: number; x: number; y: number }
+/** The simulation runs in a space where cards are about square. */
+const stretch = 2.4
+const { height: cardHeight } = cardSize
+
+/** Undefined if the cards do not fit without overlapping. */
+export function forceLayout(graph: Graph, widths: Widths, size: Pick<Box, 'width' | 'height'>): Placement | undefined {
+  const [width, height] = [size.width / stretch, size.height]
+  const bodies = graph.cards.map(
+    ({ id }, index): Body => ({
+      id,
+      width: (widths.get(id) ?? cardSize.width) / stretch,
+      x: width / 2 + 9 * Math.cos(index * 2.4) * index,
+      y: height / 2 + 9 * Math.sin(index * 2.4) * index,
+    }),
+  )
+  const room = Math.sqrt((width * height) / bodies.length)
+  // A failing link is longer, to leave room for its label.
+  const links = graph.links
+    .filter(({ from, to }) => from !== to)
+    .map(({ from, to, edges }) => ({
+      source: from,
+      target: to,
+      length: edges.some(({ dropped }) => dropped > 0) ? 1.8 * room : room,
+    }))
+  const simulation = forceSimulation(bodies)
+    .force(
+      'link',
+      forceLink<Body, (typeof links)[number]>(links)
+        .id(({ id }) => id)
+        .distance(({ length }) => length),
+    )
+    .force('charge', forceManyBody().strength(-7 * room))
+    .force('x', forceX(width / 2).strength(0.1))
+    .force('y', forceY(height / 2).strength(0.1))
+    .stop()
+  for (let tick = 0; tick < 400; tick++) {
+    simulation.tick()
+    if (tick > 60) separate(bodies, width, height)
+  }
+  const cards = new Map(
+    bodies.map((one) => [
+      one.id,
+      {
+        x: (one.x - one.width / 2) * stretch,
+        y: one.y - cardHeight / 2,
+        width: one.width * stretch,
+        height: cardHeight,
+      },
+    ]),
+  )
+  const boxes = [...cards.values()]
+  const isClear = boxes.every((a) => a.x >= 0 && boxes.every((b) => a === b || !overlaps(a, b)))
+  return isClear ? { ...size, cards, classConnections: new Map() } : undefined
+}
+
+function separate(bodies: readonly Body[], width: number, height: number): void {
+  for (const [index, a] of bodies.entries())
+    for (const b of bodies.slice(index + 1)) {
+      const [dx, dy] = [b.x - a.x, b.y - a.y]
+      const [inX, inY] = [(a.width + b.width) / 2 + 16 - Math.abs(dx), cardHeight + 30 - Math.abs(dy)]
+      if (inX <= 0 || inY <= 0) continue
+      const [axis, push] =
+        inX < inY ? (['x', (Math.sign(dx || 1) * inX) / 2] as const) : (['y', (Math.sign(dy || 1) * inY) / 2] as const)
+      a[axis] -= push
+      b[axis] += push
+    }
+  for (const one of bodies) {
+    one.x = Math.max(one.width / 2 + 8, Math.min(width - one.width / 2 - 8, one.x))
+    one.y = Math.max(cardHeight / 2 + 16, Math.min(height - cardHeight / 2 - 16, one.y))
+  }
+}

@@ -1,0 +1,60 @@
+/** Lays out the graph in a worker, and shows a matrix if no drawing is readable. */
+import { type ReactNode, useEffect, useMemo, useRef, useState } from 'react'
+import type { Card, Graph } from '#query/map/visible-graph'
+import { Loading } from '../parts/states'
+import type { Layout } from './layout'
+import { MapCanvas } from './map-canvas'
+import { MapMatrix } from './map-matrix'
+
+type Props = { readonly graph: Graph; readonly selected: string | null; readonly onSelect: (id: string | null) => void }
+
+const worker = new Worker(new URL('./layout-worker.ts', import.meta.url), { type: 'module' })
+const ruler = new OffscreenCanvas(1, 1).getContext('2d')
+
+function widthOf({ name, detail }: Card): number {
+  if (ruler !== null) ruler.font = '600 13px Inter, Arial'
+  return Math.ceil(56 + Math.max((ruler?.measureText(name).width ?? name.length * 8) * 1.03, detail.length * 6.2))
+}
+
+/** The layout is computed once per mount, so live updates never rearrange the cards. */
+export function MapDrawing({ graph, ...rest }: Props): ReactNode {
+  const [arranged, setArranged] = useState(graph)
+  const [layout, setLayout] = useState<Layout | null>()
+  const host = useRef<HTMLDivElement>(null)
+  const widths = useMemo(() => new Map(graph.cards.map((card) => [card.id, widthOf(card)])), [graph])
+  useEffect(() => {
+    const { port1, port2 } = new MessageChannel()
+    port1.onmessage = ({ data }) => setLayout(data)
+    worker.onerror = () => setLayout(null)
+    void document.fonts.load('600 13px Inter').finally(() => {
+      // A narrow screen pans the drawing of a laptop screen.
+      const size = {
+        width: Math.max(1280, host.current?.clientWidth ?? 0),
+        height: Math.max(480, (host.current?.clientHeight ?? 0) - 44),
+      }
+      worker.postMessage(
+        { graph: arranged, widths: new Map(arranged.cards.map((card) => [card.id, widthOf(card)])), ...size },
+        [port2],
+      )
+    })
+    return () => port1.close()
+  }, [arranged])
+  return (
+    <div className="canvas" ref={host}>
+      {layout === undefined ? (
+        <Loading />
+      ) : layout === null ? (
+        <MapMatrix graph={graph} onSelect={rest.onSelect} />
+      ) : (
+        <MapCanvas
+          {...rest}
+          graph={graph}
+          arranged={arranged}
+          base={layout}
+          widths={widths}
+          onArrange={() => setArranged(graph)}
+        />
+      )}
+    </div>
+  )
+}
