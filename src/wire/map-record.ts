@@ -9,7 +9,11 @@ export const ServerRecord = Type.Object({
   isSample: Type.Boolean({ description: 'True for the demo' }),
   source: nullableText('The cluster or files that the objects come from'),
   warning: nullableText('Why the objects may be incomplete or outdated'),
-  newestFlowAgeSeconds: Type.Optional(Type.Integer({ description: 'Absent if no flow is recorded' })),
+  newestFlowAgeSeconds: Type.Optional(
+    Type.Union([Type.Integer(), Type.Null()], {
+      description: 'Null without flows. Absent for a caller with only some namespaces',
+    }),
+  ),
   captureGaps: Type.Optional(Type.Array(Type.String(), { description: 'Why recorded flows may be incomplete' })),
 })
 

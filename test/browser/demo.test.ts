@@ -106,6 +106,9 @@ test('two clicks generate a policy, and the rule list, YAML and denied flows fol
   await button(page, 'Discard edits').click()
   await button(page, 'Diff with current').click()
   await textOf(page.getByRole('region', { name: 'Diff' })).toMatch(/^- +app: web$/m)
+  await textOf(page.getByRole('region', { name: 'Access changes' })).toMatch(
+    /No longer allowed from .*shop\/Deployment\/web.* on 5432\/TCP/,
+  )
   await button(page, 'CiliumNetworkPolicy').click()
   await button(page, /^Remove ingress rule .*app=catalog/).click()
   await textOf(impact(page)).toContain('1 flow would be denied')

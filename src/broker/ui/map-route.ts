@@ -68,7 +68,8 @@ export async function readObserved(
   const { store, clock } = requireBroker(backend)
   const [{ sums, isTruncated, asOf }, newest = 0] = await Promise.all([
     store.traffic.sums(filter, maxSums, clock.now()),
-    store.traffic.newest(),
+    // The newest flow may belong to a namespace that the caller cannot read.
+    visible === undefined ? store.traffic.newest() : clock.now(),
   ])
   const recorded = observedMap(sums, await directoryFor(backend, sums, visible), Math.min(newest, filter.until))
   // A cause from the policies of another namespace would reveal them.

@@ -2,7 +2,7 @@
 import Type from 'typebox'
 import { Failure } from '#base/failure'
 import { createContext } from '#query/context'
-import { queryTop } from '#query/map/top-connections'
+import { queryTop, withOwnTimes } from '#query/map/top-connections'
 import type { Query } from '#wire/flow-query'
 import { word } from '#wire/schema-parts'
 import { TopRecord } from '#wire/top-record'
@@ -42,8 +42,9 @@ export function addTopRoute(app: App, backend: UiBackend, broker: Broker): void 
     // Policy names from other namespaces are not for a caller with limited access.
     const context = visible === undefined ? backend.current().context : createContext({})
     const directory = await directoryFor(backend, activity.series, visible)
+    const known = visible === undefined ? activity : withOwnTimes(activity, broker.clock.now())
     return {
-      ...queryTop(context, directory, activity, { by: by === 'connections' ? by : 'bytes', limit }),
+      ...queryTop(context, directory, known, { by: by === 'connections' ? by : 'bytes', limit }),
       captureGaps,
     }
   })

@@ -66,17 +66,18 @@ export function addUiRoutes(app: App, parts: UiParts): void {
 /** The views that need no flows must still open while the database is unavailable. */
 async function readFreshness(
   broker: Broker,
-  namesNodes: boolean,
+  isClusterWide: boolean,
 ): Promise<Pick<ServerRecord, 'newestFlowAgeSeconds' | 'captureGaps'>> {
   try {
     const [newest, captureGaps] = await Promise.all([
-      broker.store.traffic.newest(),
-      readCaptureGaps(broker, namesNodes),
+      isClusterWide ? broker.store.traffic.newest() : undefined,
+      readCaptureGaps(broker, isClusterWide),
     ])
     return {
       captureGaps,
-      ...(newest !== undefined && {
-        newestFlowAgeSeconds: Math.max(0, Math.round((broker.clock.now() - newest) / 1e6)),
+      ...(isClusterWide && {
+        newestFlowAgeSeconds:
+          newest === undefined ? null : Math.max(0, Math.round((broker.clock.now() - newest) / 1e6)),
       }),
     }
   } catch (error) {

@@ -3,6 +3,7 @@ import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { printTable } from '#base/terminal'
 import { countOf, plainText } from '#base/text'
+import { currentMicros } from '#query/map/network-map'
 import { printAge, printBytes, printCause, printEnd, printRate } from '#query/map/traffic-text'
 import { parseTimeOrAge } from '#wire/flow-query'
 import { type TopConnection, TopRecord } from '#wire/top-record'
@@ -50,8 +51,12 @@ export function addTop(program: Command, { io, end }: CommandContext): void {
     })
 }
 
-function statusOf({ failing, captureGaps, largest }: TopRecord): ExitCode {
-  return failing.current > 0 ? 1 : captureGaps.length > 0 || largest.total === 0 ? 3 : 0
+/** The range ends on a bucket boundary, which can be in the future. */
+const isStale = ({ newestFlow, until }: TopRecord): boolean =>
+  newestFlow !== null && Math.min(Date.now(), Date.parse(until)) - Date.parse(newestFlow) > currentMicros / 1000
+
+function statusOf(top: TopRecord): ExitCode {
+  return top.failing.current > 0 ? 1 : top.captureGaps.length > 0 || top.largest.total === 0 || isStale(top) ? 3 : 0
 }
 
 const ago = (time: string): string => `${printAge((Date.now() - Date.parse(time)) / 1000)} ago`
@@ -81,7 +86,7 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
       )}`,
     ]
   }
-  const when = flags.until === undefined ? 'now' : 'at the end of the range'
+  const when = isStale(top) ? 'as of the newest flow' : flags.until === undefined ? 'now' : 'at the end of the range'
   const verdict =
     failing.current > 0
       ? `FAIL   ${countOf(failing.current, 'connection is', 'connections are')} failing ${when}`

@@ -46,7 +46,7 @@ export function addPolicyList(policy: Command, { io, end }: CommandContext): voi
 }
 
 function printAll({ policies, workloads, namespaces }: PolicyList): string {
-  const open = workloads.filter(({ ingress, egress }) => !ingress.isIsolated && !egress.isIsolated).length
+  const isolated = workloads.filter(({ ingress, egress }) => ingress.isIsolated || egress.isIsolated).length
   const selects = policies.map(({ name, workloads: ids }) => [
     name,
     listOf(
@@ -55,7 +55,7 @@ function printAll({ policies, workloads, namespaces }: PolicyList): string {
     ) || 'no known workload',
   ])
   return [
-    `${countOf(policies.length, 'policy', 'policies')}; ${open} of ${countOf(workloads.length, 'workload')} not isolated in either direction\n`,
+    `${countOf(policies.length, 'policy', 'policies')}; ${isolated} of ${countOf(workloads.length, 'workload')} isolated in at least one direction\n`,
     ...(selects.length > 0 ? [printTable(['POLICY', 'SELECTS'], selects)] : []),
     printTable(
       ['NAMESPACE', 'WORKLOADS', 'INGRESS ISOLATED', 'EGRESS ISOLATED'],

@@ -24,6 +24,8 @@ export type Activity = {
   /** The oldest and the newest flow in the rollup, whatever the filter. */
   readonly recordedSince: Instant | undefined
   readonly newest: Instant | undefined
+  /** The time up to which flows are assumed to be recorded. Defaults to `newest`. */
+  readonly asOf?: Instant
 }
 
 type End = Pick<MapNode, 'id' | 'namespace' | 'name'>
@@ -70,7 +72,7 @@ export function queryTop(
 ): Top {
   const { since, until, recordedSince = until, newest } = activity
   // Silence after the newest flow means that data is missing, not that traffic has stopped.
-  const end = Math.min(until, newest ?? since)
+  const end = Math.min(until, activity.asOf ?? newest ?? since)
   const groups = groupConnections(activity.series, directory)
   const all = groups.map((group) => totalsOf(group, activity))
   const active = all.filter(({ last }) => last > 0)
@@ -111,6 +113,16 @@ export function queryTop(
             `Recording began at ${printInstant(recordedSince).slice(0, 16).replace('T', ' ')} UTC, so new and stopped connections are based on less than a full previous period.`,
           ],
   }
+}
+
+/** Replaces the times that come from the whole store, for a caller that may see only the filtered series. */
+export function withOwnTimes(activity: Activity, now: Instant): Activity {
+  let [recordedSince, newest]: (Instant | undefined)[] = []
+  for (const { firstEver, lastSeen, previousLast } of activity.series) {
+    recordedSince = Math.min(recordedSince ?? firstEver, firstEver)
+    newest = Math.max(newest ?? firstEver, lastSeen ?? previousLast ?? firstEver)
+  }
+  return { ...activity, recordedSince, newest, asOf: now }
 }
 
 export function endsOf(sum: TrafficSum, directory: DirectoryIndex): Ends {

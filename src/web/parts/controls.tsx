@@ -62,7 +62,9 @@ export function Checkbox({ label, isOn, onChange }: ToggleProps & { readonly lab
 
 export function LiveButton({ isOn, onChange }: ToggleProps): ReactNode {
   const { data, error } = useServer()
-  const isFresh = error === null && (data?.newestFlowAgeSeconds ?? Number.POSITIVE_INFINITY) <= 120
+  // A user with access to only some namespaces gets no age.
+  const { newestFlowAgeSeconds: age = 0, captureGaps = [] } = data ?? {}
+  const isFresh = error === null && age !== null && age <= 120 && captureGaps.length === 0
   return (
     <button
       type="button"

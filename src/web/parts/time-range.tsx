@@ -1,6 +1,6 @@
 /** The time range: presets, and a histogram of connections whose bars select a range. */
 import { keepPreviousData, useQuery } from '@tanstack/react-query'
-import { type ReactNode, useRef } from 'react'
+import { type ReactNode, useRef, useState } from 'react'
 import { api, bodyOf } from '../api/client'
 import { useUrl } from '../shell/use-url'
 import { plural, printTime } from './format'
@@ -18,11 +18,15 @@ const dayMs = 86_400_000
 export function RangeSelect(): ReactNode {
   const { range, update } = useUrl()
   const isPreset = range.until === undefined && presets.has(range.since)
+  const [isTyping, setTyping] = useState(false)
+  if (isTyping) return <RangeForm onClose={() => setTyping(false)} />
   return (
     <select
       aria-label="Time range"
       value={isPreset ? range.since : ''}
-      onChange={(event) => update({ since: event.target.value, until: null })}
+      onChange={({ target: { value } }) =>
+        value === 'custom' ? setTyping(true) : update({ since: value, until: null })
+      }
     >
       {!isPreset && (
         <option value="">
@@ -34,7 +38,51 @@ export function RangeSelect(): ReactNode {
           {label}
         </option>
       ))}
+      <option value="custom">Custom range…</option>
     </select>
+  )
+}
+
+/** The value of a `datetime-local` input. */
+const localTime = (time: number): string =>
+  Number.isNaN(time) ? '' : new Date(time - new Date(time).getTimezoneOffset() * 60_000).toISOString().slice(0, 16)
+
+function RangeForm({ onClose }: { readonly onClose: () => void }): ReactNode {
+  const { range, update } = useUrl()
+  const [since, setSince] = useState(localTime(timeOf(range.since)))
+  const [until, setUntil] = useState(localTime(range.until === undefined ? Date.now() : timeOf(range.until)))
+  return (
+    <form
+      className="row"
+      aria-label="Custom range"
+      onSubmit={(event) => {
+        event.preventDefault()
+        update({ since: new Date(since).toISOString(), until: new Date(until).toISOString() })
+        onClose()
+      }}
+    >
+      <input
+        type="datetime-local"
+        aria-label="From"
+        required
+        value={since}
+        onChange={(event) => setSince(event.target.value)}
+      />
+      <input
+        type="datetime-local"
+        aria-label="To"
+        required
+        value={until}
+        onChange={(event) => setUntil(event.target.value)}
+      />
+      <small>{Intl.DateTimeFormat().resolvedOptions().timeZone}</small>
+      <button type="submit" className="button primary" disabled={since >= until}>
+        Apply
+      </button>
+      <button type="button" className="button" onClick={onClose}>
+        Cancel
+      </button>
+    </form>
   )
 }
 

@@ -87,7 +87,12 @@ export function Coverage(): ReactNode {
                     )}
                 </td>
                 <td>
-                  <button type="button" className="link" onClick={() => draft.mutate(name)}>
+                  <button
+                    type="button"
+                    className="link"
+                    aria-label={`Download policies for ${name}`}
+                    onClick={() => draft.mutate(name)}
+                  >
                     Download policies
                   </button>
                 </td>

@@ -1,10 +1,40 @@
-/** A line diff from the policies that select the workload now to the draft. */
+/** Compares the draft with the policies that select the workload now: who gains or loses access, then a line diff. */
+import { useQuery } from '@tanstack/react-query'
 import { diffLines } from 'diff'
 import type { ReactNode } from 'react'
 import { parseAllDocuments, stringify } from 'yaml'
+import { listOf } from '#base/text'
+import { api, bodyOf } from '../api/client'
 import { Notice } from '../parts/states'
 
-export function PolicyDiff({ current, draft }: { readonly current: string | null; readonly draft: string }): ReactNode {
+type Props = { readonly target: string; readonly current: string | null; readonly draft: string }
+
+const effects = {
+  gains: { title: 'Newly allowed', tone: 'warn' },
+  loses: { title: 'No longer allowed', tone: 'bad' },
+  unknown: { title: 'Unknown', tone: 'plain' },
+} as const
+
+function AccessChanges({ target, draft }: Omit<Props, 'current'>): ReactNode {
+  const { data, error } = useQuery({
+    queryKey: ['access', target, draft],
+    queryFn: () => bodyOf(api.POST('/api/v1/builder/access', { params: { query: { target } }, body: { yaml: draft } })),
+  })
+  return (
+    <section className="access" aria-label="Access changes">
+      {error && <Notice>{error.message}</Notice>}
+      {data?.items.length === 0 && <p>No known peer gains or loses access.</p>}
+      {data?.items.map(({ change, direction, ports, peers }) => (
+        <p key={`${change} ${direction} ${ports}`}>
+          <span className={`badge ${effects[change].tone}`}>{effects[change].title}</span>{' '}
+          {direction === 'ingress' ? 'from' : 'to'} {listOf(peers, 5)} on {ports}
+        </p>
+      ))}
+    </section>
+  )
+}
+
+export function PolicyDiff({ target, current, draft }: Props): ReactNode {
   if (current === null)
     return (
       <div className="diff">
@@ -15,6 +45,7 @@ export function PolicyDiff({ current, draft }: { readonly current: string | null
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll the diff
     <section className="diff" aria-label="Diff" tabIndex={0}>
+      <AccessChanges target={target} draft={draft} />
       <small>
         {current === ''
           ? 'No policy selects this workload now.'

@@ -72,7 +72,7 @@ export function PolicyEditor({ draft, target }: { readonly draft: PolicyDraft; r
           </button>
         </div>
         {copy.isError && <Notice>The browser blocked clipboard access. Use Download instead.</Notice>}
-        {tab === 'diff' && <PolicyDiff current={draft.current} draft={text} />}
+        {tab === 'diff' && <PolicyDiff target={target} current={draft.current} draft={text} />}
         <YamlEditor text={text} diagnostics={diagnostics} selection={selection} onChange={setEdited} />
       </div>
       <section className="pane stack" aria-label="Impact" aria-busy={current === undefined && !review.isError}>

@@ -56,15 +56,11 @@ export function App(): ReactNode {
           ))}
         </nav>
         <span className="spacer" />
-        {server.data?.hasFlows && (
+        {server.data?.hasFlows && (server.error || age !== undefined) && (
           <span
-            className={`badge ${server.error ? 'bad' : age === undefined || age > 120 || gaps.length > 0 ? 'warn' : 'good'}`}
+            className={`badge ${server.error ? 'bad' : age == null || age > 120 || gaps.length > 0 ? 'warn' : 'good'}`}
           >
-            {server.error
-              ? 'Broker unreachable'
-              : age === undefined
-                ? 'No recent flows'
-                : `Newest flow ${printAge(age)} ago`}
+            {server.error ? 'Broker unreachable' : age == null ? 'No recent flows' : `Newest flow ${printAge(age)} ago`}
           </span>
         )}
         {server.data?.isSample ? (

@@ -1,0 +1,159 @@
+/** `/api/v1/top`, `portolan top` and the traffic metrics, on both databases. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { IncomingFlow } from '#flows/flow'
+import type { ClusterClient } from '#sources/cluster/client'
+import type { TopConnection, TopRecord } from '#wire/top-record'
+import { lintFamilies, parseExposition } from '../exposition'
+import { runWords } from '../run-words'
+import { describeBroker } from './engines'
+
+const at = (time: string) => Date.parse(`2026-09-10T${time}:00Z`) * 1000
+const podOf = (namespace: string, name: string, host: number) => ({
+  namespace,
+  name: `${name}-0`,
+  address: `10.0.0.${host}`,
+  workload: { kind: 'StatefulSet', name },
+  labels: { app: name },
+})
+const [web, db, cache] = [podOf('shop', 'web', 1), podOf('shop', 'db', 2), podOf('shop', 'cache', 3)]
+const [teller, vault] = [podOf('bank', 'teller', 4), podOf('bank', 'vault', 5)]
+type Pod = typeof web
+
+/** Connections as both ends report them. */
+function calls(from: Pod, to: Pod, port: number, time: string, hits: number, failure?: 'refused'): IncomingFlow[] {
+  const outcome = failure ? { decision: 'DROP', detail: { failure } } : { decision: 'ALLOW' }
+  const both = { protocol: 'TCP', time: at(time), hits, bytes: hits * port, ...outcome }
+  return [
+    { ...both, pod: from, direction: 'EGRESS', ownPort: 0, peerAddress: to.address, peerPort: port },
+    { ...both, pod: to, direction: 'INGRESS', ownPort: port, peerAddress: from.address, peerPort: 0 },
+  ]
+}
+
+/** The token `developer` may list pods only in `shop`. */
+type Review = { spec: { token?: string; resourceAttributes?: { namespace?: string } } }
+const create = async (_: string, { spec }: Review) => ({
+  status: {
+    authenticated: spec.token === 'developer',
+    user: { username: 'developer' },
+    allowed: spec.resourceAttributes?.namespace === 'shop',
+  },
+})
+const token = 'a-static-token-that-reads'
+const [reader, developer] = [{ Authorization: `Bearer ${token}` }, { Authorization: 'Bearer developer' }]
+const options = {
+  authCluster: { create } as unknown as ClusterClient,
+  tokens: [{ source: 'test', value: token, scopes: ['read', 'ingest'] as const }],
+}
+const directory = mkdtempSync(join(tmpdir(), 'portolan-top-'))
+writeFileSync(join(directory, 'token'), token)
+afterAll(() => rmSync(directory, { recursive: true }))
+
+const names = ({ items }: { items: readonly TopConnection[] }) =>
+  items.map(({ from, to, port }) => `${from.name}>${to.name} ${port}`)
+
+describeBroker(options, (broker) => {
+  const top = (query: string, headers = reader) => broker().read<TopRecord>(`/api/v1/top?${query}`, headers)
+  const run = (...words: string[]) =>
+    runWords(['top', '--broker', broker().url, '--token-file', join(directory, 'token'), ...words])
+  async function record(...batches: IncomingFlow[][]) {
+    for (const rows of batches) await broker().store.ingest({ rows, now: at('12:00') })
+    await broker().store.passes.foldEdges(at('12:00'))
+  }
+
+  beforeAll(async () => {
+    const start = at('00:00')
+    for (const pod of [web, db, cache, teller, vault])
+      await broker().store.putPod({ ...pod, addresses: [pod.address], startedAt: start, isHostNetwork: false }, start)
+    await record(
+      ...['09:50', '10:20', '10:50', '11:20', '11:50'].map((time) => calls(web, db, 5432, time, 10)),
+      calls(web, cache, 6379, '10:30', 7),
+      calls(web, db, 81, '11:05', 500, 'refused'),
+      calls(web, db, 82, '11:46', 3, 'refused'),
+      calls(web, db, 82, '11:56', 3, 'refused'),
+      calls(db, cache, 60_000, '11:40', 2),
+      calls(teller, vault, 443, '01:00', 1),
+      calls(teller, vault, 443, '11:59', 1),
+    )
+  })
+
+  test('a current failure ranks above a larger, earlier one, and each connection counts once', async () => {
+    const { failing } = await top('since=-1h')
+    expect(failing).toMatchObject({ total: 2, current: 1 })
+    expect(failing.items).toMatchObject([
+      { port: '82/TCP', cause: 'refused', connections: 6, isCurrent: true, firstSeen: '2026-09-10T11:46:00Z' },
+      { port: '81/TCP', connections: 500, isCurrent: false, lastSeen: '2026-09-10T11:05:00Z' },
+    ])
+  })
+
+  test('new and stopped connections are relative to the previous period', async () => {
+    const result = await top('since=-1h&namespace=shop')
+    expect(names(result.new)).toEqual(['db>cache 60000/TCP'])
+    expect(names(result.gone)).toEqual(['web>cache 6379/TCP'])
+  })
+
+  test('the largest connections are ranked by bytes or connections of the chosen minutes', async () => {
+    expect((await top('since=-1h&limit=1')).largest).toMatchObject({ total: 5, items: [{ bytes: 120_000 }] })
+    expect(names((await top('since=-1h&limit=1&by=connections')).largest)).toEqual(['web>db 81/TCP'])
+    expect((await top('since=-45m&until=-35m')).largest.items).toMatchObject([{ port: '5432/TCP', connections: 10 }])
+  })
+
+  test.each(['limit=0', 'limit=x', 'by=size', 'since=soon', 'ip=10.0.0.1'])('%s is rejected', async (query) => {
+    expect((await broker().get(`/api/v1/top?${query}`, reader)).status).toBe(400)
+  })
+
+  test('a namespaced user sees neither the connections nor the times of other namespaces', async () => {
+    const result = await top('since=-6h', developer)
+    expect(result).toMatchObject({ newestFlow: '2026-09-10T11:56:00Z', failing: { total: 2, current: 1 } })
+    expect(JSON.stringify(result)).not.toMatch(/bank|01:00|11:59/)
+    expect((await top('namespace=bank', developer)).largest.total).toBe(0)
+    expect(await broker().read('/api/v1/server', developer)).not.toHaveProperty('newestFlowAgeSeconds')
+    expect(await broker().read('/api/v1/server', reader)).toHaveProperty('newestFlowAgeSeconds', 60)
+  })
+
+  test('cluster-wide routes are closed to a namespaced user, and the metrics need a token', async () => {
+    for (const path of [
+      '/metrics/traffic',
+      '/api/v1/policies',
+      '/api/v1/builder/namespace?namespace=shop&kind=networkpolicy',
+    ])
+      expect((await broker().get(path, developer)).status).toBe(403)
+    expect(
+      (await broker().post('/api/v1/builder/access?target=shop/StatefulSet/db', { yaml: '' }, developer)).status,
+    ).toBe(403)
+    expect((await broker().get('/metrics/traffic')).status).toBe(401)
+  })
+
+  test('the command prints the verdict first, and its exit status follows the verdict', async () => {
+    const range = (since: string, until: string) => [
+      '--since',
+      `2026-09-10T${since}:00Z`,
+      '--until',
+      `2026-09-10T${until}:00Z`,
+    ]
+    const failing = await run(...range('11:00', '12:00'))
+    expect(failing.code).toBe(1)
+    expect(failing.out).toMatch(/^FAIL +1 connection is failing/)
+    expect(failing.out).toMatch(/^shop\/web +shop\/db +82\/TCP +refused +6 .*ongoing$/m)
+    expect(await run(...range('10:00', '11:00'))).toMatchObject({ code: 0, out: expect.stringMatching(/^OK/) })
+    expect(await run(...range('05:00', '06:00'))).toMatchObject({ code: 3, out: expect.stringMatching(/^UNKNOWN/) })
+    expect(await run('--since', 'soon')).toMatchObject({ code: 2, err: expect.stringContaining('--since soon') })
+  })
+
+  test('the metrics count flows after the first scrape, by pair, reporter and cause', async () => {
+    const scrape = async () => parseExposition(await (await broker().get('/metrics/traffic', reader)).text())
+    const samples = async (name: string) =>
+      (await scrape())
+        .find((family) => family.name === `portolan_traffic_${name}_total`)
+        ?.samples.filter(({ labels }) => labels.reporter === 'source')
+    expect(await samples('connections')).toEqual([])
+    await record(calls(web, db, 100, '11:58', 4), calls(web, db, 200, '11:58', 1, 'refused'))
+    const labels = { source_namespace: 'shop', source: 'web', destination_namespace: 'shop', destination: 'db' }
+    await expect.poll(() => samples('connections')).toMatchObject([{ labels, value: 5 }])
+    expect(await samples('bytes')).toMatchObject([{ labels, value: 600 }])
+    expect(await samples('failures')).toMatchObject([{ labels: { ...labels, cause: 'refused' }, value: 1 }])
+    expect(lintFamilies(await scrape())).toEqual([])
+  })
+})
