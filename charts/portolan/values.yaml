@@ -133,4 +133,8 @@ podMonitor:
   # Requires the Prometheus Operator.
   enabled: false
   interval: 30s
+  # Also scrape the broker's series by workload pair, with the read token.
+  traffic: false
+  # Create a PrometheusRule with alerts on those series.
+  alerts: false
   labels: {}

@@ -26,4 +26,18 @@ spec:
         serverName: {{ include "portolan.name" . }}-broker.{{ .Release.Namespace }}.svc
         ca: {secret: {name: {{ quote .Values.broker.tls.existingSecret }}, key: {{ quote .Values.broker.tls.caKey }}}}
     {{- end }}
+    {{- if .Values.podMonitor.traffic }}
+    - port: http
+      path: /metrics/traffic
+      interval: {{ quote .Values.podMonitor.interval }}
+      relabelings: [{action: keep, sourceLabels: [__meta_kubernetes_pod_container_name], regex: broker}]
+      authorization:
+        credentials: {name: {{ include "portolan.tokenSecret" . | quote }}, key: read}
+      {{- if .Values.broker.tls.existingSecret }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ include "portolan.name" . }}-broker.{{ .Release.Namespace }}.svc
+        ca: {secret: {name: {{ quote .Values.broker.tls.existingSecret }}, key: {{ quote .Values.broker.tls.caKey }}}}
+      {{- end }}
+    {{- end }}
 {{- end }}

@@ -89,8 +89,10 @@ export function visibleGraph(map: NetworkMap, options: GraphOptions): Graph {
     const [first] = members
     const shared = { members, hasDrops: dropping.has(id), badges: [...new Set(served.get(id)?.map(hubOf))].sort() }
     if (first.id === id) return { ...first, ...shared }
-    const detail = countOf(members.length, first.namespace === null ? 'name' : 'workload')
     const kind = id.startsWith('group:') ? 'group' : 'namespace'
+    // Next to workloads, a namespace card needs its kind more than its size.
+    const isNeighbor = kind === 'namespace' && center !== null
+    const detail = isNeighbor ? 'Namespace' : countOf(members.length, first.namespace === null ? 'name' : 'workload')
     return { id, kind, namespace: null, name: id.slice(kind.length + 1), detail, addresses: [], ...shared }
   })
   const links = [...groupBy(edges, (edge) => `${cardId(edge.from)}>${cardId(edge.to)}`)].map(

@@ -19,7 +19,8 @@ type Item = {
   readonly time: string
 }
 
-const ago = (time: string): string => `${printAge((Date.now() - Date.parse(time)) / 1000)} ago`
+const age = (time: string): string => printAge((Date.now() - Date.parse(time)) / 1000)
+const ago = (time: string): string => `${age(time)} ago`
 const volume = ({ connections, bytes }: TopConnection): string =>
   `${bytes === null ? '' : `${printBytes(bytes)}, `}${plural(connections, 'connection')}`
 const keyOf = ({ one, status }: Item): string => `${status} ${one.from.id} ${one.to.id} ${one.port}`
@@ -41,7 +42,7 @@ function listsOf(top: TopRecord): Readonly<Record<'failing' | 'new' | 'gone' | '
       status: one.isCurrent ? 'Failing now' : 'Failed earlier',
       tone: one.isCurrent ? 'bad' : 'plain',
       text: `${printCause(one.cause, one.policies)}, ${one.perHour === null ? plural(one.connections, 'time') : printRate(one.perHour)}`,
-      time: one.isCurrent ? `started ${ago(one.firstSeen)}` : `last ${ago(one.lastSeen)}`,
+      time: one.isCurrent ? `for ${age(one.firstSeen)}` : ago(one.lastSeen),
     })),
     new: top.new.items.map((one) => ({
       one,
@@ -128,7 +129,8 @@ export function TopView(): ReactNode {
               <section key={name} className="box section">
                 <header>
                   <h2>
-                    {title} ({loaded[name].total})
+                    {title} ({loaded[name].items.length < loaded[name].total && `${loaded[name].items.length} of `}
+                    {loaded[name].total})
                   </h2>
                 </header>
                 <table className="activity">

@@ -1,0 +1,39 @@
+# Prometheus rules for the broker's /metrics/traffic.
+groups:
+  - name: portolan-traffic
+    rules:
+      # A series first appears with a value above zero, which increase() alone would miss.
+      # Each flow is counted by one broker, and both ends can report a connection.
+      - record: pair:portolan_traffic_failures:increase10m
+        expr: |
+          max without (reporter) (
+            sum by (source_namespace, source, destination_namespace, destination, cause, reporter) (
+              (portolan_traffic_failures_total unless portolan_traffic_failures_total offset 10m)
+                or increase(portolan_traffic_failures_total[10m])))
+      - record: pair:portolan_traffic_connections:increase10m
+        expr: |
+          max without (reporter) (
+            sum by (source_namespace, source, destination_namespace, destination, reporter) (
+              (portolan_traffic_connections_total unless portolan_traffic_connections_total offset 10m)
+                or increase(portolan_traffic_connections_total[10m])))
+      - alert: PortolanNewDenials
+        expr: |
+          pair:portolan_traffic_failures:increase10m{cause="denied"} > 0
+            unless max_over_time(pair:portolan_traffic_failures:increase10m{cause="denied"}[1d] offset 1h) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "A policy started to deny {{ $labels.source_namespace }}/{{ $labels.source }} to {{ $labels.destination_namespace }}/{{ $labels.destination }}"
+      - alert: PortolanDependencyFailing
+        expr: |
+          sum without (cause) (pair:portolan_traffic_failures:increase10m{cause!="denied"})
+            / pair:portolan_traffic_connections:increase10m > 0.1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Over 10% of connections from {{ $labels.source_namespace }}/{{ $labels.source }} to {{ $labels.destination_namespace }}/{{ $labels.destination }} fail"
+      - alert: PortolanNodeNotObserved
+        expr: max by (node) (portolan_traffic_node_observed) == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The agent on {{ $labels.node }} is silent or its capture is incomplete"

@@ -1,0 +1,93 @@
+/** Moves cards of a straight-line drawing so that links avoid other cards, which would look like their ends. */
+import type { Link } from '#query/map/visible-graph'
+import type { Box, Point } from './geometry'
+import { isFailing, labelWidth, linkLabel } from './link-label'
+
+type Body = { x: number; y: number; readonly width: number; readonly height: number }
+type Segment = { readonly from: Body; readonly to: Body; readonly weight: number; readonly minLength: number }
+
+const rounds = 250
+const gap = { x: 28, y: 24 }
+/** In pixels of link length. */
+const costs = { throughCard: 700, crossing: 90, shortfall: 12 }
+
+/** A seeded random search, so the same graph always gets the same drawing. Never makes cards overlap. */
+export function untangle(
+  cards: ReadonlyMap<string, Box>,
+  links: readonly Link[],
+  area: Pick<Box, 'width' | 'height'>,
+): ReadonlyMap<string, Box> {
+  const bodies = new Map([...cards].map(([id, box]): [string, Body] => [id, { ...box, ...centerOf(box) }]))
+  const all = [...bodies.values()]
+  const segments = links.flatMap((link): Segment[] => {
+    const [from, to] = [bodies.get(link.from), bodies.get(link.to)]
+    if (from === undefined || to === undefined || from === to) return []
+    const hasLabel = isFailing(link) || links.length <= 20
+    return [{ from, to, weight: isFailing(link) ? 10 : 1, minLength: hasLabel ? labelWidth(linkLabel(link)) + 30 : 30 }]
+  })
+  let seed = 1
+  const random = (): number => {
+    seed = (seed * 48_271) % 2_147_483_647
+    return seed / 2_147_483_647 - 0.5
+  }
+  const fits = (body: Body): boolean =>
+    Math.abs(body.x - area.width / 2) <= (area.width - body.width) / 2 - 18 &&
+    Math.abs(body.y - area.height / 2) <= (area.height - body.height) / 2 - 14 &&
+    all.every(
+      (other) =>
+        other === body ||
+        Math.abs(other.x - body.x) >= (other.width + body.width) / 2 + gap.x ||
+        Math.abs(other.y - body.y) >= (other.height + body.height) / 2 + gap.y,
+    )
+  for (let round = 0; round < rounds; round++)
+    for (const body of all) {
+      const old = { x: body.x, y: body.y }
+      const reach = round % 3 === 0 ? 1.5 : round % 3 === 1 ? 0.4 : 0.08
+      const next = { x: old.x + random() * reach * area.width, y: old.y + random() * reach * area.height }
+      const after = fits(Object.assign(body, next)) ? costOf(body, all, segments) : undefined
+      Object.assign(body, old)
+      if (after !== undefined && after < costOf(body, all, segments)) Object.assign(body, next)
+    }
+  return new Map([...bodies].map(([id, b]) => [id, { ...b, x: b.x - b.width / 2, y: b.y - b.height / 2 }]))
+}
+
+const centerOf = ({ x, y, width, height }: Box): Point => ({ x: x + width / 2, y: y + height / 2 })
+
+/** The part of the drawing's cost that depends on the position of `body`. */
+function costOf(body: Body, all: readonly Body[], segments: readonly Segment[]): number {
+  let cost = 0
+  for (const one of segments) {
+    if (one.from !== body && one.to !== body) {
+      if (passesThrough(one, body)) cost += one.weight * costs.throughCard
+      continue
+    }
+    const length = visibleLength(one)
+    cost += length + costs.shortfall * one.weight * Math.max(0, one.minLength - length)
+    for (const other of all)
+      if (other !== one.from && other !== one.to && passesThrough(one, other)) cost += one.weight * costs.throughCard
+    for (const other of segments) if (separates(one, other) && separates(other, one)) cost += costs.crossing
+  }
+  return cost
+}
+
+/** The length between the borders of the two cards. */
+function visibleLength({ from, to }: Segment): number {
+  const [dx, dy] = [Math.abs(to.x - from.x), Math.abs(to.y - from.y)]
+  const inside = ({ width, height }: Body): number => Math.min(width / 2 / dx, height / 2 / dy)
+  return Math.sqrt(dx * dx + dy * dy) * (1 - inside(from) - inside(to))
+}
+
+const sideOf = ({ from, to }: Segment, { x, y }: Point): number =>
+  (to.x - from.x) * (y - from.y) - (to.y - from.y) * (x - from.x)
+const separates = (line: Segment, { from, to }: Segment): boolean => sideOf(line, from) * sideOf(line, to) < 0
+
+function passesThrough(segment: Segment, body: Body): boolean {
+  const { from, to } = segment
+  const [halfWidth, halfHeight] = [body.width / 2 + 8, body.height / 2 + 12]
+  const [dx, dy] = [Math.abs(to.x - from.x), Math.abs(to.y - from.y)]
+  return (
+    Math.abs((from.x + to.x) / 2 - body.x) < dx / 2 + halfWidth &&
+    Math.abs((from.y + to.y) / 2 - body.y) < dy / 2 + halfHeight &&
+    Math.abs(sideOf(segment, body)) < dx * halfHeight + dy * halfWidth
+  )
+}

@@ -1,0 +1,128 @@
+/** The chart's alert rules and the traffic dashboard, evaluated by promtool. */
+import { spawnSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { loadAll } from 'js-yaml'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { currentRelease, installBinaries, installPromtool } from './binaries'
+import { chartPath } from './chart'
+import type { Json } from './control-plane'
+import { describeLab } from './describe-lab'
+
+const pair = { source_namespace: 'shop', source: 'web', destination_namespace: 'shop', destination: 'db' }
+const selector = (labels: object): string =>
+  `{${Object.entries(labels)
+    .map(([name, value]) => `${name}="${value}"`)
+    .join(',')}}`
+/** `values` has one sample per minute. */
+const counter = (name: string, values: string, labels: object = {}) => ({
+  series: `portolan_traffic_${name}_total${selector({ ...pair, reporter: 'source', pod: 'broker-a', ...labels })}`,
+  values,
+})
+const firing = (alertname: string, eval_time: string, ...alerts: readonly object[]) => ({
+  expr: `count without (alertname, alertstate, severity) (ALERTS{alertname="${alertname}",alertstate="firing"})`,
+  eval_time,
+  exp_samples: alerts.map((labels) => ({ labels: selector(labels), value: 1 })),
+})
+
+describeLab('the traffic alerts', () => {
+  let [directory, promtool, path] = ['', '', '']
+  const helm = (settings: string) =>
+    spawnSync('helm', ['template', 'portolan', chartPath, '--set', settings], { env: { PATH: path }, encoding: 'utf8' })
+  let objects: Json[]
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), 'portolan-alerts-'))
+    promtool = await installPromtool()
+    path = (await installBinaries(currentRelease)).path
+    const settings = 'podMonitor.enabled=true,podMonitor.traffic=true,podMonitor.alerts=true'
+    objects = loadAll(helm(`${settings},broker.tls.existingSecret=tls`).stdout).filter(Boolean)
+    writeFileSync(join(directory, 'rules'), JSON.stringify(objects.find(({ kind }) => kind === 'PrometheusRule').spec))
+  })
+  afterAll(() => rmSync(directory, { recursive: true, force: true }))
+
+  function evaluate(input_series: readonly object[], promql_expr_test: readonly object[]): void {
+    const tests = [{ interval: '1m', input_series, promql_expr_test }]
+    writeFileSync(join(directory, 'test'), JSON.stringify({ rule_files: ['rules'], tests }))
+    const { status, stdout, stderr } = spawnSync(promtool, ['test', 'rules', 'test'], {
+      cwd: directory,
+      encoding: 'utf8',
+    })
+    expect(status, stdout + stderr).toBe(0)
+  }
+
+  test('the PodMonitor scrapes the broker with the read token, and alerts require that scrape', () => {
+    expect(objects.find(({ kind }) => kind === 'PodMonitor').spec.podMetricsEndpoints.at(-1)).toMatchObject({
+      path: '/metrics/traffic',
+      scheme: 'https',
+      authorization: { credentials: { name: 'portolan-tokens', key: 'read' } },
+      relabelings: [{ action: 'keep', regex: 'broker' }],
+    })
+    expect(helm('podMonitor.alerts=true').stderr).toContain('podMonitor.alerts requires')
+  })
+
+  test('a single first denial alerts, and a continuing denial is no longer new after an hour', () => {
+    const [once, always] = [{ cause: 'denied' }, { cause: 'denied', source: 'scanner' }]
+    evaluate(
+      [counter('failures', '_x100 1+0x30', once), counter('failures', '1+1x130', always)],
+      [
+        firing('PortolanNewDenials', '30m', { ...pair, ...always }),
+        firing('PortolanNewDenials', '102m', { ...pair, ...once }),
+        firing('PortolanNewDenials', '120m'),
+      ],
+    )
+  })
+
+  test('a lasting failure alerts, but a short one or a small share does not', () => {
+    evaluate(
+      [
+        ...['web', 'blip', 'rare'].map((source) => counter('connections', '0+100x40', { source })),
+        counter('failures', '0+50x40', { cause: 'refused' }),
+        counter('failures', '0+0x15 500+0x25', { cause: 'refused', source: 'blip' }),
+        counter('failures', '0+1x40', { cause: 'refused', source: 'rare' }),
+      ],
+      [firing('PortolanDependencyFailing', '10m'), firing('PortolanDependencyFailing', '24m', pair)],
+    )
+  })
+
+  test('brokers add up, and a connection that both ends report counts once', () => {
+    evaluate(
+      ['source', 'destination'].flatMap((reporter) =>
+        ['broker-a', 'broker-b'].map((pod) => counter('connections', '0+3x30', { reporter, pod })),
+      ),
+      [
+        {
+          expr: 'round(pair:portolan_traffic_connections:increase10m)',
+          eval_time: '20m',
+          exp_samples: [{ labels: selector(pair), value: 60 }],
+        },
+      ],
+    )
+  })
+
+  test('a node alerts after ten minutes without complete capture', () => {
+    evaluate(
+      [
+        { series: 'portolan_traffic_node_observed{node="a"}', values: '1+0x30' },
+        { series: 'portolan_traffic_node_observed{node="b"}', values: '1+0x5 0+0x25' },
+      ],
+      [firing('PortolanNodeNotObserved', '12m'), firing('PortolanNodeNotObserved', '20m', { node: 'b' })],
+    )
+  })
+
+  test('every dashboard query returns one series for one failing pair', () => {
+    const { panels } = JSON.parse(readFileSync('dashboards/traffic.json', 'utf8'))
+    evaluate(
+      [
+        ...['connections', 'bytes'].map((name) => counter(name, '0+9x20')),
+        counter('failures', '0+1x20', { cause: 'refused' }),
+        { series: 'portolan_traffic_node_observed{node="a"}', values: '0+0x20' },
+      ],
+      panels.map(({ targets: [{ expr }] }: Json) => ({
+        expr: `count(${expr.replaceAll('$__rate_interval', '5m').replaceAll('$namespace', 'shop')})`,
+        eval_time: '15m',
+        exp_samples: [{ labels: '{}', value: 1 }],
+      })),
+    )
+  })
+})
