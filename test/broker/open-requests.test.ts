@@ -18,7 +18,7 @@ test('a live stream closes when its token or its permission is revoked', async (
     },
   })
   const broker = await openBroker({
-    authCluster: { create } as unknown as ClusterClient,
+    authCluster: { create, signal: AbortSignal.abort() } as unknown as ClusterClient,
     tokens: [{ source: 'test', value: 'a-static-ingest-token', scopes: ['ingest'] }],
   })
   onTestFinished(broker.stop)

@@ -44,7 +44,7 @@ const create = async (_: string, { spec }: Review) => ({
 const token = 'a-static-token-that-reads'
 const [reader, developer] = [{ Authorization: `Bearer ${token}` }, { Authorization: 'Bearer developer' }]
 const options = {
-  authCluster: { create } as unknown as ClusterClient,
+  authCluster: { create, signal: AbortSignal.abort() } as unknown as ClusterClient,
   tokens: [{ source: 'test', value: token, scopes: ['read', 'ingest'] as const }],
 }
 const directory = mkdtempSync(join(tmpdir(), 'portolan-top-'))

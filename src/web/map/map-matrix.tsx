@@ -44,7 +44,7 @@ export function MapMatrix({
           // biome-ignore lint/a11y/noStaticElementInteractions: a card's details list the same links
           <rect
             key={link.id}
-            className={isFailing(link) ? 'failing' : link.verdict}
+            className={`cell ${isFailing(link) ? 'failing' : link.verdict}`}
             x={(xs?.get(link.to) ?? 0) + 2}
             y={(ys?.get(link.from) ?? 0) + 2}
             width={cell - 4}

@@ -61,7 +61,7 @@ export function CardShape({ card, box, state, hubs, onSelect }: CardProps): Reac
   const label = `${name}, ${card.detail}${card.hasDrops ? ', has dropped connections' : ''}`
   return (
     <g
-      className={`card ${card.kind} ${state}`}
+      className={`card ${card.kind === 'group' ? 'bundle' : card.kind} ${state}`}
       transform={`translate(${box.x} ${box.y})`}
       {...asButton(() => onSelect(card.id))}
     >

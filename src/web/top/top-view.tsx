@@ -92,7 +92,7 @@ export function IncidentStrip(): ReactNode {
           <b className="clip">
             {item.one.from.name} → {item.one.to.name}
           </b>
-          <small className="clip">{item.text}</small>
+          <small className="clip summary-line">{item.text}</small>
         </Link>
       ))}
       {items.length === 0 && (
