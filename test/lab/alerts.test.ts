@@ -5,10 +5,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { loadAll } from 'js-yaml'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { currentRelease, installBinaries, installPromtool } from './binaries'
+import { currentRelease, installBinaries } from './binaries'
 import { chartPath } from './chart'
 import type { Json } from './control-plane'
 import { describeLab } from './describe-lab'
+import { installPromtool } from './promtool'
 
 const pair = { source_namespace: 'shop', source: 'web', destination_namespace: 'shop', destination: 'db' }
 const selector = (labels: object): string =>
@@ -33,7 +34,7 @@ describeLab('the traffic alerts', () => {
   let objects: Json[]
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'portolan-alerts-'))
-    promtool = await installPromtool()
+    promtool = installPromtool(directory)
     path = (await installBinaries(currentRelease)).path
     const settings = 'podMonitor.enabled=true,podMonitor.traffic=true,podMonitor.alerts=true'
     objects = loadAll(helm(`${settings},broker.tls.existingSecret=tls`).stdout).filter(Boolean)

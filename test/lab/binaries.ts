@@ -61,21 +61,21 @@ export function isOnPath(program: string): boolean {
 const prefixOf = (release: Release): string => join(cache, `lab-${release}`)
 const isInstalled = (release: Release): boolean => existsSync(join(prefixOf(release), '.complete'))
 
-const install = (release: Release): Promise<string> =>
-  installInto(prefixOf(release), `Kubernetes ${release}`, packages[release] ?? [`kubernetes-server=${release}`])
-
-export async function installPromtool(): Promise<string> {
-  if (isOnPath('promtool')) return 'promtool'
-  return `${await installInto(join(cache, 'prometheus-2.34.0'), 'promtool', ['prometheus=2.34.0'])}/bin/promtool`
-}
-
 /** The lock serializes concurrent test runs, and the marker file exposes an interrupted install. */
-async function installInto(prefix: string, title: string, specs: readonly string[]): Promise<string> {
-  if (existsSync(join(prefix, '.complete'))) return prefix
+async function install(release: Release): Promise<string> {
+  const prefix = prefixOf(release)
+  if (isInstalled(release)) return prefix
   mkdirSync(cache, { recursive: true })
-  console.warn(`Installing ${title} from conda-forge into ${prefix}`)
+  console.warn(`Installing Kubernetes ${release} from conda-forge into ${prefix}`)
   const script =
     '[ -e "$0/.complete" ] || { rm -rf "$0" && micromamba create -y -q -p "$0" -c conda-forge "$@" && touch "$0/.complete"; }'
-  await promisify(execFile)('flock', [`${prefix}.lock`, 'sh', '-c', script, prefix, ...specs])
+  await promisify(execFile)('flock', [
+    `${prefix}.lock`,
+    'sh',
+    '-c',
+    script,
+    prefix,
+    ...(packages[release] ?? [`kubernetes-server=${release}`]),
+  ])
   return prefix
 }
