@@ -48,4 +48,3 @@ export const TopRecord = Type.Object({
 
 export type TopRecord = Static<typeof TopRecord>
 export type TopConnection = Static<typeof Connection>
-export type TopFailure = Static<typeof Failing>
