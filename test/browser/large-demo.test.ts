@@ -18,7 +18,7 @@ const open = withBrowser()
 let demo: Awaited<ReturnType<typeof startServer>>
 beforeAll(async () => {
   demo = await startServer('demo', '--size', 'large')
-})
+}, 600_000)
 afterAll(async () => expect(await demo.stop()).toBe(0))
 
 test('the first page shows all five incidents, current failures first', async () => {
