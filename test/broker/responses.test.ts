@@ -61,6 +61,7 @@ afterAll(() => broker?.stop())
 const examples: Record<string, string> = {
   '/api/v1/path': '/api/v1/path?source=shop/deploy/web&to=shop/svc/catalog:80',
   '/api/v1/builder/draft': '/api/v1/builder/draft?target=shop/StatefulSet/db&kind=networkpolicy',
+  '/api/v1/builder/namespace': '/api/v1/builder/namespace?namespace=shop&kind=networkpolicy',
   '/pod/traffic/{name}': '/pod/traffic/web-1',
   '/pod/list/{node}': '/pod/list/node-a',
   '/pod/name/{name}': '/pod/name/web-1',
@@ -72,7 +73,7 @@ const examples: Record<string, string> = {
   '/api/v1/addresses/{ip}': '/api/v1/addresses/10.8.0.1',
   '/api/v1/addresses/{ip}/history': '/api/v1/addresses/10.8.0.1/history',
 }
-const streams = ['/metrics', '/api/v1/flows/stream', '/api/v1/backup', '/pod/syscalls/{name}']
+const streams = ['/metrics', '/metrics/traffic', '/api/v1/flows/stream', '/api/v1/backup', '/pod/syscalls/{name}']
 
 test('every read answers what its schema says, with something to check', async () => {
   const reads = Object.entries(document.paths).filter(([path, { get }]) => get !== undefined && !streams.includes(path))
