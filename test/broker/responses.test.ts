@@ -61,7 +61,7 @@ afterAll(() => broker?.stop())
 const examples: Record<string, string> = {
   '/api/v1/path': '/api/v1/path?source=shop/deploy/web&to=shop/svc/catalog:80',
   '/api/v1/builder/draft': '/api/v1/builder/draft?target=shop/StatefulSet/db&kind=networkpolicy',
-  '/api/v1/builder/namespace': '/api/v1/builder/namespace?namespace=shop&kind=networkpolicy',
+  '/api/v1/builder/namespace': '/api/v1/builder/namespace?namespace=payments&kind=networkpolicy',
   '/pod/traffic/{name}': '/pod/traffic/web-1',
   '/pod/list/{node}': '/pod/list/node-a',
   '/pod/name/{name}': '/pod/name/web-1',
@@ -83,8 +83,8 @@ test('every read answers what its schema says, with something to check', async (
     const schema = content?.schema
     expect(schema, path).toBeDefined()
     const answer = await broker.get(examples[path] ?? path)
-    expect(answer.status, path).toBe(200)
     const text = await answer.text()
+    expect(answer.status, `${path}: ${text}`).toBe(200)
     // An answer in lines has the schema of one line.
     const bodies: unknown[] = (type === ndjsonMediaType ? text.trimEnd().split('\n') : [text]).map((one) =>
       JSON.parse(one),

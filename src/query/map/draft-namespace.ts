@@ -1,5 +1,6 @@
 /** Drafts a policy for every workload of a namespace, as `generate -n` does. */
 import type { PolicyKind } from '#analysis/generate/generate-policies'
+import type { Finding } from '#base/finding'
 import type { RecordedFlows } from '#query/builder/recorded-flows'
 import type { Context } from '#query/context'
 import { queryGenerate } from '#query/policy/generate'
@@ -7,12 +8,12 @@ import { QueryError } from '#query/query-error'
 
 export function draftNamespace(
   context: Context,
-  { flows, directory }: RecordedFlows,
+  { flows, directory, captureGaps = [] }: RecordedFlows & { readonly captureGaps?: readonly Finding[] },
   { kind, namespace }: { readonly kind: PolicyKind; readonly namespace: string },
 ): { readonly policies: { readonly name: string; readonly yaml: string }[]; readonly warnings: string[] } {
   const query = queryGenerate(context, { kind, namespace, allowDns: true }, directory)
   query.add(flows)
-  const { result, findings } = query.finish([])
+  const { result, findings } = query.finish(captureGaps)
   if (result.policies.length === 0) {
     const reason =
       result.proof.faults.length > 0
