@@ -41,12 +41,16 @@ beforeAll(async () => {
   const pod = { start: '2026-09-01T00:00:00Z', seen: '2026-09-10T11:59:00' }
   await broker.send('/pod/spec', podPost({ ...pod, name: 'web-1', ip: '10.8.0.1', workload: 'Deployment/web' }))
   await broker.send('/pod/spec', podPost({ ...pod, name: 'late', ip: '10.8.0.2', start: '2026-09-10T11:58:00Z' }))
+  const gateway = { namespace: 'payments', ip: '10.8.0.3' }
+  const labels = { app: 'gateway' }
+  await broker.send('/pod/spec', podPost({ ...pod, ...gateway, name: 'gw', workload: 'Deployment/gateway', labels }))
   await broker.send('/svc/spec', servicePost({ name: 'cache', ip: '10.96.8.1' }))
   const flow = { pod: 'web-1', namespace: 'shop', ip: '10.8.0.1', time: '2026-09-10T11:00:00' }
   await broker.send('/pod/traffic/batch', [
     flowPost({ ...flow, peer: '10.96.8.1' }),
     flowPost({ ...flow, peer: '10.8.0.2' }),
     flowPost({ ...flow, peer: '203.0.113.1', type: 'EGRESS' }),
+    flowPost({ ...flow, ...gateway, pod: 'gw', peer: '203.0.113.1', peerPort: '443', type: 'EGRESS' }),
     flowPost({ pod: 'other', peer: '10.8.0.1', time: '2026-09-10T11:00:00' }),
   ])
   const [first] = (await broker.read<{ items: FlowRecord[] }>('/api/v1/flows')).items
