@@ -1,6 +1,6 @@
-/** A failure: the world said no. Thrown in doors only, caught once, in `cli/main.ts`. */
+/** An I/O or usage error with a code. Only I/O modules throw it, and `cli/main.ts` catches it. */
 
-/** Every code with the exit status it ends a command with. */
+/** The exit status for each failure code. */
 export const failureCodes = {
   'usage.bad-argument': 2,
   'usage.not-found': 2,
@@ -30,7 +30,7 @@ export type FailureCode = keyof typeof failureCodes
 export class Failure extends Error {
   readonly code: FailureCode
 
-  /** `message` names the thing, what happened and what to do next. */
+  /** `message` names the input, the problem and the next step. */
   constructor(code: FailureCode, message: string, cause?: unknown) {
     super(message, cause === undefined ? undefined : { cause })
     this.name = 'Failure'

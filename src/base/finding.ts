@@ -1,4 +1,4 @@
-/** A finding: something true of the user's cluster or input, told as a value beside the answer. */
+/** A fact about the user's cluster or input, returned as a value with the result. */
 import { plainText } from './text'
 
 export type Severity = 'error' | 'warning' | 'info'
@@ -6,13 +6,13 @@ export type Severity = 'error' | 'warning' | 'info'
 /** A module's findings by code. docs/reference/findings.md is generated from these tables. */
 export type FindingTable = Readonly<Record<string, { readonly severity: Severity; readonly meaning: string }>>
 
-/** Where a thing was read: a file (`-` is standard input), and the line or the place in it. */
+/** The source of an object: a file (`-` is standard input), and a line or a position in a list. */
 export type Origin = { readonly file: string; readonly line?: number; readonly index?: string }
 
 /** An object by kind and name; `namespace` is absent for cluster-scoped kinds. */
 export type ObjectRef = { readonly kind: string; readonly namespace?: string; readonly name: string }
 
-/** `path` is the field inside the object, in JSON path words: `spec.ports[0].port`. */
+/** `path` is the field in the object, such as `spec.ports[0].port`. */
 export type Finding = {
   readonly code: string
   readonly severity: Severity
@@ -23,7 +23,7 @@ export type Finding = {
   readonly hint?: string
 }
 
-/** What a parser returns: it never throws on the user's text. */
+/** A parser's result. Parsers report invalid input as findings instead of throwing. */
 export type Parsed<T> = { readonly value: T; readonly findings: readonly Finding[] }
 
 export function printRef(ref: ObjectRef): string {
@@ -37,7 +37,7 @@ export function printOrigin(origin: Origin): string {
   return origin.line === undefined ? `${file}${place}` : `${file}:${origin.line}${place}`
 }
 
-/** What an object of a live cluster is called where it was read: `cluster prod: Service/shop/web`. */
+/** The origin of an object from a live cluster: `cluster prod: Service/shop/web`. */
 export function clusterOrigin(context: string, { kind, namespace, name }: ObjectRef): Origin {
   return { file: `cluster ${context}: ${[kind, namespace, name].filter((part) => part !== undefined).join('/')}` }
 }

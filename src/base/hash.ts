@@ -1,4 +1,4 @@
-/** SHA-256 in the two texts that chain names use: RFC 4648 base32 and hex. */
+/** SHA-256 in the two encodings that chain names use: RFC 4648 base32 and hex. */
 import { sha256 } from '@noble/hashes/sha2.js'
 
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ234567'

@@ -23,7 +23,7 @@ export function familyOf(canonical: string): Family {
   return canonical.includes(':') ? 'ipv6' : 'ipv4'
 }
 
-/** Why `parseIp` refuses a text, as a sentence for a person, with the remedy. */
+/** Explains why `parseIp` rejects a string, and how to fix it. */
 export function explainBadIp(text: string): string {
   if (/^[0-9.]+$/.test(text)) {
     const parts = text.split('.')

@@ -10,7 +10,7 @@ export function bitsOf(family: Family): number {
   return family === 'ipv4' ? 32 : 128
 }
 
-/** Reads `ADDRESS/LENGTH`; bits beyond the length are cleared and told. */
+/** Parses `ADDRESS/LENGTH`. Host bits are cleared, and the result reports whether any were set. */
 export function parsePrefix(text: string): PrefixParse | undefined {
   const slash = text.indexOf('/')
   if (slash < 0) return undefined
@@ -67,7 +67,7 @@ export function maskWords(family: Family, length: number): number[] {
   })
 }
 
-/** The prefix length of a contiguous netmask, undefined when it has holes. */
+/** The prefix length of a netmask, or undefined if it is not contiguous. */
 export function lengthOfMask(mask: Ip): number | undefined {
   const length = ipToBigint(mask).toString(2).replaceAll('0', '').length
   const words = maskWords(mask.family, length)

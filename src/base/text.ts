@@ -1,4 +1,4 @@
-/** Text for people: plurals, lists, and byte-order comparison. */
+/** Text formatting: plurals, lists and byte-order comparison. */
 
 /** Compares by UTF-16 code unit, as Go and the C locale do for ASCII names. */
 export function compareText(a: string, b: string): number {
@@ -17,7 +17,7 @@ export function listOf(items: readonly string[], most = 10): string {
   return `${items.slice(0, -1).join(', ')} and ${items[items.length - 1]}`
 }
 
-/** Control characters as `?`: names come from files, and a terminal would obey them. */
+/** Replaces control characters with `?`, so that names from input files cannot control the terminal. */
 export function plainText(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
   return text.replaceAll(/[\u0000-\u001f\u007f-\u009f]/g, '?')

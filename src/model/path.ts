@@ -1,4 +1,4 @@
-/** One packet's whole way through a cluster, step by step, and its answer's way back, whichever datapath carries them. */
+/** The path of a packet and its reply through a cluster, for any datapath. */
 import type { Finding, ObjectRef, Origin } from '#base/finding'
 import type { Ip } from '#base/ip'
 import type { Pod } from './pod'
@@ -6,37 +6,37 @@ import type { Hop, Target, Verdict } from './trace'
 
 export type PathProtocol = 'TCP' | 'UDP' | 'SCTP' | 'ICMP' | 'ICMPv6'
 
-/** An address and who holds it: a pod, a node by name, or nobody of the cluster. */
+/** An address and its owner: a pod, a node, or neither if it is external. */
 export type PathEndpoint = {
   readonly ip: Ip
   readonly pod?: Pod
   readonly node?: string
-  /** The sender is known by name alone: its routes choose among its addresses. */
+  /** The sender was specified by name, so its routes select the source address. */
   readonly isByName?: boolean
 }
 
-/** The packet that is asked about: a connection's first, unless state that is given knows it. */
+/** The packet to follow. It starts a new connection, unless the given state already tracks it. */
 export type PathQuery = {
   readonly source: PathEndpoint
-  /** Also an address of a Service, which nobody holds. */
+  /** Can also be a Service address, which has no owner. */
   readonly destination: PathEndpoint
   readonly protocol: PathProtocol
-  /** Of ICMP the identifier. */
+  /** For ICMP, the identifier. */
   readonly sourcePort: number
-  /** Of ICMP the type. */
+  /** For ICMP, the type. */
   readonly port: number
-  /** Of ICMP; absent: of type 3 that fragmentation is needed (4), and 0 of others. */
+  /** The ICMP code. Defaults to 4 (fragmentation needed) for type 3, and otherwise to 0. */
   readonly icmpCode?: number
-  /** Where a packet from outside comes in; absent: at the node that holds the destination, or the first. */
+  /** The node where an external packet enters. Defaults to the destination's node, or the first node. */
   readonly entryNode?: string
-  /** `ip:port` of the backend to follow where the datapath chooses; absent: by its rule, or the first. */
+  /** The `ip:port` of the backend to follow. Defaults to the datapath's choice, or the first backend. */
   readonly backend?: string
   readonly isReplyWanted: boolean
-  /** Of an error of ICMP: the packet that it is about. */
+  /** The packet that an ICMP error quotes. */
   readonly about?: IcmpInnerPacket
 }
 
-/** A packet inside an error of ICMP, as whoever sends the error met it; of an echo the identifier is its source port. */
+/** The packet quoted in an ICMP error, as the error's sender received it. An echo's identifier is its source port. */
 export type IcmpInnerPacket = {
   readonly protocol: PathProtocol
   readonly source: Ip
@@ -45,7 +45,7 @@ export type IcmpInnerPacket = {
   readonly port: number
 }
 
-/** `node` is absent outside the cluster; `device` is as the node names it, or the pod and its device. */
+/** `node` is absent outside the cluster. `device` is an interface of the node, or a pod and its interface. */
 export type PathLocation = {
   readonly node?: string
   readonly device?: string
@@ -54,7 +54,7 @@ export type PathLocation = {
   readonly program?: string
 }
 
-/** One look-up; `value` is absent when nothing was found. Texts are as the datapath's own tool prints them. */
+/** A map lookup, printed as the datapath's own tool would. `value` is absent for a miss. */
 export type MapLookup = {
   readonly map: string
   readonly key: string
@@ -64,7 +64,7 @@ export type MapLookup = {
   readonly origin?: Origin
 }
 
-/** `by` is the helper that does it, where a program does. */
+/** `by` is the BPF helper that makes the change, if any. */
 export type HeaderChange = {
   readonly field: string
   readonly before: string
@@ -72,14 +72,14 @@ export type HeaderChange = {
   readonly by?: string
 }
 
-/** The packet after a step: `10.244.1.10:43210`, the mark in hex, and what it is wrapped in, outermost last. */
+/** The packet after a step. The mark is in hex, and encapsulations are listed outermost last. */
 export type PathPacket = {
   readonly protocol: string
   /** Set where `protocol` displays an ICMP type. */
   readonly icmp?: { readonly type: number; readonly code?: number }
   readonly source: string
   readonly destination: string
-  /** Of an error of ICMP. */
+  /** The packet that an ICMP error quotes. */
   readonly about?: string
   readonly mark?: string
   readonly identity?: number
@@ -106,32 +106,32 @@ export type PathStep = {
   readonly packet: PathPacket
   readonly lookups?: readonly MapLookup[]
   readonly changes?: readonly HeaderChange[]
-  /** What the step rests on, beside its look-ups. */
+  /** The object that caused the step. */
   readonly object?: ObjectRef
   readonly origin?: Origin
   /** Netfilter's own hops inside this step. */
   readonly hops?: readonly Hop[]
-  /** The part of connections that take this step, absent when all do. */
+  /** The fraction of connections that take this step. Absent if all do. */
   readonly share?: number
 }
 
-/** As the datapath numbers and names it. */
+/** The datapath's drop reason code and name. */
 export type DropReason = { readonly number: number; readonly name: string }
 
 export type PathLeg = {
   readonly steps: readonly PathStep[]
   readonly verdict: Verdict
   readonly drop?: DropReason
-  /** Where it ends, with shares where the datapath chooses. */
+  /** The final destinations, with their shares under load balancing. */
   readonly targets: readonly Target[]
 }
 
-/** A row of connection tracking or NAT of one node, as its tool prints it. */
+/** A conntrack or NAT entry of one node, as its tool prints it. */
 export type StateRow = {
   readonly node: string
   readonly table: string
   readonly row: string
-  /** Of Cilium's maps of connections and translations: the row's key as the kernel holds it, in hex. */
+  /** For Cilium's conntrack and NAT maps, the entry's raw key in hex. */
   readonly key?: string
   readonly isNew: boolean
 }
@@ -139,7 +139,7 @@ export type StateRow = {
 export type PacketPath = {
   readonly datapath: 'cilium' | 'iptables' | 'nftables'
   readonly request: PathLeg
-  /** Absent when nobody asked, or nothing came that could be answered. */
+  /** Absent if no reply was requested, or if the request was not delivered. */
   readonly reply?: PathLeg
   readonly before: readonly StateRow[]
   readonly after: readonly StateRow[]

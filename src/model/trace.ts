@@ -1,9 +1,9 @@
-/** What every engine answers about a packet: hops, a verdict with its reasons, and targets with their shares. */
+/** The result of a trace: its hops, a verdict with reasons, and targets with their shares. */
 import type { ObjectRef, Origin } from '#base/finding'
 
 export type VerdictKind = 'allowed' | 'denied' | 'dropped' | 'rejected' | 'unknown'
 
-/** One reason of a verdict, and what it rests on. */
+/** One reason for a verdict, with its evidence. */
 export type Reason = {
   readonly code: string
   readonly sentence: string
@@ -31,7 +31,7 @@ export type HopLocation = {
 
 export type HopAction = 'dnat' | 'snat' | 'end-of-chain' | 'routing-drop'
 
-/** `share` is the part of connections that take this hop, absent when all do; `when` is a condition on unknown fields. */
+/** `share` is the fraction of connections that take this hop, absent if all do. `when` is a condition on unknown fields. */
 export type Hop = {
   readonly at: HopLocation
   readonly rule?: string
@@ -45,7 +45,7 @@ export type Hop = {
   readonly after?: string
 }
 
-/** `address` is `ip:port` (or `ip` where there is no port); shares of one answer add up to 1 unless part of it is dropped. */
+/** `address` is `ip:port`, or `ip` without a port. The shares add up to 1 unless some connections are dropped. */
 export type Target = { readonly address: string; readonly share: number }
 
 /** `hairpin` means that the source is translated only if a pod reaches itself. */
@@ -55,7 +55,7 @@ export type Masquerade = {
   readonly rule: string
 }
 
-/** An answer that differs from the main one, and when it holds. */
+/** A result that differs from the main one, and its condition. */
 export type Branch = {
   readonly when: string
   /** Set if the branch is for a client that an iptables `recent` list or an nftables affinity set remembers. */

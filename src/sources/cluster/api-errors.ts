@@ -1,4 +1,4 @@
-/** What went wrong between this program and an API server, as facts that sentences are made of. */
+/** Classifies errors from the API server and the network, for retries and messages. */
 import { Failure } from '#base/failure'
 import { listOf, plainText } from '#base/text'
 import { isRecord } from '#manifests/text/raw-object'
@@ -9,24 +9,24 @@ export type ApiProblem = {
   readonly status?: number
   /** A clause: `the server forbids it`. */
   readonly fact: string
-  /** It may pass when the question is asked again. */
+  /** The error is transient, so a retry may succeed. */
   readonly isPassing: boolean
-  /** What the server asks to wait. */
+  /** The delay that the server requests. */
   readonly pauseMilliseconds?: number
-  /** Of a page: where the server lets a list go on. */
+  /** The continue token of a paginated list has expired. */
   readonly isGone?: boolean
-  /** The API server itself says that there is no such thing. */
+  /** The API server itself reports that the resource does not exist. */
   readonly isAbsent?: boolean
-  /** What to do about it, where that is known: an imperative. */
+  /** The fix, as an imperative sentence, if one is known. */
   readonly remedy?: string
 }
 
-/** What is known of who asked. */
+/** Details of the client, for error messages. */
 export type RequestIdentity = {
   /** HOST:PORT; empty for none. */
   readonly proxy: string
   readonly secrets: readonly string[]
-  /** What of the credentials is out of date, as a clause; empty for nothing. */
+  /** A clause that says which credential has expired. Empty if none has. */
   readonly outdated: string
 }
 
@@ -61,7 +61,7 @@ function because(outdated: string): string {
   return outdated === '' ? '' : `: ${outdated}`
 }
 
-/** Who sends nothing that lets anybody in is `system:anonymous` to API servers. */
+/** The API server treats a request without valid credentials as `system:anonymous`. */
 function remedyOf(status: number, told: string): Pick<ApiProblem, 'remedy'> {
   if (status === 401) return { remedy: 'log in again, or choose another context with --context' }
   if (status !== 403 || !told.includes('"system:anonymous"')) return {}
@@ -75,12 +75,12 @@ function saidOf(status: number, type: string): string {
   return `the server returned ${status}${type === '' ? '' : ` with ${plainText(type.split(';')[0] ?? '')}`}`
 }
 
-/** Seconds, or a date, which API servers do not write. */
+/** Parses Retry-After in seconds. API servers never use the date form. */
 function pauseOf(text: string): number | undefined {
   return /^\d{1,6}$/.test(text) ? Number(text) * 1000 : undefined
 }
 
-/** The server's own words, on one line, without anything that was sent to it in confidence. */
+/** Shortens the server's message to one line, and removes any secrets from it. */
 function shorten(message: string, secrets: readonly string[]): string {
   const plain = plainText(secrets.reduce((text, secret) => text.replaceAll(secret, '…'), message))
   return plain.length > 300 ? `${plain.slice(0, 299)}…` : plain
@@ -121,7 +121,7 @@ function explainConnection(error: unknown, server: URL, outdated: string): ApiPr
   const code = codeOf(error)
   const tls = tlsFacts[code]
   if (tls !== undefined) return { kind: 'tls', fact: `${tls} (${code})`, isPassing: false, ...tlsRemedyOf(code, error) }
-  // Up to Node 22 the reason stands in the message alone.
+  // Up to Node 22, only the message has the reason.
   const reason = code === 'EPROTO' ? reasonOf(error) : code
   if (/^(?:ERR_SSL|ERR_TLS|CERT_|EPROTO)/.test(code)) {
     const told = tlsFactOf(reason.replaceAll(' ', '_'))
@@ -144,7 +144,7 @@ function explainConnection(error: unknown, server: URL, outdated: string): ApiPr
   }
 }
 
-/** Of a time, the clock here may be what is wrong; of a name, tls-server-name may be what is missing. */
+/** An expired certificate can mean a wrong local clock, and a name mismatch a missing tls-server-name. */
 function tlsRemedyOf(code: string, error: unknown): Pick<ApiProblem, 'remedy'> {
   if (code === 'CERT_HAS_EXPIRED' || code === 'CERT_NOT_YET_VALID') {
     const now = new Date().toISOString()
@@ -175,7 +175,7 @@ const writeHttps = 'write https:// before server in the kubeconfig'
 
 type Whose = { readonly context: string; readonly server: URL }
 
-/** Of the first question: nothing can be read. */
+/** The failure of the first request, after which nothing can be read. */
 export function failureOf({ kind, status, fact, remedy }: ApiProblem, { context, server }: Whose): Failure {
   const place = `the API server of context ${context} at ${server.origin}`
   const refuse = (said: string, usual: string): Failure =>

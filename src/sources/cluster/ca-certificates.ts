@@ -1,4 +1,4 @@
-/** Whose word about a server counts where the kubeconfig names no authority: this machine's, as for kubectl. */
+/** The system trust store, used as kubectl does if the kubeconfig has no CA certificate. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Environment } from './kubeconfig'
@@ -14,8 +14,8 @@ const usualFiles = [
 ]
 
 /**
- * As PEM: SSL_CERT_FILE or the first of the usual files, SSL_CERT_DIR, and NODE_EXTRA_CA_CERTS. Empty where there is
- * nothing of the kind: Node's own list counts then.
+ * Returns PEM text from SSL_CERT_FILE or the first standard file, SSL_CERT_DIR and NODE_EXTRA_CA_CERTS. If it is empty,
+ * Node's own list applies.
  */
 export function systemCaCertificates(environment: Environment): string {
   const { SSL_CERT_FILE: file = '', SSL_CERT_DIR: directories = '', NODE_EXTRA_CA_CERTS: extra = '' } = environment
@@ -35,7 +35,7 @@ function listQuietly(directory: string): readonly string[] {
   }
 }
 
-/** What is no certificate, or may not be read, vouches for nobody. */
+/** Ignores files that are unreadable or have no certificate. */
 function readQuietly(path: string): string {
   try {
     const text = readFileSync(path, 'utf8')

@@ -1,4 +1,4 @@
-/** Builds the matrix of a cluster: every ordered pair of workloads, and each of them with the addresses outside. */
+/** Builds the connectivity matrix: every ordered pair of workloads, and each workload with the external address ranges. */
 import { groupBy } from '#base/group-by'
 import { type Family, ipFromBigint, printIp } from '#base/ip'
 import { compareText } from '#base/text'
@@ -15,11 +15,11 @@ import { serviceRows } from './service-rows'
 import { workloadEndpoints } from './workload-endpoints'
 
 export type MatrixOptions = {
-  /** Addresses outside of IPv6 too. */
+  /** Also include external IPv6 ranges. */
   readonly ipv6?: boolean
-  /** The slices that tell Services' backends; without them no Service is a row. */
+  /** The slices with the Services' backends. Without them, Services get no rows. */
   readonly slices?: readonly EndpointSlice[]
-  /** Pods that do not exist yet. */
+  /** Also include hypothetical pods that do not exist yet. */
   readonly exposure?: boolean
   /** Skips the pairs of workloads in which neither passes this test. */
   readonly involving?: (workload: WorkloadEndpoint) => boolean
@@ -29,7 +29,7 @@ export type MatrixOptions = {
   readonly routeSlices?: readonly EndpointSlice[]
 }
 
-/** Rows are sorted by source, then by target; ranges of addresses stand in their own order. */
+/** Rows are sorted by source and then target. Address ranges sort numerically. */
 export function buildMatrix(policyIndex: PolicyIndex, options: MatrixOptions = {}): Matrix {
   const { batches, workloads } = streamMatrix(policyIndex, options)
   return { rows: [...batches].flat(), workloads }
@@ -92,7 +92,7 @@ function outsideRows(
 
 type Joined = { readonly end: ExternalEndpoint; readonly conn: string }
 
-/** Neighbours with the same connection are one range. */
+/** Merges adjacent ranges that have the same connections. */
 function joinRanges(ranges: readonly OutsideRange[], textOf: (at: number) => string): readonly Joined[] {
   const joined: Joined[] = []
   let start = 0
@@ -115,7 +115,7 @@ export function rangeName(family: Family, from: bigint, to: bigint): string {
   return `${printIp(ipFromBigint(family, from))}-${printIp(ipFromBigint(family, to))}[External]`
 }
 
-/** Addresses first, in their own order, as a text would put 9.0.0.0 behind 10.0.0.0. */
+/** Address ranges come first and sort numerically, because text order would put 9.0.0.0 after 10.0.0.0. */
 export function compareRows(a: MatrixRow, b: MatrixRow): number {
   return compareEnds(a.src, b.src) || compareEnds(a.dst, b.dst)
 }

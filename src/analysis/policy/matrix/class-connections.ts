@@ -1,4 +1,4 @@
-/** Connections between members of two ends, by their classes: asked once a pair of classes, as text once a set. */
+/** Computes the connections between endpoints, cached per pair of classes. */
 import type { Family } from '#base/ip'
 import { type ConnectionSet, portsBetween } from '#policy/evaluate/decide'
 import type { Endpoint, Locality } from '#policy/evaluate/endpoint'
@@ -6,16 +6,16 @@ import { commonFamilies, commonFamily, familiesOf, localityOf, shareNoFamily } f
 import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { mark, printConnections } from '../connection-text'
 
-/** `text` is empty for no connection. */
+/** `text` is empty if there is no connection. */
 export type ClassConnections = {
   readonly world: PolicyIndex
   readonly classOf: (endpoint: Endpoint, family?: Family) => number
   readonly text: (source: number, target: number) => string
-  /** Over the family that is told or that both have, where they stand to each other. */
+  /** Uses the given IP family, or one that both endpoints have. */
   readonly betweenEndpoints: (source: Endpoint, target: Endpoint, family?: Family) => ConnectionSet
-  /** Over every family that both have: what only one of them allows is `partly`. */
+  /** Covers every common IP family. A port that only one family allows is `partly` open. */
   readonly textOf: (source: Endpoint, target: Endpoint) => string
-  /** Of two ends of which one is on the nodes' own network: what only pods and nodes that meet on one node have is `partly`. */
+  /** For host-network endpoints. A port that is allowed only on the same node is `partly` open. */
   readonly textOnHost: (source: readonly Endpoint[], target: readonly Endpoint[]) => string
 }
 
@@ -82,7 +82,7 @@ function textOnHost(
   return [usual, ...partly].filter((text) => text !== '').join('; ')
 }
 
-/** A pod without any address may get one of either family. */
+/** A pod without an address may get one of either IP family. */
 export function mayHaveFamily({ cluster }: PolicyIndex, endpoint: Endpoint, family: Family): boolean {
   const families = familiesOf(cluster, endpoint)
   return families.length === 0 || families.includes(family)

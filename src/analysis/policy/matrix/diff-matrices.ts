@@ -1,4 +1,4 @@
-/** How two matrices differ: connections added, removed and changed; ranges of addresses are compared address by address. */
+/** Lists the connections that were added, removed or changed between two matrices. */
 import type { Family } from '#base/ip'
 import { compareText } from '#base/text'
 import { rangeName } from './build-matrix'
@@ -13,7 +13,7 @@ export type MatrixChange = {
   readonly after?: string
 }
 
-/** Sorted by source and target, ranges in their own order. */
+/** Sorted by source and target. Address ranges sort numerically. */
 export function diffMatrices(before: Matrix, after: Matrix): readonly MatrixChange[] {
   const [old, now] = [index(before.rows), index(after.rows)]
   const pairs = [...new Set([...old.pairs.keys(), ...now.pairs.keys()])].sort(compareText)
@@ -30,7 +30,6 @@ export function diffMatrices(before: Matrix, after: Matrix): readonly MatrixChan
   return [...ranges, ...plain].sort(compareChanges)
 }
 
-/** Ranges stay in the order of their addresses. */
 function compareChanges(a: MatrixChange, b: MatrixChange): number {
   const isOutside = (name: string): boolean => name.endsWith('[External]')
   const [fromA, fromB] = [isOutside(a.src), isOutside(b.src)]
@@ -45,7 +44,7 @@ function compareChanges(a: MatrixChange, b: MatrixChange): number {
 type Index = {
   /** By `source\ntarget`. */
   readonly pairs: ReadonlyMap<string, string>
-  /** Rows with addresses outside, by `family\ndirection\nworkload`. */
+  /** Rows with external addresses, keyed by `family\ndirection\nworkload`. */
   readonly classConnections: ReadonlyMap<string, readonly Stretch[]>
 }
 
@@ -84,7 +83,7 @@ function changeOf({ src, dst }: Ends, before: string | undefined, after: string 
   return before === undefined || after === undefined ? [] : [{ change: 'changed', src, dst, before, after }]
 }
 
-/** Each matrix has ranges as large as they can be, and so cut at other places than the other's. */
+/** The two matrices can split the address space at different points, so ranges are compared by address. */
 function diffRanges(key: string, old: readonly Stretch[], now: readonly Stretch[]): readonly MatrixChange[] {
   const [family, direction, workload = ''] = key.split('\n')
   const starts = [...new Set([...old, ...now].flatMap(({ from, to }) => [from, to + 1n]))]
@@ -109,7 +108,7 @@ function diffRanges(key: string, old: readonly Stretch[], now: readonly Stretch[
   return changes
 }
 
-/** For addresses asked in ascending order. */
+/** The returned function must be called with ascending addresses. */
 function follow(stretches: readonly Stretch[]): (at: bigint) => string | undefined {
   let place = 0
   return (at) => {

@@ -1,4 +1,4 @@
-/** A row of the matrix with the reasons it rests on: ports in stretches that the same rules decide. */
+/** Explains a matrix row, grouping ports that the same rules decide. */
 import { printOrigin } from '#base/finding'
 import type { Family } from '#base/ip'
 import { plainText } from '#base/text'
@@ -16,13 +16,13 @@ import { allConnections, type MatrixProtocol, matrixProtocols, portsOf } from '.
 import { betweenEndpoints } from './class-connections'
 import type { MatrixEndpoint, MatrixRow, ServiceEndpoint, WorkloadEndpoint } from './matrix'
 
-/** Indented lines. A Service's row rests on those of its backends. */
+/** Returns indented lines. A Service's row is explained by its backends. */
 export function explainRow(policyIndex: PolicyIndex, { src, dst }: MatrixRow): readonly string[] {
   if (src.kind === 'route' || dst.kind === 'route')
     return ['    depends on the proxy pods: see policy eval --source NS/POD']
   if (src.kind === 'service' || dst.kind === 'service') return ['    by its backends: see policy eval --to NS/svc/NAME']
   const [sources, targets] = [endpointsOf(src), endpointsOf(dst)]
-  // Only on the hosts' network does it matter where a member runs.
+  // A member's node matters only for host-network endpoints.
   const isHosted = [...sources, ...targets].some(isOnHost)
   if (!isHosted) return explainEnds(policyIndex, { source: sources[0], target: targets[0] })
   const byLocality = new Map<Locality, Ends>()
@@ -42,7 +42,7 @@ function endpointsOf(end: Exclude<MatrixEndpoint, ServiceEndpoint | { kind: 'rou
 type Ends = { readonly source: Endpoint; readonly target: Endpoint }
 type BothEnds = Readonly<Record<Direction, DirectionEndpoints>>
 
-/** Families that policies tell apart are told apart. */
+/** IP families are explained separately if policies treat them differently. */
 function explainEnds(policyIndex: PolicyIndex, ends: Ends): readonly string[] {
   const families = commonFamilies(policyIndex.cluster, ends.source, ends.target)
   const [first = [], ...others] = families.map((family) => explainFamily(policyIndex, ends, family))
@@ -86,7 +86,7 @@ function printGroup(ports: ReadonlyMap<MatrixProtocol, readonly string[]>): stri
 
 type Stretch = { readonly protocol: MatrixProtocol; readonly from: number; readonly to: number; readonly text: string }
 
-/** Ranges of the row, cut where a rule begins or ends, and joined again where that makes no difference. */
+/** Splits the row's port ranges at rule boundaries, and merges neighbors with the same explanation. */
 function stretchesOf(policyIndex: PolicyIndex, set: ConnectionSet, both: BothEnds): readonly Stretch[] {
   const stretches: Stretch[] = []
   for (const protocol of matrixProtocols) {

@@ -1,4 +1,4 @@
-/** Who would be reached by pods that do not exist yet: any pod at all, and pods with the labels that rules name but no pod has. */
+/** Computes exposure to hypothetical pods: any pod, and pods with labels that rules select but no pod has. */
 import { compareText } from '#base/text'
 import type { Cluster } from '#model/cluster'
 import type { Labels, Meta } from '#model/meta'
@@ -14,7 +14,7 @@ import type { HypotheticalEndpoint, MatrixRow, WorkloadEndpoint } from './matrix
 export const entireCluster = 'entire-cluster'
 const nameLabel = 'kubernetes.io/metadata.name'
 
-/** Those that any pod has first; of others only what they have beyond it. */
+/** Lists the connections of any pod first. Other hypothetical pods list only their additional connections. */
 export function exposureRows(
   classConnections: ClassConnections,
   workloads: readonly WorkloadEndpoint[],
@@ -41,7 +41,7 @@ export function exposureRows(
   })
 }
 
-/** A namespace that the cluster does not have: its name is none that Kubernetes allows. */
+/** A placeholder namespace, with a name that no real namespace can have. */
 const unheardOf = '(a namespace to come)'
 
 type Imagined = { readonly namespace: string; readonly namespaceLabels: Labels; readonly labels: Labels }
@@ -111,7 +111,7 @@ function within(selector: Parameters<typeof printSelector>[0]): string {
   return isEverything(selector) ? '[all namespaces]' : `[namespace with {${printSelector(selector)}}]`
 }
 
-/** In a namespace that the cluster has where one fits; undefined where no labels can satisfy the selectors. */
+/** Prefers an existing namespace. Returns undefined if no labels can satisfy the selectors. */
 function placeOf(cluster: Cluster, { namespaces, pods }: PodsMatch): Imagined | undefined {
   const labels = labelsFor(pods)
   if (labels === undefined) return undefined

@@ -1,8 +1,8 @@
-/** The matrix of connections: who may reach whom, over which ports. */
+/** The types of the connectivity matrix. */
 import type { Family } from '#base/ip'
 import type { Endpoint } from '#policy/evaluate/endpoint'
 
-/** Pods of one owner that nothing tells apart, or one pod of an owner whose pods differ. */
+/** The equivalent pods of one owner, or a single pod if the owner's pods differ. */
 export type WorkloadEndpoint = {
   readonly kind: 'workload'
   /** `shop/web[Deployment]`. */
@@ -11,7 +11,7 @@ export type WorkloadEndpoint = {
   readonly members: readonly [Endpoint, ...Endpoint[]]
 }
 
-/** Addresses outside, from the first to the last. */
+/** An inclusive range of external addresses. */
 export type ExternalEndpoint = {
   readonly kind: 'outside'
   /** `0.0.0.0-255.255.255.255[External]`. */
@@ -19,14 +19,14 @@ export type ExternalEndpoint = {
   readonly family: Family
   readonly from: bigint
   readonly to: bigint
-  /** One of the range; all of it are alike. */
+  /** One address of the range. Policies treat all of them alike. */
   readonly example: Endpoint
 }
 
-/** `partly` are ports that lead to backends of which some can be reached and others cannot. */
+/** A Service port is `partly` open if only some of its backends are reachable. */
 export type ServiceEndpoint = { readonly kind: 'service'; readonly name: string; readonly namespace: string }
 
-/** Pods that do not exist yet, with the labels that a rule asks for, or with none at all. */
+/** A pod that does not exist yet, with the labels that a rule selects or with none. */
 export type HypotheticalEndpoint = { readonly kind: 'imagined'; readonly name: string; readonly example: Endpoint }
 
 /** An Ingress or a Gateway API route. */
@@ -44,6 +44,6 @@ export type MatrixRow = { readonly src: MatrixEndpoint; readonly dst: MatrixEndp
 
 export type Matrix = {
   readonly rows: readonly MatrixRow[]
-  /** Every workload, connected or not, by name. */
+  /** All workloads, including those without connections, sorted by name. */
   readonly workloads: readonly WorkloadEndpoint[]
 }

@@ -1,4 +1,4 @@
-/** The addresses outside the cluster, in ranges that no policy tells apart. */
+/** Partitions external addresses into ranges that no policy distinguishes. */
 import { type Family, type Ip, ipFromBigint, ipToBigint, printIp } from '#base/ip'
 import { type Prefix, printPrefix } from '#base/prefix'
 import type { Cluster } from '#model/cluster'
@@ -7,7 +7,7 @@ import type { EndpointClass } from '#policy/evaluate/endpoint'
 import type { PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { policiesFor } from '#policy/evaluate/select-rules'
 
-/** First and last address, and one between that no pod and no node holds, where there is such a one. */
+/** `example` is an address in the range that no pod or node has, if there is one. */
 export type OutsideRange = {
   readonly family: Family
   readonly from: bigint
@@ -17,9 +17,9 @@ export type OutsideRange = {
 
 /** Sorted, without gaps. */
 export type OutsideRanges = {
-  /** Cut by every policy. */
+  /** Split by the CIDRs of all policies. */
   readonly all: (family: Family) => readonly OutsideRange[]
-  /** Cut by the policies of one party alone: those of all others do not matter for it, and are many. */
+  /** Split only by the policies that select this endpoint, which gives far fewer ranges. */
   readonly seenBy: (endpoint: EndpointClass, family: Family) => readonly OutsideRange[]
 }
 

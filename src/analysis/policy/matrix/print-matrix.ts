@@ -29,7 +29,7 @@ export function printMarkdownRow({ src, dst, conn }: MatrixRow): string {
   return `| ${[src.name, dst.name, conn].map(markdownText).join(' | ')} |`
 }
 
-/** A box a namespace; what is outside, and pods to come, stand beside them. */
+/** Draws one box per namespace. External ranges and hypothetical pods are outside the boxes. */
 export function printMatrixDot(rows: readonly MatrixRow[]): string {
   const ends = new Map<string, MatrixEndpoint>()
   for (const { src, dst } of rows) for (const end of [src, dst]) ends.set(end.name, end)

@@ -1,4 +1,4 @@
-/** Who may reach which Services: after translation, so that the ports of the backends count. */
+/** Matrix rows for Services. Policies are evaluated after DNAT, against the backends' ports. */
 
 import { type Family, parseIp } from '#base/ip'
 import type { PortRange } from '#base/port-range'
@@ -20,7 +20,7 @@ export type ServiceRoute = {
   readonly backends: readonly Backend[]
 }
 
-/** `port` is the backend's own, and `family` that of the address that the slice has of it. */
+/** `port` is the backend's port, and `family` the IP family of its address in the slice. */
 export type Backend = { readonly endpoint: Endpoint; readonly port: number; readonly family: Family }
 
 export function serviceRows(
@@ -62,7 +62,7 @@ export function routesByService(
   return routes
 }
 
-/** Backends that are not ready count: they may be ready in a moment. */
+/** Includes unready backends, because they can become ready at any time. */
 export function routesOf(
   { pods }: ClassConnections['world']['cluster'],
   { ports }: Service,
@@ -113,8 +113,8 @@ type State = 'allowed' | 'unknown' | 'denied'
 type Asked = Backend & { readonly protocol: Protocol }
 
 /**
- * Members are alike but for the nodes that they run on, which matters on the hosts' network. A pod as a backend of its own
- * is left out, as the matrix pairs no workload with itself, and so are addresses of a family that the client has not.
+ * Members differ only by node, which matters for host-network pods. Skips a pod as its own backend, and addresses of an IP
+ * family that the client lacks.
  */
 function statesOf(classConnections: ClassConnections, { members }: WorkloadEndpoint, asked: Asked): readonly State[] {
   const others = members.filter(

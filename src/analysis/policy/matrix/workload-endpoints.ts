@@ -1,4 +1,7 @@
-/** The workloads of a matrix: pods of one owner together where labels and policies agree on them, else each by itself. */
+/**
+ * Groups the pods of each owner into one workload if their labels and connections are equal, and lists them separately
+ * otherwise.
+ */
 import { compareText } from '#base/text'
 import type { Cluster } from '#model/cluster'
 import { keyOf } from '#model/meta'
@@ -11,7 +14,7 @@ import type { WorkloadEndpoint } from './matrix'
 
 type Group = { readonly owner: PodOwner; readonly pods: [Pod, ...Pod[]]; readonly labels: Set<string> }
 
-/** Sorted by name. `others` are parties outside, which may tell pods apart as well. */
+/** Sorted by name. `others` are external endpoints, whose connections can also distinguish pods. */
 export function workloadEndpoints(
   cluster: Cluster,
   classConnections: ClassConnections,
@@ -85,7 +88,7 @@ function endpointsOf([first, ...rest]: readonly [Pod, ...Pod[]]): readonly [Endp
   return [endpointOf(first), ...rest.map(endpointOf)]
 }
 
-/** Classes may differ in what no rule asks of them: what counts is who may reach whom. */
+/** Compares connections instead of classes, because classes can differ in ways that no rule tests. */
 function areAlike(pods: readonly Pod[], { classConnections, classes }: Comparison): boolean {
   const own = [...new Set(pods.map((pod) => classConnections.classOf({ kind: 'pod', pod })))]
   const [first = 0, ...rest] = own
