@@ -1,6 +1,9 @@
 /** Reduces the report of an agent with a Kubernetes token to the pods that the API server has shown on its node. */
+
 import { LRUCache } from 'lru-cache'
 import { Failure } from '#base/failure'
+import { parseIp } from '#base/ip'
+import { containsIp, parsePrefix } from '#base/prefix'
 import { addressRange, canonicalAddresses } from '#flows/address'
 import type { Labels } from '#flows/ip-owner'
 import { explainBadName } from '#manifests/kinds/names'
@@ -13,8 +16,10 @@ export type ReportVerifier = {
   readonly close: () => void
 }
 
+type Owner = { readonly kind: string; readonly name: string }
+
 type PodOrNode = ApiObject & {
-  readonly metadata: { readonly labels?: Labels; readonly ownerReferences?: readonly { readonly name: string }[] }
+  readonly metadata: { readonly labels?: Labels; readonly ownerReferences?: readonly Owner[] }
   readonly spec?: { readonly nodeName?: string; readonly podCIDRs?: string[] }
   readonly status?: {
     readonly podIPs?: readonly { readonly ip: string }[]
@@ -24,7 +29,7 @@ type PodOrNode = ApiObject & {
 
 type SeenPod = Pick<ReportedPod, 'namespace' | 'name' | 'labels' | 'addresses'> & {
   readonly node: string | undefined
-  readonly owners: readonly string[]
+  readonly owners: readonly Owner[]
 }
 
 export function startReportVerifier(client: ClusterClient): ReportVerifier {
@@ -35,7 +40,7 @@ export function startReportVerifier(client: ClusterClient): ReportVerifier {
     const { metadata, spec, status } = object as PodOrNode
     const { namespace = '', name, uid, labels = {}, ownerReferences = [] } = metadata
     const ips = [...(seen.get(uid)?.addresses ?? []), ...(status?.podIPs ?? []).map(({ ip }) => ip)]
-    const owners = ownerReferences.map((owner) => owner.name)
+    const owners = ownerReferences.map((owner) => ({ kind: owner.kind, name: owner.name }))
     seen.set(uid, { namespace, name, labels, owners, node: spec?.nodeName, addresses: [...canonicalAddresses(ips)] })
   }
   const informer = startInformer(client, { path: '/api/v1/pods', upsert: remember, delete: remember, error: () => {} })
@@ -45,9 +50,8 @@ export function startReportVerifier(client: ClusterClient): ReportVerifier {
     if (real?.node !== node || real.namespace !== pod.namespace || real.name !== pod.name) return undefined
     if (!canonicalAddresses(pod.addresses).every((address) => real.addresses.includes(address))) return undefined
     const { workload, ...rest } = pod
-    // The names of a ReplicaSet and of a CronJob's Job are the workload's name with one suffix.
-    const isOwner = real.owners.some((owner) => [owner, owner.replace(/-[^-]+$/, '')].includes(workload?.name ?? ''))
-    return { ...rest, labels: real.labels, ...(workload && isOwner && { workload }) }
+    const isOwner = workload !== undefined && real.owners.some((owner) => belongsTo(owner, workload))
+    return { ...rest, labels: real.labels, ...(isOwner && { workload }) }
   }
 
   /** The agent's watch can be ahead of the broker's. */
@@ -64,11 +68,12 @@ export function startReportVerifier(client: ClusterClient): ReportVerifier {
   async function confirmNode(name: string, claimed: NonNullable<NodeReport['node']>): Promise<typeof claimed> {
     const real = (await client.get(`/api/v1/nodes/${name}`)) as PodOrNode | undefined
     const listed = canonicalAddresses((real?.status?.addresses ?? []).map(({ address }) => address))
-    // The Node does not list its private gateway and tunnel addresses.
+    const podCidrs = real?.spec?.podCIDRs ?? []
+    // The Node does not list its gateway and tunnel addresses, which are private or in its pod CIDRs.
     const addresses = canonicalAddresses(claimed.addresses).filter(
-      (address) => listed.includes(address) || addressRange(address) === 'private',
+      (address) => listed.includes(address) || addressRange(address) === 'private' || isInAny(address, podCidrs),
     )
-    return { ...claimed, addresses, podCidrs: real?.spec?.podCIDRs ?? [] }
+    return { ...claimed, addresses, podCidrs }
   }
 
   return {
@@ -82,4 +87,17 @@ export function startReportVerifier(client: ClusterClient): ReportVerifier {
     },
     close: informer.close,
   }
+}
+
+/** A ReplicaSet's name is its workload's name with one suffix. A Job of a CronJob or JobSet can have several. */
+function belongsTo(owner: Owner, workload: Owner): boolean {
+  if (owner.kind === 'Job' && ['CronJob', 'JobSet'].includes(workload.kind))
+    return owner.name.startsWith(`${workload.name}-`)
+  return [owner.name, owner.name.replace(/-[^-]+$/, '')].includes(workload.name)
+}
+
+function isInAny(address: string, cidrs: readonly string[]): boolean {
+  const ip = parseIp(address)
+  const prefixes = cidrs.flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
+  return ip !== undefined && prefixes.some((prefix) => containsIp(prefix, ip))
 }
