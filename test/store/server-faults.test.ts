@@ -58,7 +58,8 @@ describePostgres('PostgreSQL faults', (opened) => {
   test('TLS is the default, verify-ca ignores the host name, and German messages lose no flow', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'portolan-tls-'))
     const script = `openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out crt -subj /CN=other
-      echo 'hostssl all all 127.0.0.1/32 trust' >hba; cp -r /usr/lib/locale/C.utf8 de_DE.utf8; [ "$(id -u)" != 0 ] || chown -R postgres .`
+      printf '%s 127.0.0.1/32 trust\\n' 'hostssl all postgres' 'hostnossl all plain' >hba
+      cp -r /usr/lib/locale/C.utf8 de_DE.utf8; [ "$(id -u)" != 0 ] || chown -R postgres .`
     execFileSync('sh', ['-ec', script], { cwd: directory, stdio: 'ignore' })
     // The name of the locale selects the messages, so a copy of C.utf8 is enough.
     vi.stubEnv('LOCPATH', directory)
@@ -77,6 +78,9 @@ describePostgres('PostgreSQL faults', (opened) => {
     await expect(open(`${server.url()}?sslmode=disable`)).rejects.toMatchObject({ code: 'database-refused' })
     await expect(open(`${verified}verify-full`)).rejects.toThrow('TLS to the database failed')
     expect(await ingest(await open(server.url()), [flow])).toMatchObject({ stored: 1 })
+    execFileSync('psql', [server.url(), '-c', 'create role plain superuser login'])
+    const plain = await open(server.url().replace('postgres@', 'plain@'))
+    expect(await ingest(plain, [egress('8.8.4.4', noon)])).toMatchObject({ stored: 1 })
     expect(await ingest(await open(`${verified}verify-ca`), [egress('8.8.8.8', noon - 5 * day)])).toMatchObject({
       stored: 1,
     })

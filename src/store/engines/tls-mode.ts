@@ -3,6 +3,9 @@ import type { ClientConfig } from 'pg'
 import { errorCode } from '../database-failure'
 import { tlsDeclined } from './coded-client'
 
+/** The SQLSTATE of a server that offers TLS, but whose pg_hba.conf accepts this client only without it. */
+const noHbaEntry = '28000'
+
 export type TlsMode = {
   readonly config: ClientConfig
   /** Repeats an attempt without TLS if TLS is optional and the server declined it. */
@@ -30,7 +33,7 @@ export function tlsModeOf(database: string): TlsMode {
         return await attempt(config())
       } catch (error) {
         // After any other error, such as a failover, the next attempt offers TLS again.
-        isDeclined = errorCode(error) === tlsDeclined
+        isDeclined = [tlsDeclined, noHbaEntry].includes(errorCode(error))
         if (!isDeclined) throw error
         return attempt(config())
       }
