@@ -347,3 +347,11 @@ test('a plain directory with an invalid policy fails', async () => {
   const invalid = policy('{podSelector: {}, ingress: [{from: [{ipBlock: {cidr: office}}]}]}')
   expect(await runWords(['check', '--from', writeTree({ 'a.yaml': shop + invalid })])).toMatchObject({ code: 1 })
 })
+
+test('an unrelated file does not turn a Service without pods into a pass', async () => {
+  const service =
+    '{apiVersion: v1, kind: Service, metadata: {name: mail, namespace: shop}, spec: {selector: {app: mailer}, ports: [{port: 25}]}}'
+  const files = { 'a.yaml': shop, 'b.yaml': service }
+  for (const extra of [{}, { 'package.json': '{"name": "shop"}' }])
+    expect(await runWords(['check', '--from', writeTree({ ...files, ...extra })])).toMatchObject({ code: 1 })
+})

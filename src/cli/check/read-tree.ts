@@ -23,7 +23,7 @@ export async function hasNestedUnits(path: string): Promise<boolean> {
   return roots.length > 0 && roots.every(({ file }) => resolve(dirname(file)) !== resolve(path))
 }
 
-const sourceTreeCodes = ['manifest.duplicate-object', 'source.foreign-file', 'source.unreadable-file', 'policy.refused']
+const sourceTreeCodes = ['manifest.duplicate-object', 'source.unreadable-file', 'policy.refused']
 const gitOpsKinds = ['HelmRelease', 'Kustomization', 'Application']
 
 /** Whether a directory that was read as one cluster is a source tree, with alternatives, data files or templates. */
