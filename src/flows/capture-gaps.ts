@@ -29,7 +29,12 @@ export type AgentCoverage = {
 type Gap = { readonly isBlind: boolean; readonly reason: string }
 
 /** These losses affect only the detail of a flow, or traffic that predates the agent. */
-const harmlessLosses = ['ring_full', 'conntrack_failed', 'unknown_direction', 'denials_dropped']
+export const harmlessLosses: readonly string[] = [
+  'ring_full',
+  'conntrack_failed',
+  'unknown_direction',
+  'denials_dropped',
+]
 
 /** One finding for each workload. An outage that ended before `since` is ignored. */
 export function captureGaps(

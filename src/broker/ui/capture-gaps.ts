@@ -1,5 +1,7 @@
 /** Why recorded flows may be incomplete, from the agents' last reports. */
+
 import { countOf, listOf } from '#base/text'
+import { harmlessLosses } from '#flows/capture-gaps'
 import type { StoredAgent } from '#store/agents/agent-store'
 import type { Broker } from '../broker'
 import { isOfDeletedNode, secondsSinceReport, silentAfterSeconds } from '../deleted-nodes'
@@ -17,7 +19,10 @@ export async function readAgentConditions(broker: Broker): Promise<readonly Agen
     node: agent.node,
     isSilent: secondsSinceReport(agent, now) > silentAfterSeconds,
     isDegraded: agent.state.problems.length > 0 || agent.state.source === 'none',
-    lost: Object.values(agent.state.lost).reduce((sum, count) => sum + count, 0),
+    lost: Object.entries(agent.state.lost).reduce(
+      (sum, [reason, count]) => (harmlessLosses.includes(reason) ? sum : sum + count),
+      0,
+    ),
   })
   return (await broker.store.agents.list()).filter((agent) => !isOfDeletedNode(broker, agent, now)).map(conditionOf)
 }

@@ -42,7 +42,7 @@ export async function openBrokerFlows(
     directory,
     async read(take) {
       const pods = directory.pods.filter((pod) => namespace === undefined || pod.namespace === namespace)
-      return [...(await read(take)), ...captureGaps(await readAgents(client), pods, sinceOf(flags))]
+      return [...(await read(take)), ...captureGaps(await readAgents(io, client), pods, sinceOf(flags))]
     },
   })
   if (needsOnlyRelatedPods && namespace !== undefined) {
@@ -67,12 +67,13 @@ export async function openBrokerFlows(
 }
 
 /** Empty for a broker without agents, and for a user who may read only some namespaces. */
-async function readAgents(client: BrokerClient): Promise<readonly AgentRecord[]> {
+async function readAgents(io: Io, client: BrokerClient): Promise<readonly AgentRecord[]> {
   try {
     return (await client.getJson('/api/v1/agents', AgentList)).items
   } catch (error) {
-    if (error instanceof Failure && error.code === 'broker.refused') return []
-    throw error
+    if (!(error instanceof Failure) || error.code !== 'broker.refused') throw error
+    io.err('warning: the status of the agents cannot be read, so it is unknown whether every pod was captured\n')
+    return []
   }
 }
 
