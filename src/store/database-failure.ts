@@ -1,7 +1,7 @@
-/** What a database's error means: away for a while, refused for good, or a mistake of ours. */
+/** Classifies database errors as transient, permanent or bugs. */
 import { Failure } from '#base/failure'
 
-/** SQLSTATE where the database answered, a system error's name where the connection did not. */
+/** The SQLSTATE of a server error, or the system error code of a connection failure. */
 export function errorCode(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? error.code : undefined
   return typeof code === 'string' ? code : ''
@@ -29,17 +29,17 @@ const awayStates = /^(57P0[1-5]|08...|53300|58030)$/
 
 const readOnlyReason = 'the database is read-only; connect to the primary, or start the broker with --read-only'
 
-/** Deadlock and serialisation: the same statement may succeed the next time. */
+/** After a deadlock or serialization failure, the same statement may succeed. */
 export function isWorthRetrying(error: unknown): boolean {
   return ['40P01', '40001'].includes(errorCode(error))
 }
 
-/** A value that the database cannot take: data exceptions, violated constraints, and what no index or stack can hold. */
+/** Data exceptions, constraint violations and exceeded limits. */
 export function isBadValue(error: unknown): boolean {
   return /^(22|23|54)...$/.test(errorCode(error))
 }
 
-/** The failure to throw for an error of a database; anything that is not known stays as it is. */
+/** Converts a known database error into a Failure, and returns others unchanged. */
 export function asFailure(error: unknown): unknown {
   if (error instanceof Failure || !(error instanceof Error)) return error
   const code = errorCode(error)

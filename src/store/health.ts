@@ -1,14 +1,14 @@
-/** Whether the database answers: whatever it answers counts, so that a busy one is not taken for one that is away. */
+/** Checks database health. Any response counts, so a busy database is not reported as unavailable. */
 import { setImmediate as nextTurn, setTimeout as wait } from 'node:timers/promises'
 import { Failure } from '#base/failure'
 import type { Engine, Session } from './engines/engine'
 import type { StoreHealth } from './store'
 
-/** An answer of so many milliseconds ago is one of now. */
+/** A response within this many milliseconds counts as current. */
 const freshMillis = 100
 
 export type WatchedEngine = {
-  /** The same engine, whose answers are noticed. */
+  /** The same engine, wrapped to record its responses. */
   readonly engine: Engine
   /** True at the first answer, of any statement, within `waitMillis`. */
   readonly health: (waitMillis: number) => Promise<StoreHealth>
@@ -29,7 +29,7 @@ export function watchHealth(engine: Engine): WatchedEngine {
         note()
         return answer
       } catch (error) {
-        // What it answered before it was found away tells nothing of now; a refusal is an answer.
+        // Earlier responses no longer count once the database is unavailable. An SQL error is still a response.
         if (error instanceof Failure && error.code === 'database-unavailable') answered = Number.NEGATIVE_INFINITY
         throw error
       }
@@ -38,7 +38,7 @@ export function watchHealth(engine: Engine): WatchedEngine {
   const isReachable = async (waitMillis: number): Promise<boolean> => {
     if (performance.now() - answered <= freshMillis) return true
     const enough = new AbortController()
-    // A process that did not get its processor finds the time over and the answer in its sockets, which it reads after its timers.
+    // After CPU starvation, timers fire before pending socket data is read, so wait one more event loop turn.
     const late = wait(waitMillis, undefined, { signal: enough.signal })
       .then(() => nextTurn(false))
       .catch(() => false)

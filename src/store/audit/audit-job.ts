@@ -1,6 +1,6 @@
 /**
- * The audit pass: flows that wait are judged, chunk by chunk. A chunk's verdicts and counters are written, and its flows taken
- * from the queue, in one transaction, so that each flow is judged once, whoever is killed, and by how many brokers.
+ * The audit job evaluates queued flows in chunks. Each chunk's verdicts, counters and dequeue are one transaction, so a
+ * flow is evaluated exactly once despite crashes or several brokers.
  */
 import { type Instant, microsPerSecond, printDay } from '#flows/instant'
 import { arrayText, type Engine, type Session, withoutTimeout } from '../engines/engine'
@@ -37,7 +37,7 @@ export function runAuditJob(
       evaluator ??= await settings.prepare(objects)
       const evaluated = evaluator(waiting)
       if (!(await record(session, { objects, waiting, judged: evaluated, now }))) {
-        // Policies have changed, or somebody else took these flows: they are looked at anew.
+        // The policies changed or another broker took these flows, so read both again.
         objects = await readAuditObjects(session)
         evaluator = undefined
         if (objects.objects.length === 0) break
@@ -58,9 +58,9 @@ function dueBefore(now: Instant, { windowSeconds }: AuditJobSettings): Instant {
 }
 
 /**
- * A flow that is seen again and again has a row since the morning and never comes into the queue again: for a new policy the
- * rows of the last 24 hours, and the latest row of each older flow of a running pod, are put there once.
- * Done here and not when the policy is put, so that flows that were arriving then are there.
+ * A recurring flow is queued only when its row is created. For a new policy, this queues the last 24 hours of rows and the
+ * latest row of each older flow of a running pod. It runs in the job, so that flows which were arriving when the policy
+ * was stored are included.
  */
 async function backfill(session: JobSession, now: Instant): Promise<void> {
   await session.transaction(async (inside) => {
@@ -119,7 +119,7 @@ type Chunk = {
 
 class Stale extends Error {}
 
-/** False when nothing was written. */
+/** Returns false if nothing was written. */
 async function record(session: JobSession, chunk: Chunk): Promise<boolean> {
   try {
     await session.transaction((inside) => write(inside, chunk))
@@ -217,7 +217,7 @@ async function addCounts(session: Session, { sets, policies, offenders }: Audite
   })
 }
 
-/** Scanners of a port bring a new address each time: of one policy so many peers are kept, those with most flows. */
+/** Port scanners add a peer with each address, so only the peers with the most flows are kept per policy. */
 const mostPeers = 1000
 
 async function pruneOffenders(session: Session): Promise<void> {

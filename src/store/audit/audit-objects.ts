@@ -1,4 +1,4 @@
-/** Policies in audit mode: put, read and removed, each change with a generation of its own. */
+/** Stores, reads and removes policies in audit mode. Each change gets a new generation. */
 import { compareText } from '#base/text'
 import type { Instant } from '#flows/instant'
 import { arrayText, type Engine, type Session } from '../engines/engine'
@@ -83,7 +83,7 @@ function isSame(known: StoredAuditObject, object: AuditObject): boolean {
   return inOrder(known.manifest) === inOrder(object.manifest)
 }
 
-/** The database gives keys back in an order of its own. */
+/** jsonb does not preserve the order of keys. */
 function inOrder(value: unknown): string {
   return JSON.stringify(value, (_key, inner: unknown) => {
     if (typeof inner !== 'object' || inner === null || Array.isArray(inner)) return inner
@@ -91,12 +91,12 @@ function inOrder(value: unknown): string {
   })
 }
 
-/** Two brokers that put at once come one after the other. */
+/** Serializes concurrent writes by several brokers. */
 async function lockState(session: Session): Promise<void> {
   await session.query({ text: 'select generation from audit_state for update' })
 }
 
-/** A new policy is tried on flows that have come already: the next pass puts those of the last 24 hours into the queue. */
+/** A new policy also applies to past flows, so the next job run queues those of the last 24 hours. */
 async function nextGeneration(session: Session, brings: boolean): Promise<void> {
   await session.query({
     text: `update audit_state set generation = generation + 1,
@@ -120,7 +120,7 @@ async function deleteObjects(session: Session, keys: readonly AuditKey[]): Promi
   await session.query({ text: `delete from audit_objects o ${usingKeys('o')}`, values: keyLists(keys) })
 }
 
-/** Counters are about one text of a policy. */
+/** Resets the counters, which are valid for only one version of a policy. */
 async function forget(session: Session, keys: readonly AuditKey[]): Promise<void> {
   for (const table of ['audit_counters', 'audit_offenders']) {
     await session.query({ text: `delete from ${table} o ${usingKeys('o')}`, values: keyLists(keys) })
@@ -132,7 +132,7 @@ function usingKeys(table: string): string {
     where ${table}.kind = k.kind and ${table}.namespace = k.namespace and ${table}.name = k.name`
 }
 
-/** Three lists, as `usingKeys` takes them. */
+/** Returns the three arrays that `usingKeys` expects. */
 export function keyLists(keys: readonly AuditKey[]): readonly string[] {
   return [
     arrayText(keys.map(({ kind }) => kind)),
@@ -141,7 +141,7 @@ export function keyLists(keys: readonly AuditKey[]): readonly string[] {
   ]
 }
 
-/** Without a policy nothing waits, and what a set of policies counted goes with its last one. */
+/** Clears the queue if no policy remains, and the counters of each policy set that is now empty. */
 async function clearIdle(session: Session): Promise<void> {
   const none = `not exists (select from audit_objects where semantics <> '')`
   await session.query({ text: `delete from audit_queue where ${none}` })

@@ -1,30 +1,30 @@
-/** What the store keeps of policies in audit mode: the objects, the flows that wait to be judged, verdicts and counters. */
+/** The store interface for audit mode: objects, queued flows, verdicts and counters. */
 import type { StoredFlow } from '#flows/flow'
 import type { Instant } from '#flows/instant'
 
-/** Of an object in audit mode; `namespace` is empty where the kind has none. */
+/** `namespace` is empty for a cluster-scoped kind. */
 export type AuditKey = { readonly kind: string; readonly namespace: string; readonly name: string }
 
-/** A policy, or an object that such policies read: a Namespace for its labels. */
+/** A policy, or an object that policies refer to, such as a Namespace. */
 export type AuditObject = AuditKey & {
   readonly uid: string
-  /** Policies of one text are judged together: `k8s`, `cilium-1.18`. Empty: no policy, and every set has it. */
+  /** Policies with the same value (`k8s`, `cilium-1.18`) are evaluated together. Empty for other objects, which all sets share. */
   readonly semantics: string
   readonly manifest: Readonly<Record<string, unknown>>
 }
 
 export type StoredAuditObject = AuditObject & {
-  /** The generation of all policies that brought it, or changed it last. */
+  /** The generation in which the object was added or last changed. */
   readonly generation: number
   readonly updatedAt: Instant
 }
 
 export type AuditObjects = { readonly generation: number; readonly objects: readonly StoredAuditObject[] }
 
-/** `scope`: policies of earlier generations have judged it. 0: none has. */
+/** Policies older than generation `scope` have already evaluated the flow. 0 means that none has. */
 export type PendingFlow = { readonly queueId: number; readonly scope: number; readonly flow: StoredFlow | undefined }
 
-/** What a policy that is only watched would have done to a flow. */
+/** The verdict that an audited policy would have given a flow. */
 export type StoredVerdict = {
   readonly id: number
   readonly policyUid: string
@@ -49,7 +49,7 @@ export type AuditCounts = {
 
 export type SetCounts = AuditCounts & {
   readonly unknown: number
-  /** Dropped when they were seen: nothing is asked of them. */
+  /** Flows that were already dropped, which are not evaluated. */
   readonly dropped: number
 }
 
@@ -57,7 +57,7 @@ export type PolicyTally = AuditKey & AuditCounts
 
 export type Offender = { readonly peer: string; readonly flows: number; readonly lastSeen: Instant }
 
-/** What a number of flows came to. */
+/** The results of evaluating a chunk of flows. */
 export type AuditedFlows = {
   readonly verdicts: readonly NewVerdict[]
   readonly sets: readonly (SetCounts & { readonly semantics: string })[]
@@ -66,10 +66,10 @@ export type AuditedFlows = {
 }
 
 export type AuditJobSettings = {
-  /** Flows without a peer are judged once they are older: until then the late pass may find it. */
+  /** A flow without a peer waits this long, because late resolution may still find one. */
   readonly windowSeconds: number
   readonly chunkRows?: number
-  /** Asked at the pass's beginning, and again whenever policies have changed. */
+  /** Called when the job starts, and again whenever the policies change. */
   readonly prepare: (objects: AuditObjects) => Promise<(flows: readonly PendingFlow[]) => AuditedFlows>
 }
 
@@ -77,22 +77,22 @@ export type AuditJobResult = { readonly judged: number; readonly verdicts: numbe
 
 export type AuditSummary = {
   readonly generation: number
-  /** Flows that are not judged yet. */
+  /** The number of queued flows. */
   readonly waiting: number
   readonly sets: readonly (SetCounts & { readonly semantics: string; readonly judgedAt: Instant | null })[]
-  /** Policies alone, by namespace, name and kind; of each the peers that most denied flows are with. */
+  /** The policies, sorted by namespace, name and kind, each with the peers that have the most denied flows. */
   readonly policies: readonly (Omit<StoredAuditObject, 'manifest'> &
     AuditCounts & { readonly offenders: readonly Offender[] })[]
 }
 
 export type AuditStore = {
   readonly objects: () => Promise<AuditObjects>
-  /** What is as it was keeps its counters. `isWhole`: objects that are not among these go. */
+  /** Unchanged objects keep their counters. With `isWhole`, all other objects are removed. */
   readonly put: (
     objects: readonly AuditObject[],
     how: { readonly isWhole: boolean; readonly now: Instant },
   ) => Promise<AuditObjects>
-  /** How many went. Their verdicts stay until retention. */
+  /** Returns the number removed. Their verdicts stay until retention deletes them. */
   readonly remove: (keys: readonly AuditKey[] | 'all') => Promise<number>
   readonly summary: () => Promise<AuditSummary>
   readonly hasPolicies: () => Promise<boolean>

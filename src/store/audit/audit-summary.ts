@@ -1,4 +1,4 @@
-/** What the policies in audit mode have come to so far. */
+/** Summarizes the results of the policies in audit mode. */
 import type { Instant } from '#flows/instant'
 import type { Session } from '../engines/engine'
 import { readAuditObjects } from './audit-objects'

@@ -1,4 +1,4 @@
-/** Reads what watched policies would have done, newest first. */
+/** Reads the verdicts of audited policies, newest first. */
 
 import type { Session } from '../engines/engine'
 import { Conditions } from '../reads/conditions'

@@ -1,4 +1,4 @@
-/** The lock of a data directory: one process opens it, and a second one is told which. */
+/** Locks a data directory for one process, and tells a second process which one holds it. */
 
 import { linkSync, readFileSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { Failure } from '#base/failure'
 import { takeKernelLock } from './kernel-lock'
 
-/** Who holds the lock: the start of the process tells it from a later one of the same number, as after a restart in a container. */
+/** The process start time distinguishes the owner from a later process with the same PID, as after a container restart. */
 type Owner = {
   readonly pid: number
   readonly started: string
@@ -17,7 +17,7 @@ type Owner = {
 
 export type DirectoryLock = { readonly release: () => void }
 
-/** A lock of another host is judged by its age; its holder touches it this often. */
+/** A lock from another host expires by age, so its owner touches it at this interval. */
 const touchMillis = 10_000
 const silentMillis = 60_000
 
@@ -62,7 +62,7 @@ export function lockDirectory(directory: string): DirectoryLock {
   }
 }
 
-/** A link is made by one process alone. A lock that nobody living holds is moved away first, and looked at again there. */
+/** Creating a hard link is atomic. A stale lock is first moved aside and checked again. */
 function take(path: string, draft: string, directory: string): void {
   for (let tries = 0; tries < 10; tries++) {
     if (link(draft, path)) return
@@ -75,7 +75,7 @@ function take(path: string, draft: string, directory: string): void {
       continue
     }
     const moved = readOwner(stale)
-    // Another process may have taken the lock between the look and the move; then it gets it back.
+    // If another process took the lock between the check and the move, it gets the lock back.
     if (moved !== undefined && isLiving(moved, stale)) link(stale, path)
     rmSync(stale, { force: true })
   }
@@ -118,7 +118,7 @@ function isRunning(pid: number): boolean {
   }
 }
 
-/** Clock ticks since boot, the 22nd field of /proc/PID/stat, after the command's name, which may hold anything. */
+/** The process start time: field 22 of /proc/PID/stat, counted after the command name, which can contain anything. */
 function startOf(pid: number): string | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8')
@@ -137,7 +137,7 @@ function touch(path: string): void {
     const now = new Date()
     utimesSync(path, now, now)
   } catch {
-    // The directory may be gone; whoever removed it knows.
+    // The directory may have been removed.
   }
 }
 

@@ -1,4 +1,4 @@
-/** The embedded database: PGlite in a thread of its own, spoken to by messages, one statement at a time. */
+/** The embedded database: PGlite in a worker thread, which runs one statement at a time. */
 import { existsSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { fileURLToPath, pathToFileURL } from 'node:url'
@@ -8,7 +8,7 @@ import { asFailure } from '../database-failure'
 import { type Engine, inTransaction, type QueryResult, type Session, type Statement } from './engine'
 import type { WorkerRequest, WorkerResponse, WorkerStart } from './worker-messages'
 
-/** An error that the database answered with, as `pg` has it. */
+/** A server error, in the same shape as those of `pg`. */
 class DatabaseError extends Error {
   readonly code: string
   constructor(message: string, code: string) {
@@ -24,7 +24,7 @@ type Pending = { readonly resolve: (answer: QueryResult<unknown>) => void; reado
 
 const isBuilt = !import.meta.url.endsWith('.ts')
 
-/** Without a directory: in memory. Rejects with the database's own reason when it does not open. */
+/** Without a directory, the database is in memory. Rejects with the database's own error if it cannot open. */
 export async function openEmbedded(directory?: string): Promise<Engine> {
   const thread = await startThread(directory)
   const turn = makeTurns()
@@ -47,7 +47,7 @@ export async function openEmbedded(directory?: string): Promise<Engine> {
 
 type Thread = {
   readonly ask: <Row>(statement: Statement) => Promise<QueryResult<Row>>
-  /** One thread, one database: it is there as long as the thread is. */
+  /** The database is available as long as its thread runs. */
   readonly ping: () => Promise<void>
   readonly lost: Promise<Failure>
   readonly close: () => Promise<void>
@@ -119,7 +119,7 @@ function settle(pending: Map<number, Pending>, message: WorkerResult): void {
     )
 }
 
-/** In a checkout the thread runs from its source: a first line loads the loader that the tests and the tools run by. */
+/** In a checkout, the worker runs from source and must first register the TypeScript loader. */
 function makeWorker(start: WorkerStart): Worker {
   if (isBuilt) return new Worker(new URL('./embedded-worker.js', import.meta.url), { workerData: start })
   const source = new URL('./embedded-worker.ts', import.meta.url).href
@@ -142,7 +142,7 @@ function templateOption(): { readonly template?: string } {
   return existsSync(path) ? { template: path } : {}
 }
 
-/** One at a time, in the order they came. */
+/** A first-in, first-out mutex. */
 function makeTurns(): {
   readonly take: <Result>(work: () => Promise<Result>) => Promise<Result>
   readonly waiting: () => number

@@ -1,4 +1,4 @@
-/** The thread that runs the embedded database, so that a long statement does not stop the broker from answering. */
+/** The embedded database's worker thread, which keeps long statements from blocking the broker. */
 import { inspect } from 'node:util'
 import { parentPort, workerData } from 'node:worker_threads'
 import { violatedConstraint } from '../database-failure'

@@ -1,14 +1,14 @@
-/** What both databases offer the rest of this room: statements, transactions and sessions. */
+/** The interface that both databases implement: statements, transactions and sessions. */
 
 import type { Failure } from '#base/failure'
 
-/** Lists go as array literals; `arrayText` writes them. Objects go as JSON text. */
+/** Pass lists as array literals from `arrayText`, and objects as JSON text. */
 export type Value = string | number | boolean | null
 
 export type Statement = {
   readonly text: string
   readonly values?: readonly Value[]
-  /** Statements with a name are planned once a connection, where the engine can. */
+  /** A named statement is prepared once per connection, if the engine supports it. */
   readonly name?: string
   /** Exempt from the client-side deadline. */
   readonly isLong?: boolean
@@ -23,15 +23,15 @@ export type Session = {
 
 export type Engine = Session & {
   readonly kind: 'embedded' | 'postgres'
-  /** The same connection for as long as the work takes. */
+  /** Uses one connection for all of `work`. */
   readonly session: <Result>(work: (session: Session) => Promise<Result>) => Promise<Result>
-  /** Commits what the work did, or nothing of it. */
+  /** Runs `work` in one transaction. */
   readonly transaction: <Result>(work: (session: Session) => Promise<Result>) => Promise<Result>
-  /** For large batches: few connections of their own. More at once are slower, and reads need not wait behind them. */
+  /** A small separate pool for large batches. More concurrency is slower, and reads do not wait behind it. */
   readonly bulk: Pick<Engine, 'query' | 'transaction'>
   /** Resolves when the database answers, without waiting for the work before it. */
   readonly ping: () => Promise<void>
-  /** Resolves when the database has ended for good and only another process can open it again. */
+  /** Resolves if the database has stopped permanently, and only a new process can reopen it. */
   readonly lost: Promise<Failure>
   readonly gauges: () => { readonly idle: number; readonly waiting: number; readonly max: number }
   readonly close: () => Promise<void>
@@ -47,7 +47,7 @@ export async function inTransaction<Result>(
     await session.query({ text: 'commit' })
     return result
   } catch (error) {
-    // The connection may be what failed; the first reason is the one to tell.
+    // The rollback can fail too, but the original error is the one to report.
     await session.query({ text: 'rollback' }).catch(() => undefined)
     throw error
   }
@@ -71,7 +71,7 @@ export function unsizedSql(list: string, type: string): string {
   return `(select ${list}::${type}[])::${type}[]`
 }
 
-/** A list as PostgreSQL reads it; quicker than what the drivers write, and the same for both. */
+/** Formats a PostgreSQL array literal. It is faster than the drivers' formatting, and the same for both engines. */
 export function arrayText(items: readonly (string | number | boolean | null)[]): string {
   const parts = items.map((item) => (item === null ? 'NULL' : typeof item === 'string' ? quoted(item) : item))
   return `{${parts.join(',')}}`

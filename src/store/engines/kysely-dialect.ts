@@ -1,4 +1,4 @@
-/** Kysely over this room's engines, for the migrations: the same ones, by the same code, on both databases. */
+/** A Kysely dialect over the store's engines, so that both databases run the same migrations. */
 import {
   CompiledQuery,
   type DatabaseConnection,
@@ -11,7 +11,7 @@ import {
 } from 'kysely'
 import type { Session, Value } from './engine'
 
-/** Of one session: a migration runs in one transaction on one connection. */
+/** Uses one session, because a migration is one transaction. */
 export function kyselyOf(session: Session): Kysely<unknown> {
   return new Kysely<unknown>({
     dialect: {

@@ -1,4 +1,4 @@
-/** PostgreSQL by a pool of connections. */
+/** The PostgreSQL engine, with its connection pools. */
 
 import { Client, type ClientBase, type ClientConfig, Pool, type PoolClient, types } from 'pg'
 import { Failure } from '#base/failure'
@@ -19,7 +19,7 @@ export type PostgresOptions = {
 /** What the pools of one engine share. */
 type Connections = {
   readonly open: Set<PoolClient>
-  /** Were open when another connection timed out. A failover or a lost NAT entry silences all of them at once. */
+  /** Connections that were open when another timed out. A failover or a lost NAT entry breaks all of them at once. */
   readonly suspect: WeakSet<PoolClient>
 }
 
@@ -79,7 +79,7 @@ function openPool(
     idleTimeoutMillis: 60_000,
     application_name: 'portolan',
     types: typeParsers as never,
-    // The pool waits for what this returns, which its types do not say.
+    // The pool awaits the returned promise, although its types do not say so.
     onConnect: (client) => {
       const timer = setTimeout(() => destroy(client), socketOptions.connectionTimeoutMillis)
       return client
@@ -114,7 +114,7 @@ function statementsOn(pool: WatchedPool): Engine['bulk'] {
   }
 }
 
-/** A connection of its own that waits for notifications; `onLost` is called once when it breaks. */
+/** Opens a dedicated connection for notifications. `onLost` is called once if it breaks. */
 export function openListener(
   database: string,
   channel: string,

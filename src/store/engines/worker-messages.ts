@@ -1,8 +1,8 @@
-/** What the broker's thread and the embedded database's thread tell each other. */
+/** The messages between the broker and the embedded database's worker thread. */
 import type { Statement } from './engine'
 
 export type WorkerStart = {
-  /** Absent: in memory. */
+  /** If absent, the database is in memory. */
   readonly directory?: string
   /** A packed data directory to start a new one from. */
   readonly template?: string

@@ -1,4 +1,4 @@
-/** What a batch adds to edges waits as one row of lists until `foldEdges` takes it. */
+/** Queues a batch's changes to edges as one row of arrays, until `aggregateEdges` applies them. */
 
 const strangersOnly = (column: string): string => `case when pod_end is null then ${column} end`
 

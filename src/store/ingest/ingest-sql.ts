@@ -1,4 +1,4 @@
-/** The one statement that stores a batch: look up, stamp, key, deduplicate, count, roll up, remember the answer. */
+/** The single statement that stores a batch: resolves peers, deduplicates, counts, rolls up and records the result. */
 
 import { unsizedSql } from '../engines/engine'
 import { flowKeySql, fullNameSql, resolvedRows, runningIpOwners } from '../owners/ip-owner-sql'
