@@ -79,6 +79,21 @@ describeLab(`check against a real kube-proxy (seed ${seed})`, () => {
     return dumps
   }
 
+  /** Waits for the EndpointSlice controller, so that a new kube-proxy writes the final rules in its first full sync. */
+  async function slicesAreCurrent() {
+    await eventually('current EndpointSlices', async () => {
+      const list = async (kind: string) =>
+        JSON.parse(await lab.kubectl(['get', kind, '-n', 'shop', '-o', 'json'])).items
+      const slices = await list('endpointslices')
+      for (const { metadata, spec } of await list('services')) {
+        const own = slices.filter((slice) => slice.metadata.labels['kubernetes.io/service-name'] === metadata.name)
+        const actual = own.flatMap(({ ports }) => ports ?? []).map((one) => `${one.name} ${one.protocol} ${one.port}`)
+        expect(actual.sort()).toEqual(spec.ports.map((one) => `${one.name} ${one.protocol} ${one.targetPort}`).sort())
+        expect(own.flatMap(({ endpoints }) => endpoints ?? [])).toHaveLength(spec.selector.node ? 1 : 2)
+      }
+    })
+  }
+
   /** The nft chains, sets and elements, or the iptables rules, that name the Service. */
   function rulesOf(text: string, name: string) {
     const blocks = text.match(new RegExp(`\\t(?:chain|set) \\S+-shop/${name}/[^]*?\\n\\t}`, 'g')) ?? []
@@ -116,6 +131,7 @@ describeLab(`check against a real kube-proxy (seed ${seed})`, () => {
     const stale = await healthyRules()
     for (const node of lab.nodes) await node.proxyProcess?.stop()
     for (const { name, after } of cases) await lab.api('PATCH', `${services}/${name}`, { spec: after })
+    await slicesAreCurrent()
     await Promise.all(lab.nodes.map((node) => startProxy(node, join(lab.directory, 'admin.conf'))))
     for (const [node, fresh] of await healthyRules()) {
       const old = stale.get(node) ?? ''
