@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
+import { QueryError } from '#context/query-error'
 import {
   analyzeDocuments,
   app,
@@ -16,7 +17,6 @@ import {
   yamlOf,
 } from '../../test/support/query-objects'
 import { type Analysis, analyze } from './analyze'
-import { QueryError } from './query-error'
 
 const selector = fc.constantFrom({}, app('web'), app('api'), app('probe'))
 const namespaces = fc.constantFrom({}, { matchLabels: { team: 'shop' } }, { matchLabels: { team: 'ops' } })

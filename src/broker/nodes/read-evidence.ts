@@ -1,11 +1,12 @@
 /** Adds the state of the nodes on a path to the broker's own objects. */
+
+import type { Context } from '#context/context'
+import type { NodeGap } from '#context/node-evidence'
+import { QueryError } from '#context/query-error'
+import { withNodeEvidence } from '#diagnosis/node/node-state'
+import { evidenceOfPath, type PathEvidence } from '#diagnosis/node/path-failures'
+import type { PathRequest } from '#diagnosis/path/path'
 import type { NodeSnapshot } from '#model/node-snapshot'
-import type { Context } from '#query/context'
-import type { NodeGap } from '#query/node/node-evidence'
-import { withNodeEvidence } from '#query/node/node-state'
-import { evidenceOfPath, type PathEvidence } from '#query/node/path-failures'
-import type { PathRequest } from '#query/path/path'
-import { QueryError } from '#query/query-error'
 import { openSnapshot } from '#sources/snapshot-codec'
 import type { Broker } from '../broker'
 import { readFailures, recentFailureMicros } from './read-failures'

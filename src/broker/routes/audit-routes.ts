@@ -2,8 +2,8 @@
 
 import type { FastifyReply } from 'fastify'
 import Type from 'typebox'
+import { policyEngineNames } from '#context/environment/policy-engines'
 import { ciliumVersions } from '#model/cilium-version'
-import { policyEngineNames } from '#query/environment/policy-engines'
 import { semanticsText } from '#query/policy/stored-audit'
 import type { AuditKey, AuditObjects, StoredAuditObject } from '#store/audit/audit-store'
 import {

@@ -1,9 +1,9 @@
 /** Findings about the current objects, and the status of TrafficPolicy bindings. */
 import { setImmediate as yieldToRequests } from 'node:timers/promises'
 import type { Finding } from '#base/finding'
+import { type Context, memoizePerContext } from '#context/context'
 import type { TrafficPolicyBinding } from '#model/traffic-policy/traffic-policy'
 import { queryCheck } from '#query/check/check'
-import { type Context, memoizePerContext } from '#query/context'
 import { ChecksRecord } from '#wire/analysis-record'
 import { Problem } from '#wire/problem'
 import type { App } from '../app'

@@ -1,10 +1,10 @@
 /** One flow with the policy rules that allow or deny it, and the cause of its failure. */
 import type { FastifyReply } from 'fastify'
 import Type from 'typebox'
+import { explainFailure, pathOfFailure } from '#diagnosis/node/explain-failure'
+import { coverageGapOf, nodeStateOf } from '#diagnosis/node/node-state'
+import { explainFlow, pathEndpointsOf } from '#diagnosis/policy/explain-flow'
 import type { StoredFlow } from '#flows/flow'
-import { explainFlow, pathEndpointsOf } from '#query/map/explain-flow'
-import { explainFailure, pathOfFailure } from '#query/node/explain-failure'
-import { coverageGapOf, nodeStateOf } from '#query/node/node-state'
 import { FlowExplanation } from '#wire/analysis-record'
 import { printFlowRecord } from '#wire/flow-record'
 import { DiagnosisRecord } from '#wire/node-state-record'

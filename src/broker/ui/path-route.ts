@@ -1,7 +1,7 @@
 /** The path of one packet through the current cluster. */
 import Type from 'typebox'
 import { Failure } from '#base/failure'
-import { datapaths } from '#query/environment/detect-environment'
+import { datapaths } from '#context/environment/detect-environment'
 import { describePath, replaceFlagsWithFieldNames, resolvePathEndpoints } from '#query/map/describe-path'
 import { PathRecord } from '#wire/analysis-record'
 import { Problem } from '#wire/problem'

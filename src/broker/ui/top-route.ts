@@ -1,7 +1,7 @@
 /** Failing, new, stopped and largest connections. */
 import Type from 'typebox'
 import { Failure } from '#base/failure'
-import { createContext } from '#query/context'
+import { createContext } from '#context/context'
 import { clampTimesToRange, queryTop } from '#query/map/top-connections'
 import type { QueryParameters } from '#wire/flow-query'
 import { enumSchema } from '#wire/schema-parts'

@@ -1,9 +1,9 @@
 /** What the UI routes read: the current objects, and the broker's store if there is one. */
 import { Failure } from '#base/failure'
+import { type Context, createContext } from '#context/context'
 import { type Directory, type DirectoryIndex, emptyDirectory, indexDirectory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { RawObject } from '#manifests/text/raw-object'
-import { type Context, createContext } from '#query/context'
 import type { ObjectFeed, ObjectSnapshot } from '#sources/object-feed'
 import type { Broker } from '../broker'
 import type { Clock } from '../clock'

@@ -1,10 +1,10 @@
 /** Reads what `check` compares the objects with: node state, recorded failures and recent successful connections. */
 import { setFlagsFromString } from 'node:v8'
 import { Failure } from '#base/failure'
+import type { Context } from '#context/context'
+import { preparedPoliciesOf } from '#context/policies'
 import type { ObservedFlow } from '#flows/observed-flow'
-import type { Context } from '#query/context'
 import { changedObjects } from '#query/node/changed-objects'
-import { preparedPoliciesOf } from '#query/policy/policies'
 import type { FlowSourceFlags } from '../input/flow-source'
 import { type ContextFlags, readQueryObjects } from '../input/read-context'
 import { addNodeState } from '../input/read-nodes'

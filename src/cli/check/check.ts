@@ -2,7 +2,8 @@
 
 import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
-import { type CheckRequest, type CheckResult, queryCheck, runWithProgress } from '#query/check/check'
+import { runWithProgress } from '#base/progress-generator'
+import { type CheckRequest, type CheckResult, queryCheck } from '#query/check/check'
 import {
   type FlowReplayResult,
   type ProposedChange,

@@ -1,9 +1,9 @@
 /** Reads node state and recorded failures from a broker. */
 import { Failure } from '#base/failure'
 import { joinWithLimit } from '#base/text'
+import type { NodeEvidence, NodeGap } from '#context/node-evidence'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import type { NodeSnapshot, SnapshotRequest } from '#model/node-snapshot'
-import type { NodeEvidence, NodeGap } from '#query/node/node-evidence'
 import { progressFromOptions } from '#sources/read-text'
 import { openSnapshot } from '#sources/snapshot-codec'
 import { AgentList } from '#wire/agent-report'

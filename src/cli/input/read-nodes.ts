@@ -1,9 +1,9 @@
 /** Adds node state to a command's context, from `--broker` or from the archives in `--from`. */
 import type { Command } from 'commander'
 import { Failure } from '#base/failure'
-import type { Context } from '#query/context'
-import type { NodeEvidence } from '#query/node/node-evidence'
-import { withNodeEvidence } from '#query/node/node-state'
+import type { Context } from '#context/context'
+import type { NodeEvidence } from '#context/node-evidence'
+import { withNodeEvidence } from '#diagnosis/node/node-state'
 import { readArchiveContent } from '#sources/collect-archive'
 import type { Io } from '../io'
 import type { NodeSelection } from './broker-nodes'

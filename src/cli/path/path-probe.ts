@@ -1,10 +1,11 @@
 /** `portolan path --probe`: sends a real connection and compares it with the prediction. */
+
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { printEndpoint, printIp } from '#base/ip'
 import { printLabeledField } from '#base/terminal'
-import { queryFinding } from '#query/findings'
-import type { PathReport } from '#query/path/path'
+import { diagnosisFinding } from '#diagnosis/findings'
+import type { PathReport } from '#diagnosis/path/path'
 import { connectCluster } from '#sources/cluster/client'
 import type { ClusterOptions } from '#sources/cluster/kubeconfig'
 import { type ProbeOutcome, probeConnection, probeTimeoutSeconds } from '#sources/cluster/probe-connection'
@@ -68,7 +69,7 @@ export async function probePath(
   const differs: Finding[] =
     matchesPrediction === false
       ? [
-          queryFinding('flow.prediction-differs', {
+          diagnosisFinding('flow.prediction-differs', {
             message: `predicted: ${predicted}; real connection: ${outcomeTexts[probe.outcome]}`,
             hint: nextSteps[probe.outcome],
           }),

@@ -2,10 +2,10 @@
 
 import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
-import type { Context } from '#query/context'
-import { gapMayHidePolicy } from '#query/coverage/policy-gaps'
+import type { Context } from '#context/context'
+import { gapMayHidePolicy } from '#context/coverage/policy-gaps'
+import { preparedPoliciesOf } from '#context/policies'
 import { queryAudit } from '#query/policy/audit'
-import { preparedPoliciesOf } from '#query/policy/policies'
 import type { CommandContext, ExitCode } from '../command'
 import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../input/flow-source'
 import type { ContextFlags } from '../input/read-context'

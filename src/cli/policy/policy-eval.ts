@@ -1,8 +1,8 @@
 /** `portolan policy eval`: evaluates one connection's egress and ingress policies and shows the relevant rules. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { ProtocolName } from '#context/targets/target-syntax'
 import { queryEvaluate } from '#query/policy/evaluate'
-import type { ProtocolName } from '#query/targets/target-syntax'
 import type { CommandContext, ExitCode } from '../command'
 import { parseSourceAndTarget, requireSourceAndTarget } from '../connection-arguments'
 import type { ContextFlags } from '../input/read-context'

@@ -1,11 +1,11 @@
 /** `portolan explain`: checks one Service layer by layer and reports what is wrong. */
 
 import { type Command, Option } from 'commander'
+import { withNamespacePrefix } from '#context/targets/service-name'
+import { destinationsOfService } from '#diagnosis/node/failure-service'
 import type { Cluster } from '#model/cluster'
 import { serviceAddresses } from '#model/service'
 import { explainWithNodes, requestedService } from '#query/node/explain-with-nodes'
-import { destinationsOfService } from '#query/node/failure-service'
-import { withNamespacePrefix } from '#query/targets/service-name'
 import type { CommandContext, ExitCode } from '../command'
 import { asDomain } from '../dns/pod-dns'
 import { filesByNode } from '../input/files-by-node'

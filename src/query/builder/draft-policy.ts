@@ -3,16 +3,16 @@
 import { workloadKeyOf } from '#analysis/generate/choose-targets'
 import { createFlowEvaluator, endpointPairsOfFlow } from '#analysis/policy/audit/evaluate-flow'
 import type { Finding } from '#base/finding'
+import type { Context } from '#context/context'
+import { preparedPoliciesOf } from '#context/policies'
+import { QueryError } from '#context/query-error'
+import { findManifest, printManifest } from '#diagnosis/policy/manifest-excerpt'
 import type { DirectoryIndex } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
 import type { RawObject } from '#manifests/text/raw-object'
 import { classOf } from '#policy/evaluate/prepare-policies'
 import { policiesSelecting } from '#policy/evaluate/select-rules'
-import type { Context } from '#query/context'
-import { findManifest, printManifest } from '#query/map/manifest-excerpt'
 import { type GenerateRequest, queryGenerate } from '#query/policy/generate'
-import { preparedPoliciesOf } from '#query/policy/policies'
-import { QueryError } from '#query/query-error'
 
 type Inputs = {
   readonly context: Context

@@ -3,12 +3,12 @@
 import type { EndpointPair } from '#analysis/policy/audit/denials'
 import { createFlowEvaluator, endpointPairsOfFlow } from '#analysis/policy/audit/evaluate-flow'
 import type { Finding } from '#base/finding'
+import type { Context } from '#context/context'
+import { preparedPoliciesOf } from '#context/policies'
 import type { DirectoryIndex } from '#flows/directory'
 import { type Instant, printInstant } from '#flows/instant'
 import type { EndpointPool } from '#flows/intern-endpoints'
 import type { ObservedFlow } from '#flows/observed-flow'
-import type { Context } from '#query/context'
-import { preparedPoliciesOf } from '#query/policy/policies'
 import { createPodPairMapper, type PodPair } from './equivalence'
 
 export type FlowSummary = {

@@ -1,4 +1,5 @@
 /** Finds routes whose backend port network policy denies to every namespace in which an ingress controller can run. */
+
 import { allRoutes } from '#analysis/service/check-routes'
 import { selectedPods } from '#analysis/service/cluster-index'
 import type { Finding } from '#base/finding'
@@ -9,8 +10,8 @@ import type { Pod } from '#model/pod'
 import { matchesSelector } from '#model/selector'
 import type { ServicePort } from '#model/service'
 import { backendPort } from '#services/plan/route-backends'
-import { queryFinding } from '../findings'
 import { resolvePort } from './dependencies'
+import { queryFinding } from './findings'
 import { wrongNamespaceLabel } from './peer-mistakes'
 
 const controller = /ingress|gateway|traefik|envoy|contour|haproxy|kong/

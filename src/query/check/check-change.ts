@@ -4,27 +4,29 @@ import { startAudit } from '#analysis/policy/audit/audit'
 import { endpointPairsOfFlow, evaluateFlow, type FlowEvaluator } from '#analysis/policy/audit/evaluate-flow'
 import type { FindingWithRelated } from '#analysis/service/group-by-cause'
 import { type Finding, printRef } from '#base/finding'
+import type { ProgressGenerator } from '#base/progress-generator'
 import { describeWorkload, joinWithLimit, pluralize } from '#base/text'
+import { type Context, createContext } from '#context/context'
+import { gapFinding } from '#context/coverage/coverage'
+import { unusedOptions } from '#context/environment/engine-settings'
+import { contextFinding } from '#context/findings'
+import { preparedPoliciesOf } from '#context/policies'
 import { type Directory, emptyDirectory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { applyObjects } from '#manifests/apply-objects'
 import type { ParsedText } from '#manifests/parse-text'
 import { namedPorts, type Pod } from '#model/pod'
 import { inputLabelsKey } from '#policy/evaluate/pod-owner'
-import { type Context, createContext } from '../context'
-import { gapFinding } from '../coverage/coverage'
-import { unusedOptions } from '../environment/engine-settings'
-import { queryFinding } from '../findings'
 import { type AuditResult, queryAudit } from '../policy/audit'
 import { withPolicyEngineOf } from '../policy/diff'
 import type { FlowQuery } from '../policy/flow-query'
-import { preparedPoliciesOf } from '../policy/policies'
 import { adjustForNamedFiles } from './adjust-for-absence'
 import { adjustForBase } from './adjust-for-base'
 import { changedConnections, type FlowCoverage } from './changed-connections'
 import { type CheckRequest, type CheckResult, findingKey, isGap, mergeProblems, summarizeCheck } from './check'
 import { explainRemovals } from './explain-removals'
-import { asProblem, type Found, findProblems, type ProgressGenerator } from './find-problems'
+import { asProblem, type Found, findProblems } from './find-problems'
+import { queryFinding } from './findings'
 import { removedPortFindings } from './removed-ports'
 import { indexObjects } from './suppression'
 import { unverifiedChanges } from './unverified-changes'
@@ -185,7 +187,7 @@ function trafficFindings({ cluster }: Context, { audit, undecided }: FlowReplayR
       })
     },
   )
-  const unknown = queryFinding('coverage.gap', {
+  const unknown = contextFinding('coverage.gap', {
     message: `the change makes the verdict of ${pluralize(undecided, 'recorded flow')} unknown: ${joinWithLimit(
       audit.unknowns.map(({ sentence }) => sentence),
       2,

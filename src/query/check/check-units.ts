@@ -1,15 +1,17 @@
 /** Checks the deployable units of a repository separately, and reports a finding that several units share once. */
+
 import type { FindingWithRelated } from '#analysis/service/group-by-cause'
 import { severityRank } from '#analysis/service/group-by-cause'
 import { groupBy } from '#base/group-by'
+import type { ProgressGenerator } from '#base/progress-generator'
 import { joinWithLimit } from '#base/text'
-import { type Context, createContext } from '../context'
+import { type Context, createContext } from '#context/context'
 import { withPolicyEngineOf } from '../policy/diff'
 import { adjustForAbsence, checkInOtherUnits } from './adjust-for-absence'
 import { adjustForBase } from './adjust-for-base'
 import { type CheckRequest, type CheckResult, isGap, summarizeCheck } from './check'
 import { queryChange } from './check-change'
-import { asProblem, type Found, findProblems, type ProgressGenerator } from './find-problems'
+import { asProblem, type Found, findProblems } from './find-problems'
 import { gainedServices, pairUnits, servicesLostWith, type UnitContext } from './pair-units'
 import { countByNamespace } from './stream-changes'
 

@@ -5,17 +5,18 @@ import { allRoutes } from '#analysis/service/check-routes'
 import { type FindingWithRelated, severityRank } from '#analysis/service/group-by-cause'
 import { type Finding, printRef, type Severity } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import type { ProgressGenerator } from '#base/progress-generator'
 import { compareText } from '#base/text'
+import type { Context } from '#context/context'
+import { coverageOf } from '#context/coverage/coverage'
+import { enforcementNotes } from '#context/platform/enforcement'
+import type { Status } from '#context/report'
+import { requireNamespace } from '#context/targets/require-node'
+import { noEndpointsCause } from '#diagnosis/node/failure-finding'
 import type { Meta } from '#model/meta'
-import type { Context } from '../context'
-import { coverageOf } from '../coverage/coverage'
-import { noEndpointsCause } from '../node/failure-finding'
-import { summarizePlatform } from '../platform/check-platform'
-import { enforcementNotes } from '../platform/enforcement'
-import type { Status } from '../report'
-import { requireNamespace } from '../targets/require-node'
 import { adjustForNamedFiles } from './adjust-for-absence'
-import { type Found, findProblems, type ProgressGenerator } from './find-problems'
+import { summarizePlatform } from './check-platform'
+import { type Found, findProblems } from './find-problems'
 import { allFindingCodes } from './known-codes'
 import { findNodeProblems } from './node-problems'
 import type { NamespaceChanges } from './stream-changes'
@@ -80,16 +81,6 @@ export function* queryCheck(context: Context, request: CheckRequest = {}): Progr
     found.map((one) => adjustForNamedFiles(context, one)),
     request,
   )
-}
-
-export function runWithProgress<Result>(
-  steps: ProgressGenerator<Result>,
-  onProgress?: (message: string) => void,
-): Result {
-  for (let step = steps.next(); ; step = steps.next()) {
-    if (step.done === true) return step.value
-    onProgress?.(step.value)
-  }
 }
 
 export function summarizeCheck(

@@ -1,17 +1,18 @@
 /** Checks the Services that a workload names in its variables, arguments, ConfigMaps or `serviceName`. */
+
 import { selectedPods } from '#analysis/service/cluster-index'
 import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
+import { type Context, memoizePerContext } from '#context/context'
+import { evaluateConnection } from '#context/policies'
 import type { Cluster } from '#model/cluster'
 import { keyOf, labelsMatchSelector, refOf } from '#model/meta'
 import { namedPorts, type Pod } from '#model/pod'
 import { isHeadless, type Service } from '#model/service'
 import { type Workload, workloadKey } from '#model/workload'
 import { ownerOf } from '#policy/evaluate/pod-owner'
-import { type Context, memoizePerContext } from '../context'
-import { queryFinding } from '../findings'
-import { evaluateConnection } from '../policy/policies'
+import { queryFinding } from './findings'
 import { intendedService } from './intended-service'
 import { addressesOf, type WorkloadAddress } from './workload-addresses'
 

@@ -4,30 +4,29 @@ import { findingBlocksUdp } from '#analysis/policy/lint/lint-dns'
 import { allRoutes, checkRoute } from '#analysis/service/check-routes'
 import { inputSlicesOfService, selectedPods } from '#analysis/service/cluster-index'
 import type { ExplainFinding } from '#analysis/service/explanation'
-import { explainFinding } from '#analysis/service/findings'
 import { type FindingWithRelated, groupByCause } from '#analysis/service/group-by-cause'
-import { kubeProxyEntryPoints, printEntry } from '#analysis/service/proxy-entries'
 import { toExplainFinding } from '#analysis/service/to-explain-finding'
 import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
-import { joinWithLimit } from '#base/text'
+import type { ProgressGenerator } from '#base/progress-generator'
+import { type Context, memoizePerContext } from '#context/context'
+import { gapFinding } from '#context/coverage/coverage'
+import { operatorGaps } from '#context/coverage/object-gaps'
+import { contextFinding } from '#context/findings'
+import { contextWithEnforcedPolicies, pluginIgnoresPolicies, unenforcedFindings } from '#context/platform/enforcement'
+import { deletedServices } from '#diagnosis/node/deleted-services'
+import { queryLint } from '#diagnosis/policy/lint'
+import { diagnoseService } from '#diagnosis/service/explain'
 import { proxySettingsOf } from '#kube-proxy/node/node-iptables'
 import { completenessOf } from '#model/completeness'
-import { gapMayHideKinds } from '#model/gap'
 import { keyOf, labelsMatchSelector, type Meta, refOf } from '#model/meta'
 import type { Pod } from '#model/pod'
 import type { Service } from '#model/service'
 import { trafficPolicyGapKind } from '#model/traffic-policy/pod-attachment'
-import { type Context, memoizePerContext } from '../context'
-import { gapFinding } from '../coverage/coverage'
-import { operatorGaps } from '../coverage/object-gaps'
-import { queryFinding } from '../findings'
-import { checkPlatform } from '../platform/check-platform'
-import { contextWithEnforcedPolicies, pluginIgnoresPolicies, unenforcedFindings } from '../platform/enforcement'
-import { queryLint } from '../policy/lint'
-import { diagnoseService } from '../service/explain'
 import { blockedBackendFindings } from './blocked-backends'
+import { checkPlatform } from './check-platform'
 import { dependencyCauseKey, dependencyFindings } from './dependencies'
+import { queryFinding } from './findings'
 import { isTypoOf } from './is-typo-of'
 import { fixOfCode } from './known-codes'
 import { listenPortFindings } from './listen-ports'
@@ -44,9 +43,6 @@ export type Found = {
   readonly service?: Meta
   readonly cause?: FindingWithRelated | undefined
 }
-
-/** A long computation that yields a progress message between its steps. */
-export type ProgressGenerator<Result> = Generator<string, Result>
 
 export function* findProblems(context: Context, namespace?: string): ProgressGenerator<readonly Found[]> {
   const { cluster } = context
@@ -128,32 +124,6 @@ const hasSkippedPolicies = memoizePerContext(({ findings, gaps }) => ({
     findings.some(({ code }) => code === 'source.unresolved-variable'),
 }))
 
-/** Only a complete list of Services proves that one was deleted. Such a list includes default/kubernetes. */
-export function deletedServices({ cluster: { services, gaps }, rules }: Context): readonly ExplainFinding[] {
-  const spansNamespaces = [...services.values()].some(({ meta }) => meta.namespace !== 'default')
-  if (
-    !services.has('default/kubernetes') ||
-    !spansNamespaces ||
-    [...gaps.values()].some((gap) => gapMayHideKinds(gap, ['Service']))
-  )
-    return []
-  return rules.flatMap((dump) =>
-    [...kubeProxyEntryPoints(dump)]
-      .filter(([key]) => !services.has(key))
-      .map(([key, entries]) => {
-        const [namespace = '', name = ''] = key.split('/')
-        const staleNode = dump.node ?? `the node of ${joinWithLimit(dump.files)}`
-        return explainFinding('explain.stale-destination', {
-          about: { kind: 'Service', namespace, name },
-          message: `${staleNode} has rules for ${joinWithLimit(entries.map(printEntry), 4)}, but the Service is not in the input`,
-          evidence: [],
-          hint: 'if the Service was deleted, read the log of kube-proxy on that node, and restart it if it does not sync',
-          staleNode,
-        })
-      }),
-  )
-}
-
 export function asProblem(finding: Finding): FindingWithRelated {
   const hint = finding.hint ?? fixOfCode(finding.code)
   return { ...toExplainFinding(hint === undefined ? finding : { ...finding, hint }), related: [] }
@@ -213,7 +183,7 @@ function checkService(context: Context, service: Service, hasUnseenClients: bool
   const gaps = result.coverage.gaps.filter(({ kind }) => kind !== trafficPolicyGapKind).map(gapFinding)
   if (status === 'unknown' && result.coverage.gaps.length === 0) {
     gaps.push(
-      queryFinding('coverage.gap', {
+      contextFinding('coverage.gap', {
         message: 'the node rules do not determine how every Service is routed',
         hint: 'run portolan explain with the same --ruleset for details',
       }),

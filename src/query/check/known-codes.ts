@@ -7,6 +7,9 @@ import { explainFindings as explain } from '#analysis/service/findings'
 import { defaultFixOf, type FindingTable } from '#base/finding'
 import { trafficPolicyFindings } from '#bpf/traffic-policy/findings'
 import { mapsFindings } from '#cilium/maps/findings'
+import { contextFindings } from '#context/findings'
+import { platformFindings } from '#context/platform/findings'
+import { diagnosisFindings } from '#diagnosis/findings'
 import { dnsFindings as dns } from '#dns/findings'
 import { flowFindings } from '#flows/findings'
 import { manifestFindings } from '#manifests/findings'
@@ -16,8 +19,7 @@ import { traceFindings as trace } from '#netfilter/trace/findings'
 import { policyFindings } from '#policy/rules/findings'
 import { endpointSliceFindings as slices } from '#services/endpointslices/findings'
 import { servicePlanFindings as services } from '#services/plan/findings'
-import { queryFindings } from '../findings'
-import { platformFindings } from '../platform/findings'
+import { queryFindings } from './findings'
 
 const tables: readonly FindingTable[] = [
   mapsFindings,
@@ -37,6 +39,8 @@ const tables: readonly FindingTable[] = [
   nodeFindings,
   platformFindings,
   queryFindings,
+  contextFindings,
+  diagnosisFindings,
 ]
 
 export const allFindingCodes: readonly string[] = tables.flatMap(Object.keys)

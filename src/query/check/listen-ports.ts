@@ -1,4 +1,5 @@
 /** Compares the ports that a program is configured to listen on with the ports that its Services and probes use. */
+
 import { selectedPods, servicesByNamespace } from '#analysis/service/cluster-index'
 import { type Finding, printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
@@ -7,8 +8,8 @@ import { keyOf, labelsMatchSelector, refOf } from '#model/meta'
 import { numbersIn, type Probe } from '#model/pod-settings'
 import type { Service } from '#model/service'
 import type { Workload } from '#model/workload'
-import { queryFinding } from '../findings'
 import { resolvePort } from './dependencies'
+import { queryFinding } from './findings'
 
 /** `number` is the container port that a Service port sends to. */
 type Target = { readonly service: Service; readonly port: number; readonly number: number | undefined }

@@ -6,6 +6,8 @@ import type { WorkloadEndpoint } from '#analysis/policy/matrix/matrix'
 import { selectedPods } from '#analysis/service/cluster-index'
 import type { ObjectRef } from '#base/finding'
 import type { Family } from '#base/ip'
+import { type Context, memoizePerContext } from '#context/context'
+import { preparedPoliciesOf } from '#context/policies'
 import type { ContainerPort, Pod } from '#model/pod'
 import { allowedPortsBetween, type ConnectionSet, type PortRanges } from '#policy/evaluate/decide-connection'
 import type { Endpoint, EndpointClass } from '#policy/evaluate/endpoint'
@@ -15,8 +17,6 @@ import { ownerOf } from '#policy/evaluate/pod-owner'
 import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { policiesSelecting } from '#policy/evaluate/select-rules'
 import type { Direction } from '#policy/rules/policy-rule'
-import { type Context, memoizePerContext } from '../context'
-import { preparedPoliciesOf } from '../policy/policies'
 
 /** The cluster before or after a change. */
 export type ChangeSide = { readonly context: Context; readonly workloads: ReadonlyMap<string, WorkloadEndpoint> }

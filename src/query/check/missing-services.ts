@@ -1,11 +1,12 @@
 /** Finds a server in manifests that has no Service. Its clients often have the address in their code, so no reference breaks. */
+
 import { selectedPods, servicesByNamespace } from '#analysis/service/cluster-index'
 import { type Finding, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import type { Cluster } from '#model/cluster'
 import { labelsMatchSelector, refOf } from '#model/meta'
 import type { Workload } from '#model/workload'
-import { queryFinding } from '../findings'
+import { queryFinding } from './findings'
 
 /** The default ports of servers that are useless without a stable address. */
 const servers: ReadonlyMap<number, string> = new Map([

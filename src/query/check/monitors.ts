@@ -1,4 +1,5 @@
 /** Checks the selectors and ports of ServiceMonitors and PodMonitors. Prometheus ignores one that matches nothing. */
+
 import { podsByNamespace, selectedPods, servicesByNamespace } from '#analysis/service/cluster-index'
 import { type Finding, printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
@@ -8,7 +9,7 @@ import { type MonitorEndpoint, type PlatformObjectOf, platformObjectsOf } from '
 import { describePod, namedPorts, type Pod } from '#model/pod'
 import { matchesSelector } from '#model/selector'
 import type { Service } from '#model/service'
-import { queryFinding } from '../findings'
+import { queryFinding } from './findings'
 import { mayBeInjected } from './injected-ports'
 import { mayBeDeployedTo } from './intended-service'
 import { isTypoOf } from './is-typo-of'

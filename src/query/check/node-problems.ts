@@ -1,12 +1,14 @@
 /** The part of `check` that uses node state and recorded failures. */
+
 import type { FindingWithRelated } from '#analysis/service/group-by-cause'
-import type { Context } from '../context'
-import { checkNodes, dnsFindings } from '../node/check-nodes'
-import { type CausedFinding, failureFinding } from '../node/failure-finding'
-import { ipOfEndpoint } from '../node/failure-service'
-import { nodeStateOf } from '../node/node-state'
-import { unenforcedDenials } from '../node/unenforced-denials'
-import type { Found, ProgressGenerator } from './find-problems'
+import type { ProgressGenerator } from '#base/progress-generator'
+import type { Context } from '#context/context'
+import { checkNodes, dnsFindings } from '#diagnosis/node/check-nodes'
+import { type CausedFinding, failureFinding } from '#diagnosis/node/failure-finding'
+import { ipOfEndpoint } from '#diagnosis/node/failure-service'
+import { nodeStateOf } from '#diagnosis/node/node-state'
+import { unenforcedDenials } from '#diagnosis/node/unenforced-denials'
+import type { Found } from './find-problems'
 
 /** `ofObjects` are the problems that the objects show. A recorded failure joins the problem that causes it. */
 export function* findNodeProblems(

@@ -1,6 +1,6 @@
 /** Pairs the units of two trees, and finds the Services that a change deletes or moves between units. */
 import type { Finding } from '#base/finding'
-import type { Context } from '../context'
+import type { Context } from '#context/context'
 import { deletedServiceFinding } from './removed-ports'
 import { indexObjects } from './suppression'
 

@@ -8,7 +8,7 @@ import { keyOf, type Labels, refOf } from '#model/meta'
 import type { NetworkPolicyPeer, SelectorPeer } from '#model/network-policy'
 import { describePod } from '#model/pod'
 import { type LabelSelector, matchesSelector } from '#model/selector'
-import { queryFinding } from '../findings'
+import { queryFinding } from './findings'
 import { isTypoOf } from './is-typo-of'
 
 const nameLabel = 'kubernetes.io/metadata.name'

@@ -5,7 +5,7 @@ import { joinWithLimit } from '#base/text'
 import type { Cluster } from '#model/cluster'
 import { refOf } from '#model/meta'
 import { isHeadless, type Service } from '#model/service'
-import { queryFinding } from '../findings'
+import { queryFinding } from './findings'
 
 export function deletedServiceFinding({ meta }: Service): Finding {
   return queryFinding('change.service-port-removed', {

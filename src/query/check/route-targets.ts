@@ -1,4 +1,5 @@
 /** Checks the Gateways that a route in manifests attaches to, and the Istio subsets that it sends to. */
+
 import { allRoutes } from '#analysis/service/check-routes'
 import { selectedPods } from '#analysis/service/cluster-index'
 import type { Finding } from '#base/finding'
@@ -10,7 +11,7 @@ import type { Cluster } from '#model/cluster'
 import { keyOf, labelsMatchSelector, refOf } from '#model/meta'
 import { platformObjectsOf } from '#model/platform-object'
 import type { Route, RouteBackend, RouteParent } from '#model/route'
-import { queryFinding } from '../findings'
+import { queryFinding } from './findings'
 import { mayBeDeployedTo } from './intended-service'
 
 /** `causeId` identifies the absent object, so that a comparison can look for it in the base. */

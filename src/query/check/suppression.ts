@@ -1,8 +1,8 @@
 /** Suppresses findings by `--ignore` pattern or by annotation. */
 import { type ObjectRef, printRef } from '#base/finding'
+import { badRequest } from '#context/query-error'
 import type { Cluster } from '#model/cluster'
 import { type Meta, refOf } from '#model/meta'
-import { badRequest } from '../query-error'
 import type { Found } from './find-problems'
 
 const annotation = 'portolan.dev/ignore'

@@ -1,11 +1,12 @@
 /** Reports changes to a Service whose pods are not in the input, because the new values cannot be verified. */
+
 import { selectedPods } from '#analysis/service/cluster-index'
 import type { Finding } from '#base/finding'
 import { joinWithLimit } from '#base/text'
 import type { Cluster } from '#model/cluster'
 import { completenessOf } from '#model/completeness'
 import { labelsMatchSelector, refOf } from '#model/meta'
-import { queryFinding } from '../findings'
+import { queryFinding } from './findings'
 
 export function unverifiedChanges(before: Cluster, after: Cluster): readonly Finding[] {
   return [...after.services].flatMap(([key, service]) => {

@@ -1,11 +1,12 @@
 /** Finds a Service in manifests whose selector was copied from another Service. It has endpoints, but the wrong ones. */
+
 import { servicesByNamespace } from '#analysis/service/cluster-index'
 import { type Finding, printRef } from '#base/finding'
 import type { Cluster } from '#model/cluster'
 import { keyOf, labelsMatchSelector, refOf } from '#model/meta'
 import type { Service } from '#model/service'
 import { type Workload, workloadKey } from '#model/workload'
-import { queryFinding } from '../findings'
+import { queryFinding } from './findings'
 
 export function wrongWorkloadFindings(cluster: Cluster): readonly Finding[] {
   const namesakeOf = ({ meta }: Service): Workload | undefined =>

@@ -1,6 +1,9 @@
 /** Who gains or loses access if a draft replaces the policies that select a workload now. */
 import { parseIp } from '#base/ip'
 import { printPrefix } from '#base/prefix'
+import { type Context, createContext } from '#context/context'
+import { preparedPoliciesOf } from '#context/policies'
+import { QueryError } from '#context/query-error'
 import { buildCluster } from '#manifests/build-cluster'
 import { parseManifestText } from '#manifests/parse-text'
 import type { Endpoint } from '#policy/evaluate/endpoint'
@@ -8,9 +11,6 @@ import { decisionAt, type PortTable } from '#policy/evaluate/port-segments'
 import { portTableOf } from '#policy/evaluate/port-table'
 import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
 import type { Direction } from '#policy/rules/policy-rule'
-import { type Context, createContext } from '#query/context'
-import { preparedPoliciesOf } from '#query/policy/policies'
-import { QueryError } from '#query/query-error'
 import { podsByWorkload } from './connection-policies'
 
 export type AccessChange = {

@@ -3,15 +3,15 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
+import { type Context, memoizePerContext } from '#context/context'
+import { contextWithEnforcedPolicies } from '#context/platform/enforcement'
+import { preparedPoliciesOf } from '#context/policies'
 import { workloadOwningPod } from '#flows/pod-workload'
 import type { Pod } from '#model/pod'
 import type { EndpointClass } from '#policy/evaluate/endpoint'
 import { evaluateDirection } from '#policy/evaluate/evaluate-direction'
 import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
 import type { ProtocolAndPort } from '#policy/evaluate/semantics'
-import { type Context, memoizePerContext } from '#query/context'
-import { preparedPoliciesOf } from '#query/policy/policies'
-import { contextWithEnforcedPolicies } from '../platform/enforcement'
 import { type FailureCause, type MapNode, type NetworkMap, objectNode } from './network-map'
 
 /** Uses the same owner as recorded flows, so that all maps have the same node IDs. */

@@ -2,19 +2,19 @@
 
 import { nodeFindings } from '#analysis/node/findings'
 import { joinWithLimit } from '#base/text'
+import { type Context, createContext } from '#context/context'
+import type { Coverage } from '#context/coverage/coverage'
+import type { Datapath } from '#context/environment/detect-environment'
+import { kindOfAlias } from '#context/targets/kind-aliases'
+import { splitPort } from '#context/targets/target-syntax'
+import { withRecordedFailures } from '#diagnosis/node/path-failures'
+import { pathWithNodes } from '#diagnosis/node/path-with-nodes'
+import { type Evidence, excerptOf } from '#diagnosis/policy/manifest-excerpt'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { RawObject } from '#manifests/text/raw-object'
 import type { PathProtocol, PathStep } from '#model/path'
 import type { Hop, Reason } from '#model/trace'
-import { type Context, createContext } from '#query/context'
-import type { Coverage } from '#query/coverage/coverage'
-import type { Datapath } from '#query/environment/detect-environment'
-import { withRecordedFailures } from '#query/node/path-failures'
-import { pathWithNodes } from '#query/node/path-with-nodes'
-import { kindOfAlias } from '#query/targets/kind-aliases'
-import { splitPort } from '#query/targets/target-syntax'
 import { queryTrace } from '#query/trace/trace'
-import { type Evidence, excerptOf } from './manifest-excerpt'
 
 export type PathRequest = {
   readonly source: string

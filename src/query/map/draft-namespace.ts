@@ -1,10 +1,10 @@
 /** Drafts a policy for every workload of a namespace, as `generate -n` does. A recycled IP gets a warning instead of a rule. */
 import type { PolicyKind } from '#analysis/generate/generate-policies'
 import type { Finding } from '#base/finding'
+import type { Context } from '#context/context'
+import { QueryError } from '#context/query-error'
 import type { RecordedFlows } from '#query/builder/recorded-flows'
-import type { Context } from '#query/context'
 import { queryGenerate } from '#query/policy/generate'
-import { QueryError } from '#query/query-error'
 
 export function draftNamespace(
   context: Context,

@@ -1,10 +1,10 @@
 /** Placeholders for policy peers that match no known pod, such as the pods that an operator creates. */
 import { printRef } from '#base/finding'
 import { pluralize } from '#base/text'
+import type { Context } from '#context/context'
+import { preparedPoliciesOf } from '#context/policies'
 import { matchPeer, policiesSelecting } from '#policy/evaluate/select-rules'
 import type { PolicyRule } from '#policy/rules/policy-rule'
-import type { Context } from '#query/context'
-import { preparedPoliciesOf } from '#query/policy/policies'
 import { endpointClassesOf, podNode, podsByWorkload } from './connection-policies'
 import { externalNode, type MapEdge, type MapNode, type NetworkMap } from './network-map'
 import { describePeer, describePorts } from './rule-text'

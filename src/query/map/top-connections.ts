@@ -1,7 +1,8 @@
 /** The `top` query: failing, new, stopped and largest connections between workloads. */
+
+import type { Context } from '#context/context'
 import type { DirectoryIndex } from '#flows/directory'
 import { type Instant, printInstant } from '#flows/instant'
-import type { Context } from '#query/context'
 import { explainFailure } from './connection-policies'
 import { correlateFailures, isStillFailing } from './correlate-failures'
 import { currentFailureMicros, type FailureCause, type MapNode } from './network-map'

@@ -7,12 +7,12 @@ import { dumpMaps } from '#cilium/maps/dump/dump-maps'
 import type { DumpedMap } from '#cilium/maps/dump/dumped-map'
 import { computeNodeMaps, type NodeMaps } from '#cilium/maps/node-maps'
 import { type DumpFile, parseDump } from '#cilium/maps/parse/parse-dump'
-import type { Context } from '../context'
-import { slicesOf } from '../environment/endpoint-slices'
-import { ciliumOptions } from '../environment/engine-settings'
-import { QueryError } from '../query-error'
-import type { Report } from '../report'
-import { requireNode } from '../targets/require-node'
+import type { Context } from '#context/context'
+import { slicesOf } from '#context/environment/endpoint-slices'
+import { ciliumOptions } from '#context/environment/engine-settings'
+import { QueryError } from '#context/query-error'
+import type { Report } from '#context/report'
+import { requireNode } from '#context/targets/require-node'
 
 export type MapsRequest = {
   readonly node: string

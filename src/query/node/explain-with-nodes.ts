@@ -1,23 +1,30 @@
 /** `explain` with node state: real rules and conntrack entries, the faults of the nodes, and recorded failures. */
+
 import { buildExplainLayer, type ExplainFinding, type Layer } from '#analysis/service/explanation'
 import { summarizeLayers } from '#analysis/service/summarize'
+import { runWithProgress } from '#base/progress-generator'
 import { pluralize } from '#base/text'
+import type { Context, TextInput } from '#context/context'
+import { reportGaps } from '#context/coverage/coverage'
+import { lookUpOrReportGap } from '#context/coverage/object-gaps'
+import { slicesOf } from '#context/environment/endpoint-slices'
+import type { NodeDump } from '#context/node-dump'
+import type { Report } from '#context/report'
+import { checkNodes } from '#diagnosis/node/check-nodes'
+import { failureFinding, raiseUnexplained } from '#diagnosis/node/failure-finding'
+import { servicesOfFailure } from '#diagnosis/node/failure-service'
+import { coverageGapOf, nodeStateOf, parseRulesOfNode } from '#diagnosis/node/node-state'
+import { hasProxyRules, ruleTexts, withoutPolicyDenials } from '#diagnosis/node/snapshot-rules'
+import {
+  diagnoseService,
+  type ExplainRequest,
+  type ExplainResult,
+  findService,
+  queryExplain,
+} from '#diagnosis/service/explain'
 import { keyOf } from '#model/meta'
 import type { Service } from '#model/service'
 import { parseConntrackLines } from '#netfilter/trace/hooks/conntrack-entry'
-import { runWithProgress } from '../check/check'
-import type { Context, TextInput } from '../context'
-import { reportGaps } from '../coverage/coverage'
-import { lookUpOrReportGap } from '../coverage/object-gaps'
-import { slicesOf } from '../environment/endpoint-slices'
-import type { Report } from '../report'
-import { diagnoseService, type ExplainRequest, type ExplainResult, findService, queryExplain } from '../service/explain'
-import type { NodeDump } from '../trace/node-dump'
-import { checkNodes } from './check-nodes'
-import { failureFinding, raiseUnexplained } from './failure-finding'
-import { servicesOfFailure } from './failure-service'
-import { coverageGapOf, nodeStateOf, parseRulesOfNode } from './node-state'
-import { hasProxyRules, ruleTexts, withoutPolicyDenials } from './snapshot-rules'
 
 /** Every node is compared, but the tables show at most this many, those with findings first. */
 const maxShownNodes = 6

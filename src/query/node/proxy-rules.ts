@@ -1,6 +1,12 @@
 /** The `iptables` and `nftables` queries: the rules that kube-proxy would write on a node, as text. */
 import type { Parsed } from '#base/finding'
 import type { Family } from '#base/ip'
+import type { Context } from '#context/context'
+import { slicesOf } from '#context/environment/endpoint-slices'
+import { proxySettings } from '#context/environment/engine-settings'
+import type { NodeDump } from '#context/node-dump'
+import type { Report } from '#context/report'
+import { requireNode } from '#context/targets/require-node'
 import type { ChainNaming } from '#kube-proxy/iptables/chain-names'
 import { savedRuleset, tablesWithBuiltinChains } from '#kube-proxy/iptables/render-iptables'
 import { type AssumedServiceFields, printAssumption } from '#kube-proxy/node/assumptions'
@@ -13,12 +19,6 @@ import { printJson } from '#netfilter/nftables/json/print-json'
 import { printList } from '#netfilter/nftables/print/print-list'
 import { printScript } from '#netfilter/nftables/print/print-script'
 import { rulesetOf } from '#netfilter/nftables/ruleset'
-import type { Context } from '../context'
-import { slicesOf } from '../environment/endpoint-slices'
-import { proxySettings } from '../environment/engine-settings'
-import type { Report } from '../report'
-import { requireNode } from '../targets/require-node'
-import type { NodeDump } from '../trace/node-dump'
 
 type RulesRequest = {
   /** Without a node, no endpoint is local. */

@@ -3,18 +3,18 @@
 import type { AuditReport } from '#analysis/policy/audit/audit'
 import { auditFlows, buildAuditReport, startAudit } from '#analysis/policy/audit/audit'
 import type { AuditExample } from '#analysis/policy/audit/examples'
+import type { Context } from '#context/context'
+import type { Coverage } from '#context/coverage/coverage'
+import { coverageOf } from '#context/coverage/coverage'
+import { policyFindings, preparedPoliciesOf } from '#context/policies'
+import type { Report } from '#context/report'
 import type { Directory } from '#flows/directory'
 import { emptyDirectory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { printInstant } from '#flows/instant'
 import type { Gap } from '#model/gap'
-import type { Context } from '../context'
-import type { Coverage } from '../coverage/coverage'
-import { coverageOf } from '../coverage/coverage'
-import type { Report } from '../report'
 import type { FlowQuery } from './flow-query'
 import { flowGaps } from './flow-query'
-import { policyFindings, preparedPoliciesOf } from './policies'
 
 type WithTimes<Group> = Omit<Group, 'examples'> & {
   readonly examples: readonly (Omit<AuditExample, 'time'> & { readonly time: string })[]

@@ -6,8 +6,8 @@ import { podsListedSeparately } from '#analysis/policy/matrix/workload-endpoints
 import { reportEmptyDiffSide } from '#analysis/policy/note-empty-side'
 import type { Finding } from '#base/finding'
 import { printFinding } from '#base/finding'
-import type { Context } from '../context'
-import type { Report } from '../report'
+import type { Context } from '#context/context'
+import type { Report } from '#context/report'
 import type { MatrixRequest } from './matrix'
 import { openMatrix, queryMatrix } from './matrix'
 

@@ -2,9 +2,9 @@
 
 import type { Finding } from '#base/finding'
 import { printOrigin } from '#base/finding'
+import type { Context } from '#context/context'
 import type { ObservedFlow } from '#flows/observed-flow'
 import type { Gap } from '#model/gap'
-import type { Context } from '../context'
 
 export type FlowQuery<Outcome> = {
   readonly add: (flows: readonly ObservedFlow[]) => void

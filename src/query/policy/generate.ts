@@ -13,6 +13,17 @@ import { didYouMean } from '#base/closest-name'
 import type { Finding } from '#base/finding'
 import { joinWithLimit, pluralize } from '#base/text'
 import { ciliumSemantics } from '#cilium/policy/semantics'
+import type { Context } from '#context/context'
+import type { Coverage } from '#context/coverage/coverage'
+import { coverageOf, gapFinding } from '#context/coverage/coverage'
+import { gapMayHidePods } from '#context/coverage/object-gaps'
+import { ciliumOptions } from '#context/environment/engine-settings'
+import { policyEngines } from '#context/environment/policy-engines'
+import { contextFinding } from '#context/findings'
+import { warnIfDraftUnenforced } from '#context/platform/enforcement'
+import { badRequest, QueryError } from '#context/query-error'
+import type { Report } from '#context/report'
+import { kindOfAlias } from '#context/targets/kind-aliases'
 import { isCaptureGap } from '#flows/capture-gaps'
 import type { Directory } from '#flows/directory'
 import { emptyDirectory, joinDirectories } from '#flows/directory'
@@ -21,17 +32,6 @@ import { parseCluster } from '#manifests/parse-cluster'
 import { gapMayHideKinds } from '#model/gap'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
 import type { Decision } from '#policy/evaluate/result'
-import type { Context } from '../context'
-import type { Coverage } from '../coverage/coverage'
-import { coverageOf, gapFinding } from '../coverage/coverage'
-import { gapMayHidePods } from '../coverage/object-gaps'
-import { ciliumOptions } from '../environment/engine-settings'
-import { policyEngines } from '../environment/policy-engines'
-import { queryFinding } from '../findings'
-import { warnIfDraftUnenforced } from '../platform/enforcement'
-import { badRequest, QueryError } from '../query-error'
-import type { Report } from '../report'
-import { kindOfAlias } from '../targets/kind-aliases'
 import type { FlowQuery } from './flow-query'
 
 export type GenerateRequest = {
@@ -92,7 +92,7 @@ export function queryGenerate(
         ...(counts.denied === 0
           ? []
           : [
-              queryFinding('environment.generated-policy-denies', {
+              contextFinding('environment.generated-policy-denies', {
                 message: `Cilium would deny ${pluralize(counts.denied, 'recorded connection')}, because its ipBlock rules match neither nodes nor pods`,
                 hint: 'generate a ciliumnetworkpolicy instead',
               }),

@@ -1,6 +1,7 @@
 /** Groups and summarizes policy results for several pods. */
+
+import type { ConnectionRoute } from '#context/targets/connections'
 import type { DirectionResult, PolicyResult } from '#policy/evaluate/result'
-import type { ConnectionRoute } from '../targets/connections'
 
 export type RouteResult = { readonly route: ConnectionRoute; readonly answer: PolicyResult }
 

@@ -4,18 +4,18 @@ import { type AuditReport, auditFlows, buildAuditReport, startAudit } from '#ana
 import { createFlowEvaluator } from '#analysis/policy/audit/evaluate-flow'
 import { createEffectsEvaluator, type FlowPolicyEffects, policyEffectsOf } from '#analysis/policy/audit/policy-effects'
 import type { CiliumOptions } from '#cilium/policy/options'
+import {
+  type PolicyEngine,
+  type PolicyEngineRow,
+  policyEngineNames,
+  policyEngines,
+} from '#context/environment/policy-engines'
 import type { Directory, DirectoryIndex } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { buildCluster } from '#manifests/build-cluster'
 import type { RawRecord } from '#manifests/text/raw-object'
 import { type CiliumVersion, ciliumVersions, defaultCiliumVersion } from '#model/cilium-version'
 import { type PolicyIndex, preparePolicies } from '#policy/evaluate/prepare-policies'
-import {
-  type PolicyEngine,
-  type PolicyEngineRow,
-  policyEngineNames,
-  policyEngines,
-} from '../environment/policy-engines'
 import type { FlowQuery } from './flow-query'
 
 /** `semantics` is empty for an object that all engines share, such as a Namespace. */

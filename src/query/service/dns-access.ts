@@ -1,15 +1,15 @@
 /** Whether a pod's nameservers exist, and whether network policy lets it reach them. */
 
 import { joinWithLimit } from '#base/text'
+import type { Context } from '#context/context'
+import { gapMayHidePolicy } from '#context/coverage/policy-gaps'
+import { isNodeLocalDns } from '#context/environment/engine-settings'
+import { preparedPoliciesOf } from '#context/policies'
+import { QueryError } from '#context/query-error'
+import { missingDnsFindings } from '#diagnosis/platform/check-agents'
 import type { ClusterResolution } from '#dns/resolve-in-cluster'
 import type { Gap } from '#model/gap'
-import type { Context } from '../context'
-import { gapMayHidePolicy } from '../coverage/policy-gaps'
-import { isNodeLocalDns } from '../environment/engine-settings'
-import { missingDnsFindings } from '../platform/check-agents'
 import { type EvaluateReport, queryEvaluate } from '../policy/evaluate'
-import { preparedPoliciesOf } from '../policy/policies'
-import { QueryError } from '../query-error'
 
 export type DnsAccess = {
   readonly blocked?: string

@@ -1,16 +1,16 @@
 /** The `endpoints` query: the EndpointSlices of Services, and how the real ones differ from the computed ones. */
 import type { Finding } from '#base/finding'
 import { compareText, joinWithLimit } from '#base/text'
+import type { Context } from '#context/context'
+import { slicesOf } from '#context/environment/endpoint-slices'
+import type { Report } from '#context/report'
+import { requireService, withNamespacePrefix } from '#context/targets/service-name'
 import type { Cluster } from '#model/cluster'
 import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
 import type { Service } from '#model/service'
 import { diffSlices, type SliceDifference } from '#services/endpointslices/diff-slices'
 import { printEndpointSlice } from '#services/endpointslices/print-endpoint-slice'
 import { selectSlices } from '#services/endpointslices/select-slices'
-import type { Context } from '../context'
-import { slicesOf } from '../environment/endpoint-slices'
-import type { Report } from '../report'
-import { requireService, withNamespacePrefix } from '../targets/service-name'
 
 export type EndpointsRequest = {
   /** By default, every Service. */

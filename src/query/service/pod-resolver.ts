@@ -1,6 +1,9 @@
 /** The resolver configuration that the kubelet gives to a pod. */
 
 import type { Finding } from '#base/finding'
+import type { TextInput } from '#context/context'
+import { badRequest } from '#context/query-error'
+import { parseTarget } from '#context/targets/resolve-target'
 import { clusterNameservers } from '#dns/cluster-nameservers'
 import { dnsFinding } from '#dns/findings'
 import type { DnsClientInfo } from '#dns/record'
@@ -12,9 +15,6 @@ import type { ResolvConf } from '#dns/resolver/resolv-conf'
 import { emptyResolvConf, mergeOptions, parseNodeResolvConf } from '#dns/resolver/resolv-conf'
 import type { Cluster } from '#model/cluster'
 import type { Pod } from '#model/pod'
-import type { TextInput } from '../context'
-import { badRequest } from '../query-error'
-import { parseTarget } from '../targets/resolve-target'
 
 export type ResolverRequest = {
   /** The client: a pod, a workload or a pod IP. Defaults to any pod of `namespace`. */

@@ -6,10 +6,10 @@ import {
   type PacketExplanation,
   type PartialPacket,
 } from '#bpf/traffic-policy/explain-packet'
+import { badRequest } from '#context/query-error'
+import type { Report, Status } from '#context/report'
 import { keyOf } from '#model/meta'
 import type { TrafficPolicy } from '#model/traffic-policy/traffic-policy'
-import { badRequest } from '../query-error'
-import type { Report, Status } from '../report'
 
 export type PolicyExplanation = {
   readonly policy: string

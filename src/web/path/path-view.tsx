@@ -2,7 +2,7 @@
 import { skipToken, useQuery } from '@tanstack/react-query'
 import { FileUp, X } from 'lucide-react'
 import { type ReactNode, useEffect, useId, useState } from 'react'
-import { datapaths } from '#query/environment/detect-environment'
+import { datapaths } from '#context/environment/detect-environment'
 import type { PathRequest } from '#query/map/describe-path'
 import type { PathRecord } from '#wire/analysis-record'
 import type { TargetList } from '#wire/map-record'

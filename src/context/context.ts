@@ -1,0 +1,85 @@
+/** The state that all queries share: objects, node rules, the detected environment and the coverage gaps. */
+
+import type { Finding } from '#base/finding'
+import { promoteStagedPolicies } from '#calico/staged'
+import type { DnsCache } from '#cilium/policy/dns-cache'
+import type { EnforcementMode } from '#cilium/policy/options'
+import type { Cluster } from '#model/cluster'
+import { emptyCluster } from '#model/cluster'
+import type { Gap } from '#model/gap'
+import type { SliceMode } from '#services/endpointslices/select-slices'
+import type { Environment, EnvironmentOverrides } from './environment/detect-environment'
+import { detectEnvironment } from './environment/detect-environment'
+import { policyEngines } from './environment/policy-engines'
+import type { NodeDump } from './node-dump'
+import type { NodeEvidence } from './node-evidence'
+
+/** The content of a file. `name` appears in messages. */
+export type TextInput = { readonly name: string; readonly text: string }
+
+export type QueryOptions = EnvironmentOverrides & {
+  /** The default namespace for targets that do not specify one. */
+  readonly namespace?: string | undefined
+  /** Ignores unreadable and unsupported input instead of making the affected verdicts unknown. */
+  readonly ignoreUnsupported?: boolean | undefined
+  /** By default, a Service exported from a cluster uses its real slices and any other uses computed ones. */
+  readonly slices?: SliceMode | undefined
+  /** Evaluate Calico's staged policies as if they were enforced. */
+  readonly staged?: boolean | undefined
+  readonly enforcement?: EnforcementMode | undefined
+  readonly dnsCache?: DnsCache | undefined
+}
+
+export type ContextInputs = {
+  readonly cluster?: Cluster | undefined
+  readonly findings?: readonly Finding[] | undefined
+  readonly rules?: readonly NodeDump[] | undefined
+  readonly nodes?: NodeEvidence | undefined
+}
+
+export type Context = {
+  readonly cluster: Cluster
+  /** False if the input consists of node rules only. */
+  readonly hasObjects: boolean
+  readonly findings: readonly Finding[]
+  readonly rules: readonly NodeDump[]
+  /** The state of the nodes, from their agents or from an archive. */
+  readonly nodes?: NodeEvidence | undefined
+  readonly options: QueryOptions
+  readonly namespace: string
+  readonly environment: Environment
+  /** The input that could not be read or is not modeled. Empty if `ignoreUnsupported` is set. */
+  readonly gaps: readonly Gap[]
+}
+
+export function createContext(inputs: ContextInputs, options: QueryOptions = {}): Context {
+  const { cluster: given = emptyCluster, findings = [], rules = [] } = inputs
+  const environment = detectEnvironment(given, rules, options)
+  const cluster = withEngineGaps(options.staged === true ? promoteStagedPolicies(given) : given, environment)
+  return {
+    cluster,
+    hasObjects: inputs.cluster !== undefined,
+    findings,
+    rules,
+    nodes: inputs.nodes,
+    options,
+    namespace: options.namespace ?? 'default',
+    environment,
+    gaps: options.ignoreUnsupported === true ? [] : [...cluster.gaps.values()].filter(({ isOptional }) => !isOptional),
+  }
+}
+
+function withEngineGaps(cluster: Cluster, { policyEngine }: Environment): Cluster {
+  const gaps = policyEngines[policyEngine.value].gaps(cluster).map((gap) => [gap.message, gap] as const)
+  return gaps.length === 0 ? cluster : { ...cluster, gaps: new Map([...cluster.gaps, ...gaps]) }
+}
+
+/** Computes a value on first use and keeps it as long as the context lives. */
+export function memoizePerContext<T extends object>(compute: (context: Context) => T): (context: Context) => T {
+  const cache = new WeakMap<Context, T>()
+  return (context) => {
+    const value = cache.get(context) ?? compute(context)
+    cache.set(context, value)
+    return value
+  }
+}

@@ -1,0 +1,82 @@
+/** Relates recorded connections to Services. */
+
+import { inputSlicesOfService, selectedPods } from '#analysis/service/cluster-index'
+import { groupBy } from '#base/group-by'
+import { parseEndpoint, printIp } from '#base/ip'
+import { memoize } from '#base/memoize'
+import { type Context, memoizePerContext } from '#context/context'
+import { slicesOf } from '#context/environment/endpoint-slices'
+import type { RecordedFailure } from '#flows/recorded-failure'
+import type { Cluster } from '#model/cluster'
+import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
+import { keyOf } from '#model/meta'
+import { nodeIps } from '#model/node'
+import { type Service, serviceAddresses } from '#model/service'
+
+type Connection = Pick<RecordedFailure, 'destination' | 'port' | 'protocol'>
+
+/** The Service whose address or node port the client connected to. */
+export function addressedService({ cluster }: Context, connection: Connection): Service | undefined {
+  const { destination, port, protocol } = connection
+  const isNode = allNodeIps(cluster).has(destination)
+  return [...cluster.services.values()].find((service) =>
+    service.ports.some(
+      (own) =>
+        own.protocol === protocol &&
+        ((own.port === port && serviceAddresses(service).includes(destination)) || (own.nodePort === port && isNode)),
+    ),
+  )
+}
+
+/** The addressed Service, or else every Service that has the destination as an endpoint. */
+export function servicesOfFailure(context: Context, connection: Connection): readonly Service[] {
+  const addressed = addressedService(context, connection)
+  if (addressed !== undefined) return [addressed]
+  const { destination, port, protocol } = connection
+  return [...context.cluster.services.values()].filter((service) =>
+    slicesOfService(context, service).some(
+      ({ ports, endpoints }) =>
+        ports.some((own) => own.port === port && own.protocol === protocol) &&
+        endpoints.some(({ addresses }) => addresses.includes(destination)),
+    ),
+  )
+}
+
+/** Every IP address at which a client can reach the Service, its own addresses first. */
+export function destinationsOfService({ cluster }: Context, service: Service): readonly string[] {
+  // Use the selected pods, to avoid computing the EndpointSlices of the whole cluster.
+  return [
+    ...serviceAddresses(service),
+    ...inputSlicesOfService(cluster, service).flatMap(({ endpoints }) =>
+      endpoints.flatMap(({ addresses }) => addresses),
+    ),
+    ...selectedPods(cluster, service).flatMap(({ podIPs }) => podIPs),
+    ...(service.ports.some(({ nodePort }) => nodePort !== 0) ? allNodeIps(cluster) : []),
+  ]
+}
+
+export function endpointAddresses(context: Context, service: Service): readonly string[] {
+  return slicesOfService(context, service).flatMap(({ endpoints }) => endpoints.flatMap(({ addresses }) => addresses))
+}
+
+export function readyAddresses(context: Context, service: Service): readonly string[] {
+  return slicesOfService(context, service).flatMap(({ endpoints }) =>
+    endpoints.filter(({ conditions }) => conditions.ready !== false).flatMap(({ addresses }) => addresses),
+  )
+}
+
+/** The IP address of `IP:PORT`. */
+export function ipOfEndpoint(endpoint: string): string | undefined {
+  const ip = parseEndpoint(endpoint)?.ip
+  return ip && printIp(ip)
+}
+
+function slicesOfService(context: Context, { meta }: Service): readonly EndpointSlice[] {
+  return slicesByService(context).get(keyOf(meta)) ?? []
+}
+
+const slicesByService = memoizePerContext((context) =>
+  groupBy(slicesOf(context).value, ({ meta }) => `${meta.namespace}/${meta.labels[serviceNameLabel]}`),
+)
+
+const allNodeIps = memoize(({ nodes }: Cluster) => new Set([...nodes.values()].flatMap((node) => nodeIps(node))))

@@ -1,0 +1,61 @@
+/** `path` with node state: which nodes to read, and what their state adds to the result. */
+
+import type { Context } from '#context/context'
+import { slicesOf } from '#context/environment/endpoint-slices'
+import { datapathTable } from '#diagnosis/path/datapaths'
+import { type PathReport, type PathRequest, queryPath } from '#diagnosis/path/path'
+import type { PacketPath } from '#model/path'
+import { hostFindings } from './check-nodes'
+import { ipOfEndpoint } from './failure-service'
+import { nodeStateOf } from './node-state'
+
+/** A Service can have backends on every node. Nodes beyond this number are followed through computed rules. */
+const maxNodes = 20
+
+/** The nodes that the packet can cross according to the objects, the source first. */
+export function nodesOfPath(context: Context, walk: PacketPath): readonly string[] {
+  const targets = new Set(walk.request.targets.map(({ address }) => ipOfEndpoint(address)))
+  const backends = slicesOf(context).value.flatMap(({ endpoints }) =>
+    endpoints.flatMap(({ addresses: [address = ''], nodeName }) => (targets.has(address) ? (nodeName ?? []) : [])),
+  )
+  return [...new Set([...crossedNodes(walk), ...backends])].slice(0, maxNodes)
+}
+
+function crossedNodes({ request, reply }: PacketPath): readonly string[] {
+  return [...new Set([...request.steps, ...(reply?.steps ?? [])].flatMap(({ at }) => at.node ?? []))]
+}
+
+/** These faults stop some packets, or some connections, on any path through the node. */
+const partialFaults = ['node.mtu-mismatch', 'node.conntrack-full', 'node.conntrack-stale']
+
+export function pathWithNodes(context: Context, request: PathRequest): PathReport {
+  const report = queryPath(context, request)
+  const { nodes } = context
+  if (nodes === undefined) return report
+  const crossed = crossedNodes(report.walk)
+  const { gaps } = nodeStateOf(context)
+  const assumptions = crossed.flatMap((node) => {
+    const reason =
+      gaps.find((gap) => gap.node === node)?.reason ?? (nodes.snapshots.has(node) ? undefined : 'it was not requested')
+    return reason === undefined
+      ? []
+      : `node ${node} has its expected rules and routes, because its state was not read: ${reason}`
+  })
+  const { followsRoutes } = datapathTable[report.walk.datapath]
+  const faults = crossed
+    .flatMap((node) => hostFindings(context, node))
+    .filter(({ code }) => !followsRoutes || partialFaults.includes(code))
+    .map(({ code, message, object, hint }) => ({
+      code,
+      severity: 'warning' as const,
+      message,
+      hint,
+      ...(object && { object }),
+    }))
+  const { coverage } = report.result
+  return {
+    ...report,
+    result: { ...report.result, coverage: { ...coverage, assumptions: [...coverage.assumptions, ...assumptions] } },
+    findings: [...report.findings, ...faults],
+  }
+}

@@ -1,0 +1,66 @@
+/** Finds recorded connections that succeeded although the current policies deny them. */
+
+import { createFlowEvaluator, evaluateFlow } from '#analysis/policy/audit/evaluate-flow'
+import type { ExplainFinding } from '#analysis/service/explanation'
+import { printEndpoint } from '#base/ip'
+import type { Context } from '#context/context'
+import { preparedPoliciesOf } from '#context/policies'
+import { indexDirectory } from '#flows/directory'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { printInstant } from '#flows/instant'
+import type { ObservedFlow } from '#flows/observed-flow'
+import { refOf } from '#model/meta'
+import { diagnosisFinding } from '../findings'
+import { explainFlow } from '../policy/explain-flow'
+import { type CausedFinding, isDenialOf } from './failure-finding'
+import { servicesOfFailure } from './failure-service'
+
+const maxFindings = 20
+
+/** Uses only the client's records of TCP connections, because only those prove a reply. */
+export function unenforcedDenials<Cause extends ExplainFinding>(
+  context: Context,
+  flows: readonly ObservedFlow[],
+  others: readonly Cause[],
+): readonly CausedFinding<Cause>[] {
+  // A policy that is not evaluated could allow the connection.
+  if (flows.length === 0 || context.gaps.some(({ policy }) => policy !== undefined)) return []
+  const directory = indexDirectory(directoryOfCluster(context.cluster))
+  const evaluator = createFlowEvaluator(preparedPoliciesOf(context).policyIndex, directory)
+  const findings = new Map<string, CausedFinding<Cause>>()
+  for (const flow of flows) {
+    const { pod, peer, peerAddress, peerPort } = flow
+    if (flow.direction !== 'EGRESS' || flow.protocol !== 'TCP' || flow.decision !== 'ALLOW') continue
+    const client = { kind: 'Pod', name: pod.name, ...pod.workload, namespace: pod.namespace ?? 'default' }
+    const target =
+      peer === null
+        ? printEndpoint(peerAddress ?? '', peerPort ?? 0)
+        : `${peer.namespace}/${peer.workload?.name ?? peer.name} port ${peerPort}`
+    const key = `${client.namespace}/${client.name} ${target}`
+    if (findings.has(key) || findings.size === maxFindings || evaluateFlow(evaluator, flow).kind !== 'denied') continue
+    const { verdict, reasons } = explainFlow({ context, directory, manifests: [] }, flow)
+    if (verdict !== 'denied') continue
+    const finding = diagnosisFinding('flow.prediction-differs', {
+      object: client,
+      message: `connections to ${target} succeed, although network policy denies them`,
+      hint: 'check that the network plugin enforces the policy; a connection that is older than the policy fails when it reconnects',
+    })
+    const lastSeen = printInstant(flow.lastSeen).replace(/\.\d+/, '')
+    const services = servicesOfFailure(context, {
+      destination: peerAddress ?? '',
+      port: peerPort ?? 0,
+      protocol: 'TCP',
+    }).map(({ meta }) => refOf(meta))
+    findings.set(key, {
+      finding: {
+        ...finding,
+        severity: 'warning',
+        evidence: [`Predicted: denied: ${reasons[0]?.text}`, `Observed: answered, last at ${lastSeen}`],
+        observation: `${client.namespace}/${client.name} to ${target}: answered, last at ${lastSeen}, so the policy is not enforced`,
+        causeId: 'unenforced policy',
+      },
+      cause: others.find((one) => one.severity !== 'info' && isDenialOf(services, one)),
+    })
+  }
+  return [...findings.values()]
+}

@@ -1,0 +1,57 @@
+/** The table of datapaths. To add a datapath, implement a `PathFinder` and add a row here. */
+
+import type { Context } from '#context/context'
+import { isBrokenConfig } from '#context/coverage/object-gaps'
+import type { Datapath } from '#context/environment/detect-environment'
+import { slicesOf } from '#context/environment/endpoint-slices'
+import { badRequest } from '#context/query-error'
+import { requireNode } from '#context/targets/require-node'
+import type { Gap } from '#model/gap'
+import { gapMayHideKinds } from '#model/gap'
+import type { PathQuery } from '#model/path'
+import { ciliumPathFinder, kubeProxyPathFinder, type PathFinder, type PathFinderRequest } from './path-finder'
+
+export type DatapathRow = {
+  readonly usesKubeProxy: boolean
+  /** Whether this datapath's paths use the nodes' real routes and links when those are known. */
+  readonly followsRoutes: boolean
+  readonly pathFinder: (context: Context, request: PathFinderRequest) => PathFinder
+  /** The gaps in the datapath's own configuration that could change the path. */
+  readonly gaps: (context: Context, query: PathQuery) => readonly Gap[]
+}
+
+export const datapathTable: Readonly<Record<Datapath, DatapathRow>> = {
+  cilium: { usesKubeProxy: false, followsRoutes: false, pathFinder: ciliumPathFinder, gaps: ciliumGaps },
+  iptables: {
+    usesKubeProxy: true,
+    followsRoutes: true,
+    pathFinder: (context, request) => kubeProxyPathFinder(context, request, 'iptables'),
+    gaps: () => [],
+  },
+  nftables: {
+    usesKubeProxy: true,
+    followsRoutes: true,
+    pathFinder: (context, request) => kubeProxyPathFinder(context, request, 'nftables'),
+    gaps: () => [],
+  },
+}
+
+export function createPathFinder(context: Context, request: PathFinderRequest): PathFinder {
+  const { cluster, rules, environment } = context
+  for (const node of request.devices?.keys() ?? []) requireNode(cluster, node, '--device')
+  for (const { node } of request.state ?? []) requireNode(cluster, node, '--state')
+  for (const { node, files } of rules) {
+    if (node === undefined) throw badRequest(`--ruleset ${files[0]} does not specify a node; use NODE=FILE`)
+    requireNode(cluster, node, '--ruleset')
+  }
+  const pathFinder = datapathTable[environment.datapath.value].pathFinder(context, request)
+  return { ...pathFinder, findings: [...context.findings, ...slicesOf(context).findings, ...pathFinder.findings] }
+}
+
+function ciliumGaps({ gaps }: Context, { destination }: PathQuery): readonly Gap[] {
+  const kinds =
+    destination.pod === undefined && destination.node === undefined
+      ? ['CiliumEgressGatewayPolicy', 'CiliumLocalRedirectPolicy']
+      : []
+  return gaps.filter((gap) => isBrokenConfig(gap, 'cilium-config') || gapMayHideKinds(gap, kinds))
+}

@@ -1,0 +1,115 @@
+/** Prepares the detected datapath to follow packets. */
+
+import type { Finding } from '#base/finding'
+import type { CiliumNetwork } from '#cilium/path/cilium-network'
+import { buildCiliumNetwork } from '#cilium/path/cilium-network'
+import { findCiliumPath } from '#cilium/path/find-path'
+import { readCiliumState } from '#cilium/path/read-state'
+import { createCiliumState } from '#cilium/path/state-tables'
+import type { EndpointNamer } from '#cilium/replay/endpoint-names'
+import { ciliumEndpointNamer, kubernetesEndpointNamer } from '#cilium/replay/endpoint-names'
+import type { Context } from '#context/context'
+import { memoizePerContext } from '#context/context'
+import { slicesOf } from '#context/environment/endpoint-slices'
+import { ciliumOptions, proxySettings, unusedCiliumOptions, unusedOptions } from '#context/environment/engine-settings'
+import { policyEngines } from '#context/environment/policy-engines'
+import { preparedPoliciesOf } from '#context/policies'
+import { badRequest } from '#context/query-error'
+import { findKubeProxyPath } from '#kube-proxy/path/find-path'
+import { createPathContext } from '#kube-proxy/path/path-context'
+import type { PacketPath, PathQuery } from '#model/path'
+import { nodeStateSettings } from '../node/route-on-nodes'
+import type { StateDumpFile } from './kube-proxy-state'
+import { parseKubeProxyState } from './kube-proxy-state'
+
+export type PathFinderRequest = {
+  /** Connection tracking and NAT tables of nodes. */
+  readonly state?: readonly StateDumpFile[] | undefined
+  /** Cilium: extra device addresses, by node and device name. */
+  readonly devices?: ReadonlyMap<string, ReadonlyMap<string, readonly string[]>> | undefined
+}
+
+export type PathFinder = {
+  /** Follows one packet. Each call starts from the given conntrack and NAT state, unaffected by earlier calls. */
+  readonly walk: (question: PathQuery) => PacketPath
+  /** Returns a function that names addresses as Hubble does. */
+  readonly names: () => EndpointNamer
+  readonly findings: readonly Finding[]
+}
+
+function prepareNet(context: Context, devices?: PathFinderRequest['devices']): CiliumNetwork {
+  return buildCiliumNetwork(context.cluster, {
+    slices: slicesOf(context).value,
+    cilium: ciliumOptions(context),
+    ...(devices && { devices }),
+  })
+}
+
+const sharedNet = memoizePerContext(prepareNet)
+
+export function ciliumPathFinder(context: Context, { state: given = [], devices }: PathFinderRequest): PathFinder {
+  const { environment, options, rules } = context
+  if (rules.length > 0) {
+    throw badRequest(
+      `--ruleset has no effect on the Cilium datapath (${environment.datapath.evidence ?? 'selected by an option'}); add --datapath iptables or nftables, or remove it`,
+    )
+  }
+  if (options.semantics !== undefined && !policyEngines[options.semantics].usesCiliumSettings)
+    throw badRequest('the Cilium datapath always uses Cilium policy semantics; remove --semantics')
+  const net = devices === undefined ? sharedNet(context) : prepareNet(context, devices)
+  return {
+    walk: (question) => {
+      const state = createCiliumState(environment.ciliumVersion.value)
+      const node = question.source.node ?? question.entryNode ?? question.destination.node ?? net.nodeNames[0] ?? ''
+      const findings = readCiliumState(state, given, node)
+      const path = findCiliumPath(net, question, state)
+      return { ...path, findings: [...findings, ...path.findings] }
+    },
+    names: () => ciliumEndpointNamer(net),
+    findings: unusedOptions(
+      {
+        '--cluster-cidr': options.kubeProxy?.detectLocal,
+        '--masquerade-all': options.kubeProxy?.masqueradeAll,
+        '--service-cidr': options.serviceCidrs,
+        '--layout': options.layout,
+      },
+      'on the Cilium datapath',
+    ),
+  }
+}
+
+export function kubeProxyPathFinder(
+  context: Context,
+  { state = [], devices }: PathFinderRequest,
+  datapath: 'iptables' | 'nftables',
+): PathFinder {
+  const { cluster, environment, options, rules } = context
+  const { findings, ...tables } = parseKubeProxyState(cluster, state)
+  const policyIndex = createPathContext({
+    cluster,
+    slices: slicesOf(context).value,
+    datapath,
+    settings: proxySettings(context),
+    layout: environment.nftablesLayout.value,
+    serviceCidrs: environment.serviceCidrs.value,
+    ...nodeStateSettings(context),
+    policies: preparedPoliciesOf(context).base,
+    ...tables,
+    seed: 1,
+  })
+  const unused = {
+    '--device': devices,
+
+    ...(datapath === 'iptables' && { '--service-cidr': options.serviceCidrs, '--layout': options.layout }),
+  }
+  return {
+    walk: (question) => findKubeProxyPath(policyIndex, question),
+    names: () => kubernetesEndpointNamer(cluster),
+    findings: [
+      ...rules.flatMap((dump) => dump.findings),
+      ...findings,
+      ...unusedCiliumOptions(context),
+      ...unusedOptions(unused, `on the ${datapath} datapath`),
+    ],
+  }
+}

@@ -1,0 +1,102 @@
+/** The `path` query: one packet across the cluster, node by node, and optionally its reply. */
+
+import type { Context } from '#context/context'
+import type { Coverage } from '#context/coverage/coverage'
+import { coverageOf } from '#context/coverage/coverage'
+import { lookUpOrReportGap } from '#context/coverage/object-gaps'
+import { modeledProxyMode } from '#context/environment/engine-settings'
+import { contextWithEnforcedPolicies } from '#context/platform/enforcement'
+import type { Report } from '#context/report'
+import { statusOf } from '#context/report'
+import { readEndpoints } from '#context/targets/packet-endpoints'
+import { relatedFindings } from '#context/targets/related-findings'
+import { requireNode } from '#context/targets/require-node'
+import type { ProtocolName } from '#context/targets/target-syntax'
+import { parseProtocol } from '#context/targets/target-syntax'
+import { reportUnreachedBackend } from '#kube-proxy/path/unreached-backend'
+import type { IcmpInnerPacket, PacketPath, PathQuery } from '#model/path'
+import { pathJson } from '#netfilter/trace/print/print-path'
+import { pathNotes } from '../platform/path-notes'
+import { createPathFinder, datapathTable } from './datapaths'
+import { followWithIpvs } from './ipvs-path'
+import type { PathFinder, PathFinderRequest } from './path-finder'
+import { applyGapsToPath } from './path-gaps'
+
+export type PathRequest = PathFinderRequest & {
+  readonly source: string
+  readonly to: string
+  /** A number or a port name. For ICMP, the type or `type/code`. */
+  readonly port?: number | string | undefined
+  readonly protocol?: ProtocolName | undefined
+  readonly sourcePort?: number | undefined
+  /** The node at which an external packet enters. */
+  readonly node?: string | undefined
+  /** The `IP:PORT` of the backend to follow. */
+  readonly backend?: string | undefined
+  readonly reply?: boolean | undefined
+  /** The packet that an ICMP error quotes. */
+  readonly about?: IcmpInnerPacket | undefined
+}
+
+export type PathResult = Omit<PacketPath, 'findings'> & { readonly coverage: Coverage }
+
+export type PathReport = Report<PathResult> &
+  Pick<PathFinder, 'names'> & {
+    readonly question: PathQuery
+    readonly walk: PacketPath
+    readonly notes: readonly string[]
+  }
+
+export const defaultSourcePort = 43210
+
+export function queryPath(given: Context, request: PathRequest): PathReport {
+  const context = contextWithEnforcedPolicies(given)
+  const { source, to, port, node, backend, about } = request
+  requireNode(context.cluster, node)
+  const pathFinder = createPathFinder(context, request)
+  const { question, notes } = lookUpOrReportGap(context, [source, to], () =>
+    readEndpoints(context.cluster, {
+      source,
+      target: to,
+      protocol: parseProtocol(request.protocol),
+      sourcePort: request.sourcePort ?? defaultSourcePort,
+      namespace: context.namespace,
+      isReplyWanted: request.reply === true,
+      ...(port !== undefined && { port: String(port) }),
+      ...(node !== undefined && { entryNode: node }),
+      ...(backend !== undefined && { backend }),
+      ...(about !== undefined && { about }),
+    }),
+  )
+  const traced = followWithIpvs(context, pathFinder, question)
+  const { walk, gaps } = applyGapsToPath(context, question, traced)
+  const findings = [...pathFinder.findings, ...walk.findings, ...reportUnreachedBackend(walk, backend)]
+  return {
+    result: {
+      ...pathJson(walk),
+      coverage: coverageOf(context, gaps, [
+        ...noteDatapath(context, question, traced),
+        ...pathNotes(context, question, traced, request),
+      ]),
+    },
+    status: statusOf([walk.request, walk.reply].flatMap((leg) => leg?.verdict ?? [])),
+    findings: relatedFindings(context.cluster, findings, { ip: question.destination.ip, port: question.port }),
+    question,
+    walk,
+    notes,
+    names: pathFinder.names,
+  }
+}
+
+function noteDatapath(context: Context, question: PathQuery, { request }: PacketPath): readonly string[] {
+  const { datapath, kubeProxyMode } = context.environment
+  if (datapathTable[datapath.value].usesKubeProxy && modeledProxyMode[kubeProxyMode.value] !== kubeProxyMode.value) {
+    if (request.steps.some(({ at }) => context.rules.some(({ node, isIpvs }) => isIpvs && node === at.node))) return []
+    return [`kube-proxy in IPVS mode (${kubeProxyMode.evidence}) routes as in iptables mode. IPVS is not modeled`]
+  }
+  if (datapath.source !== 'default') return []
+  const assumption = 'the Cilium datapath, because the input shows neither Cilium nor kube-proxy'
+  const { verdict } = datapathTable.iptables.pathFinder(context, {}).walk({ ...question, isReplyWanted: false }).request
+  if (statusOf([verdict]) === statusOf([request.verdict])) return [`${assumption} (see --datapath)`]
+  return [`${assumption}. With --datapath iptables the verdict is ${verdict.kind}`]
+}

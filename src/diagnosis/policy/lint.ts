@@ -1,0 +1,61 @@
+/** The `lint` query: mistakes in policies, most severe first. */
+
+import { lintPolicies } from '#analysis/policy/lint/lint-policies'
+import type { Finding, Severity } from '#base/finding'
+import { lintTrafficPolicies } from '#bpf/traffic-policy/lint-traffic-policies'
+import type { Context } from '#context/context'
+import { gapFinding } from '#context/coverage/coverage'
+import { gapMayHidePods } from '#context/coverage/object-gaps'
+import { gapMayHidePolicy } from '#context/coverage/policy-gaps'
+import { isNodeLocalDns } from '#context/environment/engine-settings'
+import { isAboutHostNetworkPeer } from '#context/platform/host-network-peers'
+import { policyFindings, preparedPoliciesOf } from '#context/policies'
+import type { Report } from '#context/report'
+import { requireNamespace } from '#context/targets/require-node'
+import { trafficPolicyGapKind } from '#model/traffic-policy/pod-attachment'
+
+/** With `namespace`, the result covers the policies of that namespace and the cluster-wide ones. */
+export function queryLint(
+  context: Context,
+  namespace?: string,
+): Report<readonly Finding[]> & { readonly policyCount: number } {
+  const { cluster, environment } = context
+  requireNamespace(cluster, namespace)
+  const isInScope = (own: string | undefined): boolean => namespace === undefined || !own || own === namespace
+  const findings = policyFindings(context)
+  const problems = [
+    ...findings.filter(isAboutPolicies),
+    ...lintPolicies(
+      preparedPoliciesOf(context).base,
+      environment.nodeLocalDns.value.filter((address) => isNodeLocalDns(context, address)),
+    ),
+    ...lintTrafficPolicies(cluster),
+  ].filter((one) => isInScope(one.object?.namespace) && !isAboutHostNetworkPeer(cluster, one))
+  // An invalid policy is already among the problems, and TrafficPolicy has its own lint.
+  const gaps = context.gaps.filter(
+    (gap) =>
+      gapMayHidePods(gap) ||
+      (gapMayHidePolicy(context, gap) &&
+        gap.kind !== trafficPolicyGapKind &&
+        !problems.some(({ origin }) => origin !== undefined && origin === gap.origin)),
+  )
+  return {
+    result: [...problems, ...gaps.map(gapFinding)].sort((a, b) => rank[a.severity] - rank[b.severity]),
+    status: problems.some(({ severity }) => severity !== 'info') ? 'failed' : gaps.length > 0 ? 'unknown' : 'ok',
+    findings: findings.filter((finding) => !isAboutPolicies(finding)),
+    policyCount: [
+      cluster.networkPolicies,
+      preparedPoliciesOf(context).base.semantics.ownPolicies(cluster),
+      cluster.trafficPolicies,
+    ].flatMap((policies) => [...policies.values()].filter(({ meta }) => isInScope(meta.namespace))).length,
+  }
+}
+
+const rank: Readonly<Record<Severity, number>> = { error: 0, warning: 1, info: 2 }
+
+const policyKinds =
+  /Policy(?:\.|$)|NetworkSet$|^Tier$|^HostEndpoint$|^CiliumCIDRGroup$|^TrafficPolicyBinding$|^Edge|^VPCAttachment$/
+
+function isAboutPolicies({ code, object }: Finding): boolean {
+  return code.startsWith('policy.') || (object !== undefined && policyKinds.test(object.kind))
+}
