@@ -18,6 +18,8 @@ function compareMasquerade(view: ServiceView, answers: NodeServiceResults): read
   const wrong = expectedAndDumpedTraces(answers).flatMap(({ actual, wanted }) => {
     const [is, should] = [masqueradeFrequency(actual), masqueradeFrequency(wanted)]
     if (is === should || is === 'some' || should === 'some' || !isComparable(view, answers, actual)) return []
+    // Network plugins masquerade all traffic that leaves the pod network, such as traffic to the API server.
+    if (is === 'always' && !actual.trace.targets.some(({ address }) => isPodOf(view, address))) return []
     const did = is === 'always' ? 'is translated to an address of the node' : 'is unchanged'
     const rule = actual.trace.masquerade[0]?.rule
     const from =

@@ -45,7 +45,8 @@ export function applyMark(place: TargetContext, path: TraceBranch): TraceBranch 
 /** Sets the packet mark. The rule is recorded as its cause only if it sets new bits, so a repeated mark keeps its first cause. */
 function setMark(place: TargetContext, path: TraceBranch, mark: number | undefined): TraceBranch {
   const before = path.fields.mark
-  const isSet = mark !== undefined && before !== undefined && (mark & ~before) !== 0
+  // Policy engines record their decisions as marks in the filter table. Those marks trigger no masquerade.
+  const isSet = mark !== undefined && before !== undefined && (mark & ~before) !== 0 && place.table !== 'filter'
   const cause = { rule: place.caller ?? place.rule, conditions: place.conditions }
   const marked = { ...path, fields: { ...path.fields, mark }, markCause: isSet ? cause : path.markCause }
   return withHop(marked, markHop(place, 'mark', mark))
