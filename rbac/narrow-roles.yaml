@@ -3,8 +3,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: portolan-services}
 rules:
-  - {apiGroups: [crd.projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, networkpolicies], verbs: [list]}
+  - {apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, networkpolicies], verbs: [list]}
   - {apiGroups: [""], resources: [serviceaccounts, services, pods, endpoints, nodes, namespaces], verbs: [list]}
+  - {apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list]}
+  - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list]}
   - {apiGroups: [security.istio.io], resources: [authorizationpolicies, peerauthentications], verbs: [list]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list]}
   - {apiGroups: [networking.k8s.io], resources: [servicecidrs, networkpolicies], verbs: [list]}
@@ -19,8 +21,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: portolan-policies}
 rules:
-  - {apiGroups: [crd.projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, networkpolicies], verbs: [list]}
+  - {apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, networkpolicies], verbs: [list]}
   - {apiGroups: [""], resources: [serviceaccounts, services, pods, endpoints, nodes, namespaces], verbs: [list]}
+  - {apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list]}
+  - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list]}
   - {apiGroups: [security.istio.io], resources: [authorizationpolicies, peerauthentications], verbs: [list]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list]}
   - {apiGroups: [networking.k8s.io], resources: [networkpolicies, ingresses], verbs: [list]}
@@ -37,8 +41,10 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: portolan-cilium}
 rules:
-  - {apiGroups: [crd.projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, networkpolicies], verbs: [list]}
+  - {apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, networkpolicies], verbs: [list]}
   - {apiGroups: [""], resources: [serviceaccounts, services, pods, endpoints, nodes, namespaces], verbs: [list]}
+  - {apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list]}
+  - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list]}
   - {apiGroups: [security.istio.io], resources: [authorizationpolicies, peerauthentications], verbs: [list]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list]}
   - {apiGroups: [networking.k8s.io], resources: [servicecidrs, networkpolicies], verbs: [list]}

@@ -1,6 +1,7 @@
 /** Removes what can be secret from the objects that go into an archive. */
 
 import { isRecord } from '#base/json'
+import { isNetworkPolicyKind } from '#manifests/gaps/foreign-policy'
 import type { RawObject, RawRecord } from '#manifests/text/raw-object'
 import { clusterKinds, optionalClusterKinds, unsupportedClusterKinds } from './cluster/kinds'
 
@@ -9,8 +10,8 @@ const readKinds = [clusterKinds, unsupportedClusterKinds, optionalClusterKinds].
 /** Removes sensitive fields. Returns undefined for Secrets, other applications' ConfigMaps and every kind that Portolan does not read. */
 export function redactObject({ kind, apiVersion, value }: RawObject): RawRecord | undefined {
   const { name, namespace } = isRecord(value.metadata) ? value.metadata : { name: undefined, namespace: undefined }
-  if (!readKinds.some((one) => one.kind === kind && one.names?.some((own) => own.name === name) !== false))
-    return undefined
+  const isRead = readKinds.some((one) => one.kind === kind && one.names?.some((own) => own.name === name) !== false)
+  if (!isRead && !isNetworkPolicyKind(kind, apiVersion)) return undefined
   // Only warnings about Services are read, and other Events can quote anything.
   if (kind === 'Event' && !(isRecord(value.involvedObject) && value.involvedObject.kind === 'Service')) return undefined
   // Keep the arguments of network components, because Portolan reads their settings from them.

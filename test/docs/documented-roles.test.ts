@@ -21,9 +21,9 @@ function kindsOf(commands: readonly ClusterCommand[]): readonly ClusterKind[] {
 /** API groups removed in Kubernetes 1.16 are read only if served, and need no rule. */
 function rulesOf(kinds: readonly ClusterKind[]): readonly string[] {
   const groups = new Map<string, string[]>()
-  for (const { groups: served, resource, hasOwnObjects, names } of kinds) {
+  for (const { groups: served, resource, hasOwnObjects, requiredGroups, names } of kinds) {
     if (names !== undefined) continue
-    const key = (hasOwnObjects ? served : served.slice(0, 1)).map((group) => group || '""').join(', ')
+    const key = (hasOwnObjects || requiredGroups ? served : served.slice(0, 1)).map((group) => group || '""').join(', ')
     groups.set(key, [...(groups.get(key) ?? []), resource])
   }
   const lists = [...groups].map(

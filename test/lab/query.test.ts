@@ -75,29 +75,58 @@ describeLab('queries against a real API server', () => {
     expect((await run('nftables --node a', lab.kubeconfig)).out).toContain('Drop traffic to unallocated ClusterIPs')
   })
 
-  test('a Calico policy in the cluster decides the verdict', async () => {
-    const group = 'crd.projectcalico.org'
+  /** Installs a CRD, checks that it changes nothing by itself, and creates the policy `shop/deny`. Returns the policy's path. */
+  async function addPolicy(apiVersion: string, kind: string, spec: object): Promise<string> {
+    const [group, version] = apiVersion.split('/')
+    const plural = kind.toLowerCase().replace(/y$/, 'ies')
     const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } }
     await lab.api('POST', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions', {
-      metadata: { name: `networkpolicies.${group}` },
+      metadata: { name: `${plural}.${group}` },
       spec: {
         group,
         scope: 'Namespaced',
-        names: { kind: 'NetworkPolicy', plural: 'networkpolicies' },
-        versions: [{ name: 'v1', served: true, storage: true, schema }],
+        names: { kind, plural },
+        versions: [{ name: version, served: true, storage: true, schema }],
       },
     })
-    await kubectl(`wait --for=condition=Established crd/networkpolicies.${group}`)
+    await kubectl(`wait --for=condition=Established crd/${plural}.${group}`)
     expect((await run(connection, lab.kubeconfig)).code).toBe(0)
-    await lab.api('POST', `/apis/${group}/v1/namespaces/shop/networkpolicies`, {
-      apiVersion: `${group}/v1`,
-      kind: 'NetworkPolicy',
-      metadata: { name: 'deny' },
-      spec: { ingress: [{ action: 'Deny' }] },
-    })
+    const path = `/apis/${apiVersion}/namespaces/shop/${plural}`
+    await lab.api('POST', path, { apiVersion, kind, metadata: { name: 'deny' }, spec })
+    return `${path}/deny`
+  }
+
+  test.each([
+    ['networking.k8s.aws/v1alpha1', 'ApplicationNetworkPolicy'],
+    ['networking.gke.io/v1alpha1', 'FQDNNetworkPolicy'],
+    ['security.example.com/v1', 'FutureNetworkPolicy'],
+  ])('a policy of %s %s makes the verdict unknown', async (apiVersion, kind) => {
+    const path = await addPolicy(apiVersion, kind, { podSelector: {} })
     await expect
       .poll(() => run(connection, lab.kubeconfig), { timeout: 30_000 })
-      .toMatchObject({ code: 1, out: expect.stringContaining('NetworkPolicy.projectcalico.org shop/deny') })
-    expect((await run(`${connection} --semantics k8s`, lab.kubeconfig)).code).toBe(3)
+      .toMatchObject({ code: 3, out: expect.stringContaining(`${kind} shop/deny`) })
+    await lab.api('DELETE', path)
+  })
+
+  test.each(['projectcalico.org/v3', 'crd.projectcalico.org/v1'])(
+    'a Calico policy of %s decides the verdict',
+    async (apiVersion) => {
+      const path = await addPolicy(apiVersion, 'NetworkPolicy', { ingress: [{ action: 'Deny' }] })
+      await expect
+        .poll(() => run(connection, lab.kubeconfig), { timeout: 30_000 })
+        .toMatchObject({ code: 1, out: expect.stringContaining('NetworkPolicy.projectcalico.org shop/deny') })
+      expect((await run(`${connection} --semantics k8s`, lab.kubeconfig)).code).toBe(3)
+      await lab.api('DELETE', path)
+    },
+  )
+
+  test('a policy in Calico’s v3 group is read although the old group is also served', async () => {
+    await lab.api('POST', '/apis/projectcalico.org/v3/namespaces/shop/networkpolicies', {
+      apiVersion: 'projectcalico.org/v3',
+      kind: 'NetworkPolicy',
+      metadata: { name: 'migrated' },
+      spec: { ingress: [{ action: 'Deny' }] },
+    })
+    expect(await run(connection, lab.kubeconfig)).toMatchObject({ code: 1, out: expect.stringContaining('migrated') })
   })
 })

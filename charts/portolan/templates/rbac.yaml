@@ -126,6 +126,8 @@ rules:
   - {apiGroups: [""], resources: [serviceaccounts], verbs: [list, watch]}
   # Portolan does not evaluate these policies. It reads them to mark the verdicts that they could change.
   - {apiGroups: [crd.antrea.io], resources: [networkpolicies, clusternetworkpolicies], verbs: [list, watch]}
+  - {apiGroups: [networking.k8s.aws], resources: [clusternetworkpolicies, applicationnetworkpolicies], verbs: [list, watch]}
+  - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list, watch]}
   - {apiGroups: [security.istio.io], resources: [authorizationpolicies, peerauthentications], verbs: [list, watch]}
   - apiGroups: [policy.networking.k8s.io]
     resources: [adminnetworkpolicies, baselineadminnetworkpolicies, clusternetworkpolicies]

@@ -15,11 +15,21 @@ type ForeignKind = {
 }
 
 const antrea = { project: 'Antrea', groups: ['crd.antrea.io'], scope: antreaScope } as const
+const eks = { project: 'EKS', groups: ['networking.k8s.aws'] } as const
 const istio = { project: 'Istio', groups: ['security.istio.io'], isNamespaced: true } as const
 
 export const unsupportedPolicyKinds: readonly ForeignKind[] = [
   { ...antrea, kind: 'NetworkPolicy', isNamespaced: true },
   { ...antrea, kind: 'ClusterNetworkPolicy', isNamespaced: false },
+  { ...eks, kind: 'ClusterNetworkPolicy', isNamespaced: false, scope: eksClusterScope },
+  { ...eks, kind: 'ApplicationNetworkPolicy', isNamespaced: true, scope: selectedPods },
+  {
+    project: 'GKE',
+    kind: 'FQDNNetworkPolicy',
+    groups: ['networking.gke.io'],
+    isNamespaced: true,
+    scope: (spec) => ({ ...selectedPods(spec), directions: ['egress'] }),
+  },
   {
     ...istio,
     kind: 'AuthorizationPolicy',
@@ -63,11 +73,16 @@ export function unsupportedPolicyGap({ kind, apiVersion, value, origin }: RawObj
 }
 
 /**
- * Recognizes a network policy of an unknown API group, which can also be a typo. Multus policies are ignored, because they cover
- * only secondary interfaces.
+ * Whether objects of a kind can filter pod traffic, judged by its name. Staged and generated policies are not enforced, Multus
+ * policies cover only secondary interfaces, and Antrea's control plane API repeats other policies.
  */
+export function isNetworkPolicyKind(kind: string, apiVersion: string): boolean {
+  return /^(?!Staged|Generated|Multi)\w*NetworkPolicy$/.test(kind) && !apiVersion.startsWith('controlplane.antrea.io/')
+}
+
+/** Recognizes a network policy of an unknown API group, which can also be a typo. */
 function otherPolicyKind(kind: string, apiVersion: string, { namespace }: RawRecord): ForeignKind | undefined {
-  if (!/^(?!Staged|Multi)\w*NetworkPolicy$/.test(kind)) return undefined
+  if (!isNetworkPolicyKind(kind, apiVersion)) return undefined
   return { project: apiVersion, kind, groups: [apiVersion], isNamespaced: namespace !== undefined, scope: () => ({}) }
 }
 
@@ -108,6 +123,19 @@ function antreaScope(spec: RawRecord): PolicyScope {
     ...(subjects.length > 0 && { subjects }),
     isDenyOnly: hasOnlyActions(spec, ['Drop', 'Reject']),
   }
+}
+
+function selectedPods({ podSelector }: RawRecord): PolicyScope {
+  return { subjects: [{ pods: parseSelectorLeniently(podSelector) }] }
+}
+
+function eksClusterScope(spec: RawRecord): PolicyScope {
+  const { namespaces, pods } = recordOf(spec.subject)
+  const subject = {
+    pods: parseSelectorLeniently(recordOf(pods).podSelector),
+    namespaces: parseSelectorLeniently(namespaces ?? recordOf(pods).namespaceSelector),
+  }
+  return { directions: directionsWithRules(spec), subjects: [subject] }
 }
 
 /** A policy in Istio's default root namespace applies to the whole mesh. */

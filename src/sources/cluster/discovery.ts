@@ -1,9 +1,10 @@
 /** Uses API discovery to find which of the wanted kinds a cluster serves, and in which version. */
 
 import { isRecord } from '#base/json'
+import { isNetworkPolicyKind } from '#manifests/gaps/foreign-policy'
 import type { RawRecord } from '#manifests/text/raw-object'
 import { type ApiProblem, failureOf } from './api-errors'
-import type { ClusterKind } from './kinds'
+import { type ClusterKind, isListedKind } from './kinds'
 import { type ApiClient, ApiRequestError } from './request'
 
 export type DiscoveredKind = {
@@ -13,6 +14,8 @@ export type DiscoveredKind = {
   readonly path: string
   readonly resource: string
   readonly isNamespaced: boolean
+  /** The API server stores the objects itself, as it does for a CRD. An aggregated API can mirror another group. */
+  readonly isStored?: boolean
 }
 
 export type Discovery = {
@@ -23,9 +26,10 @@ export type Discovery = {
 }
 
 /** Throws a `Failure` when the server is unreachable. */
-export async function discoverKinds(client: ApiClient, requested: readonly ClusterKind[]): Promise<Discovery> {
+export async function discoverKinds(api: ApiClient, requested: readonly ClusterKind[]): Promise<Discovery> {
+  const client = withCachedResponses(api)
   const versions = await readGroups(client)
-  const wanted = requested.filter(({ requiredGroup = '' }) => versions.has(requiredGroup))
+  const wanted = requested.filter(({ requiredGroups = [''] }) => requiredGroups.some((group) => versions.has(group)))
   const groups = [...new Set(wanted.flatMap((kind) => kind.groups))].filter((group) => versions.has(group))
   const read = await Promise.all(
     groups.map(async (group): Promise<[string, Group]> => {
@@ -33,7 +37,60 @@ export async function discoverKinds(client: ApiClient, requested: readonly Clust
       return [group, await readGroup(client, versions.get(group) ?? [], kinds)]
     }),
   )
-  return sortOut(wanted, new Map(read))
+  const found = sortOut(wanted, new Map(read))
+  if (!requested.some(({ isForeign }) => isForeign)) return found
+  return { ...found, served: [...found.served, ...(await discoverOtherPolicies(client, versions))] }
+}
+
+function withCachedResponses(client: ApiClient): ApiClient {
+  const responses = new Map<string, Promise<RawRecord>>()
+  const get = (path: string): Promise<RawRecord> => {
+    const response = responses.get(path) ?? client.get(path)
+    responses.set(path, response)
+    return response
+  }
+  return { ...client, get }
+}
+
+const parallelRequests = 16
+
+/** Finds the policy kinds that no table lists, so that their objects become coverage gaps. */
+async function discoverOtherPolicies(
+  client: ApiClient,
+  versions: ReadonlyMap<string, readonly string[]>,
+): Promise<readonly DiscoveredKind[]> {
+  // Of Kubernetes' own groups, only those for networking can have one.
+  const pending = [...versions]
+    .filter(([group]) => group.includes('networking') || (group.includes('.') && !group.endsWith('.k8s.io')))
+    .flatMap(([group, paths]) => paths.map((path) => ({ group, path })))
+  const found = new Map<string, DiscoveredKind>()
+  for (let start = 0; start < pending.length; start += parallelRequests) {
+    const batch = pending.slice(start, start + parallelRequests)
+    for (const one of (await Promise.all(batch.map((version) => otherPoliciesOf(client, version)))).flat()) {
+      const key = `${one.wanted.kind}.${one.wanted.groups[0]}`
+      if (!found.has(key)) found.set(key, one)
+    }
+  }
+  return [...found.values()]
+}
+
+async function otherPoliciesOf(
+  client: ApiClient,
+  { group, path }: { readonly group: string; readonly path: string },
+): Promise<readonly DiscoveredKind[]> {
+  try {
+    return resourcesOf(await client.get(path), path)
+      .filter(({ kind, apiVersion }) => isNetworkPolicyKind(kind, apiVersion) && !isListedKind(kind, group))
+      .map(({ kind, ...served }) => {
+        const { resource, isNamespaced } = served
+        const wanted = { kind, groups: [group], resource, isNamespaced, hasOwnObjects: false, isForeign: true }
+        return { ...served, wanted }
+      })
+  } catch (error) {
+    // The API server always serves discovery for CRDs. An unavailable group is an aggregated API, such as a metrics adapter.
+    if (error instanceof ApiRequestError) return []
+    throw error
+  }
 }
 
 function sortOut(wanted: readonly ClusterKind[], groups: ReadonlyMap<string, Group>): Discovery {
@@ -43,7 +100,10 @@ function sortOut(wanted: readonly ClusterKind[], groups: ReadonlyMap<string, Gro
   for (const kind of wanted) {
     const found = kind.groups.flatMap((group) => groups.get(group)?.kinds.get(kind.kind) ?? [])
     const problem = kind.groups.map((group) => groups.get(group)?.problem).find((one) => one !== undefined)
-    for (const one of kind.hasOwnObjects ? found : found.slice(0, 1)) served.push({ ...one, wanted: kind })
+    // During a migration to Calico's v3 CRDs, both of its groups store objects.
+    const hasOwn = ({ isStored }: (typeof found)[number]): boolean =>
+      kind.hasOwnObjects || (kind.requiredGroups !== undefined && isStored === true)
+    for (const one of found.filter((one, index) => index === 0 || hasOwn(one))) served.push({ ...one, wanted: kind })
     if (problem !== undefined && (found.length === 0 || kind.hasOwnObjects)) unread.push({ wanted: kind, problem })
     else if (found.length === 0) absent.push(kind)
   }
@@ -109,12 +169,12 @@ function resourcesOf(
       isPassing: false,
     })
   }
-  return resources.filter(isRecord).flatMap(({ name, kind, namespaced, verbs }) => {
+  return resources.filter(isRecord).flatMap(({ name, kind, namespaced, verbs, storageVersionHash }) => {
     const isListed = Array.isArray(verbs) && verbs.includes('list')
     // Skip subresources such as pods/log, which repeat another resource's kind.
     if (typeof kind !== 'string' || typeof name !== 'string' || !/^[a-z0-9]+$/.test(name) || !isListed) return []
-    return [
-      { kind, apiVersion: path.replace(/^\/apis?\//, ''), path, resource: name, isNamespaced: namespaced === true },
-    ]
+    const apiVersion = path.replace(/^\/apis?\//, '')
+    const isStored = typeof storageVersionHash === 'string'
+    return [{ kind, apiVersion, path, resource: name, isNamespaced: namespaced === true, isStored }]
   })
 }

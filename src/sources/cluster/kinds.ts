@@ -20,8 +20,8 @@ export type ClusterKind = {
   readonly hasOwnObjects: boolean
   /** Set for another project's kind, which is printed with its API group. */
   readonly isForeign?: boolean
-  /** The kind is read only from clusters that serve this API group. */
-  readonly requiredGroup?: string
+  /** The kind is read only from clusters that serve one of these API groups. */
+  readonly requiredGroups?: readonly string[]
   /** A role without this kind is not an error, and makes no verdict unknown. */
   readonly isOptional?: boolean
   readonly fieldSelector?: string
@@ -55,7 +55,7 @@ export const clusterKinds: ReadonlyMap<string, ClusterKind> = new Map(
   ]),
 )
 
-const calico = { hasOwnObjects: false, requiredGroup: calicoGroups[0] }
+const calico = { hasOwnObjects: false, requiredGroups: calicoGroups }
 
 /** Kinds by `Kind.group`: those that Calico needs, and the policies of projects that Portolan does not evaluate. */
 export const unsupportedClusterKinds: ReadonlyMap<string, ClusterKind> = new Map(
@@ -122,6 +122,13 @@ export function kindsNamed(wanted: readonly string[]): readonly ClusterKind[] {
     return [{ ...kind, names: kind.names.filter((one) => wanted.includes(`${name}/${one.name}`)) }]
   })
   return [...required, ...[...new Set(wanted)].flatMap((name) => optionalClusterKinds.get(name) ?? [])]
+}
+
+/** Whether one of the tables above has the kind in this API group. */
+export function isListedKind(kind: string, group: string): boolean {
+  return [...clusterKinds.values(), ...unsupportedClusterKinds.values()].some(
+    (one) => one.kind === kind && one.groups.includes(group),
+  )
 }
 
 /** Derives the resource name like apimachinery's UnsafeGuessKindToResource (pkg/api/meta/restmapper.go). */

@@ -130,8 +130,8 @@ async function readKinds(
         absent
           .filter(({ isOptional }) => !isOptional)
           .filter(
-            ({ kind, isForeign, requiredGroup }) =>
-              isForeign !== true && requiredGroup === undefined && !optionalKinds.includes(kind),
+            ({ kind, isForeign, requiredGroups }) =>
+              isForeign !== true && requiredGroups === undefined && !optionalKinds.includes(kind),
           ),
       ),
       ...notePartial(partial, problems),
