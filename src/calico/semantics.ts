@@ -43,6 +43,7 @@ export function calicoSemantics(cluster: Cluster): CalicoSemantics {
     hasEntities: false,
     usesLabelSelectors: true,
     allowsUnselected: true,
+    filtersBeforeSnat: true,
     dependsOnOtherObjects: services.memberships.size > 0,
     findings,
     compile: () => policies,
@@ -104,7 +105,7 @@ function rangesOf({ matchers }: FelixSettings, policies: readonly CompiledPolicy
 function nodeNotes(source: EndpointClass, target: EndpointClass): readonly string[] {
   const locality = localityOf(source.endpoint, target.endpoint)
   if (source.kind === 'node' && target.kind === 'pod' && locality !== 'same-node')
-    return ["through an IPIP or VXLAN tunnel, a node sends from its tunnel address; the node's own address is assumed"]
+    return ['through an IPIP or VXLAN tunnel, a node sends from its tunnel address']
   if (source.kind === 'pod' && target.kind === 'node' && locality !== 'apart')
     return ["defaultEndpointToHostAction is assumed to be Accept, as in Calico's manifests"]
   return []

@@ -11,7 +11,9 @@ export type NodeEvidence = {
   /** The nodes that were asked and did not supply their state. */
   readonly gaps: readonly NodeGap[]
   /** The objects that changed while the nodes were read. The nodes can lag behind, so these are not compared. */
-  readonly changing?: Readonly<Record<'services' | 'pods', ReadonlySet<string>>> | undefined
+  readonly changing?:
+    | (Readonly<Record<'services' | 'pods', ReadonlySet<string>>> & { readonly hasPolicyChange?: boolean })
+    | undefined
   /** The connections that succeeded in the last minute. */
   readonly successes?: readonly ObservedFlow[]
   /** Absent if flows were not read. */

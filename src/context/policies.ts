@@ -4,7 +4,6 @@ import { policyEngineFindings } from '#analysis/policy/policy-engine-findings'
 import type { Finding } from '#base/finding'
 import type { Gap } from '#model/gap'
 import type { EndpointConnection } from '#policy/evaluate/endpoint'
-import { evaluatePolicies } from '#policy/evaluate/evaluate-policies'
 import type { PolicyIndex } from '#policy/evaluate/policy-index'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
 import type { PolicyResult } from '#policy/evaluate/result'
@@ -13,7 +12,9 @@ import { memoizePerContext } from './context'
 import { withUnknownForUnreadPolicies } from './coverage/policy-gaps'
 import { ciliumOptions } from './environment/engine-settings'
 import { policyEngines } from './environment/policy-engines'
+import { withPluginDeviations } from './platform/deviations'
 import { unenforcedFindings } from './platform/enforcement'
+import { evaluateFromRealSource } from './platform/real-source'
 import { badRequest } from './query-error'
 
 export type PreparedPolicies = {
@@ -29,7 +30,9 @@ export type PreparedPolicies = {
 
 export const preparedPoliciesOf = memoizePerContext((context): PreparedPolicies => {
   const { cluster, environment, gaps } = context
-  const { semantics, findings } = policyEngines[environment.policyEngine.value].create(cluster, ciliumOptions(context))
+  const engine = policyEngines[environment.policyEngine.value].create(cluster, ciliumOptions(context))
+  const { findings } = engine
+  const semantics = withPluginDeviations(context, engine.semantics)
   const base = preparePolicies(cluster, { semantics })
   const used = new Set<Gap>()
   return {
@@ -70,6 +73,6 @@ export function evaluateConnection(
   connection: EndpointConnection,
 ): { readonly answer: PolicyResult; readonly gaps: readonly Gap[] } {
   const { policyIndex, track } = preparedPoliciesOf(context)
-  const { value: answer, gaps } = track(() => evaluatePolicies(policyIndex, connection))
+  const { value: answer, gaps } = track(() => evaluateFromRealSource(context, policyIndex, connection))
   return { answer, gaps: answer.allowed === null ? gaps : [] }
 }

@@ -32,6 +32,10 @@ export type HostRoute = {
   readonly type: string
   readonly metric: number
   readonly hops: readonly NextHop[]
+  /** The source address that the route prefers for the node's own packets. */
+  readonly source?: string | undefined
+  /** The program that added the route, such as `bird`. */
+  readonly protocol?: string | undefined
 }
 
 export type RoutingRule = {

@@ -104,7 +104,17 @@ function parseRoute(row: Row, family: Family): readonly HostRoute[] {
     dev === undefined ? [] : [{ device: String(dev), gateway: text(gateway) ?? text(child(via).host) }],
   )
   const [table, type] = [text(row.table) ?? 'main', text(row.type) ?? 'unicast']
-  return [{ table, prefix, type, metric: number(row.metric) ?? 0, hops }]
+  return [
+    {
+      table,
+      prefix,
+      type,
+      metric: number(row.metric) ?? 0,
+      hops,
+      source: text(row.prefsrc),
+      protocol: text(row.protocol),
+    },
+  ]
 }
 
 const specialSelectors = ['oif', 'tos', 'dscp', 'ipproto', 'sport', 'dport', 'sport_start', 'dport_start'].concat([

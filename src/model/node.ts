@@ -1,4 +1,5 @@
 /** A node with its addresses and pod CIDRs. Topology labels are in `meta.labels`. */
+import type { Ip } from '#base/ip'
 import type { Meta } from './meta'
 
 export type NodeAddress = { readonly type: string; readonly address: string }
@@ -16,6 +17,9 @@ export type ClusterNode = {
   /** The kubelet version, provider ID and OS image, which identify a distribution. */
   readonly system?: Readonly<Record<'version' | 'provider' | 'os', string>>
 }
+
+/** The address from which a node sends. `doubt` says why it could be the Node's own address instead. */
+export type NodeSource = { readonly ip: Ip; readonly because: string; readonly doubt?: string }
 
 export const zoneLabel = 'topology.kubernetes.io/zone'
 

@@ -12,7 +12,7 @@ export const components = {
   'kube-router': { containers: ['kube-router'] },
   antrea: { containers: ['antrea-agent'] },
   ovn: { containers: ['ovnkube-node', 'ovnkube-controller'] },
-  'aws-node': { containers: ['aws-node'] },
+  'aws-node': { containers: ['aws-node'], flagVariable: ['enforcing-mode', 'NETWORK_POLICY_ENFORCING_MODE'] },
   'aws-policy-agent': { containers: ['aws-eks-nodeagent'], image: 'aws-network-policy-agent' },
   'azure-cns': { containers: ['cns-container'] },
   'azure-npm': { containers: ['azure-npm'] },
@@ -51,7 +51,14 @@ export type DistributionRow = {
   /** The default settings of a kube-proxy that runs inside the distribution's own process. */
   readonly builtInProxy?: { readonly podCidr: string }
   /** A policy controller inside the distribution's own process, and the server flag that turns it off. */
-  readonly builtInPolicy?: { readonly offFlag: string }
+  readonly builtInPolicy?: { readonly offFlag: string; readonly agent: NetworkComponent }
+  /** Nodes with the label enforce policies without an agent pod, but only if the ConfigMap sets `key` to true. */
+  readonly managedPolicy?: {
+    readonly title: string
+    readonly label: readonly [key: string, value: string]
+    readonly configMap: string
+    readonly key: string
+  }
   /** The network plugin can run outside a pod. */
   readonly hasBuiltInPlugin?: boolean
   /** How to enable policy enforcement, if the distribution's own pod network ignores policies by default. */
@@ -78,7 +85,7 @@ export const distributions: readonly DistributionRow[] = [
     marks: { version: '+k3s', annotations: ['k3s.io/node-args'] },
     argsAnnotation: 'k3s.io/node-args',
     builtInProxy: { podCidr: '10.42.0.0/16' },
-    builtInPolicy: { offFlag: 'disable-network-policy' },
+    builtInPolicy: { offFlag: 'disable-network-policy', agent: 'kube-router' },
     hasBuiltInPlugin: true,
     enableDns: 'remove --disable=coredns from the k3s servers',
     source: 'k3s-io/k3s pkg/nodeconfig/nodeconfig.go, docs.k3s.io/networking/networking-services',
@@ -103,9 +110,16 @@ export const distributions: readonly DistributionRow[] = [
     title: 'EKS',
     marks: { version: '-eks-', labels: ['eks.amazonaws.com/nodegroup', 'eks.amazonaws.com/compute-type'] },
     proxyConfig: { configMap: 'kube-system/kube-proxy-config', key: 'config' },
+    managedPolicy: {
+      title: 'EKS Auto Mode',
+      label: ['eks.amazonaws.com/compute-type', 'auto'],
+      configMap: 'kube-system/amazon-vpc-cni',
+      key: 'enable-network-policy-controller',
+    },
     hasNoRouteToOverlay: { exceptLabel: ['eks.amazonaws.com/compute-type', 'hybrid'] },
     outside: 'security groups and network ACLs, including the rule from the control plane to webhook ports',
-    source: 'the kube-proxy DaemonSet that EKS installs, projectcalico/calico issue 3818',
+    source:
+      'the kube-proxy DaemonSet that EKS installs, auto-net-pol.adoc of the EKS user guide, projectcalico/calico issue 3818',
   },
   {
     title: 'GKE',
@@ -179,6 +193,10 @@ export type PluginRow = {
   readonly canReplaceProxy?: boolean
   /** The Node annotation with the address that other nodes send pod traffic to, and how to change it. */
   readonly peerAddress?: { readonly annotation: string; readonly fix: string }
+  /** How the Nodes publish the address from which a node sends through the plugin's tunnel. */
+  readonly tunnelSource?: 'flannel' | 'calico'
+  /** How to make the plugin masquerade traffic that leaves the cluster, which it does by default. */
+  readonly enableMasquerade?: string
   /** The traffic that the network between nodes must allow for the plugin's default configuration. */
   readonly transport?: string
   /** How to enable policy enforcement, if the plugin ignores policies by default. */
@@ -186,10 +204,15 @@ export type PluginRow = {
   readonly source: string
 }
 
-const flannelAddress = {
-  annotation: 'flannel.alpha.coreos.com/public-ip',
-  fix: 'select an interface that all nodes reach with --iface (k3s: --flannel-iface, or --flannel-external-ip across networks)',
-}
+const flannelNetwork = {
+  peerAddress: {
+    annotation: 'flannel.alpha.coreos.com/public-ip',
+    fix: 'select an interface that all nodes reach with --iface (k3s: --flannel-iface, or --flannel-external-ip across networks)',
+  },
+  tunnelSource: 'flannel',
+  enableMasquerade: 'run flanneld with --ip-masq, and restart it on this node to restore its rules',
+  transport: 'VXLAN on UDP 8472',
+} as const
 
 /** The network plugins in order of precedence. A plugin is skipped if an earlier match shares one of its components. */
 export const plugins: readonly PluginRow[] = [
@@ -204,8 +227,7 @@ export const plugins: readonly PluginRow[] = [
     title: 'Canal',
     agents: ['calico', 'flannel'],
     configMaps: ['canal-config', 'rke2-canal-config'],
-    peerAddress: flannelAddress,
-    transport: 'VXLAN on UDP 8472',
+    ...flannelNetwork,
     source: 'projectcalico/calico manifests/canal.yaml',
   },
   {
@@ -216,6 +238,8 @@ export const plugins: readonly PluginRow[] = [
       annotation: 'projectcalico.org/IPv4Address',
       fix: 'set IP_AUTODETECTION_METHOD to kubernetes-internal-ip (operator: nodeAddressAutodetectionV4)',
     },
+    tunnelSource: 'calico',
+    enableMasquerade: 'set natOutgoing: true in the IPPool, or route the pod range back to the nodes',
     canReplaceProxy: true,
     transport: 'BGP on TCP 179 and IP-in-IP, or VXLAN on UDP 4789',
     source: 'projectcalico/calico manifests/calico.yaml',
@@ -225,8 +249,7 @@ export const plugins: readonly PluginRow[] = [
     agents: ['flannel'],
     marks: { annotations: ['flannel.alpha.coreos.com/backend-type'] },
     configMaps: ['kube-flannel-cfg'],
-    peerAddress: flannelAddress,
-    transport: 'VXLAN on UDP 8472',
+    ...flannelNetwork,
     enablePolicy: 'add a policy agent, such as kube-network-policies (netpol.enabled in the Flannel chart) or Canal',
     source: 'flannel-io/flannel Documentation/kube-flannel.yml, Documentation/netpol.md',
   },
@@ -275,47 +298,6 @@ export const plugins: readonly PluginRow[] = [
   },
 ]
 
-export type PolicyAgentRow = {
-  readonly title: string
-  readonly agent: NetworkComponent
-  /** The kinds that some release of the agent enforces, in addition to NetworkPolicy. */
-  readonly kinds?: readonly string[]
-  /** A kind that Cilium enforces only if its ConfigMap sets `key`. */
-  readonly optInKind?: { readonly kind: string; readonly key: string }
-  /** The agent does not enforce if this flag is false. */
-  readonly flag?: { readonly name: string; readonly byDefault: 'true' | 'false' }
-  /** The agent does not enforce if its ConfigMap has this value. */
-  readonly offSetting?: { readonly configMap: string; readonly key: string; readonly value: string }
-  /** The agent does not enforce if its image tag is a date (`vYYYYMMDD`) before this one. */
-  readonly since?: string
-}
-
-const adminKinds = ['AdminNetworkPolicy', 'BaselineAdminNetworkPolicy']
-const tierKinds = [...adminKinds, 'ClusterNetworkPolicy']
-
-/** The components that enforce policies. Their facts come from the same upstream files as those of `plugins`. */
-export const policyAgents: readonly PolicyAgentRow[] = [
-  {
-    title: 'Cilium',
-    agent: 'cilium',
-    kinds: ['CiliumNetworkPolicy', 'CiliumClusterwideNetworkPolicy'],
-    optInKind: { kind: 'ClusterNetworkPolicy', key: 'enable-k8s-cluster-network-policy' },
-    offSetting: { configMap: 'cilium-config', key: 'enable-policy', value: 'never' },
-  },
-  { title: 'Calico', agent: 'calico', kinds: tierKinds },
-  { title: 'Antrea', agent: 'antrea', kinds: tierKinds },
-  { title: 'OVN-Kubernetes', agent: 'ovn', kinds: adminKinds },
-  { title: 'kube-network-policies', agent: 'kube-network-policies', kinds: tierKinds },
-  { title: 'kindnet', agent: 'kindnet', since: '20240719' },
-  { title: 'kube-router', agent: 'kube-router', flag: { name: 'run-firewall', byDefault: 'true' } },
-  {
-    title: 'the AWS network policy agent',
-    agent: 'aws-policy-agent',
-    flag: { name: 'enable-network-policy', byDefault: 'false' },
-  },
-  { title: 'Azure Network Policy Manager', agent: 'azure-npm' },
-]
-
 /** Ingress controllers that run as pods: a part of `spec.controller`, and a word in the name or labels of the pods. */
 export const ingressControllers: readonly (readonly [controller: string, word: string])[] = [
   ['nginx', 'nginx'],
@@ -336,10 +318,11 @@ export const agentlessNodeLabels: readonly (readonly [key: string, value: string
 /** kubeadm's names come first in these lists, because most distributions use them. */
 export const dnsLocations = distributions.flatMap(({ dns }) => dns ?? []).reverse()
 export const proxyConfigLocations = distributions.flatMap(({ proxyConfig }) => proxyConfig ?? []).reverse()
+export const policyConfigLocations = distributions.flatMap(({ managedPolicy }) => managedPolicy ?? [])
 
 /** Every ConfigMap that the table names. Those of a plugin can be in any namespace. */
 export const platformConfigMaps: readonly { readonly name: string; readonly namespace?: string }[] = [
-  ...[...dnsLocations, ...proxyConfigLocations].map(({ configMap }) => {
+  ...[...dnsLocations, ...proxyConfigLocations, ...policyConfigLocations].map(({ configMap }) => {
     const [namespace = '', name = ''] = configMap.split('/')
     return { namespace, name }
   }),

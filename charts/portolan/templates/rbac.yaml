@@ -95,7 +95,7 @@ rules:
   # These kinds are for the checks of the network's own health.
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [kube-proxy-config, rke2-coredns-rke2-coredns, dns-default, kube-flannel-cfg, canal-config, rke2-canal-config]
+    resourceNames: [kube-proxy-config, rke2-coredns-rke2-coredns, dns-default, kube-flannel-cfg, canal-config, rke2-canal-config, amazon-vpc-cni]
     verbs: [list, watch]
   - {apiGroups: [""], resources: [events], verbs: [list, watch]}
   - apiGroups: [admissionregistration.k8s.io]
@@ -120,7 +120,7 @@ rules:
     resources:
       [networkpolicies, globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies,
       stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations,
-      felixconfigurations]
+      felixconfigurations, ippools]
     verbs: [list, watch]
   # Calico policies can select service accounts by label. They are read only if the cluster runs Calico.
   - {apiGroups: [""], resources: [serviceaccounts], verbs: [list, watch]}

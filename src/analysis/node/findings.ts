@@ -68,6 +68,12 @@ export const nodeFindings = {
     meaning: 'A firewall rule that no network policy engine wrote drops traffic to pods or to the overlay tunnel.',
     fix: 'Remove the rule, or accept pod and tunnel traffic before it.',
   },
+  'node.policy-out-of-sync': {
+    severity: 'error',
+    meaning:
+      'The rules of the policy agent on a node drop traffic that the policies allow, or allow traffic that they deny.',
+    fix: 'Read the log of the agent on that node, and restart it.',
+  },
   'node.no-service-rules': {
     severity: 'error',
     meaning: 'A node has no kube-proxy rules. A note if nothing shows that the cluster runs kube-proxy.',

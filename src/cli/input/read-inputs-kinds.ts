@@ -2,7 +2,7 @@
 
 import { platformKinds } from '#manifests/platform-kinds'
 import { sandboxFailureReason } from '#model/platform-object'
-import { dnsLocations, platformConfigMaps, proxyConfigLocations } from '#model/platforms'
+import { dnsLocations, platformConfigMaps, policyConfigLocations, proxyConfigLocations } from '#model/platforms'
 import { routingKinds } from '#model/route'
 import { unsupportedClusterKinds } from '#sources/cluster/kinds'
 
@@ -42,10 +42,9 @@ export const ciliumAgentKinds = ['CiliumIdentity', 'CiliumEndpoint', 'CiliumEndp
 export const ciliumRoutingKinds = ['CiliumEgressGatewayPolicy', 'CiliumLocalRedirectPolicy']
 const traffic = ['TrafficPolicy', 'TrafficPolicyBinding', 'VPCAttachment', 'EdgeService', 'EdgeAttachment']
 
-const foreignPolicies = [...unsupportedClusterKinds.keys()]
-
 const configMapKind = ({ configMap }: { readonly configMap: string }): string =>
   `ConfigMap/${configMap.split('/').at(-1)}`
+const foreignPolicies = [...unsupportedClusterKinds.keys(), ...policyConfigLocations.map(configMapKind)]
 const dnsSettings = [...dnsLocations.map(configMapKind), 'ConfigMap/coredns-custom']
 const proxySettings = proxyConfigLocations.map(configMapKind)
 const pluginSettings = platformConfigMaps.flatMap(({ name, namespace }) => (namespace ? [] : `ConfigMap/${name}`))

@@ -7,6 +7,7 @@ import type { CommandContext, ExitCode } from '../command'
 import { parseSourceAndTarget, requireSourceAndTarget } from '../connection-arguments'
 import type { ContextFlags } from '../input/read-context'
 import { readContext } from '../input/read-context'
+import { addNodeState } from '../input/read-nodes'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, asNamespace, asProtocol } from '../options'
 import { outputOption } from '../output'
@@ -58,7 +59,9 @@ function asPort(text: string): string {
 
 async function runEval(io: Io, options: EvalOptions & ReturnType<typeof requireSourceAndTarget>): Promise<ExitCode> {
   const { source, to, port, proto: protocol } = options
-  const context = await readContext(io, options, { command: 'policy eval', targets: [source, to] })
+  const objects = await readContext(io, options, { command: 'policy eval', targets: [source, to] })
+  // An archive has the routes that decide the source address of a node.
+  const context = await addNodeState(io, { from: options.from }, objects)
   const report = queryEvaluate(context, { source, to, port, protocol })
   const style = { notes: report.notes, isWide: options.output === 'wide', ...terminalStyle(io) }
   return printReport(io, { ...report, findings: withoutPlaceholderNotes(report.findings) }, options.output, () =>

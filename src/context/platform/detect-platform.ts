@@ -6,29 +6,29 @@ import { joinWithLimit } from '#base/text'
 import type { Cluster } from '#model/cluster'
 import { refOf } from '#model/meta'
 import type { ClusterNode } from '#model/node'
-import {
-  type DistributionRow,
-  distributions,
-  type NodeSignature,
-  type PluginRow,
-  type PolicyAgentRow,
-  plugins,
-  policyAgents,
-} from '#model/platforms'
+import { type DistributionRow, distributions, type NodeSignature, type PluginRow, plugins } from '#model/platforms'
+import { type PolicyAgentRow, policyAgents } from '#model/policy-agents'
 import {
   agentsOf,
   canRunDaemonSets,
   ciliumSettings,
   flagValueOf,
+  isOlderThan,
   listsAllAgents,
   type NetworkAgent,
   realNodesOf,
 } from './agents'
 
 export type Enforcement =
-  | { readonly kind: 'enforced'; readonly by: readonly string[]; readonly policyKinds?: readonly string[] }
+  | {
+      readonly kind: 'enforced'
+      readonly by: readonly string[]
+      readonly agents: readonly PolicyAgentRow[]
+      readonly policyKinds?: readonly string[]
+    }
   | { readonly kind: 'none'; readonly reason: string; readonly fix: string }
-  | { readonly kind: 'unknown' }
+  /** `condition` is a setting that enforcement needs and that the input does not show. */
+  | { readonly kind: 'unknown'; readonly condition?: string }
 
 export type Platform = {
   readonly distribution: DistributionRow | undefined
@@ -65,9 +65,9 @@ export function describePlatform(cluster: Cluster): string | undefined {
   const plugin =
     joinWithLimit(found.map(({ title }) => title)) || (isWhole ? other : 'a plugin that the input does not show')
   const policy =
-    enforcement.kind === 'enforced'
+    enforcement.kind === 'enforced' && enforcement.policyKinds?.includes('NetworkPolicy') !== false
       ? `NetworkPolicy is enforced by ${joinWithLimit(enforcement.by)}`
-      : `NetworkPolicy ${enforcement.kind === 'none' ? 'is not enforced' : 'is assumed to be enforced'}`
+      : `NetworkPolicy ${enforcement.kind === 'unknown' ? 'is assumed to be enforced' : 'is not enforced'}`
   return `${distribution?.title ?? 'Kubernetes'} with ${plugin}. ${policy}`
 }
 
@@ -127,9 +127,15 @@ function findEnforcement(cluster: Cluster, platform: Omit<Platform, 'enforcement
   const by = [...active.map(({ title }) => title), ...builtIn]
   const isCertain = platform.showsAllAgents && realNodesOf(cluster).every(canRunDaemonSets) && !hasOtherAgent(cluster)
   if (by.length > 0) {
-    const policyKinds = ['NetworkPolicy', ...active.flatMap((row) => kindsOf(cluster, row))]
-    return { kind: 'enforced', by, ...(isCertain && { policyKinds }) }
+    const embedded = policyAgents.filter(
+      ({ agent }) => builtIn.length > 0 && agent === distribution?.builtInPolicy?.agent,
+    )
+    const agents = [...active, ...embedded]
+    const policyKinds = agents.flatMap((row) => kindsOf(cluster, row))
+    return { kind: 'enforced', by, agents, ...(isCertain && { policyKinds }) }
   }
+  const managed = managedEnforcement(cluster, distribution)
+  if (managed !== undefined) return managed
   // The flag is a server setting, and the input may have only worker nodes.
   if (!isCertain || (offFlag !== undefined && !isDisabled)) return { kind: 'unknown' }
   const [off] = present.flatMap(({ offReasons }) => offReasons)
@@ -143,10 +149,31 @@ function findEnforcement(cluster: Cluster, platform: Omit<Platform, 'enforcement
   return { kind: 'none', reason: `${network} ignores policies, and no policy agent runs`, fix }
 }
 
-function kindsOf(cluster: Cluster, { kinds = [], optInKind }: PolicyAgentRow): readonly string[] {
-  if (optInKind === undefined) return kinds
+function managedEnforcement(cluster: Cluster, distribution: DistributionRow | undefined): Enforcement | undefined {
+  if (distribution?.managedPolicy === undefined) return undefined
+  const { title, label, configMap, key } = distribution.managedPolicy
+  if (!realNodesOf(cluster).every(({ meta }) => meta.labels[label[0]] === label[1])) return undefined
+  const config = cluster.configMaps.get(configMap)
+  if (config?.data[key] === 'true') return { kind: 'enforced', by: [title], agents: [] }
+  const setting = `ConfigMap ${configMap} has ${key}: "true"`
+  // Only some ConfigMaps are exported, so another one proves nothing about this one.
+  if (config === undefined) return { kind: 'unknown', condition: `${title} enforces policies only if ${setting}` }
+  return { kind: 'none', reason: `${title} enforces policies only if ${setting}`, fix: 'add that setting' }
+}
+
+function kindsOf(cluster: Cluster, row: PolicyAgentRow): readonly string[] {
+  const { kinds = [], optInKind, optOutKind, removedKinds } = row
   const settings = ciliumSettings(cluster)
-  return settings === undefined || settings[optInKind.key] === 'true' ? [...kinds, optInKind.kind] : kinds
+  const isOptedIn = optInKind !== undefined && (settings === undefined || settings[optInKind.key] === 'true')
+  const isNewer = (agent: NetworkAgent): boolean =>
+    removedKinds !== undefined &&
+    /:v?\d+\.\d+\.\d+(?:@|$)/.test(agent.image) &&
+    !isOlderThan(agent, ...removedKinds.version)
+  const ignored = [
+    ...(optOutKind !== undefined && settings?.[optOutKind.key] === 'false' ? [optOutKind.kind] : []),
+    ...(agentsOf(cluster, row.agent).every(isNewer) ? (removedKinds?.kinds ?? []) : []),
+  ]
+  return ['NetworkPolicy', ...kinds, ...(isOptedIn ? [optInKind.kind] : [])].filter((kind) => !ignored.includes(kind))
 }
 
 function whyOff(

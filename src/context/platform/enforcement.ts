@@ -5,8 +5,9 @@ import { memoize } from '#base/memoize'
 import { joinWithLimit, pluralize } from '#base/text'
 import type { Cluster } from '#model/cluster'
 import { keyOf, type Meta } from '#model/meta'
+import type { PolicyAgentRow } from '#model/policy-agents'
 import { type Context, memoizePerContext } from '../context'
-import { agentsOf } from './agents'
+import { agentsOf, ciliumSettings } from './agents'
 import { platformOf } from './detect-platform'
 import { platformFinding } from './findings'
 import { withHostNetworkPeers } from './host-network-peers'
@@ -56,14 +57,37 @@ function explainIgnored(cluster: Cluster): { readonly message: string; readonly 
     return { message: `NetworkPolicy is not enforced: ${enforcement.reason}`, hint: enforcement.fix }
   const kinds = joinWithLimit([
     ...new Set(
-      ignoredPolicies(cluster).map(({ kind }) => (kind === 'NetworkPolicy' ? "Calico's NetworkPolicy" : kind)),
+      ignoredPolicies(cluster).map((meta) =>
+        meta.kind === 'NetworkPolicy' && cluster.networkPolicies.get(keyOf(meta))?.meta !== meta
+          ? "Calico's NetworkPolicy"
+          : meta.kind,
+      ),
     ),
   ])
   const by = enforcement.kind === 'enforced' ? joinWithLimit(enforcement.by) : 'the network plugin'
+  const cause = enforcement.kind === 'enforced' ? whyIgnored(cluster, enforcement.agents) : undefined
+  if (cause !== undefined) return { message: `${kinds} is not enforced by ${by}, ${cause.reason}`, hint: cause.hint }
   return {
     message: `${kinds} is not enforced by ${by}`,
     hint: 'use NetworkPolicy, or a plugin that enforces this kind',
   }
+}
+
+/** The setting or release that turned a kind off. */
+function whyIgnored(
+  cluster: Cluster,
+  agents: readonly PolicyAgentRow[],
+): { readonly reason: string; readonly hint: string } | undefined {
+  const kinds = ignoredPolicies(cluster).map(({ kind }) => kind)
+  for (const { optOutKind, removedKinds } of agents) {
+    if (optOutKind !== undefined && ciliumSettings(cluster)?.[optOutKind.key] === 'false')
+      return { reason: `whose ConfigMap has ${optOutKind.key}: "false"`, hint: 'change that setting' }
+    if (removedKinds?.kinds.some((kind) => kinds.includes(kind))) {
+      const version = removedKinds.version.slice(0, 2).join('.')
+      return { reason: `which removed it in ${version}`, hint: 'convert the policies to ClusterNetworkPolicy' }
+    }
+  }
+  return undefined
 }
 
 export function unenforcedFindings({ cluster }: Context): readonly Finding[] {
@@ -90,6 +114,9 @@ export function warnIfDraftUnenforced({ cluster }: Context): readonly Finding[] 
 export function enforcementNotes({ cluster }: Context): readonly string[] {
   const original = originals.get(cluster)
   const ignored = ignoredPolicies(original ?? cluster)
+  const { enforcement } = platformOf(cluster)
+  if (enforcement.kind === 'unknown' && enforcement.condition !== undefined && cluster.networkPolicies.size > 0)
+    return [`policies are enforced. ${enforcement.condition}, which the input does not show`]
   if (ignored.length === 0) return []
   const { message } = explainIgnored(original ?? cluster)
   if (original === undefined) return [`policies apply as written, although ${message}`]

@@ -52,6 +52,7 @@ export function routesBetween(input: Input, request: RouteRequest): ConnectionRo
           protocol: request.protocol,
           ...(port !== undefined && { port }),
           ...(family !== undefined && { family }),
+          ...(request.target.kind === 'service' && !isHeadless(request.target.service) && { isThroughService: true }),
         }
         return { source: from, target, connection, isSamePod: isSamePod(from.endpoint, to.endpoint) }
       }),

@@ -15,8 +15,10 @@ export type NodeState = {
   readonly network: PodNetwork
   /** The small parts of each snapshot, without its rules and maps. */
   readonly parts: ReadonlyMap<string, Pick<NodeSnapshot['parts'], 'conntrack' | 'dns'>>
-  /** The nodes whose rules were read completely. */
+  /** The nodes whose rules were read completely, or at least the part that has kube-proxy's. */
   readonly withRules: ReadonlySet<string>
+  /** The time of collection, for each node whose rules were read completely. */
+  readonly completeAt: ReadonlyMap<string, string>
   /** Nodes that did not answer, and parts that could not be read. */
   readonly gaps: readonly NodeGap[]
 }
@@ -28,26 +30,29 @@ export const nodeStateOf = memoizePerContext(({ cluster, nodes, rules }): NodeSt
   const hosts = new Map<string, HostNetwork>()
   const parts = new Map<string, Pick<NodeSnapshot['parts'], 'conntrack' | 'dns'>>()
   const withRules = new Set<string>()
+  const completeAt = new Map<string, string>()
   const gaps = [...(nodes?.gaps ?? [])]
   for (const { node, routes } of rules) {
     const host = routes && hostNetworkFromRouteText(routes.map(({ because }) => because))
     if (node !== undefined && host !== undefined) hosts.set(node, host)
   }
   for (const [node, read] of nodes?.snapshots ?? []) {
-    const { parts: all, errors } = read()
+    const snapshot = read()
+    const { parts: all, errors } = snapshot
     hosts.set(node, parseHostNetwork(all))
     parts.set(node, { conntrack: all.conntrack ?? '', dns: all.dns ?? '' })
-    if (rulePartNames.every((part) => errors[part] === undefined)) withRules.add(node)
+    if (rulePartNames.every((part) => errors[part] === undefined)) completeAt.set(node, snapshot.collectedAt)
+    if (completeAt.has(node) || hasProxyRules(ruleTexts(snapshot))) withRules.add(node)
     const failed = [
       ...Object.entries(errors).filter(([part]) => !optionalParts.includes(part)),
       ...malformedParts(all).map((part) => [part, 'it is not a JSON list']),
     ]
     if (failed.length > 0) gaps.push({ node, reason: failed.map(([part, error]) => `${part}: ${error}`).join('; ') })
   }
-  return { network: indexPodNetwork(cluster, hosts, nodes?.changing?.pods), parts, withRules, gaps }
+  return { network: indexPodNetwork(cluster, hosts, nodes?.changing?.pods), parts, withRules, completeAt, gaps }
 })
 
-/** The node's complete rules, if its snapshot has them. */
+/** The node's rules, if its snapshot has them. */
 export function rulesOfNode(context: Context, node: string): NodeDump | undefined {
   const snapshot = nodeStateOf(context).withRules.has(node) ? context.nodes?.snapshots.get(node)?.() : undefined
   const dump = snapshot && parseRulesOfNode(context, node, ruleTexts(snapshot))

@@ -33,13 +33,14 @@ export function pathWithNodes(context: Context, request: PathRequest): PathRepor
   const { nodes } = context
   if (nodes === undefined) return report
   const crossed = crossedNodes(report.walk)
-  const { gaps } = nodeStateOf(context)
+  const { gaps, withRules, network } = nodeStateOf(context)
   const assumptions = crossed.flatMap((node) => {
     const reason =
       gaps.find((gap) => gap.node === node)?.reason ?? (nodes.snapshots.has(node) ? undefined : 'it was not requested')
-    return reason === undefined
-      ? []
-      : `node ${node} has its expected rules and routes, because its state was not read: ${reason}`
+    if (reason === undefined) return []
+    if (withRules.has(node)) return `the unread state of node ${node} does not affect the packet: ${reason}`
+    const expected = network.hosts.get(node)?.families.length ? 'rules' : 'rules and routes'
+    return `node ${node} has its expected ${expected}, because its state was not read: ${reason}`
   })
   const { followsRoutes } = datapathTable[report.walk.datapath]
   const faults = crossed

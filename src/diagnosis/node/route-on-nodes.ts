@@ -1,7 +1,11 @@
 /** Supplies a path with the real rules and routes of the nodes. */
 import { checkHop } from '#analysis/node/check-hop'
-import type { Context } from '#context/context'
+import { groupBy } from '#base/group-by'
+import { printIp } from '#base/ip'
+import { type Context, memoizePerContext } from '#context/context'
+import { tunnelAddressesOf } from '#context/platform/node-source'
 import { printRoute } from '#host-network/look-up-route'
+import { isLinkLocal } from '#host-network/select-source'
 import type { PathSettings } from '#kube-proxy/path/path-context'
 import { nodeStateOf, rulesOfNode } from './node-state'
 
@@ -38,3 +42,23 @@ export function nodeStateSettings(context: Context): Required<Pick<PathSettings,
 }
 
 const parsedRules = new WeakMap<Context, Map<string, ReturnType<typeof rulesOfNode>>>()
+
+/** The addresses of the nodes' links and tunnels, by which a packet can address a node. */
+export const otherNodeAddresses = memoizePerContext((context): ReadonlyMap<string, string> => {
+  const { cluster } = context
+  const published = [...cluster.nodes.values()].flatMap((node) =>
+    tunnelAddressesOf(cluster, node).map((ip) => ({ ip, node: node.meta.name })),
+  )
+  const hosts = context.nodes === undefined ? [] : [...nodeStateOf(context).network.hosts]
+  const assigned = hosts.flatMap(([node, { links }]) =>
+    [...links.values()]
+      .filter(({ name, kind }) => name !== 'lo' && kind !== 'dummy')
+      .flatMap(({ addresses }) => addresses.flatMap(({ ip }) => (isLinkLocal(ip) ? [] : { ip, node }))),
+  )
+  // An address that several nodes have, such as that of a Docker bridge, identifies none of them.
+  return new Map(
+    [...groupBy([...published, ...assigned], ({ ip }) => printIp(ip))].flatMap(([ip, [{ node }, ...others]]) =>
+      others.every((other) => other.node === node) ? [[ip, node] as const] : [],
+    ),
+  )
+})

@@ -1,5 +1,6 @@
 /** Prepares the detected datapath to follow packets. */
 
+import type { NodeFinding } from '#analysis/node/findings'
 import type { Finding } from '#base/finding'
 import type { CiliumNetwork } from '#cilium/path/cilium-network'
 import { buildCiliumNetwork } from '#cilium/path/cilium-network'
@@ -13,12 +14,17 @@ import { memoizePerContext } from '#context/context'
 import { slicesOf } from '#context/environment/endpoint-slices'
 import { ciliumOptions, proxySettings, unusedCiliumOptions, unusedOptions } from '#context/environment/engine-settings'
 import { policyEngines } from '#context/environment/policy-engines'
+import { sourceOfNode } from '#context/platform/node-source'
+import { sourceDoubt } from '#context/platform/real-source'
 import { preparedPoliciesOf } from '#context/policies'
 import { badRequest } from '#context/query-error'
+import { statusOf } from '#context/report'
 import { findKubeProxyPath } from '#kube-proxy/path/find-path'
-import { createPathContext } from '#kube-proxy/path/path-context'
+import { createPathContext, type PathContext } from '#kube-proxy/path/path-context'
+import type { NodeSource } from '#model/node'
 import type { PacketPath, PathQuery } from '#model/path'
-import { nodeStateSettings } from '../node/route-on-nodes'
+import { policyAgentView } from '../node/explain-drift'
+import { nodeStateSettings, otherNodeAddresses } from '../node/route-on-nodes'
 import type { StateDumpFile } from './kube-proxy-state'
 import { parseKubeProxyState } from './kube-proxy-state'
 
@@ -85,7 +91,9 @@ export function kubeProxyPathFinder(
 ): PathFinder {
   const { cluster, environment, options, rules } = context
   const { findings, ...tables } = parseKubeProxyState(cluster, state)
-  const policyIndex = createPathContext({
+  const drifts: NodeFinding[] = []
+  const doubts: NodeSource[] = []
+  const pathContext = createPathContext({
     cluster,
     slices: slicesOf(context).value,
     datapath,
@@ -93,6 +101,13 @@ export function kubeProxyPathFinder(
     layout: environment.nftablesLayout.value,
     serviceCidrs: environment.serviceCidrs.value,
     ...nodeStateSettings(context),
+    otherAddresses: otherNodeAddresses(context),
+    sourceOf(node, destination, peer) {
+      const source = sourceOfNode(context, { node, destination, peer })
+      if (source?.doubt !== undefined) doubts.push(source)
+      return source
+    },
+    policyAgent: policyAgentView(context, (finding) => drifts.push(finding)),
     policies: preparedPoliciesOf(context).base,
     ...tables,
     seed: 1,
@@ -103,7 +118,12 @@ export function kubeProxyPathFinder(
     ...(datapath === 'iptables' && { '--service-cidr': options.serviceCidrs, '--layout': options.layout }),
   }
   return {
-    walk: (question) => findKubeProxyPath(policyIndex, question),
+    walk(question) {
+      drifts.length = 0
+      doubts.length = 0
+      const path = withSourceDoubt(pathContext, question, findKubeProxyPath(pathContext, question), doubts)
+      return { ...path, findings: [...path.findings, ...new Map(drifts.map((one) => [one.message, one])).values()] }
+    },
     names: () => kubernetesEndpointNamer(cluster),
     findings: [
       ...rules.flatMap((dump) => dump.findings),
@@ -111,5 +131,24 @@ export function kubeProxyPathFinder(
       ...unusedCiliumOptions(context),
       ...unusedOptions(unused, `on the ${datapath} datapath`),
     ],
+  }
+}
+
+/** Makes the verdict unknown if a doubtful source address decides it. */
+function withSourceDoubt(
+  context: PathContext,
+  question: PathQuery,
+  path: PacketPath,
+  [doubt]: readonly NodeSource[],
+): PacketPath {
+  if (doubt === undefined) return path
+  const { sourceOf: _sourceOf, ...setting } = context.setting
+  const { drop: _drop, ...request } = path.request
+  const direct = findKubeProxyPath({ ...context, setting }, question).request
+  if (statusOf([direct.verdict]) === statusOf([request.verdict])) return path
+  const reason = { code: 'policy.source-unknown', sentence: sourceDoubt(doubt) }
+  return {
+    ...path,
+    request: { ...request, verdict: { kind: 'unknown', because: [reason, ...request.verdict.because] } },
   }
 }

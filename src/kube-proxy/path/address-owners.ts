@@ -1,4 +1,5 @@
 /** Maps each cluster address to its owner and to the node that packets for it must reach. */
+import { addToGroup } from '#base/group-by'
 import { familyOf, type Ip, parseIp, printIp } from '#base/ip'
 import { containsIp, type Prefix, parsePrefix } from '#base/prefix'
 import type { Cluster } from '#model/cluster'
@@ -19,10 +20,12 @@ export type AddressOwner =
 
 export type AddressOwners = {
   readonly holders: ReadonlyMap<string, AddressOwner>
+  /** The addresses of each node that its Node object does not list. */
+  readonly otherIps: ReadonlyMap<string, readonly string[]>
   readonly ranges: readonly { readonly prefix: Prefix; readonly node: string; readonly text: string }[]
 }
 
-export function indexAddressOwners(cluster: Cluster): AddressOwners {
+export function indexAddressOwners(cluster: Cluster, others: ReadonlyMap<string, string> = new Map()): AddressOwners {
   const owners = new Map<string, AddressOwner>()
   const put = (ip: string, place: AddressOwner): void => {
     if (!owners.has(ip)) owners.set(ip, place)
@@ -42,13 +45,18 @@ export function indexAddressOwners(cluster: Cluster): AddressOwners {
       put(ip, { kind: 'service', service, isProxied: false, isClusterIp: false })
     for (const ip of proxied) put(ip, { kind: 'service', service, isProxied: true, isClusterIp: false })
   }
+  const otherIps = new Map<string, string[]>()
+  for (const [ip, node] of others) {
+    if (!owners.has(ip)) addToGroup(otherIps, node, ip)
+    put(ip, { kind: 'node', node })
+  }
   const ranges = [...cluster.nodes.values()].flatMap(({ meta, podCIDRs }) =>
     podCIDRs.flatMap((text) => {
       const prefix = parsePrefix(text)?.prefix
       return prefix === undefined ? [] : [{ prefix, node: meta.name, text }]
     }),
   )
-  return { holders: owners, ranges }
+  return { holders: owners, otherIps, ranges }
 }
 
 /** A host-network pod resolves to its node. */

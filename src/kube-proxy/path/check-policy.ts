@@ -9,7 +9,7 @@ import { type TransitPacket, toPathPacket } from './packet'
 import type { PathContext } from './path-context'
 import { createVerdict } from './path-outcome'
 
-export type PolicyStep = { readonly step: PathStep; readonly verdict?: Verdict }
+export type PolicyStep = { readonly step: PathStep; readonly result: DirectionResult; readonly verdict?: Verdict }
 
 /** `source` and `target` own the packet's addresses at this point of the path. */
 export type PolicyCheckInput = {
@@ -29,6 +29,8 @@ export function checkPolicy({ policies }: PathContext, ask: PolicyCheckInput): P
     protocol: packet.protocol,
     port: packet.port,
     family: packet.destination.family,
+    // A packet from a pod to its own address does not reach the node.
+    isThroughService: true,
   })
   const own = answer[direction]
   const [because] = own.because
@@ -42,7 +44,7 @@ export function checkPolicy({ policies }: PathContext, ask: PolicyCheckInput): P
     ...(because.object !== undefined && { object: because.object }),
     ...(because.origin !== undefined && { origin: because.origin }),
   }
-  return own.decision === 'allowed' ? { step } : { step, verdict: verdictOf(own, ask) }
+  return own.decision === 'allowed' ? { step, result: own } : { step, result: own, verdict: verdictOf(own, ask) }
 }
 
 function verdictOf({ decision, because }: DirectionResult, { direction, device }: PolicyCheckInput): Verdict {

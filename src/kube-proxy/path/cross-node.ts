@@ -23,6 +23,7 @@ import {
   type TransitPacket,
 } from './packet'
 import type { LoadedRules, PathContext } from './path-context'
+import { realSourceOf } from './real-source'
 
 export type NodeTransit = {
   readonly kind: TraceOutcome['kind']
@@ -163,6 +164,8 @@ function newSource(
   const range = sourceNat.to === undefined ? undefined : parseNatRange(sourceNat.to)
   const first = range?.from ?? (sourceNat.to === undefined ? undefined : parseIp(sourceNat.to))
   if (first !== undefined) return { source: first, note: `the first address of ${sourceNat.to}` }
+  const real = realSourceOf(context, node, sent.destination)
+  if (real !== undefined) return { source: real.ip, note: real.because }
   const own = nodeAddress(context.setting.cluster.nodes.get(node), sent.source.family)
   if (own === undefined) return { source: sent.source, note: 'the node’s own address is not in the input' }
   return { source: own, note: 'the output interface is assumed to have the node’s IP' }

@@ -3,6 +3,7 @@ import type { Finding } from '#base/finding'
 import { isSameIp, parseIp, printIp } from '#base/ip'
 import { compareText, pluralize } from '#base/text'
 import { keyOf } from '#model/meta'
+import type { NodeSource } from '#model/node'
 import type { IcmpInnerPacket, OneWayPath, PacketPath, PathQuery, PathStep, StateTableEntry } from '#model/path'
 import type { Pod } from '#model/pod'
 import { chooseEntryNode } from '#netfilter/trace/hooks/local-entry'
@@ -16,6 +17,7 @@ import { conntrackStateRow, indexConntrackEntries, markEntryReplied, type NodeCo
 import { destinationText, expectsReply, replyPacketOf, sourceText, type TransitPacket, toPathPacket } from './packet'
 import type { PathContext } from './path-context'
 import { createVerdict, type PacketArrival, type PathOutcome } from './path-outcome'
+import { realSourceOf } from './real-source'
 
 export function findKubeProxyPath(context: PathContext, question: PathQuery): PacketPath {
   const given = [...(context.setting.conntrack ?? [])].flatMap(([node, entries]) =>
@@ -27,8 +29,11 @@ export function findKubeProxyPath(context: PathContext, question: PathQuery): Pa
     remembered: context.setting.remembered ?? [],
     ...(question.backend !== undefined && { backend: question.backend }),
   }
-  const packet = packetOf(question)
-  const start = startOf(context, question, packet)
+  const { source, destination } = question
+  const isHost = source.isByName && source.node !== undefined && source.pod?.hostNetwork !== false
+  const real = isHost ? realSourceOf(context, source.node, destination.ip) : undefined
+  const packet = { ...packetOf(question), ...(real && { source: real.ip }) }
+  const start = startOf(context, question, packet, real)
   const outcomes = start.kind === 'stands' ? followPacket(path, start.position) : [start.outcome]
   const { leg, followed } = mergeOutcomes(outcomes, question.backend)
   const reply =
@@ -68,7 +73,7 @@ type Start =
 
 const nothing = { share: 1, entries: [], noted: [], crossed: 0 }
 
-function startOf(context: PathContext, question: PathQuery, packet: TransitPacket): Start {
+function startOf(context: PathContext, question: PathQuery, packet: TransitPacket, real?: NodeSource): Start {
   const { pod, node } = question.source
   const ip = printIp(packet.destination)
   if (isMulticast(packet.destination) || isBroadcast(packet.destination))
@@ -98,12 +103,13 @@ function startOf(context: PathContext, question: PathQuery, packet: TransitPacke
       position: { ...nothing, node: pod.nodeName, way: 'wire', packet, sender: pod, steps: [step] },
     }
   }
-  const host = node ?? pod?.nodeName
+  const owner = ownerOfAddress(context.places, packet.source)
+  const host = node ?? pod?.nodeName ?? (owner.kind === 'node' ? owner.node : undefined)
   if (host !== undefined) {
     const step: PathStep = {
       at: { node: host, hook: 'process', ...(pod !== undefined && { device: keyOf(pod.meta) }) },
       did: 'sent',
-      because: `a process on node ${host} sends it`,
+      because: `a process on node ${host} sends it${real === undefined ? '' : ` from ${real.because}`}`,
       packet: toPathPacket(packet),
     }
     return {

@@ -6,12 +6,11 @@ import type { PathStep, StateTableEntry } from '#model/path'
 import type { Pod } from '#model/pod'
 import type { Verdict } from '#model/trace'
 import type { PacketOrigin } from '#netfilter/trace/trace-branch'
-import type { Endpoint } from '#policy/evaluate/endpoint'
 import { podBehindHostPort } from '#policy/evaluate/host-port'
-import { classOf, endpointOfIp } from '#policy/evaluate/prepare-policies'
+import { classOf } from '#policy/evaluate/prepare-policies'
 import { type AddressOwner, nodeAddress, ownerOfAddress } from './address-owners'
 import { affinityRows, affinityStateOf } from './affinity'
-import { checkPolicy } from './check-policy'
+import type { PolicyStep } from './check-policy'
 import { type NodeTransit, traceThroughNode } from './cross-node'
 import { afterDnat, netfilterSteps } from './netfilter-steps'
 import { type NodeConntrackEntry, type NodeConntrackState, newConntrackEntry } from './node-state'
@@ -26,6 +25,7 @@ import {
 } from './packet'
 import type { PathContext } from './path-context'
 import { createVerdict, type PacketArrival, type PathOutcome } from './path-outcome'
+import { applyPolicy, egressCheck, explainPolicyDrop, ingressCheck } from './policy-drift'
 import { routingStep } from './routing-step'
 
 export type PathProgress = {
@@ -120,21 +120,44 @@ function afterNode(path: PathProgress, position: PathPosition, { crossing, isSpl
   const hooks = netfilterSteps(context, node, { before: packet, crossing })
   const moved = { ...position, share, steps: [...position.steps, ...mark(hooks.before)] }
   const isReplyTracked = crossing.tracked?.isReply === true || crossing.tracked?.isRelated === true
-  if (crossing.kind !== 'delivered' || crossing.delivered === 'local') {
-    const steps = [...moved.steps, ...mark(hooks.after)]
-    if (crossing.kind !== 'delivered') return [stop({ ...moved, steps }, dropVerdict(crossing))]
-    return [atProcess(context, { ...keep(moved, crossing), steps }, { after: crossing.after, mark })]
+  const passage = { ...position, crossing }
+  if (crossing.kind !== 'delivered') {
+    const explained = explainPolicyDrop(context, passage)
+    const steps = [...moved.steps, ...mark([...hooks.after, ...(explained?.steps ?? [])])]
+    return [stop({ ...moved, steps }, explained?.verdict ?? dropVerdict(crossing))]
   }
-  const moving = afterDnat(packet, crossing.after)
-  const routed = routingStep(context, node, { packet: moving, isLocalSource: position.way === 'process' })
+  const enforce = (check: typeof egressCheck): PolicyStep | undefined => {
+    const input = isReplyTracked ? undefined : check(context, passage)
+    return input && applyPolicy(context, passage, input)
+  }
+  if (crossing.delivered === 'local') {
+    const steps = [...moved.steps, ...mark(hooks.after)]
+    // Policies rarely apply to a node, so only the checks that do not simply allow the packet are listed.
+    const checks = [enforce(egressCheck), enforce(ingressCheck)].flatMap((one) => (isNotable(one) ? one : []))
+    const refused = checks.find(({ verdict }) => verdict !== undefined)
+    if (refused?.verdict !== undefined)
+      return [stop({ ...moved, steps: [...steps, ...mark([refused.step])] }, refused.verdict)]
+    const passed = [...steps, ...mark(checks.map(({ step }) => step))]
+    return [atProcess(context, { ...keep(moved, crossing), steps: passed }, { after: crossing.after, mark })]
+  }
+  const routed = routingStep(context, node, {
+    packet: afterDnat(packet, crossing.after),
+    isLocalSource: position.way === 'process',
+    addressedTo: packet.destination,
+  })
   const steps = [...moved.steps, ...mark([routed.step])]
   if (routed.verdict !== undefined) return [stop({ ...moved, steps }, routed.verdict)]
-  const { sender } = position
-  const out = sender === undefined || isReplyTracked ? undefined : egressOf(context, node, { sender, packet: moving })
+  const egress = enforce(egressCheck)
+  const out = position.sender !== undefined || isNotable(egress) ? egress : undefined
   const evaluatedSteps = out === undefined ? steps : [...steps, ...mark([out.step])]
   if (out?.verdict !== undefined) return [stop({ ...moved, steps: evaluatedSteps }, out.verdict)]
   const gone = { ...keep(moved, crossing), steps: [...evaluatedSteps, ...mark(hooks.after)] }
-  return leaveNode(path, { position: gone, after: crossing.after, isReplyTracked, mark })
+  const ingress = (): PolicyStep | undefined => enforce(ingressCheck)
+  return leaveNode(path, { position: gone, after: crossing.after, isReplyTracked, mark, ingress })
+}
+
+function isNotable(check: PolicyStep | undefined): check is PolicyStep {
+  return check !== undefined && check.result.decision !== 'allowed'
 }
 
 /** Records the new conntrack and affinity entries, once the packet has passed the node's rules. */
@@ -148,16 +171,6 @@ function keep(position: PathPosition, { after, tracked, hops }: NodeTransit): Pa
         : position.entries,
     noted: [...position.noted, ...affinityRows(node, hops, packet)],
   }
-}
-
-function egressOf(
-  context: PathContext,
-  node: string,
-  { sender, packet }: { readonly sender: Pod; readonly packet: TransitPacket },
-) {
-  const source: Endpoint = { kind: 'pod', pod: sender }
-  const target = endpointOfIp(context.policies, packet.destination)
-  return checkPolicy(context, { direction: 'egress', source, target, packet, node, device: keyOf(sender.meta) })
 }
 
 function atProcess(
@@ -198,6 +211,8 @@ type Leaving = {
   readonly position: PathPosition
   readonly after: TransitPacket
   readonly isReplyTracked: boolean
+  /** Evaluates the ingress policies of the destination, if it is on this node. */
+  readonly ingress: () => PolicyStep | undefined
   readonly mark: (steps: readonly PathStep[]) => readonly PathStep[]
 }
 
@@ -212,7 +227,7 @@ function leaveNode(path: PathProgress, leaving: Leaving): readonly PathOutcome[]
         const sentence = `the input does not show the node of ${keyOf(place.pod.meta)}, which has ${ip}`
         return [stop(position, createVerdict('unknown', 'path.unknown-node', sentence))]
       }
-      return place.node === node ? [intoPod(path.context, leaving, place.pod)] : toPeer(path, leaving, place.node)
+      return place.node === node ? [intoPod(leaving, place.pod)] : toPeer(path, leaving, place.node)
     case 'node':
       if (place.node !== node) return toPeer(path, leaving, place.node)
       return [atProcess(path.context, position, leaving)]
@@ -250,23 +265,12 @@ function toPeer(path: PathProgress, { position, after }: Leaving, node: string):
   })
 }
 
-function intoPod(context: PathContext, { position, after, isReplyTracked, mark }: Leaving, pod: Pod): PathOutcome {
+function intoPod({ position, after, isReplyTracked, mark, ingress }: Leaving, pod: Pod): PathOutcome {
   const { node } = position
   const device = keyOf(pod.meta)
-  const steps = [...position.steps]
-  if (!isReplyTracked) {
-    const source = sourceEndpoint(context, position, after)
-    const { step, verdict } = checkPolicy(context, {
-      direction: 'ingress',
-      source,
-      target: { kind: 'pod', pod },
-      packet: after,
-      node,
-      device,
-    })
-    steps.push(...mark([step]))
-    if (verdict !== undefined) return stop({ ...position, steps }, verdict)
-  }
+  const checked = ingress()
+  const steps = [...position.steps, ...mark(checked === undefined ? [] : [checked.step])]
+  if (checked?.verdict !== undefined) return stop({ ...position, steps }, checked.verdict)
   const step: PathStep = {
     at: { node, device, hook: 'pod' },
     point: 'to-endpoint',
@@ -287,12 +291,6 @@ function intoPod(context: PathContext, { position, after, isReplyTracked, mark }
       target: destinationText(after),
     },
   )
-}
-
-/** Policy treats a hairpin connection as coming from the pod itself, even after SNAT. */
-function sourceEndpoint({ policies }: PathContext, { sender, packet }: PathPosition, after: TransitPacket): Endpoint {
-  if (sender !== undefined && isSameIp(after.destination, packet.source)) return { kind: 'pod', pod: sender }
-  return endpointOfIp(policies, after.source)
 }
 
 function lostAtService(

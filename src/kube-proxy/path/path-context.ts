@@ -10,7 +10,7 @@ import { computeNodeRules } from '#kube-proxy/node/node-rules'
 import type { Cluster } from '#model/cluster'
 import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
 import { keyOf } from '#model/meta'
-import { nodeIps } from '#model/node'
+import { type NodeSource, nodeIps } from '#model/node'
 import type { StateTableEntry } from '#model/path'
 import type { Service } from '#model/service'
 import type { Verdict } from '#model/trace'
@@ -21,6 +21,7 @@ import type { PolicyIndex } from '#policy/evaluate/policy-index'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
 import type { ProxySettings } from '#services/plan/proxy-settings'
 import { type AddressOwners, indexAddressOwners } from './address-owners'
+import type { PolicyAgentView } from './policy-drift'
 
 /** Rules dumped from a node. */
 export type DumpedRules = Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'routes'>
@@ -30,6 +31,8 @@ type RouteRequest = {
   readonly source: Ip
   readonly destination: Ip
   readonly isLocalSource: boolean
+  /** The destination with which the packet arrived, before NAT. */
+  readonly addressedTo: Ip
 }
 /** `text` is the selected route. `verdict` is set if the node does not forward the packet. */
 type RealRoute = { readonly text: string | undefined; readonly verdict?: Verdict }
@@ -47,6 +50,12 @@ export type PathSettings = {
   readonly rulesets?: Pick<ReadonlyMap<string, DumpedRules>, 'has' | 'get'>
   /** Looks a packet up in a node's real routes. Returns undefined if they are unknown. */
   readonly route?: (hop: RouteRequest) => RealRoute | undefined
+  /** The address from which a node sends to a destination, if it is not the Node's own. */
+  readonly sourceOf?: (node: string, destination: Ip, peer: string | undefined) => NodeSource | undefined
+  /** The node of each address that the Nodes do not list, such as that of a tunnel. */
+  readonly otherAddresses?: ReadonlyMap<string, string>
+  /** Set if the dumped rules can contain those of a policy agent. */
+  readonly policyAgent?: PolicyAgentView | undefined
   /** Existing conntrack entries by node. */
   readonly conntrack?: ReadonlyMap<string, readonly ConntrackEntry[]>
   /** Existing session affinity entries, from `xt_recent` lists or nftables sets. */
@@ -81,7 +90,7 @@ export type PathContext = {
 export function createPathContext(setting: PathSettings): PathContext {
   const { cluster } = setting
   const known = new Map<string, LoadedRules>()
-  const places = indexAddressOwners(cluster)
+  const places = indexAddressOwners(cluster, setting.otherAddresses)
   const focus = focusOf(setting, places)
   return {
     setting,
@@ -93,7 +102,7 @@ export function createPathContext(setting: PathSettings): PathContext {
       const { family } = to.destination
       const { text, ...focused } = focus(to)
       const key = `${family} ${node} ${setting.rulesets?.has(node) === true ? '' : text}`
-      const rules = known.get(key) ?? loadedRules({ ...setting, ...focused }, node, family)
+      const rules = known.get(key) ?? loadedRules({ ...setting, ...focused }, places, node, family)
       known.set(key, rules)
       return rules
     },
@@ -134,10 +143,10 @@ function addressesOf({ clusterIPs, externalIPs, loadBalancerIngress }: Service):
   return [...clusterIPs, ...externalIPs, ...loadBalancerIngress.flatMap(({ ip }) => ip ?? [])]
 }
 
-function loadedRules(setting: PathSettings, node: string, family: Family): LoadedRules {
+function loadedRules(setting: PathSettings, { otherIps }: AddressOwners, node: string, family: Family): LoadedRules {
   const { cluster, slices, datapath, layout = '1.34', settings, serviceCidrs } = setting
   const own = cluster.nodes.get(node)
-  const ips = own === undefined ? [] : nodeIps(own)
+  const ips = own === undefined ? [] : [...nodeIps(own), ...(otherIps.get(node) ?? [])]
   const given = setting.rulesets?.get(node)
   if (given !== undefined) return { ...given, nodeIps: ips, isComputed: false, findings: [] }
   const { rulesets, nft, findings } = computeNodeRules(cluster, slices, {

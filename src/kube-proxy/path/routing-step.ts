@@ -1,5 +1,5 @@
 /** The routing decision of a node: from its real routes if they are known, and otherwise from who owns the address. */
-import { printIp } from '#base/ip'
+import { type Ip, printIp } from '#base/ip'
 import { keyOf } from '#model/meta'
 import type { PathStep } from '#model/path'
 import type { Verdict } from '#model/trace'
@@ -10,12 +10,12 @@ import type { PathContext } from './path-context'
 /** `verdict` is set if the packet stops here. */
 type Routed = { readonly step: PathStep; readonly verdict: Verdict | undefined }
 
-type Routing = { readonly packet: TransitPacket; readonly isLocalSource: boolean }
+type Routing = { readonly packet: TransitPacket; readonly isLocalSource: boolean; readonly addressedTo: Ip }
 
-export function routingStep(context: PathContext, node: string, { packet, isLocalSource }: Routing): Routed {
+export function routingStep(context: PathContext, node: string, { packet, ...hop }: Routing): Routed {
   const { source, destination } = packet
   const implied = impliedRoute(context, node, ownerOfAddress(context.places, destination), packet)
-  const { text, verdict } = context.setting.route?.({ node, source, destination, isLocalSource }) ?? {}
+  const { text, verdict } = context.setting.route?.({ node, source, destination, ...hop }) ?? {}
   const did = verdict === undefined ? implied.did : verdict.kind
   const because = `${verdict?.because[0].sentence ?? implied.because}${text === undefined ? '' : `; route: ${text}`}`
   return { step: { at: { node, hook: 'routing' }, did, because, packet: toPathPacket(packet) }, verdict }

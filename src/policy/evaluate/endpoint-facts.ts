@@ -1,5 +1,5 @@
 /** The properties of an endpoint that policies match: addresses, node and namespace labels. */
-import { type Family, familyOf, type Ip, parseIp } from '#base/ip'
+import { type Family, familyOf, type Ip, parseIp, printIp } from '#base/ip'
 import type { Cluster } from '#model/cluster'
 import { keyOf, type Labels } from '#model/meta'
 import { type ClusterNode, nodeIps } from '#model/node'
@@ -76,6 +76,14 @@ export function isOnHost(endpoint: Endpoint): boolean {
   return endpoint.kind === 'node' || (endpoint.kind === 'pod' && endpoint.pod.hostNetwork)
 }
 
+/** A node or a host-network pod as policies see it when it sends from another of its addresses. */
+export function sendingFrom(endpoint: Endpoint, ip: Ip): Endpoint {
+  const address = printIp(ip)
+  if (endpoint.kind === 'pod') return { ...endpoint, pod: { ...endpoint.pod, podIPs: [address] } }
+  if (endpoint.kind !== 'node') return endpoint
+  return { kind: 'node', node: { ...endpoint.node, addresses: [{ type: 'InternalIP', address }] } }
+}
+
 export function namespaceLabelsOf(cluster: Cluster, endpoint: Endpoint): Labels {
   if (endpoint.kind !== 'pod') return {}
   if (endpoint.namespaceLabels !== undefined) return endpoint.namespaceLabels
@@ -100,7 +108,7 @@ export function isSamePod(source: Endpoint, target: Endpoint): boolean {
   return source.kind === 'pod' && target.kind === 'pod' && keyOf(source.pod.meta) === keyOf(target.pod.meta)
 }
 
-function nodeNameOf(endpoint: Endpoint): string | undefined {
+export function nodeNameOf(endpoint: Endpoint): string | undefined {
   if (endpoint.kind === 'node') return endpoint.node.meta.name
   return endpoint.kind === 'pod' ? endpoint.pod.nodeName : undefined
 }

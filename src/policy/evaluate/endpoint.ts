@@ -21,6 +21,8 @@ export type EndpointConnection = {
   readonly port?: number
   readonly family?: Family
   readonly icmpCode?: number
+  /** The source addresses a Service, so the packet leaves the source even if that is also the target. */
+  readonly isThroughService?: boolean
 }
 
 /**

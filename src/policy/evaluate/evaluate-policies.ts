@@ -5,7 +5,15 @@ import { classOf } from './classify'
 import { combineDirectionDecisions } from './connection-set'
 import { describeEndpoint, describePeer, describePolicy, describePorts, describeRule } from './describe-policy'
 import type { Endpoint, EndpointClass, EndpointConnection } from './endpoint'
-import { commonFamily, familiesOf, haveNoCommonFamily, isTerminated, localityOf } from './endpoint-facts'
+import {
+  commonFamily,
+  familiesOf,
+  haveNoCommonFamily,
+  isOnHost,
+  isSamePod,
+  isTerminated,
+  localityOf,
+} from './endpoint-facts'
 import { evaluateDirection } from './evaluate-direction'
 import { explainUnmatchedPolicies } from './explain-unmatched-policies'
 import type { PolicyIndex } from './policy-index'
@@ -31,7 +39,9 @@ export function evaluatePolicies(policyIndex: PolicyIndex, connection: EndpointC
   const echo = protocol === 'ICMP' ? 8 : protocol === 'ICMPv6' ? 128 : 0
   const { icmpCode } = connection
   const at = { protocol, port: connection.port ?? echo, ...(icmpCode !== undefined && { icmpCode }) }
-  const locality = localityOf(source, target)
+  const isHairpinFiltered =
+    connection.isThroughService === true && policyIndex.semantics.filtersBeforeSnat === true && !isOnHost(source)
+  const locality = isHairpinFiltered && isSamePod(source, target) ? 'apart' : localityOf(source, target)
   const from: EndpointClass = { ...classOf(policyIndex, source, family), endpoint: source }
   const to: EndpointClass = { ...classOf(policyIndex, target, family), endpoint: target }
   const ingress = answerDirection(policyIndex, 'ingress', { ends: { subject: to, peer: from, locality }, at })

@@ -81,6 +81,8 @@ export type Semantics = {
   readonly allowsUnselected: boolean
   /** A policy can depend on objects other than its pods, for example on a Service. */
   readonly dependsOnOtherObjects: boolean
+  /** Policies see a packet before its node's SNAT, so they also apply to a pod that reaches itself through a Service. */
+  readonly filtersBeforeSnat?: boolean
   /** Returns the applicable policies in evaluation order. */
   readonly compile: (cluster: Cluster) => readonly CompiledPolicy[]
   /**

@@ -1,4 +1,4 @@
-/** Finds the Services and pods that changed between two reads of a cluster. */
+/** Finds the Services, pods and policies that changed between two reads of a cluster. */
 import { groupBy } from '#base/group-by'
 import type { NodeEvidence } from '#context/node-evidence'
 import type { Cluster } from '#model/cluster'
@@ -8,13 +8,19 @@ import type { Pod } from '#model/pod'
 export function changedObjects(before: Cluster, after: Cluster): NonNullable<NodeEvidence['changing']> {
   const [first, second] = [routingOf(before), routingOf(after)]
   const stateOf = (pod: Pod | undefined): string =>
-    `${pod?.phase} ${pod?.podIPs} ${pod?.isReady} ${pod?.meta.deletionTimestamp}`
+    `${pod?.phase} ${pod?.podIPs} ${pod?.isReady} ${pod?.meta.deletionTimestamp} ${JSON.stringify(pod?.meta.labels)}`
   return {
+    hasPolicyChange: policiesOf(before) !== policiesOf(after),
     services: new Set([...first.keys(), ...second.keys()].filter((key) => first.get(key) !== second.get(key))),
     pods: new Set(
       [...before.pods].filter(([key, pod]) => stateOf(pod) !== stateOf(after.pods.get(key))).map(([key]) => key),
     ),
   }
+}
+
+function policiesOf({ networkPolicies, tierPolicies, calicoPolicies, calicoObjects, namespaces }: Cluster): string {
+  const objects = [networkPolicies, tierPolicies, calicoPolicies, calicoObjects, namespaces]
+  return JSON.stringify(objects.map((map) => [...map.values()]))
 }
 
 function routingOf({ services, slices }: Cluster): ReadonlyMap<string, string> {

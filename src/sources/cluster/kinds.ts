@@ -67,6 +67,7 @@ export const unsupportedClusterKinds: ReadonlyMap<string, ClusterKind> = new Map
       isNamespaced,
       isForeign: isPolicy,
     })),
+    { ...calico, kind: 'IPPool', groups: calicoGroups, isNamespaced: false, isOptional: true },
     { ...calico, kind: 'ServiceAccount', groups: [''], isNamespaced: true },
     ...unsupportedPolicyKinds.map(({ kind, groups, isNamespaced }) => ({
       kind,

@@ -1,0 +1,113 @@
+/** The table of components that enforce policies: their settings, and where they depart from the Kubernetes API. */
+import type { NetworkComponent } from './platforms'
+
+/** Each value is the evidence for the deviation. */
+export type PolicyDeviations = {
+  /** Policies apply before the node's SNAT. A pod that reaches itself through a Service is therefore filtered too. */
+  readonly filtersBeforeSnat?: string
+  /** A pod's egress policies also apply to its own node. */
+  readonly filtersOwnNode?: string
+  /** If a policy has both types and selects both pods, a rule of either direction allows both directions. */
+  readonly sharesChain?: string
+  /** A pod that no policy selects is closed in both directions. */
+  readonly closesUnselected?: string
+}
+
+/** How to recognize the netfilter rules of an agent. */
+export type AgentRules = {
+  /** The chains that decide for a pod or a host. A packet that visits one has been filtered by the agent. */
+  readonly chain: RegExp
+  /** The chains that drop the packets of a pod that the agent has not programmed. */
+  readonly unknownPodChain?: RegExp
+  /** Finds policies in the text of the rules, with the groups `name`, `namespace` and `kind`. */
+  readonly policy: RegExp
+}
+
+export type PolicyAgentRow = {
+  readonly title: string
+  readonly agent: NetworkComponent
+  /** The kinds that some release of the agent enforces, in addition to NetworkPolicy. */
+  readonly kinds?: readonly string[]
+  /** A kind that Cilium enforces only if its ConfigMap sets `key`. */
+  readonly optInKind?: { readonly kind: string; readonly key: string }
+  /** The agent does not enforce if this flag is false. */
+  readonly flag?: { readonly name: string; readonly byDefault: 'true' | 'false' }
+  /** The agent does not enforce if its ConfigMap has this value. */
+  readonly offSetting?: { readonly configMap: string; readonly key: string; readonly value: string }
+  /** The agent does not enforce if its image tag is a date (`vYYYYMMDD`) before this one. */
+  readonly since?: string
+  /** The agent ignores `kind` if its ConfigMap sets `key` to false. */
+  readonly optOutKind?: { readonly kind: string; readonly key: string }
+  /** Kinds that the agent no longer enforces from this version on. */
+  readonly removedKinds?: { readonly kinds: readonly string[]; readonly version: readonly [number, number, number] }
+  readonly deviations?: PolicyDeviations
+  /** Deviations that apply if `agent` has the flag with this value. */
+  readonly mode?: {
+    readonly agent: NetworkComponent
+    readonly flag: string
+    readonly value: string
+    readonly deviations: PolicyDeviations
+  }
+  readonly rules?: AgentRules
+}
+
+const adminKinds = ['AdminNetworkPolicy', 'BaselineAdminNetworkPolicy']
+const tierKinds = [...adminKinds, 'ClusterNetworkPolicy']
+
+/** The components that enforce policies. Their facts come from the same upstream files as those of the plugin table. */
+export const policyAgents: readonly PolicyAgentRow[] = [
+  {
+    title: 'Cilium',
+    agent: 'cilium',
+    kinds: ['CiliumNetworkPolicy', 'CiliumClusterwideNetworkPolicy'],
+    optInKind: { kind: 'ClusterNetworkPolicy', key: 'enable-k8s-cluster-network-policy' },
+    optOutKind: { kind: 'NetworkPolicy', key: 'enable-k8s-networkpolicy' },
+    offSetting: { configMap: 'cilium-config', key: 'enable-policy', value: 'never' },
+  },
+  {
+    title: 'Calico',
+    agent: 'calico',
+    kinds: tierKinds,
+    // projectcalico/calico pull request 10745
+    removedKinds: { kinds: adminKinds, version: [3, 32, 0] },
+    deviations: {
+      filtersBeforeSnat: 'recorded with Calico 3.32.1',
+      filtersOwnNode: 'recorded with Calico 3.32.1',
+    },
+    rules: {
+      chain: /cali-(?:(?:tw|fw|th|fh|[pg][io]|pr[io])-|(?:from|to)-wl-dispatch)/,
+      unknownPodChain: /-wl-dispatch/,
+      policy: /\b(?<kind>\w*Policy) (?:(?<namespace>[\w-]+)\/)?(?:knp\.default\.)?(?<name>[\w.-]+) (?:in|e)gress/g,
+    },
+  },
+  { title: 'Antrea', agent: 'antrea', kinds: tierKinds },
+  { title: 'OVN-Kubernetes', agent: 'ovn', kinds: adminKinds },
+  { title: 'kube-network-policies', agent: 'kube-network-policies', kinds: tierKinds },
+  { title: 'kindnet', agent: 'kindnet', since: '20240719' },
+  {
+    title: 'kube-router',
+    agent: 'kube-router',
+    flag: { name: 'run-firewall', byDefault: 'true' },
+    deviations: {
+      filtersBeforeSnat: 'the recorded rules of kube-router 2.10.0, which filter in FORWARD',
+      filtersOwnNode: 'recorded with kube-router 2.10.0',
+      sharesChain: 'recorded with kube-router 2.10.0',
+    },
+    rules: {
+      chain: /^KUBE-(?:POD-FW|NWPLCY)-/,
+      policy: /policy name: (?<name>[\w.-]+) namespace:? (?<namespace>[\w-]+)/g,
+    },
+  },
+  {
+    title: 'the AWS network policy agent',
+    agent: 'aws-policy-agent',
+    flag: { name: 'enable-network-policy', byDefault: 'false' },
+    mode: {
+      agent: 'aws-node',
+      flag: 'enforcing-mode',
+      value: 'strict',
+      deviations: { closesUnselected: 'NETWORK_POLICY_ENFORCING_MODE in the README of amazon-vpc-cni-k8s 1.23' },
+    },
+  },
+  { title: 'Azure Network Policy Manager', agent: 'azure-npm' },
+]
