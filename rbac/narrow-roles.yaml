@@ -3,7 +3,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: portolan-services}
 rules:
-  - {apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, networkpolicies], verbs: [list]}
+  - {apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, ippools, networkpolicies], verbs: [list]}
   - {apiGroups: [""], resources: [serviceaccounts, services, pods, endpoints, nodes, namespaces], verbs: [list]}
   - {apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list]}
   - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list]}
@@ -15,13 +15,13 @@ rules:
   - {apiGroups: [apps], resources: [deployments, replicasets, daemonsets, statefulsets], verbs: [list]}
   - {apiGroups: [batch], resources: [jobs, cronjobs], verbs: [list]}
   - {apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies, ciliumcidrgroups], verbs: [list]}
-  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, kube-proxy-config, dns-default, rke2-coredns-rke2-coredns]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, kube-proxy-config, dns-default, rke2-coredns-rke2-coredns, amazon-vpc-cni]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: portolan-policies}
 rules:
-  - {apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, networkpolicies], verbs: [list]}
+  - {apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, ippools, networkpolicies], verbs: [list]}
   - {apiGroups: [""], resources: [serviceaccounts, services, pods, endpoints, nodes, namespaces], verbs: [list]}
   - {apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list]}
   - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list]}
@@ -35,13 +35,13 @@ rules:
   - {apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies, ciliumcidrgroups, ciliumidentities, ciliumendpoints, ciliumnodes, ciliumendpointslices], verbs: [list]}
   - {apiGroups: [portolan.dev, galactic.datumapis.com], resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices, edgeattachments], verbs: [list]}
   - {apiGroups: [gateway.networking.k8s.io], resources: [httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, referencegrants], verbs: [list]}
-  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [cilium-config]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [cilium-config, amazon-vpc-cni]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: portolan-cilium}
 rules:
-  - {apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, networkpolicies], verbs: [list]}
+  - {apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, ippools, networkpolicies], verbs: [list]}
   - {apiGroups: [""], resources: [serviceaccounts, services, pods, endpoints, nodes, namespaces], verbs: [list]}
   - {apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list]}
   - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list]}
@@ -53,7 +53,7 @@ rules:
   - {apiGroups: [apps], resources: [deployments, replicasets, daemonsets, statefulsets], verbs: [list]}
   - {apiGroups: [batch], resources: [jobs, cronjobs], verbs: [list]}
   - {apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies, ciliumcidrgroups, ciliumidentities, ciliumendpoints, ciliumnodes, ciliumendpointslices, ciliumegressgatewaypolicies, ciliumlocalredirectpolicies], verbs: [list]}
-  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, cilium-config, ip-masq-agent, kube-proxy-config, canal-config, rke2-canal-config, kube-flannel-cfg]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, cilium-config, ip-masq-agent, kube-proxy-config, canal-config, rke2-canal-config, kube-flannel-cfg, amazon-vpc-cni]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -3,7 +3,7 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: portolan-reader}
 rules:
-  - {apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, networkpolicies], verbs: [list]}
+  - {apiGroups: [crd.projectcalico.org, projectcalico.org], resources: [globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies, stagedkubernetesnetworkpolicies, networksets, globalnetworksets, tiers, hostendpoints, clusterinformations, felixconfigurations, ippools, networkpolicies], verbs: [list]}
   - {apiGroups: [""], resources: [serviceaccounts, events, services, pods, endpoints, nodes, namespaces], verbs: [list]}
   - {apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list]}
   - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list]}
@@ -21,4 +21,4 @@ rules:
   - {apiGroups: [apps], resources: [deployments, replicasets, daemonsets, statefulsets], verbs: [list]}
   - {apiGroups: [batch], resources: [jobs, cronjobs], verbs: [list]}
   - {apiGroups: [portolan.dev, galactic.datumapis.com], resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices, edgeattachments], verbs: [list]}
-  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, ip-masq-agent, kube-proxy-config, canal-config, rke2-canal-config, kube-flannel-cfg, dns-default, rke2-coredns-rke2-coredns]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, ip-masq-agent, amazon-vpc-cni, kube-proxy-config, canal-config, rke2-canal-config, kube-flannel-cfg, dns-default, rke2-coredns-rke2-coredns]}

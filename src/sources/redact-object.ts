@@ -3,6 +3,7 @@
 import { isRecord } from '#base/json'
 import { isNetworkPolicyKind } from '#manifests/gaps/foreign-policy'
 import type { RawObject, RawRecord } from '#manifests/text/raw-object'
+import { type ComponentRow, components } from '#model/platforms'
 import { clusterKinds, optionalClusterKinds, unsupportedClusterKinds } from './cluster/kinds'
 
 const readKinds = [clusterKinds, unsupportedClusterKinds, optionalClusterKinds].flatMap((kinds) => [...kinds.values()])
@@ -18,12 +19,19 @@ export function redactObject({ kind, apiVersion, value }: RawObject): RawRecord 
   const keepsArguments =
     typeof namespace === 'string' &&
     /^kube-(system|flannel)$/.test(namespace) &&
-    /^(kube-proxy|kube-flannel|kube-router|node-local-dns|cilium|aws-node)/.test(String(name))
+    /^(kube-proxy|kube-flannel|kube-router|node-local-dns|nodelocaldns|cilium|aws-node)/.test(String(name))
   return { kind, ...(apiVersion !== '' && { apiVersion }), ...(redact(value, keepsArguments) as RawRecord) }
 }
 
 /** These fields hold free text, commands or HTTP headers. */
 const removedFields = new Set(['managedFields', 'httpHeaders', 'exec', 'lifecycle', 'lastState', 'terminated'])
+
+/** The variables from which Portolan reads a setting of a network component. */
+const settingVariables = Object.values<ComponentRow>(components).flatMap(({ flagVariable }) => flagVariable?.[1] ?? [])
+
+function redactVariable({ name, value }: RawRecord): RawRecord {
+  return settingVariables.includes(String(name)) ? { name, value } : { name }
+}
 
 function redact(value: unknown, keepsArguments: boolean): unknown {
   if (Array.isArray(value)) return value.map((item) => redact(item, keepsArguments))
@@ -31,7 +39,7 @@ function redact(value: unknown, keepsArguments: boolean): unknown {
   const isContainer = typeof value.name === 'string' && ['image', 'env', 'args', 'command'].some((key) => key in value)
   const fields = Object.entries(value).flatMap(([key, field]): (readonly [string, unknown])[] => {
     if (removedFields.has(key) && typeof field === 'object') return []
-    if (key === 'env' && Array.isArray(field)) return [[key, field.filter(isRecord).map(({ name }) => ({ name }))]]
+    if (key === 'env' && Array.isArray(field)) return [[key, field.filter(isRecord).map(redactVariable)]]
     if (isContainer && !keepsArguments && (key === 'args' || key === 'command') && Array.isArray(field)) return []
     // Tools such as kubectl apply keep a copy of the manifest in an annotation.
     if (key === 'annotations' && isRecord(field))

@@ -2,24 +2,14 @@
 
 import type { PathStep } from '#model/path'
 import type { Verdict } from '#model/trace'
-import type { Endpoint } from '#policy/evaluate/endpoint'
 import { evaluatePolicies } from '#policy/evaluate/evaluate-policies'
 import type { DirectionResult } from '#policy/evaluate/result'
-import { type TransitPacket, toPathPacket } from './packet'
+import { toPathPacket } from './packet'
 import type { PathContext } from './path-context'
 import { createVerdict } from './path-outcome'
+import type { PolicyCheckInput } from './policy-agent-view'
 
 export type PolicyStep = { readonly step: PathStep; readonly result: DirectionResult; readonly verdict?: Verdict }
-
-/** `source` and `target` own the packet's addresses at this point of the path. */
-export type PolicyCheckInput = {
-  readonly direction: 'ingress' | 'egress'
-  readonly source: Endpoint
-  readonly target: Endpoint
-  readonly packet: TransitPacket
-  readonly node: string
-  readonly device: string
-}
 
 export function checkPolicy({ policies }: PathContext, ask: PolicyCheckInput): PolicyStep {
   const { direction, source, target, packet, node, device } = ask

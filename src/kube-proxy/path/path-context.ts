@@ -21,7 +21,7 @@ import type { PolicyIndex } from '#policy/evaluate/policy-index'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
 import type { ProxySettings } from '#services/plan/proxy-settings'
 import { type AddressOwners, indexAddressOwners } from './address-owners'
-import type { PolicyAgentView } from './policy-drift'
+import type { PolicyAgentView } from './policy-agent-view'
 
 /** Rules dumped from a node. */
 export type DumpedRules = Pick<RulesetTraceInput, 'rulesets' | 'nft' | 'sets' | 'routes'>

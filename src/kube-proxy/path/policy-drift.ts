@@ -4,33 +4,18 @@ import { type Ip, isSameIp } from '#base/ip'
 import { keyOf } from '#model/meta'
 import type { PathStep } from '#model/path'
 import type { Pod } from '#model/pod'
-import type { Hop, Reason, Verdict } from '#model/trace'
+import type { Verdict } from '#model/trace'
 import type { PacketOrigin } from '#netfilter/trace/trace-branch'
 import type { Endpoint } from '#policy/evaluate/endpoint'
 import { sendingFrom } from '#policy/evaluate/endpoint-facts'
 import { endpointOfIp } from '#policy/evaluate/prepare-policies'
-import type { DirectionResult } from '#policy/evaluate/result'
 import { ownerOfAddress } from './address-owners'
-import { checkPolicy, type PolicyCheckInput, type PolicyStep } from './check-policy'
+import { checkPolicy, type PolicyStep } from './check-policy'
 import type { NodeTransit } from './cross-node'
 import { afterDnat } from './netfilter-steps'
 import type { TransitPacket } from './packet'
 import type { PathContext } from './path-context'
-
-/** A packet for which a node's rules and the policies disagree. */
-export type PolicyDrift = {
-  /** The directions that this node enforces for the packet. If the rules allow it, only the denied one. */
-  readonly checks: readonly (PolicyCheckInput & { readonly result: DirectionResult })[]
-  readonly hops: readonly Hop[]
-  /** The verdict of the rules, if they drop the packet. */
-  readonly drop: Verdict | undefined
-}
-
-export type PolicyAgentView = {
-  readonly isPolicyChain: (chain: string) => boolean
-  /** Returns the cause, or undefined if the objects may differ from those that the agent knows. */
-  readonly explain: (node: string, drift: PolicyDrift) => Reason | undefined
-}
+import type { PolicyCheckInput } from './policy-agent-view'
 
 /** A packet's passage through one node. `sender` is set on the node of the sending pod. */
 export type Passage = {
