@@ -10,6 +10,14 @@ export type ClusterNameservers = {
   readonly port: number
 }
 
+/** A resolver on each node that pods query instead of the Service. */
+export type NodeResolver = {
+  readonly title: string
+  readonly addresses: readonly string[]
+  /** False if pods may query either this resolver or the Service. */
+  readonly isCertain: boolean
+}
+
 /** The Service has the name that a distribution gives it, or the label of kube-dns. */
 export function clusterNameservers({ services }: Cluster): ClusterNameservers {
   const [named] = [...dnsLocations.map(({ service }) => service), 'kube-system/coredns'].flatMap(

@@ -61,6 +61,7 @@ function section(title: string, lines: readonly string[]): string {
 }
 
 function headline(resolution: ClusterResolution): string {
+  if (resolution.lacksServer === true) return `${labels.failed}  no DNS server answers the lookup`
   if (resolution.blocked !== undefined) return `${labels.failed}  network policy blocks the lookup`
   return `${labels[resolution.outcome]}  ${sentenceOf(resolution)}; ${costOf(resolution)}`
 }

@@ -42,6 +42,8 @@ export type ClusterResolution = {
   readonly answers: readonly DnsRecord[]
   /** The reason why no query can reach a nameserver, if that is the case. */
   readonly blocked?: string
+  /** Set with `blocked` if the cluster has no DNS server. */
+  readonly lacksServer?: boolean
   readonly found?: string
   readonly seconds: number
   readonly passes?: number

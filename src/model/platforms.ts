@@ -66,6 +66,14 @@ export type DistributionRow = {
   readonly enableDns?: string
   /** The `namespace/name` of the DNS Service and ConfigMap, if they differ from kubeadm's. */
   readonly dns?: { readonly service: string; readonly configMap: string }
+  /** A resolver on each node that the kubelet gives to pods. Without `label`, no object shows whether it is enabled. */
+  readonly nodeResolver?: {
+    readonly title: string
+    readonly address: string
+    readonly label?: readonly [key: string, value: string]
+  }
+  /** kube-proxy's default mode, for a distribution whose ConfigMap has a generated name and cannot be requested. */
+  readonly proxyMode?: 'nftables'
   readonly proxyConfig?: { readonly configMap: string; readonly key: string }
   /** Set if the control plane reaches only pods that have an address of the node network. Nodes with the label can have routes. */
   readonly hasNoRouteToOverlay?: { readonly exceptLabel: readonly [key: string, value: string] }
@@ -105,7 +113,12 @@ export const distributions: readonly DistributionRow[] = [
     enableDns: 'run microk8s enable dns',
     source: 'canonical/microk8s microk8s-resources/default-args',
   },
-  { title: 'Talos', marks: { os: 'Talos' }, source: 'docs.siderolabs.com/kubernetes-guides/cni/flannel' },
+  {
+    title: 'Talos',
+    marks: { os: 'Talos' },
+    proxyMode: 'nftables',
+    source: 'docs.siderolabs.com/kubernetes-guides/cni/flannel, k8stemplates/kube-proxy.go of Talos 1.14',
+  },
   {
     title: 'EKS',
     marks: { version: '-eks-', labels: ['eks.amazonaws.com/nodegroup', 'eks.amazonaws.com/compute-type'] },
@@ -125,6 +138,7 @@ export const distributions: readonly DistributionRow[] = [
     title: 'GKE',
     marks: { version: '-gke.', labels: ['cloud.google.com/gke-nodepool'] },
     hasBuiltInPlugin: true,
+    nodeResolver: { title: 'Cloud DNS', address: '169.254.169.254' },
     enablePolicy: 'enable network policy for the cluster, or use Dataplane V2',
     outside: 'VPC firewall rules. By default, a private control plane reaches only ports 443 and 10250 of a webhook',
     source: 'cloud.google.com/service-mesh/docs/private-cluster-open-port',
@@ -134,6 +148,11 @@ export const distributions: readonly DistributionRow[] = [
     marks: { labels: ['kubernetes.azure.com/cluster'] },
     hasBuiltInPlugin: true,
     enablePolicy: 'run az aks update with --network-policy',
+    nodeResolver: {
+      title: 'LocalDNS',
+      address: '169.254.10.11',
+      label: ['kubernetes.azure.com/localdns-state', 'enabled'],
+    },
     probe: {
       pathAnnotation: 'service.beta.kubernetes.io/azure-load-balancer-health-probe-request-path',
       sharedBy: 'azure-probe-proxy',
@@ -298,9 +317,11 @@ export const plugins: readonly PluginRow[] = [
   },
 ]
 
-/** Ingress controllers that run as pods: a part of `spec.controller`, and a word in the name or labels of the pods. */
+/** Ingress controllers that run as pods: a part of `spec.controller`, and a word in the name or labels of the pods. One row must match. */
 export const ingressControllers: readonly (readonly [controller: string, word: string])[] = [
   ['nginx', 'nginx'],
+  // Traefik 3.7 can serve the classes of the retired ingress-nginx.
+  ['k8s.io/ingress-nginx', 'traefik'],
   ['traefik', 'traefik'],
   ['haproxy', 'haproxy'],
   ['konghq', 'kong'],

@@ -63,6 +63,11 @@ export const generateFindings = {
     meaning: 'A rule allows all external clients on a port, because many were recorded or a node hid their addresses.',
     fix: 'Replace the rule with the CIDRs of your clients if the port is not public.',
   },
+  'generate.public-client-by-ip': {
+    severity: 'warning',
+    meaning: 'A rule allows a public client by its IP. Other visitors of that port are denied.',
+    fix: 'Replace the rule with an ipBlock for 0.0.0.0/0 if the port is public.',
+  },
   'generate.merged-rules': {
     severity: 'warning',
     meaning:
@@ -71,7 +76,7 @@ export const generateFindings = {
   },
   'generate.recycled-ip': {
     severity: 'warning',
-    meaning: 'Flows with an unknown peer got no rule, because a later pod has that IP.',
+    meaning: 'Flows with an unknown peer got no rule, because a later pod has that IP and the rule would allow it.',
     fix: 'Add a rule with the peer’s labels if it needs access.',
   },
   'generate.host-network': {

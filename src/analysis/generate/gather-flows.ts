@@ -73,11 +73,19 @@ export type FlowCollector = {
   /** The pods whose flows the broker could not verify, as `NAMESPACE.NAME`. */
   readonly unverifiedPods: Set<string>
   readonly contradictions: ContradictedPeerLabels
-  /** Set if flows with a recycled peer IP are omitted. It maps each workload's `namespace/Kind/name` to notes about those IPs. */
-  readonly recycledIps?: Map<string, Set<string>>
+  /** Set if the flows whose peer IP a later pod has are held back, until `settleRecycledIps` decides about them. */
+  readonly recycledFlows?: RecycledFlow[] | undefined
 }
 
-export function createFlowCollector(directory: Directory, omitsRecycledIps = false): FlowCollector {
+/** `note` names the IP and its later owners. */
+export type RecycledFlow = {
+  readonly flow: ObservedFlow
+  readonly own: LocalEndpoint
+  readonly address: string
+  readonly note: string
+}
+
+export function createFlowCollector(directory: Directory, holdsRecycledIps = false): FlowCollector {
   return {
     directory,
     ends: createEndpointPool(indexDirectory(directory)),
@@ -88,7 +96,7 @@ export function createFlowCollector(directory: Directory, omitsRecycledIps = fal
     leftOut: new Map(),
     unverifiedPods: new Set(),
     contradictions: new Map(),
-    ...(omitsRecycledIps && { recycledIps: new Map() }),
+    ...(holdsRecycledIps && { recycledFlows: [] }),
   }
 }
 
@@ -119,7 +127,7 @@ function gatherFlow(collector: FlowCollector, flow: ObservedFlow): FlowSkipReaso
   const peer = peerEndpointOf(ends, flow)
   if (peer.identity.kind === 'nobody') return peer.identity.why
   if (own.namespace === null) return 'no-namespace'
-  if (omitRecycledIp(collector, flow, own, peer)) return undefined
+  if (holdRecycledIp(collector, flow, own, peer)) return undefined
   noteContradiction(contradictions, ends.index, own, flow)
   const datagramPath = protocol === 'UDP' ? datagramRouteKey(flow, calledPort) : undefined
   const connection: Connection = { own, peer, protocol, calledPort, datagramPath }
@@ -143,19 +151,18 @@ function formerTargetPort(
   return typeof current === 'number' && current !== recorded ? recorded : undefined
 }
 
-/** Omits a flow whose peer IP now belongs to another pod, if that is requested. Returns true if the flow is omitted. */
-function omitRecycledIp(
-  { recycledIps, ends }: FlowCollector,
+/** Holds back a flow whose peer IP now belongs to another pod, if that is requested. Returns true if it does. */
+function holdRecycledIp(
+  { recycledFlows, ends }: FlowCollector,
   flow: ObservedFlow,
-  { namespace, workload, name }: LocalEndpoint,
+  own: LocalEndpoint,
   { identity }: PeerEndpoint,
 ): boolean {
-  if (recycledIps === undefined || identity.kind !== 'unattributed' || !wasAllowed(flow)) return false
-  const note = describeLaterIpOwner(ends.index, flow, identity.address)
-  if (note === undefined) return false
-  const key = `${namespace}/${workload?.kind ?? 'Pod'}/${workload?.name ?? name}`
-  recycledIps.set(key, (recycledIps.get(key) ?? new Set<string>()).add(note))
-  return true
+  if (recycledFlows === undefined || identity.kind !== 'unattributed' || !wasAllowed(flow)) return false
+  const { address } = identity
+  const note = describeLaterIpOwner(ends.index, flow, address)
+  if (note !== undefined) recycledFlows.push({ flow, own, address, note })
+  return note !== undefined
 }
 
 function gatherPing(

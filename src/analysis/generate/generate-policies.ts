@@ -2,6 +2,7 @@
 
 import { type Finding, type ObjectRef, printRef } from '#base/finding'
 import { compareText, joinWithLimit, pluralize } from '#base/text'
+import type { NodeResolver } from '#dns/cluster-nameservers'
 import { dnsPort } from '#flows/identify-peer'
 import { chooseTargets, isWorkloadSelected, type TargetWorkload, type WorkloadFilter } from './choose-targets'
 import { contradictionFindings } from './contradicted-peers'
@@ -14,13 +15,21 @@ import { type MergeMode, mergeRules } from './merge-rules'
 import { rulesOfPeer } from './peer-rules'
 import { type PolicyKind, policyName } from './policy-name'
 import { printPolicy } from './policy-text'
-import { mergePublicClients } from './public-clients'
+import { mergePublicClients, publicClientFindings } from './public-clients'
+import { type RecycledIpFilter, settleRecycledIps } from './recycled-ips'
 import { renderCiliumPolicy } from './render-cilium-policy'
 import { renderNetworkPolicy } from './render-network-policy'
-import { addRule, portText, type RuleDraft, type RuleDraftAddition, unintendedPeersOf } from './rule-draft'
+import {
+  addRule,
+  portText,
+  type RuleDraft,
+  type RuleDraftAddition,
+  type RuleDrafts,
+  unintendedPeersOf,
+} from './rule-draft'
 import type { PodInventory } from './select-pods'
 import { buildPodInventory } from './select-pods'
-import { recycledIpFindings, unattributedFindings } from './unattributed-peers'
+import { unattributedFindings } from './unattributed-peers'
 import { type PolicyVerification, verifyPolicies } from './verify-policies'
 
 export type { PolicyKind } from './policy-name'
@@ -36,6 +45,12 @@ export type GenerateOptions = {
   readonly merge?: MergeMode | undefined
   /** Findings about workloads whose flows are incomplete. */
   readonly captureGaps?: readonly Finding[]
+  /** Decides about the flows that the collector held back. By default, none of them gets a rule. */
+  readonly recycledIps?: RecycledIpFilter
+  /** The resolver that pods query instead of the DNS Service, or besides it. */
+  readonly resolver?: NodeResolver | undefined
+  /** The tunnel addresses of each node, from which it reaches the pods of other nodes. */
+  readonly tunnelAddresses?: (node: string) => readonly string[]
 }
 
 export type GeneratedPolicy = {
@@ -59,10 +74,12 @@ export type GenerationResult = {
 /** The result does not depend on the order of the flows. */
 export function generatePolicies(
   collector: FlowCollector,
-  { kind, choice, allowsDns, usesFqdns, merge, captureGaps = [] }: GenerateOptions,
+  { kind, choice, allowsDns, usesFqdns, merge, captureGaps = [], ...options }: GenerateOptions,
 ): GenerationResult {
+  const buildInventory = (): PodInventory => buildPodInventory(indexObservedPods(collector), kind)
+  const recycled = settleRecycledIps(collector, buildInventory, options.recycledIps ?? 'all')
   markDroppedDatagrams(collectedConnections(collector))
-  const inventory = buildPodInventory(indexObservedPods(collector), kind)
+  const inventory = buildInventory()
   const { targets: chosen, findings, known } = chooseTargets(collector, inventory, choice)
   const gaps = new Map(captureGaps.flatMap((gap) => (gap.object === undefined ? [] : [[printRef(gap.object), gap]])))
   const gapOf = (target: TargetWorkload): Finding | undefined => gaps.get(printRef(target))
@@ -77,11 +94,13 @@ export function generatePolicies(
   const ownFindings = all.flatMap((rules) => [
     ...mergePublicClients(rules),
     ...(merge === undefined ? [] : mergeRules(rules, merge)),
-    ...recycledIpFindings(rules.target, collector.recycledIps),
+    ...publicClientFindings(rules),
+    ...recycled.filter(({ object }) => object !== undefined && printRef(object) === printRef(rules.target)),
     ...reportRules(rules, allowsDns === true),
   ])
+  if (kind === 'networkpolicy') for (const { ingress } of all) allowTunnelAddresses(ingress, options.tunnelAddresses)
   allowDns(
-    inventory,
+    rulesForDns(inventory, options.resolver),
     all.filter(({ egress, dnsPorts }) => allowsDns === true || (hasFqdns(egress) && dnsPorts.size === 0)),
   )
   const render = kind === 'networkpolicy' ? renderNetworkPolicy : renderCiliumPolicy
@@ -217,11 +236,22 @@ function reportBlocked({ pingFlows, unverifiedPods }: FlowCollector, kind: Polic
   )
 }
 
+/** A node reaches a pod on another node from its tunnel address, which a flow that names the node need not have. */
+function allowTunnelAddresses(ingress: RuleDrafts, addressesOf: GenerateOptions['tunnelAddresses']): void {
+  for (const { peer, ports, newest } of [...ingress.values()]) {
+    if (peer.kind !== 'host' || peer.node === null) continue
+    for (const address of addressesOf?.(peer.node) ?? []) {
+      if (address.includes(':') !== peer.address.includes(':') || address === peer.address) continue
+      const tunnel = { ...peer, address, title: `tunnel address of node ${peer.node}` }
+      addRule(ingress, { peer: tunnel, ports: [...ports.values()].map(({ port }) => port), time: newest, isOwn: true })
+    }
+  }
+}
+
 const usual = { namespace: 'kube-system', labels: { 'k8s-app': 'kube-dns' } } as const
 
 /** The DNS workload gets no rule to itself. */
-function allowDns(inventory: PodInventory, all: readonly WorkloadRuleDrafts[]): void {
-  const rules = rulesForDns(inventory)
+function allowDns(rules: readonly RuleDraftAddition[], all: readonly WorkloadRuleDrafts[]): void {
   for (const { target, egress, dnsPorts } of all) {
     const { matchLabels } = target.selector
     if (target.namespace === usual.namespace && matchLabels['k8s-app'] === usual.labels['k8s-app']) continue
@@ -230,7 +260,20 @@ function allowDns(inventory: PodInventory, all: readonly WorkloadRuleDrafts[]): 
   }
 }
 
-function rulesForDns(inventory: PodInventory): readonly RuleDraftAddition[] {
+function rulesForDns(inventory: PodInventory, resolver: NodeResolver | undefined): readonly RuleDraftAddition[] {
+  const ports = (['UDP', 'TCP'] as const).map((protocol) => ({ protocol, port: dnsPort }))
+  const onNode = (resolver?.addresses ?? []).flatMap((address): readonly RuleDraftAddition[] => {
+    const title = resolver?.title ?? ''
+    const rule = { ports, time: 0, isOwn: true }
+    const byAddress = { ...rule, peer: { kind: 'address', address }, comments: [`cluster DNS: ${title}`] } as const
+    // Cilium treats a link-local address as the host or as a CIDR, depending on its device settings.
+    const byEntity = { ...rule, peer: { kind: 'host', title, address, node: null } } as const
+    return inventory.kind === 'networkpolicy' ? [byAddress] : [byAddress, byEntity]
+  })
+  return resolver?.isCertain === true ? onNode : [...onNode, ...rulesForDnsService(inventory)]
+}
+
+function rulesForDnsService(inventory: PodInventory): readonly RuleDraftAddition[] {
   const services = inventory.index.servicesByName.get('kube-system/kube-dns') ?? []
   const service = services.find(({ selector }) => selector !== null && Object.keys(selector).length > 0)
   return (['UDP', 'TCP'] as const).flatMap((protocol): readonly RuleDraftAddition[] => {

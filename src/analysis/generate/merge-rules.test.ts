@@ -82,6 +82,33 @@ test('a recycled IP is recognized from the flow’s stored resolution outcome, w
   const nearest = { kind: 'pod', namespace: 'shop', name: 'report' }
   const flow = observed({ direction: 'INGRESS', port: 5432, peerAddress: '10.244.1.31', peer: null })
   const flows = [{ ...flow, outcome: { kind: 'rejected', reason: 'started-after', nearest } }]
-  const { recycledIps } = addFlowsToCollector(createFlowCollector(directory({}), true), flows)
-  expect([...recycledIps.values()]).toEqual([new Set(['10.244.1.31 (later owned by pod shop/report)'])])
+  const { recycledFlows } = addFlowsToCollector(createFlowCollector(directory({}), true), flows)
+  expect(recycledFlows?.map(({ note }) => note)).toEqual(['10.244.1.31 (later owned by pod shop/report)'])
 })
+
+test.each([
+  ['nothing denies its new pod', false, false, true],
+  ['a policy denies its new pod', true, false, false],
+  ['a denial of its new pod was recorded', false, true, false],
+])(
+  'by default, the rule for a recycled IP depends on whether it is harmless: %s',
+  (_, isDenied, isRecorded, isKept) => {
+    const flow = observed({ direction: 'INGRESS', port: 5432, peerAddress: '10.244.1.31', peer: null })
+    const later = knownPod({ name: 'report', addresses: ['10.244.1.31'], startedAt: flow.lastSeen + 600e6 })
+    const dropped = {
+      ...flow,
+      decision: 'DROP',
+      peer: { ...later, kind: 'pod' as const },
+      lastSeen: flow.lastSeen + 700e6,
+    }
+    const collector = createFlowCollector(directory({ pods: [later] }), true)
+    addFlowsToCollector(collector, isRecorded ? [flow, dropped] : [flow])
+    const { policies, findings } = generatePolicies(collector, {
+      kind: 'networkpolicy',
+      choice: {},
+      recycledIps: ({ peer }) => isDenied && peer?.name === 'report',
+    })
+    expect(policies.some(({ text }) => text.includes('10.244.1.31/32'))).toBe(isKept)
+    expect(findings.map(({ code }) => code)).toContain(isKept ? 'generate.unattributed-peer' : 'generate.recycled-ip')
+  },
+)

@@ -37,6 +37,16 @@ export function mergePublicClients({ target, ingress, deniedClients }: WorkloadR
   return [generateFinding('generate.public-clients', { message, hint, object: { kind, namespace, name } })]
 }
 
+/** Reports the public clients that are still allowed one by one. A visitor's address rarely stays the same. */
+export function publicClientFindings({ target, ingress }: WorkloadRuleDrafts): readonly Finding[] {
+  const addresses = [...ingress.values()].filter(isExternal).map(addressOf).sort(compareText)
+  if (addresses.length === 0) return []
+  const { kind, namespace, name } = target
+  const message = `its policy allows only the recorded public ${addresses.length === 1 ? 'client' : 'clients'} ${joinWithLimit(addresses)} by IP, so it denies every other visitor`
+  const hint = 'if the port is public, replace the rule with an ipBlock for 0.0.0.0/0'
+  return [generateFinding('generate.public-client-by-ip', { message, hint, object: { kind, namespace, name } })]
+}
+
 function addressOf({ peer }: RuleDraft): string {
   return peer.kind === 'address' ? peer.address : ''
 }

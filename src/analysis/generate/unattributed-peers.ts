@@ -43,18 +43,6 @@ export function describeLaterIpOwner(index: DirectoryIndex, flow: ObservedFlow, 
   return names.length === 0 ? undefined : `${address} (later owned by ${joinWithLimit(names, 2)})`
 }
 
-/** Reports the omitted flows. `omitted` maps each workload's `namespace/Kind/name` to notes about its recycled peer IPs. */
-export function recycledIpFindings(
-  { kind, namespace, name }: Readonly<Record<'kind' | 'namespace' | 'name', string>>,
-  omitted: ReadonlyMap<string, ReadonlySet<string>> | undefined,
-): readonly Finding[] {
-  const notes = omitted?.get(`${namespace}/${kind}/${name}`)
-  if (notes === undefined) return []
-  const message = `its policy has no rule for ${joinWithLimit([...notes].sort(compareText))}, because the recorded peer is unknown and the IP was reassigned`
-  const hint = 'if that peer still needs access, add a rule with its labels'
-  return [generateFinding('generate.recycled-ip', { message, hint, object: { kind, namespace, name } })]
-}
-
 export function describeUnselectablePeer(owner: Owner): string {
   return `${nameOf(owner)}, for which no selector is known`
 }

@@ -34,7 +34,10 @@ export function addBuilderRoutes(app: App, backend: UiBackend): void {
         enumSchema(['true', 'false'], 'In a CiliumNetworkPolicy, allow external servers by DNS name. Defaults to true'),
       ),
       recycledIps: Type.Optional(
-        enumSchema(['true', 'false'], 'false omits the rule for an unknown peer whose IP a later pod has'),
+        enumSchema(
+          ['true', 'false'],
+          'Whether an unknown peer gets a rule if a later pod has its IP. By default it does, unless that pod is denied today',
+        ),
       ),
     }),
     response: { 200: PolicyDraft, 404: Problem },
@@ -43,7 +46,8 @@ export function addBuilderRoutes(app: App, backend: UiBackend): void {
     const recorded = await readFlows(query, reply, { isFresh: true })
     if (recorded === undefined) return reply
     if (backend.broker === undefined) return draftFromManifests({ ...backend.current(), ...recorded }, query.target)
-    const options = { ...query, recycledIps: query.recycledIps !== 'false', fqdn: query.fqdn !== 'false' }
+    const recycledIps = query.recycledIps === undefined ? undefined : query.recycledIps === 'true'
+    const options = { ...query, recycledIps, fqdn: query.fqdn !== 'false' }
     return draftPolicy({ ...backend.current(), ...recorded }, query.target, options)
   })
   const namespaceDraft = {

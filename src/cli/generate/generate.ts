@@ -73,6 +73,7 @@ function addKind(
     .option('--force', 'Overwrite existing files')
     .option('--allow-dns', 'Allow cluster DNS even if no query was recorded')
     .addOption(new Option('--merge <by>', 'Merge the rules for pods on one port into a wider rule').choices(mergeModes))
+    .option('--recycled-ips', 'Keep the rule for an unknown peer even if a denied pod has its IP now')
     .option('--no-recycled-ips', 'Omit the rule for an unknown peer whose IP a later pod has')
     .action(async (workload: string | undefined, flags: GenerateFlags) => {
       end(await runGenerate(io, kind, { workload, flags }))

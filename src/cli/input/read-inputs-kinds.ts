@@ -126,5 +126,5 @@ export const commandKinds: Readonly<Record<ClusterCommand, KindsToRead>> = {
   maps: everyNode,
   'maps diff': everyNode,
   path: { ...everyNode, helpful: [...everyNode.helpful, 'ServiceCIDR', ...pluginSettings, ...foreignPolicies] },
-  generate: { needed: [...slices, 'Namespace', 'Node'], helpful: workloads },
+  generate: { needed: [...slices, 'Namespace', 'Node'], helpful: [...workloads, 'NetworkPolicy'] },
 }

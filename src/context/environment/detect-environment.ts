@@ -61,6 +61,7 @@ export function detectEnvironment(
 ): Environment {
   const platform = platformOf(cluster)
   const builtIn = builtInProxyOf(cluster)
+  const { distribution } = platform
   const [plugin] = platform.plugins
   const [proxy, agent, dnsCache] = (['kube-proxy', 'cilium', 'node-local-dns'] as const).map((name) =>
     componentOf(cluster, name),
@@ -79,6 +80,7 @@ export function detectEnvironment(
     ) ??
     modeOfRules(rules) ??
     found(builtIn?.mode, builtIn?.evidence) ??
+    found(flagValue(proxy, 'config') ? distribution?.proxyMode : undefined, `the default of ${distribution?.title}`) ??
     found('iptables', proxy?.evidence)
   // Cilium's objects can remain after a move to another plugin.
   const hasOtherPlugin = platform.showsAllAgents && plugin !== undefined

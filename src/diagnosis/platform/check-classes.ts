@@ -60,9 +60,9 @@ const readyPodWords = memoizePerContext(({ cluster }) => {
 })
 
 function isAbsent(context: Context, controller: string): boolean {
-  const [, word] = ingressControllers.find(([part]) => controller.includes(part)) ?? []
+  const words = ingressControllers.flatMap(([part, word]) => (controller.includes(part) ? word : []))
   const showsPods = platformOf(context.cluster).showsAllAgents && completenessOf(context.cluster, 'Pod') === 'complete'
-  return word !== undefined && showsPods && !readyPodWords(context).includes(word)
+  return words.length > 0 && showsPods && !words.some((word) => readyPodWords(context).includes(word))
 }
 
 /** Follows class_loader.go of the AWS Load Balancer Controller. */

@@ -9,6 +9,7 @@ import { gapMayHidePods } from '#context/coverage/object-gaps'
 import { gapMayHidePolicy } from '#context/coverage/policy-gaps'
 import { isNodeLocalDns } from '#context/environment/engine-settings'
 import { isAboutHostNetworkPeer } from '#context/platform/host-network-peers'
+import { nodeResolverOf } from '#context/platform/node-resolver'
 import { policyFindings, preparedPoliciesOf } from '#context/policies'
 import type { Report } from '#context/report'
 import { requireNamespace } from '#context/targets/require-node'
@@ -28,6 +29,7 @@ export function queryLint(
     ...lintPolicies(
       preparedPoliciesOf(context).base,
       environment.nodeLocalDns.value.filter((address) => isNodeLocalDns(context, address)),
+      nodeResolverOf(cluster),
     ),
     ...lintTrafficPolicies(cluster),
   ].filter((one) => isInScope(one.object?.namespace) && !isAboutHostNetworkPeer(cluster, one))

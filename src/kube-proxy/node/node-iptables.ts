@@ -2,6 +2,8 @@
 
 import type { Finding, Parsed } from '#base/finding'
 import type { Family } from '#base/ip'
+import { memoize } from '#base/memoize'
+import { compareText } from '#base/text'
 import type { ChainNaming } from '#kube-proxy/iptables/chain-names'
 import { type IptablesRestoreInput, renderIptables } from '#kube-proxy/iptables/render-iptables'
 import type { Cluster, ConfigMap } from '#model/cluster'
@@ -74,10 +76,18 @@ function noteMode(cluster: Cluster, { mode }: ProxySettings): readonly Finding[]
 
 /** On EKS, the ConfigMap kube-proxy has only a kubeconfig. */
 export function proxyConfigMapOf({ configMaps }: Cluster): ConfigMap | undefined {
-  return proxyConfigLocations
+  const named = proxyConfigLocations
     .flatMap(({ configMap }) => configMaps.get(configMap) ?? [])
     .find(({ data }) => Object.keys(data).join() !== 'kubeconfig')
+  return named ?? hashedProxyConfigs(configMaps)[0]
 }
+
+/** Talos adds a hash of the content to the name. The newest ConfigMap comes first. */
+const hashedProxyConfigs = memoize((configMaps: Cluster['configMaps']) =>
+  [...configMaps]
+    .flatMap(([key, configMap]) => (/^kube-system\/kube-proxy-config-[\da-f]+$/.test(key) ? configMap : []))
+    .sort((a, b) => compareText(b.meta.creationTimestamp ?? '', a.meta.creationTimestamp ?? '')),
+)
 
 /** The settings in the kube-proxy ConfigMap that kubeadm and others write, empty when the input has none. */
 export function proxySettingsOf(cluster: Cluster): Parsed<Partial<ProxySettings>> {

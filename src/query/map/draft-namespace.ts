@@ -1,4 +1,4 @@
-/** Drafts a policy for every workload of a namespace, as `generate -n` does. A recycled IP gets a warning instead of a rule. */
+/** Drafts a policy for every workload of a namespace, as `generate -n` does. */
 import type { PolicyKind } from '#analysis/generate/generate-policies'
 import type { Finding } from '#base/finding'
 import type { Context } from '#context/context'
@@ -11,7 +11,7 @@ export function draftNamespace(
   { flows, directory, captureGaps = [] }: RecordedFlows & { readonly captureGaps?: readonly Finding[] },
   { kind, namespace }: { readonly kind: PolicyKind; readonly namespace: string },
 ): { readonly policies: { readonly name: string; readonly yaml: string }[]; readonly warnings: string[] } {
-  const query = queryGenerate(context, { kind, namespace, allowDns: true, recycledIps: false }, directory)
+  const query = queryGenerate(context, { kind, namespace, allowDns: true }, directory)
   query.add(flows)
   const { result, findings } = query.finish(captureGaps)
   if (result.policies.length === 0) {

@@ -8,9 +8,10 @@ import { generatePolicies } from '#analysis/generate/generate-policies'
 import type { MergeMode } from '#analysis/generate/merge-rules'
 import type { PolicyKind } from '#analysis/generate/policy-name'
 import { connectionsToVerify, type PolicyVerification } from '#analysis/generate/verify-policies'
-import { createFlowEvaluator, evaluateFlowEndpoints } from '#analysis/policy/audit/evaluate-flow'
+import { createFlowEvaluator, evaluateFlow, evaluateFlowEndpoints } from '#analysis/policy/audit/evaluate-flow'
 import { didYouMean } from '#base/closest-name'
 import type { Finding } from '#base/finding'
+import { printIp } from '#base/ip'
 import { joinWithLimit, pluralize } from '#base/text'
 import { ciliumSemantics } from '#cilium/policy/semantics'
 import type { Context } from '#context/context'
@@ -21,6 +22,9 @@ import { ciliumOptions } from '#context/environment/engine-settings'
 import { policyEngines } from '#context/environment/policy-engines'
 import { contextFinding } from '#context/findings'
 import { warnIfDraftUnenforced } from '#context/platform/enforcement'
+import { nodeResolverOf } from '#context/platform/node-resolver'
+import { tunnelAddressesOf } from '#context/platform/node-source'
+import { preparedPoliciesOf } from '#context/policies'
 import { badRequest, QueryError } from '#context/query-error'
 import type { Report } from '#context/report'
 import { kindOfAlias } from '#context/targets/kind-aliases'
@@ -28,6 +32,7 @@ import { isCaptureGap } from '#flows/capture-gaps'
 import type { Directory } from '#flows/directory'
 import { emptyDirectory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
+import type { ObservedFlow } from '#flows/observed-flow'
 import { parseCluster } from '#manifests/parse-cluster'
 import { gapMayHideKinds } from '#model/gap'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
@@ -45,7 +50,10 @@ export type GenerateRequest = {
   readonly fqdn?: boolean | undefined
   /** Merges the rules for pods on one port into a rule for their namespace, or for all namespaces. */
   readonly merge?: MergeMode | undefined
-  /** If false, no rule is generated for an unidentified peer whose IP was later given to another pod. */
+  /**
+   * Whether an unidentified peer gets a rule if its IP was later given to another pod. By default it does, unless that
+   * pod is denied today.
+   */
   readonly recycledIps?: boolean | undefined
 }
 
@@ -67,7 +75,7 @@ export function queryGenerate(
     throw badRequest('a NetworkPolicy cannot match DNS names; generate a ciliumnetworkpolicy instead')
   }
   const known = joinDirectories(directoryOfCluster(context.cluster), directory)
-  const collector = createFlowCollector(known, request.recycledIps === false)
+  const collector = createFlowCollector(known, request.recycledIps !== true)
   return {
     add: (flows) => {
       addFlowsToCollector(collector, flows)
@@ -80,6 +88,12 @@ export function queryGenerate(
         usesFqdns: request.fqdn ?? request.kind === 'ciliumnetworkpolicy',
         merge: request.merge,
         captureGaps: parseFindings.filter(isCaptureGap),
+        recycledIps: request.recycledIps === false ? 'all' : deniedToday(context, collector),
+        resolver: nodeResolverOf(context.cluster),
+        tunnelAddresses(name) {
+          const node = context.cluster.nodes.get(name)
+          return node === undefined ? [] : tunnelAddressesOf(context.cluster, node).map(printIp)
+        },
       })
       const { held, ...proof } = generated.proof
       const isOtherEngine =
@@ -120,6 +134,14 @@ export function queryGenerate(
         generated,
       }
     },
+  }
+}
+
+function deniedToday(context: Context, { ends }: FlowCollector): (flow: ObservedFlow) => boolean {
+  let evaluator: ReturnType<typeof createFlowEvaluator> | undefined
+  return (flow) => {
+    evaluator ??= createFlowEvaluator(preparedPoliciesOf(context).base, ends.index)
+    return evaluateFlow(evaluator, flow).kind === 'denied'
   }
 }
 

@@ -4,6 +4,7 @@ import { joinWithLimit } from '#base/text'
 import type { Context } from '#context/context'
 import { gapMayHidePolicy } from '#context/coverage/policy-gaps'
 import { isNodeLocalDns } from '#context/environment/engine-settings'
+import { nodeResolverOf } from '#context/platform/node-resolver'
 import { preparedPoliciesOf } from '#context/policies'
 import { QueryError } from '#context/query-error'
 import { missingDnsFindings } from '#diagnosis/platform/check-agents'
@@ -13,6 +14,8 @@ import { type EvaluateReport, queryEvaluate } from '../policy/evaluate'
 
 export type DnsAccess = {
   readonly blocked?: string
+  /** The lookup is blocked because the cluster has no DNS server, and not by a policy. */
+  readonly lacksServer?: boolean
   readonly fixes?: readonly string[]
   readonly gaps?: readonly Gap[]
   readonly assumption?: string
@@ -29,7 +32,7 @@ export function dnsAccess(
     attempts.length > 0 &&
     lookup.conf.nameservers.every((to) => lookup.clusterDns.includes(to))
   )
-    return { blocked: noDns.message, fixes: [noDns.hint ?? ''] }
+    return { blocked: noDns.message, lacksServer: true, fixes: [noDns.hint ?? ''] }
   const hasPolicies =
     preparedPoliciesOf(context).base.policies.length > 0 || context.gaps.some((gap) => gapMayHidePolicy(context, gap))
   if (!hasPolicies || attempts.length === 0) return {}
@@ -37,8 +40,10 @@ export function dnsAccess(
   if (pod === undefined) return assume('add --pod to check')
   const { nameservers, options } = lookup.conf
   const protocol = lookup.libc === 'glibc' && options.includes('use-vc') ? 'tcp' : 'udp'
-  const reports = nameservers.flatMap((to): readonly EvaluateReport[] => {
+  const resolver = nodeResolverOf(context.cluster)
+  const evaluate = (to: string): readonly EvaluateReport[] => {
     const isKnown =
+      resolver?.addresses.includes(to) === true ||
       isNodeLocalDns(context, to) ||
       [...context.cluster.services.values()].some(({ clusterIPs }) => clusterIPs.includes(to))
     if (!isKnown && lookup.clusterDns.includes(to)) return []
@@ -48,8 +53,15 @@ export function dnsAccess(
       if (error instanceof QueryError) return []
       throw error
     }
-  })
-  if (reports.some(({ result }) => result.allowed === true)) return {}
+  }
+  const isAllowed = ({ result }: EvaluateReport): boolean => result.allowed === true
+  const reports = nameservers.flatMap(evaluate)
+  if (reports.some(isAllowed)) return {}
+  const usesClusterDns = nameservers.every((to) => lookup.clusterDns.includes(to))
+  if (usesClusterDns && resolver?.isCertain === false && resolver.addresses.flatMap(evaluate).some(isAllowed))
+    return {
+      assumption: `the pod queries ${resolver.title} at ${joinWithLimit(resolver.addresses)}, which its policy allows. It does not allow the DNS Service`,
+    }
   if (reports.length === 0 || reports.length < nameservers.length)
     return assume('the input lacks the DNS Service or its pods')
   const answers = reports.flatMap((report) => report.answers.map(({ answer }) => answer))
@@ -57,7 +69,11 @@ export function dnsAccess(
     .flatMap(({ egress, ingress }) => [egress, ingress])
     .find(({ decision }) => decision === 'denied')
   if (denial !== undefined && answers.every(({ allowed }) => allowed === false)) {
-    const cache = nameservers.some((address) => isNodeLocalDns(context, address)) ? 'NodeLocal DNSCache at ' : ''
+    const isCached = nameservers.some((address) => isNodeLocalDns(context, address))
+    const title = nameservers.some((to) => resolver?.addresses.includes(to))
+      ? resolver?.title
+      : isCached && 'NodeLocal DNSCache'
+    const cache = title ? `${title} at ` : ''
     return {
       blocked: `queries to ${cache}${joinWithLimit(nameservers)} time out: ${denial.because[0].sentence}`,
       fixes: denial.changes,

@@ -71,11 +71,11 @@ export function queryDns(given: Context, request: DnsRequest): DnsReport {
     isService: (other) => isServiceName(other, cluster),
     ...(type !== undefined && { type }),
   })
-  const { blocked, fixes = [], ...access } = dnsAccess(context, request.pod, resolved)
+  const { blocked, lacksServer = false, fixes = [], ...access } = dnsAccess(context, request.pod, resolved)
   if (blocked !== undefined) {
     const { lookup, settings, asks } = resolved
     const none = { attempts: [], answers: [], advice: [], unsure: [], queries: 0, seconds: 0 }
-    const resolution: ClusterResolution = { lookup, settings, asks, ...none, outcome: 'failed', blocked }
+    const resolution: ClusterResolution = { lookup, settings, asks, ...none, outcome: 'failed', blocked, lacksServer }
     const result = { ...resolutionJson(resolution, fixes), coverage: coverageOf(context, []) }
     return { result, status: 'failed', findings, resolution, client: asker, hints: fixes }
   }

@@ -2,6 +2,7 @@
 
 import type { Finding } from '#base/finding'
 import type { TextInput } from '#context/context'
+import { nodeResolverOf } from '#context/platform/node-resolver'
 import { badRequest } from '#context/query-error'
 import { parseTarget } from '#context/targets/resolve-target'
 import { clusterNameservers } from '#dns/cluster-nameservers'
@@ -53,7 +54,9 @@ const usualDns = '10.96.0.10'
 export function dnsClientOf(options: ResolverRequest, { cluster, clusterDomain, node, assumesDns }: Input): DnsClient {
   const pod = options.pod === undefined ? undefined : requirePod(cluster, options.pod, options.namespace)
   const dns = dnsOf(pod, options.namespace)
-  const declared = options.nameservers ?? clusterNameservers(cluster).service?.addresses ?? []
+  const resolver = nodeResolverOf(cluster)
+  const given = resolver?.isCertain === true ? resolver : clusterNameservers(cluster).service
+  const declared = options.nameservers ?? given?.addresses ?? []
   const isAssumed = declared.length === 0 && assumesDns
   const clusterDns = isAssumed ? [usualDns] : declared
   const kubelet = { clusterDns, clusterDomain, nodeResolvConf: node.conf }

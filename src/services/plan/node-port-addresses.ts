@@ -48,10 +48,10 @@ function rangesOf(
   fallback: 'all' | 'primary',
 ): readonly Prefix[] {
   const setting = settings.nodePortAddresses
-  const isPrimary = setting.length === 0 ? fallback === 'primary' : setting.length === 1 && setting[0] === 'primary'
+  const isPrimary = setting.length === 0 ? fallback === 'primary' : setting.includes('primary')
   const primary = ips.find((text) => parseIp(text)?.family === family)
   const bits = family === 'ipv4' ? 32 : 128
-  const texts = isPrimary ? (primary === undefined ? [] : [`${primary}/${bits}`]) : setting
+  const texts = isPrimary && primary !== undefined ? [`${primary}/${bits}`, ...setting] : setting
   const ranges = texts.flatMap((text) => {
     const prefix = parsePrefix(text)?.prefix
     return prefix?.ip.family === family ? [prefix] : []

@@ -68,6 +68,8 @@ function readSettings(config: Fields, reader: Reader): Partial<ProxySettings> {
   const path = 'featureGates.PreferSameTrafficDistribution'
   const preferSame = readBoolean(gates.PreferSameTrafficDistribution, path, reader)
   if (preferSame !== undefined) draft.preferSameTrafficDistribution = preferSame
+  const externalIPs = readBoolean(gates.AllowServiceExternalIPs, 'featureGates.AllowServiceExternalIPs', reader)
+  if (externalIPs === false) draft.ignoresExternalIPs = true
   return draft
 }
 
@@ -115,15 +117,21 @@ function readCidrs(text: string, path: string, { note }: Reader): readonly strin
   })
 }
 
+/** Kubernetes 1.37 accepts these words and `primary` beside CIDRs (KEP-6032). */
+const addressKeywords: ReadonlyMap<string, readonly string[]> = new Map([
+  ['localhost', ['127.0.0.0/8', '::1/128']],
+  ['all', ['0.0.0.0/0', '::/0']],
+])
+
 function readAddresses(value: unknown, reader: Reader): readonly string[] | undefined {
   if (value === undefined || value === null) return undefined
   if (!Array.isArray(value)) {
     reader.note('proxy-config.bad-value', 'nodePortAddresses', 'it is not a list')
     return undefined
   }
-  const texts = value.map(String)
-  if (texts.length === 1 && texts[0] === 'primary') return texts
-  return readCidrs(texts.join(','), 'nodePortAddresses', reader)
+  const texts = value.map(String).flatMap((text) => addressKeywords.get(text) ?? text)
+  const cidrs = readCidrs(texts.filter((text) => text !== 'primary').join(','), 'nodePortAddresses', reader)
+  return texts.includes('primary') ? ['primary', ...cidrs] : cidrs
 }
 
 function readSection(config: Fields, name: string, { note }: Reader): Fields {

@@ -119,7 +119,7 @@ function planService(service: Service, clusterIP: string, planner: Planner): rea
   const shared = {
     service,
     clusterIP,
-    externalIPs: service.externalIPs.filter(isFamily),
+    externalIPs: planner.settings.ignoresExternalIPs === true ? [] : service.externalIPs.filter(isFamily),
     loadBalancerVIPs: service.loadBalancerIngress.flatMap(({ ip, ipMode }) =>
       ip !== undefined && ipMode === 'VIP' && isFamily(ip) ? [ip] : [],
     ),

@@ -33,6 +33,8 @@ export type ProxySettings = {
   readonly conntrackTcpBeLiberal: boolean
   /** The PreferSameTrafficDistribution feature gate, which enables node hints. */
   readonly preferSameTrafficDistribution: boolean
+  /** The AllowServiceExternalIPs feature gate is off (KEP-5707, Kubernetes 1.36). */
+  readonly ignoresExternalIPs?: boolean
 }
 
 /** The defaults of kube-proxy 1.34 on a recent distribution. */

@@ -27,7 +27,14 @@ function Builder({ target }: { readonly target: string }): ReactNode {
   const fqdn = params.get('fqdn') === 'false' ? 'false' : 'true'
   const merge = merges.find((one) => one === params.get('merge'))
   const recycledIps = params.get('recycledIps') === 'true'
-  const query = { target, kind, fqdn, recycledIps: `${recycledIps}`, ...(merge && { merge }), ...range } as const
+  const query = {
+    target,
+    kind,
+    fqdn,
+    ...(recycledIps && { recycledIps: 'true' as const }),
+    ...(merge && { merge }),
+    ...range,
+  } as const
   const draft = useQuery({
     queryKey: ['draft', query],
     queryFn: (): Promise<PolicyDraft> => bodyOf(api.GET('/api/v1/builder/draft', { params: { query } })),

@@ -4,7 +4,7 @@ import type { Finding } from '#base/finding'
 import { parseIp, printIp } from '#base/ip'
 import { isOneEditApart } from '#base/one-edit-apart'
 import { joinWithLimit } from '#base/text'
-import { clusterNameservers } from '#dns/cluster-nameservers'
+import { clusterNameservers, type NodeResolver } from '#dns/cluster-nameservers'
 import type { Cluster } from '#model/cluster'
 import { keyOf, labelsMatchSelector } from '#model/meta'
 import { namePods, type Pod } from '#model/pod'
@@ -21,16 +21,23 @@ const dnsLabel = 'k8s-app'
 const dnsNames: readonly string[] = ['kube-dns', 'coredns']
 
 /** Reports once per isolating policy, listing all affected pods and protocols. */
-export function lintDns(context: LintContext, nodeLocalDns: readonly string[]): readonly Finding[] {
+export function lintDns(
+  context: LintContext,
+  nodeLocalDns: readonly string[],
+  resolver?: NodeResolver,
+): readonly Finding[] {
   const { policyIndex } = context
   const service = dnsService(policyIndex.cluster)
   const servers = context.pods.filter(({ pods }) => pods.some((pod) => isDnsPod(pod, service)))
   // If NodeLocal DNSCache also listens on the ClusterIP, pods use that address.
   const cached = nodeLocalDns.filter((address) => service?.clusterIPs.includes(address))
-  const caches = (cached.length > 0 ? cached : nodeLocalDns).flatMap((address) => parseIp(address) ?? [])
+  const caches = (resolver?.addresses ?? (cached.length > 0 ? cached : nodeLocalDns)).flatMap(
+    (address) => parseIp(address) ?? [],
+  )
+  const bypassesService = resolver?.isCertain ?? cached.length > 0
   const targets = [
     ...caches.map((ip) => ({ id: classOf(policyIndex, { kind: 'address', ip }).id, UDP: 53, TCP: 53 })),
-    ...(cached.length > 0 ? [] : servers).map((server) => ({
+    ...(bypassesService ? [] : servers).map((server) => ({
       id: server.endpoint.id,
       UDP: dnsPort(server, 'UDP', service),
       TCP: dnsPort(server, 'TCP', service),
@@ -39,7 +46,7 @@ export function lintDns(context: LintContext, nodeLocalDns: readonly string[]): 
   const labels = Object.entries(service?.selector ?? { [dnsLabel]: 'kube-dns' }).map((pair) => pair.join('='))
   const peer =
     caches.length > 0
-      ? `NodeLocal DNSCache with an ipBlock for ${joinWithLimit(caches.map(printIp))}`
+      ? `${resolver?.title ?? 'NodeLocal DNSCache'} with an ipBlock for ${joinWithLimit(caches.map(printIp))}`
       : `the pods in namespace ${service?.meta.namespace ?? 'kube-system'} with ${labels.join()}`
   const port = targets[0]?.UDP ?? 53
   const blocked = new Map<CompiledPolicy, { readonly names: string[]; readonly protocols: Set<string> }>()
@@ -59,7 +66,7 @@ export function lintDns(context: LintContext, nodeLocalDns: readonly string[]): 
   return [...blocked].map(([policy, { names, protocols: closed }]) => {
     const over = [...closed].join(' and ')
     const finding = lintFinding('policy.dns-blocked', policy.source, {
-      message: `${joinWithLimit([...new Set(names)].sort(), 3)} cannot reach cluster DNS over ${over}: no policy allows port ${port}`,
+      message: `${joinWithLimit([...new Set(names)].sort(), 3)} cannot reach cluster DNS over ${over}: no policy allows port ${port}${resolver?.isCertain ? ` of ${resolver.title}, which the pods query` : ''}`,
       path: policy.subject.path,
       hint: `allow egress to ${peer} on port ${port}, UDP and TCP`,
     })

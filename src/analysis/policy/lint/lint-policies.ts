@@ -1,6 +1,7 @@
 /** Runs all lint checks on a cluster's policies. Each finding has a location and a fix. */
 import type { Finding } from '#base/finding'
 import { compareText } from '#base/text'
+import type { NodeResolver } from '#dns/cluster-nameservers'
 import type { PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { createLintContext } from './lint-context'
 import { lintDns } from './lint-dns'
@@ -12,14 +13,18 @@ import { lintSelectors } from './lint-selectors'
 import { lintShadowedRules } from './lint-shadows'
 
 /** Findings are sorted by object, then by field path. */
-export function lintPolicies(policyIndex: PolicyIndex, nodeLocalDns: readonly string[] = []): readonly Finding[] {
+export function lintPolicies(
+  policyIndex: PolicyIndex,
+  nodeLocalDns: readonly string[] = [],
+  resolver?: NodeResolver,
+): readonly Finding[] {
   const context = createLintContext(policyIndex)
   const { cluster } = policyIndex
   const findings = [
     ...lintSelectors(context),
     ...lintIsolation(cluster),
     ...lintPorts(context),
-    ...lintDns(context, nodeLocalDns),
+    ...lintDns(context, nodeLocalDns, resolver),
     ...lintShadowedRules(context),
     ...lintCidrs(cluster),
     ...lintCombinedEffects(context),
