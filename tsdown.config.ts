@@ -1,7 +1,11 @@
 import { defineConfig } from 'tsdown'
 
 export default defineConfig({
-  entry: { main: 'src/cli/main.ts', 'embedded-worker': 'src/store/engines/embedded-worker.ts' },
+  entry: {
+    main: 'src/cli/main.ts',
+    repository: 'src/sources/repository/check-repository.ts',
+    'embedded-worker': 'src/store/engines/embedded-worker.ts',
+  },
   format: 'esm',
   platform: 'node',
   target: 'node20',

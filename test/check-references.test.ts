@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import type { CheckResult } from '#checks/check-cluster'
 import { addressesInText } from '#model/pod-settings'
-import type { CheckResult } from '#query/check/check'
 import { runWords } from './run-words'
 
 type Files = Readonly<Record<string, string>>

@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { runWithProgress } from '#base/progress-generator'
+import { changedConnections } from '#checks/change/changed-connections'
+import { totalChangeCount } from '#checks/change/stream-changes'
+import { type CheckResult, checkCluster } from '#checks/check-cluster'
+import { checkUnits, type RepositoryTree } from '#checks/check-units'
 import { printCheck } from '#cli/check/print-check'
 import { createContext } from '#context/context'
 import { buildCluster } from '#manifests/build-cluster'
 import { parseCluster } from '#manifests/parse-cluster'
 import { completenessOf } from '#model/completeness'
-import { changedConnections } from '#query/check/changed-connections'
-import { type CheckResult, queryCheck } from '#query/check/check'
-import { queryUnits, type RepositoryTree } from '#query/check/check-units'
-import { totalChangeCount } from '#query/check/stream-changes'
 import { progressFromOptions } from '#sources/read-text'
 import { findUnits } from '#sources/repository/find-units'
 import { readRepository } from '#sources/repository/read-repository'
@@ -46,7 +46,7 @@ async function treeOf(files: Files): Promise<RepositoryTree> {
 }
 
 const check = async (files: Files, base?: Files): Promise<CheckResult> =>
-  runWithProgress(queryUnits(await treeOf(files), {}, base && (await treeOf(base))))
+  runWithProgress(checkUnits(await treeOf(files), {}, base && (await treeOf(base))))
 const codes = ({ findings }: CheckResult): readonly string[] =>
   findings.filter(({ severity }) => severity !== 'info').map(({ code }) => code)
 const object = (apiVersion: string, kind: string, name: string, spec: string): string =>
@@ -238,7 +238,7 @@ test.each([
 test('a DeploymentConfig provides the pods of a Service', () => {
   const config = web.replace('apps/v1', 'apps.openshift.io/v1').replace('Deployment', 'DeploymentConfig')
   expect(
-    codes(runWithProgress(queryCheck(createContext({ cluster: parseCluster(config + service()).value })))),
+    codes(runWithProgress(checkCluster(createContext({ cluster: parseCluster(config + service()).value })))),
   ).toEqual([])
 })
 

@@ -139,6 +139,9 @@ describe.each(platforms)('%s', (summary, platform) => {
   })
 })
 
+const allowPods = object('NetworkPolicy networking.k8s.io/v1', 'shop/pods', {
+  spec: { podSelector: {}, ingress: [{ from: [{ podSelector: {} }] }] },
+})
 const webhook = (reference: object, failurePolicy = 'Fail') =>
   object('MutatingWebhookConfiguration admissionregistration.k8s.io/v1', 'inject', {
     webhooks: [
@@ -232,7 +235,7 @@ test.each<readonly [string, PlatformSpec, readonly Record<string, unknown>[], Re
     [webhook({ name: 'gone' }, 'Ignore')],
     /warning .*does not exist.*skips/,
   ],
-  ['a webhook behind a policy', calico, [webhook({ port: 8080 }), denyAll], /closed to the API server/],
+  ['a webhook behind a policy', calico, [webhook({ port: 8080 }), denyAll, allowPods], /closed to the API server/],
   [
     'an APIService without pods',
     calico,

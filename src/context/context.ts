@@ -74,6 +74,18 @@ function withEngineGaps(cluster: Cluster, { policyEngine }: Environment): Cluste
   return gaps.length === 0 ? cluster : { ...cluster, gaps: new Map([...cluster.gaps, ...gaps]) }
 }
 
+/**
+ * Evaluates the old input with the new input's policy engine, because adding the first Cilium policy only reveals the
+ * cluster's engine.
+ */
+export function withPolicyEngineOf(
+  context: Context,
+  { environment: { policyEngine, ciliumVersion } }: Context,
+): Context {
+  if (context.environment.policyEngine.source !== 'default') return context
+  return { ...context, environment: { ...context.environment, policyEngine, ciliumVersion } }
+}
+
 /** Computes a value on first use and keeps it as long as the context lives. */
 export function memoizePerContext<T extends object>(compute: (context: Context) => T): (context: Context) => T {
   const cache = new WeakMap<Context, T>()

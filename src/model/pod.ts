@@ -108,3 +108,13 @@ export function hasPlaceholderName({
 }: Pod): boolean {
   return assumed[0] === '*' && owner !== undefined && owner.kind !== 'StatefulSet'
 }
+
+/** The number of a `targetPort` in this pod. */
+export function resolvePort(pod: Pod, port: number | string): number | undefined {
+  return typeof port === 'number' ? port : namedPorts(pod).find(({ name }) => name === port)?.port
+}
+
+/** Whether the pod's status is assumed, because it comes from a manifest and not from a cluster. */
+export function isFromManifest({ meta: { assumed } }: Pod): boolean {
+  return assumed.includes('*') || assumed.includes('status.phase')
+}

@@ -2,6 +2,8 @@
 
 import type { Finding, Parsed } from '#base/finding'
 import { runWithProgress } from '#base/progress-generator'
+import { prepareChange } from '#checks/change/check-change'
+import type { CheckRequest, CheckResult } from '#checks/check-cluster'
 import { mapJson } from '#cilium/maps/dump/print-maps'
 import type { Context, QueryOptions, TextInput } from '#context/context'
 import { createContext } from '#context/context'
@@ -27,8 +29,7 @@ import { manifestFinding } from '#manifests/findings'
 import { type ParsedText, parseManifestText } from '#manifests/parse-text'
 import { ciliumVersions } from '#model/cilium-version'
 import type { Cluster } from '#model/cluster'
-import { type CheckRequest, type CheckResult, queryCheck } from './check/check'
-import { prepareChange, queryChange, replayFlows } from './check/check-change'
+import { queryCheck } from './check'
 import { type MapsRequest, queryMaps, queryMapsDiff } from './node/cilium-maps'
 import {
   type IptablesRequest,
@@ -46,6 +47,7 @@ import type { GenerateRequest, GenerateResult } from './policy/generate'
 import { queryGenerate, rejectEmptySelection, targetChoiceOf } from './policy/generate'
 import type { MatrixRequest, MatrixResult } from './policy/matrix'
 import { queryMatrix } from './policy/matrix'
+import { replayFlows } from './policy/replay-change'
 import type { DnsRequest, DnsResult } from './service/dns'
 import { queryDns } from './service/dns'
 import { type EndpointsRequest, type EndpointsResult, queryEndpoints } from './service/endpoints'
@@ -150,14 +152,15 @@ function check(context: Context, { apply, flows, directory, ...request }: CheckR
   checkChoice('failOn', request.failOn, ['error', 'warning'])
   if (apply === undefined) {
     if (flows !== undefined) throw badRequest('flows requires apply; use audit() for the current policies')
-    return runWithProgress(queryCheck(context, request))
+    return runWithProgress(queryCheck({ context }, request))
   }
   const change = prepareChange(
     context,
     parseTexts(apply.map((text) => withStrings(text, 'name', 'text'))),
     request.namespace,
   )
-  return runWithProgress(queryChange(change, request, flows && runOnFlows(replayFlows(change, directory), { flows })))
+  const replay = flows && runOnFlows(replayFlows(change, directory), { flows })
+  return runWithProgress(queryCheck({ change, replay }, request))
 }
 
 /** Parses the inputs into a query context, for callers that run the queries directly to get their status and diagnostics. */

@@ -8,6 +8,7 @@ import { dirname, join } from 'node:path'
 import { fileURLToPath, pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
 import { groupBy } from '#base/group-by'
+import { allCodes } from '#checks/all-rules'
 import { loadCommands } from '../../src/cli/commands'
 import { buildProgram } from '../../src/cli/run-portolan'
 import { version } from '../../src/cli/version'
@@ -34,7 +35,7 @@ async function allFindings(): Promise<ReadonlyMap<string, Meaning>> {
       codes.set(code, meaning)
     }
   }
-  return codes
+  return new Map([...codes, ...Object.entries(allCodes)])
 }
 
 function printFindingsPage(codes: ReadonlyMap<string, Meaning>): string {

@@ -52,6 +52,14 @@ test('the example in the library reference runs', async () => {
   expect(await run(project, process.execPath, 'example.js')).toContain('false')
 })
 
+test('the library checks a repository', async () => {
+  const script = `import { checkRepository } from 'portolan/repository'
+const { status, units } = await checkRepository('node_modules/portolan/samples/shop')
+console.log(status, units.checked.length)`
+  writeFileSync(join(project, 'repository.js'), script)
+  expect(await run(project, process.execPath, 'repository.js')).toMatch(/^(?:ok|failed) 1/)
+})
+
 test('the types accept a valid request and reject an invalid one', async () => {
   writeFileSync(
     join(project, 'typed.ts'),

@@ -1,4 +1,5 @@
 /** Lookups that are built once per cluster, so that explaining every Service takes linear time. */
+
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Cluster } from '#model/cluster'
@@ -6,6 +7,7 @@ import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
 import { keyOf, labelsMatchSelector } from '#model/meta'
 import type { Pod } from '#model/pod'
 import type { Service } from '#model/service'
+import type { Workload } from '#model/workload'
 
 export const podsByNamespace = memoize(({ pods }: Cluster) => groupBy(pods.values(), ({ meta }) => meta.namespace))
 
@@ -29,6 +31,15 @@ export function selectedPods(cluster: Cluster, { meta, selector, type }: Service
     if (matching.length < fewest.length) fewest = matching
   }
   return fewest.filter((pod) => labelsMatchSelector(selector, pod.meta.labels))
+}
+
+export function servicesSelecting(
+  cluster: Cluster,
+  { meta, template }: Pick<Workload, 'meta' | 'template'>,
+): readonly Service[] {
+  return (servicesByNamespace(cluster).get(meta.namespace) ?? []).filter(
+    ({ selector }) => selector !== undefined && labelsMatchSelector(selector, template.labels),
+  )
 }
 
 const slicesByService = memoize(({ slices }: Cluster) =>

@@ -3,7 +3,7 @@ import { setImmediate as yieldToRequests } from 'node:timers/promises'
 import type { Finding } from '#base/finding'
 import { type Context, memoizePerContext } from '#context/context'
 import type { TrafficPolicyBinding } from '#model/traffic-policy/traffic-policy'
-import { queryCheck } from '#query/check/check'
+import { queryCheck } from '#query/check'
 import { ChecksRecord } from '#wire/analysis-record'
 import { Problem } from '#wire/problem'
 import type { App } from '../app'
@@ -27,7 +27,7 @@ export function addChecksRoute(app: App, backend: UiBackend): void {
 }
 
 async function collectFindings(context: Context): Promise<Finding[]> {
-  const steps = queryCheck(context)
+  const steps = queryCheck({ context })
   for (let step = steps.next(); ; step = steps.next()) {
     if (step.done === true) return [...step.value.findings]
     await yieldToRequests()

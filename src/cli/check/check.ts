@@ -3,21 +3,17 @@
 import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { runWithProgress } from '#base/progress-generator'
-import { type CheckRequest, type CheckResult, queryCheck } from '#query/check/check'
-import {
-  type FlowReplayResult,
-  type ProposedChange,
-  prepareChange,
-  queryChange,
-  replayFlows,
-} from '#query/check/check-change'
-import { queryUnits } from '#query/check/check-units'
+import { type FlowReplayResult, type ProposedChange, prepareChange } from '#checks/change/check-change'
+import type { CheckRequest, CheckResult } from '#checks/check-cluster'
+import { type CheckInput, queryCheck } from '#query/check'
+import { replayFlows } from '#query/policy/replay-change'
 import { sourceFindings } from '#sources/findings'
 import { readSources, sourceWithoutTemplates } from '#sources/read-from'
 import { progressFromOptions } from '#sources/read-text'
+import { hasNestedUnits, isSourceTree, readTree } from '#sources/repository/read-tree'
 import type { CommandContext } from '../command'
 import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../input/flow-source'
-import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
+import { buildQueryContext, type ContextFlags, readQueryObjects, readQueryOptions } from '../input/read-context'
 import { readNodeDumps } from '../input/read-inputs'
 import { rejectFilesWithClusterFlags } from '../input/read-inputs-objects'
 import { type Io, terminalStyle } from '../io'
@@ -28,7 +24,6 @@ import { printReport } from '../print-report'
 import { addEvidence } from './check-evidence'
 import { printCheck, printCheckMarkdown } from './print-check'
 import { printSarif } from './print-sarif'
-import { hasNestedUnits, isSourceTree, readTree } from './read-tree'
 
 type CheckFlags = ContextFlags &
   FlowSourceFlags &
@@ -98,14 +93,17 @@ export function addCheck(program: Command, { io, end }: CommandContext): void {
       const readsNodes = flags.apply === undefined && command.getOptionValueSource('broker') === 'cli'
       if (readsNodes && flags.base !== undefined)
         throw new Failure('usage.bad-argument', '--broker cannot be combined with --base')
-      const result = await runCheck(io, { ...flags, readsNodes, inputCodes: Object.keys(sourceFindings) })
+      const input = await readCheckInput(io, { ...flags, readsNodes })
+      const progress = progressFromOptions({ say: (message) => io.err(`${message}\n`) })
+      const steps = queryCheck(input, { ...flags, inputCodes: Object.keys(sourceFindings) })
+      const result = runWithProgress(steps, (message) => progress.report(() => message))
       end(
         printReport(io, { result, status: result.status, findings: [] }, flags.output, () => print(io, result, flags)),
       )
     })
 }
 
-async function runCheck(io: Io, flags: CheckFlags): Promise<CheckResult> {
+async function readCheckInput(io: Io, flags: CheckFlags): Promise<CheckInput> {
   if (manifestPaths(flags).filter((path) => path === '-').length > 1) {
     throw new Failure(
       'usage.bad-argument',
@@ -118,7 +116,8 @@ async function runCheck(io: Io, flags: CheckFlags): Promise<CheckResult> {
     namespace: flags.namespace,
   }
   const progress = progressFromOptions(reading)
-  const onProgress = (message: string): void => progress.report(() => message)
+  const treeAt = async (path: string): ReturnType<typeof readTree> =>
+    readTree(path, { reading, query: await readQueryOptions(io, flags), charts: flags.charts })
   const [root, ...others] = flags.from ?? []
   if (flags.base !== undefined && (root === undefined || others.length > 0))
     throw new Failure('usage.bad-argument', '--base requires exactly one --from, which names the new tree')
@@ -135,8 +134,8 @@ async function runCheck(io: Io, flags: CheckFlags): Promise<CheckResult> {
     )
   if (isTree && ((flags.base ?? flags.charts) !== undefined || (await hasNestedUnits(root)))) {
     rejectFilesWithClusterFlags(flags)
-    const base = flags.base === undefined ? undefined : await readTree(io, flags.base, flags)
-    return runWithProgress(queryUnits(await readTree(io, root, flags), flags, base), onProgress)
+    const base = flags.base === undefined ? undefined : await treeAt(flags.base)
+    return { base, tree: await treeAt(root) }
   }
   const manifests =
     flags.apply &&
@@ -145,18 +144,17 @@ async function runCheck(io: Io, flags: CheckFlags): Promise<CheckResult> {
       progress,
     ))
   const objects = await readQueryObjects(io, flags, { command: 'check' })
-  if (isTree && (await isSourceTree(root, objects)))
-    return runWithProgress(queryUnits(await readTree(io, root, flags), flags), onProgress)
+  if (isTree && (await isSourceTree(root, objects))) return { tree: await treeAt(root) }
   const context = await buildQueryContext(io, flags, {
     objects,
     rules: await readNodeDumps(io, objects.cluster, flags),
   })
   if (manifests === undefined) {
     const broker = flags.readsNodes ? flags.broker : undefined
-    return runWithProgress(queryCheck(await addEvidence(io, { ...flags, broker }, context), flags), onProgress)
+    return { context: await addEvidence(io, { ...flags, broker }, context) }
   }
   const change = prepareChange(context, manifests)
-  return runWithProgress(queryChange(change, flags, await replay(io, change, flags)), onProgress)
+  return { change, replay: await replay(io, change, flags) }
 }
 
 function manifestPaths({ from = [], apply = [] }: CheckFlags): readonly string[] {

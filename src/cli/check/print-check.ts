@@ -7,8 +7,8 @@ import { printOrigin } from '#base/finding'
 import { escapeMarkdown } from '#base/markdown'
 import { fitToTerminal, printLabeledField, wrapText } from '#base/terminal'
 import { escapeControlCharacters, joinWithLimit, pluralize } from '#base/text'
-import { type CheckResult, isGap } from '#query/check/check'
-import { countByNamespace, totalChangeCount } from '#query/check/stream-changes'
+import { countByNamespace, totalChangeCount } from '#checks/change/stream-changes'
+import { type CheckResult, isGap } from '#checks/check-cluster'
 import { headline, type ProblemStyle, problemLines, truncate } from './print-problem'
 
 const verdicts = { ok: ['OK', 'good'], failed: ['FAIL', 'bad'], unknown: ['UNKNOWN', 'unsure'] } as const

@@ -25,6 +25,7 @@ export function problemLines(problem: FindingWithRelated, style: ProblemStyle): 
     style.isWide ||
     one.code === code ||
     one.staleNode !== undefined ||
+    (one.causeId !== undefined && subjectOf(one) !== subjectOf(problem)) ||
     one.severity === 'error' ||
     // List the cause of a recorded failure even though it is only a warning.
     problem.observation !== undefined

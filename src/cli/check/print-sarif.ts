@@ -2,8 +2,8 @@
 import { isAbsolute, relative, sep } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { type Finding, type FindingTable, printRef } from '#base/finding'
-import type { CheckResult } from '#query/check/check'
-import { meaningOfCode } from '#query/check/known-codes'
+import { allCodes } from '#checks/all-rules'
+import type { CheckResult } from '#checks/check-cluster'
 import { sourceFindings } from '#sources/findings'
 import { version } from '../version'
 import { headline } from './print-problem'
@@ -32,7 +32,7 @@ export function printSarif({ findings }: CheckResult, fallbackPath: string | und
 /** GitHub code scanning requires all three descriptions. */
 function ruleOf(id: string): object {
   const sources: FindingTable = sourceFindings
-  const text = meaningOfCode(id) ?? sources[id]?.meaning ?? id
+  const text = allCodes[id]?.meaning ?? sources[id]?.meaning ?? id
   return {
     id,
     shortDescription: { text: text.split('. ')[0] },

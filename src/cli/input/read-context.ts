@@ -47,25 +47,29 @@ export function readQueryObjects(io: Io, flags: ContextFlags, wanted: ObjectSele
 type Loaded = { readonly objects?: LoadedObjects | undefined; readonly rules?: readonly NodeDump[] }
 
 export async function buildQueryContext(io: Io, flags: ContextFlags, { objects, rules }: Loaded): Promise<Context> {
-  const { ignoreUnsupported, slices, datapath, semantics, cilium, enforcement, layout } = flags
   return createContext(
     { cluster: objects?.cluster, findings: objects?.findings, rules },
-    {
-      ignoreUnsupported,
-      slices,
-      datapath,
-      semantics,
-      cilium,
-      enforcement,
-      layout,
-      staged: flags.staged,
-      namespace: flags.namespace ?? objects?.namespace,
-      serverVersion: objects?.serverVersion,
-      serviceCidrs: flags.serviceCidr,
-      kubeProxy: proxySettingsOfFlags(flags),
-      dnsCache: flags.dnsCache === undefined ? undefined : await readDnsCache(io, flags.dnsCache),
-    },
+    await readQueryOptions(io, flags, objects),
   )
+}
+
+export async function readQueryOptions(io: Io, flags: ContextFlags, objects?: LoadedObjects): Promise<QueryOptions> {
+  const { ignoreUnsupported, slices, datapath, semantics, cilium, enforcement, layout } = flags
+  return {
+    ignoreUnsupported,
+    slices,
+    datapath,
+    semantics,
+    cilium,
+    enforcement,
+    layout,
+    staged: flags.staged,
+    namespace: flags.namespace ?? objects?.namespace,
+    serverVersion: objects?.serverVersion,
+    serviceCidrs: flags.serviceCidr,
+    kubeProxy: proxySettingsOfFlags(flags),
+    dnsCache: flags.dnsCache === undefined ? undefined : await readDnsCache(io, flags.dnsCache),
+  }
 }
 
 export async function readInputText(io: Io, path: string): Promise<TextInput> {

@@ -3,8 +3,8 @@
 import type { Command } from 'commander'
 import type { Finding } from '#base/finding'
 import { joinWithLimit, pluralize } from '#base/text'
+import { withFix } from '#checks/grade'
 import { queryLint } from '#diagnosis/policy/lint'
-import { asProblem } from '#query/check/find-problems'
 import { printProblems } from '../check/print-problem'
 import type { CommandContext } from '../command'
 import type { ContextFlags } from '../input/read-context'
@@ -30,7 +30,7 @@ export function addPolicyLint(policy: Command, { io, end }: CommandContext): voi
       const report = queryLint(await readContext(io, options, { command: 'policy lint' }), namespace)
       const style = { ...terminalStyle(io), isWide: options.output === 'wide' }
       const text = (): string =>
-        printSummary(report.result, report.policyCount) + printProblems(report.result.map(asProblem), style)
+        printSummary(report.result, report.policyCount) + printProblems(report.result.map(withFix), style)
       end(printReport(io, { ...report, findings: withoutPlaceholderNotes(report.findings) }, options.output, text))
     })
 }

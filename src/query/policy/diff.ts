@@ -6,7 +6,7 @@ import { podsListedSeparately } from '#analysis/policy/matrix/workload-endpoints
 import { reportEmptyDiffSide } from '#analysis/policy/note-empty-side'
 import type { Finding } from '#base/finding'
 import { printFinding } from '#base/finding'
-import type { Context } from '#context/context'
+import { type Context, withPolicyEngineOf } from '#context/context'
 import type { Report } from '#context/report'
 import type { MatrixRequest } from './matrix'
 import { openMatrix, queryMatrix } from './matrix'
@@ -31,18 +31,6 @@ export function queryDiff(before: DiffSide, after: DiffSide, request: MatrixRequ
     status: [old.status, next.status].includes('unknown') ? 'unknown' : result.length > 0 ? 'failed' : 'ok',
     findings: withoutTwins([...old.findings, ...next.findings, ...empty]),
   }
-}
-
-/**
- * Evaluates the old input with the new input's policy engine, because adding the first Cilium policy only reveals the
- * cluster's engine.
- */
-export function withPolicyEngineOf(
-  context: Context,
-  { environment: { policyEngine, ciliumVersion } }: Context,
-): Context {
-  if (context.environment.policyEngine.source !== 'default') return context
-  return { ...context, environment: { ...context.environment, policyEngine, ciliumVersion } }
 }
 
 /** Removes duplicate findings, so that a problem in both inputs is reported once. */

@@ -1,12 +1,15 @@
 /** Matrix rows from Ingress and Gateway API routes to the workloads behind their Services. */
+
 import { groupBy } from '#base/group-by'
 import type { EndpointSlice } from '#model/endpoint-slice'
 import { keyOf } from '#model/meta'
+import type { Pod } from '#model/pod'
 import type { Protocol } from '#model/service'
 import type { Endpoint } from '#policy/evaluate/endpoint'
 import { rulesAtPort } from '#policy/evaluate/port-match'
-import { classOf } from '#policy/evaluate/prepare-policies'
+import { classOf, type PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { selectRules } from '#policy/evaluate/select-rules'
+import type { ProtocolAndPort, RuleAtPort } from '#policy/evaluate/semantics'
 import { backendPort, isReferencePermitted } from '#services/plan/route-backends'
 import { printConnections } from '../connection-text'
 import type { ClassConnectionCache } from './class-connections'
@@ -56,24 +59,28 @@ type Access = 'allowed' | 'unknown' | 'denied'
 function accessTo(classConnections: ClassConnectionCache, backend: Backend & { readonly protocol: Protocol }): Access {
   const { endpoint, protocol, port } = backend
   if (endpoint.kind !== 'pod') return 'unknown'
-  const meta = { ...endpoint.pod.meta, namespace: '(proxy)', labels: {} }
-  const proxy: Endpoint = {
-    kind: 'pod',
-    pod: { ...endpoint.pod, meta, podIPs: [], hostNetwork: false },
-    namespaceLabels: {},
-  }
-  const state = backendPortVerdict(classConnections, proxy, backend)
+  const state = backendPortVerdict(classConnections, hypotheticalProxy(endpoint.pod), backend)
   if (state !== 'denied') return state
-  const { policyIndex } = classConnections
+  return rulesAllowingPort(classConnections.policyIndex, endpoint.pod, { protocol, port }).length > 0
+    ? 'unknown'
+    : 'denied'
+}
+
+/** An unlabeled pod in a namespace that the cluster does not have. */
+export function hypotheticalProxy(backend: Pod): Endpoint {
+  const meta = { ...backend.meta, namespace: '(proxy)', labels: {} }
+  return { kind: 'pod', pod: { ...backend, meta, podIPs: [], hostNetwork: false }, namespaceLabels: {} }
+}
+
+/** The ingress rules that open a port of the pod to any peer at all. */
+export function rulesAllowingPort(policyIndex: PolicyIndex, pod: Pod, at: ProtocolAndPort): readonly RuleAtPort[] {
   const directionRules = selectRules(policyIndex, 'ingress', {
-    subject: classOf(policyIndex, endpoint),
-    peer: classOf(policyIndex, proxy),
+    subject: classOf(policyIndex, { kind: 'pod', pod }),
+    peer: classOf(policyIndex, hypotheticalProxy(pod)),
     locality: 'apart',
   })
   const matched = directionRules.policies.flatMap((policy) =>
     policy.rules.map((rule) => ({ policy, rule, peers: [], isCertain: false })),
   )
-  return rulesAtPort({ ...directionRules, matched }, { protocol, port }).some(({ rule }) => rule.action === 'allow')
-    ? 'unknown'
-    : 'denied'
+  return rulesAtPort({ ...directionRules, matched }, at).filter(({ rule }) => rule.action === 'allow')
 }

@@ -18,7 +18,7 @@ export function explainServiceObject(view: ServiceView): Layer {
     facts: factsOf(service),
     findings: [
       ...findings.map((finding) => toExplainFinding(finding)),
-      ...checkRoutesTo(view.input.cluster, service),
+      ...(view.input.problemsOnly === true ? [] : checkRoutesTo(view.input.cluster, service)),
       ...deletion(service),
       ...lostPorts(service),
       ...affinityFindings(view),

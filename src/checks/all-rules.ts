@@ -1,0 +1,43 @@
+/** The rules of `check`, in the order in which they run. To add a rule, write a file in `rules` and list it here. */
+import type { FindingTable } from '#base/finding'
+import { changeFindings } from './change/findings'
+import type { Rule } from './rule'
+import { addressesRule } from './rules/addresses'
+import { apiCallsRule } from './rules/api-calls'
+import { inputRule } from './rules/input'
+import { listenPortsRule } from './rules/listen-ports'
+import { missingServicesRule } from './rules/missing-services'
+import { monitorsRule } from './rules/monitors'
+import { nodesRule } from './rules/nodes'
+import { peerMistakesRule } from './rules/peer-mistakes'
+import { platformRule } from './rules/platform'
+import { policiesRule } from './rules/policies'
+import { removedServicesRule } from './rules/removed-services'
+import { routeBackendsRule } from './rules/route-backends'
+import { routeTargetsRule } from './rules/route-targets'
+import { servicesRule } from './rules/services'
+import { unverifiedChangesRule } from './rules/unverified-changes'
+import { wrongWorkloadRule } from './rules/wrong-workload'
+
+export const allRules: readonly Rule[] = [
+  inputRule,
+  policiesRule,
+  peerMistakesRule,
+  routeBackendsRule,
+  routeTargetsRule,
+  addressesRule,
+  apiCallsRule,
+  listenPortsRule,
+  monitorsRule,
+  wrongWorkloadRule,
+  missingServicesRule,
+  platformRule,
+  servicesRule,
+  removedServicesRule,
+  unverifiedChangesRule,
+  nodesRule,
+]
+
+export const allCodes: FindingTable = Object.assign({}, changeFindings, ...allRules.map(({ codes }) => codes))
+
+export const kindsOfRules: readonly string[] = [...new Set(allRules.flatMap(({ kinds }) => kinds))]

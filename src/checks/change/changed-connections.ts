@@ -1,0 +1,161 @@
+/** The connections that a change opens or closes. Only the workloads that it can affect are compared. */
+
+import { type MatrixStream, streamMatrix } from '#analysis/policy/matrix/build-matrix'
+import type { MatrixChange } from '#analysis/policy/matrix/diff-matrices'
+import type { WorkloadEndpoint } from '#analysis/policy/matrix/matrix'
+import { podsListedSeparately } from '#analysis/policy/matrix/workload-endpoints'
+import { type Finding, printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { joinWithLimit, pluralize } from '#base/text'
+import type { Context } from '#context/context'
+import { preparedPoliciesOf } from '#context/policies'
+import { keyOf } from '#model/meta'
+import { ownerOf } from '#policy/evaluate/pod-owner'
+import { classOf } from '#policy/evaluate/prepare-policies'
+import { policiesSelecting } from '#policy/evaluate/select-rules'
+import { indexObjects } from '../suppression'
+import { changeFinding } from './findings'
+import { type ChangeSide, isDnsServer, type LostAccess, lostAccess, lostExternalAccess } from './lost-access'
+import { countByNamespace, type NamespaceChanges, streamChanges } from './stream-changes'
+
+/** The pods (`NAMESPACE/NAME`) and workloads (`NAMESPACE/KIND/NAME`) that have recorded flows in each direction. */
+export type FlowCoverage = Readonly<Record<'ingress' | 'egress', ReadonlySet<string>>>
+
+/** Connections beyond this limit are counted, but not listed. */
+const maxListed = 100_000
+
+export type ConnectionChanges = {
+  readonly connections: readonly MatrixChange[]
+  readonly unlisted: readonly NamespaceChanges[]
+  readonly closed: readonly Finding[]
+}
+
+export function changedConnections(
+  before: Context,
+  after: Context,
+  recorded?: FlowCoverage,
+  limit = maxListed,
+): ConnectionChanges {
+  const affected = affectedPods(before, after)
+  const involving = ({ members }: WorkloadEndpoint): boolean =>
+    members.some((endpoint) => endpoint.kind === 'pod' && affected.has(keyOf(endpoint.pod.meta)))
+  const separatePods = podsListedSeparately(
+    [before, after].flatMap((side) => streamMatrix(preparedPoliciesOf(side).policyIndex).workloads),
+  )
+  const sideOf = (context: Context): ChangeSide & { readonly matrix: MatrixStream } => {
+    const matrix = streamMatrix(preparedPoliciesOf(context).policyIndex, { involving, separatePods })
+    return { context, matrix, workloads: new Map(matrix.workloads.map((end) => [end.name, end])) }
+  }
+  const [old, next] = [sideOf(before), sideOf(after)]
+  const isReported = (loss: LostAccess): boolean => recorded === undefined || !isCovered(loss, next, recorded)
+  const losses = next.matrix.workloads
+    .filter(involving)
+    .flatMap(({ name }) => lostExternalAccess(name, old, next) ?? [])
+    .filter(isReported)
+  const connections: MatrixChange[] = []
+  const unlisted = countByNamespace()
+  const [sources, targets] = [new Set<string>(), new Set<string>()]
+  for (const changes of streamChanges(old.matrix, next.matrix)) {
+    for (const change of changes) {
+      if (connections.length < limit) connections.push(change)
+      else {
+        unlisted.add(change)
+        // Skip further lost connections of a workload that already has a finding. Losses of DNS are errors, so those are
+        // all evaluated.
+        if (change.change === 'added' || (targets.has(change.dst) && sources.has(change.src))) continue
+      }
+      const loss = lostAccess(change, old, next)
+      if (loss === undefined || !isReported(loss)) continue
+      losses.push(loss)
+      sources.add(loss.src)
+      if (!isDnsServer(next, loss.dst)) targets.add(loss.dst)
+    }
+  }
+  const counts = unlisted.result()
+  const objects = indexObjects(after.cluster)
+  const closed = [...groupBy(losses, ({ cause }) => printRef(cause))].map(([key, own]): Finding => {
+    const origin = objects.get(key)?.origin
+    return {
+      ...lossFinding(own, recorded !== undefined, counts.length > 0),
+      object: own[0].cause,
+      ...(origin && { origin }),
+    }
+  })
+  return { connections, unlisted: counts, closed }
+}
+
+/** Whether recorded flows can show that a lost connection is unused. That needs flows of that workload, and never applies to DNS. */
+function isCovered(
+  { kind, src, dst, direction }: LostAccess,
+  { context, workloads }: ChangeSide,
+  recorded: FlowCoverage,
+): boolean {
+  const isIn = (names: ReadonlySet<string>, workload: string): boolean =>
+    workloads.get(workload)?.members.some((endpoint) => {
+      if (endpoint.kind !== 'pod') return false
+      const owner = ownerOf(context.cluster, endpoint.pod)
+      return names.has(keyOf(endpoint.pod.meta)) || names.has(`${owner.namespace}/${owner.kind}/${owner.name}`)
+    }) === true
+  return kind !== 'dns' && (isIn(recorded.ingress, dst) || (direction === 'egress' && isIn(recorded.egress, src)))
+}
+
+function lossFinding(losses: readonly LostAccess[], hasFlows: boolean, isPartial: boolean): Finding {
+  const names = (some: readonly LostAccess[], end: 'src' | 'dst'): string =>
+    joinWithLimit(
+      [...new Set(some.map((loss) => loss[end]))].map((name) => name.replace(/^(\S+)\[(\w+)\]$/, '$2 $1')),
+      3,
+    )
+  const isEgress = losses.every(({ direction }) => direction === 'egress')
+  const unrecorded = hasFlows
+    ? `; no flows ${isEgress ? `from ${names(losses, 'src')}` : `to ${names(losses, 'dst')}`} are recorded, so it is unknown whether they are in use`
+    : ''
+  const hints = [
+    isEgress ? 'allow egress to the destinations that are in use' : 'allow ingress from the clients that need access',
+    ...(losses.some(({ kind }) => kind === 'external')
+      ? ['with externalTrafficPolicy: Cluster, external clients can arrive from a node IP']
+      : []),
+    ...(hasFlows ? [] : ['to see which connections are in use, run check --apply with --flows or --broker']),
+  ]
+  const finding = changeFinding('change.connection-closed', {
+    message: `${isPartial ? 'at least ' : ''}${pluralize(losses.length, 'connection')} would be denied, from ${names(losses, 'src')} to ${names(losses, 'dst')}${unrecorded}`,
+    hint: hints.join('; '),
+  })
+  const dns = losses.filter(({ kind }) => kind === 'dns')
+  if (dns.length === 0) return finding
+  const message = `${names(dns, 'src')} would lose access to cluster DNS`
+  return { ...finding, severity: 'error', message, hint: `allow DNS over UDP and TCP to ${names(dns, 'dst')}` }
+}
+
+/** Objects that can change what an unchanged policy matches. */
+const sharedInput =
+  /^(?:Node |CiliumCIDRGroup |(?:Global)?NetworkSet |Tier |HostEndpoint |ConfigMap .*\/cilium-config$)/
+
+function affectedPods(before: Context, after: Context): ReadonlySet<string> {
+  const [old, next] = [indexObjects(before.cluster), indexObjects(after.cluster)]
+  const isChanged = (key: string): boolean => old.get(key) !== next.get(key)
+  const affectsAll = [...next].some(([key, { origin }]) => sharedInput.test(key) && origin !== old.get(key)?.origin)
+  const affected = new Set<string>()
+  for (const context of [before, after]) {
+    const { base } = preparedPoliciesOf(context)
+    const dependsOnOthers = base.semantics.dependsOnOtherObjects
+    for (const [key, pod] of context.cluster.pods) {
+      const subject = classOf(base, { kind: 'pod', pod })
+      const policies = (['ingress', 'egress'] as const).flatMap(
+        (direction) => policiesSelecting(base, direction, subject).policies,
+      )
+      const inputs = [
+        `Pod ${key}`,
+        `Namespace ${pod.meta.namespace}`,
+        `ServiceAccount ${pod.meta.namespace}/${pod.serviceAccountName ?? 'default'}`,
+        ...policies.map(({ source }) => printRef(source.object)),
+      ]
+      if (
+        affectsAll ||
+        inputs.some(isChanged) ||
+        (dependsOnOthers && policies.some(({ direction }) => direction === 'egress'))
+      )
+        affected.add(key)
+    }
+  }
+  return affected
+}

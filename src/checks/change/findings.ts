@@ -1,0 +1,20 @@
+/** Finding codes for the connections and recorded traffic that a change closes. */
+import type { Finding, FindingTable } from '#base/finding'
+
+export const changeFindings = {
+  'change.connection-closed': {
+    severity: 'warning',
+    meaning:
+      'After the change, network policy denies connections to a workload that it allows now. An error if pods lose cluster DNS.',
+    fix: 'Add a rule for the clients that still need access.',
+  },
+  'change.traffic-denied': {
+    severity: 'error',
+    meaning: 'After the change, network policy would deny recorded traffic.',
+    fix: 'Add a rule for this traffic. portolan generate can write it.',
+  },
+} as const satisfies FindingTable
+
+export function changeFinding(code: keyof typeof changeFindings, rest: Omit<Finding, 'code' | 'severity'>): Finding {
+  return { code, severity: changeFindings[code].severity, ...rest }
+}

@@ -1,0 +1,57 @@
+/** Pairs the units of two trees, and finds the Services that a change deletes or moves between units. */
+
+import type { Context } from '#context/context'
+import type { Fault } from '../fault'
+import { deletionOf } from '../rules/removed-services'
+import { indexObjects } from '../suppression'
+
+/** `sources` is the number of directories and releases that the unit combines. The default is 1. */
+export type UnitContext = { readonly name: string; readonly context: Context; readonly sources?: number | undefined }
+
+/** Maps each new unit to the old unit of the same name. A renamed unit gets the old one that shares the most objects. */
+export function pairUnits(
+  units: readonly UnitContext[],
+  base: readonly UnitContext[],
+): ReadonlyMap<UnitContext, UnitContext> {
+  const pairs = new Map<UnitContext, UnitContext>()
+  const free = new Set(base)
+  const pair = (unit: UnitContext, old: UnitContext | undefined): void => {
+    if (old !== undefined && free.delete(old)) pairs.set(unit, old)
+  }
+  for (const unit of units)
+    pair(
+      unit,
+      base.find(({ name }) => name === unit.name),
+    )
+  const keys = new Map([...free].map((old) => [old, new Set(ownObjects(old))]))
+  for (const unit of units.filter((one) => !pairs.has(one))) {
+    const own = ownObjects(unit)
+    const scores = [...free].map((old) => ({ old, shared: own.filter((key) => keys.get(old)?.has(key)).length }))
+    const [best] = scores.sort((a, b) => b.shared - a.shared)
+    if (best !== undefined && (best.shared > 0 || units.length + base.length === 2)) pair(unit, best.old)
+  }
+  return pairs
+}
+
+function ownObjects({ context }: UnitContext): readonly string[] {
+  return [...indexObjects(context.cluster)].flatMap(([key, { assumed }]) => (assumed.includes('*') ? [] : key))
+}
+
+/** The Services that the change adds to some unit. If another unit loses one of them, it has moved. */
+export function gainedServices(
+  units: readonly UnitContext[],
+  pairs: ReadonlyMap<UnitContext, UnitContext>,
+): ReadonlySet<string> {
+  return new Set(
+    units.flatMap((unit) =>
+      [...unit.context.cluster.services.keys()].filter((key) => !pairs.get(unit)?.context.cluster.services.has(key)),
+    ),
+  )
+}
+
+/** Removing one of several alternatives is harmless, so only the Services that no unit still has are reported. */
+export function servicesLostWith({ context }: UnitContext, units: readonly UnitContext[]): readonly Fault[] {
+  return [...context.cluster.services]
+    .filter(([key]) => !units.some((unit) => unit.context.cluster.services.has(key)))
+    .map(([, service]) => deletionOf(service))
+}

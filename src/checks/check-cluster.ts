@@ -1,0 +1,152 @@
+/** Every network problem of a cluster, grouped by cause, most severe first. */
+
+import type { MatrixChange } from '#analysis/policy/matrix/diff-matrices'
+import { allRoutes } from '#analysis/service/check-routes'
+import { type FindingWithRelated, severityRank } from '#analysis/service/group-by-cause'
+import type { Finding, Severity } from '#base/finding'
+import type { ProgressGenerator } from '#base/progress-generator'
+import { joinWithLimit } from '#base/text'
+import type { Context } from '#context/context'
+import { coverageOf } from '#context/coverage/coverage'
+import { causesOutsideCluster, describePlatform } from '#context/platform/detect-platform'
+import { enforcementNotes } from '#context/platform/enforcement'
+import { unreadKinds } from '#context/platform/unread-kinds'
+import type { Status } from '#context/report'
+import { requireNamespace } from '#context/targets/require-node'
+import type { Cluster } from '#model/cluster'
+import type { Meta } from '#model/meta'
+import { allCodes } from './all-rules'
+import type { NamespaceChanges } from './change/stream-changes'
+import type { Problem } from './grade'
+import { groupProblems } from './group-problems'
+import { runRules } from './run-rules'
+import { createSuppressionFilter } from './suppression'
+
+export type CheckRequest = {
+  /** Defaults to all namespaces. For a change, it is the namespace of the manifests that name none. */
+  readonly namespace?: string | undefined
+  /** `CODE` or `CODE=NAMESPACE/NAME`. Either part can end in `*`. */
+  readonly ignore?: readonly string[] | undefined
+  /** The codes of findings that the caller adds while it reads the input. `ignore` accepts them too. */
+  readonly inputCodes?: readonly string[] | undefined
+  readonly failOn?: 'error' | 'warning' | undefined
+}
+
+export type CheckResult = {
+  readonly status: Status
+  /** For a change, only the findings that it introduces. */
+  readonly findings: readonly FindingWithRelated[]
+  readonly summary: Readonly<Record<'errors' | 'warnings' | 'notes' | 'suppressed', number>>
+  readonly checked: Readonly<Record<'services' | 'pods' | 'policies' | 'routes' | 'rulesets', number>>
+  readonly assumptions: readonly string[]
+  /** The distribution, the network plugin and who enforces policy. Absent for manifests. */
+  readonly platform?: string
+  /** Causes of failure that the input cannot show, and optional kinds that could not be read. */
+  readonly notChecked?: readonly string[]
+  /** Set if node state was requested. `failures` is absent if recorded flows were not read. */
+  readonly nodes?: { readonly read: number; readonly total: number; readonly failures?: number }
+  /** The kinds in the input that Portolan does not read. Set only if nothing was examined. */
+  readonly skippedKinds?: readonly string[]
+  /** The deployable units of a repository. */
+  readonly units?: {
+    readonly checked: readonly string[]
+    /** `pull` is the command that downloads the unit's chart for `--charts`. */
+    readonly skipped: readonly { readonly name: string; readonly reason: string; readonly pull?: string }[]
+    /** Set if more units were skipped than examined. The result is then not `ok`. */
+    readonly isMostlySkipped: boolean
+    /** The units that only the base has. */
+    readonly removed?: readonly string[]
+    /** The number of skipped units that the base does not skip. They are first in `skipped`. */
+    readonly newlySkipped?: number
+  }
+  readonly change?: {
+    readonly resolved: readonly FindingWithRelated[]
+    /** The number of errors and warnings that exist both before and after the change. */
+    readonly existing: number
+    readonly connections: readonly MatrixChange[]
+    /** Counts of the connections after the first 100,000, which `connections` omits. */
+    readonly unlisted?: readonly NamespaceChanges[]
+    /** Counts of recorded flows, without those that are already denied. */
+    readonly flows?: Readonly<Record<'allowed' | 'denied' | 'unknown', number>>
+  }
+}
+
+export function* checkCluster(context: Context, request: CheckRequest = {}): ProgressGenerator<CheckResult> {
+  const { namespace } = request
+  requireNamespace(context.cluster, namespace)
+  return summarizeCheck(context, yield* runRules({ context, namespace, units: [] }), request)
+}
+
+export function summarizeCheck(
+  context: Context,
+  problems: readonly Problem[],
+  { ignore = [], inputCodes = [], failOn = 'error', namespace }: CheckRequest,
+): CheckResult {
+  const { cluster, nodes } = context
+  const isSuppressed = createSuppressionFilter(cluster, ignore, [...Object.keys(allCodes), ...inputCodes])
+  const findings = groupProblems(problems.filter(({ fault }) => !isSuppressed(fault)))
+  const count = (severity: Severity): number => findings.filter((one) => one.severity === severity).length
+  const size = (...maps: readonly ReadonlyMap<string, { readonly meta: Meta }>[]): number =>
+    maps
+      .flatMap((map) => [...map.values()])
+      .filter(({ meta }) => namespace === undefined || [namespace, ''].includes(meta.namespace)).length
+  const hasFailed = findings.some((one) => !isGap(one) && severityRank[one.severity] <= severityRank[failOn])
+  const checked = {
+    services: size(cluster.services),
+    pods: size(cluster.pods),
+    policies: size(
+      cluster.networkPolicies,
+      cluster.tierPolicies,
+      cluster.ciliumPolicies,
+      cluster.calicoPolicies,
+      cluster.trafficPolicies,
+    ),
+    routes: size(allRoutes(cluster)),
+    rulesets: context.rules.length,
+  }
+  const isEmpty = Object.values(checked).every((total) => total === 0)
+  return {
+    status: hasFailed ? 'failed' : isEmpty || findings.some(isGap) ? 'unknown' : 'ok',
+    findings,
+    summary: {
+      errors: count('error'),
+      warnings: count('warning'),
+      notes: count('info'),
+      suppressed: groupProblems(problems.filter(({ fault }) => isSuppressed(fault))).length,
+    },
+    checked,
+    ...(nodes && {
+      nodes: {
+        read: nodes.snapshots.size,
+        total: cluster.nodes.size,
+        ...(nodes.failures && { failures: nodes.failures.length }),
+      },
+    }),
+    ...(isEmpty && { skippedKinds: [...cluster.skippedKinds.keys()].sort() }),
+    assumptions: coverageOf(context, []).assumptions.filter((text) => !enforcementNotes(context).includes(text)),
+    ...summarizePlatform(cluster, hasFailed),
+  }
+}
+
+/** Missing input makes the result unknown. It is not a fault of the cluster. */
+export function isGap({ code }: Finding): boolean {
+  return (
+    code === 'coverage.gap' ||
+    code === 'node.not-read' ||
+    code === 'cluster.unread-kind' ||
+    code === 'endpointslices.no-pods-read'
+  )
+}
+
+/** Describes the platform. The advice on where to look next is added only if no failure was found. */
+function summarizePlatform(cluster: Cluster, hasFailed: boolean): Pick<CheckResult, 'platform' | 'notChecked'> {
+  const platform = describePlatform(cluster)
+  const unread = unreadKinds(cluster)
+  const notChecked = [
+    ...(unread.length === 0
+      ? []
+      : [`${joinWithLimit(unread, 4)}, which this user cannot list (see rbac/portolan-reader.yaml)`]),
+    ...(hasFailed ? [] : [causesOutsideCluster(cluster) ?? []].flat()),
+  ]
+  return { ...(platform !== undefined && { platform }), ...(notChecked.length > 0 && { notChecked }) }
+}

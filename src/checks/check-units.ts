@@ -1,0 +1,136 @@
+/** Checks the deployable units of a repository separately, and reports a finding that several units share once. */
+
+import type { FindingWithRelated } from '#analysis/service/group-by-cause'
+import { severityRank } from '#analysis/service/group-by-cause'
+import { groupBy } from '#base/group-by'
+import type { ProgressGenerator } from '#base/progress-generator'
+import { joinWithLimit } from '#base/text'
+import { createContext, withPolicyEngineOf } from '#context/context'
+import { checkChange } from './change/check-change'
+import { gainedServices, pairUnits, servicesLostWith, type UnitContext } from './change/pair-units'
+import { countByNamespace } from './change/stream-changes'
+import { type CheckRequest, type CheckResult, isGap, summarizeCheck } from './check-cluster'
+import { grade } from './grade'
+import { runRules } from './run-rules'
+
+export type RepositoryTree = {
+  readonly units: readonly UnitContext[]
+  readonly skipped: NonNullable<CheckResult['units']>['skipped']
+}
+
+/** With `base`, the result has only what the change from `base` to `tree` introduces. */
+export function* checkUnits(
+  tree: RepositoryTree,
+  request: CheckRequest,
+  base?: RepositoryTree,
+): ProgressGenerator<CheckResult> {
+  const results: CheckResult[] = []
+  const pairs = pairUnits(tree.units, base?.units ?? [])
+  const moved = gainedServices(tree.units, pairs)
+  const contexts = tree.units.map(({ context }) => context)
+  const oldContexts = (base?.units ?? []).map(({ context }) => context)
+  for (const unit of tree.units) {
+    const { name, context } = unit
+    yield `checking ${name}`
+    if (base === undefined) {
+      const problems = yield* runRules({ context, namespace: request.namespace, units: contexts })
+      results.push(summarizeCheck(context, problems, request))
+      continue
+    }
+    const before = withPolicyEngineOf(pairs.get(unit)?.context ?? createContext({}, context.options), context)
+    const units = { before: oldContexts, after: contexts }
+    results.push(yield* checkChange({ before, after: context, units, moved }, request))
+  }
+  const newlySkipped = tree.skipped.filter(({ name }) => base?.skipped.every((one) => one.name !== name))
+  const paired = new Set(pairs.values())
+  const removed = (base?.units ?? []).filter(
+    (old) => !paired.has(old) && !newlySkipped.some(({ name }) => name === old.name),
+  )
+  const removals = removed.map((old) =>
+    summarizeCheck(
+      old.context,
+      servicesLostWith(old, tree.units).map((fault) => grade({ context: old.context, units: oldContexts }, fault)),
+      request,
+    ),
+  )
+  // Unread input makes the result unknown only in a unit that has something to examine.
+  const isBlind = results.some(
+    (one) => hasExamined(one) && one.findings.some((own) => isGap(own) && own.severity !== 'info'),
+  )
+  const findings = distinct(
+    [...results, ...removals].flatMap((result) =>
+      result.findings.map((one): FindingWithRelated => (isGap(one) ? { ...one, severity: 'info' } : one)),
+    ),
+  )
+  const sum = (count: (result: CheckResult) => number): number => results.reduce((all, one) => all + count(one), 0)
+  const count = (severity: FindingWithRelated['severity']): number =>
+    findings.filter((one) => one.severity === severity).length
+  const checked = {
+    services: sum(({ checked }) => checked.services),
+    pods: sum(({ checked }) => checked.pods),
+    policies: sum(({ checked }) => checked.policies),
+    routes: sum(({ checked }) => checked.routes),
+    rulesets: 0,
+  }
+  const examined = results
+    .map((one, index) => (hasExamined(one) ? tree.units[index]?.sources || 1 : 0))
+    .reduce((all, one) => all + one, 0)
+  const isMostlySkipped = tree.skipped.length > examined
+  const isUnknown = examined === 0 || isMostlySkipped || newlySkipped.length > 0 || isBlind
+  const unlisted = countByNamespace(results.flatMap(({ change }) => change?.unlisted ?? [])).result()
+  const hasFailed = [...results, ...removals].some(({ status }) => status === 'failed')
+  return {
+    status: hasFailed ? 'failed' : isUnknown ? 'unknown' : 'ok',
+    findings,
+    summary: {
+      errors: count('error'),
+      warnings: count('warning'),
+      notes: count('info'),
+      suppressed: [...results, ...removals].reduce((all, { summary }) => all + summary.suppressed, 0),
+    },
+    checked,
+    assumptions: [...new Set(results.flatMap(({ assumptions }) => assumptions))],
+    ...(examined === 0 && {
+      skippedKinds: [...new Set(results.flatMap(({ skippedKinds = [] }) => skippedKinds))].sort(),
+    }),
+    units: {
+      checked: tree.units.map(({ name }) => name),
+      skipped: [...new Set([...newlySkipped, ...tree.skipped])],
+      isMostlySkipped,
+      ...(base !== undefined && { removed: removed.map(({ name }) => name), newlySkipped: newlySkipped.length }),
+    },
+    ...(base !== undefined && {
+      change: {
+        resolved: distinct(results.flatMap(({ change }) => change?.resolved ?? [])),
+        ...(unlisted.length > 0 && { unlisted }),
+        existing: sum(({ change }) => change?.existing ?? 0),
+        connections: [
+          ...new Map(
+            results.flatMap(({ change }) => change?.connections ?? []).map((one) => [JSON.stringify(one), one]),
+          ).values(),
+        ],
+      },
+    }),
+  }
+}
+
+function hasExamined({ checked }: CheckResult): boolean {
+  return Object.values(checked).some((size) => size > 0)
+}
+
+/** Overlays give one source object different namespaces, so the source position identifies a finding. */
+function distinct(problems: readonly FindingWithRelated[]): readonly FindingWithRelated[] {
+  const sorted = problems.toSorted((a, b) => severityRank[a.severity] - severityRank[b.severity])
+  const keyOf = ({ code, origin, object, path, message }: FindingWithRelated): string =>
+    JSON.stringify([code, origin, path, object === undefined ? message : [object.kind, object.name]])
+  const bySource = [...groupBy(sorted, keyOf).values()].map(([first]) => first)
+  // Generated install files repeat the objects of their sources.
+  const copyKey = (one: FindingWithRelated): string =>
+    one.object === undefined ? keyOf(one) : JSON.stringify([one.code, one.object, one.path, one.message])
+  return [...groupBy(bySource, copyKey).values()].map(([first, ...copies]) => {
+    const files = [...new Set(copies.flatMap(({ origin }) => origin?.file ?? []))]
+    return files.length === 0
+      ? first
+      : { ...first, evidence: [...first.evidence, `also in ${joinWithLimit(files, 3)}`] }
+  })
+}

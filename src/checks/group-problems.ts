@@ -1,0 +1,70 @@
+/** Reports each cause once, with the root cause as the headline and its consequences as related findings. */
+
+import { type FindingWithRelated, severityRank } from '#analysis/service/group-by-cause'
+import { type Finding, printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { compareText } from '#base/text'
+import { idOfCause } from '#model/cause'
+import { faultOf } from './fault'
+import type { Problem } from './grade'
+
+const distances = [undefined, 'client', 'service', 'traffic', 'statistics'] as const
+const impacts = ['pod-network', 'dns', undefined, 'nothing-known'] as const
+
+export function groupProblems(problems: readonly Problem[]): readonly FindingWithRelated[] {
+  const distinct = [...new Map(problems.map((one) => [identityOf(one.finding), one])).values()]
+  /** By the ID of a cause: the cause that it follows from. */
+  const parents = new Map<string, string>()
+  for (const { finding, fault } of distinct) {
+    for (const cause of fault.explains ?? []) {
+      const id = idOfCause(cause)
+      if (!parents.has(id) && !chainOf(parents, causeIdOf(finding)).includes(id)) parents.set(id, causeIdOf(finding))
+    }
+  }
+  const placed = distinct.map(({ finding, fault: { explainedBy, seenIn, impact } }) => {
+    const chain = chainOf(parents, causeIdOf(explainedBy ?? finding))
+    const [severity, distance] = [severityRank[finding.severity], distances.indexOf(seenIn)]
+    return { finding, root: chain.at(-1), depth: chain.length, severity, distance, impact: impacts.indexOf(impact) }
+  })
+  const byKey = (a: Finding, b: Finding): number => compareText(findingKey(a), findingKey(b))
+  placed.sort(
+    (a, b) =>
+      a.severity - b.severity ||
+      a.depth - b.depth ||
+      a.distance - b.distance ||
+      a.impact - b.impact ||
+      byKey(a.finding, b.finding),
+  )
+  return [...groupBy(placed, ({ root }) => root).values()]
+    .map(([first, ...rest]) => ({
+      ...first,
+      rest,
+      impact: rest.reduce((low, one) => Math.min(low, one.impact), first.impact),
+    }))
+    .sort(
+      (a, b) =>
+        a.severity - b.severity || a.impact - b.impact || a.distance - b.distance || byKey(a.finding, b.finding),
+    )
+    .map(({ finding, rest }) => ({
+      ...finding,
+      related: [...finding.related, ...rest.flatMap(({ finding: { related, ...own } }) => [own, ...related])],
+    }))
+}
+
+function chainOf(parents: ReadonlyMap<string, string>, id: string): readonly string[] {
+  const parent = parents.get(id)
+  return parent === undefined ? [id] : [id, ...chainOf(parents, parent)]
+}
+
+function causeIdOf(finding: Finding): string {
+  const { cause } = faultOf(finding)
+  return cause === undefined ? identityOf(finding) : idOfCause(cause)
+}
+
+function identityOf(finding: Finding): string {
+  return `${findingKey(finding)} ${finding.message} ${finding.origin?.file} ${finding.origin?.line}`
+}
+
+export function findingKey({ code, object, path }: Finding): string {
+  return `${object === undefined ? '' : printRef(object)} ${code} ${path}`
+}

@@ -1,0 +1,70 @@
+/** Looks for evidence that a reference to an absent Service is a mistake, and not a Service that comes from elsewhere. */
+
+import { podsByNamespace } from '#analysis/service/cluster-index'
+import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
+import { isOneEditApart } from '#base/one-edit-apart'
+import type { ServiceName } from '#model/cause'
+import type { Cluster } from '#model/cluster'
+import { keyOf, refOf } from '#model/meta'
+import type { Proof } from './fault'
+
+type LikelyMistake = { readonly proof: Proof; readonly evidence: string }
+
+const indexOf = memoize(({ services, workloads, podCreators }: Cluster) => ({
+  generated: new Set(
+    [...podCreators.values()].flatMap(({ object, services = [] }) =>
+      services.map((name) => `${object.namespace}/${name}`),
+    ),
+  ),
+  byNamespace: groupBy(services.values(), ({ meta }) => meta.namespace),
+  byName: groupBy(services.values(), ({ meta }) => meta.name),
+  workloads: new Map([...workloads.values()].map((one) => [keyOf(one.meta), one])),
+}))
+
+export function intendedService(
+  cluster: Cluster,
+  { namespace, name }: ServiceName,
+  acceptsPart: boolean,
+): LikelyMistake | undefined {
+  const { generated, byNamespace, byName, workloads } = indexOf(cluster)
+  if (generated.has(`${namespace}/${name}`)) return undefined
+  const near = byNamespace
+    .get(namespace)
+    ?.find(({ meta }) => isOneEditApart(meta.name, name) || stemOf(meta.name) === stemOf(name))
+  if (near !== undefined) return { proof: 'certain', evidence: `Service ${keyOf(near.meta)} has a similar name` }
+  const workload = workloads.get(`${namespace}/${name}`)
+  if (workload !== undefined)
+    return { proof: 'certain', evidence: `${printRef(refOf(workload.meta))} has no Service of that name` }
+  // A namePrefix or a Helm release name renames a Service and its workload, but not the addresses in settings.
+  const affixed = byNamespace
+    .get(namespace)
+    ?.find(({ meta }) => meta.name.endsWith(`-${name}`) && workloads.has(keyOf(meta)))
+  if (affixed !== undefined)
+    return { proof: 'likely', evidence: `Service ${keyOf(affixed.meta)} has that name with a prefix` }
+  const moved = byName.get(name)?.find(({ meta }) => !mayBeDeployedTo(cluster, meta, { namespace }))
+  if (moved !== undefined) return { proof: 'likely', evidence: `the Service is in namespace ${moved.meta.namespace}` }
+  const part = byNamespace.get(namespace)?.find(({ meta }) => meta.name.includes(name) || name.includes(meta.name))
+  return acceptsPart
+    ? part && { proof: 'likely', evidence: `Service ${keyOf(part.meta)} has a similar name` }
+    : undefined
+}
+
+type Placed = { readonly namespace: string }
+
+/**
+ * Whether an object in `default` may be deployed to another namespace. Manifests and charts without a namespace are read
+ * into `default`, so they can be meant for any namespace in which the input runs nothing.
+ */
+export function mayBeDeployedTo(cluster: Cluster, object: Placed, { namespace }: Placed): boolean {
+  return (
+    object.namespace === 'default' &&
+    !indexOf(cluster).byNamespace.has(namespace) &&
+    !podsByNamespace(cluster).has(namespace)
+  )
+}
+
+function stemOf(name: string): string {
+  return name.replace(/(?:svc|service)$/, '').replaceAll('-', '')
+}

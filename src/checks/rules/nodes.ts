@@ -1,0 +1,51 @@
+/** Reports faults in node state, and recorded failures. A recorded failure joins the finding that causes it. */
+import { nodeFindings } from '#analysis/node/findings'
+import type { ExplainFinding } from '#analysis/service/explanation'
+import { diagnosisFindings } from '#diagnosis/findings'
+import { checkNodes, dnsFindings } from '#diagnosis/node/check-nodes'
+import { type CausedFinding, failureFinding } from '#diagnosis/node/failure-finding'
+import { ipOfEndpoint } from '#diagnosis/node/failure-service'
+import { nodeStateOf } from '#diagnosis/node/node-state'
+import { unenforcedDenials } from '#diagnosis/node/unenforced-denials'
+import { type Fault, faultOf } from '../fault'
+import type { Rule } from '../rule'
+import { isInScope } from '../scope'
+
+export const nodesRule: Rule = {
+  codes: { ...nodeFindings, ...diagnosisFindings },
+  kinds: [],
+  spansNamespaces: true,
+  *run(scope, earlier) {
+    const { context, base } = scope
+    // Node state describes the present, and not a change.
+    if (base !== undefined || (context.nodes === undefined && context.rules.length === 0)) return
+    const services = [...context.cluster.services.values()].filter(({ meta }) => isInScope(scope, meta.namespace))
+    const ofNodes = yield* checkNodes(context, services)
+    yield* ofNodes.map(faultOf)
+    const causes = [...ofNodes, ...earlier]
+    const failures = context.nodes?.failures?.filter(({ pod }) => isInScope(scope, pod?.split('/')[0])) ?? []
+    /** By the name of a DNS pod: the cause of a failed connection to it. */
+    const failedLookups = new Map<string | undefined, ExplainFinding>()
+    for (const [index, failure] of failures.entries()) {
+      yield `explaining recorded failure ${index + 1} of ${failures.length}`
+      const { finding, cause } = failureFinding(context, failure, causes)
+      yield trafficFault({ finding, cause })
+      const server = nodeStateOf(context).network.podsByIp.get(
+        ipOfEndpoint(failure.backend ?? '') ?? failure.destination,
+      )
+      if (failure.port === 53 && finding.severity === 'error') failedLookups.set(server?.name, cause ?? finding)
+    }
+    for (const finding of dnsFindings(context)) {
+      const { code, object } = finding
+      const explainedBy = failedLookups.get(`${object?.namespace}/${object?.name}`)
+      if (code === 'node.dns-backend-failing') yield { ...faultOf(finding), seenIn: 'statistics', explainedBy }
+      // A failing DNS server affects every namespace.
+      else if (code !== 'node.dns-search-waste' || isInScope(scope, object?.namespace)) yield faultOf(finding)
+    }
+    yield* unenforcedDenials(context, context.nodes?.successes ?? [], causes).map(trafficFault)
+  },
+}
+
+function trafficFault({ finding, cause }: CausedFinding<ExplainFinding>): Fault {
+  return { ...faultOf(finding), seenIn: 'traffic', explainedBy: cause }
+}

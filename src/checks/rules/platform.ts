@@ -1,0 +1,44 @@
+/** Reports faults of the network's own components. Only Ingresses, Gateways and pod sandboxes belong to a namespace. */
+import { platformFindings } from '#context/platform/findings'
+import {
+  crashingDnsFindings,
+  failedSandboxFindings,
+  missingDnsFindings,
+  nodeProblems,
+} from '#diagnosis/platform/check-agents'
+import { checkControllerClasses } from '#diagnosis/platform/check-classes'
+import { checkAddressRanges } from '#diagnosis/platform/check-ranges'
+import { platformKinds } from '#manifests/platform-kinds'
+import { sandboxFailureReason } from '#model/platform-object'
+import { type Fault, faultOf } from '../fault'
+import type { Rule } from '../rule'
+import { isInScope } from '../scope'
+
+const podNetworkCodes = [
+  'platform.agent-down',
+  'platform.node-condition',
+  'platform.peer-address',
+  'platform.range-mismatch',
+]
+
+export const platformRule: Rule = {
+  codes: platformFindings,
+  kinds: [...platformKinds.keys(), `Event/${sandboxFailureReason}`],
+  spansNamespaces: true,
+  run: (scope) => {
+    const { context } = scope
+    const { cluster } = context
+    return [
+      ...nodeProblems(cluster).map(({ finding }) => finding),
+      ...missingDnsFindings(cluster),
+      ...crashingDnsFindings(cluster),
+      ...checkAddressRanges(context),
+      ...[...checkControllerClasses(context), ...failedSandboxFindings(cluster)].filter(({ object }) =>
+        isInScope(scope, object?.namespace ?? ''),
+      ),
+    ].map((finding): Fault => {
+      const breaksPods = finding.severity === 'error' && podNetworkCodes.includes(finding.code)
+      return { ...faultOf(finding), ...(breaksPods && { impact: 'pod-network' }) }
+    })
+  },
+}

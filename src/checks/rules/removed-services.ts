@@ -1,0 +1,149 @@
+/** Reports the Services and ports that a change removes, and decides whether they were retired or still had clients. */
+import { selectedPods } from '#analysis/service/cluster-index'
+import { joinWithLimit } from '#base/text'
+import type { Context } from '#context/context'
+import { resolutionsTo } from '#dependencies/resolve-dependency'
+import type { Cause } from '#model/cause'
+import type { Cluster } from '#model/cluster'
+import { keyOf } from '#model/meta'
+import { describePod } from '#model/pod'
+import { isHeadless, type Service } from '#model/service'
+import { type Fault, placeOf } from '../fault'
+import { defineRule } from '../rule'
+
+type Removal = Fault<'change.service-port-removed'>
+
+export const removedServicesRule = defineRule({
+  codes: {
+    'change.service-port-removed': {
+      severity: 'warning',
+      meaning:
+        'The change removes a Service, a port or a node port, or turns a NodePort or LoadBalancer Service into a ClusterIP Service. With --base, an error if the pods remain and no client moves.',
+      fix: 'Move the clients first, or keep the old name, ports and type.',
+    },
+  },
+  kinds: [],
+  *run({ context, base, moved, units }) {
+    for (const [key, old] of base?.cluster.services ?? []) {
+      const service = context.cluster.services.get(key)
+      const fault = service === undefined ? !moved?.has(key) && deletionOf(old) : removalOf(old, service)
+      // Only a whole tree also shows the clients that a change updates.
+      if (fault && base) yield units.length === 0 ? fault : weigh(fault, old, base, context)
+    }
+  },
+})
+
+function removal({ meta }: Service, message: string, hint: string, path?: string): Removal {
+  return { code: 'change.service-port-removed', ...placeOf(meta, path), message, hint, proof: 'likely' }
+}
+
+export function deletionOf(old: Service): Removal {
+  return removal(
+    old,
+    'the Service is deleted or renamed, so clients could no longer connect to it',
+    'move the clients first, or keep the Service',
+  )
+}
+
+function removalOf(old: Service, service: Service): Removal | undefined {
+  if (isHeadless(old) && isProxied(service)) {
+    const message = 'the Service is no longer headless, so clients could no longer discover its pods through its name'
+    return removal(
+      service,
+      message,
+      'keep clusterIP: None, and add a second Service for a virtual IP',
+      'spec.clusterIP',
+    )
+  }
+  if (!isProxied(old) || !isProxied(service)) return undefined
+  const kept = portsOf(service)
+  const removed = portsOf(old).filter((port) => !kept.includes(port))
+  if (isExposed(old) && !isExposed(service)) removed.push(`its ${old.type} addresses`)
+  for (const { nodePort, protocol } of isExposed(service) && !old.meta.assumed.some(isNodePortPath) ? old.ports : []) {
+    const isKept = service.ports.some((port) => port.nodePort === nodePort && port.protocol === protocol)
+    // An omitted nodePort keeps its value when the manifest is applied.
+    if (nodePort !== 0 && !isKept && !service.meta.assumed.some(isNodePortPath))
+      removed.push(`node port ${nodePort}/${protocol}`)
+  }
+  if (removed.length === 0) return undefined
+  return removal(
+    service,
+    `clients could no longer connect to ${joinWithLimit(removed)}`,
+    'move the clients first, or keep the old ports and type',
+  )
+}
+
+function weigh(given: Removal, old: Service, before: Context, { cluster: after }: Context): Removal {
+  const { meta } = old
+  const successor = after.services.has(keyOf(meta)) ? undefined : successorOf(before.cluster, after, old)
+  const [pod] = selectedPods(after, old).map(describePod)
+  const explains: Cause[] = (['no-service', 'no-port', 'no-name'] as const).map((kind) => ({ kind, service: meta }))
+  if (pod !== undefined) explains.push({ kind: 'absent', what: `Service for ${pod}` })
+  const fault: Removal = { ...given, cause: { kind: 'other', id: `removal ${keyOf(meta)}` }, explains }
+  if (pod === undefined) return fault
+  const origin = (successor?.meta ?? fault).origin ?? meta.origin
+  if (successor !== undefined && successor.meta.namespace !== meta.namespace) {
+    return {
+      ...fault,
+      origin,
+      message: `the Service moves to namespace ${successor.meta.namespace}, but ${pod} stays, so neither name reaches it`,
+      hint: `set metadata.namespace of the Service to ${meta.namespace}`,
+      proof: 'certain',
+      explains: [...explains, { kind: 'no-backends', service: successor.meta }],
+    }
+  }
+  if (fault.path === 'spec.clusterIP') return { ...fault, proof: 'certain' }
+  // Other rules cover the clients that the input shows. If it shows none, the clients have the address in their code.
+  const hasClients = resolutionsTo(before, meta).some(({ dependency }) => dependency.client.kind !== 'scraper')
+  if (hasClients || !losesAddress(after, old)) return fault
+  const message = successor
+    ? `the Service is renamed to ${successor.meta.name}, so its old name no longer resolves`
+    : fault.message
+  return {
+    ...fault,
+    origin,
+    message,
+    evidence: [`${pod} still runs, and the change updates no client`],
+    proof: 'certain',
+  }
+}
+
+/** Finds a new Service with the same name in another namespace, or with the same selector in the same namespace. */
+function successorOf(before: Cluster, after: Cluster, { meta, selector }: Service): Service | undefined {
+  return [...after.services.values()].find(
+    (one) =>
+      !before.services.has(keyOf(one.meta)) &&
+      (one.meta.name === meta.name ||
+        (one.meta.namespace === meta.namespace && JSON.stringify(one.selector) === JSON.stringify(selector))),
+  )
+}
+
+/** Whether the Service is gone, or the same container port is now behind another Service port. */
+function losesAddress(after: Cluster, old: Service): boolean {
+  const service = after.services.get(keyOf(old.meta))
+  return (
+    service === undefined ||
+    old.ports.some(
+      ({ port, targetPort }) =>
+        service.ports.every((one) => one.port !== port) &&
+        service.ports.some((one) => one.targetPort === targetPort && old.ports.every((was) => was.port !== one.port)),
+    )
+  )
+}
+
+/** Clients of other Services connect directly, whichever ports the Service lists. */
+function isProxied(service: Service): boolean {
+  return service.type !== 'ExternalName' && !isHeadless(service)
+}
+
+function isNodePortPath(path: string): boolean {
+  return path.endsWith('nodePort')
+}
+
+function isExposed({ type }: Service): boolean {
+  return type === 'NodePort' || type === 'LoadBalancer'
+}
+
+function portsOf({ ports }: Service): readonly string[] {
+  return ports.map(({ port, protocol }) => `port ${port}/${protocol}`)
+}

@@ -1,0 +1,77 @@
+/** Reports the routes whose backend Service is absent, lacks the port or is closed to the proxy. */
+import { allRoutes, checkBackend, checkRoute } from '#analysis/service/check-routes'
+import { explainFindings } from '#analysis/service/findings'
+import { groupBy } from '#base/group-by'
+import type { Resolution } from '#dependencies/dependency'
+import { resolutionsOf } from '#dependencies/resolve-dependency'
+import { keyOf } from '#model/meta'
+import { routingKinds } from '#model/route'
+import { type Fault, faultOf, placeOf } from '../fault'
+import type { Rule } from '../rule'
+import { denialProof, isInScope, type Scope } from '../scope'
+import { weighAbsentService } from '../weigh-reference'
+
+export const routeBackendsRule: Rule = {
+  codes: {
+    ...explainFindings,
+    'check.backend-blocked': {
+      severity: 'error',
+      meaning: 'NetworkPolicy keeps the ingress controller from reaching the backend of a route.',
+      fix: 'Allow ingress from the controller’s namespace on the target port of the backend.',
+    },
+  },
+  kinds: [...routingKinds, 'Gateway'],
+  spansNamespaces: true,
+  *run(scope) {
+    const { context } = scope
+    const byRoute = groupBy(resolutionsOf(context), ({ dependency }) => dependency.from)
+    for (const route of allRoutes(context.cluster).values()) {
+      if (![route.meta, ...route.backends].some(({ namespace }) => isInScope(scope, namespace))) continue
+      const resolutions = byRoute.get(route.meta) ?? []
+      for (const finding of checkRoute(context.cluster, route)) {
+        const resolution = resolutions.find(({ dependency }) => dependency.path === finding.path)
+        yield resolution === undefined ? faultOf(finding) : weigh(scope, faultOf(finding), resolution)
+      }
+      for (const { dependency, name: service, outcome } of resolutions) {
+        if (service === undefined || outcome.kind !== 'denied') continue
+        yield {
+          code: 'check.backend-blocked',
+          ...placeOf(route.meta, dependency.path),
+          message: `no ingress controller can reach backend Service ${keyOf(service)}: ${outcome.reason}`,
+          hint: 'allow the container port from the namespace of the controller, selected by kubernetes.io/metadata.name',
+          ...denialProof(context),
+          cause: { kind: 'denied', service },
+          seenIn: 'client',
+        }
+      }
+    }
+  },
+}
+
+function weigh(scope: Scope, fault: Fault, resolution: Resolution): Fault {
+  const {
+    name: service,
+    outcome,
+    dependency: { client },
+  } = resolution
+  if (service === undefined || client.kind !== 'proxy') return fault
+  if (outcome.kind === 'no-port') return { ...fault, isMismatch: true, cause: { kind: 'no-port', service } }
+  if (outcome.kind !== 'no-service') return fault
+  // A unit without Services is deployed beside another one. Its route is wrong if the Service lacks the port in every unit.
+  const [first, ...others] = (scope.context.cluster.services.size > 0 ? [] : scope.units)
+    .filter(({ cluster }) => cluster.services.has(keyOf(service)))
+    .map(({ cluster }) =>
+      checkBackend(cluster, client.route, client.backend).find(({ code }) => code === 'route.port-missing'),
+    )
+  if (first !== undefined && !others.includes(undefined))
+    return { ...faultOf(first), proof: 'likely', isMismatch: true }
+  const { proof, evidence } = weighAbsentService(scope, resolution, service)
+  // A custom resource in the input may create the Service.
+  const isCreated = fault.proof === 'possible' && evidence === undefined
+  return {
+    ...fault,
+    proof: isCreated ? 'possible' : proof,
+    evidence: [evidence ?? []].flat(),
+    cause: { kind: 'no-service', service },
+  }
+}

@@ -1,0 +1,161 @@
+/** Checks the Gateways that a route in manifests attaches to, and the Istio subsets that it sends to. */
+
+import { allRoutes } from '#analysis/service/check-routes'
+import { selectedPods } from '#analysis/service/cluster-index'
+import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
+import { isOneEditApart } from '#base/one-edit-apart'
+import { joinWithLimit } from '#base/text'
+import type { Cluster } from '#model/cluster'
+import { keyOf, labelsMatchSelector } from '#model/meta'
+import { platformObjectsOf } from '#model/platform-object'
+import type { Route, RouteBackend, RouteParent } from '#model/route'
+import { type Fault, placeOf } from '../fault'
+import { mayBeDeployedTo } from '../intended-service'
+import { defineRule } from '../rule'
+import type { Scope } from '../scope'
+
+const codes = {
+  'check.gateway-missing': {
+    severity: 'info',
+    meaning:
+      'A route or VirtualService names a Gateway that is not in the input. An error or a warning if the input suggests a mistake.',
+    fix: 'Correct the name and namespace. Nothing is needed if another repository supplies the Gateway.',
+  },
+  'check.route-not-accepted': {
+    severity: 'error',
+    meaning: 'No listener of a Gateway accepts the namespace or the host names of a route or VirtualService.',
+    fix: 'Allow the namespace in the Gateway, and use a host name that it serves.',
+  },
+  'check.subset-missing': {
+    severity: 'error',
+    meaning:
+      'A VirtualService names a subset that no DestinationRule defines. A note if the input has no subsets for the Service.',
+    fix: 'Correct the name, or add the subset to the DestinationRule.',
+  },
+  'check.subset-empty': {
+    severity: 'warning',
+    meaning: 'A VirtualService sends requests to a subset whose labels match no pod of the Service.',
+    fix: 'Correct the labels of the subset or of the pods.',
+  },
+} as const
+type Code = keyof typeof codes
+
+export const routeTargetsRule = defineRule({
+  codes,
+  kinds: ['Gateway'],
+  run: (scope) =>
+    [...allRoutes(scope.context.cluster).values()].flatMap((route) => [
+      // In a cluster, the status of the route reports whether a Gateway accepts it.
+      ...(route.meta.uid === undefined ? (route.parents ?? []) : []).flatMap((one) => checkParent(scope, route, one)),
+      ...route.backends.flatMap((backend) => checkSubset(scope, route, backend)),
+    ]),
+})
+
+const indexOf = memoize((cluster: Cluster) => ({
+  gateways: platformObjectsOf(cluster, 'gateway'),
+  istioGateways: platformObjectsOf(cluster, 'istio-gateway'),
+  rules: groupBy(platformObjectsOf(cluster, 'subsets'), ({ service }) => service),
+}))
+
+function checkParent({ context: { cluster }, base }: Scope, route: Route, parent: RouteParent): readonly Fault<Code>[] {
+  const { meta, hostnames = [], project } = route
+  const gatewaysOf = (own: Cluster) => (project === undefined ? indexOf(own).gateways : indexOf(own).istioGateways)
+  const gateways = gatewaysOf(cluster)
+  const key = keyOf(parent)
+  const place = placeOf(meta, parent.path)
+  const gateway = gateways.find((one) => keyOf(one.meta) === key)
+  if (gateway === undefined) {
+    const near = gateways.find(
+      (one) => one.meta.namespace === parent.namespace && isOneEditApart(one.meta.name, parent.name),
+    )
+    const moved = gateways.find((one) => one.meta.name === parent.name && !mayBeDeployedTo(cluster, one.meta, parent))
+    const meant = near ?? moved
+    const existed = base && gatewaysOf(base.cluster).some((one) => keyOf(one.meta) === key)
+    return [
+      {
+        code: 'check.gateway-missing',
+        ...place,
+        message: `Gateway ${key} is not in the input${meant === undefined ? '' : `, which has Gateway ${keyOf(meant.meta)}`}`,
+        hint: 'correct the name and namespace of the Gateway, or add it',
+        proof: near || existed ? 'certain' : moved ? 'likely' : 'possible',
+        cause: { kind: 'absent', what: `Gateway ${key}` },
+      },
+    ]
+  }
+  const listeners = gateway.listeners.filter(({ name }) => parent.listener === undefined || name === parent.listener)
+  const open = listeners.filter((one) => !one.isSameNamespaceOnly || meta.namespace === parent.namespace)
+  const reject = (reason: string, hint: string): readonly Fault<Code>[] => [
+    {
+      code: 'check.route-not-accepted',
+      ...place,
+      message: `Gateway ${key} ${reason}, so the route gets no traffic from it`,
+      hint,
+      proof: 'certain',
+    },
+  ]
+  if (listeners.length === 0) return []
+  if (open.length === 0) {
+    const hint = `allow namespace ${meta.namespace} in ${project === undefined ? 'allowedRoutes' : 'the hosts'} of the Gateway`
+    return mayBeDeployedTo(cluster, meta, parent) ? [] : reject('accepts routes only from its own namespace', hint)
+  }
+  const served = open.flatMap((one) => (one.hostnames.length === 0 ? '*' : one.hostnames))
+  if (hostnames.length === 0 || hostnames.some((host) => served.some((other) => mayOverlap(host, other)))) return []
+  return reject(
+    `serves ${joinWithLimit([...new Set(served)], 3)} and not ${joinWithLimit(hostnames, 3)}`,
+    'use a host name that the Gateway serves',
+  )
+}
+
+/** A name with a variable or a template can have any value. */
+function mayOverlap(a: string, b: string): boolean {
+  const covers = (pattern: string, host: string): boolean => pattern.startsWith('*') && host.endsWith(pattern.slice(1))
+  return a === b || covers(a, b) || covers(b, a) || /[^a-z\d.*-]/.test(a + b)
+}
+
+function checkSubset(
+  { context: { cluster }, base }: Scope,
+  { meta }: Route,
+  backend: RouteBackend,
+): readonly Fault<Code>[] {
+  const { subset, path } = backend
+  if (subset === undefined) return []
+  const key = keyOf(backend)
+  const rules = indexOf(cluster).rules.get(key) ?? []
+  const labels = rules.map(({ subsets }) => subsets.get(subset)).find((one) => one !== undefined)
+  const place = placeOf(meta, `${path}.subset`)
+  const cause = { kind: 'absent', what: `subset ${subset} ${key}` } as const
+  if (labels === undefined) {
+    const names = rules.flatMap(({ subsets }) => [...subsets.keys()])
+    const existed =
+      base &&
+      indexOf(base.cluster)
+        .rules.get(key)
+        ?.some(({ subsets }) => subsets.has(subset))
+    return [
+      {
+        code: 'check.subset-missing',
+        ...place,
+        message: `no DestinationRule in the input defines subset ${subset} of Service ${key}${names.length === 0 ? '' : `, which has ${joinWithLimit(names, 5)}`}`,
+        hint: 'correct the name, or add the subset to the DestinationRule',
+        proof: names.length > 0 || existed ? 'certain' : 'possible',
+        cause,
+      },
+    ]
+  }
+  const service = cluster.services.get(key)
+  const pods = service === undefined ? [] : selectedPods(cluster, service)
+  if (pods.length === 0 || pods.some((pod) => labelsMatchSelector(labels, pod.meta.labels))) return []
+  const wanted = Object.entries(labels).map((pair) => pair.join('='))
+  return [
+    {
+      code: 'check.subset-empty',
+      ...place,
+      message: `no pod of Service ${key} has ${wanted.join()}, so requests to subset ${subset} fail`,
+      hint: 'correct the labels of the subset or of the pods',
+      proof: 'likely',
+      isMismatch: true,
+      cause,
+    },
+  ]
+}

@@ -1,0 +1,165 @@
+/** Reports what `explain` finds for each Service, with the proof that the rest of the input gives it. */
+import { driftFindings } from '#analysis/drift/findings'
+import { selectedPods } from '#analysis/service/cluster-index'
+import { explainFindings } from '#analysis/service/findings'
+import { groupByCause } from '#analysis/service/group-by-cause'
+import { memoize } from '#base/memoize'
+import { gapFinding } from '#context/coverage/coverage'
+import { contextFinding } from '#context/findings'
+import { resolutionsOf, resolutionsTo } from '#dependencies/resolve-dependency'
+import { diagnoseService } from '#diagnosis/service/explain'
+import { dnsFindings } from '#dns/findings'
+import type { Cluster } from '#model/cluster'
+import { isFromManifest } from '#model/pod'
+import type { Service } from '#model/service'
+import { trafficPolicyGapKind } from '#model/traffic-policy/pod-attachment'
+import { traceFindings } from '#netfilter/trace/findings'
+import { endpointSliceFindings } from '#services/endpointslices/findings'
+import { servicePlanFindings } from '#services/plan/findings'
+import { type Fault, faultOf } from '../fault'
+import { mayBeInjected } from '../injected-ports'
+import type { Rule } from '../rule'
+import { allowForAbsentPods, completenessIn, isInScope, type Scope } from '../scope'
+import { weighAbsentService } from '../weigh-reference'
+import { namespacesWithUnseenClients } from './policies'
+import { idleServiceFault, noPodsProof, serviceWithoutPodsCodes } from './service-without-pods'
+import { targetPortProof } from './target-port'
+
+export const servicesRule: Rule = {
+  codes: {
+    ...explainFindings,
+    ...dnsFindings,
+    ...endpointSliceFindings,
+    ...servicePlanFindings,
+    ...traceFindings,
+    ...driftFindings,
+    ...serviceWithoutPodsCodes,
+  },
+  kinds: [],
+  spansNamespaces: true,
+  *run(scope) {
+    const withUnseenClients = namespacesWithUnseenClients(scope.context)
+    const services = [...scope.context.cluster.services.values()].filter(({ meta }) => isInScope(scope, meta.namespace))
+    for (const [index, service] of services.entries()) {
+      yield `checking Service ${index + 1} of ${services.length}`
+      for (const fault of checkService(scope, service, withUnseenClients.has(service.meta.namespace)))
+        yield { ...fault, service: service.meta }
+    }
+  },
+}
+
+const noPodCodes = [
+  'explain.no-endpoints',
+  'explain.name-without-answer',
+  'endpointslices.no-pods',
+  'endpointslices.no-pods-read',
+]
+
+function checkService(scope: Scope, service: Service, hasUnseenClients: boolean): readonly Fault[] {
+  const { result, status } = diagnoseService(scope.context, service, { problemsOnly: true })
+  const idle = idleServiceFault(scope, service)
+  const isElsewhere = result.findings.some(({ code }) => code === 'services.other-proxy')
+  const faults = groupByCause(result.findings.filter(({ severity }) => severity !== 'info'))
+    .filter(({ code }) => idle === undefined || !noPodCodes.includes(code))
+    .map((finding) => weigh(scope, faultOf(finding), { service, hasUnseenClients, isElsewhere }))
+  if (idle !== undefined) return [...faults, idle]
+  // Using TrafficPolicy is not a problem. It has its own lint and conditions.
+  const gaps = result.coverage.gaps.filter(({ kind }) => kind !== trafficPolicyGapKind).map(gapFinding)
+  if (status === 'unknown' && result.coverage.gaps.length === 0) {
+    const message = 'the node rules do not determine how every Service is routed'
+    gaps.push(
+      contextFinding('coverage.gap', { message, hint: 'run portolan explain with the same --ruleset for details' }),
+    )
+  }
+  return [...faults, ...gaps.map(faultOf)]
+}
+
+/** `isElsewhere` is set if another proxy than kube-proxy implements the Service. */
+type Facts = { readonly service: Service; readonly hasUnseenClients: boolean; readonly isElsewhere: boolean }
+
+function weigh(scope: Scope, fault: Fault, { service, hasUnseenClients, isElsewhere }: Facts): Fault {
+  const { context } = scope
+  const { cluster } = context
+  const { meta } = service
+  const pods = selectedPods(cluster, service)
+  const note: Fault = { ...fault, proof: 'possible' }
+  const noBackends = { kind: 'no-backends', service: meta } as const
+  switch (fault.code) {
+    // A Local traffic policy and source ranges are meant to treat clients differently.
+    case 'explain.answers-differ-by-source':
+      return note
+    case 'explain.no-rules':
+      return isElsewhere ? note : fault
+    // Pod placement is unknown until the manifests are deployed.
+    case 'explain.no-local-endpoint':
+      return pods.some(isFromManifest) ? note : fault
+    case 'explain.dns-without-endpoints': {
+      const { namespace = '', name = '' } = fault.object ?? {}
+      return { ...fault, impact: 'dns', cause: { kind: 'no-backends', service: { namespace, name } } }
+    }
+    case 'endpointslices.no-pods-read': {
+      const isPartial = completenessIn(scope, 'Pod', meta.namespace) === 'partial'
+      return { ...(isPartial ? note : fault), cause: { kind: 'other', id: fault.code } }
+    }
+    case 'explain.no-endpoints':
+    case 'explain.name-without-answer':
+    case 'endpointslices.no-pods': {
+      if (pods.some(({ isReady }) => isReady) && fault.code !== 'explain.no-endpoints') return fault
+      const isUsed = service.type !== 'ClusterIP' || resolutionsTo(context, meta).length > 0
+      const own: Fault = {
+        ...fault,
+        cause: noBackends,
+        ...(!isUsed && pods.length === 0 && { impact: 'nothing-known' }),
+      }
+      return pods.length > 0 ? own : allowForAbsentPods(scope, own, () => noPodsProof(cluster, service))
+    }
+    case 'explain.target-port-in-no-pod': {
+      const port = service.ports.find((_port, index) => fault.path === `spec.ports[${index}].targetPort`)
+      return mayBeInjected(cluster, pods, port?.targetPort) ? note : fault
+    }
+    case 'explain.target-port-undeclared':
+      return { ...fault, proof: targetPortProof(scope, service, fault.path) }
+    case 'explain.external-name-unknown': {
+      const alias = resolutionsOf(context).find(({ dependency }) => dependency.from === meta)
+      if (alias?.name === undefined || alias.outcome.kind !== 'no-service') return fault
+      const { proof } = weighAbsentService(scope, alias, alias.name)
+      return { ...fault, proof, cause: { kind: 'no-service', service: alias.name } }
+    }
+    case 'explain.policy-denies-all': {
+      const own: Fault = {
+        ...(hasUnseenClients ? note : fault),
+        cause: { kind: 'denied', service: meta },
+        seenIn: 'service',
+      }
+      if (hasUnseenClients || service.type === 'LoadBalancer' || service.type === 'NodePort') return own
+      return allowForAbsentPods(scope, own, () =>
+        pods.length === cluster.pods.size || isOnlyScraped(cluster, service, fault) ? 'possible' : 'likely',
+      )
+    }
+    default:
+      return fault
+  }
+}
+
+/** Whether the denied ports serve only metrics, and the scraper is not in the input. */
+function isOnlyScraped(cluster: Cluster, service: Service, fault: Fault): boolean {
+  const denied = service.ports.flatMap((_port, index) =>
+    [fault, ...(fault.related ?? [])].some(({ path }) => path === `spec.ports[${index}]`) ? index : [],
+  )
+  return denied.every((index) => isMetricsPort(service, index)) && !hasScraper(cluster).value
+}
+
+const hasScraper = memoize(({ workloads }: Cluster) => ({
+  value: [...workloads.values()].some(({ meta }) => /^(?:prometheus(?:-server|-deployment)?|vmagent)$/.test(meta.name)),
+}))
+
+/** Whether a Service port serves only metrics. An annotated port can also serve the application if it is the only one. */
+function isMetricsPort({ meta, ports }: Service, index: number): boolean {
+  const port = ports[index]
+  if (port === undefined) return false
+  const isAnnotated = ports.length > 1 && meta.annotations['prometheus.io/port'] === String(port.targetPort)
+  return (
+    /metrics|exporter|prometheus|telemetry|monitoring/.test(port.name) ||
+    (isAnnotated && !/http|web|api|grpc/.test(port.name))
+  )
+}

@@ -1,0 +1,68 @@
+/** What a rule examines, and how much an absent object proves there. */
+import { type ObjectRef, printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
+import { type Context, memoizePerContext } from '#context/context'
+import { pluginIgnoresPolicies } from '#context/platform/enforcement'
+import type { Cluster } from '#model/cluster'
+import { completenessOf } from '#model/completeness'
+import { refOf } from '#model/meta'
+import type { Fault, Proof } from './fault'
+import { indexObjects } from './suppression'
+
+export type Scope = {
+  readonly context: Context
+  readonly namespace?: string | undefined
+  /** The units of a repository, any of which may define an object that this one lacks. Empty for other input. */
+  readonly units: readonly Context[]
+  /** The cluster before a change. */
+  readonly base?: Context | undefined
+  /** Services that the change moves to another unit. */
+  readonly moved?: ReadonlySet<string> | undefined
+}
+
+export function isInScope({ namespace }: Scope, own: string | undefined): boolean {
+  return namespace === undefined || (own ?? namespace) === namespace
+}
+
+/** `assumed` is for files that the user named: an absence that breaks traffic counts, and any other does not. */
+export function completenessIn(
+  { context, units }: Scope,
+  kind: string,
+  namespace: string,
+): 'complete' | 'assumed' | 'partial' {
+  if (completenessOf(context.cluster, kind, namespace) === 'complete') return 'complete'
+  return units.length === 0 ? 'assumed' : 'partial'
+}
+
+/** Applies `partialProof` to a fault that absent pods can cause, unless the input or the base rules those out. */
+export function allowForAbsentPods(scope: Scope, fault: Fault, partialProof: () => Proof | undefined): Fault {
+  const completeness = completenessIn(scope, 'Pod', fault.object?.namespace ?? 'default')
+  const isProven = completeness === 'complete' || (completeness === 'assumed' && fault.proof === 'certain')
+  return isProven || isInBase(scope, fault.object) ? fault : { ...fault, proof: partialProof() ?? fault.proof }
+}
+
+const objectsByName = memoize((cluster: Cluster) =>
+  groupBy(indexObjects(cluster).values(), ({ kind, name }) => `${kind} ${name}`),
+)
+
+export function isInBase({ base }: Scope, object: ObjectRef | undefined): boolean {
+  return base !== undefined && object !== undefined && indexObjects(base.cluster).has(printRef(object))
+}
+
+/** The object as the base has it. One that moves to another namespace is the same object, and leaves its targets behind. */
+export function refInBase(scope: Scope, object: ObjectRef): ObjectRef | undefined {
+  if (isInBase(scope, object)) return object
+  const [old, ...others] = (scope.base && objectsByName(scope.base.cluster).get(`${object.kind} ${object.name}`)) ?? []
+  const isMoved = old && others.length === 0 && !indexObjects(scope.context.cluster).has(printRef(refOf(old)))
+  return isMoved ? refOf(old) : undefined
+}
+
+/** A denial is not certain if a policy that is not evaluated could allow the traffic, or if the plugin ignores policies. */
+export const denialProof = memoizePerContext((context): { readonly proof: Proof } => {
+  const hasDoubt =
+    context.gaps.some(({ policy }) => policy !== undefined) ||
+    context.findings.some(({ code }) => code === 'source.unresolved-variable') ||
+    pluginIgnoresPolicies(context)
+  return { proof: hasDoubt ? 'likely' : 'certain' }
+})

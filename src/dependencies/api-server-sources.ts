@@ -1,0 +1,30 @@
+/** The addresses and pods from which the API server calls a webhook or an APIService. */
+import { inputSlicesOfService } from '#analysis/service/cluster-index'
+import { ipFromBigint, ipToBigint, parseIp } from '#base/ip'
+import { parsePrefix } from '#base/prefix'
+import { memoizePerContext } from '#context/context'
+import { realNodesOf } from '#context/platform/agents'
+import { preparedPoliciesOf } from '#context/policies'
+import { nodeIps } from '#model/node'
+import { endpointOfIp } from '#policy/evaluate/classify'
+import type { Endpoint } from '#policy/evaluate/endpoint'
+
+/** A call can come from the API server's address, from its node's tunnel address, or through a Konnectivity agent. */
+export const apiServerSources = memoizePerContext((context): readonly Endpoint[] => {
+  const { cluster } = context
+  const service = cluster.services.get('default/kubernetes')
+  const addresses = (service ? inputSlicesOfService(cluster, service) : []).flatMap(({ endpoints }) =>
+    endpoints.flatMap((endpoint) => endpoint.addresses),
+  )
+  const tunnels = realNodesOf(cluster)
+    .filter((node) => nodeIps(node).some((ip) => addresses.includes(ip)))
+    .flatMap(({ podCIDRs }) => podCIDRs.flatMap((cidr) => parsePrefix(cidr)?.prefix.ip ?? []))
+    .flatMap((ip) => [ip, ipFromBigint(ip.family, ipToBigint(ip) + 1n)])
+  const agents = [...cluster.pods.values()].filter(({ meta }) => meta.name.startsWith('konnectivity-agent'))
+  return [
+    ...[...addresses.flatMap((text) => parseIp(text) ?? []), ...tunnels].map((ip) =>
+      endpointOfIp(preparedPoliciesOf(context).base, ip),
+    ),
+    ...agents.slice(0, 1).map((pod): Endpoint => ({ kind: 'pod', pod })),
+  ]
+})

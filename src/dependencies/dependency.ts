@@ -1,0 +1,81 @@
+/** A connection that someone needs, and how far it gets. */
+import type { ObjectRef } from '#base/finding'
+import type { ServiceName } from '#model/cause'
+import type { Meta } from '#model/meta'
+import type { ApiServerCall } from '#model/platform-object'
+import type { Pod } from '#model/pod'
+import type { Route, RouteBackend } from '#model/route'
+import type { Service, ServicePort } from '#model/service'
+import type { PodSet } from './pod-sets'
+
+export type Client =
+  | { readonly kind: 'workload'; readonly workload: PodSet }
+  /** The ingress controller, gateway or mesh proxy that serves a route. */
+  | { readonly kind: 'proxy'; readonly route: Route; readonly backend: RouteBackend }
+  | { readonly kind: 'api-server'; readonly call: ApiServerCall }
+  /** Any client of an ExternalName Service. */
+  | { readonly kind: 'alias' }
+  | { readonly kind: 'scraper' }
+
+export type Dependency = {
+  readonly client: Client
+  /** The object that declares the dependency, and its field or setting. */
+  readonly from: Meta
+  readonly path: string
+  /** The setting that has the port, if it is not `path`. */
+  readonly portPath?: string | undefined
+  /** A host name, which the client resolves, or a Service that an object refers to. */
+  readonly target: string | ServiceName
+  readonly port?: number | undefined
+  /**
+   * Why the client may not connect: the address is in a file or a script, is in a ConfigMap or Secret that the pod imports
+   * whole, or is a Service for discovery and not a destination.
+   */
+  readonly doubt?: 'in-text' | 'shared' | 'discovery' | undefined
+}
+
+export type DependencyFault =
+  | { readonly kind: 'no-service' }
+  /** The client does not query cluster DNS, because of `setting`. */
+  | { readonly kind: 'no-cluster-dns'; readonly setting: string; readonly fix: string }
+  /** The name of a StatefulSet's pod is below another Service than its `serviceName`. */
+  | { readonly kind: 'no-pod-name'; readonly owner: PodSet }
+  | { readonly kind: 'not-permitted' }
+  | { readonly kind: 'no-port' }
+  /** The client uses the port of a headless Service, and the pods listen on `targetPort`. */
+  | { readonly kind: 'untranslated-port'; readonly targetPort: number }
+  | {
+      readonly kind: 'denied'
+      readonly direction: 'ingress' | 'egress'
+      readonly policy: ObjectRef | undefined
+      readonly reason: string
+      readonly fix?: string | undefined
+    }
+  /** A hosted control plane has no route to the pods. */
+  | { readonly kind: 'no-route'; readonly platform: string }
+  | { readonly kind: 'no-backends' }
+
+export type Outcome =
+  | DependencyFault
+  | { readonly kind: 'ok' }
+  | { readonly kind: 'external' }
+  | { readonly kind: 'unknown'; readonly reason: string }
+
+/** What the stages have found so far. A stage that sets `outcome` ends the resolution. */
+export type Progress = {
+  readonly dependency: Dependency
+  /** The Service that the target means, even if it does not exist. */
+  readonly name?: ServiceName | undefined
+  /** Set if the target is the name of one pod of the Service. */
+  readonly pod?: string | undefined
+  readonly service?: Service | undefined
+  /** The Service ports that the dependency can mean. */
+  readonly ports?: readonly ServicePort[]
+  readonly backends?: readonly Pod[]
+  readonly outcome?: Outcome
+}
+
+export type StageName = 'name' | 'port' | 'policy' | 'backends'
+
+/** `stage` is the stage that decided. All earlier stages passed. */
+export type Resolution = Progress & { readonly outcome: Outcome; readonly stage: StageName }

@@ -1,0 +1,17 @@
+/** The dependencies that the objects declare. To add a source, write a file in `sources` and list it here. */
+import { memoize } from '#base/memoize'
+import type { Cluster } from '#model/cluster'
+import type { Dependency } from './dependency'
+import { monitorDependencies } from './sources/monitors'
+import { aliasDependencies, apiServerDependencies, routeDependencies } from './sources/references'
+import { settingDependencies } from './sources/settings'
+
+const sources: readonly ((cluster: Cluster) => readonly Dependency[])[] = [
+  settingDependencies,
+  routeDependencies,
+  apiServerDependencies,
+  aliasDependencies,
+  monitorDependencies,
+]
+
+export const listDependencies = memoize((cluster: Cluster) => sources.flatMap((source) => source(cluster)))

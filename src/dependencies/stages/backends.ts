@@ -1,0 +1,29 @@
+/** The backends stage: whether the Service has a ready pod that the client has a route to. */
+import type { Context } from '#context/context'
+import { backendGaps } from '#context/coverage/object-gaps'
+import { canRunDaemonSets } from '#context/platform/agents'
+import { platformOf, sharesNodeSubnet } from '#context/platform/detect-platform'
+import type { Pod } from '#model/pod'
+import type { Progress } from '../dependency'
+
+export function resolveBackends(context: Context, progress: Progress): Progress {
+  const { dependency, service, backends = [] } = progress
+  if (service?.selector === undefined) return progress
+  const ready = backends.filter(({ isReady }) => isReady || service.publishNotReadyAddresses)
+  if (ready.length === 0) {
+    const [gap] = backendGaps(context, service)
+    return { ...progress, outcome: gap ? { kind: 'unknown', reason: gap.message } : { kind: 'no-backends' } }
+  }
+  if (dependency.client.kind !== 'api-server' || !ready.every((pod) => isOnUnreachableOverlay(context, pod)))
+    return progress
+  return { ...progress, outcome: { kind: 'no-route', platform: platformOf(context.cluster).distribution?.title ?? '' } }
+}
+
+function isOnUnreachableOverlay({ cluster }: Context, { hostNetwork, nodeName = '' }: Pod): boolean {
+  const { distribution, showsAllAgents } = platformOf(cluster)
+  const node = cluster.nodes.get(nodeName)
+  if (distribution?.hasNoRouteToOverlay === undefined || !showsAllAgents || hostNetwork || node === undefined)
+    return false
+  const [key, value] = distribution.hasNoRouteToOverlay.exceptLabel
+  return canRunDaemonSets(node) && node.meta.labels[key] !== value && sharesNodeSubnet(cluster) === false
+}

@@ -1,0 +1,110 @@
+/** The policy stage: a dependency is denied only if the policy engine denies every port of every backend. */
+import { hypotheticalProxy, rulesAllowingPort } from '#analysis/policy/matrix/route-rows'
+import { printRef } from '#base/finding'
+import { parseIp } from '#base/ip'
+import { type Context, memoizePerContext } from '#context/context'
+import { evaluateConnection, preparedPoliciesOf } from '#context/policies'
+import { keyOf } from '#model/meta'
+import { type Pod, resolvePort } from '#model/pod'
+import { isHeadless, type Protocol } from '#model/service'
+import { decideConnection } from '#policy/evaluate/decide-connection'
+import type { Endpoint } from '#policy/evaluate/endpoint'
+import { classOf } from '#policy/evaluate/prepare-policies'
+import type { PolicyResult } from '#policy/evaluate/result'
+import { policiesSelecting } from '#policy/evaluate/select-rules'
+import { apiServerSources } from '../api-server-sources'
+import type { Client, Outcome, Progress } from '../dependency'
+import { wrongNamespaceLabel } from '../wrong-namespace-label'
+
+type Target = { readonly pod: Pod; readonly protocol: Protocol; readonly port: number }
+
+export function resolvePolicy(context: Context, progress: Progress): Progress {
+  const { dependency, service, backends = [], ports = [] } = progress
+  const { client, port } = dependency
+  if (service === undefined || preparedPoliciesOf(context).base.policies.length === 0) return progress
+  const isDirect = client.kind === 'workload' && isHeadless(service)
+  const targets = backends.flatMap((pod) =>
+    ports.flatMap(({ protocol, targetPort }) => {
+      const number = (isDirect ? port : undefined) ?? resolvePort(pod, targetPort)
+      return number === undefined ? [] : { pod, protocol, port: number }
+    }),
+  )
+  let outcome: Outcome | undefined
+  for (const target of targets) {
+    const denial = denialOf(context, client, target)
+    if (denial === undefined) return progress
+    outcome ??= denial
+  }
+  return outcome === undefined ? progress : { ...progress, outcome }
+}
+
+function denialOf(context: Context, client: Client, target: Target): Outcome | undefined {
+  switch (client.kind) {
+    case 'workload': {
+      const [pod] = client.workload.pods
+      if (pod === undefined || pod.hostNetwork || pod === target.pod) return undefined
+      return deniesAll(context, [{ kind: 'pod', pod }], target)
+    }
+    case 'api-server':
+      return deniesAll(context, apiServerSources(context), target)
+    case 'proxy': {
+      const { isMesh, project, parents = [] } = client.route
+      const isSidecar = isMesh === true || (project === 'Istio' && parents.length === 0)
+      const isPortOpen = project !== undefined && client.backend.port === undefined
+      return isSidecar || isPortOpen ? undefined : proxyDenial(context, target)
+    }
+    default:
+      return undefined
+  }
+}
+
+function deniesAll(context: Context, sources: readonly Endpoint[], { pod, ...at }: Target): Outcome | undefined {
+  const { policyIndex } = preparedPoliciesOf(context)
+  const target: Endpoint = { kind: 'pod', pod }
+  let first: PolicyResult | undefined
+  for (const source of sources) {
+    const family = source.kind === 'address' ? parseIp(pod.podIPs[0] ?? '')?.family : undefined
+    const ends = { source: classOf(policyIndex, source, family).id, target: classOf(policyIndex, target, family).id }
+    // Decisions are cached by class, so the reasons are computed only for a denial.
+    if (decideConnection(policyIndex, { ...ends, ...at }) !== 'denied') return undefined
+    const { answer } = evaluateConnection(context, { source, target, ...at, ...(family && { family }) })
+    if (answer.allowed !== false) return undefined
+    first ??= answer
+  }
+  if (first === undefined) return undefined
+  const direction = first.egress.decision === 'denied' ? 'egress' : 'ingress'
+  const { because, changes } = first[direction]
+  const policy = because.findLast(({ object }) => object !== undefined)?.object
+  return { kind: 'denied', direction, policy, reason: (because.at(-1) ?? because[0]).sentence, fix: changes[0] }
+}
+
+const proxyPods = memoizePerContext(({ cluster }) =>
+  [...cluster.pods.values()].filter(({ meta }) => /ingress|gateway|traefik|envoy|contour|haproxy|kong/.test(meta.name)),
+)
+
+/** A route does not name the pods of its proxy, so no rule may allow a pod of another namespace, or a proxy in this one. */
+function proxyDenial(context: Context, target: Target): Outcome | undefined {
+  const { cluster } = context
+  const { policyIndex } = preparedPoliciesOf(context)
+  const { pod, ...at } = target
+  const subject = classOf(policyIndex, { kind: 'pod', pod })
+  const policy = policiesSelecting(policyIndex, 'ingress', subject).policies.find(({ isolates }) => isolates)
+  const mayAllowOthers = rulesAllowingPort(policyIndex, pod, at).some(({ policy: { source }, rule }) => {
+    const { kind, namespace = '', name } = source.object
+    const own = kind === 'NetworkPolicy' ? cluster.networkPolicies.get(keyOf({ namespace, name })) : undefined
+    const peers = own?.ingress.find(({ path }) => path === rule.path)?.peers ?? []
+    return (
+      peers.length === 0 ||
+      peers.some(
+        (peer) =>
+          peer.kind === 'ipBlock' || (peer.namespaceSelector && !wrongNamespaceLabel(cluster, peer.namespaceSelector)),
+      )
+    )
+  })
+  const neighbors = proxyPods(context).filter(({ meta }) => meta.namespace === pod.meta.namespace)
+  const sources = [hypotheticalProxy(pod), ...neighbors.map((one): Endpoint => ({ kind: 'pod', pod: one }))]
+  if (policy === undefined || pod.hostNetwork || mayAllowOthers || !deniesAll(context, sources, target))
+    return undefined
+  const reason = `${printRef(policy.source.object)} isolates its pods, and no rule allows another namespace on port ${at.port}/${at.protocol}`
+  return { kind: 'denied', direction: 'ingress', policy: policy.source.object, reason }
+}

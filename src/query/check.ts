@@ -1,0 +1,16 @@
+/** The `check` query, for a cluster, a change to a cluster, or a repository. */
+import type { ProgressGenerator } from '#base/progress-generator'
+import { checkChange, type FlowReplayResult, type ProposedChange } from '#checks/change/check-change'
+import { type CheckRequest, type CheckResult, checkCluster } from '#checks/check-cluster'
+import { checkUnits, type RepositoryTree } from '#checks/check-units'
+import type { Context } from '#context/context'
+
+export type CheckInput =
+  | { readonly context: Context }
+  | { readonly change: ProposedChange; readonly replay?: FlowReplayResult | undefined }
+  | { readonly tree: RepositoryTree; readonly base?: RepositoryTree | undefined }
+
+export function queryCheck(input: CheckInput, request: CheckRequest = {}): ProgressGenerator<CheckResult> {
+  if ('tree' in input) return checkUnits(input.tree, request, input.base)
+  return 'change' in input ? checkChange(input.change, request, input.replay) : checkCluster(input.context, request)
+}

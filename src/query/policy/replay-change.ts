@@ -1,0 +1,44 @@
+/** Replays recorded flows against a proposed change. */
+import { startAudit } from '#analysis/policy/audit/audit'
+import { endpointPairsOfFlow, evaluateFlow, type FlowEvaluator } from '#analysis/policy/audit/evaluate-flow'
+import type { FlowReplayResult, ProposedChange } from '#checks/change/check-change'
+import type { Context } from '#context/context'
+import { preparedPoliciesOf } from '#context/policies'
+import { type Directory, emptyDirectory, joinDirectories } from '#flows/directory'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { queryAudit } from './audit'
+import type { FlowQuery } from './flow-query'
+
+/** Audits the flows that the current policies do not already deny. */
+export function replayFlows(
+  { before, after }: ProposedChange,
+  directory: Directory = emptyDirectory,
+): FlowQuery<FlowReplayResult> {
+  const evaluatorOf = (context: Context): FlowEvaluator =>
+    startAudit(preparedPoliciesOf(context).policyIndex, joinDirectories(directoryOfCluster(context.cluster), directory))
+      .evaluator
+  const [old, next] = [evaluatorOf(before), evaluatorOf(after)]
+  const audit = queryAudit(after, directory)
+  let undecided = 0
+  const recorded = { ingress: new Set<string>(), egress: new Set<string>() }
+  return {
+    add: (flows) => {
+      const open = flows.filter((flow) => {
+        const { kind } = evaluateFlow(old, flow)
+        if (kind === 'allowed' && evaluateFlow(next, flow).kind === 'unknown') undecided++
+        for (const { source, target } of kind === 'allowed' && flow.decision !== 'DROP'
+          ? endpointPairsOfFlow(old, flow)
+          : []) {
+          recorded.ingress.add(target.name)
+          // Capture covers both directions of a pod, so a direction without flows had no traffic.
+          const { name } = flow.direction === 'EGRESS' ? source : target
+          recorded.ingress.add(name)
+          recorded.egress.add(name)
+        }
+        return kind !== 'denied'
+      })
+      audit.add(open)
+    },
+    finish: (findings) => ({ audit: audit.finish(findings).result, undecided, recorded }),
+  }
+}
