@@ -5,8 +5,6 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import type { RawRecord } from '#manifests/text/raw-object'
-import { redactObject } from '#sources/redact-object'
 import { archive, edit, failure, problems, proxyRules, temporaryDirectory } from './node-archive'
 import { runWords } from './run-words'
 
@@ -159,30 +157,4 @@ test('an archive on standard input or in a subdirectory says that its node state
     const { out } = await runWords(['check', '-f', from], { stdin: Readable.from([readFileSync(original)]) })
     expect(out.replace(/\s+/g, ' ')).toContain('its node state is not read')
   }
-})
-
-test('Secrets, unrelated ConfigMaps, environment values and arguments are left out of an archive', () => {
-  const redact = (kind: string, value: RawRecord) =>
-    redactObject({ kind, apiVersion: 'v1', value, origin: { file: '' } })
-  expect(redact('Secret', { metadata: { name: 'a' } })).toBeUndefined()
-  expect(redact('ConfigMap', { metadata: { name: 'settings' } })).toBeUndefined()
-  expect(redact('ConfigMap', { metadata: { name: 'coredns' }, data: { Corefile: '.' } })).toMatchObject({
-    data: { Corefile: '.' },
-  })
-  const container = {
-    name: 'c',
-    image: 'i',
-    args: ['--key=SECRET'],
-    env: [{ name: 'KEY', value: 'SECRET' }],
-    readinessProbe: { httpGet: { port: 80, httpHeaders: [{ name: 'A', value: 'SECRET' }] } },
-  }
-  const spec = { template: { spec: { initContainers: [container], containers: [container] } } }
-  const metadata = {
-    name: 'web',
-    labels: { env: 'prod' },
-    annotations: { 'kubectl.kubernetes.io/last-applied-configuration': JSON.stringify({ spec }) },
-  }
-  const redacted = redact('Deployment', { metadata, spec })
-  expect(JSON.stringify(redacted)).not.toContain('SECRET')
-  expect(redacted).toMatchObject({ metadata: { labels: { env: 'prod' } } })
 })

@@ -9,7 +9,7 @@ import type { RawObject, RawRecord } from '#manifests/text/raw-object'
 import type { Cluster } from '#model/cluster'
 import { writeArchive } from '#sources/collect-archive'
 import { objectSourceAt, readCluster } from '#sources/read-from'
-import { redactObject } from '#sources/redact-object'
+import { redactObjects } from '#sources/redact/redact-objects'
 import type { CommandContext, ExitCode } from '../command'
 import { commandKinds } from '../input/read-inputs-kinds'
 import {
@@ -103,11 +103,10 @@ async function readRawObjects(io: Io, flags: CollectFlags): Promise<RawObjects |
   rejectFilesWithClusterFlags(flags)
   const options = { stdin: io.stdin, say: (text: string): void => io.err(`${text}\n`) }
   // Key by object, because a paginated list that has to restart returns some objects twice.
-  const objects = new Map<string, RawRecord>()
+  const objects = new Map<string, RawObject>()
   const each = (object: RawObject): void => {
-    const redacted = redactObject(object)
     const { namespace, name } = (object.value.metadata ?? {}) as RawRecord
-    if (redacted !== undefined) objects.set(`${object.apiVersion} ${object.kind} ${namespace} ${name}`, redacted)
+    objects.set(`${object.apiVersion} ${object.kind} ${namespace} ${name}`, object)
   }
   if (flags.from !== undefined) {
     const sources = flags.from.map(
@@ -118,7 +117,7 @@ async function readRawObjects(io: Io, flags: CollectFlags): Promise<RawObjects |
           return text
         },
     )
-    return { cluster: (await readCluster(sources, options)).value, objects: [...objects.values()] }
+    return { cluster: (await readCluster(sources, options)).value, objects: redactObjects([...objects.values()]) }
   }
   const chosen = await findCluster(flags)
   if (chosen === undefined) return undefined
@@ -140,5 +139,5 @@ async function readRawObjects(io: Io, flags: CollectFlags): Promise<RawObjects |
     io,
     unread.map(({ finding }) => finding),
   )
-  return { cluster, objects: [...objects.values()], serverVersion }
+  return { cluster, objects: redactObjects([...objects.values()]), serverVersion }
 }

@@ -1,0 +1,107 @@
+/**
+ * Selects the annotations, flags and variables for an archive. A name that the platform tables mention is kept, and so is a
+ * value that cannot be a credential. Only other names need an entry here, and test/collect.test.ts finds a missing one.
+ */
+
+import { parseIp } from '#base/ip'
+import { isRecord } from '#base/json'
+import { parseComponent } from '#manifests/kinds/component'
+import { tryParseJson } from '#manifests/text/parse-json'
+import type { RawRecord } from '#manifests/text/raw-object'
+import { components, distributions, plugins } from '#model/platforms'
+
+/** The strings at any depth below the fields whose name matches. */
+function namesIn(value: unknown, field: RegExp, isBelow = false): readonly string[] {
+  if (typeof value === 'string') return isBelow ? [value] : []
+  if (typeof value !== 'object' || value === null) return []
+  return Object.entries(value).flatMap(([key, part]) => namesIn(part, field, isBelow || field.test(key)))
+}
+
+const tables = [components, distributions, plugins]
+const flags = new Set([...namesIn(tables, /flag/i), 'proxy-mode', 'default-target-type'])
+const argumentAnnotations = new Set(namesIn(distributions, /^argsAnnotation$/))
+const annotations = new Set([
+  ...namesIn(tables, /annotation/i),
+  'alb.ingress.kubernetes.io/target-type',
+  'control-plane.alpha.kubernetes.io/leader',
+  'endpoints.kubernetes.io/last-change-trigger-time',
+  'k8s.v1.cni.cncf.io/networks',
+  'kube-vip.io/vipHost',
+  'kubernetes.io/ingress.class',
+])
+const annotationFamilies =
+  /^(portolan\.dev\/|service\.cilium\.io\/|service\.kubernetes\.io\/topology-|service\.beta\.kubernetes\.io\/.*(probe.(request-path|protocol|port)|no_probe))/
+const domainOf = (key: string): string => key.slice(0, key.indexOf('/') + 1)
+/** Network plugins publish each node's addresses and tunnels in Node annotations. */
+const pluginDomains = new Set(
+  namesIn(plugins, /annotation/i)
+    .map(domainOf)
+    .filter(Boolean),
+)
+const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration'
+
+export function reduceAnnotations(given: RawRecord, kind: string): RawRecord {
+  return Object.fromEntries(
+    Object.entries(given).flatMap(([key, value]) => {
+      const text = String(value)
+      if (argumentAnnotations.has(key)) return [[key, JSON.stringify(reduceServerArguments(text))]]
+      if (key === lastApplied) return [[key, JSON.stringify(reduceLastApplied(text, kind))]]
+      const isRead =
+        annotations.has(key) || annotationFamilies.test(key) || (kind === 'Node' && pluginDomains.has(domainOf(key)))
+      const isPortList = /ports?$/i.test(key) && /^( *([a-z][a-z\d-]*:)?\d{1,5}(,|$))+$/.test(text)
+      return isRead || isPortList || isSwitchOrAddress(text) ? [[key, value]] : []
+    }),
+  )
+}
+
+/** Variables keep their names. Only network components keep any values and flags. */
+export function reduceContainer(container: RawRecord): RawRecord {
+  const { env, command, args, ...rest } = container
+  const isComponent = parseComponent(container) !== undefined
+  const variables = (Array.isArray(env) ? env : []).filter(isRecord).map(({ name, value }) => {
+    const isKept = isComponent && typeof value === 'string' && (flags.has(String(name)) || isSwitchOrAddress(value))
+    return isKept ? { name, value } : { name }
+  })
+  const words = isComponent ? [command, args].flat().filter((word) => typeof word === 'string') : []
+  const kept = reduceFlags(words)
+  return {
+    ...rest,
+    ...(variables.length > 0 && { env: variables }),
+    // Without any argument, the checks would assume that the flags are unknown.
+    ...(words.length > 0 && { args: kept.length > 0 ? kept : ['(removed)'] }),
+  }
+}
+
+/** Finds flags as `flagValueOf` does, also inside a shell command. */
+function reduceFlags(words: readonly string[]): readonly string[] {
+  return [...words.join(' ').matchAll(/(?<=^| )(--?)([a-z][\w.-]*)(?:[= ]([^-\s]\S*)|(?= |$))/g)].flatMap(
+    ([, dashes, name = '', value]) => {
+      if (value === undefined) return dashes === '--' || flags.has(name) ? `--${name}` : []
+      // k3s passes a flag on to a component as --kube-proxy-arg=proxy-mode=ipvs.
+      const isRead = flags.has(name) || (name.endsWith('-arg') && flags.has(value.split('=')[0] ?? ''))
+      return isRead || isSwitchOrAddress(value) ? `--${name}=${value}` : []
+    },
+  )
+}
+
+/** The first word is the node's role. */
+function reduceServerArguments(text: string): readonly string[] {
+  const words = [tryParseJson(text)?.value].flat().filter((word) => typeof word === 'string')
+  return [...words.slice(0, 1).filter((role) => /^(server|agent)$/.test(role)), ...reduceFlags(words)]
+}
+
+/** Keeps the parts that `lastAppliedValue` is asked for. */
+function reduceLastApplied(text: string, kind: string): RawRecord {
+  const manifest = tryParseJson(text)?.value
+  const { metadata, spec }: RawRecord = isRecord(manifest) ? manifest : {}
+  return {
+    ...(isRecord(metadata) && { metadata: { labels: metadata.labels } }),
+    ...(isRecord(spec) && kind === 'Service' && { spec: { ports: spec.ports } }),
+  }
+}
+
+/** A boolean, or a list of IP addresses and CIDRs. */
+function isSwitchOrAddress(text: string): boolean {
+  if (/^(true|false|enabled|disabled)$/i.test(text)) return true
+  return text.split(',').every((part) => parseIp(part.trim().replace(/\/\d{1,3}$/, '')) !== undefined)
+}
