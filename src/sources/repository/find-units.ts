@@ -50,9 +50,12 @@ export async function findUnits(directory: string): Promise<RepositoryLayout> {
     return absent === undefined ? { file } : { file, blocker: `its generator file ${absent} is not in the repository` }
   }
   const included = new Set(kustomizations.flatMap((file) => [...graph.includesOf(file), ...graph.dataFilesOf(file)]))
+  // Kustomizations that include each other have no leaf above them, and would go unnoticed. Rendering them reports the cycle.
+  const isInCycle = (file: string): boolean =>
+    graph.includesOf(file).some((one) => graph.includesOf(one).includes(file))
   const roots: RenderRoot[] = []
   for (const file of markers) {
-    if (isInChart(file) || included.has(file) || graph.isComponent(file)) continue
+    if (isInChart(file) || (included.has(file) && !isInCycle(file)) || graph.isComponent(file)) continue
     const isLibrary = charts.includes(file) && (await readDocuments(file))[0]?.type === 'library'
     if (!isLibrary) roots.push(rootOf(file))
   }
