@@ -1,4 +1,5 @@
 /** Finds search path waste and failing or slow servers in the DNS responses that pods received. */
+import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import {
   type DnsCounts,
@@ -60,7 +61,10 @@ function serverHealth({ podsByIp }: PodNetwork, server: ServerDns): readonly Nod
   const pod = podsByIp.get(address)
   const [namespace = '', name = ''] = pod?.name.split('/') ?? []
   const about = {
-    ...(pod && { object: { kind: 'Pod', namespace, name }, command: `kubectl -n ${namespace} logs ${name}` }),
+    ...(pod && {
+      object: { kind: 'Pod', namespace, name },
+      command: shellCommand`kubectl -n ${namespace} logs ${name}`,
+    }),
     hint: `read the server’s log, and check its upstream resolvers, its CPU limit and the policies of its clients${pod ? `; it runs on node ${pod.node}` : ''}`,
     evidence: [
       Object.entries(codes)

@@ -1,5 +1,6 @@
 /** Reads an endpoint's conditions as kube-proxy and DNS do, and names the endpoint. */
 
+import { shellCommand } from '#base/shell-command'
 import type { Endpoint, EndpointSlice } from '#model/endpoint-slice'
 import type { Pod } from '#model/pod'
 
@@ -24,6 +25,5 @@ export function* endpointsInSlices(
 }
 
 export function kubectlDescribeCommand({ meta }: Pod): string {
-  const quote = (word: string): string => (/^[\w.-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`)
-  return `kubectl -n ${quote(meta.namespace)} describe pod ${quote(meta.name)}`
+  return shellCommand`kubectl -n ${meta.namespace} describe pod ${meta.name}`
 }

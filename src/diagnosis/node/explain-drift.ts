@@ -1,7 +1,9 @@
 /** Names what the policy agent of a node lacks or has kept, when its rules and the policies disagree. */
+
 import { type NodeFinding, nodeFinding } from '#analysis/node/findings'
 import { type ObjectRef, printRef } from '#base/finding'
 import { printEndpoint, printIp } from '#base/ip'
+import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { type Context, memoizePerContext } from '#context/context'
 import { gapMayHidePolicy } from '#context/coverage/policy-gaps'
@@ -97,7 +99,7 @@ function driftFinding(site: Site, drift: PolicyDrift): NodeFinding {
       ...(rule === undefined ? [] : [rule]),
     ],
     hint: 'the agent hangs or has lost the API server: read its log, and restart it',
-    ...(pod && { command: `kubectl -n ${pod.namespace} logs ${pod.name} --all-containers` }),
+    ...(pod && { command: shellCommand`kubectl -n ${pod.namespace} logs ${pod.name} --all-containers` }),
   })
 }
 

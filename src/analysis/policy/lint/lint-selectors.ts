@@ -1,6 +1,7 @@
 /** Finds pod, peer and namespace selectors that match nothing. */
 
 import { type Finding, printRef } from '#base/finding'
+import { shellCommand } from '#base/shell-command'
 import { compareText, joinWithLimit } from '#base/text'
 import type { EndpointSelector } from '#cilium/identities/endpoint-selector'
 import { ciliumPeerOf, ciliumSubjectOf } from '#cilium/policy/compile/rule'
@@ -182,6 +183,6 @@ function hintOf({ matchLabels }: LabelSelector, names: readonly string[]): strin
   if (pair === undefined) return 'label the intended namespace'
   const [key, value] = pair
   return names.includes(value)
-    ? `write kubernetes.io/metadata.name: ${value}, which every namespace has, or run kubectl label namespace ${value} ${key}=${value}`
-    : `label the intended namespace: kubectl label namespace NAME ${key}=${value}`
+    ? `write kubernetes.io/metadata.name: ${value}, which every namespace has, or run ${shellCommand`kubectl label namespace ${value} ${key}=${value}`}`
+    : `label the intended namespace: ${shellCommand`kubectl label namespace NAME ${key}=${value}`}`
 }

@@ -1,12 +1,13 @@
 /** Finds the first reason, from selector to address, why a Service port has no endpoints. */
 
+import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, pluralize } from '#base/text'
 import { type Labels, labelsMatchSelector } from '#model/meta'
 import type { Pod } from '#model/pod'
 import { describePod, namePods } from '#model/pod'
 import { explainMissingPort, resolvePorts } from '#services/endpointslices/resolve-ports'
 import type { ServicePortPlan } from '#services/plan/service-plan'
-import { endpointsInSlices } from '../describe-endpoint'
+import { endpointsInSlices, kubectlDescribeCommand } from '../describe-endpoint'
 import type { ServiceView } from '../service-view'
 
 export type NoEndpointsCause = { readonly because: string; readonly evidence: readonly string[]; readonly hint: string }
@@ -59,10 +60,10 @@ function allUnready({ endpoints }: ServicePortPlan, pods: readonly Pod[]): NoEnd
 function waitingHint(pods: readonly Pod[]): string | undefined {
   const pod = pods.find(({ waitingReason }) => waitingReason !== undefined)
   if (pod === undefined) return undefined
-  const kubectl = `kubectl -n ${pod.meta.namespace}`
+  const logs = shellCommand`kubectl -n ${pod.meta.namespace} logs ${pod.meta.name} --all-containers --previous`
   return pod.waitingReason === 'CrashLoopBackOff'
-    ? `find out why the container exits (${kubectl} logs ${pod.meta.name} --all-containers --previous)`
-    : `find out why the container does not start (${kubectl} describe pod ${pod.meta.name})`
+    ? `find out why the container exits (${logs})`
+    : `find out why the container does not start (${kubectlDescribeCommand(pod)})`
 }
 
 /** Detects a named targetPort that none of the selected pods has. */
