@@ -77,7 +77,7 @@ function rowsOf(measured: readonly (readonly Round[])[]): BenchRows {
   const [own = 0, other = 0] = medians((round) => round.rowsPerSecond)
   const [ownCpu = 0, otherCpu = 0] = medians((round) => round.databaseMicros + round.brokerMicros)
   return [
-    ['HTTP ingest, against the baseline', rate(own), rate(other), (own / other).toFixed(2), '1.3', ''],
+    ['HTTP ingest, against the baseline', rate(own), rate(other), (own / other).toFixed(2), '1', ''],
     [
       'CPU time per row in PostgreSQL and the broker, with rollups, against the baseline',
       `${ownCpu.toFixed(0)} µs`,

@@ -24,6 +24,7 @@ import { benchCapture } from './capture/bench-capture'
 import { printRows, skippedRow } from './print-rows'
 import { benchEmbeddedFleet, benchFleet } from './scale/bench-fleet'
 import { benchCitusIngest, benchEmbeddedIngest, benchIngest } from './scale/bench-ingest'
+import { benchIdleWal, benchLongRun } from './scale/bench-long-run'
 import { benchReads } from './scale/bench-reads'
 import { benchSmallCluster } from './scale/bench-small-cluster'
 import { benchTop } from './scale/bench-top'
@@ -210,6 +211,8 @@ const benches = {
     ...(await benchEmbeddedIngest(isQuick, directory)),
     await benchEmbeddedFleet(isQuick, join(directory, 'fleet')),
   ],
+  'long-run': () => benchLongRun(isQuick, join(directory, 'long-run'), say),
+  idle: () => benchIdleWal(isQuick, directory),
   citus: () => benchCitusIngest(isQuick, directory, say),
   fleet: () => benchFleet(isQuick, say),
   web: () => benchWeb(Math.min(rounds, 3), directory, say),

@@ -28,6 +28,10 @@ export function isWorthRetrying(error: unknown): boolean {
   return ['40P01', '40001'].includes(errorCodeOf(error))
 }
 
+export function isDiskFull(error: unknown): boolean {
+  return errorCodeOf(error instanceof Failure ? error.cause : error) === '53100'
+}
+
 /** Data exceptions, constraint violations and exceeded limits. */
 export function isInvalidDataError(error: unknown): boolean {
   return /^(22|23|54)...$/.test(errorCodeOf(error))

@@ -1,9 +1,11 @@
 /** Opens the store: an embedded database in a directory or in memory, or PostgreSQL by URL. */
 
+import { Failure } from '#base/failure'
 import type { Instant } from '#flows/instant'
+import type { IdleReports } from './agents/idle-reports'
 import { nodeRequestStore } from './agents/node-requests'
 import { retireAgent } from './agents/retire-agent'
-import { listAgents, storeReport } from './agents/store-report'
+import { listAgents, storeReport, writeIdleReport } from './agents/store-report'
 import { dropPodsOfOtherNodes } from './agents/verify-pod-claims'
 import { runAuditJob } from './audit/audit-job'
 import { hasAuditPolicies, putAuditObjects, readAuditObjects, removeAuditObjects } from './audit/audit-objects'
@@ -28,6 +30,7 @@ import { putPod } from './owners/put-pod'
 import { deleteService, putService } from './owners/put-service'
 import { podAt, podByName, podByUid, readNamespaces, readNodesAndFamilies, readPods } from './owners/read-pods'
 import { readServices, serviceByAddress, serviceByName } from './owners/read-services'
+import { readStorage } from './read-storage'
 import { streamConnections } from './reads/connections'
 import { aggregateEdges, countOlderEdges, readEdges } from './reads/edges'
 import { streamPages } from './reads/paging'
@@ -110,18 +113,27 @@ export function createStore(opened: Engine, notices: readonly string[], database
   const writes = monitorWriteHealth(engine)
   const events = makeLiveEvents(engine, database)
   const activityListeners: ActivityListener[] = []
+  const idle: IdleReports = new Map()
+  /** Refusing a write before the volume is full leaves room for reads, retention and a restart. */
+  const ifRoom =
+    <Args extends unknown[], Result>(write: (...args: Args) => Promise<Result>) =>
+    async (...args: Args): Promise<Result> => {
+      const full = engine.volume?.problem()
+      if (full !== undefined) throw new Failure('database-unavailable', full)
+      return write(...args)
+    }
   return {
     engine: engine.kind,
     notices,
-    ingest: async (batch) => {
+    ingest: ifRoom(async (batch) => {
       const { keys, ...answer } = await writes.observe(ingest(engine, batch, events.isWanted()))
       if (keys.length > 0) events.publish(keys)
       return answer
-    },
-    putPod: (post, now) => putPod(engine, post, now),
-    markDead: (mark, now) => markTerminated(engine, mark, now),
-    putService: (post, now) => putService(engine, post, now),
-    deleteService: (target, now) => deleteService(engine, target, now),
+    }),
+    putPod: ifRoom((post, now) => putPod(engine, post, now)),
+    markDead: ifRoom((mark, now) => markTerminated(engine, mark, now)),
+    putService: ifRoom((post, now) => putService(engine, post, now)),
+    deleteService: ifRoom((target, now) => deleteService(engine, target, now)),
     flows: (filter, page) => readFlows(engine, filter, page),
     streamFlows: (filter) => streamPages((page) => readFlows(engine, filter, page)),
     streamConnections: (filter) => streamConnections(engine, filter),
@@ -144,29 +156,32 @@ export function createStore(opened: Engine, notices: readonly string[], database
     traffic: createTrafficReads(engine, activityListeners),
     audit: {
       objects: () => readAuditObjects(engine),
-      put: (objects, how) => putAuditObjects(engine, objects, how),
+      put: ifRoom((objects, how) => putAuditObjects(engine, objects, how)),
       remove: (keys) => removeAuditObjects(engine, keys),
       summary: () => readAuditSummary(engine),
       hasPolicies: () => hasAuditPolicies(engine),
     },
     agents: {
-      report: async (post) => {
-        const { keys, ...result } = await writes.observe(storeReport(engine, post, events.isWanted()))
+      report: ifRoom(async (post) => {
+        const { keys, ...result } = await writes.observe(storeReport(engine, post, events.isWanted(), idle))
         if (keys.length > 0) events.publish(keys)
         return result
-      },
+      }),
       keepOwnPods: (sent, read) => dropPodsOfOtherNodes(engine, sent, read),
       retire: async (retirement) => {
+        await writeIdleReport(engine, idle, retirement.node)
         const keys = await retireAgent(engine, retirement, events.isWanted())
         if (keys.length > 0) events.publish(keys)
       },
-      list: () => listAgents(engine),
+      list: () => listAgents(engine, idle),
     },
     nodeRequests: nodeRequestStore(engine),
     passes: passesOf(engine, activityListeners),
     listen: events.listen,
     health: (waitMillis) => health(waitMillis ?? healthMillis),
     writeProblem: writes.problem,
+    storage: (now, flowDays) => readStorage(engine, now, flowDays),
+    space: () => engine.volume?.space(),
     backup: (write) => writeBackup(engine, write),
     poolGauges: engine.gauges,
     lost: engine.lost,

@@ -2,6 +2,7 @@
 
 import { errorCodeOf } from '#base/failure'
 import { type Instant, microsPerSecond, printDay } from '#flows/instant'
+import { isDiskFull } from './database-failure'
 import { isDistributed } from './engines/distribute'
 import { type Engine, type Session, withoutTimeout } from './engines/engine'
 import { mergeFlowsSql, valueColumns } from './ingest/merge-flows-sql'
@@ -63,7 +64,10 @@ async function retainFlows(
   if (!(await dropExpired(session)) || flowDays <= 0) return { droppedDays, carriedFlows }
   const cutoff = printDay(now - flowDays * microsPerDay)
   const today = printDay(now)
-  await ensurePartitions(session, [today])
+  await ensurePartitions(session, [today]).catch((error: unknown) => {
+    // A day without flows to keep can be dropped without it, which frees space.
+    if (!isDiskFull(error)) throw error
+  })
   for (const day of await listPartitionDays(session)) {
     if (day >= cutoff) continue
     const carried = await unlessLocked(expireDay(session, day, today, detaches))
@@ -142,10 +146,37 @@ async function unlessLocked<Result>(work: Promise<Result>): Promise<Result | und
   }
 }
 
+/** The flows of one pod and port that differ only in an address without an owner. */
+const addressGroup = `row(pod_namespace, pod_name, direction, protocol, decision, peer_range, detail ->> 'dnsName',
+  case direction when 'INGRESS' then own_port else peer_port end)::text`
+
+/**
+ * Selects the expired flows in `running` to keep among those whose peer is only an address. A few addresses can be partners
+ * that a policy must name. Many are the public, or the changing addresses of one DNS name, and newer flows represent them.
+ * The limit for each pod bounds port scans and crawlers.
+ */
+const keptAddressesSql = `addresses as materialized (
+    select flow_key, pod_namespace, pod_name, direction, last_seen, ${addressGroup} as address_group,
+      case when (direction = 'INGRESS' and peer_range = 'internet') or detail ->> 'dnsName' is not null then 16 else 256 end as most
+    from running where coalesce(peer_kind, inferred_kind) is null
+  ), newer_addresses as materialized (
+    select ${addressGroup} as address_group, count(distinct peer_ip) as known from flows
+    where day > $1::date and coalesce(peer_kind, inferred_kind) is null and pod_name in (select distinct pod_name from addresses)
+    group by 1
+  ), kept_addresses as materialized (
+    select flow_key from (
+      select flow_key, row_number() over (partition by pod_namespace, pod_name, direction order by last_seen desc, flow_key) as place
+      from (
+        select *, row_number() over (partition by address_group order by last_seen desc, flow_key) + coalesce(known, 0) as rank
+        from addresses left join newer_addresses using (address_group)
+      ) ranked where rank <= most
+    ) few where place <= 1000
+  )`
+
 /**
  * Moves an expired flow to a later day if its pod is still running, or only stale as after a broker outage, and no newer
- * row covers the same workload. Flows with a node or unknown peer are always kept, because only the address identifies
- * them. A moved row merges with the same flow on a newer day.
+ * row covers the same workload. The peer must still be known, so that one-off Jobs and replaced nodes do not accumulate;
+ * a CronJob can be due again after its last pod has expired. A moved row merges with the same flow on a newer day.
  */
 async function carry(session: Session, day: string, today: string, detaches: boolean): Promise<number> {
   // Delete the rows that were copied forward. The expired partition stays readable until it is detached, so they would count twice.
@@ -164,8 +195,12 @@ async function carry(session: Session, day: string, today: string, detaches: boo
         select ${service}, max(first_seen) from flows
         where day > $1::date and peer_kind in ('pod', 'service') and pod_name in (select distinct pod_name from running)
         group by 1, 2, 3, 4, 5, 6, 7, 8, 9
-      ), kept as materialized (
-        select * from running o where not exists (
+      ), ${keptAddressesSql}, kept as materialized (
+        select * from running o where case when coalesce(o.peer_kind, o.inferred_kind) is null
+          then o.flow_key in (select flow_key from kept_addresses)
+          else o.peer_workload_kind is not distinct from 'CronJob' or o.peer_end is null
+            or o.peer_end in (select end_id from pods union select end_id from services) end
+        and not exists (
           select from newer n where o.peer_kind in ('pod', 'service') and n.first_seen > o.first_seen
             and (n.namespace, n.name, n.direction, n.protocol, n.decision, n.peer_namespace)
               = (o.pod_namespace, o.pod_name, o.direction, o.protocol, o.decision, o.peer_namespace)

@@ -16,7 +16,9 @@ import type {
 import type { AgentStore } from './agents/agent-store'
 import type { NodeRequestStore } from './agents/node-requests'
 import type { AuditJobResult, AuditJobSettings, AuditStore, StoredVerdict } from './audit/audit-store'
+import type { Volume } from './engines/volume'
 import type { JobResult } from './job-lock'
+import type { StorageUse } from './read-storage'
 import type { TrafficReads } from './reads/traffic-store'
 
 export type { StoredVerdict } from './audit/audit-store'
@@ -78,6 +80,9 @@ export type Store = {
   readonly health: (waitMillis?: number) => Promise<StoreHealth>
   /** Why flows cannot be stored, if they cannot. Never throws. */
   readonly writeProblem: () => Promise<string | undefined>
+  readonly storage: (now: Instant, flowDays: number) => Promise<StorageUse>
+  /** The space on the embedded database's volume. It needs no statement. */
+  readonly space: Volume['space']
   /** Passes the lines of a consistent backup to `write`. Run one at a time. */
   readonly backup: (write: (line: string) => Promise<void>) => Promise<void>
   readonly poolGauges: () => { readonly idle: number; readonly waiting: number; readonly max: number }

@@ -1,6 +1,6 @@
 /** Whether flows can be stored. A database can respond to queries and still be read-only, full, or missing a shard. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { errorCodeOf, Failure } from '#base/failure'
+import { errorCodeOf, errorMessageOf, Failure } from '#base/failure'
 import type { Engine } from './engines/engine'
 
 export type WriteHealth = {
@@ -54,8 +54,11 @@ export function monitorWriteHealth(engine: Engine): WriteHealth {
     },
     problem: async () => {
       const now = performance.now()
+      const full = engine.volume?.problem()
+      if (full !== undefined) return full
       if (failure !== undefined && now - failure.at < failureMillis) return failure.reason
-      if (engine.kind === 'embedded' || now - storedAt < freshMillis) return undefined
+      if (engine.kind === 'embedded') return engine.ping().then(() => undefined, errorMessageOf)
+      if (now - storedAt < freshMillis) return undefined
       running ??= { since: now, done: runProbe() }
       if (now - running.since > stuckMillis) return 'the database does not respond on the connections that store flows'
       // While writes are pending, do not wait for the probe, which queues behind them. The next health check uses its

@@ -249,7 +249,7 @@ describeStores('retention', (opened) => {
       Array(3).fill([old, '2026-07-23']),
     )
 
-    // A recent flow to another pod of the workload supersedes the old one. Node and unknown peers are never superseded.
+    // A recent flow to another pod of the workload supersedes the old one. A node or one of a few addresses stays.
     await putPod(store, 'shop/db-1', '10.0.1.2', { startedAt: old - day, workload })
     await ingest(store, [
       egress('10.0.1.2', noon + day),
@@ -267,6 +267,35 @@ describeStores('retention', (opened) => {
       ['192.168.0.5', old, 2],
       ['8.8.8.8', old, 3],
     ])
+  })
+
+  test('past internet clients expire, and a few partners and the last clients of a public port stay', async () => {
+    const { store } = opened()
+    await putPod(store, 'shop/web', '10.0.0.1', { startedAt: old - day })
+    const clients = (network: string, ownPort: number, count: number, time: number) =>
+      Array.from({ length: count }, (_, index) =>
+        egress(`${network}.${index}`, time + index, { direction: 'INGRESS', ownPort, peerPort: null }),
+      )
+    await ingest(store, [...clients('11.0.0', 443, 200, old), ...clients('11.0.1', 443, 20, noon)])
+    await ingest(store, [...clients('11.0.2', 80, 200, old), ...clients('11.0.3', 22, 3, old)])
+    await store.passes.retain(noon, keep)
+    const addresses = (await allFlows(store)).map(({ peerAddress }) => peerAddress ?? '')
+    const count = (network: string) => addresses.filter((one) => one.startsWith(`${network}.`)).length
+    expect(['11.0.0', '11.0.1', '11.0.2', '11.0.3'].map(count)).toEqual([0, 20, 16, 3])
+    expect(addresses).toContain('11.0.2.199')
+  })
+
+  test('an expired flow to a one-off pod goes when that pod is forgotten, and one to a CronJob stays', async () => {
+    const { store } = opened()
+    const times = { startedAt: old - day, now: old }
+    await putPod(store, 'shop/web', '10.0.0.1', { startedAt: old - day })
+    await putPod(store, 'shop/ci-1', '10.0.1.1', times)
+    await putPod(store, 'shop/yearly-1', '10.0.1.2', { ...times, workload: { kind: 'CronJob', name: 'yearly' } })
+    await ingest(store, [egress('10.0.1.1', old), egress('10.0.1.2', old)])
+    for (const name of ['ci-1', 'yearly-1']) await store.markDead({ name }, old)
+    await store.passes.retain(noon, keep)
+    await store.passes.retain(noon + 15 * day, keep)
+    expect((await allFlows(store)).map(({ peerAddress }) => peerAddress)).toEqual(['10.0.1.2'])
   })
 
   test('expired flows of a terminated, deleted or replaced pod are deleted', async () => {

@@ -16,6 +16,8 @@ type Arrival = {
   readonly through: Instant
   readonly now: Instant
   readonly flows: readonly NodeFlow[]
+  /** An agent's progress, if it is later than the stored one. */
+  readonly unwrittenProgress?: (node: string) => Pick<Arrival, 'through' | 'now'> | undefined
 }
 
 type AddressSource = {
@@ -30,10 +32,13 @@ type AddressSource = {
  * How long a flow is held back while the agent that could name its peer is silent, or has not yet identified the pod with
  * that IP.
  */
-const waitMicros = 60 * microsPerSecond
+export const waitMicros = 60 * microsPerSecond
 /** How long a flow waits for an agent that is still sending its backlog. */
 const backlogWaitMicros = 900 * microsPerSecond
 const maxReleasedGroups = 500
+
+/** The parameters are a node, the time that it has reported through, and the start of the longest wait. */
+export const isReleasableSql = `(awaited_node = $1 and latest <= ${instantSql(2)}) or held_at <= ${instantSql(3)}`
 
 /** Returns the new and previously held flows that can be stored now, and holds the others. */
 export async function takeReadyFlows(session: Session, arrival: Arrival): Promise<readonly NodeFlow[]> {
@@ -44,7 +49,7 @@ export async function takeReadyFlows(session: Session, arrival: Arrival): Promis
   const ready: NodeFlow[] = []
   const held = new Map<string, NodeFlow[]>()
   for (const flow of flows) {
-    const awaited = sources.get(peerAddressAfterDnat(flow))?.find((source) => mustWait(flow, source, now))?.node
+    const awaited = sources.get(peerAddressAfterDnat(flow))?.find((source) => mustWait(flow, source, arrival))?.node
     if (awaited === undefined) ready.push(flow)
     else if (held.has(awaited)) held.get(awaited)?.push(flow)
     else held.set(awaited, [flow])
@@ -75,18 +80,21 @@ function latestTime({ time, starts }: ReportedFlow): Instant {
   return time + starts.reduce((latest, start) => Math.max(latest, start), 0)
 }
 
-function mustWait(flow: NodeFlow, source: AddressSource, now: Instant): boolean {
+function mustWait(flow: NodeFlow, source: AddressSource, { now, unwrittenProgress }: Arrival): boolean {
+  const unwritten = unwrittenProgress?.(source.node)
   const waited = now - flow.receivedAt
   if (source.is_pending && waited < waitMicros) return true
-  if (source.reported_through >= latestTime(flow)) return false
-  return waited < (now - source.last_report < waitMicros ? backlogWaitMicros : waitMicros)
+  if (Math.max(source.reported_through, unwritten?.through ?? 0) >= latestTime(flow)) return false
+  return (
+    waited < (now - Math.max(source.last_report, unwritten?.now ?? 0) < waitMicros ? backlogWaitMicros : waitMicros)
+  )
 }
 
 async function release(session: Session, { node, through, now }: Arrival): Promise<readonly NodeFlow[]> {
   const { rows } = await session.query<{ flows: string }>({
     name: 'release-flows',
     text: `delete from held_flows where held_id = any(array(
-        select held_id from held_flows where (awaited_node = $1 and latest <= ${instantSql(2)}) or held_at <= ${instantSql(3)}
+        select held_id from held_flows where ${isReleasableSql}
         limit ${maxReleasedGroups} for update skip locked
       )) returning flows`,
     values: [node, through, now - waitMicros],

@@ -8,6 +8,7 @@ import { jsonText } from '../name-sets'
 import { instantSql } from '../owners/pod-rows'
 import type { IncomingAgentReport, ReportResult, StoredAgent } from './agent-store'
 import { type NodeFlow, takeReadyFlows } from './hold-flows'
+import { hasPodChanges, type IdleReports, keepIfIdle, reportedThrough } from './idle-reports'
 import { resolveFlows } from './resolve-flows'
 import { activeAgentsSql } from './schema'
 import { storePods } from './store-pods'
@@ -16,27 +17,49 @@ export async function storeReport(
   engine: Engine,
   post: IncomingAgentReport,
   wantsKeys: boolean,
+  idle: IdleReports = new Map(),
 ): Promise<ReportResult & { readonly keys: readonly string[] }> {
   const { node, report, now, limits } = post
-  if (report.pods.length > 0 || report.hasAllPods || report.node !== undefined) {
+  // The outage between two runs of an agent starts at the last report of the first.
+  if (idle.get(node)?.report.stream !== report.stream) await writeIdleReport(engine, idle, node)
+  if (await keepIfIdle(engine, idle, post)) return { stored: 0, merged: 0, bad: [], keys: [] }
+  const unwrittenProgress = (of: string): { through: Instant; now: Instant } | undefined => {
+    const latest = idle.get(of)
+    return latest && { through: reportedThrough(latest), now: latest.now }
+  }
+  if (hasPodChanges(post)) {
     const { rows } = await engine.query<{ is_repeat: boolean; reported_through: Instant }>({
       text: 'select stream = $2 and sequence >= $3::int8 as is_repeat, reported_through from agents where node = $1',
       values: [node, report.stream, report.sequence],
     })
-    if (rows[0]?.is_repeat !== true) await storePods(engine, post, rows[0]?.reported_through)
+    const previousThrough = rows[0] && Math.max(rows[0].reported_through, unwrittenProgress(node)?.through ?? 0)
+    if (rows[0]?.is_repeat !== true) await storePods(engine, post, previousThrough)
   }
   return ingestPrepared(engine, { now, limits, wantsKeys }, async (session) => {
     if (!(await advanceAgent(session, post))) return []
-    const through = report.through + post.clockOffset
-    return resolveFlows(session, await takeReadyFlows(session, { node, through, now, flows: normalizeFlows(post) }))
+    idle.delete(node)
+    const arrival = { node, through: report.through + post.clockOffset, now, unwrittenProgress }
+    return resolveFlows(session, await takeReadyFlows(session, { ...arrival, flows: normalizeFlows(post) }))
   })
 }
 
-export async function listAgents(session: Session): Promise<readonly StoredAgent[]> {
+/** Writes the node's report that is only in memory, unless another broker has stored a later one. */
+export async function writeIdleReport(session: Session, idle: IdleReports, node: string): Promise<void> {
+  const post = idle.get(node)
+  if (post === undefined) return
+  await session.query({
+    text: `update agents set sequence = $3::int8, reported_through = greatest(reported_through, ${instantSql(4)}),
+      last_report = ${instantSql(5)} where node = $1 and stream = $2 and sequence < $3::int8`,
+    values: [node, post.report.stream, post.report.sequence, reportedThrough(post), post.now],
+  })
+  idle.delete(node)
+}
+
+export async function listAgents(session: Session, idle: IdleReports = new Map()): Promise<readonly StoredAgent[]> {
   const { rows } = await session.query<StoredAgent>({
     text: `select node, last_report as "lastReport", clock_offset as "clockOffset", state from ${activeAgentsSql} g order by node`,
   })
-  return rows
+  return rows.map((agent) => ({ ...agent, lastReport: Math.max(agent.lastReport, idle.get(agent.node)?.now ?? 0) }))
 }
 
 const throughMicros = '(extract(epoch from a.reported_through) * 1000000)::int8'

@@ -2,6 +2,7 @@
 
 import { Client } from 'pg'
 import { errorMessageOf, Failure } from '#base/failure'
+import { requireKnownSchema } from '../schema/migrate'
 import { migrations } from '../schema/migrations'
 import type { Engine, Session } from './engine'
 import { tlsModeOf } from './tls-mode'
@@ -48,9 +49,7 @@ async function sharesBackends(first: Session, second: Session): Promise<boolean>
 }
 
 export async function requireCurrentSchema(session: Session): Promise<void> {
-  const { rows: tables } = await session.query({ text: `select 1 where to_regclass('kysely_migration') is not null` })
-  const applied = tables.length === 0 ? [] : (await session.query({ text: 'select name from kysely_migration' })).rows
-  if (applied.length === Object.keys(migrations).length) return
+  if ((await requireKnownSchema(session)).length === Object.keys(migrations).length) return
   throw new Failure(
     'database-refused',
     'the schema does not match this version, and cannot be migrated read-only; start a broker of this version on the primary first',

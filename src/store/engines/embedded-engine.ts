@@ -6,8 +6,10 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { Worker } from 'node:worker_threads'
 import { errorMessageOf, Failure } from '#base/failure'
 import { asFailure } from '../database-failure'
+import { scheduleCheckpoints } from './checkpoints'
 import { type Engine, inTransaction, type QueryResult, type Session, type Statement } from './engine'
-import type { WorkerRequest, WorkerResponse, WorkerStartOptions } from './worker-messages'
+import { openVolume, roomOf } from './volume'
+import { crashExitCode, type WorkerRequest, type WorkerResponse, type WorkerStartOptions } from './worker-messages'
 
 /** A server error, in the same shape as those of `pg`. */
 class DatabaseError extends Error {
@@ -21,40 +23,73 @@ class DatabaseError extends Error {
 
 type WorkerResult = Extract<WorkerResponse, { readonly id: number }>
 
-type Pending = { readonly resolve: (answer: QueryResult<unknown>) => void; readonly reject: (error: unknown) => void }
+type Pending = {
+  readonly resolve: (answer: QueryResult<unknown>) => void
+  readonly reject: (error: unknown) => void
+  readonly isLong: boolean | undefined
+  runningMs: number
+}
 
 const isBuilt = !import.meta.url.endsWith('.ts')
 
+/** PGlite cannot cancel a statement, so these limits replace the statement timeout. */
+export type StatementLimits = {
+  /** After this time, the database is reported as unavailable and new statements are refused. */
+  readonly stalledMs: number
+  /** After this time, the database is stopped. */
+  readonly stuckMs: number
+  /** The same, for maintenance whose duration grows with the data. */
+  readonly longStuckMs: number
+  /** How long a running statement can delay shutdown. */
+  readonly closeMs: number
+}
+
+const defaultLimits: StatementLimits = { stalledMs: 60_000, stuckMs: 300_000, longStuckMs: 7_200_000, closeMs: 10_000 }
+
 /** Without a directory, the database is in memory. Rejects with the database's own error if it cannot open. */
-export async function openEmbedded(directory?: string): Promise<Engine> {
-  const thread = await startThread(directory)
+export async function openEmbedded(directory?: string, limits: StatementLimits = defaultLimits): Promise<Engine> {
+  const thread = await startThread(directory, limits)
   const turn = makeTurns()
   const session: Session = { query: (statement) => thread.ask(statement) }
+  const checkpoints = scheduleCheckpoints(session, directory === undefined ? undefined : roomOf(directory)?.volumeBytes)
+  await checkpoints.runIfDue()
+  const take = async <Result>(work: () => Promise<Result>): Promise<Result> => {
+    thread.requireResponsive()
+    return turn.take(work).finally(() => {
+      // A failed checkpoint is tried again, and a broken database fails the next statement too.
+      if (checkpoints.isTimeToCheck()) turn.take(checkpoints.runIfDue).catch(() => undefined)
+    })
+  }
   const statements: Engine['bulk'] = {
-    query: (statement) => turn.take(() => thread.ask(statement)),
-    transaction: (work) => turn.take(() => inTransaction(session, work)),
+    query: (statement) => take(() => thread.ask(statement)),
+    transaction: (work) => take(() => inTransaction(session, work)),
   }
   return {
     kind: 'embedded',
     ...statements,
-    session: (work) => turn.take(() => work(session)),
+    session: (work) => take(() => work(session)),
     bulk: statements,
-    ping: () => thread.ping(),
+    ping: async () => thread.requireResponsive(),
     lost: thread.lost,
+    ...(directory !== undefined && { volume: openVolume(directory, checkpoints.position) }),
     gauges: () => ({ idle: turn.waiting() === 0 ? 1 : 0, waiting: Math.max(0, turn.waiting() - 1), max: 1 }),
-    close: () => turn.take(() => thread.close()),
+    close: () => {
+      thread.prepareToClose()
+      return turn.take(() => thread.close())
+    },
   }
 }
 
 type Thread = {
   readonly ask: <Row>(statement: Statement) => Promise<QueryResult<Row>>
-  /** The database is available as long as its thread runs. */
-  readonly ping: () => Promise<void>
+  /** Throws if the thread has ended or its statement has stalled. */
+  readonly requireResponsive: () => void
   readonly lost: Promise<Failure>
+  readonly prepareToClose: () => void
   readonly close: () => Promise<void>
 }
 
-async function startThread(directory: string | undefined): Promise<Thread> {
+async function startThread(directory: string | undefined, limits: StatementLimits): Promise<Thread> {
   const worker = makeWorker({
     ...(directory === undefined ? {} : { directory }),
     ...(needsTemplate(directory) ? templateOption() : {}),
@@ -71,29 +106,55 @@ async function startThread(directory: string | undefined): Promise<Thread> {
     new Promise((resolve, reject) => {
       if (ended !== undefined) return reject(ended)
       lastId++
-      pending.set(lastId, { resolve: resolve as Pending['resolve'], reject })
+      pending.set(lastId, { resolve: resolve as Pending['resolve'], reject, isLong: statement.isLong, runningMs: 0 })
       worker.postMessage({ kind: 'query', id: lastId, statement } satisfies WorkerRequest)
     })
   const end = (reason: string): void => {
+    clearInterval(watchdog)
     ended ??= new Failure('database-unavailable', `the embedded database stopped: ${reason}`)
     for (const one of pending.values()) one.reject(ended)
     pending.clear()
     if (!isClosing) tell(ended)
   }
   await opened(worker, (message) => settle(pending, message))
+  const exited = new Promise((resolve) => worker.once('exit', resolve))
+  // Counting ticks ignores the time for which the whole process was suspended.
+  const tickMs = Math.min(1000, limits.stalledMs)
+  const watchdog = setInterval(() => {
+    const [running] = pending.values()
+    if (running === undefined) return
+    running.runningMs += tickMs
+    if (running.runningMs < (isClosing ? limits.closeMs : running.isLong ? limits.longStuckMs : limits.stuckMs)) return
+    end(`a statement did not return within ${running.runningMs / 1000} seconds`)
+    // The WAL makes this as safe as a power cut.
+    void worker.terminate()
+  }, tickMs).unref()
   worker.on('error', (error) => end(errorMessageOf(error)))
-  worker.on('exit', (code) => end(`its thread exited with code ${code}`))
-  const close = async (): Promise<void> => {
-    isClosing = true
-    const exited = new Promise((resolve) => worker.once('exit', resolve))
-    if (ended === undefined) worker.postMessage({ kind: 'close' } satisfies WorkerRequest)
-    else return
-    await exited
+  worker.on('exit', (code) =>
+    end(
+      code === crashExitCode
+        ? 'PostgreSQL aborted, which it does if its volume is full or fails'
+        : `its thread exited with code ${code}`,
+    ),
+  )
+  return {
+    ask,
+    lost,
+    requireResponsive: () => {
+      if (ended !== undefined) throw ended
+      const [running] = pending.values()
+      if (running === undefined || running.runningMs < limits.stalledMs) return
+      const reason = `the embedded database has been running one statement for ${running.runningMs / 1000} seconds`
+      throw new Failure('database-unavailable', reason)
+    },
+    prepareToClose: () => {
+      isClosing = true
+    },
+    close: async () => {
+      if (ended === undefined) worker.postMessage({ kind: 'close' } satisfies WorkerRequest)
+      await exited
+    },
   }
-  const ping = async (): Promise<void> => {
-    if (ended !== undefined) throw ended
-  }
-  return { ask, ping, lost, close }
 }
 
 function opened(worker: Worker, onMessage: (message: WorkerResult) => void): Promise<void> {

@@ -4,8 +4,8 @@ import { parentPort, workerData } from 'node:worker_threads'
 import { type PGlite, parse, protocol } from '@electric-sql/pglite'
 import { violatedConstraint } from '../database-failure'
 import type { QueryResult, Statement } from './engine'
-import { openPglite } from './open-pglite'
-import type { WorkerRequest, WorkerResponse, WorkerStartOptions } from './worker-messages'
+import { onCrash, openPglite } from './open-pglite'
+import { crashExitCode, type WorkerRequest, type WorkerResponse, type WorkerStartOptions } from './worker-messages'
 
 function answer(message: WorkerResponse): void {
   parentPort?.postMessage(message)
@@ -18,6 +18,7 @@ function describeError(error: unknown): { readonly message: string; readonly cod
 
 try {
   const database = await openPglite(workerData as WorkerStartOptions)
+  onCrash(database, () => process.exit(crashExitCode))
   const run = statementRunner(database)
   const handle = async (question: WorkerRequest): Promise<void> => {
     if (question.kind === 'close') return database.close().finally(() => process.exit(0))

@@ -2,6 +2,8 @@
 
 import type { Failure } from '#base/failure'
 
+import type { Volume } from './volume'
+
 /** Pass lists as array literals from `arrayLiteral`, and objects as JSON text. */
 export type SqlValue = string | number | boolean | null
 
@@ -34,6 +36,8 @@ export type Engine = Session & {
   /** Resolves if the database has stopped permanently, and only a new process can reopen it. */
   readonly lost: Promise<Failure>
   readonly gauges: () => { readonly idle: number; readonly waiting: number; readonly max: number }
+  /** Set if the database is in a directory of this machine. */
+  readonly volume?: Volume
   readonly close: () => Promise<void>
 }
 

@@ -7,7 +7,6 @@ import {
   realpathSync,
   renameSync,
   rmSync,
-  statfsSync,
   statSync,
   writeFileSync,
 } from 'node:fs'
@@ -17,6 +16,7 @@ import { type DirectoryLock, lockDirectory } from './directory-lock'
 import { openEmbedded } from './embedded-engine'
 import type { Engine } from './engine'
 import { syncDirectory, syncTree } from './sync-files'
+import { makeRoomToStart, roomOf } from './volume'
 
 export type OpenedEmbeddedDatabase = { readonly engine: Engine; readonly notices: readonly string[] }
 
@@ -42,13 +42,18 @@ export async function openDirectory(given: string, resetsUnreadable: boolean): P
     }
     const directory = realpathSync(given)
     refuseForeign(directory)
+    makeRoomToStart(directory)
     lock = lockDirectory(directory)
     const { engine, notices } = await openLocked(directory, resetsUnreadable)
+    // This creates the reserve.
+    engine.volume?.problem()
     return { engine: { ...engine, close: () => engine.close().finally(lock?.release) }, notices }
   } catch (error) {
     lock?.release()
     if (error instanceof Failure) throw error
-    const advice = 'check the path, its permissions and the free space'
+    const advice = isOutOfSpace(given)
+      ? 'its volume is full, so add at least 200 MB to it'
+      : 'check the path, its permissions and the free space'
     throw new Failure(
       'database-refused',
       `cannot use the data directory ${given}: ${errorMessageOf(error)}; ${advice}`,
@@ -132,8 +137,11 @@ async function openSynced(directory: string): Promise<Engine> {
 function isHostProblem(directory: string, reason: string): boolean {
   const causes =
     /No space left|Permission denied|Read-only|Too many open files|out of memory|E(NOSPC|ACCES|PERM|ROFS|MFILE|NOMEM)\b/i
-  const { bavail, bsize } = statfsSync(directory)
-  return causes.test(reason) || bavail * bsize < minFreeBytes
+  return causes.test(reason) || isOutOfSpace(directory)
+}
+
+function isOutOfSpace(directory: string): boolean {
+  return (roomOf(directory)?.freeBytes ?? minFreeBytes) < minFreeBytes
 }
 
 const markerOf = (directory: string): string => join(directory, 'portolan.initializing')

@@ -11,8 +11,10 @@ import type { WorkerStartOptions } from './worker-messages'
 export async function openPglite({ directory, template }: WorkerStartOptions): Promise<PGlite> {
   if (template !== undefined && directory !== undefined) await unpack(template, directory)
   const settings = [
-    // By default the WAL grows to 300 MB.
-    ...['max_wal_size=96MB', 'min_wal_size=32MB', 'work_mem=64MB', 'timezone=UTC', 'jit=off'],
+    // A checkpoint keeps this much WAL for reuse, so that steady traffic needs no new space for it.
+    ...['max_wal_size=96MB', 'min_wal_size=96MB', 'work_mem=64MB', 'timezone=UTC', 'jit=off'],
+    // Early freezing keeps the commit log at a few megabytes.
+    ...['vacuum_freeze_min_age=1000000', 'vacuum_freeze_table_age=10000000'],
     // The buffers are resident from the start, and the operating system caches the files anyway.
     'shared_buffers=32MB',
     // A query locks every day's partition and its indexes.
@@ -28,6 +30,27 @@ export async function openPglite({ directory, template }: WorkerStartOptions): P
     parsers: { ...columnParsers },
   })
 }
+
+/**
+ * Calls `stop` when PostgreSQL aborts or exits, as it does if it cannot write the WAL. PGlite 0.5.17 swallows that and
+ * calls the main loop again, without end.
+ */
+export function onCrash(database: PGlite, stop: () => never): void {
+  const { mod } = database as unknown as { readonly mod: { _PostgresMainLoopOnce: () => void } }
+  const runOnce = mod._PostgresMainLoopOnce
+  mod._PostgresMainLoopOnce = () => {
+    try {
+      runOnce()
+    } catch (error) {
+      const { name, status } = Object(error) as { readonly name?: string; readonly status?: number }
+      if (name === 'RuntimeError' || (name === 'ExitStatus' && status !== sqlErrorStatus)) stop()
+      throw error
+    }
+  }
+}
+
+/** PGlite unwinds the stack after an SQL error by exiting with this status. */
+const sqlErrorStatus = 100
 
 /** Streams the archive to disk. PGlite's `loadDataDir` would hold several copies of its 40 MB in memory. */
 async function unpack(template: string, directory: string): Promise<void> {

@@ -1,6 +1,9 @@
 /** The messages between the broker and the embedded database's worker thread. */
 import type { Statement } from './engine'
 
+/** The worker's exit code after PostgreSQL has aborted. */
+export const crashExitCode = 70
+
 export type WorkerStartOptions = {
   /** If absent, the database is in memory. */
   readonly directory?: string

@@ -6,6 +6,9 @@ import { type JobSession, runWithJobLock } from '../job-lock'
 import type { JobResult, PodTermination } from '../store'
 import { instantSql } from './pod-rows'
 
+/** How often the last-seen time of an unchanged pod is written while its agent reports. */
+export const lastSeenIntervalMicros = 600 * microsPerSecond
+
 export async function markTerminated(engine: Engine, mark: PodTermination, now: Instant): Promise<number> {
   if (mark.name.trim() === '') return 0
   const address = mark.address === undefined || mark.address.trim() === '' ? null : canonicalAddress(mark.address)
@@ -47,15 +50,22 @@ export function markStalePods(
 
 const chunkRows = 5000
 
+/** Between two writes of its last-seen time, a pod was running for as long as its node's agent reported. */
+const lastSeenSql = `greatest(p.last_seen, (
+  select least(g.reported_through, p.last_seen + interval '${lastSeenIntervalMicros} microseconds')
+  from agents g where g.node = p.node_name and p.uid is not null))`
+
 async function sweepSome(session: JobSession, now: Instant, before: Instant): Promise<number> {
+  const isStale = `not p.is_dead and p.last_seen < ${instantSql(2)} and ${lastSeenSql} < ${instantSql(2)}`
   const { rows } = await session.query<{ died: number }>({
     text: `with gone as (
-        update pods p set is_dead = true, died_at = ${instantSql(1)}, death_reason = 'stale', allowed_until = p.last_seen
-        where p.pod_id in (select pod_id from pods where not is_dead and last_seen < ${instantSql(2)} limit ${chunkRows})
-          and not p.is_dead and p.last_seen < ${instantSql(2)}
-        returning p.pod_id
+        update pods p set is_dead = true, died_at = ${instantSql(1)}, death_reason = 'stale',
+          last_seen = ${lastSeenSql}, allowed_until = ${lastSeenSql}
+        where p.pod_id in (select pod_id from pods p where ${isStale} limit ${chunkRows}) and ${isStale}
+        returning p.pod_id, p.last_seen
       ), held as (
-        update pod_addresses a set is_dead = true, died_at = ${instantSql(1)}, death_reason = 'stale', allowed_until = a.last_seen
+        update pod_addresses a set is_dead = true, died_at = ${instantSql(1)}, death_reason = 'stale',
+          last_seen = greatest(a.last_seen, gone.last_seen), allowed_until = greatest(a.last_seen, gone.last_seen)
         from gone where a.pod_id = gone.pod_id and not a.is_dead
       ) select count(*) as died from gone`,
     values: [now, before],

@@ -23,6 +23,11 @@ export async function putPod(engine: Engine, post: PodUpsert, now: Instant): Pro
   return podFromRow(row)
 }
 
+/** A hash of everything in a report except its time. */
+export function podContentHash(post: PodUpsert): string {
+  return settle(post, 0).hash
+}
+
 function settle(post: PodUpsert, now: Instant): Report {
   const { seenAt, ...content } = post
   const known = {

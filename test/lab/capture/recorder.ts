@@ -11,21 +11,16 @@ const brokerUrl = 'http://192.168.77.1:8090'
 
 export type Recorder = Awaited<ReturnType<typeof startRecorder>>
 
-export async function startRecorder(lab: Lab) {
+export async function startRecorder(lab: Lab, data = join(lab.directory, 'flows')) {
   const url = `http://127.0.0.1:${await lab.hub.forward(8090, '192.168.77.1')}`
   const reader = brokerReader(url)
-  async function startBroker() {
-    const started = lab.hub.spawn([
-      ...portolan,
-      'broker',
-      '--listen=192.168.77.1:8090',
-      '--insecure',
-      '--data',
-      join(lab.directory, 'flows'),
-    ])
-    await eventually('the broker', async () => (await fetch(`${url}/health`)).ok).catch((cause) => {
-      throw new Error(started.output(), { cause })
-    })
+  async function startBroker(healthStatus = 200) {
+    const started = lab.hub.spawn([...portolan, 'broker', '--listen=192.168.77.1:8090', '--insecure', '--data', data])
+    await eventually('the broker', async () => (await fetch(`${url}/health`)).status === healthStatus).catch(
+      (cause) => {
+        throw new Error(started.output(), { cause })
+      },
+    )
     return started
   }
   const broker = await startBroker()
