@@ -141,6 +141,6 @@ podMonitor:
   interval: 30s
   # Also scrape the broker's series by workload pair, with the read token.
   traffic: false
-  # Create a PrometheusRule with alerts on those series.
+  # Create a PrometheusRule with alerts on the broker's volume and, with traffic, on those series.
   alerts: false
   labels: {}

@@ -2,6 +2,7 @@
 import type { ClusterClient } from '#sources/cluster/client'
 import type { ObjectFeed } from '#sources/object-feed'
 import type { Store } from '#store/store'
+import type { StorageRecord } from '#wire/storage-record'
 import type { AuditSemaphore } from './audit/audit-slots'
 import type { Clock } from './clock'
 import type { LiveFlows } from './live-flows'
@@ -16,6 +17,7 @@ export type Broker = {
   readonly settings: Settings
   readonly log: Logger
   readonly metrics: Metrics
+  readonly storage: () => Promise<StorageRecord>
   readonly live: LiveFlows
   readonly audits: AuditSemaphore
   readonly nodes: NodeChannel

@@ -2,6 +2,7 @@
 
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import { addProcessMetrics } from '#sources/process-metrics'
+import type { StorageRecord } from '#wire/storage-record'
 
 export type DatabaseState = { readonly isReachable: boolean; readonly isSchemaReady: boolean }
 
@@ -15,6 +16,7 @@ export type MetricSources = {
   readonly openConnections: () => Promise<number>
   readonly isAuditing: () => Promise<boolean>
   readonly freeAudits: () => number
+  readonly storage: () => Promise<StorageRecord>
 }
 
 export type Metrics = ReturnType<typeof buildMetrics>
@@ -24,6 +26,7 @@ export function buildMetrics(sources: MetricSources) {
   addProcessMetrics(registry, 10)
   addDatabaseGauges(registry, sources)
   addAuditGauges(registry, sources)
+  addStorageGauges(registry, sources)
   gauge(registry, 'broker_uptime_seconds', 'Seconds since the broker started.', sources.uptimeSeconds)
   gauge(registry, 'portolan_broker_streams', 'Open live streams.', sources.openStreams)
   gauge(registry, 'portolan_broker_connections', 'Open client connections.', sources.openConnections)
@@ -80,6 +83,27 @@ function addDatabaseGauges(registry: Registry, sources: MetricSources): void {
     'portolan_broker_db_waiting',
     'Statements waiting for a database connection.',
     () => sources.pool().waiting,
+  )
+}
+
+/** A gauge has no sample while its value is unknown, because zero would mean a full volume. */
+function addStorageGauges(registry: Registry, { storage }: MetricSources): void {
+  const add = (name: string, help: string, pick: (record: StorageRecord) => number | undefined): unknown =>
+    new Gauge({
+      name: `portolan_broker_storage_${name}`,
+      help,
+      registers: [registry],
+      async collect() {
+        const value = pick(await storage())
+        if (value === undefined) this.remove()
+        else this.set(value)
+      },
+    })
+  add('size_bytes', 'Size of the data directory or the PostgreSQL database.', (record) => record.sizeBytes)
+  add('volume_bytes', "Size of the embedded database's volume.", (record) => record.volumeBytes)
+  add('free_bytes', 'Bytes that can be stored before writes are refused.', (record) => record.freeBytes)
+  add('days_left', 'Days until the volume is full; 365 means a year or more.', ({ daysLeft, freeBytes, sizeBytes }) =>
+    freeBytes === undefined || sizeBytes === undefined ? daysLeft : (daysLeft ?? 365),
   )
 }
 

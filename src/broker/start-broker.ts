@@ -19,6 +19,7 @@ import { closeServer, type ListenAddress, openPort } from './http/open-port'
 import { buildLiveFlows } from './live-flows'
 import type { Logger } from './log'
 import { buildMetrics, type MetricSources } from './metrics'
+import { monitorStorage } from './monitor-storage'
 import { openNodeChannel } from './nodes/node-channel'
 import { addNodeRoutes } from './nodes/node-routes'
 import { acceptYamlBodies, addAuditRoutes } from './routes/audit-routes'
@@ -73,9 +74,15 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   const { store, settings, clock, log } = options
   const live = buildLiveFlows(store.listen)
   const audits = createAuditSemaphore(maxAudits)
+  const storage = monitorStorage(store, clock, settings.flowRetentionDays)
   let app: App | undefined
   const metrics = buildMetrics(
-    metricSources(options, { openStreams: live.count, server: () => app?.server, freeAudits: audits.available }),
+    metricSources(options, {
+      openStreams: live.count,
+      server: () => app?.server,
+      freeAudits: audits.available,
+      storage,
+    }),
   )
   const broker: Broker = {
     store,
@@ -83,6 +90,7 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     settings,
     log,
     metrics,
+    storage,
     live,
     audits,
     nodes: openNodeChannel({
@@ -179,14 +187,23 @@ function guardOf({ listen, tokens, authCluster, store, isReadOnly, clock }: Brok
   }
 }
 
-type Openings = {
+type Openings = Pick<Broker, 'storage'> & {
   readonly openStreams: () => number
   readonly server: () => App['server'] | undefined
   readonly freeAudits: () => number
 }
 
-function metricSources({ store, clock }: BrokerOptions, { openStreams, server, freeAudits }: Openings): MetricSources {
+function metricSources(
+  { store, clock }: BrokerOptions,
+  { openStreams, server, freeAudits, storage }: Openings,
+): MetricSources {
   const started = clock.now()
+  let isAuditing = false
+  let reading: Promise<unknown> | undefined
+  const readAuditing = async (): Promise<void> => {
+    isAuditing = await store.audit.hasPolicies().catch(() => false)
+    reading = undefined
+  }
   return {
     uptimeSeconds: () => Math.max(0, (clock.now() - started) / 1e6),
     database: async () => {
@@ -199,7 +216,13 @@ function metricSources({ store, clock }: BrokerOptions, { openStreams, server, f
     },
     openStreams,
     freeAudits,
-    isAuditing: async () => (await store.audit.hasPolicies().catch(() => false)) === true,
+    storage,
+    isAuditing: async () => {
+      // Metrics matter most while the database is slow, so they use the previous value rather than wait.
+      reading ??= Promise.race([readAuditing(), sleep(2000, undefined, { ref: false })])
+      await reading
+      return isAuditing
+    },
     openConnections: () =>
       new Promise((done) => {
         const listening = server()

@@ -62,6 +62,25 @@ describeLab('the traffic alerts', () => {
     expect(helm('podMonitor.alerts=true').stderr).toContain('podMonitor.alerts requires')
   })
 
+  test('the storage alerts fire for a volume that is filling up, nearly full or full, and need no traffic series', () => {
+    const volume = (pod: string, free: number, days: number) =>
+      Object.entries({ free_bytes: free, days_left: days, volume_bytes: 1e10 }).map(([name, value]) => ({
+        series: `portolan_broker_storage_${name}{pod="${pod}"}`,
+        values: `${value}+0x40`,
+      }))
+    evaluate(
+      [...volume('fine', 2e9, 365), ...volume('fast', 5e9, 6), ...volume('tight', 9e8, 365), ...volume('full', 0, 0)],
+      [
+        firing('PortolanStorageLow', '10m'),
+        firing('PortolanStorageLow', '35m', { pod: 'fast' }, { pod: 'tight' }, { pod: 'full' }),
+        firing('PortolanStorageFull', '5m', { pod: 'full' }),
+      ],
+    )
+    const { stdout } = helm('podMonitor.enabled=true,podMonitor.alerts=true')
+    expect(stdout).toContain('PortolanStorageFull')
+    expect(stdout).not.toContain('PortolanNewDenials')
+  })
+
   test('PortolanNewDenials fires for a first denial, but not for one that has continued for over an hour', () => {
     const [once, always] = [{ cause: 'denied' }, { cause: 'denied', source: 'scanner' }]
     evaluate(

@@ -1,6 +1,6 @@
 {{- if .Values.podMonitor.alerts }}
-{{- if not (and .Values.podMonitor.enabled .Values.podMonitor.traffic) }}
-{{- fail "podMonitor.alerts requires podMonitor.enabled and podMonitor.traffic" }}
+{{- if not .Values.podMonitor.enabled }}
+{{- fail "podMonitor.alerts requires podMonitor.enabled" }}
 {{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
@@ -10,5 +10,9 @@ metadata:
     {{- toYaml . | nindent 4 }}
     {{- end }}
 spec:
-  {{- .Files.Get "files/traffic-rules.yaml" | nindent 2 }}
+  groups:
+    {{- if .Values.podMonitor.traffic }}
+    {{- (.Files.Get "files/traffic-rules.yaml" | fromYaml).groups | toYaml | nindent 4 }}
+    {{- end }}
+    {{- (.Files.Get "files/storage-rules.yaml" | fromYaml).groups | toYaml | nindent 4 }}
 {{- end }}

@@ -1,6 +1,7 @@
 /** Routes for health, metrics, version and cluster information. */
 import Type from 'typebox'
 import { enumSchema } from '#wire/schema-parts'
+import { StorageRecord } from '#wire/storage-record'
 import type { App } from '../app'
 import type { Broker } from '../broker'
 
@@ -28,7 +29,7 @@ const Environment = Type.Object({
   nodes: Type.Integer({ description: 'Nodes with running pods' }),
 })
 
-export function addStatusRoutes(app: App, { store, metrics, version, isReadOnly }: Broker): void {
+export function addStatusRoutes(app: App, { store, storage, metrics, version, isReadOnly }: Broker): void {
   app.get(
     '/health',
     {
@@ -41,7 +42,7 @@ export function addStatusRoutes(app: App, { store, metrics, version, isReadOnly 
     },
     async (_request, reply) => {
       const { reachable, schemaReady } = await store.health()
-      const reason = reachable && !isReadOnly ? await store.writeProblem() : undefined
+      const reason = !isReadOnly && (reachable || store.engine === 'embedded') ? await store.writeProblem() : undefined
       const isWell = reachable && schemaReady && reason === undefined
       if (!isWell) reply.code(503).header('Retry-After', 5)
       return {
@@ -67,6 +68,18 @@ export function addStatusRoutes(app: App, { store, metrics, version, isReadOnly 
         .type(metrics.registry.contentType)
         .serializer(String)
         .send(await metrics.registry.metrics()),
+  )
+  app.get(
+    '/api/v1/storage',
+    {
+      config: { access: 'read' },
+      schema: {
+        tags: ['v1'],
+        summary: "Get the database's size, the free space and the days left",
+        response: { 200: StorageRecord },
+      },
+    },
+    () => storage(),
   )
   app.get(
     '/version',

@@ -1,10 +1,12 @@
-/** `portolan status`: the last report of every agent. */
+/** `portolan status`: the last report of every agent, and the broker's storage. */
 
 import type { Command } from 'commander'
 import { fitToTerminal, printTable, type TerminalStyle } from '#base/terminal'
 import { escapeControlCharacters, pluralize } from '#base/text'
 import { uncapturedReasonTexts } from '#flows/capture-gaps'
+import { printStorage, storageFix } from '#query/storage/storage-text'
 import { AgentList, type AgentRecord } from '#wire/agent-report'
+import { StorageRecord } from '#wire/storage-record'
 import type { CommandContext } from '../command'
 import { terminalStyle, wrapProse } from '../io'
 import { isDataFormat, outputOption, printData } from '../output'
@@ -13,24 +15,29 @@ import { addBrokerOptions, type BrokerFlags, openBrokerClient } from './broker-c
 type StatusFlags = BrokerFlags & { readonly output: 'text' | 'wide' | 'json' | 'yaml' }
 
 export function addStatus(program: Command, { io, end }: CommandContext): void {
-  addBrokerOptions(
-    program.command('status').description('Show the health, capture source and lost events of each agent'),
-  )
+  addBrokerOptions(program.command('status').description('Show the health of each agent and the broker’s storage'))
     .addOption(outputOption(['wide']))
     .action(async (flags: StatusFlags) => {
       const client = openBrokerClient(flags)
       const { items } = await client.getJson('/api/v1/agents', AgentList)
-      if (isDataFormat(flags.output)) io.out(printData({ items }, flags.output))
-      else if (items.length > 0) io.out(printStatus(items, flags.output === 'wide', terminalStyle(io)))
-      else
-        io.out(
-          wrapProse(
-            io,
-            `FAIL   No agent has reported to ${client.url}\nFix    Install the Helm chart, or run: portolan agent --node NAME --broker URL\n`,
-          ),
-        )
-      end(items.length > 0 && items.every(({ health }) => health === 'ok') ? 0 : 1)
+      // Brokers up to 0.2.0 lack this route.
+      const storage = await client.getJson('/api/v1/storage', StorageRecord).catch(() => undefined)
+      const noAgents = `FAIL   No agent has reported to ${client.url}\nFix    Install the Helm chart, or run: portolan agent --node NAME --broker URL\n`
+      const agents =
+        items.length > 0 ? printStatus(items, flags.output === 'wide', terminalStyle(io)) : wrapProse(io, noAgents)
+      const space = wrapProse(io, printStorageStatus(storage))
+      if (isDataFormat(flags.output)) io.out(printData({ items, storage }, flags.output))
+      // A full volume is the reason why agents are silent, so it comes first.
+      else io.out(storage?.state === 'full' ? `${space}\n${agents}` : `${agents}\n${space}`)
+      end(storage?.state !== 'full' && items.length > 0 && items.every(({ health }) => health === 'ok') ? 0 : 1)
     })
+}
+
+function printStorageStatus(storage: StorageRecord | undefined): string {
+  if (storage === undefined) return 'Storage: not reported by this broker.\n'
+  const text = `Storage: ${printStorage(storage)}\n`
+  if (storage.state !== 'full' && storage.state !== 'low') return text
+  return `${storage.state === 'full' ? 'FAIL' : 'WARN'}   ${text}Fix    ${storageFix}\n`
 }
 
 function printStatus(agents: readonly AgentRecord[], isWide: boolean, style: TerminalStyle): string {

@@ -1,4 +1,4 @@
-/** The Health view: findings with their fixes, agent status and TrafficPolicy bindings. */
+/** The Health view: findings with their fixes, agent status, storage and TrafficPolicy bindings. */
 import { useQuery } from '@tanstack/react-query'
 import type { ReactNode } from 'react'
 import type { ChecksRecord } from '#wire/analysis-record'
@@ -10,6 +10,7 @@ import { printTime } from '../parts/format'
 import { QueryResultView } from '../parts/states'
 import { Badge } from '../parts/verdict'
 import { useUrl } from '../shell/use-url'
+import { needsSpace, Storage, useStorage } from './storage'
 
 const maxFindings = 500
 
@@ -22,11 +23,14 @@ export function HealthView(): ReactNode {
   })
   const agents = useAgents(hasFlows)
   const hasAgentProblem = agents.data?.items.some(({ health }) => health !== 'ok') === true
+  const storage = useStorage(hasFlows)
   return (
     <div className="page stack">
+      {storage && needsSpace(storage) && <Storage storage={storage} />}
       {hasFlows && hasAgentProblem && <Agents agents={agents} />}
       <QueryResultView query={checks}>{({ findings }) => <Findings findings={findings} />}</QueryResultView>
       {hasFlows && !hasAgentProblem && <Agents agents={agents} />}
+      {storage && !needsSpace(storage) && <Storage storage={storage} />}
       {checks.data && checks.data.bindings.length > 0 && <Bindings bindings={checks.data.bindings} />}
     </div>
   )
