@@ -1,4 +1,5 @@
 /** The interface of a flow source, and the batch in which equal flows are added up until the next report. */
+import { addSignals, type FlowSignals } from '#flows/flow-signals'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { AgentState, ReportedFlow } from '#wire/agent-report'
 
@@ -14,7 +15,7 @@ export type FlowSource = {
   readonly close: () => void
 }
 
-type Identity = Omit<ReportedFlow, 'time' | 'starts' | 'openedAt' | 'packets' | 'bytes'>
+type Identity = Omit<ReportedFlow, 'time' | 'starts' | 'openedAt' | 'packets' | 'bytes' | 'signals'>
 
 export type FlowObservation = Pick<Identity, 'pod' | 'direction' | 'protocol' | 'peer' | 'decision'> & {
   readonly [Field in 'port' | 'failure' | 'rule' | 'service' | 'backend' | 'dnsName']: Identity[Field] | undefined
@@ -25,6 +26,9 @@ export type FlowObservation = Pick<Identity, 'pod' | 'direction' | 'protocol' | 
   readonly openedAt: Instant | undefined
   readonly packets: number | undefined
   readonly bytes: number | undefined
+  readonly lookup?: string
+  /** The batch takes ownership of this object. */
+  readonly signals?: FlowSignals | undefined
 }
 
 export type FlowBatch = {
@@ -54,6 +58,7 @@ export function createFlowBatch(): FlowBatch {
       } else {
         if (one.packets !== undefined) flow.packets = (flow.packets ?? 0) + one.packets
         if (one.bytes !== undefined) flow.bytes = (flow.bytes ?? 0) + one.bytes
+        if (one.signals !== undefined) flow.signals = addSignals(flow.signals ?? {}, one.signals)
         if (one.openedAt !== undefined) flow.openedAt = Math.max(flow.openedAt ?? 0, one.openedAt)
       }
       for (let count = 0; count < one.connections; count++) flow.starts.push(one.time - flow.time)
@@ -84,6 +89,8 @@ function newFlow(one: FlowObservation): ReportedFlow {
     openedAt,
     packets,
     bytes,
+    lookup,
+    signals,
   } = one
   const flow = {
     pod,
@@ -101,6 +108,8 @@ function newFlow(one: FlowObservation): ReportedFlow {
     openedAt,
     packets,
     bytes,
+    lookup,
+    signals,
     starts: [],
   }
   return flow satisfies Record<keyof ReportedFlow, unknown> as ReportedFlow
@@ -135,6 +144,7 @@ function canMerge(flow: ReportedFlow, one: FlowObservation): boolean {
     flow.failure === one.failure &&
     flow.rule === one.rule &&
     flow.dnsName === one.dnsName &&
+    flow.lookup === one.lookup &&
     flow.service?.address === one.service?.address &&
     flow.service?.namespace === one.service?.namespace &&
     flow.service?.name === one.service?.name &&

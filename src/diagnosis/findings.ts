@@ -5,8 +5,24 @@ export const diagnosisFindings = {
   'flow.failing': {
     severity: 'error',
     meaning:
-      'Agents recorded a connection that fails, and the finding names the cause. A warning if a policy denies it or the server is outside the cluster. A note if it failed only once or twice, or works again.',
+      'Agents recorded a connection that fails, and the finding names the cause. It did not open, got no response, was reset after a pause, or stalled. A warning if a policy denies it or under 1% fail. A note if it failed only once or twice, or has recovered.',
     fix: 'Fix the named cause: the policy, the node rule, the missing endpoints or the server.',
+  },
+  'flow.degraded': {
+    severity: 'warning',
+    meaning:
+      'Connections work, but one backend is much slower than the others or gets nearly all traffic, or at least 2% of the segments are retransmitted. Packet loss is an error.',
+    fix: 'Check the named pod, or the network between the named nodes.',
+  },
+  'flow.rollout': {
+    severity: 'warning',
+    meaning: 'Connections to a Service failed only at pods that were starting or terminating.',
+    fix: 'Add a preStop delay for terminating pods, and a readiness probe for starting ones.',
+  },
+  'flow.name-unresolved': {
+    severity: 'error',
+    meaning: 'A pod keeps looking up a name that does not exist. A warning if no Service has a similar name.',
+    fix: 'Correct the name in the configuration of the client. A Service in another namespace needs NAME.NAMESPACE.',
   },
   'flow.prediction-differs': {
     severity: 'error',

@@ -1,4 +1,5 @@
 /** The facts that an agent records about a flow beyond its addresses. Flows that differ in them are separate rows. */
+import type { FlowSignals } from './flow-signals'
 import type { Workload } from './ip-owner'
 
 export const flowFailures = ['refused', 'unanswered', 'denied'] as const
@@ -28,6 +29,8 @@ export type FlowDetail = {
   readonly backend?: FlowBackend
   /** The name that the pod resolved to the peer's address. */
   readonly dnsName?: string
+  /** A name that the pod failed to resolve. Such a flow goes to the DNS server, and counts no connection. */
+  readonly lookup?: string
   readonly failure?: FlowFailure
   /** The policy rule that denied the flow, or would have denied it in audit mode. */
   readonly rule?: string
@@ -37,6 +40,7 @@ export type FlowDetail = {
 export type CapturedFields = {
   readonly packets?: number
   readonly bytes?: number
+  readonly signals?: FlowSignals
   readonly detail?: FlowDetail
 }
 

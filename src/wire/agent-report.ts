@@ -2,6 +2,7 @@
 import Type, { type Static } from 'typebox'
 import { uncapturedReasons } from '#flows/capture-gaps'
 import { flowFailures } from '#flows/flow-detail'
+import { SignalsRecord } from './health-record'
 import { NodeStateRequest } from './node-state-record'
 import { enumSchema } from './schema-parts'
 
@@ -47,6 +48,7 @@ const ReportedFlow = Type.Object({
   ),
   backend: Type.Optional(Type.Object({ address, port })),
   dnsName: Type.Optional(name('The name that the pod resolved to the peer')),
+  lookup: Type.Optional(name('A name that the pod failed to resolve')),
   time: time('When the flow was observed'),
   starts: Type.Array(Type.Integer({ minimum: -1e11, maximum: 1e11 }), {
     description: 'One entry per connection to count: its start in microseconds after `time`',
@@ -54,6 +56,7 @@ const ReportedFlow = Type.Object({
   openedAt: Type.Optional(time('For further traffic on reported connections, when the newest of them started')),
   packets: Type.Optional(count('Packets in both directions')),
   bytes: Type.Optional(count('IP bytes in both directions')),
+  signals: Type.Optional(SignalsRecord),
 })
 
 const AgentState = Type.Object({
@@ -77,6 +80,7 @@ const AgentState = Type.Object({
       { maxItems: 1000, description: 'Running pods whose traffic is not recorded, or only in part' },
     ),
   ),
+  signals: Type.Optional(Type.Boolean({ description: 'The agent records how connections go after the handshake' })),
   nodeState: Type.Optional(Type.Boolean({ description: 'The agent answers requests for node state' })),
   repliesBypassHook: Type.Optional(
     Type.Boolean({ description: 'The network plugin can deliver packets without passing the capture hook' }),

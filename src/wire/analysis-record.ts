@@ -46,6 +46,9 @@ export const PathRecord = Type.Object({
   verdict,
   datapath: Type.String(),
   causes: Type.Array(Type.Object({ text: Type.String(), evidence })),
+  recorded: Type.Array(Type.Object({ isCurrent: Type.Boolean(), text: Type.String(), observed: Type.String() }), {
+    description: 'The failures that agents recorded on this connection',
+  }),
   notes: texts('Assumptions, and inputs that could not be read'),
   legs: Type.Array(Type.Object({ name: Type.String(), verdict, steps: Type.Array(PathStep) })),
 })

@@ -3,6 +3,7 @@ import Type, { type Static } from 'typebox'
 import type { PeerResolutionOutcome, StoredFlow } from '#flows/flow'
 import { type CalledService, type FlowBackend, flowFailures } from '#flows/flow-detail'
 import { printInstant } from '#flows/instant'
+import { SignalsRecord } from './health-record'
 import { enumSchema, nullableEnumSchema, nullableObject, nullableText } from './schema-parts'
 
 export const WorkloadRecord = Type.Unsafe<{ readonly kind: string; readonly name: string } | null>({
@@ -53,6 +54,8 @@ const Captured = Type.Partial(
     node: nullableText('The node that observed the flow'),
     packets: counter('Packets in both directions; null if the sender does not count them'),
     bytes: counter('IP bytes in both directions; null if the sender does not count them'),
+    signals: SignalsRecord,
+    lookup: Type.String({ description: 'A name that the pod failed to resolve' }),
     failure: nullableEnumSchema(flowFailures, 'Why the connection failed'),
     rule: nullableText('The recorded policy rule that denied the flow, or would have denied it in audit mode'),
     service: Type.Unsafe<CalledService | null>({
@@ -152,6 +155,8 @@ export function printFlowRecord(flow: StoredFlow): FlowRecord {
     node: detail?.node ?? null,
     packets: flow.packets ?? null,
     bytes: flow.bytes ?? null,
+    ...(flow.signals && { signals: flow.signals }),
+    ...(detail?.lookup && { lookup: detail.lookup }),
     failure: detail?.failure ?? null,
     rule: detail?.rule ?? null,
     service: calledService(flow),

@@ -1,5 +1,6 @@
 /** Responses behind the web UI's frame, map and histogram. */
 import Type, { type Static } from 'typebox'
+import { failureKinds } from '#flows/assess-health'
 import { enumSchema, nullableText } from './schema-parts'
 
 export const ServerRecord = Type.Object({
@@ -39,7 +40,7 @@ const MapEdge = Type.Object({
   serviceAddress: Type.Optional(Type.String({ description: 'Set when the flows name only the Service IP' })),
   firstSeen: Type.Optional(Type.String()),
   lastSeen: Type.Optional(Type.String()),
-  cause: Type.Optional(enumSchema(['denied', 'refused', 'unanswered', 'dropped'], 'The cause of the latest failure')),
+  cause: Type.Optional(enumSchema(failureKinds, 'The cause of the latest failure')),
   policies: Type.Optional(
     Type.Array(Type.String(), { description: 'The current policies that deny a failed connection' }),
   ),
@@ -49,7 +50,7 @@ const MapEdge = Type.Object({
   lastFailure: Type.Optional(Type.String()),
   isFailing: Type.Optional(
     Type.Boolean({
-      description: 'The last failure is within 10 minutes of the newest flow, and the connection has not recovered',
+      description: 'The connection is failing or intermittent',
     }),
   ),
   isEstimate: Type.Optional(Type.Boolean({ description: 'The counts are a proportional share of a whole day' })),

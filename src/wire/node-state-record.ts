@@ -1,5 +1,8 @@
 /** Requests for node state, their responses, and recorded failures. */
 import Type, { type Static } from 'typebox'
+import { failureKinds } from '#flows/assess-health'
+import { failureCauses } from '#flows/recorded-failure'
+import { HealthRecord } from './health-record'
 import { enumSchema } from './schema-parts'
 
 export const maxRequestAddresses = 16
@@ -29,7 +32,7 @@ const RecordedFailure = Type.Object({
   port: Type.Integer(),
   protocol: enumSchema(['TCP', 'UDP', 'SCTP'], 'Protocol'),
   backend: Type.Optional(Type.String({ description: 'IP:PORT after DNAT' })),
-  failure: enumSchema(['refused', 'unanswered', 'denied', 'dropped'], 'dropped: no reason was recorded'),
+  failure: enumSchema([...failureKinds, 'pinned'], 'dropped: no reason was recorded'),
   rule: Type.Optional(Type.String()),
   count: Type.Number({ description: 'Failures of this flow on its UTC day' }),
   lastSeen: Type.String(),
@@ -37,27 +40,22 @@ const RecordedFailure = Type.Object({
     ['answered', 'refused', 'unanswered', 'denied', 'absent', 'unknown'],
     'What the destination pod saw',
   ),
-  isRecovered: Type.Boolean({ description: 'The same connection succeeded later' }),
+  isRecovered: Type.Boolean({ description: 'The failures have ended' }),
+  name: Type.Optional(Type.String({ description: 'The name that the client resolved, or failed to resolve' })),
+  formerPod: Type.Optional(Type.String({ description: 'The deleted pod that last had the destination address' })),
+  isFromOwnNode: Type.Optional(Type.Boolean({ description: "The client is the destination pod's node" })),
+  health: Type.Optional(HealthRecord),
 })
 
-export const FailureList = Type.Object({ items: Type.Array(RecordedFailure) })
+export const FailureList = Type.Object({
+  items: Type.Array(RecordedFailure, { description: 'Connections that did not open' }),
+  signals: Type.Optional(
+    Type.Array(RecordedFailure, { description: 'Problems after the handshake, and names that do not resolve' }),
+  ),
+})
 
 export const DiagnosisRecord = Type.Object({
-  cause: enumSchema(
-    [
-      'policy',
-      'node',
-      'no-endpoints',
-      'not-listening',
-      'lost-between-nodes',
-      'reply-lost',
-      'no-reply',
-      'outside',
-      'past',
-      'unknown',
-    ],
-    'past: the connection works again, or its pod is gone',
-  ),
+  cause: enumSchema(failureCauses, 'past: the failures have ended, or the client is gone'),
   message: Type.String(),
   predicted: Type.String(),
   observed: Type.String(),

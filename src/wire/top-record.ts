@@ -1,5 +1,7 @@
 /** The response of `/api/v1/top`. */
 import Type, { type Static, type TSchema } from 'typebox'
+import { failureKinds } from '#flows/assess-health'
+import { HealthRecord, HealthStateRecord } from './health-record'
 import { enumSchema, nullableText } from './schema-parts'
 
 const End = Type.Object({
@@ -20,17 +22,16 @@ const Connection = Type.Object({
 
 const Failing = Type.Object({
   ...Connection.properties,
-  cause: enumSchema(['denied', 'refused', 'unanswered', 'dropped'], 'dropped: the cause is unknown'),
+  cause: enumSchema(failureKinds, 'dropped: the cause is unknown'),
   policies: Type.Array(Type.String(), {
     description: 'The recorded rule, or the current policies that deny the connection',
   }),
   perHour: Type.Union([Type.Number(), Type.Null()], {
     description: 'Failures per hour; null for a single observation',
   }),
-  isCurrent: Type.Boolean({
-    description:
-      'The last failure is within 10 minutes of the newest flow or the end of the range, and the connection has not recovered',
-  }),
+  isCurrent: Type.Boolean({ description: 'The state is failing or intermittent' }),
+  state: Type.Optional(HealthStateRecord),
+  health: Type.Optional(HealthRecord),
 })
 
 const ranked = <Item extends TSchema>(item: Item) => ({ total: Type.Integer(), items: Type.Array(item) })

@@ -78,8 +78,8 @@ describeBroker({ objects: feed }, (broker) => {
       .toMatchObject({
         verdict: 'dropped',
         causes: [{ text: expect.stringContaining('blackhole 10.244.2.5') }],
+        recorded: [{ isCurrent: true, observed: expect.stringContaining('5 of 5 unanswered') }],
         notes: expect.arrayContaining([
-          expect.stringMatching(/^Recorded: .*unanswered 5 times/),
           expect.stringMatching(/^Node a: the conntrack table is almost full/),
           'This path uses the live state of a and b.',
         ]),

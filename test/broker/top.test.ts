@@ -187,7 +187,7 @@ describeBroker(options, (broker) => {
         ago(300, peer, 'ALLOW'),
         ago(lastFailure + 5, peer, 'DROP'),
         ago(lastFailure, peer, 'DROP'),
-        ago(1, peer, 'ALLOW'),
+        ago(1, peer, 'ALLOW').map((one) => (peer === '10.96.0.71' ? { ...one, hits: 0, packets: 2 } : one)),
       )
     }
     const read = async (peer: string) => (await broker().read(`/api/v1/failures?to=${peer}`, reader)).items

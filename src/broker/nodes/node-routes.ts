@@ -2,6 +2,7 @@
 import Type from 'typebox'
 import { Failure } from '#base/failure'
 import { canonicalIp } from '#base/ip'
+import { isHandshakeFailure } from '#flows/assess-health'
 import { AgentParams } from '#wire/agent-report'
 import { timeParameter } from '#wire/flow-query'
 import {
@@ -17,7 +18,8 @@ import { mayReadNodeState } from '../auth/caller'
 import type { Broker } from '../broker'
 import { sendProblem } from '../http/send-problem'
 import { readAccessConfig, readFlowFilter, strictQuerySchema } from '../routes/v1-parameters'
-import { readFailures, recentFailureMicros } from './read-failures'
+import { recentFailureMicros } from './read-dependencies'
+import { readFailures } from './read-failures'
 
 export function addNodeRoutes(app: App, broker: Broker): void {
   app.get(
@@ -81,7 +83,9 @@ export function addNodeRoutes(app: App, broker: Broker): void {
       if (filter === undefined) return reply
       const { until, since = (until ?? broker.clock.now()) - recentFailureMicros } = filter
       const to = parseAddresses('to', destinations, maxFailureDestinations)
-      return { items: (await readFailures(broker, { since, until, to })) as never }
+      const all = await readFailures(broker, { since, until, to })
+      const items = all.filter(({ failure }) => isHandshakeFailure(failure))
+      return { items, signals: all.filter((one) => !items.includes(one)) } as never
     },
   )
 }

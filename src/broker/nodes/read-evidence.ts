@@ -9,23 +9,26 @@ import type { PathRequest } from '#diagnosis/path/path'
 import type { NodeSnapshot } from '#model/node-snapshot'
 import { openSnapshot } from '#sources/snapshot-codec'
 import type { Broker } from '../broker'
-import { readFailures, recentFailureMicros } from './read-failures'
+import { recentFailureMicros } from './read-dependencies'
+import { readFailures } from './read-failures'
 
 /** Parsing rules blocks the broker, so it reads fewer nodes than the command line does. */
 const maxNodes = 4
 
-/** Returns the context unchanged if no agent reports. `withFailures` also reads the recent failures of the connection. */
+/** Returns the context unchanged if there is no evidence. `withFailures` also reads the recent failures of the connection. */
 export async function withNodesOfPath(
   broker: Broker,
   context: Context,
   { withFailures = false, ...request }: PathRequest & { readonly withFailures?: boolean },
 ): Promise<Context> {
   const hasAgents = (await broker.store.agents.list()).some(({ state }) => state.nodeState !== undefined)
-  const wanted = hasAgents ? tryEvidenceOfPath(context, request) : undefined
+  const wanted = hasAgents || withFailures ? tryEvidenceOfPath(context, request) : undefined
   if (wanted === undefined) return context
   const since = broker.clock.now() - recentFailureMicros
   const failures = withFailures ? await readFailures(broker, { since, ...wanted.failures }) : undefined
-  const names = [...new Set([...wanted.nodes, ...wanted.nodesOfFailures(failures ?? [])])].slice(0, maxNodes)
+  if (!hasAgents && !failures?.length) return context
+  const needed = hasAgents ? [...wanted.nodes, ...wanted.nodesOfFailures(failures ?? [])] : []
+  const names = [...new Set(needed)].slice(0, maxNodes)
   const snapshots = new Map<string, () => NodeSnapshot>()
   const gaps: NodeGap[] = []
   for (const { node, snapshot, gap = '' } of await Promise.all(names.map((name) => broker.nodes.read(name, {})))) {

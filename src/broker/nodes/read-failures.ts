@@ -1,99 +1,170 @@
-/** Reads failed connections, each joined with what its destination recorded and with any later success. */
+/** Reads failed connections, each joined with what its destination recorded and with the health of its dependency. */
 import { printEndpoint } from '#base/ip'
+import { assessHealth, isCurrent, isHandshakeFailure } from '#flows/assess-health'
+import type { AssessedDependency } from '#flows/dependency-health'
 import type { FlowCondition } from '#flows/filter'
 import type { StoredFlow } from '#flows/flow'
-import { type Instant, microsPerSecond, printInstant } from '#flows/instant'
+import { type FlowHistory, failuresOf, openedOf, wholeDayHistory } from '#flows/flow-history'
+import { groupKeyOf } from '#flows/group-dependencies'
+import { type Instant, microsPerSecond, parseInstant, printInstant } from '#flows/instant'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import type { Broker } from '../broker'
+import { lastFailureOf, readDependencies, withPodPhases } from './read-dependencies'
 
-/** The default time range. */
-export const recentFailureMicros = 15 * 60 * microsPerSecond
 const maxFailures = 50
 const maxRows = 5000
 /** Both agents wait 5 s for a reply before they report a failure. */
 const reportDelayMicros = 8 * microsPerSecond
-/** A repeated failure has stopped after three of its average intervals, or after this time at the latest. */
-const maxPauseMicros = 30 * microsPerSecond
 /** The two ends record slightly different times for one connection. */
 const toleranceMicros = microsPerSecond / 2
 
+type Range = { readonly since: Instant; readonly until?: Instant | undefined; readonly to: readonly string[] }
+
 /** The newest failure for each client workload, node and destination. An empty `to` selects every destination. */
-export async function readFailures(
-  broker: Broker,
-  range: { since: Instant; until?: Instant | undefined; to: readonly string[] },
-): Promise<RecordedFailure[]> {
-  const { since, until, to } = range
-  const terms: { anyOf: readonly FlowCondition[] }[] = [{ anyOf: [{ field: 'decision', decision: 'DROP' }] }]
-  if (to.length > 0) terms.push({ anyOf: to.map((address) => ({ field: 'ip', side: 'to', address })) })
-  const { rows } = await broker.store.flows({ terms, since, ...(until !== undefined && { until }) }, { limit: maxRows })
+export async function readFailures(broker: Broker, { since, until, to }: Range): Promise<RecordedFailure[]> {
+  const terms = to.length > 0 ? [{ anyOf: to.map((address) => ({ field: 'ip', side: 'to', address }) as const) }] : []
+  const filter = { terms, since, ...(until !== undefined && { until }) }
+  const dropped = { ...filter, terms: [{ anyOf: [{ field: 'decision', decision: 'DROP' } as const] }, ...terms] }
+  const { rows } = await broker.store.flows(dropped, { limit: maxRows })
+  const assessed = (await readDependencies(broker, filter))
+    .filter((one) => lastFailureOf(one) >= since)
+    .sort((a, b) => lastFailureOf(b) - lastFailureOf(a))
   const newest = new Map<string, StoredFlow>()
   for (const flow of rows.toSorted((a, b) => b.lastSeen - a.lastSeen)) {
     const { pod, peer, direction, detail } = flow
-    // Skip most ingress rows: the client's row already describes a failure between pods, and failures from a node are mostly startup
-    // probes.
-    if (direction === 'INGRESS' && peer !== null) continue
-    const ends = direction === 'EGRESS' ? [flow.peerAddress, flow.peerPort, detail?.backend?.address] : [flow.ownPort]
+    // The client's row already describes a failure between pods.
+    if (direction === 'INGRESS' && peer?.kind === 'pod') continue
+    const ends =
+      direction === 'EGRESS' ? [flow.peerAddress, flow.peerPort, detail?.backend?.address] : [groupKeyOf(flow)]
     const key = [pod.namespace, pod.workload?.name ?? pod.name, detail?.node, direction, flow.protocol, ...ends].join()
     if (!newest.has(key) && newest.size < maxFailures) newest.set(key, flow)
   }
-  const failures: RecordedFailure[] = []
-  for (const flow of newest.values()) failures.push(...[(await describeFailure(broker, flow)) ?? []].flat())
-  return failures.filter((one) => !one.isRecovered || !failures.some((other) => supersedes(other, one)))
+  const keys = new Set([...newest.values()].map(groupKeyOf))
+  const later = assessed.filter(({ health }) => !isHandshakeFailure(health.kind)).slice(0, maxFailures)
+  const dependencies = new Map<string, AssessedDependency>()
+  for (const one of assessed)
+    if (keys.has(one.key) || later.includes(one)) dependencies.set(one.key, await withPodPhases(broker, one))
+  const failures: (RecordedFailure | undefined)[] = []
+  for (const flow of newest.values())
+    failures.push(await describeHandshake(broker, flow, dependencies.get(groupKeyOf(flow)), until))
+  for (const { key } of later) failures.push(describeSignals(dependencies.get(key)))
+  // Probes fail until a pod has started, so those that have ended are not worth a note.
+  const known = failures.flatMap((one) => (one === undefined || (one.isFromOwnNode && one.isRecovered) ? [] : one))
+  return known.filter((one) => !one.isRecovered || !known.some((other) => supersedes(other, one)))
 }
 
 /** Whether one failure replaces another of the same connection. One that has ended must not hide one that is still occurring. */
 function supersedes(current: RecordedFailure, ended: RecordedFailure): boolean {
-  const keyOf = ({ source, destination, port, protocol }: RecordedFailure): string =>
-    [source, destination, port, protocol].join()
+  const keyOf = ({ source, destination, port, protocol, failure, name }: RecordedFailure): string =>
+    [source, destination, port, protocol, failure === 'unresolved' && name].join()
   return !current.isRecovered && keyOf(current) === keyOf(ended)
 }
 
-/** Converts a flow to a recorded failure. Returns undefined if it lacks addresses or ports, or its client cannot be identified. */
+/** Describes the failure of a flow or of its dependency. Returns undefined if neither has one. */
 export async function describeFailure(broker: Broker, flow: StoredFlow): Promise<RecordedFailure | undefined> {
-  const { pod, peer, peerAddress, detail, protocol, lastSeen } = flow
+  const found = (await readDependencies(broker, { terms: [] })).find(({ own, atServers }) =>
+    [...own, ...atServers].some((one) => groupKeyOf(one.flow) === groupKeyOf(flow)),
+  )
+  const dependency = found && (await withPodPhases(broker, found))
+  if (flow.decision === 'DROP') return describeHandshake(broker, flow, dependency, undefined)
+  return dependency && !isHandshakeFailure(dependency.health.kind) ? describeSignals(dependency) : undefined
+}
+
+type Ends = Omit<RecordedFailure, 'failure' | 'count' | 'lastSeen' | 'arrival' | 'isRecovered'>
+
+/** Returns undefined if the flow lacks addresses or ports, or its client cannot be identified. */
+function endsOf(flow: StoredFlow): Ends | undefined {
+  const { pod, peer, peerAddress, detail, protocol, outcome } = flow
   const isEgress = flow.direction === 'EGRESS'
   const [source, destination] = isEgress ? [pod.address, peerAddress] : [peerAddress, pod.address]
   const port = isEgress ? flow.peerPort : flow.ownPort
   if (!source || !destination || !port || !['TCP', 'UDP', 'SCTP'].includes(protocol)) return undefined
   // Skip a client whose IP had no certain owner, because its path would start at the pod that has the IP now.
-  if (!isEgress && flow.outcome?.kind === 'rejected') return undefined
+  if (!isEgress && outcome?.kind === 'rejected') return undefined
   const client = isEgress ? pod : peer?.kind === 'pod' ? peer : undefined
   const backend = isEgress ? detail?.backend : undefined
-  const later = await flowsSince(broker, lastSeen, [
-    { field: 'reporter', name: pod.name, ...(pod.namespace !== null && { namespace: pod.namespace }) },
-    { field: 'direction', direction: flow.direction },
-    { field: 'ip', side: isEgress ? 'to' : 'from', address: peerAddress ?? '' },
-    { field: 'port', port },
-    { field: 'protocol', protocol },
-  ])
-  const isSameBackend = (other: StoredFlow): boolean =>
-    backend === undefined || other.detail?.backend?.address === backend.address
-  const atServer: ServerRecord = isEgress
-    ? await readServerRecord(broker, flow, backend ?? { address: destination, port })
-    : { arrival: detail?.failure ?? 'unknown' }
-  const rule = detail?.rule ?? atServer.rule
+  const former = outcome?.kind === 'rejected' && outcome.reason === 'ended-before' ? outcome.nearest : undefined
+  const name = detail?.lookup ?? (peer === null ? detail?.dnsName : undefined)
   return {
     ...(client && { pod: `${client.namespace}/${client.name}` }),
     ...(backend && { backend: printEndpoint(backend.address, backend.port) }),
-    ...(rule !== undefined && { rule }),
+    ...(name !== undefined && { name }),
+    ...(former?.kind === 'pod' && { formerPod: `${former.namespace}/${former.name}` }),
+    ...(!isEgress && peer?.kind === 'node' && peer.name === detail?.node && { isFromOwnNode: true }),
     source,
     destination,
     port,
     protocol,
+  }
+}
+
+function describeSignals(dependency: AssessedDependency | undefined): RecordedFailure | undefined {
+  const ends = dependency && endsOf(dependency.flow)
+  if (dependency === undefined || ends === undefined) return undefined
+  const { kind: failure, failed: count, lastFailure: lastSeen, state } = dependency.health
+  const { health } = dependency
+  return { ...ends, failure, count, lastSeen, arrival: 'unknown', isRecovered: !isCurrent(state), health }
+}
+
+async function describeHandshake(
+  broker: Broker,
+  flow: StoredFlow,
+  dependency: AssessedDependency | undefined,
+  until: Instant | undefined,
+): Promise<RecordedFailure | undefined> {
+  const { detail, lastSeen } = flow
+  const ends = endsOf(flow)
+  if (ends === undefined) return undefined
+  const health = dependency && isHandshakeFailure(dependency.health.kind) ? dependency.health : undefined
+  const atServer: ServerRecord =
+    flow.direction === 'EGRESS'
+      ? await readServerRecord(broker, flow, detail?.backend ?? { address: ends.destination, port: ends.port })
+      : { arrival: detail?.failure ?? 'unknown' }
+  const rule = detail?.rule ?? atServer.rule
+  return {
+    ...ends,
+    ...(rule !== undefined && { rule }),
+    ...(health && { health }),
     failure: detail?.failure ?? 'dropped',
     count: flow.hits,
     lastSeen: printInstant(lastSeen),
     arrival: atServer.arrival,
-    isRecovered: later.some((other) => isSameBackend(other) && provesRecovery(other, flow, broker.clock.now())),
+    isRecovered: await hasEnded(broker, flow, dependency, Math.min(until ?? broker.clock.now(), broker.clock.now())),
   }
 }
 
-/** Traffic on a connection that was already open also extends an allowed row, so the failures must have stopped as well. */
-function provesRecovery(other: StoredFlow, failure: StoredFlow, now: Instant): boolean {
-  if (other.decision === 'DROP' || other.lastSeen <= failure.lastSeen) return false
-  if (other.firstSeen > failure.lastSeen) return true
-  const interval = (failure.lastSeen - failure.firstSeen) / Math.max(failure.hits - 1, 1)
-  return now - failure.lastSeen > reportDelayMicros + Math.min(3 * interval, maxPauseMicros)
+/** The newest failure of a dependency has its state. One at another backend or node can have ended before. */
+async function hasEnded(
+  broker: Broker,
+  flow: StoredFlow,
+  dependency: AssessedDependency | undefined,
+  now: Instant,
+): Promise<boolean> {
+  if (dependency !== undefined) {
+    const { state, kind, since } = dependency.health
+    if (!isCurrent(state) || !isHandshakeFailure(kind) || flow.lastSeen < (parseInstant(since) ?? 0)) return true
+    if (flow.lastSeen >= lastFailureOf(dependency) - toleranceMicros) return false
+  }
+  const { pod, peerAddress, protocol, direction, detail } = flow
+  const histories: readonly FlowHistory[] =
+    dependency?.own.filter((one) => one.flow.detail?.node === detail?.node) ??
+    [
+      flow,
+      ...(await flowsSince(broker, flow.lastSeen, [
+        { field: 'reporter', name: pod.name, ...(pod.namespace !== null && { namespace: pod.namespace }) },
+        { field: 'direction', direction },
+        { field: 'ip', side: direction === 'EGRESS' ? 'to' : 'from', address: peerAddress ?? '' },
+        { field: 'port', port: (direction === 'EGRESS' ? flow.peerPort : flow.ownPort) ?? 0 },
+        { field: 'protocol', protocol },
+        { field: 'decision', decision: 'ALLOW' },
+      ])),
+    ].map(wholeDayHistory)
+  const backend = direction === 'EGRESS' ? detail?.backend?.address : undefined
+  const isSameBackend = (one: FlowHistory): boolean =>
+    direction === 'INGRESS' || one.flow.detail?.backend?.address === backend
+  const failures = histories.filter(isSameBackend).flatMap(failuresOf)
+  const opened = histories.filter((one) => backend === undefined || isSameBackend(one)).flatMap(openedOf)
+  return !isCurrent(assessHealth({ failures, opened, endsBySilence: dependency !== undefined }, now).state)
 }
 
 async function flowsSince(

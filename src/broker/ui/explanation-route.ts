@@ -48,7 +48,7 @@ export function addExplanationRoute(app: App, backend: UiBackend, broker: Broker
     const { context: objects } = requireObjects(backend)
     const flow = await findFlow(broker, query, reply)
     if (flow === undefined) return reply
-    const failure = flow.decision === 'DROP' ? await describeFailure(broker, flow) : undefined
+    const failure = await describeFailure(broker, flow)
     if (failure === undefined)
       return sendProblem(reply, 'not-found', 'This flow is not a failed TCP, UDP or SCTP connection.')
     const context = mayReadNodeState(reply.request)

@@ -16,6 +16,7 @@ import { MapRecord } from '#wire/map-record'
 import { Problem } from '#wire/problem'
 import { enumSchema } from '#wire/schema-parts'
 import type { App } from '../app'
+import { readDependenciesOfRange } from '../nodes/read-dependencies'
 import { flowParameters, readAccessConfig, strictQuerySchema } from '../routes/v1-parameters'
 import { readTrafficFilter } from './traffic-filter'
 import { requireBroker, requireObjects, type UiBackend } from './ui-backend'
@@ -66,13 +67,20 @@ export async function readObservedMap(
   filter: TrafficFilter,
   visible: readonly string[] | undefined,
 ): Promise<NetworkMap> {
-  const { store, clock } = requireBroker(backend)
-  const [{ sums, isTruncated, asOf }, newest = 0] = await Promise.all([
+  const broker = requireBroker(backend)
+  const { store, clock } = broker
+  const [{ sums, isTruncated, asOf }, newest = 0, dependencies] = await Promise.all([
     store.traffic.sums(filter, maxSums, clock.now()),
     // A namespaced caller gets the current time, because the newest flow may belong to a namespace that it cannot read.
     visible === undefined ? store.traffic.newest() : clock.now(),
+    readDependenciesOfRange(broker, filter),
   ])
-  const recorded = observedMap(sums, await directoryFor(backend, sums, visible), Math.min(newest, filter.until))
+  const recorded = observedMap(
+    sums,
+    await directoryFor(backend, sums, visible),
+    Math.min(newest, filter.until),
+    dependencies,
+  )
   // Only cluster-wide callers get causes, because a cause can name a policy of another namespace.
   const map =
     visible === undefined && recorded.edges.some(({ cause }) => cause)

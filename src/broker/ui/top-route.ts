@@ -8,6 +8,7 @@ import { enumSchema } from '#wire/schema-parts'
 import { TopRecord } from '#wire/top-record'
 import type { App } from '../app'
 import type { Broker } from '../broker'
+import { readDependenciesOfRange } from '../nodes/read-dependencies'
 import { flowParameters, readAccessConfig, strictQuerySchema } from '../routes/v1-parameters'
 import { readCaptureGaps } from './capture-gaps'
 import { directoryFor } from './map-route'
@@ -37,8 +38,9 @@ export function addTopRoute(app: App, backend: UiBackend, broker: Broker): void 
     const filter = readTrafficFilter(others, broker, reply)
     if (filter === undefined) return reply
     const visible = caller?.namespaces
-    const [activity, captureGaps] = await Promise.all([
+    const [activity, dependencies, captureGaps] = await Promise.all([
       broker.store.traffic.activity(filter, broker.clock.now()),
+      readDependenciesOfRange(broker, filter),
       readCaptureGaps(broker, visible === undefined),
     ])
     // A namespaced caller gets no cluster objects, because causes would reveal the policies of other namespaces.
@@ -46,7 +48,7 @@ export function addTopRoute(app: App, backend: UiBackend, broker: Broker): void 
     const directory = await directoryFor(backend, activity.series, visible)
     const known = visible === undefined ? activity : clampTimesToRange(activity, broker.clock.now())
     return {
-      ...queryTop(context, directory, known, { by: by === 'connections' ? by : 'bytes', limit }),
+      ...queryTop(context, directory, { ...known, dependencies }, { by: by === 'connections' ? by : 'bytes', limit }),
       captureGaps,
     }
   })

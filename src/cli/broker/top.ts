@@ -4,7 +4,8 @@ import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
 import { printTable } from '#base/terminal'
 import { escapeControlCharacters, pluralize } from '#base/text'
-import { currentFailureMicros } from '#query/map/network-map'
+import { currentFailureMicros } from '#flows/assess-health'
+import { printShare } from '#flows/health-text'
 import { printAge, printBytes, printCause, printMapNode, printRate } from '#query/map/traffic-text'
 import { parseTimeOrAge } from '#wire/flow-query'
 import { type TopConnection, TopRecord } from '#wire/top-record'
@@ -95,12 +96,15 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
       : largest.total === 0
         ? 'UNKNOWN  No flows were recorded in this range'
         : `${statusOf(top) === 0 ? 'OK    ' : 'UNKNOWN '} No failures ${when} among ${pluralize(largest.total, 'recorded connection')}`
-  const causes = failing.items.filter(({ policies }) => policies.length > 0 && (only ?? 'failing') === 'failing')
+  const causes = (only ?? 'failing') === 'failing' ? failing.items : []
   const head = [
     verdict,
-    ...causes.map(
-      (one) => `Cause  ${printMapNode(one.from)} to ${printMapNode(one.to)}: ${printCause(one.cause, one.policies)}`,
-    ),
+    ...causes.flatMap(({ from, to, cause, policies, health, isCurrent }) => {
+      const pair = `${printMapNode(from)} to ${printMapNode(to)}`
+      if (policies.length > 0) return `Cause  ${pair}: ${printCause(cause, policies)}`
+      return isCurrent && health !== undefined ? `Seen   ${pair}: ${printShare(health)}` : []
+    }),
+    ...(causes.some(({ isCurrent }) => isCurrent) ? ['Next   Run portolan check --broker for causes and fixes.'] : []),
     ...(top.newestFlow === null ? [] : [`Data   The newest flow was recorded ${ago(top.newestFlow)}.`]),
     ...[...top.captureGaps, ...top.notes].map((note) => `Note   ${note}`),
   ]
@@ -116,7 +120,7 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
         String(one.connections),
         printRate(one.perHour),
         ago(one.firstSeen),
-        one.isCurrent ? 'ongoing' : ago(one.lastSeen),
+        one.state === 'intermittent' ? one.state : one.isCurrent ? 'ongoing' : ago(one.lastSeen),
       ]),
     ),
     ...section(

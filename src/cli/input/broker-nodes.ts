@@ -88,7 +88,8 @@ async function readFailures(
     ...(until && { until }),
     ...(to && { to: [...new Set(to)].slice(0, maxFailureDestinations).join() }),
   })
-  return (await unlessOld(client.getJson(`/api/v1/failures?${query}`, FailureList)))?.items
+  const list = await unlessOld(client.getJson(`/api/v1/failures?${query}`, FailureList))
+  return list && [...list.items, ...(list.signals ?? [])]
 }
 
 /** Returns undefined if the broker is too old to have the route. */

@@ -1,47 +1,31 @@
 /** Gives one cause for a recorded failure, from the predicted path and from what each end observed. */
-import { type ObjectRef, printOrigin, printRef } from '#base/finding'
+import { printOrigin, printRef } from '#base/finding'
 import { printEndpoint } from '#base/ip'
-import { joinWithLimit, pluralize } from '#base/text'
+import { pluralize } from '#base/text'
 import type { Context } from '#context/context'
 import { QueryError } from '#context/query-error'
 import { parseProtocol } from '#context/targets/target-syntax'
+import { isHandshakeFailure } from '#flows/assess-health'
+import { printShare } from '#flows/health-text'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import { keyOf } from '#model/meta'
 import type { OneWayPath } from '#model/path'
 import type { Reason, VerdictKind } from '#model/trace'
 import { type PathReport, type PathRequest, queryPath } from '../path/path'
+import type { Cause } from './failure-cause'
 import { addressedService, endpointAddresses, ipOfEndpoint, readyAddresses } from './failure-service'
+import { deletedPodCause, droppedOnNodeCause, endedCause, rolloutCause, signalCause } from './health-cause'
 import { nodeStateOf } from './node-state'
+import { refusalCause } from './refusal-cause'
 import { findUnmodeledFault } from './unmodeled-fault'
 
-export type FailureCause =
-  | 'policy'
-  | 'node'
-  | 'no-endpoints'
-  | 'not-listening'
-  | 'lost-between-nodes'
-  | 'reply-lost'
-  | 'no-reply'
-  | 'outside'
-  | 'past'
-  | 'unknown'
-
-export type Diagnosis = {
-  readonly cause: FailureCause
-  readonly message: string
+export type Diagnosis = Cause & {
   readonly predicted: string
   readonly observed: string
   /** The prediction allows the connection, although it still fails. */
   readonly disagrees: boolean
   readonly evidence: string[]
-  readonly hint: string
-  /** The node with the fault, and the code of its finding. There is no code if its Service rules are stale or missing. */
-  readonly fault?: { readonly node: string; readonly code: string | undefined }
-  /** The policy that denies the connection. */
-  readonly policy?: ObjectRef | undefined
 }
-
-type Cause = Pick<Diagnosis, 'cause' | 'message' | 'hint' | 'fault' | 'policy'> & { readonly evidence?: string[] }
 
 export function pathOfFailure({ pod, source, destination, port, protocol, backend }: RecordedFailure): PathRequest {
   return {
@@ -56,6 +40,8 @@ export function pathOfFailure({ pod, source, destination, port, protocol, backen
 
 export function explainFailure(context: Context, failure: RecordedFailure): Diagnosis {
   const observed = observationOf(failure)
+  const known = causeWithoutPath(context, failure)
+  if (known !== undefined) return { evidence: [], ...known, predicted: notPredicted, observed, disagrees: false }
   let report: PathReport
   try {
     report = queryPath(context, pathOfFailure(failure))
@@ -89,7 +75,19 @@ export function explainFailure(context: Context, failure: RecordedFailure): Diag
   return { evidence: [], ...cause, predicted, observed, disagrees }
 }
 
-function observationOf({ failure, arrival, count, lastSeen, isRecovered, backend }: RecordedFailure): string {
+export const notPredicted = 'not needed, because the recorded traffic shows the cause'
+
+function causeWithoutPath(context: Context, failure: RecordedFailure): Cause | undefined {
+  const { health, isFromOwnNode, destination } = failure
+  const server = isFromOwnNode ? nodeStateOf(context).network.podsByIp.get(destination) : undefined
+  if (isFromOwnNode && context.cluster.pods.get(server?.name ?? '')?.isReady !== true)
+    return { cause: 'past', message: 'these are the probes of a pod that is not ready', hint: 'check the pod’s events' }
+  const rollout = rolloutCause(context, failure)
+  if (rollout !== undefined || isHandshakeFailure(failure.failure)) return rollout ?? deletedPodCause(context, failure)
+  return health && signalCause(context, failure, health)
+}
+
+function observationOf({ failure, arrival, count, lastSeen, isRecovered, backend, health }: RecordedFailure): string {
   const arrivals = {
     absent: 'saw no packet',
     answered: 'replied',
@@ -99,10 +97,10 @@ function observationOf({ failure, arrival, count, lastSeen, isRecovered, backend
   }
   const atServer =
     arrival === 'unknown' ? '' : `; the destination${backend === undefined ? '' : ` ${backend}`} ${arrivals[arrival]}`
-  return `${failure} ${pluralize(count, 'time')}, last at ${lastSeen.replace(/\.\d+/, '')}${atServer}${isRecovered ? '; it succeeded later' : ''}`
+  const counts = health === undefined ? `${failure} ${pluralize(count, 'time')}` : printShare(health)
+  return `${counts}, last at ${lastSeen.replace(/\.\d+/, '')}${atServer}${isRecovered ? '; it has ended' : ''}`
 }
 
-const listenHint = 'check the targetPort, and that the program listens on the pod’s IP rather than on 127.0.0.1'
 const policyHint = 'if the connection is intended, add a rule that allows it'
 
 /** Describes a denial that an agent recorded. The rule comes from the node that enforced it, which can be the destination's. */
@@ -147,7 +145,7 @@ function predictedCause(context: Context, failure: RecordedFailure, { verdict, s
     return { cause: 'policy', message: reason.sentence, evidence, hint: policyHint, policy: reason.object }
   if (service === undefined && reason.code === 'path.no-holder')
     return {
-      cause: 'past',
+      cause: failure.health === undefined || failure.isRecovered ? 'past' : 'deleted-pod',
       message: `no pod has ${failure.destination} any more`,
       hint: 'make the client resolve the name again',
     }
@@ -166,12 +164,6 @@ function predictedCause(context: Context, failure: RecordedFailure, { verdict, s
     hint,
     fault: { node, code },
   }
-}
-
-/** `IP:PORT`, followed by the pod that has the IP. */
-function listenerOf(context: Context, endpoint: string): string {
-  const pod = nodeStateOf(context).network.podsByIp.get(ipOfEndpoint(endpoint) ?? '')
-  return pod === undefined ? endpoint : `${endpoint} in pod ${pod.name}`
 }
 
 function observedCause(context: Context, failure: RecordedFailure, { walk }: PathReport): Cause {
@@ -204,30 +196,16 @@ function observedCause(context: Context, failure: RecordedFailure, { walk }: Pat
       fault: { node: from, code: undefined },
     }
   const isFormerEndpoint = service !== undefined && !readyAddresses(context, service).includes(ip)
-  if (failure.isRecovered || (isFormerEndpoint && backend !== undefined))
-    return {
-      cause: 'past',
-      message: failure.isRecovered ? 'it works again' : `${target} is no longer an endpoint`,
-      hint: 'no action is needed unless it fails again',
-    }
+  if (failure.isRecovered) return endedCause(failure)
+  if (isFormerEndpoint && backend !== undefined)
+    return { ...endedCause(failure), message: `${target} is no longer an endpoint` }
   const name = server === undefined ? target : `pod ${server.name} (${target})`
   if (arrival === 'refused' || (failure.failure === 'refused' && server !== undefined && arrival !== 'absent'))
-    return {
-      cause: 'not-listening',
-      message: `nothing listens on ${listenerOf(context, target)}`,
-      hint: listenHint,
-    }
+    return refusalCause(context, failure, [target])
   // A reset removes the conntrack entry, so the backend of a refused connection is often not recorded.
   const backends = walk.request.targets.map(({ address }) => address)
   if (failure.failure === 'refused' && service !== undefined && backend === undefined && backends.length > 0)
-    return {
-      cause: 'not-listening',
-      message: `nothing listens on ${backends.length > 1 ? 'at least one of ' : ''}${joinWithLimit(
-        backends.map((one) => listenerOf(context, one)),
-        3,
-      )}`,
-      hint: listenHint,
-    }
+    return refusalCause(context, failure, backends)
   if (arrival === 'unanswered')
     return {
       cause: 'no-reply',
@@ -246,6 +224,8 @@ function observedCause(context: Context, failure: RecordedFailure, { walk }: Pat
       message: `the packets left the client on node ${from} and never reached ${name} on node ${server.node}`,
       hint: 'check the network between the nodes: security groups, source and destination checks, and the tunnel’s port',
     }
+  const dropped = from === undefined ? undefined : droppedOnNodeCause(context, failure, from)
+  if (dropped !== undefined) return dropped
   if (walk.request.verdict.because[0].code === 'path.left-cluster')
     return {
       cause: 'outside',

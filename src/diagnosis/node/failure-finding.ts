@@ -5,11 +5,12 @@ import type { ExplainFinding } from '#analysis/service/explanation'
 import { type ObjectRef, printRef } from '#base/finding'
 import { printEndpoint } from '#base/ip'
 import type { Context } from '#context/context'
+import { minRepeats } from '#flows/assess-health'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import { idOfCause } from '#model/cause'
 import { keyOf, refOf } from '#model/meta'
 import { diagnosisFinding } from '../findings'
-import { type Diagnosis, explainFailure } from './explain-failure'
+import { type Diagnosis, explainFailure, notPredicted } from './explain-failure'
 import { addressedService, ipOfEndpoint, servicesOfFailure } from './failure-service'
 import { nodeStateOf } from './node-state'
 
@@ -17,12 +18,6 @@ import { nodeStateOf } from './node-state'
 export type CausedFinding<Cause> = { readonly finding: ExplainFinding; readonly cause: Cause | undefined }
 
 type Candidate = ExplainFinding & { readonly related?: readonly ExplainFinding[] }
-
-/**
- * A failure is reported as a problem only after this many attempts, because a single one can come from a pod that was starting or
- * stopping.
- */
-const minRepeats = 3
 
 export function failureFinding<Cause extends Candidate>(
   context: Context,
@@ -34,19 +29,28 @@ export function failureFinding<Cause extends Candidate>(
   const [namespace = '', name = ''] = failure.pod?.split('/') ?? []
   const service = addressedService(context, failure)
   const address = printEndpoint(failure.destination, failure.port)
-  const target = `${service === undefined ? address : `Service ${keyOf(service.meta)} port ${failure.port}`}/${failure.protocol}`
+  const named = failure.name === undefined ? address : `${failure.name} (${failure.destination}) port ${failure.port}`
+  const isLookup = failure.failure === 'unresolved'
+  const target = isLookup
+    ? `${failure.name}`
+    : `${service === undefined ? named : `Service ${keyOf(service.meta)} port ${failure.port}`}/${failure.protocol}`
   const services = servicesOfFailure(context, failure).map(({ meta }) => refOf(meta))
-  const isCertain = cause === 'node' || cause === 'no-endpoints'
-  const isRepeated = failure.count >= minRepeats && cause !== 'past'
-  const mayBeIntended = cause === 'policy' || cause === 'outside' || cause === 'unknown'
+  const subject = `connections${failure.pod === undefined ? ` from ${failure.source}` : ''} to ${target}`
+  const symptom = isLookup
+    ? `${cause === 'past' ? 'could not' : 'cannot'} resolve ${target}`
+    : `${subject} ${verbOf(failure, cause)}`
   const finding: ExplainFinding = {
-    ...diagnosisFinding(disagrees ? 'flow.prediction-differs' : 'flow.failing', {
+    ...diagnosisFinding(disagrees ? 'flow.prediction-differs' : (codes[cause] ?? 'flow.failing'), {
       ...(failure.pod !== undefined && { object: { kind: 'Pod', namespace, name } }),
-      message: `connections${failure.pod === undefined ? ` from ${failure.source}` : ''} to ${target} ${cause === 'past' ? 'failed' : 'fail'}: ${message}`,
+      message: `${symptom}: ${message}`,
       hint,
     }),
-    severity: isCertain || (isRepeated && !mayBeIntended) ? 'error' : isRepeated ? 'warning' : 'info',
-    evidence: [`Predicted: ${predicted}`, `Observed: ${observed}`, ...evidence],
+    severity: severityOf(failure, cause),
+    evidence: [
+      ...(predicted === notPredicted ? [] : [`Predicted: ${predicted}`]),
+      `Observed: ${observed}`,
+      ...evidence,
+    ],
     observation: `${failure.pod ?? failure.source} to ${target}: ${observed}`,
     causeId: causeIdOf(context, { failure, diagnosis, services }),
   }
@@ -56,6 +60,37 @@ export function failureFinding<Cause extends Candidate>(
     if (found !== undefined) return { finding, cause: found }
   }
   return { finding, cause: undefined }
+}
+
+const codes: Partial<Record<Diagnosis['cause'], Parameters<typeof diagnosisFinding>[0]>> = {
+  'slow-backend': 'flow.degraded',
+  'packet-loss': 'flow.degraded',
+  'pinned-load': 'flow.degraded',
+  rollout: 'flow.rollout',
+  unresolved: 'flow.name-unresolved',
+  'unknown-name': 'flow.name-unresolved',
+}
+
+function verbOf({ health, isRecovered }: RecordedFailure, cause: Diagnosis['cause']): string {
+  if (cause === 'past' || (cause === 'rollout' && isRecovered)) return 'failed'
+  if (codes[cause] === 'flow.degraded') return cause === 'pinned-load' ? 'are unbalanced' : 'are degraded'
+  return health?.state === 'intermittent' && health.failed > 0 ? 'sometimes fail' : 'fail'
+}
+
+function severityOf(
+  { health, count, failure }: RecordedFailure,
+  cause: Diagnosis['cause'],
+): ExplainFinding['severity'] {
+  if (cause === 'node' || cause === 'no-endpoints') return 'error'
+  if (cause === 'rollout' || cause === 'pinned-load') return 'warning'
+  // One connection that stays stalled fails every request on it.
+  if (cause === 'past' || ((health?.failed ?? count) < minRepeats && failure !== 'stalled')) return 'info'
+  // A denial can be intended, and programs look up optional names.
+  if (cause === 'policy' || cause === 'unknown-name' || cause === 'slow-backend') return 'warning'
+  if (health === undefined) return cause === 'outside' || cause === 'unknown' ? 'warning' : 'error'
+  // A client that polls and then cancels also gets no response, at every backend alike.
+  if (failure === 'timeout' && health.outlier === undefined && health.failed * 2 < health.attempts) return 'warning'
+  return health.failed * 100 < health.attempts && failure !== 'stalled' ? 'warning' : 'error'
 }
 
 /** `check` only warns about a repeated failure without a known cause. It is an error when the user names its target. */
@@ -81,8 +116,9 @@ function causeIdOf(context: Context, { failure, diagnosis, services: [service] }
   if (fault !== undefined) return causeOnNode(fault.node, fault.code ?? 'Service rules')
   if (cause === 'no-endpoints' && service !== undefined) return noEndpointsCause(service)
   if (cause === 'policy') return `flow policy ${policy === undefined ? message : printRef(policy)}`
+  if (failure.failure === 'unresolved') return `flow name ${failure.name}`
   const server = failure.backend ?? printEndpoint(failure.destination, failure.port)
-  if (cause === 'lost-between-nodes' || cause === 'reply-lost') {
+  if (['lost-between-nodes', 'reply-lost', 'packet-loss', 'mtu'].includes(cause)) {
     const { podsByIp } = nodeStateOf(context).network
     const nodes = [failure.source, ipOfEndpoint(server) ?? ''].map((ip) => podsByIp.get(ip)?.node ?? ip)
     return `flow between ${nodes.sort().join(' and ')}`

@@ -2,7 +2,7 @@
 
 import { inputSlicesOfService, selectedPods } from '#analysis/service/cluster-index'
 import { groupBy } from '#base/group-by'
-import { parseEndpoint, printIp } from '#base/ip'
+import { canonicalIp, parseEndpoint, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { type Context, memoizePerContext } from '#context/context'
 import { slicesOf } from '#context/environment/endpoint-slices'
@@ -13,7 +13,7 @@ import { keyOf } from '#model/meta'
 import { nodeIps } from '#model/node'
 import { type Service, serviceAddresses } from '#model/service'
 
-type Connection = Pick<RecordedFailure, 'destination' | 'port' | 'protocol'>
+type Connection = Pick<RecordedFailure, 'destination' | 'port' | 'protocol'> & { readonly failure?: string }
 
 /** The Service whose address or node port the client connected to. */
 export function addressedService({ cluster }: Context, connection: Connection): Service | undefined {
@@ -30,6 +30,8 @@ export function addressedService({ cluster }: Context, connection: Connection): 
 
 /** The addressed Service, or else every Service that has the destination as an endpoint. */
 export function servicesOfFailure(context: Context, connection: Connection): readonly Service[] {
+  // The DNS Service works when it answers that a name does not exist.
+  if (connection.failure === 'unresolved') return []
   const addressed = addressedService(context, connection)
   if (addressed !== undefined) return [addressed]
   const { destination, port, protocol } = connection
@@ -52,7 +54,7 @@ export function destinationsOfService({ cluster }: Context, service: Service): r
     ),
     ...selectedPods(cluster, service).flatMap(({ podIPs }) => podIPs),
     ...(service.ports.some(({ nodePort }) => nodePort !== 0) ? allNodeIps(cluster) : []),
-  ]
+  ].flatMap((address) => canonicalIp(address) ?? [])
 }
 
 export function endpointAddresses(context: Context, service: Service): readonly string[] {

@@ -4,6 +4,7 @@ import { printEndpoint, printIp } from '#base/ip'
 import type { Context } from '#context/context'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import { keyOf } from '#model/meta'
+import { nodeIps } from '#model/node'
 import type { Pod } from '#model/pod'
 import { type PathReport, type PathRequest, queryPath } from '../path/path'
 import { failureFinding, raiseUnexplained } from './failure-finding'
@@ -71,7 +72,12 @@ function matcherOf(
 ): (failure: RecordedFailure) => boolean {
   const { source, protocol } = report.question
   const targets = targetsOf(report)
+  const nodeAddresses = [...cluster.nodes.values()].flatMap((node) => nodeIps(node))
+  const isMasqueraded = (ip: string): boolean =>
+    nodeAddresses.includes(ip) && !nodeAddresses.includes(printIp(source.ip))
   const isClient = ({ pod, source: ip }: RecordedFailure): boolean => {
+    // After masquerading, the server records an external client under a node's address.
+    if (pod === undefined && source.pod === undefined && isMasqueraded(ip)) return true
     if (pod === undefined || source.pod === undefined) return ip === printIp(source.ip)
     const client = cluster.pods.get(pod)
     if (client === undefined || pod === keyOf(source.pod.meta)) return client !== undefined
@@ -83,6 +89,7 @@ function matcherOf(
     const destination = printEndpoint(failure.destination, failure.port)
     const backend = failure.backend ?? (destination === targets[0] ? undefined : destination)
     const isOtherBackend = connection.backend !== undefined && backend !== undefined && backend !== connection.backend
+    if (failure.failure === 'unresolved') return false
     return failure.protocol === protocol && targets.includes(destination) && !isOtherBackend && isClient(failure)
   }
 }

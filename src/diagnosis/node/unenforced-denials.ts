@@ -7,7 +7,7 @@ import type { Context } from '#context/context'
 import { preparedPoliciesOf } from '#context/policies'
 import { indexDirectory } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
-import { printInstant } from '#flows/instant'
+import { parseInstant, printInstant } from '#flows/instant'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { refOf } from '#model/meta'
 import { diagnosisFinding } from '../findings'
@@ -16,6 +16,25 @@ import { type CausedFinding, isDenialOf } from './failure-finding'
 import { servicesOfFailure } from './failure-service'
 
 const maxFindings = 20
+
+/** A network plugin needs this long to apply a new policy. */
+const programmingMicros = 2_000_000
+
+/** Whether the success is older than a policy of either end, or than a later failure of the same call. */
+function predatesDenial({ cluster, nodes }: Context, flow: ObservedFlow): boolean {
+  const { pod, peer, peerAddress, peerPort, lastSeen } = flow
+  const isLater = (time = '', margin = 0): boolean => (parseInstant(time) ?? 0) + margin > lastSeen
+  return (
+    [...cluster.networkPolicies.values()].some(
+      ({ meta }) =>
+        [pod.namespace, peer?.namespace].includes(meta.namespace) && isLater(meta.creationTimestamp, programmingMicros),
+    ) ||
+    (nodes?.failures ?? []).some(
+      (one) =>
+        one.source === pod.address && one.destination === peerAddress && one.port === peerPort && isLater(one.lastSeen),
+    )
+  )
+}
 
 /** Uses only the client's records of TCP connections, because only those prove a reply. */
 export function unenforcedDenials<Cause extends ExplainFinding>(
@@ -38,6 +57,7 @@ export function unenforcedDenials<Cause extends ExplainFinding>(
         : `${peer.namespace}/${peer.workload?.name ?? peer.name} port ${peerPort}`
     const key = `${client.namespace}/${client.name} ${target}`
     if (findings.has(key) || findings.size === maxFindings || evaluateFlow(evaluator, flow).kind !== 'denied') continue
+    if (predatesDenial(context, flow)) continue
     const { verdict, reasons } = explainFlow({ context, directory, manifests: [] }, flow)
     if (verdict !== 'denied') continue
     const finding = diagnosisFinding('flow.prediction-differs', {

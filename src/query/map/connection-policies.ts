@@ -6,6 +6,7 @@ import { parseIp } from '#base/ip'
 import { type Context, memoizePerContext } from '#context/context'
 import { contextWithEnforcedPolicies } from '#context/platform/enforcement'
 import { preparedPoliciesOf } from '#context/policies'
+import { isHandshakeFailure } from '#flows/assess-health'
 import { workloadOwningPod } from '#flows/pod-workload'
 import type { Pod } from '#model/pod'
 import type { EndpointClass } from '#policy/evaluate/endpoint'
@@ -59,7 +60,8 @@ export type ExplainedFailure = { readonly cause: FailureCause; readonly policies
  */
 export function explainFailure(context: Context, { from, to, port, cause }: FailedConnection): ExplainedFailure {
   const at = parsePortLabel(port)
-  if (cause === 'refused' || at === undefined || !context.hasObjects) return { cause, policies: [] }
+  if (cause === 'refused' || !isHandshakeFailure(cause) || at === undefined || !context.hasObjects)
+    return { cause, policies: [] }
   const { policyIndex } = preparedPoliciesOf(contextWithEnforcedPolicies(context))
   const names = endpointClassesOf(context, policyIndex, from).flatMap((source) =>
     endpointClassesOf(context, policyIndex, to).flatMap((target) =>

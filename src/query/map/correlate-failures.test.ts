@@ -92,10 +92,14 @@ test('a corrected targetPort ends the failure at both ends', () => {
   expect(failuresOf([refusedCall, refusal, success(160)])).toEqual(['shop/Pod/web 8081/TCP ended'])
 })
 
+test('a later success ends a failure that did not repeat', () => {
+  const once = { ...refusedCall, connections: 1, firstSeen: at(295), lastSeen: at(295) }
+  expect(failuresOf([once, success(300)])).toEqual(['shop/Service/web 80/TCP ended'])
+})
+
 test.each<[string, Partial<TrafficTotal>, Partial<TrafficTotal>]>([
-  ['the success is less than a minute later', {}, { lastSeen: at(150) }],
-  ['failures are rare', { connections: 4 }, {}],
-  ['the failure did not repeat', { connections: 1, firstSeen: at(100) }, {}],
+  ['the last failure is only seconds old', { lastSeen: at(290) }, {}],
+  ['the pause is no longer than usual between its failures', { connections: 3 }, {}],
   ['another client succeeded', {}, { own: endpoint('pod', 'other') }],
   ['another port succeeded', {}, { port: 81 }],
   ['the peer is outside the cluster', { peer: endpoint('internet', '') }, { peer: endpoint('internet', '') }],

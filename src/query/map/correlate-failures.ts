@@ -1,22 +1,26 @@
-/** Compares each failed traffic total with the other end's record and with later traffic. */
+/** Gives each failed traffic total the state of its dependency, and adds the failures that totals do not show. */
 import { groupBy } from '#base/group-by'
+import { classifyAddress } from '#flows/address'
+import { assessHealth, type FailureKind, isCurrent, isHandshakeFailure, type Tally } from '#flows/assess-health'
+import type { AssessedDependency } from '#flows/dependency-health'
 import type { DirectoryIndex } from '#flows/directory'
+import { dependencyKey, dependencyKeyOf } from '#flows/group-dependencies'
+import { type Instant, parseInstant } from '#flows/instant'
+import { targetPort } from '#flows/matches-flow'
 import { backendsOf } from '#flows/service-backends'
-import { currentFailureMicros } from './network-map'
 import type { TrafficEndpoint, TrafficTotal } from './traffic-total'
 
 /** Agents report independently, so one end's record of a continuing failure can be this much older than the other's. */
 const reportSkewMicros = 30_000_000
-const minRecoveryMicros = 60_000_000
-const minRepeats = 3
-/** An intermittent failure has ended only after a pause of this many average intervals between its failures. */
-const recoveryIntervals = 10
 
-/** Adds the backend of refused calls to a Service, and sets `isRecovered`. */
+export type RecentHealth = { readonly now: Instant; readonly dependencies: readonly AssessedDependency[] }
+
+/** Adds the backend of refused calls to a Service, and sets `state` and `health`. */
 export function correlateFailures<Total extends TrafficTotal>(
   sums: readonly Total[],
   directory: DirectoryIndex,
-): readonly Total[] {
+  { now, dependencies }: RecentHealth,
+): readonly (Total | TrafficTotal)[] {
   const failed = sums.filter(({ isDropped }) => isDropped)
   const clientOf = ({ isIngress, own, peer }: Total): string => keyOf(isIngress ? peer : own)
   const failedByClient = groupBy(failed, clientOf)
@@ -25,34 +29,103 @@ export function correlateFailures<Total extends TrafficTotal>(
     sums.filter(({ isDropped, port }) => !isDropped && ports.has(port)),
     callOf,
   )
-  return sums.map((sum) => {
+  // Unnamed servers outside the cluster share one total, which takes the state of the worst.
+  const byCall = new Map(
+    dependencies
+      .toSorted((a, b) => Number(isCurrent(a.health.state)) - Number(isCurrent(b.health.state)))
+      .flatMap((one) => [...one.own, ...one.atServers].map(({ flow }) => [dependencyKeyOf(flow), one] as const)),
+  )
+  const shown = new Set<AssessedDependency | undefined>()
+  const assessed = sums.map((sum) => {
     if (!sum.isDropped) return sum
     const known = withRefusingBackend(sum, failedByClient.get(clientOf(sum)) ?? [], directory)
-    return { ...known, isRecovered: succeeded.get(callOf(sum))?.some((later) => provesRecovery(later, known)) === true }
+    const dependency = byCall.get(callOf(sum))
+    if (dependency === undefined)
+      return { ...known, state: stateOfTotals(known, succeeded.get(callOf(sum)) ?? [], now) }
+    const { health } = dependency
+    const isInRun = (sum.lastSeen ?? 0) >= (parseInstant(health.since) ?? 0)
+    if (!isHandshakeFailure(health.kind) || !isInRun) return { ...known, state: 'recovered' as const }
+    shown.add(dependency)
+    return { ...known, state: health.state, health }
   })
+  // The totals lag behind the time slots by some seconds.
+  const isMissing = ({ health, flow }: AssessedDependency): boolean =>
+    !isHandshakeFailure(health.kind) || (isCurrent(health.state) && !shown.has(byCall.get(dependencyKeyOf(flow))))
+  return [...assessed, ...dependencies.filter(isMissing).map(totalOfDependency)]
 }
 
-/** Whether the failed totals of one connection still fail at `now`. */
-export function isStillFailing(failed: readonly TrafficTotal[], now: number): boolean {
+/** The total that best describes the failures of one connection: a current one, with its health, and the newest. */
+export function mainFailureOf<Total extends TrafficTotal>(failed: readonly Total[]): Total | undefined {
   const timeOf = ({ lastSeen }: TrafficTotal): number => lastSeen ?? 0
   // After a wrong targetPort is corrected, only the client records a success under the same port.
   const recoveredUntil = failed.reduce(
-    (time, one) => (one.isRecovered && !one.isIngress ? Math.max(time, timeOf(one) + reportSkewMicros) : time),
+    (time, one) =>
+      one.state === 'recovered' && !one.isIngress ? Math.max(time, timeOf(one) + reportSkewMicros) : time,
     0,
   )
-  return failed.some(
-    (one) =>
-      !one.isRecovered &&
-      now - timeOf(one) <= currentFailureMicros &&
-      !(one.isIngress && timeOf(one) <= recoveredUntil),
-  )
+  const rank = ({ state = 'recovered', health }: Total): number =>
+    2 * Number(isCurrent(state)) + Number(Boolean(health))
+  return failed
+    .map(
+      (one): Total =>
+        one.isIngress && !one.health && timeOf(one) <= recoveredUntil ? { ...one, state: 'recovered' } : one,
+    )
+    .sort((a, b) => rank(b) - rank(a) || timeOf(b) - timeOf(a))[0]
+}
+
+export function failureKindOf({ health, detail }: TrafficTotal): FailureKind {
+  return health === undefined || isHandshakeFailure(health.kind) ? (detail?.failure ?? 'dropped') : health.kind
+}
+
+/** Assesses a failure whose time slots have expired. */
+function stateOfTotals(failure: TrafficTotal, successes: readonly TrafficTotal[], now: Instant): TrafficTotal['state'] {
+  const { peer, detail } = failure
+  const tallyOf = ({ firstSeen, lastSeen, connections }: TrafficTotal): Tally => ({
+    first: firstSeen ?? 0,
+    last: lastSeen ?? 0,
+    count: connections,
+  })
+  // A total with an unnamed external peer covers many hosts, and a success at one of them says nothing about the others.
+  const isOnePeer = ['pod', 'service', 'node'].includes(peer.kind) || detail?.dnsName !== undefined
+  const isSameBackend = ({ detail: other }: TrafficTotal): boolean =>
+    detail?.backend === undefined || other?.backend === undefined || keyOf(detail.backend) === keyOf(other.backend)
+  const opened = isOnePeer ? successes.filter(isSameBackend).map(tallyOf) : []
+  return assessHealth({ failures: [{ ...tallyOf(failure), kind: detail?.failure ?? 'dropped' }], opened }, now).state
+}
+
+function totalOfDependency({ flow, health }: AssessedDependency): TrafficTotal {
+  const { pod, peer, peerAddress, detail, outcome } = flow
+  const isLookup = detail?.lookup !== undefined
+  const range = classifyAddress(peerAddress) === 'internet' ? 'internet' : 'private-network'
+  const unnamed = { namespace: null, workload: null, name: null }
+  return {
+    own: { kind: 'pod', namespace: pod.namespace, workload: pod.workload, name: pod.name },
+    peer: (isLookup ? null : peer) ?? { kind: outcome?.kind === 'rejected' ? 'unattributed' : range, ...unnamed },
+    ownAddresses: [],
+    peerAddresses: peerAddress === null || isLookup ? [] : [peerAddress],
+    isIngress: flow.direction === 'INGRESS',
+    protocol: isLookup ? 'DNS' : flow.protocol,
+    port: isLookup ? 0 : (targetPort(flow) ?? 0),
+    isDropped: true,
+    isOpened: !isHandshakeFailure(health.kind) && !isLookup,
+    connections: Math.max(1, health.failed),
+    bytes: null,
+    detail: isLookup ? { lookup: detail?.lookup ?? '' } : (detail ?? null),
+    firstSeen: parseInstant(health.since) ?? null,
+    lastSeen: parseInstant(health.lastFailure) ?? null,
+    state: health.state,
+    health,
+  }
 }
 
 const keyOf = ({ namespace, workload, name }: Omit<TrafficEndpoint, 'kind'>): string =>
   `${namespace}/${workload?.kind}/${workload?.name ?? name}`
 
-const callOf = ({ own, peer, isIngress, protocol, port }: TrafficTotal): string =>
-  `${keyOf(own)} ${isIngress} ${peer.kind} ${keyOf(peer)} ${port}/${protocol}`
+function callOf({ own, peer, isIngress, protocol, port, detail }: TrafficTotal): string {
+  const isKnown = ['pod', 'service', 'node'].includes(peer.kind)
+  const name = isKnown ? undefined : detail?.dnsName
+  return dependencyKey({ own, peer: isKnown ? peer : undefined, isIngress, protocol, port, name })
+}
 
 /** A reset removes the conntrack entry, so the client often records only the Service. The backend records the refusal too. */
 function withRefusingBackend<Total extends TrafficTotal>(
@@ -82,16 +155,4 @@ function withRefusingBackend<Total extends TrafficTotal>(
   const { namespace, workload, name } = refusal.own
   const backend = { namespace, workload, name, address: refusal.ownAddresses[0] ?? '', port: refusal.port }
   return { ...sum, detail: { ...detail, backend } }
-}
-
-function provesRecovery(success: TrafficTotal, failure: TrafficTotal): boolean {
-  const { peer, firstSeen, lastSeen, connections } = failure
-  // A total with an external peer covers many hosts, and a success at one of them says nothing about the others.
-  if (!['pod', 'service', 'node'].includes(peer.kind) || firstSeen === null || lastSeen === null) return false
-  const [before, after] = [failure.detail?.backend, success.detail?.backend]
-  if (before !== undefined && after !== undefined && keyOf(before) !== keyOf(after)) return false
-  // An open connection also extends `lastSeen` of the success, so a repeated failure must have stopped as well.
-  if (connections < minRepeats) return false
-  const interval = (lastSeen - firstSeen) / (connections - 1)
-  return (success.lastSeen ?? 0) - lastSeen >= Math.max(minRecoveryMicros, recoveryIntervals * interval)
 }

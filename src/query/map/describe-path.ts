@@ -39,6 +39,7 @@ export type PathDescription = {
   readonly verdict: string
   readonly datapath: string
   readonly causes: Cause[]
+  readonly recorded: { readonly isCurrent: boolean; readonly text: string; readonly observed: string }[]
   readonly notes: string[]
   readonly legs: { readonly name: string; readonly verdict: string; readonly steps: Step[] }[]
 }
@@ -70,8 +71,12 @@ export function describePath(
     verdict: verdict.kind,
     datapath: result.datapath,
     causes: verdict.because.map((reason) => causeOf(manifests, reason)),
+    recorded: (result.recordedFailures ?? []).map(({ severity, message, observation = '' }) => ({
+      isCurrent: severity !== 'info',
+      text: message,
+      observed: observation,
+    })),
     notes: [
-      ...(result.recordedFailures ?? []).map(({ message, observation }) => `Recorded: ${message} (${observation})`),
       ...findings.flatMap(({ code, object, message }) =>
         Object.hasOwn(nodeFindings, code) ? `Node ${object?.name}: ${message}` : [],
       ),
@@ -131,6 +136,7 @@ export function describeTrace(context: Context, request: PathRequest): PathDescr
     verdict: result.verdict.kind,
     datapath: context.environment.datapath.value,
     causes: result.verdict.because.map((reason) => causeOf([], reason)),
+    recorded: [],
     notes: [
       'This trace covers the saved rules of one node, without the reply.',
       ...result.targets.map(({ address, share }) => `${percent(share)} of connections go to ${address}`),

@@ -1,4 +1,5 @@
 /** The network map: workloads and other peers, with one edge per pair and port. */
+import type { FailureKind } from '#flows/assess-health'
 import type { Workload } from '#flows/ip-owner'
 
 export type MapNode = {
@@ -16,8 +17,7 @@ export type MapNode = {
 export type MapVerdict = 'allowed' | 'dropped' | 'mixed' | 'unused' | 'unknown'
 
 /** Why a connection failed. `dropped` means that no cause was recorded and the current policies do not explain it. */
-export const failureCauses = ['denied', 'refused', 'unanswered', 'dropped'] as const
-export type FailureCause = (typeof failureCauses)[number]
+export type FailureCause = FailureKind
 
 export type MapEdge = {
   readonly from: string
@@ -57,9 +57,6 @@ export type NetworkMap = {
 
 /** The source of a connection that policies allow from every workload. */
 export const anyWorkloadId = 'any-workload'
-
-/** A failure is current if the last one is at most this much older than the newest flow. */
-export const currentFailureMicros = 600_000_000
 
 export const maxAddressesPerNode = 20
 

@@ -1,8 +1,9 @@
 /** Builds the map of observed traffic from flows that the store has summed by workload. */
+import { isCurrent } from '#flows/assess-health'
 import type { DirectoryIndex } from '#flows/directory'
 import { type Instant, printInstant } from '#flows/instant'
 import { backendPortNumbers, backendsOf, targetPortOf } from '#flows/service-backends'
-import { correlateFailures, isStillFailing } from './correlate-failures'
+import { correlateFailures, failureKindOf, mainFailureOf, type RecentHealth } from './correlate-failures'
 import {
   externalNode,
   type MapEdge,
@@ -31,6 +32,7 @@ export function observedMap(
   sums: readonly TrafficTotal[],
   directory: DirectoryIndex,
   knownNewest: Instant = 0,
+  dependencies: RecentHealth['dependencies'] = [],
 ): NetworkMap {
   const nodes = new Map<string, MapNode>()
   const drafts = new Map<string, Draft>()
@@ -44,7 +46,8 @@ export function observedMap(
     return known.id
   }
   const unattributed = new Set(sums.flatMap((sum) => (sum.peer.kind === 'unattributed' ? sum.peerAddresses : [])))
-  for (const sum of correlateFailures(sums, directory)) {
+  const now = sums.reduce((time, { lastSeen }) => Math.max(time, lastSeen ?? 0), knownNewest)
+  for (const sum of correlateFailures(sums, directory, { now, dependencies })) {
     const { ownNode, called, backend, port } = resolveTrafficEnds(
       sum,
       directory,
@@ -65,8 +68,7 @@ export function observedMap(
     if (calledPort) draft.servicePort ??= `${calledPort}/${sum.protocol}`
     count(sum.isIngress ? draft.atDestination : draft.atSource, sum)
   }
-  const newest = sums.reduce((time, { lastSeen }) => Math.max(time, lastSeen ?? 0), knownNewest)
-  const edges = [...drafts.values()].map((draft) => ({ ...edgeOf(draft), ...historyOf(draft.sums, newest) }))
+  const edges = [...drafts.values()].map((draft) => ({ ...edgeOf(draft), ...historyOf(draft.sums) }))
   return { nodes: [...nodes.values()], edges, notes: [] }
 }
 
@@ -90,32 +92,28 @@ export function resolveTrafficEnds(
   return { ownNode: podNode(sum.own), called, backend, port: number === 0 ? sum.protocol : `${number}/${sum.protocol}` }
 }
 
-function historyOf(sums: readonly TrafficTotal[], newest: Instant): Partial<MapEdge> {
+function historyOf(sums: readonly TrafficTotal[]): Partial<MapEdge> {
   let [first, last] = [Number.POSITIVE_INFINITY, 0]
-  let failed: TrafficTotal | undefined
+  const failed = mainFailureOf(sums.filter(({ isDropped }) => isDropped))
   for (const sum of sums) {
     first = Math.min(first, sum.firstSeen ?? first)
     last = Math.max(last, sum.lastSeen ?? last)
-    if (sum.isDropped && (sum.lastSeen ?? 0) >= (failed?.lastSeen ?? 0)) failed = sum
   }
   return {
     ...(last > 0 && { firstSeen: printInstant(first), lastSeen: printInstant(last) }),
     ...(sums.some(({ isEstimate }) => isEstimate) && { isEstimate: true }),
     ...(failed?.lastSeen && {
-      cause: failed.detail?.failure ?? 'dropped',
+      cause: failureKindOf(failed),
       lastFailure: printInstant(failed.lastSeen),
-      isFailing: isStillFailing(
-        sums.filter(({ isDropped }) => isDropped),
-        newest,
-      ),
+      isFailing: isCurrent(failed.state ?? 'recovered'),
     }),
   }
 }
 
 const noCounters = (): Counters => ({ connections: 0, dropped: 0, bytes: null })
 
-function count(counters: Counters, { connections, isDropped, bytes }: TrafficTotal): void {
-  counters.connections += connections
+function count(counters: Counters, { connections, isDropped, isOpened, bytes }: TrafficTotal): void {
+  if (!isOpened) counters.connections += connections
   if (isDropped) counters.dropped += connections
   if (bytes !== null) counters.bytes = (counters.bytes ?? 0) + bytes
 }
@@ -131,8 +129,9 @@ function edgeOf({
   atSource,
   atDestination,
 }: Draft): MapEdge {
-  const connections = Math.max(atSource.connections, atDestination.connections)
-  const dropped = Math.max(atSource.dropped, atDestination.dropped)
+  const failed = Math.max(atSource.dropped, atDestination.dropped)
+  const connections = Math.max(atSource.connections, atDestination.connections) || failed
+  const dropped = Math.min(connections, failed)
   const isSeenAtBackend = dropped > 0 ? atDestination.dropped > 0 : atDestination.connections > 0
   return {
     from,
@@ -156,6 +155,7 @@ function peerNode(
   directory: DirectoryIndex,
   mergesUnattributed: boolean,
 ): MapNode {
+  if (detail?.lookup !== undefined) return externalNode('external', detail.lookup, 'Unresolved name')
   if (peer.kind === 'pod') return podNode(peer)
   if (peer.kind === 'service') return objectNode(peer.namespace ?? '', { kind: 'Service', name: peer.name ?? '' })
   if (peer.kind === 'unattributed')

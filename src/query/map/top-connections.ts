@@ -1,11 +1,13 @@
 /** The `top` query: failing, new, stopped and largest connections between workloads. */
 
 import type { Context } from '#context/context'
+import { currentFailureMicros, type HealthState, isCurrent } from '#flows/assess-health'
+import type { DependencyHealth } from '#flows/dependency-health'
 import type { DirectoryIndex } from '#flows/directory'
 import { type Instant, printInstant } from '#flows/instant'
 import { explainFailure } from './connection-policies'
-import { correlateFailures, isStillFailing } from './correlate-failures'
-import { currentFailureMicros, type FailureCause, type MapNode } from './network-map'
+import { correlateFailures, failureKindOf, mainFailureOf, type RecentHealth } from './correlate-failures'
+import type { FailureCause, MapNode } from './network-map'
 import { resolveTrafficEnds } from './observed-map'
 import type { TrafficTotal } from './traffic-total'
 
@@ -29,6 +31,8 @@ export type Activity = {
   readonly newest: Instant | undefined
   /** The time up to which flows are assumed to be recorded. Defaults to `newest`. */
   readonly asOf?: Instant
+  /** The health at the end of the range. */
+  readonly dependencies?: RecentHealth['dependencies']
 }
 
 type End = Pick<MapNode, 'id' | 'namespace' | 'name'>
@@ -46,6 +50,8 @@ type Failing = Connection & {
   readonly policies: string[]
   readonly perHour: number | null
   readonly isCurrent: boolean
+  readonly state: HealthState
+  readonly health?: DependencyHealth
 }
 type Ranked<Item> = { readonly total: number; readonly items: Item[] }
 
@@ -77,10 +83,13 @@ export function queryTop(
   const { since, until, recordedSince = until, newest } = activity
   // Silence after the newest flow means that data is missing, not that traffic has stopped.
   const end = Math.min(until, activity.asOf ?? newest ?? since)
-  const groups = groupConnections(correlateFailures(activity.series, directory), directory)
-  const all = groups.map((group) => totalsOf(group, activity))
+  const series = correlateFailures(activity.series, directory, { now: end, dependencies: activity.dependencies ?? [] })
+  const groups = groupConnections(series.map(asSeries), directory)
+  const all = groups.map((group) =>
+    totalsOf({ ...group, series: group.series.filter((one) => !one.isOpened) }, activity),
+  )
   const active = all.filter(({ last }) => last > 0)
-  const failures = groups.flatMap((group) => failuresOf(context, group, activity, end))
+  const failures = groups.flatMap((group) => failuresOf(context, group, activity))
   const isCompared = recordedSince <= since - (until - since) + activity.bucketMicros
   const size = (one: Totals): number => (by === 'bytes' ? (one.bytes ?? 0) : one.connections)
   const bySize = (a: Totals, b: Totals): number => size(b) - size(a) || b.connections - a.connections
@@ -141,6 +150,12 @@ export function mapNodesOfTotal(sum: TrafficTotal, directory: DirectoryIndex): E
   return sum.isIngress ? { from: peer, to: ownNode, port } : { from: ownNode, to: peer, port }
 }
 
+function asSeries(total: TrafficTotal | ActivitySeries): ActivitySeries {
+  if ('buckets' in total) return total
+  const none = { previousConnections: 0, previousFirst: null, previousLast: null }
+  return { ...total, ...none, buckets: 1, firstEver: total.firstSeen ?? 0 }
+}
+
 function groupConnections(series: readonly ActivitySeries[], directory: DirectoryIndex): readonly Group[] {
   const groups = new Map<string, Group>()
   for (const one of series) {
@@ -193,17 +208,18 @@ function totalsOf({ from, to, port, series }: Group, { bucketMicros }: Activity)
 
 const isJob = ({ detail }: MapNode): boolean => detail === 'CronJob' || detail === 'Job'
 
-function failuresOf(context: Context, group: Group, activity: Activity, end: Instant): readonly Failing[] {
-  const failed = group.series.filter(({ isDropped }) => isDropped)
-  if (failed.length === 0) return []
+function failuresOf(context: Context, group: Group, activity: Activity): readonly Failing[] {
+  const latest = mainFailureOf(group.series.filter(({ isDropped, lastSeen }) => isDropped && lastSeen !== null))
+  if (latest === undefined) return []
+  const { state = 'recovered', health } = latest
+  const failed = group.series.filter(({ isDropped, isOpened }) => isDropped && !isOpened === !latest.isOpened)
   const totals = totalsOf({ ...group, series: failed }, activity)
   if (totals.last === 0) return []
-  const latest = failed.reduce((a, b) => ((b.lastSeen ?? 0) > (a.lastSeen ?? 0) ? b : a))
   const recorded =
     failed.find(
       ({ detail, lastSeen }) => detail?.failure === 'denied' && totals.last - (lastSeen ?? 0) <= currentFailureMicros,
     ) ?? latest
-  const { cause, policies } = explainFailure(context, { ...group, cause: recorded.detail?.failure ?? 'dropped' })
+  const { cause, policies } = explainFailure(context, { ...group, cause: failureKindOf(recorded) })
   const continues = totals.first - totals.previousLast <= Math.max(currentFailureMicros, 1.5 * totals.interval)
   const span = totals.last - totals.first
   // Extend the span by one average interval, because the last time bucket also has a duration.
@@ -214,7 +230,9 @@ function failuresOf(context: Context, group: Group, activity: Activity, end: Ins
       cause,
       policies: recorded.detail?.rule === undefined ? policies : [recorded.detail.rule],
       perHour: span === 0 ? null : Math.round((10 * totals.connections * hourMicros) / duration) / 10,
-      isCurrent: isStillFailing(failed, end),
+      isCurrent: isCurrent(state),
+      state,
+      ...(health && { health }),
     },
   ]
 }

@@ -25,7 +25,19 @@ export const printMapNode = ({
   readonly name: string
 }): string => (namespace === null ? name : `${namespace}/${name}`)
 
-const causeTexts = { denied: 'Denied by policy', refused: 'Refused', unanswered: 'No reply', dropped: 'Dropped' }
+const causeTexts = {
+  denied: 'Denied by policy',
+  refused: 'Refused',
+  unanswered: 'No reply',
+  dropped: 'Dropped',
+  closed: 'Closed without a response',
+  timeout: 'No response',
+  reset: 'Reset after a pause',
+  stalled: 'Stalled',
+  unresolved: 'Name does not resolve',
+  slow: 'Slow backend',
+  lossy: 'Packet loss',
+}
 
 export const printCause = (cause: FailureCause, policies: readonly string[] = []): string =>
   policies.length > 0 ? `Denied by ${policies.join(', ')}` : causeTexts[cause]

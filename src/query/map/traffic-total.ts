@@ -1,5 +1,8 @@
 /** The flows that the store has summed by workload, peer and port. */
+import type { HealthState } from '#flows/assess-health'
+import type { DependencyHealth } from '#flows/dependency-health'
 import type { FlowDetail } from '#flows/flow-detail'
+import type { FlowSignals } from '#flows/flow-signals'
 import type { Instant } from '#flows/instant'
 import type { Workload } from '#flows/ip-owner'
 
@@ -26,6 +29,11 @@ export type TrafficTotal = {
   readonly lastSeen: Instant | null
   /** Set if the counts were estimated by scaling a whole day's counts to the time range. */
   readonly isEstimate?: boolean
-  /** Set on a failure that has stopped while the same client and destination still exchange traffic. */
-  readonly isRecovered?: boolean
+  /** Set on a failure by `correlateFailures`. A recent one has `health` too. */
+  readonly state?: HealthState | undefined
+  readonly health?: DependencyHealth
+  /** The connections failed after they opened, so another total counts them too. */
+  readonly isOpened?: boolean
+  /** Set only on the totals that listeners receive. */
+  readonly signals?: FlowSignals
 }

@@ -2,6 +2,7 @@
 
 import { buildExplainLayer, type ExplainFinding, type Layer } from '#analysis/service/explanation'
 import { summarizeLayers } from '#analysis/service/summarize'
+import { groupBy } from '#base/group-by'
 import { runWithProgress } from '#base/progress-generator'
 import { pluralize } from '#base/text'
 import type { Context, TextInput } from '#context/context'
@@ -127,7 +128,12 @@ function withRecordedFailures(
     const causeId = causeIds.get(finding)
     return causeId === undefined ? finding : { ...finding, causeId }
   }
-  const count = findings.length === 0 ? 'no failed connection' : pluralize(findings.length, 'failed connection')
+  // The failures of one dependency share its health.
+  const failed = [...groupBy(failures, (one) => (one.health ? JSON.stringify(one.health) : one)).values()].reduce(
+    (sum, [{ health, failure }]) => sum + (['slow', 'lossy', 'pinned'].includes(failure) ? 0 : (health?.failed ?? 1)),
+    0,
+  )
+  const count = failed === 0 ? 'no failed connection' : pluralize(failed, 'failed connection')
   const isMinor = findings.length > 0 && findings.every(({ severity }) => severity === 'info')
   const fact = `the agents recorded ${count} to this Service${isMinor ? ', isolated or in the past' : ''}`
   return [

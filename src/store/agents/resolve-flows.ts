@@ -1,6 +1,7 @@
 /** Turns reported flows into rows to ingest: splits them where an IP changed owner, and names Services and backends. */
 import type { IncomingFlow } from '#flows/flow'
 import { type CalledService, type FlowBackend, type FlowDetail, isHostName } from '#flows/flow-detail'
+import { type FlowSignals, showsFailure } from '#flows/flow-signals'
 import type { Instant } from '#flows/instant'
 import type { PeerKind } from '#flows/ip-owner'
 import { arrayLiteral, arrayWithoutSizeHint, type Session } from '../engines/engine'
@@ -94,12 +95,13 @@ async function readOwners(
 }
 
 function detailOf(flow: NodeFlow, serviceOwner: Owner | undefined, backendOwner: Owner | undefined): FlowDetail {
-  const { node, service, backend, dnsName, failure, rule } = flow
+  const { node, service, backend, dnsName, lookup, failure, rule } = flow
   return {
     node,
     ...(service && { service: calledService(service, serviceOwner) }),
     ...(backend && { backend: namedBackend(backend, backendOwner) }),
     ...(dnsName !== undefined && isHostName(dnsName) && { dnsName }),
+    ...(lookup !== undefined && isHostName(lookup) && { lookup }),
     ...(failure && { failure }),
     ...(rule && { rule }),
   }
@@ -139,5 +141,11 @@ function incomingFlow({ flow, time, hits, hitsBefore }: Part, detail: FlowDetail
     peerPort: direction === 'EGRESS' ? port : null,
     ...(packets !== undefined && { packets: share(packets) }),
     ...(bytes !== undefined && { bytes: share(bytes) }),
+    ...(flow.signals !== undefined && hitsBefore === 0 && { signals: timedSignals(flow.signals, flow.time) }),
   }
+}
+
+/** The broker sets the time of a failure, because only its own clock is comparable between nodes. */
+function timedSignals({ failedAt: _failedAt, ...signals }: FlowSignals, time: Instant): FlowSignals {
+  return showsFailure(signals) ? { ...signals, failedAt: time } : signals
 }

@@ -11,13 +11,19 @@ export const backupFormatVersion = 1
  * The schema versions whose backups load into the current tables unchanged, oldest first. A new migration must be added
  * here, or convert old backups.
  */
-export const restorableSchemas: readonly string[] = ['11-scale', '12-activity', '13-activity-start', '14-node-requests']
+export const restorableSchemas: readonly string[] = [
+  '11-scale',
+  '12-activity',
+  '13-activity-start',
+  '14-node-requests',
+  '15-signals',
+]
 
 /** The tables in a backup, ordered so that a table comes before those that reference it. */
 export const backupTables =
   `label_sets edge_ends pods pod_addresses node_addresses services service_addresses node_ports
   owner_changes flows flow_receipts ingest_batches edge_batches edges traffic_series traffic_buckets activity_start
-  agents held_flows
+  watched_dependencies flow_slots agents held_flows
   audit_objects audit_state audit_queue audit_sets audit_counters audit_offenders audit_verdicts`.split(/\s+/)
 /** The tables that are not backed up, because they are rebuilt after a restore or hold only temporary data. */
 export const derivedTables = ['traffic_days', 'traffic_sums', 'connection_sums', 'expired_days', 'node_requests']

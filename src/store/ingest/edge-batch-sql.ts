@@ -20,6 +20,7 @@ const lists = [
   ['volumes', 'bytes', 'bytes'],
   ['details', 'detail', 'detail'],
   ['addresses', 'address', `case when decision = 'DROP' then peer_ip end`],
+  ['signal_lists', 'signals', 'signals::text'],
 ] as const
 
 /**
@@ -44,7 +45,8 @@ export function observationsSql(batches: string): string {
 export function moveEdgesSql(rows: string): string {
   return edgeBatchSql(
     `(
-    select m.pod_namespace, m.pod_name, m.direction, m.protocol, m.own_port, m.peer_port, m.decision, m.detail, m.peer_ip, side.*
+    select m.pod_namespace, m.pod_name, m.direction, m.protocol, m.own_port, m.peer_port, m.decision, m.detail, m.peer_ip, side.*,
+      null::int8[] as signals
     from ${rows} m cross join lateral (values (m.old_pod_end, m.old_end, m.first_seen, -m.hits, -m.bytes),
       (m.pod_end, m.peer_end, m.first_seen, m.hits, m.bytes), (m.pod_end, m.peer_end, m.last_seen, 0, null)) side(pod_end, peer_end, seen, hits, bytes)
     where m.old_end is not null and (side.hits = 0 or (m.old_pod_end, m.old_end) is distinct from (m.pod_end, m.peer_end))

@@ -13,6 +13,7 @@ import { hashUuid, jsonOrNull } from '../name-sets'
 import { ensurePartitions } from '../schema/partitions'
 import type { FlowBatch, IngestLimits, IngestResult } from '../store'
 import { duplicateRowReceipt, ingestStatements } from './ingest-sql'
+import { signalsLiteral } from './signals-sql'
 
 /** A row with its index in the batch. */
 type Placed = { readonly index: number; readonly flow: IncomingFlow }
@@ -225,6 +226,7 @@ function statementFor(placed: readonly Placed[], settings: Settings, bad: readon
       captured((flow) => flow.bytes ?? null),
       captured((flow) => jsonOrNull(flow.detail)),
       receiptsOf(placed),
+      placed.some(({ flow }) => flow.signals) ? list((flow) => signalsLiteral(flow.signals)) : '{}',
     ],
   }
 }

@@ -5,7 +5,7 @@ import { addVolumeSql } from './ingest-sql'
 export const valueColumns = `flow_id, first_seen, last_seen, hits, pod_namespace, pod_name, pod_uid, pod_ip, direction, protocol,
   own_port, peer_ip, peer_port, decision, peer_range, is_repeated, pod_workload_kind, pod_workload_name, pod_labels_id, peer_kind,
   peer_namespace, peer_name, peer_uid, peer_workload_kind, peer_workload_name, peer_resolved_at, peer_labels_id, peer_outcome,
-  rejected_reason, rejected_kind, rejected_namespace, rejected_name, pod_end, peer_end, packets, bytes, detail, inferred_kind`
+  rejected_reason, rejected_kind, rejected_namespace, rejected_name, pod_end, peer_end, packets, bytes, detail, inferred_kind, signals`
 
 /** `rows` has the columns of `flows`, and each primary key at most once. */
 export function mergeFlowsSql(rows: string): string {

@@ -65,7 +65,7 @@ async function resolveChunk(
 const looked = `peer_kind, peer_namespace, peer_name, peer_uid, peer_workload_kind, peer_workload_name, peer_labels_id, peer_outcome,
   rejected_reason, rejected_kind, rejected_namespace, rejected_name, peer_end`
 const kept = `day, flow_id, first_seen, last_seen, hits, pod_namespace, pod_name, pod_uid, pod_ip, pod_workload_kind, pod_workload_name,
-  pod_labels_id, pod_end, direction, protocol, own_port, peer_ip, peer_port, decision, peer_range, packets, bytes, detail`
+  pod_labels_id, pod_end, direction, protocol, own_port, peer_ip, peer_port, decision, peer_range, packets, bytes, detail, signals`
 
 /** Restricts the scan to the chunk's range in the index of unresolved rows. */
 const waiting = `f.peer_kind is null and f.day >= $1::date

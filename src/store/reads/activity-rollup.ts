@@ -1,6 +1,8 @@
 /** Maintains the activity rollup: one series per workload pair, port and outcome, counted in time buckets. */
 import { type Instant, microsPerSecond } from '#flows/instant'
 import { withoutTimeout } from '../engines/engine'
+import { slotRetentionHours } from '../ingest/flow-slots-sql'
+import { collectSignalsSql } from '../ingest/signals-sql'
 import type { JobSession } from '../job-lock'
 import { instantSql } from '../owners/pod-rows'
 
@@ -10,17 +12,17 @@ export const hourMicros = 3600 * microsPerSecond
 export const shortBucketRetentionMicros = 50 * hourMicros
 
 /** SQL that removes the flow details which differ between the replicas of a workload, such as the node. */
-const seriesDetail = `case when detail #>> '{backend,workload,name}' is null then detail - '{node,service}'::text[]
-  else (detail - '{node,service}'::text[]) #- '{backend,address}' #- '{backend,name}' end`
+const seriesDetail = `case when detail #>> '{backend,workload,name}' is null then detail - '{node,service,lookup}'::text[]
+  else (detail - '{node,service,lookup}'::text[]) #- '{backend,address}' #- '{backend,name}' end`
 
 /**
  * Common table expressions that add the flows in `ended` to the activity tables. The last, `counted`, has one row per
- * connection and time bucket.
+ * connection and time bucket. It has signals only if parameter 5 is true.
  */
 export const activityTablesSql = `fine as (
     select date_bin('5 minutes', seen, timestamptz 'epoch') as start, own_end, peer_end, is_ingress, protocol, port, decision,
       is_correction, ${seriesDetail} as detail, min(address) as address, sum(hits)::int8 as hits, sum(bytes)::int8 as bytes,
-      min(seen) as first_seen, max(seen) as last_seen
+      min(seen) as first_seen, max(seen) as last_seen, ${collectSignalsSql('signals', '$5::boolean')} as signals
     from ended where own_end is not null and peer_end is not null and (not is_correction or hits <> 0)
     group by 1, 2, 3, 4, 5, 6, 7, 8, 9
   ), counted as materialized (
@@ -55,5 +57,10 @@ export async function applyActivityRetention(session: JobSession, now: Instant, 
       text: `delete from traffic_series where last_day < (${instantSql(1)} at time zone 'UTC')::date`,
       values: [oldest],
     })
+    for (const table of ['flow_slots where start', 'watched_dependencies where last_trouble'])
+      await inside.query({
+        text: `delete from ${table} < ${instantSql(1)}`,
+        values: [now - slotRetentionHours * hourMicros],
+      })
   })
 }

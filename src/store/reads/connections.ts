@@ -58,6 +58,7 @@ async function addUp(engine: Engine, filter: FlowFilter): Promise<readonly Store
         hits: row.all_hits,
         packets: row.all_packets,
         bytes: row.all_bytes,
+        signals: null,
         first_seen: row.first,
         last_seen: row.last,
       }),

@@ -4,6 +4,7 @@ import { type Instant, printDay } from '#flows/instant'
 import type { PeerKind } from '#flows/ip-owner'
 import { arrayLiteral, type Engine } from '../engines/engine'
 import { observationsSql } from '../ingest/edge-batch-sql'
+import { mergeCollectedSignalsSql } from '../ingest/signals-sql'
 import { type JobSession, runWithJobLock } from '../job-lock'
 import { internEdgeEndpoints } from '../name-sets'
 import { workloadFromColumns } from '../owners/pod-rows'
@@ -90,7 +91,7 @@ const foldText = `with taken as (
     first_seen = least(e.first_seen, excluded.first_seen), last_seen = greatest(e.last_seen, excluded.last_seen)
   ), activity as (
     select *, own_end as pod_end, 1 as buckets, first_seen as first_ever, 0 as previous_hits, null::timestamptz as previous_first,
-      null::timestamptz as previous_last
+      null::timestamptz as previous_last, ${mergeCollectedSignalsSql('signals')} as signal_values
     from counted where $5::boolean and not is_correction
   ) ${activityJsonSql}`
 

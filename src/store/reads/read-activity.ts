@@ -1,5 +1,6 @@
 /** Reads the activity rollup: totals per series for a range and the period before it, and five-minute buckets. */
 import { Failure } from '#base/failure'
+import { signalsFromValues } from '#flows/flow-signals'
 import type { Instant } from '#flows/instant'
 import type { Activity, ActivitySeries } from '#query/map/top-connections'
 import type { TrafficEndpoint } from '#query/map/traffic-total'
@@ -37,6 +38,7 @@ type SeriesRow = readonly [
   previousConnections: number,
   previousFirst: Instant | null,
   previousLast: Instant | null,
+  signals: readonly (number | null)[] | null,
 ]
 export type ActivityJson = { readonly series: Text; readonly ends: Text }
 
@@ -64,7 +66,7 @@ const seriesSql = `(
 export const activityJsonSql = `select (
     select json_agg(json_build_array(pod_end, peer_end, is_ingress, protocol, port, decision = 'DROP', detail, address, hits, bytes, buckets,
       ${['first_seen', 'last_seen', 'first_ever'].map(microsSql).join(', ')},
-      previous_hits, ${microsSql('previous_first')}, ${microsSql('previous_last')}))::text from activity
+      previous_hits, ${microsSql('previous_first')}, ${microsSql('previous_last')}, signal_values))::text from activity
   ) as series, (
     select json_agg(json_build_array(end_id, kind, namespace, workload_kind, workload_name, name))::text
     from edge_ends where end_id in (select pod_end from activity union select peer_end from activity)
@@ -190,7 +192,7 @@ async function readSeries(
     text: `with activity as materialized (
         select f.pod_end, f.peer_end, f.is_ingress, f.protocol, f.port, f.decision, f.detail, f.address, f.first_seen as first_ever,
           coalesce(c.hits, 0) as hits, c.bytes, coalesce(c.buckets, 0) as buckets, c.first_seen, c.last_seen,
-          coalesce(p.hits, 0) as previous_hits, p.first_seen as previous_first, p.last_seen as previous_last
+          coalesce(p.hits, 0) as previous_hits, p.first_seen as previous_first, p.last_seen as previous_last, null::int8[] as signal_values
         from (${totalsSql(on, range)}) c full join (${totalsSql(on, previous)}) p using (series_id)
         join ${seriesSql} using (series_id) ${on.where}
       ) ${activityJsonSql}`,
@@ -221,6 +223,7 @@ export function parseActivity(json: ActivityJson | undefined): readonly Activity
       previousConnections,
       previousFirst,
       previousLast,
+      signals,
     ]) => ({
       own: ends.get(own) ?? unattributedEndpoint,
       peer: ends.get(peer) ?? unattributedEndpoint,
@@ -240,6 +243,7 @@ export function parseActivity(json: ActivityJson | undefined): readonly Activity
       previousConnections,
       previousFirst,
       previousLast,
+      ...(signals !== null && { signals: signalsFromValues(signals) }),
     }),
   )
 }

@@ -2,6 +2,7 @@
 import type { FlowFilter } from '#flows/filter'
 import type { Direction, Peer, PeerResolutionOutcome, StoredFlow } from '#flows/flow'
 import type { FlowDetail } from '#flows/flow-detail'
+import { signalsFromValues } from '#flows/flow-signals'
 import type { Instant } from '#flows/instant'
 import type { Labels, PeerKind, RejectionReason } from '#flows/ip-owner'
 import { arrayLiteral, type Session } from '../engines/engine'
@@ -48,12 +49,14 @@ export type FlowRow = {
   readonly packets: number | null
   readonly bytes: number | null
   readonly detail: FlowDetail | null
+  readonly signals: readonly (number | null)[] | null
 }
 
 export const flowColumns = `f.day, f.flow_key, f.flow_id, f.first_seen, f.last_seen, f.hits, f.pod_namespace, f.pod_name, f.pod_uid, f.pod_ip,
   f.pod_workload_kind, f.pod_workload_name, f.direction, f.protocol, f.own_port, f.peer_ip, f.peer_port, f.decision, f.peer_kind,
   f.peer_namespace, f.peer_name, f.peer_uid, f.peer_workload_kind, f.peer_workload_name, f.peer_resolved_at, f.peer_outcome,
   f.rejected_reason, f.rejected_kind, f.rejected_namespace, f.rejected_name, f.packets, f.bytes, f.detail, f.inferred_kind,
+  to_jsonb(f.signals) as signals,
   (select l.labels from label_sets l where l.labels_id = f.pod_labels_id) as pod_labels,
   (select l.labels from label_sets l where l.labels_id = f.peer_labels_id) as peer_labels`
 
@@ -84,6 +87,10 @@ export async function readFlows(session: Session, filter: FlowFilter, page: Page
 
 /** Each key has the form `2026-07-23 <uuid>`. */
 export async function flowsByKeys(session: Session, keys: readonly string[]): Promise<readonly StoredFlow[]> {
+  return (await flowRowsByKeys(session, keys)).map(flowFromRow)
+}
+
+export async function flowRowsByKeys(session: Session, keys: readonly string[]): Promise<readonly FlowRow[]> {
   if (keys.length === 0) return []
   const { rows } = await session.query<FlowRow>({
     text: `with found as materialized (
@@ -91,7 +98,7 @@ export async function flowsByKeys(session: Session, keys: readonly string[]): Pr
       ) select ${flowColumns} from found f order by f.first_seen, f.flow_id`,
     values: [arrayLiteral(keys.map((key) => key.slice(0, 10))), arrayLiteral(keys.map((key) => key.slice(11)))],
   })
-  return rows.map(flowFromRow)
+  return rows
 }
 
 export function flowFromRow(row: FlowRow): StoredFlow {
@@ -120,6 +127,7 @@ export function flowFromRow(row: FlowRow): StoredFlow {
     outcome: readOutcome(row),
     ...(row.packets !== null && { packets: row.packets }),
     ...(row.bytes !== null && { bytes: row.bytes }),
+    ...(row.signals !== null && { signals: signalsFromValues(row.signals) }),
     ...(row.detail !== null && { detail: row.detail }),
   }
 }

@@ -13,6 +13,7 @@ import {
   readShortBuckets,
   unattributedEndpoint,
 } from './read-activity'
+import { readHistories } from './read-histories'
 import { trafficSource } from './traffic-rollup'
 import type { ActivityListener, TrafficFilter, TrafficHour, TrafficReads, TrafficSums } from './traffic-store'
 
@@ -24,6 +25,7 @@ export function createTrafficReads(session: Session, listeners: ActivityListener
       const counts = needsCounts ? await readExactCounts(session, filter, now) : undefined
       return counts === undefined ? read : { ...read, sums: withExactCounts(read.sums, counts) }
     },
+    histories: (range) => readHistories(session, range),
     hours: (filter) => readHours(session, filter),
     activity: (filter, now) => readActivity(session, filter, now),
     minutes: (filter, now) => readShortBuckets(session, filter, now),

@@ -1,5 +1,6 @@
 /** The part of the store that the map and the timeline read. */
 import type { FlowFilter } from '#flows/filter'
+import type { FlowHistory } from '#flows/flow-history'
 import type { Instant } from '#flows/instant'
 import type { Activity, ActivitySeries } from '#query/map/top-connections'
 import type { TrafficTotal } from '#query/map/traffic-total'
@@ -26,5 +27,7 @@ export type TrafficReads = {
   readonly watch: (listener: ActivityListener) => void
   /** Returns the traffic totals: dropped traffic first, then the busiest. */
   readonly sums: (filter: TrafficFilter, limit: number, now?: Instant) => Promise<TrafficSums>
+  /** The recent time slots of the flows whose dependency had a failure, a slow response or packet loss in the range. */
+  readonly histories: (range: Pick<TrafficFilter, 'since' | 'until'>) => Promise<readonly FlowHistory[]>
   readonly hours: (filter: TrafficFilter) => Promise<readonly TrafficHour[]>
 }

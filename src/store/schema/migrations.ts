@@ -5,6 +5,7 @@ import { nodeRequestSchema } from '../agents/node-requests'
 import { agentSchema } from '../agents/schema'
 import { activityRollupMigration, activityStartMigration } from './activity-schema'
 import { scaleMigration } from './scale-migration'
+import { signalsMigration } from './signals-schema'
 
 /** Migrations run in name order. */
 export const migrations: Readonly<Record<string, Migration>> = {
@@ -22,6 +23,7 @@ export const migrations: Readonly<Record<string, Migration>> = {
   '12-activity': { up: (database) => runAll(database, activityRollupMigration) },
   '13-activity-start': { up: (database) => runAll(database, activityStartMigration) },
   '14-node-requests': { up: (database) => runAll(database, nodeRequestSchema) },
+  '15-signals': { up: (database) => runAll(database, signalsMigration) },
 }
 
 async function runAll(database: Kysely<unknown>, statements: readonly string[]): Promise<void> {

@@ -34,11 +34,18 @@ export function useFlowExplanation(
   })
 }
 
-export function FlowPolicy({ explanation: { flow, policy } }: { readonly explanation: FlowExplanation }): ReactNode {
+/** `isFailing` marks a flow whose connections open and then fail. */
+export function FlowPolicy({
+  explanation: { flow, policy },
+  isFailing = false,
+}: {
+  readonly explanation: FlowExplanation
+  readonly isFailing?: boolean
+}): ReactNode {
   const canDiagnose =
     useServer().data?.hasObjects === true &&
-    flow.decision === 'DROP' &&
-    flow.peer.outcome?.kind !== 'rejected' &&
+    (flow.decision === 'DROP' || isFailing) &&
+    (flow.direction === 'EGRESS' || flow.peer.outcome?.kind !== 'rejected') &&
     ['TCP', 'UDP', 'SCTP'].includes(flow.protocol)
   return (
     <>
@@ -84,7 +91,9 @@ export function FlowPolicy({ explanation: { flow, policy } }: { readonly explana
 /** Explains a map edge by its newest flow. */
 export function LatestFlowPolicy({
   filter,
+  isFailing,
 }: {
+  readonly isFailing: boolean
   readonly filter: Readonly<Record<string, string | string[]>>
 }): ReactNode {
   const query = { ...filter, ...useUrl().range, limit: '1' }
@@ -100,7 +109,7 @@ export function LatestFlowPolicy({
           <QueryResultView query={explanation}>
             {(loaded) => (
               <>
-                <FlowPolicy explanation={loaded} />
+                <FlowPolicy explanation={loaded} isFailing={isFailing} />
                 <small>Based on the newest {filter.verdict ? 'dropped ' : ''}flow on this edge.</small>
               </>
             )}

@@ -2,6 +2,7 @@
 import { Route, Rows3 } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { Link as Anchor } from 'wouter'
+import { isHandshakeFailure } from '#flows/assess-health'
 import { anyWorkloadId } from '#query/map/network-map'
 import type { Link } from '#query/map/visible-graph'
 import { LatestFlowPolicy } from '../flows/flow-policy'
@@ -29,10 +30,17 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
       : { 'to.ip': edge.serviceAddress }),
   }
   const [, port = '80', protocol = edge.port] = /^(\d+).*\/(\w+)$/.exec(edge.port) ?? []
+  const isOpened = !isHandshakeFailure(edge.cause ?? 'dropped')
   const isSingle = from.kind !== 'namespace' && to.kind !== 'namespace' && from.kind !== 'service'
-  const policy = isSingle && selected.connections > 0 && (to.kind !== 'service' || to.addresses.length > 0) && (
-    <LatestFlowPolicy filter={{ ...filter, ...(edge.dropped > 0 && { verdict: 'DROP' }) }} />
-  )
+  const policy = isSingle &&
+    selected.connections > 0 &&
+    edge.cause !== 'unresolved' &&
+    (to.kind !== 'service' || to.addresses.length > 0) && (
+      <LatestFlowPolicy
+        filter={{ ...filter, ...(edge.dropped > 0 && !isOpened && { verdict: 'DROP' }) }}
+        isFailing={isOpened && edge.isFailing === true}
+      />
+    )
   return (
     <Panel
       title={`${from.name} → ${to.name}`}

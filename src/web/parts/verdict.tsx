@@ -1,7 +1,9 @@
 /** A verdict as an icon and a word, so that it never depends on color alone. */
 import { Check, CircleHelp, TriangleAlert, X } from 'lucide-react'
 import type { ReactNode } from 'react'
+import { isHandshakeFailure } from '#flows/assess-health'
 import type { MapEdge } from '#query/map/network-map'
+import { printCause } from '#query/map/traffic-text'
 
 export type Tone = 'good' | 'bad' | 'warn' | 'plain'
 
@@ -41,6 +43,12 @@ export function Verdict({ value }: { readonly value: string }): ReactNode {
 export function EdgeVerdict({ edge }: { readonly edge: Pick<MapEdge, 'verdict' | 'cause' | 'isFailing'> }): ReactNode {
   const { verdict, cause, isFailing } = edge
   if (cause === undefined) return <Verdict value={verdict} />
+  if (!isHandshakeFailure(cause))
+    return isFailing ? (
+      <Badge tone="bad">{printCause(cause)}</Badge>
+    ) : (
+      <span className="badge plain">Failed earlier</span>
+    )
   if (!isFailing)
     return <span className="badge plain">{`${cause.charAt(0).toUpperCase()}${cause.slice(1)} earlier`}</span>
   return verdict === 'mixed' ? <Badge tone="bad">Partly {cause}</Badge> : <Verdict value={cause} />

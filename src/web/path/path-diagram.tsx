@@ -17,6 +17,18 @@ export function PathDiagram({ path }: { readonly path: PathRecord }): ReactNode 
   return (
     <div className="split">
       <div className="page stack">
+        {path.recorded.map(({ isCurrent, text, observed }) => (
+          <section
+            key={text}
+            className="box outcome stack tight"
+            data-tone={isCurrent ? 'bad' : 'plain'}
+            aria-label="Recorded failure"
+          >
+            <h2>{isCurrent ? 'Recorded failures' : 'Failed earlier'}</h2>
+            <p>{`${text.charAt(0).toUpperCase()}${text.slice(1)}.`}</p>
+            <small>{observed}</small>
+          </section>
+        ))}
         <section className="box outcome stack tight" data-tone={toneOf(path.verdict)} aria-label="Verdict">
           <h2>{path.verdict}</h2>
           {path.causes.map(({ text, evidence }) => (

@@ -2,6 +2,7 @@
 import { keepPreviousData, type UseQueryResult, useQuery } from '@tanstack/react-query'
 import type { ReactNode } from 'react'
 import { Link } from 'wouter'
+import { printShare } from '#flows/health-text'
 import type { MapEdge } from '#query/map/network-map'
 import { printBytes, printCause, printMapNode, printRate } from '#query/map/traffic-text'
 import type { TopConnection, TopRecord } from '#wire/top-record'
@@ -47,9 +48,12 @@ function listsOf(top: TopRecord): Readonly<Record<'failing' | 'new' | 'gone' | '
   return {
     failing: top.failing.items.map((one) => ({
       one,
-      status: one.isCurrent ? 'Failing now' : 'Failed earlier',
+      status: one.state === 'intermittent' ? 'Intermittent' : one.isCurrent ? 'Failing now' : 'Failed earlier',
       tone: one.isCurrent ? 'bad' : 'plain',
-      text: `${printCause(one.cause, one.policies)}, ${one.perHour === null ? plural(one.connections, 'time') : printRate(one.perHour)}`,
+      text:
+        one.health && one.policies.length === 0
+          ? printShare(one.health)
+          : `${printCause(one.cause, one.policies)}, ${one.perHour === null ? plural(one.connections, 'time') : printRate(one.perHour)}`,
       ...(one.policies.length > 0 && {
         summary: `${printCause(one.cause)} ${one.policies.map((name) => name.split(' ').at(-1)).join(', ')}`,
       }),

@@ -1,0 +1,197 @@
+/** The causes that follow from a dependency's health and signals, without a path. */
+import { printEndpoint } from '#base/ip'
+import { joinWithLimit } from '#base/text'
+import type { Context } from '#context/context'
+import { isCurrent, minRepeats } from '#flows/assess-health'
+import type { BackendHealth, DependencyHealth } from '#flows/dependency-health'
+import { mayBeMtuStall } from '#flows/find-degradation'
+import { printMicros } from '#flows/health-text'
+import type { RecordedFailure } from '#flows/recorded-failure'
+import type { Cause } from './failure-cause'
+import { addressedService } from './failure-service'
+import { nodeStateOf } from './node-state'
+import { unresolvedNameCause } from './unresolved-name'
+
+export const endedCause = ({ failure }: RecordedFailure): Cause => ({
+  cause: 'past',
+  message: failure === 'unresolved' ? 'the lookups have stopped failing' : 'the failures have ended',
+  hint: 'no action is needed unless it fails again',
+})
+
+/** The backends with failures, without those that the comparison has cleared. */
+export function failingBackends({ backends, outlier }: DependencyHealth): readonly BackendHealth[] {
+  if (outlier?.kind === 'backend') return backends.filter(({ pod, address }) => outlier.names.includes(pod ?? address))
+  const failing = backends.filter(({ failed }) => failed > 0)
+  return failing.length > 0 ? failing : backends.filter(({ phase }) => phase !== undefined)
+}
+
+export function printBackends(backends: readonly BackendHealth[]): string {
+  const names = backends.map(({ pod, address, port }) => pod ?? printEndpoint(address, port))
+  const noun = backends.every(({ pod }) => pod !== undefined) ? `pod${names.length > 1 ? 's' : ''} ` : ''
+  return `${noun}${joinWithLimit(names, 3)}`
+}
+
+/** Explains failures that only starting or terminating pods caused. They come back with every rollout. */
+export function rolloutCause(context: Context, failure: RecordedFailure): Cause | undefined {
+  const { health } = failure
+  if (health === undefined || health.failed < minRepeats || failure.isFromOwnNode) return undefined
+  if (!['refused', 'unanswered', 'closed'].includes(failure.failure)) return undefined
+  // If no other backend worked meanwhile, the Service was down, and a delay would not have helped.
+  if (addressedService(context, failure) === undefined || health.failed >= health.attempts) return undefined
+  const phaseOf = ({ pod = '', phase }: BackendHealth): BackendHealth['phase'] =>
+    context.cluster.pods.get(pod)?.meta.deletionTimestamp === undefined ? phase : 'terminating'
+  const failing = health.backends.filter(({ failed }) => failed > 0)
+  const inPhase = (phase: BackendHealth['phase']) => failing.filter((one) => phaseOf(one) === phase)
+  const [terminating, starting] = [inPhase('terminating'), inPhase('starting')]
+  const countOf = (some: readonly BackendHealth[]): number => some.reduce((sum, { failed }) => sum + failed, 0)
+  if (countOf([...terminating, ...starting]) < 0.8 * Math.max(minRepeats, countOf(failing))) return undefined
+  if (countOf(terminating) >= countOf(starting))
+    return {
+      cause: 'rollout',
+      message: `${printBackends(terminating)} stopped serving while terminating, before the nodes stopped sending connections`,
+      hint: 'add a preStop hook that sleeps for 5 to 10 seconds, so that the pod serves until every node has removed it; otherwise this recurs in every rollout',
+    }
+  return {
+    cause: 'rollout',
+    message: `${printBackends(starting)} received connections while starting, before listening`,
+    hint: 'add a readiness probe on the Service’s target port; otherwise this recurs in every rollout',
+  }
+}
+
+/** Explains a failure after the handshake, or before any connection. */
+export function signalCause(context: Context, failure: RecordedFailure, health: DependencyHealth): Cause {
+  if (!isCurrent(health.state) && failure.failure !== 'pinned') return endedCause(failure)
+  const backends = failingBackends(health)
+  const server = backends.length > 0 ? printBackends(backends) : printEndpoint(failure.destination, failure.port)
+  const [first] = backends
+  const [namespace, name] = first?.pod?.split('/') ?? []
+  const log = name === undefined ? 'read the server’s log' : `read the log with kubectl -n ${namespace} logs ${name}`
+  const s = backends.length > 1 ? '' : 's'
+  switch (failure.failure) {
+    case 'closed':
+      return {
+        cause: 'no-response',
+        message: `${server} accept${s} the request and close${s} the connection without a response`,
+        hint: `${log}; the handler may crash, or the server may expect another protocol, such as TLS`,
+      }
+    case 'timeout':
+      return {
+        cause: 'no-response',
+        message: `${server} accept${s} connections and send${s} no response before the client gives up`,
+        hint: `${log}; the process is hung, overloaded or waiting for a dependency of its own`,
+      }
+    case 'slow':
+      return {
+        cause: 'slow-backend',
+        message: `${server} ${backends.length > 1 ? 'are' : 'is'} much slower than the other backends${printLatency(health, backends)}`,
+        hint: `${log}, and check its CPU limit and its node`,
+      }
+    case 'reset':
+      return idleResetCause(health, server)
+    case 'stalled':
+      return stallCause(context, failure, health, server)
+    case 'lossy':
+      return {
+        cause: 'packet-loss',
+        message: `packets are lost ${printSpan(context, failure, backends)}`,
+        hint: `check the links, the drop counters (ip -s link) and any bandwidth limit on the way${health.serverSignals?.retransmits || first?.pod === undefined ? '' : ', and whether the server’s accept queue is full'}`,
+      }
+    case 'pinned':
+      return {
+        cause: 'pinned-load',
+        message: `long-lived connections carry nearly all traffic to ${printBackends(health.backends.slice(0, 1))}, and the other ready endpoints are idle`,
+        hint: 'a Service balances connections, not requests; limit the age of connections, or balance in the client or a proxy',
+      }
+    default:
+      return unresolvedNameCause(context, failure)
+  }
+}
+
+function printLatency({ backends }: DependencyHealth, slow: readonly BackendHealth[]): string {
+  const [own] = slow.flatMap(({ responseMillis }) => responseMillis ?? [])
+  const others = backends.flatMap((one) => (slow.includes(one) ? [] : (one.responseMillis ?? [])))
+  if (own === undefined || others.length === 0) return ''
+  return `: its first response takes ${printMicros(own * 1000)}, against ${printMicros(Math.max(...others) * 1000)}`
+}
+
+function idleResetCause({ signals, serverSignals, backends }: DependencyHealth, server: string): Cause {
+  const sender = serverSignals?.idleResets
+    ? server
+    : backends.some(({ pod }) => pod !== undefined)
+      ? `a node or a firewall on the way to ${server}`
+      : `${server} or a firewall, NAT gateway or load balancer on the way`
+  return {
+    cause: 'idle-reset',
+    message: `after ${printMicros(signals?.idleMicros ?? 0)} or more without traffic, the next request gets a reset from ${sender}`,
+    hint: 'set the client’s idle timeout or its TCP keepalive interval below that time, or raise the idle timeout on the way',
+  }
+}
+
+function stallCause(context: Context, failure: RecordedFailure, health: DependencyHealth, server: string): Cause {
+  const backends = failingBackends(health)
+  const gone = backends.filter(({ pod, phase }) => phase !== 'starting' && pod && !context.cluster.pods.has(pod))
+  const time = printMicros(health.signals?.stalledMicros ?? 0)
+  const large = [health.serverSignals, health.signals].find(mayBeMtuStall)
+  if (large !== undefined && gone.length === 0)
+    return {
+      cause: 'mtu',
+      message: `small packets pass, and segments of ${large.stalledBytes} bytes are never acknowledged: the MTU ${printSpan(context, failure, backends)} is too small`,
+      hint: 'lower the pod MTU in the network plugin to fit the path and its tunnels, and allow ICMP "fragmentation needed" and "packet too big"',
+    }
+  const deleted = gone.length > 0 ? printBackends(gone) : failure.formerPod && `pod ${failure.formerPod}`
+  if (deleted !== undefined)
+    return {
+      cause: 'deleted-pod',
+      message: `an open connection still goes to the deleted ${deleted}, and its data has been unacknowledged for ${time}`,
+      hint: 'restart the client; to reconnect by itself, it needs a request timeout or TCP_USER_TIMEOUT',
+    }
+  return {
+    cause: 'stalled',
+    message: `${server} stopped acknowledging data on an open connection for ${time}`,
+    hint: 'check for a new policy or firewall rule, or an idle timeout on the way that drops packets; give the client a request timeout and TCP keepalives',
+  }
+}
+
+/** Where the packets of the failing connections travel, by node. */
+function printSpan(context: Context, failure: RecordedFailure, backends: readonly BackendHealth[]): string {
+  const { podsByIp } = nodeStateOf(context).network
+  const { outlier } = failure.health ?? {}
+  const from = outlier?.kind === 'node' ? outlier.names : [podsByIp.get(failure.source)?.node ?? failure.source]
+  const nodes = [...new Set(backends.flatMap(({ node, address }) => node ?? podsByIp.get(address)?.node ?? []))]
+  const others = nodes.filter((node) => !from.includes(node))
+  const source = `${podsByIp.has(failure.source) ? 'node ' : ''}${joinWithLimit(from, 3)}`
+  if (nodes.length > 0 && others.length === 0) return `on ${source}`
+  const target = others.length > 0 ? `node ${joinWithLimit(others, 3)}` : (failure.name ?? failure.destination)
+  return `between ${source} and ${target}`
+}
+
+/** Explains a client that keeps connecting to the address of a deleted pod. */
+export function deletedPodCause(context: Context, failure: RecordedFailure): Cause | undefined {
+  const { formerPod, destination, isRecovered } = failure
+  if (formerPod === undefined || nodeStateOf(context).network.podsByIp.has(destination)) return undefined
+  return {
+    cause: isRecovered ? 'past' : 'deleted-pod',
+    message: `the client ${isRecovered ? 'used' : 'still uses'} the address of the deleted pod ${formerPod}`,
+    hint: 'make the client resolve the name again, or restart it',
+  }
+}
+
+/** Explains unanswered connections that the client's node dropped before it confirmed their conntrack entries. */
+export function droppedOnNodeCause(context: Context, { health }: RecordedFailure, node: string): Cause | undefined {
+  if ((health?.signals?.droppedOnNode ?? 0) * 2 < Math.max(minRepeats, health?.failures.unanswered ?? 0))
+    return undefined
+  const stats = context.nodes?.snapshots.get(node)?.().parts['conntrack-stats'] ?? ''
+  const failed = [...stats.matchAll(/\binsert_failed=(\d+)/g)].reduce((sum, [, count]) => sum + Number(count), 0)
+  if (failed < (health?.signals?.droppedOnNode ?? 0))
+    return {
+      cause: 'node',
+      message: `node ${node} dropped the packets before they left it`,
+      hint: 'check the BPF programs and firewall rules of that node',
+    }
+  return {
+    cause: 'snat-ports',
+    message: `node ${node} dropped the packets, because it has no free source port for SNAT to this destination`,
+    evidence: [`conntrack --stats on node ${node}: insert_failed=${failed}`],
+    hint: 'reuse connections in the client, widen the SNAT port range, or spread the traffic over more source addresses',
+  }
+}

@@ -1,0 +1,46 @@
+/** Explains a name that never resolves, with the Service that the client most likely means. */
+import { didYouMean } from '#base/closest-name'
+import { joinWithLimit } from '#base/text'
+import type { Context } from '#context/context'
+import type { RecordedFailure } from '#flows/recorded-failure'
+import type { Cause } from './failure-cause'
+
+export function unresolvedNameCause({ cluster }: Context, { name = '', pod = '' }: RecordedFailure): Cause {
+  const [own = ''] = pod.split('/')
+  const labels = name.replace(/\.svc(\..*)?$/, '').split('.')
+  const [service = '', namespace = own] = labels.slice(-2)
+  const services = [...cluster.services.values()].map(({ meta }) => meta)
+  const isClusterName =
+    labels.length === 1 || name.includes('.svc') || services.some((one) => one.namespace === namespace)
+  if (cluster.services.has(`${namespace}/${service}`) && (labels.length <= 2 || name.includes('.svc')))
+    return {
+      cause: 'unresolved',
+      message: `Service ${namespace}/${service} exists, but DNS has no such record`,
+      hint: `run portolan explain ${namespace}/${service}; a headless Service has records only for ready pods. Also check the cluster domain and the client’s dnsPolicy`,
+    }
+  const namesakes = labels.length <= 2 ? services.filter((one) => one.name === service) : []
+  const [namesake] = namesakes
+  const isNearNamespace = didYouMean(namespace, new Set(namesakes.map((one) => one.namespace))) !== undefined
+  if (namesake !== undefined && (isClusterName || isNearNamespace))
+    return {
+      cause: 'unresolved',
+      message: `a Service with that name is in namespace ${joinWithLimit(
+        namesakes.map((one) => one.namespace),
+        3,
+      )}`,
+      hint: `use the name ${service}.${namesake.namespace}`,
+    }
+  const neighbors = services.filter((one) => one.namespace === namespace).map((one) => one.name)
+  const closest = isClusterName ? neighbors.find((one) => didYouMean(service, [one]) !== undefined) : undefined
+  if (closest !== undefined)
+    return {
+      cause: 'unresolved',
+      message: `no Service has that name; the closest is ${namespace}/${closest}`,
+      hint: `use the name ${namespace === own ? closest : `${closest}.${namespace}`}`,
+    }
+  return {
+    cause: 'unknown-name',
+    message: isClusterName ? 'no Service has that name' : 'DNS answers NXDOMAIN',
+    hint: 'correct the name in the client’s configuration; if the lookup is optional, turn it off',
+  }
+}

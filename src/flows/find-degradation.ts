@@ -1,0 +1,69 @@
+/** Finds a dependency whose connections work, but lose packets or are slow at some of its backends. */
+import { groupBy } from '#base/group-by'
+import type { FailureTally, Tally } from './assess-health'
+import { type FlowHistory, openedOf, signalsSince, talliesOfSignal } from './flow-history'
+import type { FlowSignals } from './flow-signals'
+import { type DependencyFlows, serverAddressOf } from './group-dependencies'
+import { type Instant, microsPerSecond } from './instant'
+
+export type Degradation = {
+  readonly kind: 'slow' | 'lossy'
+  readonly histories: readonly FlowHistory[]
+  readonly failures: (history: FlowHistory) => readonly FailureTally[]
+  readonly opened: (history: FlowHistory) => readonly Tally[]
+}
+
+const windowMicros = 45 * microsPerSecond
+/** TCP finds the available bandwidth by losing some segments, and bulk transfers stay below this share. */
+const minLossShare = 0.02
+const minRetransmits = 10
+const minResponses = 5
+/** Every path carries smaller segments: IPv6 requires an MTU of 1280, and tunnels take less than 250 bytes. */
+const minMtuStallBytes = 1000
+
+export function findDegradation({ own, atServers }: DependencyFlows, now: Instant): Degradation | undefined {
+  const { direction, peer } = own[0].flow
+  // The networks of external clients are beyond anyone's control.
+  if (direction === 'INGRESS' && peer?.kind !== 'pod') return undefined
+  const since = now - windowMicros
+  const byServer = (histories: readonly FlowHistory[]) =>
+    [...groupBy(histories, ({ flow }) => serverAddressOf(flow)).values()].map((some) => ({
+      some,
+      signals: signalsSince(some, since) ?? {},
+    }))
+  const measure = (kind: Degradation['kind'], name: 'retransmits' | 'slowResponses') => (history: FlowHistory) =>
+    talliesOfSignal(history, name)
+      .filter(({ last }) => last >= since)
+      .map((tally) => ({ ...tally, kind }))
+  const bothEnds = [...own, ...atServers]
+  if (byServer(bothEnds).some(({ signals }) => isLossy(signals)) || isLossy(signalsSince(bothEnds, since) ?? {}))
+    return {
+      kind: 'lossy',
+      histories: bothEnds,
+      failures: measure('lossy', 'retransmits'),
+      opened: (history) => talliesOfSignal(history, 'segments'),
+    }
+  // Long polling is slow at every backend, so a backend is slow only in comparison with the others.
+  const servers = byServer(own)
+  const fast = servers.filter(({ signals: { responses = 0, slowResponses = 0 } }) => slowResponses * 10 < responses)
+  const usual = signalsSince(
+    fast.flatMap(({ some }) => some),
+    since,
+  )
+  if (usual === undefined || (usual.responses ?? 0) < minResponses) return undefined
+  const isSlow = ({ responses = 0, slowResponses = 0, responseMicros = 0 }: FlowSignals): boolean =>
+    slowResponses >= minResponses &&
+    slowResponses * 2 >= responses &&
+    responseMicros >= (5 * responses * (usual.responseMicros ?? 0)) / (usual.responses ?? 1)
+  if (!servers.some(({ signals }) => isSlow(signals))) return undefined
+  return { kind: 'slow', histories: own, failures: measure('slow', 'slowResponses'), opened: openedOf }
+}
+
+function isLossy({ retransmits = 0, segments = 0 }: FlowSignals): boolean {
+  return retransmits >= minRetransmits && retransmits >= segments * minLossShare
+}
+
+/** Whether several connections stalled, and only on large segments. */
+export function mayBeMtuStall(signals: FlowSignals | undefined): boolean {
+  return (signals?.stalls ?? 0) >= 3 && (signals?.stalledBytes ?? 0) >= minMtuStallBytes
+}

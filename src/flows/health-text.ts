@@ -1,0 +1,47 @@
+/** The health of a dependency in words, for every command and view. */
+import { joinWithLimit } from '#base/text'
+import type { FailureKind } from './assess-health'
+import type { DependencyHealth } from './dependency-health'
+
+const verbs: Readonly<Record<FailureKind, string>> = {
+  denied: 'denied',
+  refused: 'refused',
+  unanswered: 'unanswered',
+  dropped: 'dropped',
+  closed: 'closed without a response',
+  timeout: 'got no response',
+  reset: 'reset after a pause',
+  stalled: 'stalled',
+  unresolved: 'lookups failed',
+  slow: 'slow',
+  lossy: 'segments retransmitted',
+}
+
+/** Such as `13 of 256 refused, all by pod shop/api-2`. */
+export function printShare(health: DependencyHealth): string {
+  const { failed, attempts, failures, kind } = health
+  const kinds = Object.entries(failures).filter(([, count]) => count > 0) as [FailureKind, number][]
+  const counts =
+    failed === 0
+      ? `an open connection ${verbs[kind]}`
+      : kinds.length > 1
+        ? `${failed} of ${attempts} failed (${kinds.map(([one, count]) => `${count} ${verbs[one]}`).join(', ')})`
+        : `${failed} of ${attempts} ${verbs[kinds[0]?.[0] ?? kind]}`
+  return `${counts}${printOutlier(health)}`
+}
+
+function printOutlier({ outlier, backends, kind, failed }: DependencyHealth): string {
+  if (outlier === undefined) return ''
+  const { names } = outlier
+  const others = backends.filter(({ pod, address, failed: own }) => own > 0 && !names.includes(pod ?? address))
+  const extent = outlier.kind !== 'backend' ? 'nearly all' : others.length === 0 && failed > 0 ? 'all' : 'nearly all'
+  const isPod = outlier.kind === 'client' || names.every((name) => name.includes('/'))
+  const noun = outlier.kind === 'node' ? 'node' : isPod ? 'pod' : 'server'
+  const preposition = outlier.kind !== 'backend' ? 'from' : kind === 'refused' || kind === 'closed' ? 'by' : 'at'
+  return `, ${extent} ${preposition} ${noun}${names.length > 1 ? 's' : ''} ${joinWithLimit(names, 3)}`
+}
+
+export function printMicros(micros: number): string {
+  if (micros >= 1e6) return `${Number((micros / 1e6).toFixed(micros < 1e7 ? 1 : 0))} s`
+  return `${Number((micros / 1000).toFixed(micros < 1e4 ? 1 : 0))} ms`
+}

@@ -1,0 +1,57 @@
+/** The signals of a flow, and the health of a dependency. */
+import Type from 'typebox'
+import { failureKinds, healthStates } from '#flows/assess-health'
+import { type DependencyHealth, outlierKinds, podPhases } from '#flows/dependency-health'
+import { type FlowSignals, signalNames, signalTable } from '#flows/flow-signals'
+import { enumSchema } from './schema-parts'
+
+export const SignalsRecord = Type.Unsafe<FlowSignals>({
+  type: 'object',
+  properties: Object.fromEntries(
+    signalNames.map((name) => [
+      name,
+      { type: 'integer', minimum: 0, maximum: Number.MAX_SAFE_INTEGER, description: signalTable[name].meaning },
+    ]),
+  ),
+  description: 'How the connections went after the handshake. Absent if the sender does not measure this',
+})
+
+const Backend = Type.Object({
+  address: Type.String(),
+  port: Type.Integer(),
+  pod: Type.Optional(Type.String({ description: 'NAMESPACE/NAME' })),
+  node: Type.Optional(Type.String()),
+  attempts: Type.Number(),
+  failed: Type.Number(),
+  responseMillis: Type.Optional(Type.Number({ description: 'The mean time to the first response' })),
+  phase: Type.Optional(enumSchema(podPhases, 'What the pod was doing when its connections failed')),
+})
+
+export const HealthStateRecord = enumSchema(
+  healthStates,
+  'failing: at least 80% fail; intermittent: some fail; recovered: the failures have ended',
+)
+
+export const HealthRecord = Type.Unsafe<DependencyHealth>(
+  Type.Object(
+    {
+      state: HealthStateRecord,
+      kind: enumSchema(failureKinds, 'The main kind of failure'),
+      attempts: Type.Number({ description: 'Connections, or segments if the kind is lossy' }),
+      failed: Type.Number(),
+      failures: Type.Record(Type.String(), Type.Number(), { description: 'The failures by kind' }),
+      since: Type.String(),
+      lastFailure: Type.String(),
+      backends: Type.Array(Backend),
+      outlier: Type.Optional(
+        Type.Object(
+          { kind: enumSchema(outlierKinds, 'What differs'), names: Type.Array(Type.String()) },
+          { description: 'The backends, client pods or client nodes that have nearly all failures' },
+        ),
+      ),
+      signals: Type.Optional(SignalsRecord),
+      serverSignals: Type.Optional(SignalsRecord),
+    },
+    { description: 'The latest run of failures of one client workload and destination' },
+  ),
+)
