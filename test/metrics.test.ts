@@ -153,7 +153,7 @@ test.each([
 const page = read('docs/reference/metrics.md')
 const names = new Set(buildMetricsRegistry(() => bigView(1, 1), '1').names())
 /** Labels and metrics that Prometheus adds itself. */
-const scraped = ['job', 'instance', 'up']
+const scraped = ['job', 'instance', 'container', 'up']
 const labelNames = new Set([...metricFamilies.flatMap(({ labels }) => labels), 'node', 'version', ...scraped])
 
 test('docs/reference/metrics.md has a row for every family, with its type and labels, and no other', () => {

@@ -92,8 +92,8 @@ const balancer = (spec: object = {}, annotations = {}, ingress: readonly object[
   )
 const metalLbObjects = [
   balancer(),
-  object('IPAddressPool metallb.io/v1beta1', 'metallb/lan', { spec: { addresses: ['192.168.7.200/30'] } }),
-  object('L2Advertisement metallb.io/v1beta1', 'metallb/lan'),
+  object('IPAddressPool metallb.io/v1beta1', 'kube-system/lan', { spec: { addresses: ['192.168.7.200/30'] } }),
+  object('L2Advertisement metallb.io/v1beta1', 'kube-system/lan'),
 ]
 const layer2 = (config: object = {}, spec: object = {}) => [
   ciliumConfig(config),

@@ -8,6 +8,7 @@ import {
   sandboxFailureReason,
 } from '#model/platform-object'
 import { gatewayGroup } from '#model/route'
+import type { LabelSelector } from '#model/selector'
 import type { ClusterDraft } from './draft'
 import {
   type Fields,
@@ -178,15 +179,22 @@ function parseCiliumPool(root: Fields, meta: Meta): PlatformObject {
 }
 
 function announcement(meta: Meta, provider: LoadBalancerProvider): PlatformObject & { readonly type: 'announcement' } {
-  return { type: 'announcement', meta, provider, pools: [], poolSelectors: [] }
+  return { type: 'announcement', meta, provider, pools: [], poolSelectors: [], nodes: [], services: [] }
 }
 
 function parseAdvertisement(root: Fields, meta: Meta): PlatformObject {
   const spec = mapAt(root, 'spec')
-  const poolSelectors = mapsAt(spec, 'ipAddressPoolSelectors').flatMap(
-    ({ values }) => selectorAt(rootFields(root.reading, { selector: values }), 'selector') ?? [],
-  )
-  return { ...announcement(meta, 'MetalLB'), pools: textsAt(spec, 'ipAddressPools'), poolSelectors }
+  const selectorsAt = (key: string): readonly LabelSelector[] =>
+    mapsAt(spec, key).flatMap(
+      ({ values }) => selectorAt(rootFields(root.reading, { selector: values }), 'selector') ?? [],
+    )
+  return {
+    ...announcement(meta, 'MetalLB'),
+    pools: textsAt(spec, 'ipAddressPools'),
+    poolSelectors: selectorsAt('ipAddressPoolSelectors'),
+    nodes: selectorsAt('nodeSelectors'),
+    services: selectorsAt('serviceSelectors'),
+  }
 }
 
 function parseL2Policy(root: Fields, meta: Meta): PlatformObject | undefined {
@@ -194,8 +202,8 @@ function parseL2Policy(root: Fields, meta: Meta): PlatformObject | undefined {
   if (spec.values.loadBalancerIPs !== true) return undefined
   return {
     ...announcement(meta, 'Cilium'),
-    services: selectorAt(spec, 'serviceSelector'),
-    nodes: selectorAt(spec, 'nodeSelector'),
+    services: [selectorAt(spec, 'serviceSelector') ?? []].flat(),
+    nodes: [selectorAt(spec, 'nodeSelector') ?? []].flat(),
   }
 }
 

@@ -71,14 +71,15 @@ export type PlatformObject = { readonly meta: Meta } & (
   | { readonly type: 'pod-pool'; readonly cidr: string; readonly isAlwaysTunneled: boolean }
   /** A load balancer address pool. Each range is a CIDR or `FIRST-LAST`. */
   | { readonly type: 'pool'; readonly provider: LoadBalancerProvider; readonly ranges: readonly string[] }
-  /** An announcement of load balancer addresses. Absent `pools` and `poolSelectors`, `services` or `nodes` mean all of them. */
+  /** An announcement of load balancer addresses. Empty `pools` and `poolSelectors`, `services` or `nodes` mean all of them. */
   | {
       readonly type: 'announcement'
       readonly provider: LoadBalancerProvider
       readonly pools: readonly string[]
       readonly poolSelectors: readonly LabelSelector[]
-      readonly nodes?: LabelSelector | undefined
-      readonly services?: LabelSelector | undefined
+      /** One selector must match. */
+      readonly nodes: readonly LabelSelector[]
+      readonly services: readonly LabelSelector[]
     }
 )
 

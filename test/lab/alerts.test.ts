@@ -93,6 +93,13 @@ describeLab('the traffic alerts', () => {
     )
   })
 
+  test('PortolanNewDenials does not fire when an old counter returns after a scrape gap', () => {
+    evaluate(
+      [counter('failures', '500+0x1700 _x8 500+0x30', { cause: 'denied' })],
+      [firing('PortolanNewDenials', '1718m')],
+    )
+  })
+
   test('PortolanDependencyFailing fires for a lasting failure, but not for a brief one or a small share', () => {
     evaluate(
       [

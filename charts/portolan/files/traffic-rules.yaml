@@ -3,18 +3,21 @@ groups:
   - name: portolan-traffic
     rules:
       # A series first appears with a value above zero, which increase() alone would miss.
+      # A series that returns after a scrape gap is not new, unless its counter was reset.
       # Each flow is counted by one broker, and both ends can report a connection.
       - record: pair:portolan_traffic_failures:increase10m
         expr: |
           max without (reporter) (
             sum by (source_namespace, source, destination_namespace, destination, cause, reporter) (
-              (portolan_traffic_failures_total unless portolan_traffic_failures_total offset 10m)
+              (portolan_traffic_failures_total unless portolan_traffic_failures_total offset 10m
+                unless portolan_traffic_failures_total >= last_over_time(portolan_traffic_failures_total[1d] offset 10m))
                 or increase(portolan_traffic_failures_total[10m])))
       - record: pair:portolan_traffic_connections:increase10m
         expr: |
           max without (reporter) (
             sum by (source_namespace, source, destination_namespace, destination, reporter) (
-              (portolan_traffic_connections_total unless portolan_traffic_connections_total offset 10m)
+              (portolan_traffic_connections_total unless portolan_traffic_connections_total offset 10m
+                unless portolan_traffic_connections_total >= last_over_time(portolan_traffic_connections_total[1d] offset 10m))
                 or increase(portolan_traffic_connections_total[10m])))
       - alert: PortolanNewDenials
         expr: |

@@ -1,7 +1,7 @@
 /** Decides whether one node forwards a packet, from its links, routes, neighbors and sysctls. */
 import { type Ip, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
-import { containsIp, parsePrefixOrIp } from '#base/prefix'
+import { addressBitsOf, containsIp, parsePrefixOrIp } from '#base/prefix'
 import type { HostLink, HostNetwork, HostRoute } from '#host-network/host-network'
 import {
   isBlockingRoute,
@@ -13,6 +13,7 @@ import {
 import { platformObjectsOf } from '#model/platform-object'
 import type { NodeFault } from './findings'
 import { nodeAddresses, type PodAddress, type PodNetwork } from './pod-network'
+import { wrongTunnelEndpoint } from './suspect-faults'
 import { neighborsOf } from './underlay'
 
 export type Hop = {
@@ -20,6 +21,8 @@ export type Hop = {
   readonly source: Ip
   readonly destination: Ip
   readonly isLocalSource?: boolean
+  /** The destination with which the packet arrived, if NAT has changed it. */
+  readonly addressedTo?: Ip
 }
 
 /** `route` is absent if the node has none for the packet. `doubt` is a possible fault that the node's state cannot prove. */
@@ -53,9 +56,44 @@ export function checkHop(network: PodNetwork, hop: Hop): HopResult | undefined {
     podLinkFault(place, to) ??
     (inLink && !isBridged ? (forwardingFault(place, inLink) ?? reversePathFault(place, inLink)) : undefined) ??
     routeFault(place, result) ??
+    emptyTableFault(place, route) ??
     (route && nextHopFault(place, route))
-  return { route, fault, doubt: route && defaultRouteDoubt(place, route) }
+  return { route, fault, doubt: route && (defaultRouteDoubt(place, route) ?? endpointDoubt(place)) }
 }
+
+function endpointDoubt({ network, node, from, to }: Place): string | undefined {
+  const fault = from?.node === node && to !== undefined && to.node !== node && wrongTunnelEndpoint(network, from, to)
+  return fault ? `on node ${fault.node}, ${fault.message}` : undefined
+}
+
+/** A rule for one pod's address selects the interface that the network accepts this address from, such as an ENI. */
+function emptyTableFault({ host, node, from, to }: Place, route: HostRoute | undefined): NodeFault | undefined {
+  if (from?.node !== node || to?.node === node || route?.table !== 'main') return undefined
+  const rule = emptyTableRulesOf(host).get(from.text)
+  if (rule === undefined) return undefined
+  // The AWS VPC CNI marks connections that leave the VPC, and routes them by the main table.
+  if (to === undefined && host.rules.some(({ isSpecial, priority }) => isSpecial && priority < rule.priority))
+    return undefined
+  return {
+    node,
+    code: 'node.route-missing',
+    message: `route table ${rule.table} is empty, so the packets of the pods that use it leave by ${route.hops[0]?.device}, to which their addresses are not assigned`,
+    evidence: [`rule ${rule.priority}: from ${from.text} lookup ${rule.table} (pod ${from.name})`],
+    hint: restartPlugin,
+  }
+}
+
+/** The rules that send the packets of a single address to a table without routes, by that address. */
+const emptyTableRulesOf = memoize(({ rules, routes }: HostNetwork) => {
+  const tables = new Set(routes.map(({ table, prefix }) => prefix.ip.family + table))
+  return new Map(
+    rules.flatMap((rule) => {
+      const { source, table, family, destination, isNegated, isSpecial } = rule
+      const isForOne = source?.length === addressBitsOf(family) && !destination && !isNegated && !isSpecial
+      return isForOne && table !== undefined && !tables.has(family + table) ? [[printIp(source.ip), rule] as const] : []
+    }),
+  )
+})
 
 /** Flags a packet that only the default route matches, on a node that should have learned a route for it. */
 function defaultRouteDoubt(place: Place, route: HostRoute): string | undefined {
@@ -131,24 +169,29 @@ export function printSysctl(path: string): string {
 }
 
 /** The kernel uses the larger of the two settings, and only 1 is strict (fib_validate_source). */
-function reversePathFault({ host, node, source, destination, from }: Place, link: HostLink): NodeFault | undefined {
+function reversePathFault(place: Place, link: HostLink): NodeFault | undefined {
+  const { network, host, node, source, destination, from, addressedTo } = place
   const setting = (name: string): number => host.sysctls.get(`net/ipv4/conf/${name}/rp_filter`) ?? 0
-  if (
-    source.family !== 'ipv4' ||
-    from === undefined ||
-    from.node === node ||
-    Math.max(setting('all'), setting(link.name)) !== 1
-  )
+  if (source.family !== 'ipv4' || from?.node === node || Math.max(setting('all'), setting(link.name)) !== 1)
+    return undefined
+  // The link of a packet from outside is certain only if the packet is addressed to that link.
+  if (from === undefined && (addressedTo === undefined || network.linkWith(node, printIp(addressedTo)) !== link))
     return undefined
   const { route } = lookUpRoute(host, { source: destination, destination: source })
-  if (route?.type !== 'unicast' || route.prefix.length === 0 || route.hops.some(({ device }) => device === link.name))
-    return undefined
+  if (route?.type !== 'unicast' || route.hops.some(({ device }) => device === link.name)) return undefined
+  // With src_valid_mark, the lookup uses the packet's mark, which can select another table.
+  const usesMark = ['all', link.name].some((name) => host.sysctls.get(`net/ipv4/conf/${name}/src_valid_mark`) === 1)
+  if (from === undefined ? usesMark : route.prefix.length === 0) return undefined
+  const packets = from === undefined ? 'replies from outside the cluster' : `packets from the pods of ${from.node}`
   return {
     node,
     code: 'node.rp-filter',
-    message: `reverse path filtering drops packets from the pods of ${from.node}: they arrive on ${link.name}, but the route back uses ${route.hops[0]?.device}`,
+    message: `reverse path filtering drops ${packets}: they arrive on ${link.name}, but the route back uses ${route.hops[0]?.device}`,
     evidence: [`route back: ${printRoute(route)}`],
-    hint: 'make the routes of both nodes symmetric, or use loose filtering',
+    hint:
+      from === undefined
+        ? 'use loose filtering, and correct the file in /etc/sysctl.d that makes it strict'
+        : 'make the routes of both nodes symmetric, or use loose filtering',
     command: `sysctl -w ${printSysctl(`net/ipv4/conf/${link.name}/rp_filter`)}=2`,
   }
 }

@@ -1,18 +1,23 @@
 /** Checks one node's links, routes and settings against the pods of the cluster. */
 import { groupBy } from '#base/group-by'
 import type { Family } from '#base/ip'
+import { memoize } from '#base/memoize'
 import { joinWithLimit, pluralize } from '#base/text'
 import { type HostNetwork, tunnelOverhead } from '#host-network/host-network'
 import { lookUpRoute } from '#host-network/look-up-route'
+import type { Cluster } from '#model/cluster'
 import { checkHop, printSysctl } from './check-hop'
 import { type NodeFault, type NodeFinding, nodeFinding } from './findings'
 import { firstPod, nodeAddresses, type PodAddress, type PodNetwork } from './pod-network'
+import { missingBgpRoutes, wrongTunnelEndpoint } from './suspect-faults'
 import { underlayBetween } from './underlay'
 
 type Affecting = { readonly fault: NodeFault; readonly pod?: PodAddress }
 
 /** Above this many pairs of a node and a pod, routes are checked for only one pod of each other node. */
 const maxPairs = 500_000
+
+const maxSamplePeers = 3
 
 export function checkHost(network: PodNetwork, node: string): readonly NodeFinding[] {
   const host = network.hosts.get(node)
@@ -49,10 +54,34 @@ function hopFaults(network: PodNetwork, node: string, family: Family): readonly 
     for (const pod of isLarge ? pods.slice(0, 1) : pods) check(sender, pod)
     if (sender !== undefined && pods[0] !== undefined) check(pods[0], sender)
   }
+  const peers = [...podsByNode.keys()].filter((peer) => peer !== node).slice(0, maxSamplePeers)
+  const remotes = peers.flatMap((peer) => firstPod(network, peer, family) ?? [])
+  const [remote] = remotes
+  // A routing rule can select the route by the pod's address.
+  for (const pod of reachable.slice(1)) {
+    const fault = remote && checkHop(network, { node, source: pod.ip, destination: remote.ip })?.fault
+    if (fault !== undefined && !found.some((one) => one.fault.message === fault.message)) found.push({ fault })
+  }
+  const [endpointFault] = remotes.flatMap((from) => (sender && wrongTunnelEndpoint(network, from, sender)) ?? [])
+  const bgpFault =
+    sender && remote && hasUnreadyAgent(network, node) ? missingBgpRoutes(network, sender, remote) : undefined
+  found.push(...[endpointFault, bgpFault].flatMap((fault) => (fault === undefined ? [] : { fault })))
   // Check each pod as a source too, because IP forwarding is set per interface.
   for (const [index, pod] of reachable.entries()) if (reachable.length > 1) check(pod, reachable.at(index - 1) ?? pod)
   return found
 }
+
+/** Calico's readiness probe fails until BIRD has a session. A node whose peer only offers a default route is ready. */
+function hasUnreadyAgent({ cluster }: PodNetwork, node: string): boolean {
+  return nodesWithUnreadyAgent(cluster).has(node)
+}
+
+const nodesWithUnreadyAgent = memoize(({ pods }: Cluster) => {
+  const agents = [...pods.values()].filter(({ containers }) =>
+    containers.some(({ component }) => component?.name === 'calico'),
+  )
+  return new Set(agents.filter(({ isReady }) => !isReady).map(({ nodeName }) => nodeName))
+})
 
 function mtuFaults(network: PodNetwork, node: string, family: Family): readonly Affecting[] {
   const host = network.hosts.get(node)

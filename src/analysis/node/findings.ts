@@ -32,6 +32,22 @@ export const nodeFindings = {
     meaning: 'The next hop to some pods is unresolved, or has a wrong static neighbor or VXLAN forwarding entry.',
     fix: 'Delete the wrong entry, or restart the network plugin on the node.',
   },
+  'node.tunnel-endpoint': {
+    severity: 'warning',
+    meaning:
+      'Other nodes send a node’s pod traffic to an address that its Node does not list, and that only their default route covers.',
+    fix: 'Make the network plugin select the interface that has the Node’s address.',
+  },
+  'node.bgp-no-routes': {
+    severity: 'error',
+    meaning: 'A node announces its pods with BGP, has learned no route, and its agent is not ready.',
+    fix: 'Allow TCP 179 between the nodes and their BGP peers, and check the sessions.',
+  },
+  'node.no-masquerade': {
+    severity: 'warning',
+    meaning: 'A node sends packets out of the cluster with the pod’s address, while other nodes masquerade them.',
+    fix: 'Turn on masquerading in the network plugin, and restart it on the node.',
+  },
   'node.forwarding-off': {
     severity: 'error',
     meaning: 'IP forwarding is off on an interface that pod traffic enters.',
@@ -132,6 +148,10 @@ export function nodeFinding({ node, ...fault }: NodeFault): NodeFinding {
   }
 }
 
+/** The cause of plugin agents that are not ready. BGP without sessions makes them so, on every node at once. */
+export const unreadyPluginCause = 'agents of the network plugin'
+
 export function causeOnNode(node: string, code: string): string {
+  if (code === 'node.bgp-no-routes') return unreadyPluginCause
   return `node ${node} ${code}`
 }

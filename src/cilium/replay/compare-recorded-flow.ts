@@ -218,13 +218,13 @@ function labelsOf({ labels }: Row): readonly string[] {
   return Array.isArray(labels) ? labels.filter((label): label is string => typeof label === 'string') : []
 }
 
-/** Ignores `fqdn:` labels and the node's choice of world labels, which the objects do not determine. */
+/** Ignores the labels of node-local identities. They depend on the policies and lookups of the recording node's pods. */
 function difference(
   recorded: readonly string[],
   own: readonly string[],
   isCompared: (label: string) => boolean,
 ): readonly string[] {
-  const isReported = (label: string): boolean => !/^(?:fqdn:|cidr:|reserved:world)/.test(label)
+  const isReported = (label: string): boolean => !/^(?:fqdn:|cidr:|cidrgroup:|reserved:world)/.test(label)
   const [a, b] = [new Set(recorded.filter(isReported)), new Set(own.filter(isReported))]
   return [
     ...[...a].filter((label) => !b.has(label) && isCompared(label)).map((label) => `${label} (recorded only)`),

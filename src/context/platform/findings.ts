@@ -4,6 +4,12 @@ import type { FindingTable } from '#base/finding'
 import { type Meta, refOf } from '#model/meta'
 
 export const platformFindings = {
+  'platform.policy-shared-chain': {
+    severity: 'warning',
+    meaning:
+      'kube-router applies the rules of both directions of one policy to each, and so allows a denied connection.',
+    fix: 'Split the policy into one for Ingress and one for Egress.',
+  },
   'platform.policy-not-enforced': {
     severity: 'warning',
     meaning: 'No agent in the cluster enforces policies of this kind, so they protect nothing.',

@@ -19,7 +19,9 @@ import { keyOf } from '#model/meta'
 import type { Service } from '#model/service'
 import { parseConntrackLines } from '#netfilter/trace/hooks/conntrack-entry'
 import { datapathTable } from '../path/datapaths'
+import { checkEgress, compareMasquerading, type NodeEgress } from './check-egress'
 import { checkInbound, checkMasqueradeMark, checkSplitBackends, type ServedPorts } from './check-firewall'
+import { policyRuleChecker } from './check-policy-rules'
 import { serviceRuleChecker } from './check-service-rules'
 import { deletedServices } from './deleted-services'
 import { nodeStateOf, parseRulesOfNode, unreadNodeHint } from './node-state'
@@ -48,18 +50,22 @@ export function* checkNodes(
   )
   const served = servedPorts(context, services)
   const nodesByProxyRules = { with: [] as string[], without: [] as string[] }
+  const egress: NodeEgress[] = []
+  const comparePolicies = policyRuleChecker(context)
   for (const [index, [node, read]] of [...snapshots].entries()) {
     yield `checking node ${index + 1} of ${snapshots.size}`
     findings.push(...hostFindings(context, node))
     if (!withRules.has(node) || context.rules.some((dump) => dump.node === node)) continue
-    const texts = withoutPolicyDenials(ruleTexts(read()))
+    const original = ruleTexts(read())
+    const texts = withoutPolicyDenials(original)
     const dump = parseRulesOfNode(context, node, texts)
     const problem = typeof dump === 'string' ? dump : dump.gaps.find(({ affects }) => affects !== 'reached')?.message
     if (problem !== undefined || typeof dump === 'string') {
       gaps.push({ node, reason: problem ?? '' })
       continue
     }
-    findings.push(...firewallFindings(context, dump, served))
+    findings.push(...firewallFindings(context, dump, served), ...comparePolicies(node, original))
+    egress.push(checkEgress(context, dump))
     nodesByProxyRules[hasProxyRules(texts) ? 'with' : 'without'].push(node)
     if (!usesProxy || !hasProxyRules(texts)) continue
     onRules?.(node, dump)
@@ -71,6 +77,7 @@ export function* checkNodes(
       ...stale.filter(({ object }) => !changing?.has(`${object?.namespace}/${object?.name}`)),
     )
   }
+  findings.push(...egress.flatMap((one) => one.findings), ...compareMasquerading(context, egress))
   return [...findings, ...missingProxyFindings(context, nodesByProxyRules), ...unreadNodeFindings(gaps)]
 }
 

@@ -179,7 +179,10 @@ function whyDropped(site: Site, drift: PolicyDrift): string {
     .map(({ object }) => object)
   const missing = missingPolicies(site, allowing)
   if (missing.length > 0) return `has not programmed ${list(missing)}, so traffic that it allows is dropped`
-  if (allowing.length > 0) return `has outdated rules or IP sets for ${list(allowing)}, which lack ${peerOf(drift)}`
+  const set = /(?:--match-set |@)(\S+)/.exec(drift.nearestAllow?.failedMatch ?? '')?.[1]
+  if (allowing.length > 0 && set !== undefined)
+    return `has a stale IP set for ${list(allowing)}: ${set} lacks ${peerOf(drift)}`
+  if (allowing.length > 0) return `has outdated rules for ${list(allowing)}, which do not allow ${peerOf(drift)}`
   if (deleted.length > 0) return `still enforces ${list(deleted)}, which no longer exists`
   return 'still enforces a policy that no longer selects the pod'
 }

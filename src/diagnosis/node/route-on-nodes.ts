@@ -3,6 +3,7 @@ import { checkHop } from '#analysis/node/check-hop'
 import { groupBy } from '#base/group-by'
 import { printIp } from '#base/ip'
 import { type Context, memoizePerContext } from '#context/context'
+import type { NodeDump } from '#context/node-dump'
 import { tunnelAddressesOf } from '#context/platform/node-source'
 import { printRoute } from '#host-network/look-up-route'
 import { isLinkLocal } from '#host-network/select-source'
@@ -15,15 +16,10 @@ export function nodeStateSettings(context: Context): Required<Pick<PathSettings,
   const hasState = context.nodes !== undefined || context.rules.some(({ routes }) => routes !== undefined)
   if (!hasState) return { rulesets: given, route: () => undefined }
   const { network, withRules } = nodeStateOf(context)
-  const parsed = parsedRules.get(context) ?? new Map()
-  parsedRules.set(context, parsed)
   return {
     rulesets: {
       has: (node) => given.has(node) || withRules.has(node),
-      get(node) {
-        if (!parsed.has(node)) parsed.set(node, given.get(node) ?? rulesOfNode(context, node))
-        return parsed.get(node)
-      },
+      get: (node) => given.get(node) ?? parsedRulesOf(context, node),
     },
     route(hop) {
       const result = checkHop(network, hop)
@@ -41,7 +37,14 @@ export function nodeStateSettings(context: Context): Required<Pick<PathSettings,
   }
 }
 
-const parsedRules = new WeakMap<Context, Map<string, ReturnType<typeof rulesOfNode>>>()
+const parsedRules = memoizePerContext(() => new Map<string, NodeDump | undefined>())
+
+/** The rules of a node's snapshot. They stay parsed, because many paths cross the same nodes. */
+export function parsedRulesOf(context: Context, node: string): NodeDump | undefined {
+  const parsed = parsedRules(context)
+  if (!parsed.has(node)) parsed.set(node, rulesOfNode(context, node))
+  return parsed.get(node)
+}
 
 /** The addresses of the nodes' links and tunnels, by which a packet can address a node. */
 export const otherNodeAddresses = memoizePerContext((context): ReadonlyMap<string, string> => {

@@ -3,12 +3,16 @@ import { checkHop } from '#analysis/node/check-hop'
 import { checkBridgeNetfilter } from '#analysis/node/check-host'
 import { type NodeFinding, nodeFinding } from '#analysis/node/findings'
 import type { PodAddress } from '#analysis/node/pod-network'
-import { printEndpoint } from '#base/ip'
+import { missingBgpRoutes, wrongTunnelEndpoint } from '#analysis/node/suspect-faults'
+import { parseIp, printEndpoint } from '#base/ip'
 import { type Context, memoizePerContext } from '#context/context'
+import { classifyAddress } from '#flows/address'
 import type { RecordedFailure } from '#flows/recorded-failure'
+import { unmasqueradedEgress } from './check-egress'
 import { checkInbound } from './check-firewall'
 import { hostFindings } from './check-nodes'
 import { nodeStateOf, parseRulesOfNode } from './node-state'
+import { parsedRulesOf } from './route-on-nodes'
 import { hasProxyRules, ruleTexts, withoutPolicyDenials } from './snapshot-rules'
 
 type Ends = { readonly clientNode: string | undefined; readonly server: PodAddress | undefined }
@@ -24,17 +28,18 @@ export function findUnmodeledFault(context: Context, failure: RecordedFailure, e
     )
   // A reset or a denial proves that the packets crossed the nodes.
   const hasCrossed = [failure.failure, failure.arrival].some((one) => one === 'refused' || one === 'denied')
-  return conntrack ?? (hasCrossed ? undefined : faultBetweenPods(context, failure, ends.server))
+  return conntrack ?? (hasCrossed ? undefined : faultOnTheWay(context, failure, ends.server))
 }
 
-function faultBetweenPods(
+function faultOnTheWay(
   context: Context,
   { source, destination, port, backend }: RecordedFailure,
   server: PodAddress | undefined,
 ): NodeFinding | undefined {
   const { network } = nodeStateOf(context)
   const client = network.podsByIp.get(source)
-  if (client === undefined || server === undefined) return undefined
+  if (client === undefined) return undefined
+  if (server === undefined) return egressFault(context, client, destination)
   // The Cilium datapath is followed through its maps, without the nodes' routes and links.
   const [hopFault] = [
     { node: client.node, source: client.ip, destination: server.ip },
@@ -43,10 +48,23 @@ function faultBetweenPods(
     { node: client.node, source: server.ip, destination: client.ip },
   ].flatMap((hop) => checkHop(network, hop)?.fault ?? [])
   if (hopFault !== undefined) return nodeFinding(hopFault)
-  if (client.node !== server.node) return blockedTunnel(context, server.node) ?? blockedTunnel(context, client.node)
+  if (client.node !== server.node) {
+    const [suspect] = [wrongTunnelEndpoint, missingBgpRoutes].flatMap(
+      (find) => find(network, client, server) ?? find(network, server, client) ?? [],
+    )
+    const blocked = blockedTunnel(context, server.node) ?? blockedTunnel(context, client.node)
+    return blocked ?? (suspect && nodeFinding(suspect))
+  }
   const isTranslated = backend !== undefined && backend !== printEndpoint(destination, port)
   const snapshot = isTranslated ? context.nodes?.snapshots.get(client.node)?.() : undefined
   return snapshot && hasProxyRules(ruleTexts(snapshot)) ? checkBridgeNetfilter(network, client.node)[0] : undefined
+}
+
+function egressFault(context: Context, pod: PodAddress, address: string): NodeFinding | undefined {
+  const destination = parseIp(address)
+  if (destination === undefined || classifyAddress(address) !== 'internet') return undefined
+  const dump = parsedRulesOf(context, pod.node)
+  return dump && unmasqueradedEgress(context, dump, { pod, destination })
 }
 
 const blockedTunnels = memoizePerContext(() => new Map<string, NodeFinding | undefined>())

@@ -1,5 +1,6 @@
 /** Checks that each node runs its network agents and reports no network problem, and that cluster DNS exists. */
 
+import { unreadyPluginCause } from '#analysis/node/findings'
 import { selectedPods } from '#analysis/service/cluster-index'
 import type { ExplainFinding } from '#analysis/service/explanation'
 import { groupBy } from '#base/group-by'
@@ -63,6 +64,7 @@ function downAgents(cluster: Cluster, { title, agents, effect }: Role): readonly
     message: `${title} is not ready on ${nodesText(nodes)}, so ${effect} there`,
     evidence: [...eventEvidence(cluster, first.meta), ...down.map(([, [pod]]) => stateOf(pod))],
     hint: 'read the log and the events of the pod',
+    ...(effect === podNetwork && { causeId: unreadyPluginCause }),
     command: `kubectl -n ${first.meta.namespace} logs ${first.meta.name} --all-containers`,
   })
   if (!needsApiAddress(cluster, agents)) return [{ nodes, finding }]

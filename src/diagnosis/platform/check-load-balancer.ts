@@ -13,11 +13,11 @@ import { eventEvidence } from '#context/platform/events'
 import { platformFinding } from '#context/platform/findings'
 import type { Cluster } from '#model/cluster'
 import { completenessOf } from '#model/completeness'
-import { keyOf, refOf } from '#model/meta'
+import { keyOf, type Labels, refOf } from '#model/meta'
 import { type PlatformObjectOf, platformObjectsOf } from '#model/platform-object'
 import type { NetworkComponent } from '#model/platforms'
 import type { Pod } from '#model/pod'
-import { matchesSelector } from '#model/selector'
+import { type LabelSelector, matchesSelector } from '#model/selector'
 import type { Service } from '#model/service'
 
 type Pool = PlatformObjectOf<'pool'>
@@ -97,6 +97,9 @@ function checkAnnouncement(cluster: Cluster, service: Service, pool: Pool, addre
       `no ${layer2} or ${bgp} in the input covers this address of ${name}`,
       `create an announcement for the pool: ${layer2} or ${bgp}`,
     )
+  const reasons = own.map((one) => whyInactive(cluster, one))
+  const [inactive] = reasons
+  if (inactive !== undefined && !reasons.includes(undefined)) return silent(inactive.cause, inactive.hint)
   if (own.some(({ meta }) => meta.kind !== 'CiliumL2AnnouncementPolicy')) return []
   const settings = ciliumSettings(cluster)
   if (settings !== undefined && settings['enable-l2-announcements'] !== 'true')
@@ -105,6 +108,35 @@ function checkAnnouncement(cluster: Cluster, service: Service, pool: Pool, addre
       'set l2announcements.enabled in the Cilium chart',
     )
   return checkLeaseHolders(cluster, service, own)
+}
+
+/** An empty list of selectors matches everything. */
+function matchesAny(selectors: readonly LabelSelector[], labels: Labels): boolean {
+  return selectors.length === 0 || selectors.some((selector) => matchesSelector(selector, labels))
+}
+
+/** MetalLB reads only its own namespace (internal/k8s/k8s.go, 0.16), and only its speakers announce. */
+function whyInactive(
+  cluster: Cluster,
+  { meta, provider, nodes }: Announcement,
+): { readonly cause: string; readonly hint: string } | undefined {
+  const name = printRef(refOf(meta))
+  const speakers = provider === 'MetalLB' ? agentsOf(cluster, 'metallb-speaker').flatMap(({ pod }) => pod ?? []) : []
+  const home = speakers[0]?.meta.namespace
+  if (home !== undefined && !speakers.some((pod) => pod.meta.namespace === meta.namespace))
+    return {
+      cause: `MetalLB reads only namespace ${home}, and so ignores ${name}`,
+      hint: `move it to namespace ${home}`,
+    }
+  const candidates = realNodesOf(cluster).filter(
+    (node) => speakers.length === 0 || speakers.some(({ nodeName }) => nodeName === node.meta.name),
+  )
+  if (completenessOf(cluster, 'Node') !== 'complete' || candidates.length === 0) return undefined
+  if (candidates.some((node) => matchesAny(nodes, node.meta.labels))) return undefined
+  return {
+    cause: `${name} selects no node${speakers.length === 0 ? '' : ' that runs a speaker'}`,
+    hint: 'correct its node selector, or label the nodes that should announce the address',
+  }
 }
 
 /**
@@ -136,7 +168,7 @@ function checkLeaseHolders(
   const served = new Set(selectedPods(cluster, service).flatMap(({ isReady, nodeName }) => (isReady ? [nodeName] : [])))
   const empty = realNodesOf(cluster)
     .filter(({ meta, isReady }) => isReady && !served.has(meta.name))
-    .filter(({ meta }) => policies.some(({ nodes }) => nodes === undefined || matchesSelector(nodes, meta.labels)))
+    .filter(({ meta }) => policies.some(({ nodes }) => matchesAny(nodes, meta.labels)))
     .map(({ meta }) => meta.name)
   if (served.size === 0 || empty.length === 0) return []
   return [
@@ -235,7 +267,7 @@ function announcementsOf(cluster: Cluster, pool: Pool, { meta }: Service): reado
     ({ provider, pools, poolSelectors, services }) =>
       // Cilium also announces the addresses that MetalLB assigns.
       (provider === pool.provider || provider === 'Cilium') &&
-      (services === undefined || matchesSelector(services, labels)) &&
+      matchesAny(services, labels) &&
       (pools.length + poolSelectors.length === 0 ||
         pools.includes(pool.meta.name) ||
         poolSelectors.some((selector) => matchesSelector(selector, pool.meta.labels))),

@@ -14,6 +14,7 @@ import { policyFindings, preparedPoliciesOf } from '#context/policies'
 import type { Report } from '#context/report'
 import { requireNamespace } from '#context/targets/require-node'
 import { trafficPolicyGapKind } from '#model/traffic-policy/pod-attachment'
+import { sharedChainFindings } from './check-chain-sharing'
 
 /** With `namespace`, the result covers the policies of that namespace and the cluster-wide ones. */
 export function queryLint(
@@ -24,7 +25,13 @@ export function queryLint(
   requireNamespace(cluster, namespace)
   const isInScope = (own: string | undefined): boolean => namespace === undefined || !own || own === namespace
   const findings = policyFindings(context)
+  const shared = sharedChainFindings(context)
+  // Such a policy does not isolate the pods that it selects.
+  const isRefuted = ({ code, object }: Finding): boolean =>
+    code === 'policy.isolates-by-accident' &&
+    shared.some((one) => one.object?.namespace === object?.namespace && one.object?.name === object?.name)
   const problems = [
+    ...shared,
     ...findings.filter(isAboutPolicies),
     ...lintPolicies(
       preparedPoliciesOf(context).base,
@@ -32,7 +39,7 @@ export function queryLint(
       nodeResolverOf(cluster),
     ),
     ...lintTrafficPolicies(cluster),
-  ].filter((one) => isInScope(one.object?.namespace) && !isAboutHostNetworkPeer(cluster, one))
+  ].filter((one) => isInScope(one.object?.namespace) && !isAboutHostNetworkPeer(cluster, one) && !isRefuted(one))
   // An invalid policy is already among the problems, and TrafficPolicy has its own lint.
   const gaps = context.gaps.filter(
     (gap) =>

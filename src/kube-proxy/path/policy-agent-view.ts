@@ -1,5 +1,5 @@
 /** The types through which a path reports that a node's rules and the policies disagree. */
-import type { Hop, Reason, Verdict } from '#model/trace'
+import type { Reason, Verdict } from '#model/trace'
 import type { Endpoint } from '#policy/evaluate/endpoint'
 import type { DirectionResult } from '#policy/evaluate/result'
 import type { TransitPacket } from './packet'
@@ -18,9 +18,10 @@ export type PolicyCheckInput = {
 export type PolicyDrift = {
   /** The directions that this node enforces for the packet. If the rules allow it, only the denied one. */
   readonly checks: readonly (PolicyCheckInput & { readonly result: DirectionResult })[]
-  readonly hops: readonly Hop[]
   /** The verdict of the rules, if they drop the packet. */
   readonly drop: Verdict | undefined
+  /** After a drop, the rule that came closest to allowing the packet. */
+  readonly nearestAllow?: Reason | undefined
 }
 
 export type PolicyAgentView = {

@@ -69,7 +69,7 @@ export function applyPolicy(context: PathContext, { crossing }: Passage, input: 
   const { policyAgent } = context.setting
   const { hops } = crossing
   if (result.decision !== 'denied' || !hops.some(({ at }) => policyAgent?.isPolicyChain(at.chain ?? ''))) return checked
-  const cause = policyAgent?.explain(input.node, { checks: [{ ...input, result }], hops, drop: undefined })
+  const cause = policyAgent?.explain(input.node, { checks: [{ ...input, result }], drop: undefined })
   if (cause === undefined) return checked
   const policy = { direction: input.direction, decision: 'allowed' } as const
   return { result, step: { ...step, did: 'not enforced', policy, because: cause.sentence } }
@@ -93,6 +93,6 @@ export function explainPolicyDrop(context: PathContext, passage: Passage): Stop 
     return { steps: [denial.step], verdict: { kind, because: [...because, drop.because[0]] } }
   }
   if (checks.length === 0 || checks.some(({ result }) => result.decision === 'unknown')) return undefined
-  const cause = policyAgent.explain(node, { checks, hops: crossing.hops, drop })
+  const cause = policyAgent.explain(node, { checks, drop, nearestAllow: crossing.nearestAllow() })
   return cause && { steps: [], verdict: { kind: drop.kind, because: [cause, ...drop.because] } }
 }

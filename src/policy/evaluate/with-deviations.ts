@@ -29,7 +29,7 @@ function filteringOwnNode(semantics: Semantics): Semantics {
 /** The rules that `sharingChains` copied from the other direction. */
 const borrowedRules = new WeakSet<PolicyRule>()
 
-export function isBorrowedRule(rule: PolicyRule): boolean {
+function isBorrowedRule(rule: PolicyRule): boolean {
   return borrowedRules.has(rule)
 }
 

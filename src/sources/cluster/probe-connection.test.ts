@@ -3,19 +3,21 @@ import type { RawRecord } from '#manifests/text/raw-object'
 import { probeConnection } from './probe-connection'
 
 /** `stateAt` gives the state of the container after a number of seconds. */
-async function probe(stateAt: (seconds: number) => object | undefined, phase = 'Running') {
+async function probe(stateAt: (seconds: number) => object | undefined, phase = 'Running', spec: object = {}) {
   let time = 0
   let name: string | undefined
+  let user: string | undefined
   const said: string[] = []
   const client = {
     context: 'test',
     async get(): Promise<RawRecord> {
       const state = name === undefined ? undefined : stateAt(time / 1000)
       const status = { phase, ephemeralContainerStatuses: state === undefined ? [] : [{ name, state }] }
-      return { metadata: { resourceVersion: '1' }, spec: { nodeName: 'a' }, status }
+      return { metadata: { resourceVersion: '1' }, spec: { nodeName: 'a', ...spec }, status }
     },
     async patch(_: string, patch: object): Promise<RawRecord> {
       name = /portolan-probe-\w+/.exec(JSON.stringify(patch))?.[0]
+      user = /"runAsUser":(\d+)/.exec(JSON.stringify(patch))?.[1]
       return {}
     },
   }
@@ -33,7 +35,7 @@ async function probe(stateAt: (seconds: number) => object | undefined, phase = '
     ({ outcome }) => outcome,
     (error: Error) => error.message,
   )
-  return { result, seconds: Math.round(time / 1000), waits: said.slice(1), isAdded: name !== undefined }
+  return { result, seconds: Math.round(time / 1000), waits: said.slice(1), isAdded: name !== undefined, user }
 }
 
 test('a slow image pull is announced once, and the probe then finishes', async () => {
@@ -64,4 +66,11 @@ test('a pod that is not running gets no container', async () => {
     result: expect.stringContaining('pod shop/web is Pending'),
     isAdded: false,
   })
+})
+
+test('the probe runs as the user of the first container, which OpenShift assigns', async () => {
+  const done = () => ({ terminated: { exitCode: 0 } })
+  const containers = [{ securityContext: { runAsUser: 1_000_680_000 } }]
+  expect(await probe(done, 'Running', { containers })).toMatchObject({ user: '1000680000' })
+  expect(await probe(done)).toMatchObject({ user: '65532' })
 })

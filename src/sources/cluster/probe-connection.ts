@@ -49,6 +49,7 @@ type PodObject = {
     readonly nodeName?: string
     readonly ephemeralContainers?: readonly object[]
     readonly securityContext?: { readonly runAsUser?: number }
+    readonly containers?: readonly { readonly securityContext?: { readonly runAsUser?: number } }[]
   }
   readonly status?: {
     readonly phase?: string
@@ -91,7 +92,9 @@ export async function probeConnection(
       terminationMessagePolicy: 'FallbackToLogsOnError',
       // These settings satisfy the `restricted` Pod Security Standard.
       securityContext: {
-        runAsUser: object.spec.securityContext?.runAsUser || 65532,
+        // OpenShift accepts only a UID from the namespace's range, which it sets on each container.
+        runAsUser:
+          object.spec.containers?.[0]?.securityContext?.runAsUser || object.spec.securityContext?.runAsUser || 65532,
         runAsNonRoot: true,
         allowPrivilegeEscalation: false,
         capabilities: { drop: ['ALL'] },
