@@ -99,7 +99,7 @@ function statOf(pid: number | undefined): readonly string[] {
 }
 
 /** The CPU time of a process and its children, running or exited. A clock tick is 10 ms. */
-function cpuMicros(pid: number | undefined): number {
+export function cpuMicros(pid: number | undefined): number {
   const family = readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .map((name) => ({ name, stat: statOf(Number(name)) }))

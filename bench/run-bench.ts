@@ -22,6 +22,7 @@ import { benchWeb } from './bench-web'
 import { bigCluster, type Size } from './big-cluster'
 import { benchCapture } from './capture/bench-capture'
 import { printRows, skippedRow } from './print-rows'
+import { benchEmbeddedBaseline } from './scale/bench-embedded-baseline'
 import { benchEmbeddedFleet, benchFleet } from './scale/bench-fleet'
 import { benchCitusIngest, benchEmbeddedIngest, benchIngest } from './scale/bench-ingest'
 import { benchIdleWal, benchLongRun } from './scale/bench-long-run'
@@ -203,6 +204,7 @@ const benches = {
   store: () => benchStore(storeSize, Math.min(rounds, 3), say),
   broker: () => benchBroker(storeSize, Math.min(rounds, 3), say),
   baseline: () => benchBaseline(storeSize, 3, say),
+  'embedded-baseline': () => benchEmbeddedBaseline(storeSize, directory, say),
   small: () => benchSmallCluster(isQuick, say),
   reads: () => benchReads(isQuick, say),
   top: () => benchTop(isQuick, say),
