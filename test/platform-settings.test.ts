@@ -3,6 +3,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
+import { parseManifestText } from '#manifests/parse-text'
+import { redactObjects } from '#sources/redact/redact-objects'
 import { runWords } from './run-words'
 
 const scratch = mkdtempSync(join(tmpdir(), 'platform-settings-'))
@@ -115,4 +117,19 @@ test.each<[string, readonly Edit[], string]>([
 
 test('Traefik can serve the class of ingress-nginx', async () => {
   expect((await run('traefik', 'check -o wide')).text).not.toContain('no pod of k8s.io/ingress-nginx')
+})
+
+test.each([
+  ['eks-strict', evaluate],
+  ['calico-3.32', evaluate],
+  ['cilium-off', evaluate],
+  ['kubespray', lookUp],
+  ['aks-localdns', lookUp],
+  ['metallb', 'check'],
+])('the redaction for an archive keeps the setting of %s', async (name, line) => {
+  const { value } = parseManifestText(readFileSync(`test/platforms/settings/${name}.json`, 'utf8'), name)
+  const items = redactObjects(value)
+  const redacted: Edit = [/^[\s\S]*$/, JSON.stringify({ apiVersion: 'v1', kind: 'List', items })]
+  const { code, text } = await run(name, line)
+  expect(await run(name, line, redacted)).toEqual(result(code, text.slice(0, 200)))
 })

@@ -89,7 +89,7 @@ test('a recycled IP is recognized from the flow’s stored resolution outcome, w
 test.each([
   ['nothing denies its new pod', false, false, true],
   ['a policy denies its new pod', true, false, false],
-  ['a denial of its new pod was recorded', false, true, false],
+  ['its new pod never got an answer', false, true, false],
 ])(
   'by default, the rule for a recycled IP depends on whether it is harmless: %s',
   (_, isDenied, isRecorded, isKept) => {
@@ -98,6 +98,7 @@ test.each([
     const dropped = {
       ...flow,
       decision: 'DROP',
+      detail: { failure: 'unanswered' },
       peer: { ...later, kind: 'pod' as const },
       lastSeen: flow.lastSeen + 700e6,
     }

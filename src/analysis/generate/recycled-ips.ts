@@ -77,7 +77,7 @@ function connectionKey(own: Member, peer: Member, isEgress: boolean, port: strin
   return isEgress ? `${keyOf(own)} ${keyOf(peer)} ${port}` : `${keyOf(peer)} ${keyOf(own)} ${port}`
 }
 
-/** The connections between workloads that a policy may have denied, whichever end recorded them. */
+/** The connections between workloads that never succeeded. Most plugins drop silently, so any failure can be a denial. */
 function recordedDenials(collector: FlowCollector, inventory: PodInventory): ReadonlySet<string> {
   const keysOf = (fact: ObservedConnection): readonly string[] => {
     const { identity } = fact.peer
@@ -94,7 +94,10 @@ function recordedDenials(collector: FlowCollector, inventory: PodInventory): Rea
       [...numbers].map((port) => connectionKey(fact.own, peer, fact.isEgress, `${port}/${fact.protocol}`)),
     )
   }
-  return new Set([...collectedConnections(collector)].filter(({ mayBeDenied }) => mayBeDenied).flatMap(keysOf))
+  const facts = [...collectedConnections(collector)]
+  const failed = new Set(facts.filter(({ isAllowed }) => !isAllowed).flatMap(keysOf))
+  if (failed.size > 0) for (const key of facts.filter(({ isAllowed }) => isAllowed).flatMap(keysOf)) failed.delete(key)
+  return failed
 }
 
 function withPeer(flow: ObservedFlow, { namespace, name, uid, workload, labels }: KnownPod): ObservedFlow {

@@ -8,7 +8,9 @@ import {
   localityBetween,
 } from '#analysis/policy/audit/evaluate-flow'
 import type { Finding, ObjectRef } from '#base/finding'
-import { type DnsCache, parseDnsCache } from '#cilium/policy/dns-cache'
+import { fqdnOf } from '#cilium/policy/compile/compile-cilium'
+import { type DnsCache, matchesFqdnSelector, parseDnsCache } from '#cilium/policy/dns-cache'
+import { ciliumSettingsOf } from '#cilium/policy/options'
 import { type Context, createContext } from '#context/context'
 import { warnIfDraftUnenforced } from '#context/platform/enforcement'
 import { preparedPoliciesOf } from '#context/policies'
@@ -19,6 +21,7 @@ import { parseManifestText } from '#manifests/parse-text'
 import { rulesAtPort } from '#policy/evaluate/port-match'
 import type { PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { policiesSelecting, selectRules } from '#policy/evaluate/select-rules'
+import type { RuleAtPort } from '#policy/evaluate/semantics'
 import { equivalenceKey } from './equivalence'
 import type { FlowGroup, FlowSummary, GroupedFlow, RecordedFlows } from './recorded-flows'
 
@@ -164,7 +167,7 @@ function evaluator(
     return {
       verdict: evaluateFlow(evaluateOne, flow),
       isSelected: selected.length > 0,
-      rules: selected.flatMap((pair) => matchingRules(policyIndex, pair)),
+      rules: selected.flatMap((pair) => matchingRules(policyIndex, pair, flow.detail?.dnsName)),
     }
   }
   return ({ flow, pair }) => {
@@ -183,9 +186,10 @@ function isSelected(policyIndex: PolicyIndex, { source, target }: EndpointPair):
   )
 }
 
-function matchingRules(policyIndex: PolicyIndex, pair: EndpointPair): readonly string[] {
+/** Returns the paths of whole rules, although Cilium compiles each of their port groups separately. */
+function matchingRules(policyIndex: PolicyIndex, pair: EndpointPair, dnsName?: string | null): readonly string[] {
   const locality = localityBetween(pair.source, pair.target)
-  return [
+  const rules = [
     ...rulesAtPort(
       selectRules(policyIndex, 'ingress', { subject: pair.target.of, peer: pair.source.of, locality }),
       pair,
@@ -194,5 +198,16 @@ function matchingRules(policyIndex: PolicyIndex, pair: EndpointPair): readonly s
       selectRules(policyIndex, 'egress', { subject: pair.source.of, peer: pair.target.of, locality }),
       pair,
     ),
-  ].map(({ rule }) => rule.path)
+  ]
+  // A toFQDNs rule might match any external address, but the flow shows which name it used.
+  const isUsed = ({ peers, isCertain }: RuleAtPort): boolean =>
+    isCertain ||
+    peers.some((peer) =>
+      fqdnOf(peer).every((fqdn) =>
+        dnsName
+          ? matchesFqdnSelector(fqdn, dnsName, ciliumSettingsOf(policyIndex.cluster).version)
+          : !rules.some((one) => one.isCertain),
+      ),
+    )
+  return [...new Set(rules.filter(isUsed).map(({ rule }) => rule.path.replace(/\.(?:toPorts|icmps)\[\d+\]$/, '')))]
 }

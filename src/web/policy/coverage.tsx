@@ -5,7 +5,7 @@ import { parseDocument } from 'yaml'
 import type { PolicyList } from '#query/map/list-policies'
 import { api, bodyOf } from '../api/client'
 import { download } from '../parts/download'
-import { plural } from '../parts/format'
+import { plural, printTime } from '../parts/format'
 import { Notice } from '../parts/states'
 import { type TimeRange, useUrl } from '../shell/use-url'
 import { startAudit, stopAudit, useAuditSummary } from './audit-requests'
@@ -95,6 +95,20 @@ function Drafts({ namespace }: { readonly namespace: string }): ReactNode {
             </>
           )}
         </div>
+        {audited.some(({ offenders }) => offenders.length > 0) && (
+          <ul className="lines" aria-label={`Flows that the drafts of ${namespace} would deny`}>
+            {audited.flatMap(({ kind, name, offenders }) =>
+              offenders.map(({ peer, flows, lastSeen }) => (
+                <li key={`${kind} ${name} ${peer}`}>
+                  {name} would deny {peer}
+                  <small>
+                    {plural(flows, 'flow')}, last on {printTime(lastSeen)}
+                  </small>
+                </li>
+              )),
+            )}
+          </ul>
+        )}
         {error && <Notice tone="bad">{error.message}</Notice>}
         {draft.data && <small role="status">{draft.data.summary}</small>}
         {draft.data && draft.data.warnings.length > 0 && (

@@ -134,7 +134,9 @@ function learnedAddresses(policies: readonly CompiledPolicy[], settings: CiliumS
   })
 }
 
-function fqdnOf(peer: Exclude<CompiledPolicy['rules'][number]['peers'], 'any'>[number]): readonly FqdnSelector[] {
+export function fqdnOf(
+  peer: Exclude<CompiledPolicy['rules'][number]['peers'], 'any'>[number],
+): readonly FqdnSelector[] {
   if (peer.kind !== 'own') return []
   const detail = ciliumPeerOf(peer)
   return detail.kind === 'name' ? [detail.fqdn] : []
