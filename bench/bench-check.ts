@@ -132,9 +132,9 @@ function tenants(count: number, isIsolated: boolean): readonly object[] {
 
 const reportUsage = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))'
 
-export async function run(args: readonly string[]): Promise<Usage> {
+export async function run(args: readonly string[], checkout = '.'): Promise<Usage> {
   const start = performance.now()
-  const child = spawn(process.execPath, ['--import', reportUsage, 'bin/portolan.js', ...args])
+  const child = spawn(process.execPath, ['--import', reportUsage, join(checkout, 'bin/portolan.js'), ...args])
   child.stdout.resume()
   const [errors, [code]] = await Promise.all([child.stderr.toArray(), once(child, 'close')])
   const stderr = errors.join('').trim()

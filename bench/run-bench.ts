@@ -10,6 +10,7 @@ import { benchBaseline } from './bench-baseline'
 import { benchBroker } from './bench-broker'
 import { benchCheck } from './bench-check'
 import { benchDatapath } from './bench-datapath'
+import { benchDependencies } from './bench-dependencies'
 import { benchEnforcement } from './bench-enforcement'
 import { benchFlows } from './bench-flows'
 import { benchGenerate } from './bench-generate'
@@ -191,6 +192,7 @@ async function benchAgentHere(): Promise<readonly (readonly string[])[]> {
 const benches = {
   rules: benchRules,
   check: () => benchCheck(Math.min(rounds, 3), directory),
+  dependencies: () => benchDependencies(rounds, directory),
   nodes: () => benchNodes(Math.min(rounds, 3), directory),
   trace: benchTrace,
   flows: () => benchFlows({ rounds, file: (name) => join(directory, name), run: runTask, say }),

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { CheckResult } from '#checks/check-cluster'
-import { addressesIn } from '#model/pod-settings'
+import { addressesIn } from '#model/declared-address'
 import { runWords } from './run-words'
 
 function writeTree(files: Readonly<Record<string, string>>): string {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { CheckResult } from '#checks/check-cluster'
-import { addressesInText } from '#model/pod-settings'
+import { addressesInText } from '#model/declared-address'
 import { runWords } from './run-words'
 
 type Files = Readonly<Record<string, string>>

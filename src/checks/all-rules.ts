@@ -1,4 +1,5 @@
 /** The rules of `check`, in the order in which they run. To add a rule, write a file in `rules` and list it here. */
+
 import type { FindingTable } from '#base/finding'
 import { changeFindings } from './change/findings'
 import type { Rule } from './rule'
@@ -11,13 +12,28 @@ import { monitorsRule } from './rules/monitors'
 import { nodesRule } from './rules/nodes'
 import { peerMistakesRule } from './rules/peer-mistakes'
 import { platformRule } from './rules/platform'
+import { podAddressesRule } from './rules/pod-addresses'
 import { policiesRule } from './rules/policies'
+import { portConflictsRule } from './rules/port-conflicts'
+import { probesRule } from './rules/probes'
 import { removedServicesRule } from './rules/removed-services'
+import { reportedFailuresRule } from './rules/reported-failures'
 import { routeBackendsRule } from './rules/route-backends'
 import { routeTargetsRule } from './rules/route-targets'
+import { scaledToZeroRule } from './rules/scaled-to-zero'
 import { servicesRule } from './rules/services'
 import { unverifiedChangesRule } from './rules/unverified-changes'
 import { wrongWorkloadRule } from './rules/wrong-workload'
+
+/** The rules that find why pods are not ready or refuse connections. `explain` runs them too. The first cause found wins. */
+export const podRules: readonly Rule[] = [
+  podAddressesRule,
+  portConflictsRule,
+  listenPortsRule,
+  probesRule,
+  scaledToZeroRule,
+  addressesRule,
+]
 
 export const allRules: readonly Rule[] = [
   inputRule,
@@ -25,9 +41,9 @@ export const allRules: readonly Rule[] = [
   peerMistakesRule,
   routeBackendsRule,
   routeTargetsRule,
-  addressesRule,
+  ...podRules,
   apiCallsRule,
-  listenPortsRule,
+  reportedFailuresRule,
   monitorsRule,
   wrongWorkloadRule,
   missingServicesRule,

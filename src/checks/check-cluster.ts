@@ -20,6 +20,7 @@ import type { NamespaceChanges } from './change/stream-changes'
 import type { Problem } from './grade'
 import { groupProblems } from './group-problems'
 import { runRules } from './run-rules'
+import { completenessIn, type Scope } from './scope'
 import { createSuppressionFilter } from './suppression'
 
 export type CheckRequest = {
@@ -29,6 +30,8 @@ export type CheckRequest = {
   readonly ignore?: readonly string[] | undefined
   /** The codes of findings that the caller adds while it reads the input. `ignore` accepts them too. */
   readonly inputCodes?: readonly string[] | undefined
+  /** Whether an absent object does not exist. By default, objects from a cluster are complete and a repository is partial. */
+  readonly completeness?: 'complete' | 'partial' | undefined
   readonly failOn?: 'error' | 'warning' | undefined
 }
 
@@ -39,6 +42,8 @@ export type CheckResult = {
   readonly summary: Readonly<Record<'errors' | 'warnings' | 'notes' | 'suppressed', number>>
   readonly checked: Readonly<Record<'services' | 'pods' | 'policies' | 'routes' | 'rulesets', number>>
   readonly assumptions: readonly string[]
+  /** With `assumed`, an absent object is an error if a route or a Service needs it, and otherwise can come from elsewhere. */
+  readonly completeness: 'complete' | 'assumed' | 'partial'
   /** The distribution, the network plugin and who enforces policy. Absent for manifests. */
   readonly platform?: string
   /** Causes of failure that the input cannot show, and optional kinds that could not be read. */
@@ -72,16 +77,18 @@ export type CheckResult = {
 }
 
 export function* checkCluster(context: Context, request: CheckRequest = {}): ProgressGenerator<CheckResult> {
-  const { namespace } = request
+  const { namespace, completeness } = request
   requireNamespace(context.cluster, namespace)
-  return summarizeCheck(context, yield* runRules({ context, namespace, units: [] }), request)
+  const scope = { context, namespace, completeness, units: completeness === 'partial' ? [context] : [] }
+  return summarizeCheck(scope, yield* runRules(scope), request)
 }
 
 export function summarizeCheck(
-  context: Context,
+  scope: Scope,
   problems: readonly Problem[],
   { ignore = [], inputCodes = [], failOn = 'error', namespace }: CheckRequest,
 ): CheckResult {
+  const { context } = scope
   const { cluster, nodes } = context
   const isSuppressed = createSuppressionFilter(cluster, ignore, [...Object.keys(allCodes), ...inputCodes])
   const findings = groupProblems(problems.filter(({ fault }) => !isSuppressed(fault)))
@@ -124,6 +131,11 @@ export function summarizeCheck(
     }),
     ...(isEmpty && { skippedKinds: [...cluster.skippedKinds.keys()].sort() }),
     assumptions: coverageOf(context, []).assumptions.filter((text) => !enforcementNotes(context).includes(text)),
+    completeness: completenessIn(
+      scope,
+      'Service',
+      namespace ?? [...cluster.services.values()][0]?.meta.namespace ?? 'default',
+    ),
     ...summarizePlatform(cluster, hasFailed),
   }
 }
@@ -145,7 +157,7 @@ function summarizePlatform(cluster: Cluster, hasFailed: boolean): Pick<CheckResu
   const notChecked = [
     ...(unread.length === 0
       ? []
-      : [`${joinWithLimit(unread, 4)}, which this user cannot list (see rbac/portolan-reader.yaml)`]),
+      : [`${joinWithLimit(unread, 4)}, which this user cannot read (see rbac/portolan-reader.yaml)`]),
     ...(hasFailed ? [] : [causesOutsideCluster(cluster) ?? []].flat()),
   ]
   return { ...(platform !== undefined && { platform }), ...(notChecked.length > 0 && { notChecked }) }

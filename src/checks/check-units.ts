@@ -33,8 +33,8 @@ export function* checkUnits(
     const { name, context } = unit
     yield `checking ${name}`
     if (base === undefined) {
-      const problems = yield* runRules({ context, namespace: request.namespace, units: contexts })
-      results.push(summarizeCheck(context, problems, request))
+      const scope = { context, namespace: request.namespace, completeness: request.completeness, units: contexts }
+      results.push(summarizeCheck(scope, yield* runRules(scope), request))
       continue
     }
     const before = withPolicyEngineOf(pairs.get(unit)?.context ?? createContext({}, context.options), context)
@@ -48,7 +48,7 @@ export function* checkUnits(
   )
   const removals = removed.map((old) =>
     summarizeCheck(
-      old.context,
+      { context: old.context, units: oldContexts },
       servicesLostWith(old, tree.units).map((fault) => grade({ context: old.context, units: oldContexts }, fault)),
       request,
     ),
@@ -89,6 +89,7 @@ export function* checkUnits(
       suppressed: [...results, ...removals].reduce((all, { summary }) => all + summary.suppressed, 0),
     },
     checked,
+    completeness: request.completeness ?? 'partial',
     assumptions: [...new Set(results.flatMap(({ assumptions }) => assumptions))],
     ...(examined === 0 && {
       skippedKinds: [...new Set(results.flatMap(({ skippedKinds = [] }) => skippedKinds))].sort(),

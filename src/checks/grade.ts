@@ -12,7 +12,19 @@ export type Problem = { readonly finding: FindingWithRelated; readonly fault: Fa
 const severities: Readonly<Record<Proof, Severity>> = { certain: 'error', likely: 'warning', possible: 'info' }
 
 export function grade(scope: Scope, fault: Fault): Problem {
-  const { proof, isMismatch, cause, explains, explainedBy, seenIn, impact, service, related = [], ...rest } = fault
+  const {
+    proof,
+    isMismatch,
+    cause,
+    explains,
+    explainedBy,
+    seenIn,
+    impact,
+    service,
+    related = [],
+    affects = [],
+    ...rest
+  } = fault
   const isNewMismatch = isMismatch === true && proof === 'likely' && isInBase(scope, fault.object)
   const severity = severities[isNewMismatch ? 'certain' : proof]
   return {
@@ -21,6 +33,7 @@ export function grade(scope: Scope, fault: Fault): Problem {
       ...withFix({ ...rest, severity }),
       evidence: fault.evidence ?? [],
       ...(cause !== undefined && { causeId: idOfCause(cause) }),
+      ...(affects.length > 0 && { affects }),
       related: severity === 'info' ? [] : related,
     },
   }

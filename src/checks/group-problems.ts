@@ -12,7 +12,9 @@ const distances = [undefined, 'client', 'service', 'traffic', 'statistics'] as c
 const impacts = ['pod-network', 'dns', undefined, 'nothing-known'] as const
 
 export function groupProblems(problems: readonly Problem[]): readonly FindingWithRelated[] {
-  const distinct = [...new Map(problems.map((one) => [identityOf(one.finding), one])).values()]
+  const distinct = [
+    ...new Map(problems.map((one) => [`${identityOf(one.finding)} ${one.finding.affects}`, one])).values(),
+  ]
   /** By the ID of a cause: the cause that it follows from. */
   const parents = new Map<string, string>()
   for (const { finding, fault } of distinct) {
@@ -45,10 +47,16 @@ export function groupProblems(problems: readonly Problem[]): readonly FindingWit
       (a, b) =>
         a.severity - b.severity || a.impact - b.impact || a.distance - b.distance || byKey(a.finding, b.finding),
     )
-    .map(({ finding, rest }) => ({
-      ...finding,
-      related: [...finding.related, ...rest.flatMap(({ finding: { related, ...own } }) => [own, ...related])],
-    }))
+    .map(({ finding, rest }) => {
+      const others = rest.flatMap(({ finding: { related, ...own } }) => [own, ...related])
+      const subject = finding.object && printRef(finding.object)
+      const affects = [...new Set([finding, ...others].flatMap((one) => one.affects ?? []))].filter(
+        (one) => one !== subject,
+      )
+      const related = [...finding.related, ...others.filter((one) => identityOf(one) !== identityOf(finding))]
+      const { affects: _own, ...headline } = finding
+      return { ...headline, ...(affects.length > 0 && { affects }), related }
+    })
 }
 
 function chainOf(parents: ReadonlyMap<string, string>, id: string): readonly string[] {

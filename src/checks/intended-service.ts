@@ -23,13 +23,13 @@ const indexOf = memoize(({ services, workloads, podCreators }: Cluster) => ({
   workloads: new Map([...workloads.values()].map((one) => [keyOf(one.meta), one])),
 }))
 
-export function intendedService(
-  cluster: Cluster,
-  { namespace, name }: ServiceName,
-  acceptsPart: boolean,
-): LikelyMistake | undefined {
-  const { generated, byNamespace, byName, workloads } = indexOf(cluster)
-  if (generated.has(`${namespace}/${name}`)) return undefined
+/** Whether an operator creates the Service for a custom resource in the input. */
+export function isGenerated(cluster: Cluster, name: ServiceName): boolean {
+  return indexOf(cluster).generated.has(keyOf(name))
+}
+
+export function intendedService(cluster: Cluster, { namespace, name }: ServiceName): LikelyMistake | undefined {
+  const { byNamespace, byName, workloads } = indexOf(cluster)
   const near = byNamespace
     .get(namespace)
     ?.find(({ meta }) => isOneEditApart(meta.name, name) || stemOf(meta.name) === stemOf(name))
@@ -44,11 +44,7 @@ export function intendedService(
   if (affixed !== undefined)
     return { proof: 'likely', evidence: `Service ${keyOf(affixed.meta)} has that name with a prefix` }
   const moved = byName.get(name)?.find(({ meta }) => !mayBeDeployedTo(cluster, meta, { namespace }))
-  if (moved !== undefined) return { proof: 'likely', evidence: `the Service is in namespace ${moved.meta.namespace}` }
-  const part = byNamespace.get(namespace)?.find(({ meta }) => meta.name.includes(name) || name.includes(meta.name))
-  return acceptsPart
-    ? part && { proof: 'likely', evidence: `Service ${keyOf(part.meta)} has a similar name` }
-    : undefined
+  return moved && { proof: 'likely', evidence: `the Service is in namespace ${moved.meta.namespace}` }
 }
 
 type Placed = { readonly namespace: string }

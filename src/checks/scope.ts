@@ -15,6 +15,8 @@ export type Scope = {
   readonly namespace?: string | undefined
   /** The units of a repository, any of which may define an object that this one lacks. Empty for other input. */
   readonly units: readonly Context[]
+  /** What the user states about the input. */
+  readonly completeness?: 'complete' | 'partial' | undefined
   /** The cluster before a change. */
   readonly base?: Context | undefined
   /** Services that the change moves to another unit. */
@@ -27,11 +29,14 @@ export function isInScope({ namespace }: Scope, own: string | undefined): boolea
 
 /** `assumed` is for files that the user named: an absence that breaks traffic counts, and any other does not. */
 export function completenessIn(
-  { context, units }: Scope,
+  { context, units, completeness }: Scope,
   kind: string,
   namespace: string,
 ): 'complete' | 'assumed' | 'partial' {
-  if (completenessOf(context.cluster, kind, namespace) === 'complete') return 'complete'
+  if (completeness !== undefined) return completeness
+  const own = completenessOf(context.cluster, kind, namespace)
+  // A live read is complete even for a namespace that has no such objects.
+  if (own === 'complete' || (own === 'partial' && context.options.serverVersion !== undefined)) return 'complete'
   return units.length === 0 ? 'assumed' : 'partial'
 }
 

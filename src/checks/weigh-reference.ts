@@ -1,14 +1,19 @@
 /** Decides how much it proves that a dependency's Service is absent, for every kind of client. */
-import { servicesByNamespace } from '#analysis/service/cluster-index'
+
+import { servicesByNamespace, servicesSelecting } from '#analysis/service/cluster-index'
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoizePerContext } from '#context/context'
 import type { Resolution } from '#dependencies/dependency'
+import { stateOfPods } from '#dependencies/pod-sets'
 import { resolutionsOf, resolutionsTo } from '#dependencies/resolve-dependency'
 import type { ServiceName } from '#model/cause'
+import { isFullName } from '#model/declared-address'
 import { keyOf, refOf } from '#model/meta'
 import type { Proof } from './fault'
-import { intendedService } from './intended-service'
+import { intendedService, isGenerated } from './intended-service'
+import { isFailing } from './pod-causes'
+import { serverPorts } from './rules/missing-services'
 import { completenessIn, isInBase, refInBase, type Scope } from './scope'
 
 /** `evidence` names the object that was probably meant. */
@@ -16,15 +21,25 @@ export type Weight = { readonly proof: Proof; readonly evidence?: string | undef
 
 export function weighAbsentService(scope: Scope, resolution: Resolution, name: ServiceName): Weight {
   const { cluster } = scope.context
-  const { client, from } = resolution.dependency
-  const mistake = intendedService(cluster, name, client.kind === 'api-server')
+  const { client, from, port, doubt, target } = resolution.dependency
+  const mistake = isGenerated(cluster, name)
+    ? undefined
+    : (intendedService(cluster, name) ?? partialMatch(scope, resolution, name))
   const evidence = mistake?.evidence
   if (workedInBase(scope, resolution)) return { proof: 'certain', evidence }
   const completeness = completenessIn(scope, 'Service', name.namespace)
-  if (client.kind === 'workload') {
+  if (client.kind === 'workload' && completeness !== 'complete') {
     // Manifests that name no namespace get one at deploy time, which can be the one in the address.
     const isUnplaced = from.namespace === 'default' && name.namespace !== 'default'
     return { proof: isUnplaced ? 'possible' : (mistake?.proof ?? 'possible'), evidence }
+  }
+  if (client.kind === 'workload') {
+    // The absence is a fact, but applications keep the addresses of features that are switched off.
+    if (mistake !== undefined) return { proof: doubt === undefined ? 'certain' : mistake.proof, evidence }
+    if (doubt !== undefined) return { proof: 'possible' }
+    const isFull = isFullName(String(target)) && cluster.namespaces.has(name.namespace)
+    const isNeeded = isFull || serverPorts.has(port ?? 0) || stateOfPods(client.workload.pods) === 'initializing'
+    return { proof: isNeeded ? 'certain' : isFailing(client.workload) ? 'likely' : 'possible' }
   }
   // A chart that is not rendered can create the Service.
   const hasCharts = cluster.skippedKinds.has('HelmRelease')
@@ -37,6 +52,26 @@ export function weighAbsentService(scope: Scope, resolution: Resolution, name: S
     !servicesByNamespace(cluster).has(name.namespace) ||
     scope.units.some((unit) => unit.cluster.services.has(keyOf(name)))
   return mistake ?? { proof: isElsewhere ? 'possible' : 'likely' }
+}
+
+/** Finds a Service with the same port whose name is part of the absent one or the reverse, and that the client does not also use. */
+function partialMatch(
+  { context }: Scope,
+  { dependency: { client, from, port, doubt } }: Resolution,
+  { namespace, name }: ServiceName,
+): Weight | undefined {
+  const match = servicesByNamespace(context.cluster)
+    .get(namespace)
+    ?.find(({ meta, ports }) => {
+      if (client.kind === 'api-server') return meta.name.includes(name) || name.includes(meta.name)
+      if (!name.startsWith(`${meta.name}-`) && !meta.name.startsWith(`${name}-`)) return false
+      const isOwn =
+        client.kind === 'workload' &&
+        servicesSelecting(context.cluster, client.workload).some((one) => one.meta === meta)
+      const isUsed = resolutionsTo(context, meta).some(({ dependency }) => dependency.from === from)
+      return doubt === undefined && !isOwn && !isUsed && ports.some((one) => one.port === port)
+    })
+  return match && { proof: 'likely', evidence: `Service ${keyOf(match.meta)} has a similar name` }
 }
 
 const resolutionsByField = memoizePerContext((context) =>

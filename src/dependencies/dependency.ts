@@ -29,15 +29,17 @@ export type Dependency = {
   readonly port?: number | undefined
   /**
    * Why the client may not connect: the address is in a file or a script, is in a ConfigMap or Secret that the pod imports
-   * whole, or is a Service for discovery and not a destination.
+   * whole, or is a Service for discovery and not a destination. Or the client is scaled to zero.
    */
-  readonly doubt?: 'in-text' | 'shared' | 'discovery' | undefined
+  readonly doubt?: 'in-text' | 'shared' | 'discovery' | 'idle' | undefined
 }
 
 export type DependencyFault =
   | { readonly kind: 'no-service' }
   /** The client does not query cluster DNS, because of `setting`. */
-  | { readonly kind: 'no-cluster-dns'; readonly setting: string; readonly fix: string }
+  | { readonly kind: 'no-cluster-dns'; readonly setting: string; readonly resolver: string; readonly fix: string }
+  /** The name ends in another domain than the cluster's. */
+  | { readonly kind: 'wrong-domain'; readonly domain: string }
   /** The name of a StatefulSet's pod is below another Service than its `serviceName`. */
   | { readonly kind: 'no-pod-name'; readonly owner: PodSet }
   | { readonly kind: 'not-permitted' }

@@ -112,6 +112,7 @@ export function explainAbsence(name: string, isService: QueryContext['isService'
   const labels = dnsLabelsOf(name)
   if (labels.length < 2) return 'it has one label'
   if (labels.at(-1)?.toLowerCase() === 'svc') return 'external names do not end in svc'
+  if (/\.svc\.cluster\.local\.?$/i.test(name)) return 'cluster.local is not the domain of this cluster'
   return isService?.(canonicalName(name)) === true ? 'it names a Service of the cluster' : undefined
 }
 

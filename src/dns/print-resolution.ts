@@ -37,6 +37,7 @@ function causeAndFix(
     return printLabeledField(style, 'Hint   ', hints)
   // Of the names in the search list, the user most likely meant one that is a Service, or else the name as typed.
   const meant =
+    attempts.find(({ name }) => name === fqdn(lookup.name) && name.includes('.svc.')) ??
     attempts.find(({ name }) => /^[^.]+\.[^.]+\.svc\./.test(name)) ??
     attempts.find(({ name }) => name === fqdn(lookup.name))
   const cause = blocked ?? (meant ?? attempts[0])?.because

@@ -53,17 +53,17 @@ describe('duplicate objects', () => {
 describe('kinds', () => {
   test('unknown kinds are skipped and counted, including known kind names in other groups', () => {
     const knative = { apiVersion: 'serving.knative.dev/v1', kind: 'Service', metadata: { name: 'web' } }
-    const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'a' } }
-    const { cluster, find } = buildFrom([knative, secret, secret])
+    const limits = { apiVersion: 'v1', kind: 'LimitRange', metadata: { name: 'a' } }
+    const { cluster, find } = buildFrom([knative, limits, limits])
     expect([...cluster.skippedKinds]).toEqual([
       ['Service (serving.knative.dev/v1)', 1],
-      ['Secret', 2],
+      ['LimitRange', 2],
     ])
     expect(cluster.services.size).toBe(0)
     expect(find('manifest.skipped-kinds')).toMatchObject({
       severity: 'info',
       message:
-        'objects of kinds that Portolan does not read were skipped: 2 Secret and 1 Service (serving.knative.dev/v1)'.replace(
+        'objects of kinds that Portolan does not read were skipped: 2 LimitRange and 1 Service (serving.knative.dev/v1)'.replace(
           ', 1',
           ' and 1',
         ),

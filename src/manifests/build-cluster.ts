@@ -7,6 +7,7 @@ import { referenceKind } from '#model/calico'
 import type { Cluster } from '#model/cluster'
 import type { Gap } from '#model/gap'
 import { keyOf } from '#model/meta'
+import type { ConfigMapUse } from '#model/pod-settings'
 import type { Workload } from '#model/workload'
 import { assumeNamespaces } from './assume/assume-namespaces'
 import { assumeNodes } from './assume/assume-nodes'
@@ -30,9 +31,9 @@ import {
 import { podCreatorOf } from './gaps/pod-creator'
 import { type KindRow, kindTable } from './kind-table'
 import { type CalicoKindRow, findCalicoKind } from './kinds/calico/kinds'
+import { parseSecret } from './kinds/config-map'
 import { type ParseContext, rootFields } from './kinds/fields'
 import { parseMeta } from './kinds/meta'
-import { parsePodSettings } from './kinds/pod-settings'
 import { checkFieldNames } from './kinds/unknown-fields'
 import { addPlatformObject } from './platform-kinds'
 import type { RawObject } from './text/raw-object'
@@ -54,6 +55,7 @@ export type ClusterBuilder = {
   readonly add: (object: RawObject) => void
   /** Returns a function that removes everything added after this call. */
   readonly mark: () => () => void
+  readonly missingConfigMaps: () => ReadonlyMap<string, readonly ConfigMapUse[]>
   readonly build: (gaps?: readonly Gap[]) => Parsed<Cluster>
 }
 
@@ -69,6 +71,7 @@ export function createClusterBuilder(options: BuildOptions = {}): ClusterBuilder
   return {
     add: (object) => addObject(object, draft),
     mark: () => checkpointDraft(draft),
+    missingConfigMaps: () => missingConfigMaps(draft),
     build(gaps = options.gaps ?? []) {
       const unlisted = options.isLive === true ? undefined : unlistedSlicesGap(draft, gaps)
       return finishCluster(draft, { ...options, gaps: unlisted === undefined ? gaps : [...gaps, unlisted] })
@@ -98,6 +101,10 @@ export function addObject(object: RawObject, draft: ClusterDraft): void {
     return
   }
   if (kind === 'ServiceAccount' && apiVersion === 'v1') addServiceAccount(object, draft)
+  if (kind === 'Secret' && apiVersion === 'v1') {
+    addSecret(object, draft)
+    return
+  }
   const row = kindTable.get(kind)
   if (row === undefined && addPlatformObject(object, draft)) return
   if (row === undefined || (apiVersion !== '' && !row.groups.includes(groupOf(apiVersion)))) {
@@ -154,6 +161,30 @@ function addServiceAccount({ kind, value, origin }: RawObject, draft: ClusterDra
   if (meta !== undefined) draft.serviceAccounts.set(keyOf(meta), { meta })
 }
 
+function addSecret({ kind, value, origin }: RawObject, draft: ClusterDraft): void {
+  const root = rootFields({ kind, origin, findings: [], namespace: '', name: '' }, value)
+  const meta = parseMeta(root, true)
+  // An annotation can have a copy of the values.
+  if (meta !== undefined) draft.secrets.set(keyOf(meta), parseSecret(root, { ...meta, annotations: {} }))
+}
+
+/** By `namespace/name`: the ConfigMaps that pods use and that the draft lacks. */
+function missingConfigMaps({
+  pods,
+  workloads,
+  configMaps,
+}: ClusterDraft): ReadonlyMap<string, readonly ConfigMapUse[]> {
+  const owners = [...pods.values(), ...[...workloads.values()].map(({ meta, facts }) => ({ meta, ...facts }))]
+  const uses = new Map<string, ConfigMapUse[]>()
+  for (const [settings, namespace] of new Map(owners.map((one) => [one.settings, one.meta.namespace]))) {
+    for (const use of settings?.configMaps ?? []) {
+      const key = keyOf({ namespace, name: use.name })
+      if (use.isSecret !== true && !configMaps.has(key)) uses.set(key, [...(uses.get(key) ?? []), use])
+    }
+  }
+  return uses
+}
+
 function addGap(draft: ClusterDraft, gap: Gap | undefined): void {
   if (gap !== undefined) draft.gaps.set(gap.message, gap)
 }
@@ -208,32 +239,33 @@ function reportSkipped(draft: ClusterDraft): void {
 }
 
 function clusterOf(draft: ClusterDraft): Cluster {
-  const { findings, openServices, openPods, openNodes, nodeRules, ...objects } = draft
+  const { findings, openServices, openPods, openNodes, nodeRules, settingsByOwner, ...objects } = draft
   return { ...objects, workloads: workloadsOf(draft) }
 }
 
 /** Copies the workloads without the fields that only placeholder pods need, because those keep the raw documents in memory. */
 function workloadsOf(draft: ClusterDraft): ReadonlyMap<string, Workload> {
   const workloads = new Map<string, Workload>()
-  for (const [key, { kind, meta, selector, template, isScaledToZero, serviceName }] of draft.workloads) {
-    const { containers, initContainers, hostNetwork, serviceAccountName } = template.spec
+  for (const [key, { kind, meta, selector, template, isScaledToZero, serviceName, facts }] of draft.workloads) {
+    const { containers, initContainers, hostNetwork, serviceAccountName, dnsPolicy, dnsConfig } = template.spec
     const spec = {
       containers,
       initContainers,
       hostNetwork,
+      dnsPolicy,
+      ...(dnsConfig !== undefined && { dnsConfig }),
       ...(serviceAccountName !== undefined && { serviceAccountName }),
     }
     const mayBeIdle = isScaledToZero || kind === 'Job' || kind === 'CronJob'
     const isManifest = meta.uid === undefined
-    const settings = isManifest ? parsePodSettings(template.placement.values) : undefined
     const kept = {
       kind,
       meta,
       ...(mayBeIdle && { mayBeIdle }),
       template: { labels: template.labels, spec },
-      ...(settings && { settings }),
+      ...facts,
       ...(isManifest && template.annotatedPorts.length > 0 && { annotatedPorts: template.annotatedPorts }),
-      ...(isManifest && serviceName !== undefined && { serviceName }),
+      ...(serviceName !== undefined && { serviceName }),
     }
     workloads.set(key, selector === undefined ? kept : { ...kept, selector })
   }

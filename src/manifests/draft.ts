@@ -37,6 +37,7 @@ export type ClusterDraft = Omit<MutableObjects, 'services' | 'pods' | 'nodes'> &
   /** The nodes that have no status in the input, whose addresses must be assumed. */
   readonly openNodes: Set<string>
   readonly nodeRules: Map<string, NodeSchedulingRules>
+  readonly settingsByOwner: Map<string, Pod['settings']>
 }
 
 export function createClusterDraft(): ClusterDraft {
@@ -48,6 +49,7 @@ export function createClusterDraft(): ClusterDraft {
     openPods: new Map(),
     openNodes: new Set(),
     nodeRules: new Map(),
+    settingsByOwner: new Map(),
   }
 }
 

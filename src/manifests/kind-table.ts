@@ -22,6 +22,7 @@ import { type Fields, hasField, hasStatus, mapAt } from './kinds/fields'
 import { parseNamespace } from './kinds/namespace'
 import { parseNode, parseNodeRules } from './kinds/node'
 import { parsePod } from './kinds/pod'
+import { parsePodSettings } from './kinds/pod-settings'
 import { parseNetworkPolicy } from './kinds/policy/network-policy'
 import { parseTierPolicy } from './kinds/policy/tier-policy'
 import { parseGatewayRoute, parseIngress, parseReferenceGrant } from './kinds/route'
@@ -136,6 +137,12 @@ function addService(root: Fields, meta: Meta, draft: ClusterDraft): void {
 /** A pod that has a status but no address is still pending, and is left unchanged. */
 function addPod(root: Fields, meta: Meta, draft: ClusterDraft): void {
   const pod = parsePod(root, meta)
+  const [{ kind, name } = meta] = meta.ownerReferences.filter((one) => one.kind !== 'Node')
+  const owner = `${kind} ${meta.namespace}/${name}`
+  if (!draft.settingsByOwner.has(owner) || kind === 'Pod')
+    draft.settingsByOwner.set(owner, parsePodSettings(mapAt(root, 'spec').values))
+  const settings = draft.settingsByOwner.get(owner)
+  if (settings !== undefined) pod.settings = settings
   const key = addToDraft(draft, draft.pods, pod)
   const isNew = !hasStatus(root)
   const isOpen = isNew || (pod.podIPs.length > 0 && pod.nodeName === undefined)

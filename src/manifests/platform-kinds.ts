@@ -3,9 +3,11 @@ import { printRef } from '#base/finding'
 import { type Meta, refOf } from '#model/meta'
 import {
   type ApiServerCall,
+  creationFailureReason,
+  eventReasons,
   type LoadBalancerProvider,
   type PlatformObject,
-  sandboxFailureReason,
+  probeFailureReason,
 } from '#model/platform-object'
 import { gatewayGroup } from '#model/route'
 import type { LabelSelector } from '#model/selector'
@@ -24,7 +26,7 @@ import {
 } from './kinds/fields'
 import { selectorAt } from './kinds/label-selector'
 import { parseMeta } from './kinds/meta'
-import { printCondition, statusReasonOf } from './kinds/reason'
+import { printCondition, reduceProbeMessage, statusReasonOf } from './kinds/reason'
 import { referenceKinds } from './reference-kinds'
 import type { RawObject } from './text/raw-object'
 
@@ -97,7 +99,11 @@ function parseWebhooks(root: Fields, meta: Meta): PlatformObject {
     )
     // A webhook without rules matches no request. Some controllers add the rules only when they need them.
     if (requests.length === 0) return []
-    return callOf(mapAt(webhook, 'clientConfig'), { isRequired: webhook.values.failurePolicy !== 'Ignore', requests })
+    return callOf(mapAt(webhook, 'clientConfig'), {
+      isRequired: webhook.values.failurePolicy !== 'Ignore',
+      requests,
+      webhook: nameAt(webhook, 'name'),
+    })
   })
   return { type: 'api-extension', meta, calls }
 }
@@ -105,10 +111,18 @@ function parseWebhooks(root: Fields, meta: Meta): PlatformObject {
 function parseApiService(root: Fields, meta: Meta): PlatformObject {
   const spec = mapAt(root, 'spec')
   const requests = [`${nameAt(spec, 'group') ?? meta.name}/${nameAt(spec, 'version') ?? ''}`]
-  return { type: 'api-extension', meta, calls: callOf(spec, { isRequired: true, requests }) }
+  return {
+    type: 'api-extension',
+    meta,
+    calls: callOf(spec, { isRequired: true, requests }),
+    problem: failingCondition(root, ['Available']),
+  }
 }
 
-function callOf(parent: Fields, rest: Pick<ApiServerCall, 'isRequired' | 'requests'>): readonly ApiServerCall[] {
+function callOf(
+  parent: Fields,
+  rest: Pick<ApiServerCall, 'isRequired' | 'requests' | 'webhook'>,
+): readonly ApiServerCall[] {
   const service = mapAt(parent, 'service')
   const [namespace, name] = [nameAt(service, 'namespace'), nameAt(service, 'name')]
   if (namespace === undefined || name === undefined) return []
@@ -117,20 +131,20 @@ function callOf(parent: Fields, rest: Pick<ApiServerCall, 'isRequired' | 'reques
   ]
 }
 
-const podReasons = [sandboxFailureReason, 'Unhealthy']
-
 /** events.k8s.io calls the fields `regarding` and `note`. */
 function parseEvent(root: Fields, meta: Meta): PlatformObject | undefined {
   const subject = mapAt(root, hasField(root, 'regarding') ? 'regarding' : 'involvedObject')
   const [kind, reason = ''] = [nameAt(subject, 'kind'), nameAt(root, 'reason')]
-  const isRead = kind === 'Service' || kind === 'Ingress' || (kind === 'Pod' && podReasons.includes(reason))
+  const isRead = kind === 'Service' || kind === 'Ingress' || eventReasons.includes(reason)
   if (!isRead || root.values.type !== 'Warning') return undefined
+  const message = String(root.values.message ?? root.values.note ?? '')
+  if (reason === creationFailureReason && !message.includes('failed calling webhook')) return undefined
   return {
     type: 'event',
     meta,
     reason,
     subject: `${kind} ${nameAt(subject, 'namespace') ?? meta.namespace}/${nameAt(subject, 'name')}`,
-    text: statusReasonOf(root),
+    text: reason === probeFailureReason ? `${reason}: ${reduceProbeMessage(message)}` : statusReasonOf(root),
     time: nameAt(root, 'lastTimestamp') ?? nameAt(root, 'eventTime') ?? meta.creationTimestamp ?? '',
   }
 }

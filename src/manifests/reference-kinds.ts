@@ -1,4 +1,4 @@
-/** Kinds of other projects that refer to Services or pods. Portolan reads them from files and follows only those references. */
+/** Kinds of other projects that refer to Services or pods. Portolan follows only those references. */
 import { keyOf, type Meta } from '#model/meta'
 import type { PlatformObject } from '#model/platform-object'
 import type { Route, RouteBackend, RouteParent } from '#model/route'
@@ -37,6 +37,11 @@ function parseIpPool(root: Fields, meta: Meta): PlatformObject {
   const isAlwaysTunneled = ['ipipMode', 'vxlanMode'].some((key) => nameAt(spec, key) === 'Always')
   return { type: 'pod-pool', meta, cidr: nameAt(spec, 'cidr') ?? '', isAlwaysTunneled }
 }
+
+/** The names by which commands ask a cluster for these kinds. Calico's IPPool is read with its policies. */
+export const referenceKindNames: ReadonlyMap<string, string> = new Map(
+  [...referenceKinds].filter(([, row]) => row.isNamespaced).map(([kind, { groups }]) => [kind, `${kind}.${groups[0]}`]),
+)
 
 /** Returns the maps at paths below `spec`, such as `routes[].services[]`. */
 function mapsBelow(root: Fields, paths: readonly string[]): readonly Fields[] {

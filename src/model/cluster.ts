@@ -40,6 +40,8 @@ export type Cluster = {
   readonly nodes: ReadonlyMap<string, ClusterNode>
   readonly namespaces: ReadonlyMap<string, Namespace>
   readonly configMaps: ReadonlyMap<string, ConfigMap>
+  /** The Secrets of manifests, with only the hosts and ports of their values. */
+  readonly secrets: ReadonlyMap<string, ConfigMap>
   /** Keyed by `Kind namespace/name`. */
   readonly workloads: ReadonlyMap<string, Workload>
   readonly networkPolicies: ReadonlyMap<string, NetworkPolicy>
@@ -93,6 +95,7 @@ export function createMutableObjects(): MutableObjects {
     nodes: new Map(),
     namespaces: new Map(),
     configMaps: new Map(),
+    secrets: new Map(),
     networkPolicies: new Map(),
     tierPolicies: new Map(),
     ciliumPolicies: new Map(),

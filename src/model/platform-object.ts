@@ -10,12 +10,18 @@ export type ApiServerCall = {
   readonly name: string
   readonly port: number
   readonly isRequired: boolean
+  readonly webhook?: string | undefined
   /** The requests that depend on the call, such as `CREATE pods`. */
   readonly requests: readonly string[]
 }
 
 /** The reason of the Event that the kubelet records if the network plugin cannot set up a pod. */
 export const sandboxFailureReason = 'FailedCreatePodSandBox'
+
+/** The reasons of the warning Events that are read for pods and workloads. */
+export const probeFailureReason = 'Unhealthy'
+export const creationFailureReason = 'FailedCreate'
+export const eventReasons = [sandboxFailureReason, probeFailureReason, creationFailureReason]
 
 export type LoadBalancerProvider = 'MetalLB' | 'Cilium'
 
@@ -26,9 +32,11 @@ export type MonitorEndpoint = {
   readonly targetPort: number | string | undefined
 }
 
-export type PlatformObject = { readonly meta: Meta } & (
-  | { readonly type: 'api-extension'; readonly calls: readonly ApiServerCall[] }
-  /** A warning Event. `subject` is the kind and key of its Service, Ingress or pod. */
+export type PlatformObject = {
+  readonly meta: Meta
+} /** `problem` is the Available condition of an APIService, if it is not True. */ & (
+  | { readonly type: 'api-extension'; readonly calls: readonly ApiServerCall[]; readonly problem?: string | undefined }
+  /** A warning Event. `subject` is the kind and key of its object. */
   | {
       readonly type: 'event'
       readonly subject: string

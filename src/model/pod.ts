@@ -2,6 +2,7 @@
 
 import type { Meta } from './meta'
 import type { NetworkComponent } from './platforms'
+import type { PodSettings } from './pod-settings'
 import type { Protocol } from './service'
 
 export type ContainerPort = {
@@ -61,6 +62,10 @@ export type Pod = {
   readonly isReady: boolean
   /** Why a container of a pod that is not ready is waiting, such as CrashLoopBackOff. */
   readonly waitingReason?: string
+  /** The error of a failed image pull. */
+  readonly pullError?: string
+  /** The pods of one owner share this object. */
+  readonly settings?: PodSettings
 }
 
 export type NamedPort = { readonly name: string; readonly protocol: Protocol; readonly port: number }

@@ -8,7 +8,10 @@ export type WorkloadKind = 'Deployment' | 'ReplicaSet' | 'StatefulSet' | 'Daemon
 
 export type WorkloadTemplate = {
   readonly labels: Labels
-  readonly spec: Pick<Pod, 'containers' | 'initContainers' | 'hostNetwork' | 'serviceAccountName'>
+  readonly spec: Pick<
+    Pod,
+    'containers' | 'initContainers' | 'hostNetwork' | 'serviceAccountName' | 'dnsPolicy' | 'dnsConfig'
+  >
 }
 
 export type Workload = {
@@ -17,8 +20,12 @@ export type Workload = {
   readonly selector?: LabelSelector
   /** Set if having no running pod is normal: the workload is scaled to zero, or is a Job or CronJob. */
   readonly mayBeIdle?: boolean
+  /** Set if the status shows fewer pods than the spec asks for. */
+  readonly lacksPods?: boolean
+  /** The message of a ReplicaFailure condition. */
+  readonly creationError?: string
   readonly template: WorkloadTemplate
-  /** Addresses and ports from the containers' settings. Like `serviceName`, read only from manifests and not from a cluster. */
+  /** Addresses and ports from the containers' settings. Absent if another workload owns this one. */
   readonly settings?: PodSettings
   /** Port names that an annotation of the pod template requests from a sidecar injector. */
   readonly annotatedPorts?: readonly string[]

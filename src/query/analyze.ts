@@ -51,6 +51,7 @@ import { replayFlows } from './policy/replay-change'
 import type { DnsRequest, DnsResult } from './service/dns'
 import { queryDns } from './service/dns'
 import { type EndpointsRequest, type EndpointsResult, queryEndpoints } from './service/endpoints'
+import { withPodCauses } from './service/explain-causes'
 import type { ResolverRequest } from './service/pod-resolver'
 import { queryResolvConf } from './service/resolv-conf'
 import type { TraceAllRequest, TraceAllResult, TraceRequest, TraceResult } from './trace/trace'
@@ -117,7 +118,7 @@ export function analyze(inputs: Inputs): Analysis {
     path: (request) => queryPath(context, withStrings(request, 'source', 'to')).result,
     trace: (request) => queryTrace(context, withStrings(request, 'to')).result,
     traceAll: (request) => queryTraceAll(context, request).result,
-    explain: (request) => queryExplain(context, withStrings(request, 'service')).result,
+    explain: (request) => withPodCauses(context, queryExplain(context, withStrings(request, 'service'))).result,
     dns: (request) => queryDns(context, withStrings(request, 'name')).result,
     resolvConf: (request = {}) => queryResolvConf(context, request).result,
     endpoints: (request = {}) => queryEndpoints(context, request).result,
@@ -149,6 +150,7 @@ export function analyze(inputs: Inputs): Analysis {
 }
 
 function check(context: Context, { apply, flows, directory, ...request }: CheckRequest & ChangeInputs): CheckResult {
+  checkChoice('completeness', request.completeness, ['complete', 'partial'])
   checkChoice('failOn', request.failOn, ['error', 'warning'])
   if (apply === undefined) {
     if (flows !== undefined) throw badRequest('flows requires apply; use audit() for the current policies')

@@ -70,6 +70,8 @@ test('the shipped role allows what every command reads', () => {
     'metadata: {name: portolan-reader}',
     'rules:',
     ...rulesOf(kindsOf(Object.keys(commandKinds) as ClusterCommand[])),
+    '  # check and explain read the addresses in the ConfigMaps that pods use. Without this rule, they list those as not checked.',
+    '  - {apiGroups: [""], resources: [configmaps], verbs: [get]}',
     '',
   ].join('\n')
   if (process.env.PORTOLAN_UPDATE_CASES === '1') writeFileSync(file, wanted)

@@ -26,6 +26,10 @@ export type ExplainFinding = Finding & {
   readonly staleNode?: string
   /** Findings with the same ID have one cause, even if they are about different Services. */
   readonly causeId?: string
+  /** The workloads, routes and webhooks whose declared dependencies fail because of this. */
+  readonly affects?: readonly string[]
+  /** Set if the finding is the cause of one in an earlier layer. */
+  readonly isRootCause?: boolean
   /** For a finding about recorded connections: one line that says what the agents saw. */
   readonly observation?: string
 }

@@ -40,7 +40,8 @@ const order = [...accountsFor.keys()]
 
 /** Groups findings by cause, most severe first. A finding is never grouped under a less severe one. */
 export function groupByCause(findings: readonly ExplainFinding[]): readonly FindingWithRelated[] {
-  const depth = ({ code }: ExplainFinding): number => (order.includes(code) ? order.indexOf(code) : order.length)
+  const depth = ({ code, isRootCause }: ExplainFinding): number =>
+    isRootCause ? -1 : order.includes(code) ? order.indexOf(code) : order.length
   const problems: (ExplainFinding & { related: ExplainFinding[] })[] = []
   for (const finding of findings.toSorted(
     (a, b) => severityRank[a.severity] - severityRank[b.severity] || depth(a) - depth(b),

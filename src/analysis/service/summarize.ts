@@ -8,7 +8,7 @@ export function summarizeLayers(view: Pick<ServiceView, 'key'>, layers: readonly
   const of = (severity: ExplainFinding['severity']): readonly ExplainFinding[] =>
     findings.filter((finding) => finding.severity === severity)
   const [errors, warnings] = [of('error'), of('warning')]
-  const [worst] = errors
+  const worst = errors.find(({ isRootCause }) => isRootCause) ?? errors[0]
   if (worst !== undefined) {
     const hangs = findings.find(({ code }) => code === 'explain.no-refusal')
     const effect = hangs === undefined || worst.code !== 'explain.no-endpoints' ? '' : `; ${hangs.message}`

@@ -69,8 +69,9 @@ export function* checkChange(
   replay?: FlowReplayResult,
 ): ProgressGenerator<CheckResult> {
   const { before, after, units, moved } = change
-  const scope = { context: after, base: before, units: units?.after ?? [], moved }
-  const old = yield* runRules({ context: before, base: before, units: units?.before ?? [] })
+  const { completeness } = request
+  const scope = { context: after, completeness, base: before, units: units?.after ?? [], moved }
+  const old = yield* runRules({ context: before, completeness, base: before, units: units?.before ?? [] })
   const next = yield* runRules(scope)
   yield 'comparing connections'
   const recorded = changesPodIdentity(before, after) ? undefined : replay?.recorded
@@ -84,7 +85,7 @@ export function* checkChange(
   ]
   const matters = ({ finding }: Problem): boolean => finding.severity !== 'info' && !isGap(finding)
   return {
-    ...summarizeCheck(after, found, { ...request, namespace: undefined }),
+    ...summarizeCheck(scope, found, { ...request, namespace: undefined }),
     change: {
       resolved: groupProblems(old.filter((one) => matters(one) && isResolved(one))),
       existing: groupProblems(next.filter((one) => matters(one) && !isNew(one))).length,

@@ -1,4 +1,5 @@
 /** Reports the addresses in a workload's variables, arguments, ConfigMaps and `serviceName` that do not work. */
+
 import { servicesSelecting } from '#analysis/service/cluster-index'
 import { printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
@@ -7,17 +8,19 @@ import type { PodSet } from '#dependencies/pod-sets'
 import { resolutionsOf } from '#dependencies/resolve-dependency'
 import type { ServiceName } from '#model/cause'
 import { keyOf, refOf } from '#model/meta'
+import { podConfigMaps } from '#model/pod-settings'
 import { isHeadless } from '#model/service'
 import { type Fault, placeOf, withDoubt } from '../fault'
+import { isFailing, lostBackends } from '../pod-causes'
 import { defineRule } from '../rule'
-import { denialProof, type Scope } from '../scope'
+import { completenessIn, denialProof, type Scope } from '../scope'
 import { weighAbsentService, workedInBase } from '../weigh-reference'
 
 const codes = {
   'check.dependency-missing': {
     severity: 'info',
     meaning:
-      'A variable, an argument, a mounted ConfigMap or serviceName names a Service that is not in the input. An error or a warning if the input suggests a rename or a typo.',
+      'A variable, an argument, a mounted ConfigMap or serviceName names a Service that is not in the input. An error or a warning if the input suggests a rename or a typo, or is complete and shows that the Service is needed.',
     fix: 'Correct the name, or add the Service. Nothing is needed if another repository supplies it.',
   },
   'check.dependency-port-missing': {
@@ -34,26 +37,36 @@ const codes = {
   'check.dependency-unresolved': {
     severity: 'error',
     meaning:
-      'A workload names a Service that exists, but the name does not resolve as intended: the pods do not use cluster DNS, or a StatefulSet has the wrong serviceName or no headless Service.',
-    fix: 'Correct dnsPolicy, serviceName or clusterIP.',
+      'A workload names a Service that exists, but the name does not resolve as intended: the cluster has another domain, the pods do not use cluster DNS, or a StatefulSet has the wrong serviceName or no headless Service.',
+    fix: 'Correct the domain, dnsPolicy, serviceName or clusterIP.',
   },
 } as const
 
 export const addressesRule = defineRule({
   codes,
-  kinds: [],
+  kinds: [podConfigMaps],
   *run(scope) {
     for (const resolution of resolutionsOf(scope.context)) {
       const { dependency, name } = resolution
       const { client, from, path, doubt } = dependency
-      const fault = client.kind === 'workload' && name && faultOfAddress(scope, resolution, name, client.workload)
-      if (!fault) continue
+      if (client.kind !== 'workload' || name === undefined) continue
+      const { workload } = client
+      const fault = faultOfAddress(scope, resolution, name, workload)
+      if (fault === undefined) continue
       const isBroken =
         (resolution.service === undefined || resolution.stage === 'port') && workedInBase(scope, resolution)
+      const proof = isBroken ? 'certain' : doubt === 'idle' ? 'possible' : withDoubt(fault.proof, doubt === 'in-text')
+      const isFatal = proof !== 'possible' && doubt !== 'discovery' && isFailing(workload)
+      const subject = printRef(refOf(workload.meta))
       yield {
         ...placeOf(from, path),
         ...fault,
-        proof: isBroken ? 'certain' : withDoubt(fault.proof, doubt === 'in-text'),
+        proof,
+        affects: (fault.object ?? from).kind === workload.meta.kind ? [] : [subject],
+        ...(isFatal && {
+          evidence: [`no pod of ${subject} becomes ready, probably for this reason`],
+          explains: lostBackends(scope.context.cluster, workload),
+        }),
       }
     }
   },
@@ -95,12 +108,20 @@ function faultOfAddress(
             : ({ proof: 'likely', evidence: `its pods get no DNS names in Service ${keyOf(headless.meta)}` } as const)
       return {
         code: 'check.dependency-missing',
-        message: `${path} refers to Service ${key}, which is not in the input${evidence === undefined ? '' : `; ${evidence}`}`,
+        message: `${path} refers to Service ${key}, which ${completenessIn(scope, 'Service', service.namespace) === 'complete' ? 'does not exist' : 'is not in the input'}${evidence === undefined ? '' : `; ${evidence}`}`,
         hint: 'correct the name, or add the Service',
         proof,
         cause: { kind: 'no-service', service },
       }
     }
+    case 'wrong-domain':
+      return {
+        ...unresolved,
+        message: `${path} refers to ${resolution.dependency.target}, which does not resolve, because the cluster domain is ${outcome.domain}`,
+        hint: `write ${service.name}.${service.namespace}.svc, which works in any cluster`,
+        proof: 'certain',
+        cause: { kind: 'other', id: `cluster domain ${outcome.domain}` },
+      }
     case 'no-pod-name':
       return {
         ...unresolved,
@@ -109,8 +130,9 @@ function faultOfAddress(
         proof: 'certain',
       }
     case 'no-cluster-dns': {
-      const message = `${path} refers to Service ${key}, but with ${outcome.setting} the pods use the node's resolver instead of cluster DNS`
-      return { ...unresolved, message, hint: outcome.fix, proof: 'certain' }
+      const message = `${path} refers to Service ${key}, but with ${outcome.setting} the pods use ${outcome.resolver} instead of cluster DNS`
+      const cause = { kind: 'field', object: refOf(workload.meta), path: 'dnsPolicy' } as const
+      return { ...unresolved, message, hint: outcome.fix, proof: 'certain', cause }
     }
     case 'untranslated-port':
       return {
@@ -135,7 +157,11 @@ function faultOfAddress(
         message: `${path} refers to Service ${key}, but network policy denies the connection: ${outcome.reason}`,
         hint: outcome.fix ?? 'allow the connection, or remove the setting',
         ...denialProof(scope.context),
-        cause: { kind: 'denied', service },
+        // One policy that blocks egress is one cause, however many destinations it blocks.
+        cause:
+          outcome.direction === 'egress' && outcome.policy
+            ? { kind: 'field', object: outcome.policy, path: 'egress' }
+            : { kind: 'denied', service },
         seenIn: 'client',
       }
     case 'ok': {

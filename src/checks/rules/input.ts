@@ -1,13 +1,20 @@
 /** Reports what the parsers found in the objects, the kube-proxy configuration and the node rules. */
+
 import { mapsFindings } from '#cilium/maps/findings'
+import type { Context } from '#context/context'
 import { contextFindings } from '#context/findings'
 import { deletedServices } from '#diagnosis/node/deleted-services'
 import { flowFindings } from '#flows/findings'
 import { proxySettingsOf } from '#kube-proxy/node/node-iptables'
 import { manifestFindings } from '#manifests/findings'
+import { kindTable } from '#manifests/kind-table'
+import { platformKinds } from '#manifests/platform-kinds'
+import { referenceKinds } from '#manifests/reference-kinds'
+import type { Gap } from '#model/gap'
+import { isFromManifest } from '#model/pod'
 import { rulesetFindings } from '#netfilter/iptables/findings'
 import { nftablesFindings } from '#netfilter/nftables/findings'
-import { type Fault, faultOf } from '../fault'
+import { type Fault, faultOf, type Proof, withDoubt } from '../fault'
 import type { Rule } from '../rule'
 import { weighPolicyField } from './policies'
 
@@ -24,10 +31,10 @@ export const inputRule: Rule = {
   run: ({ context }) =>
     [context, ...context.rules, proxySettingsOf(context.cluster), { findings: deletedServices(context) }]
       .flatMap(({ findings }) => findings)
-      .map((finding) => weigh(weighPolicyField(context, faultOf(finding)))),
+      .map((finding) => weigh(context, weighPolicyField(context, faultOf(finding)))),
 }
 
-function weigh(fault: Fault): Fault {
+function weigh(context: Context, fault: Fault): Fault {
   switch (fault.code) {
     case 'source.foreign-file':
       return { ...fault, proof: 'possible', cause: { kind: 'other', id: fault.code } }
@@ -35,9 +42,28 @@ function weigh(fault: Fault): Fault {
     case 'manifest.unknown-field':
       return { ...fault, proof: 'certain' }
     case 'manifest.duplicate-object':
-    case 'manifest.broken-document':
       return { ...fault, cause: { kind: 'other', id: `${fault.code} ${fault.origin?.file}` } }
+    case 'source.unreadable-file':
+    case 'manifest.broken-document':
+      return {
+        ...fault,
+        proof: syntaxProof(context, fault),
+        cause: { kind: 'other', id: `${fault.code} ${fault.origin?.file}` },
+      }
     default:
       return fault
   }
+}
+
+/** A broken document of a kind that Portolan does not read cannot affect the network. In an export, nobody applies it either. */
+function syntaxProof({ cluster }: Context, { origin, proof }: Fault): Proof {
+  const own = [...cluster.gaps.values()].filter(
+    (gap) => gap.reason === 'unparsable' && gap.origin?.file === origin?.file,
+  )
+  const isRead = ({ kind, policy }: Gap): boolean =>
+    kind === undefined ||
+    policy !== undefined ||
+    [kindTable, platformKinds, referenceKinds].some((table) => table.has(kind))
+  if (own.length === 0 || own.some(isRead)) return proof
+  return [...cluster.pods.values()].every(isFromManifest) ? withDoubt(proof, true) : 'possible'
 }

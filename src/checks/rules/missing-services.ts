@@ -1,4 +1,4 @@
-/** Finds a server in manifests that has no Service. Its clients often have the address in their code, so no reference breaks. */
+/** Finds a server that has no Service. Its clients often have the address in their code, so no reference breaks. */
 
 import { selectedPods, servicesByNamespace } from '#analysis/service/cluster-index'
 import { printRef } from '#base/finding'
@@ -10,7 +10,7 @@ import { type Fault, placeOf } from '../fault'
 import { defineRule } from '../rule'
 
 /** The default ports of servers that are useless without a stable address. */
-const servers: ReadonlyMap<number, string> = new Map([
+export const serverPorts: ReadonlyMap<number, string> = new Map([
   [1433, 'SQL Server'],
   [3306, 'MySQL'],
   [4222, 'NATS'],
@@ -24,7 +24,7 @@ const servers: ReadonlyMap<number, string> = new Map([
 const codes = {
   'check.service-missing': {
     severity: 'warning',
-    meaning: 'A database or message broker in manifests has no Service, so its clients have no stable address for it.',
+    meaning: 'A database or message broker has no Service, so its clients have no stable address for it.',
     fix: 'Add a Service that selects its pods.',
   },
 } as const
@@ -40,12 +40,13 @@ function findFaults(cluster: Cluster): readonly Fault<Code>[] {
     if (services.length === 0) return []
     return own.flatMap(({ meta, template }) => {
       const [port] = template.spec.containers.flatMap(({ ports }) => ports.map((one) => one.containerPort))
-      const server = servers.get(port ?? 0)
+      const server = serverPorts.get(port ?? 0)
       if (server === undefined) return []
       // Other checks report a Service that has this name or port and a wrong selector.
       const hasService = services.some(
         (one) =>
           one.meta.name === meta.name ||
+          selectedPods(cluster, one).some((pod) => labelsMatchSelector(template.labels, pod.meta.labels)) ||
           (one.selector !== undefined && labelsMatchSelector(one.selector, template.labels)) ||
           (selectedPods(cluster, one).length === 0 && one.ports.some(({ targetPort }) => targetPort === port)),
       )
@@ -65,7 +66,8 @@ function findFaults(cluster: Cluster): readonly Fault<Code>[] {
 /** A server that shares its pod with other containers is usually a sidecar, which they reach on the loopback address. */
 function isStandalone({ kind, meta, template: { spec } }: Workload): boolean {
   return (
-    meta.uid === undefined &&
+    // An operator selects its pods by labels that it sets while they run.
+    meta.ownerReferences.length === 0 &&
     (kind === 'Deployment' || kind === 'StatefulSet') &&
     spec.containers.length === 1 &&
     !spec.hostNetwork &&

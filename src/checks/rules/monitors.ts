@@ -30,7 +30,11 @@ const codes = {
 } as const
 type Code = keyof typeof codes
 
-export const monitorsRule = defineRule({ codes, kinds: ['ServiceMonitor', 'PodMonitor'], run: findFaults })
+export const monitorsRule = defineRule({
+  codes,
+  kinds: ['ServiceMonitor.monitoring.coreos.com', 'PodMonitor.monitoring.coreos.com'],
+  run: findFaults,
+})
 
 function findFaults(scope: Scope): readonly Fault<Code>[] {
   const { cluster } = scope.context

@@ -64,7 +64,13 @@ function weigh(scope: Scope, finding: Finding): Fault {
   const noteIf = (isHarmless: boolean): Fault => (isHarmless ? { ...fault, proof: 'possible' } : fault)
   switch (fault.code) {
     case 'policy.dns-blocked':
-      return findingBlocksUdp(finding) ? { ...fault, ...denialProof(context) } : fault
+      return findingBlocksUdp(finding)
+        ? {
+            ...fault,
+            ...denialProof(context),
+            ...(fault.object && { cause: { kind: 'field', object: fault.object, path: 'egress' } }),
+          }
+        : fault
     case 'policy.selects-nothing':
     case 'policy.peer-matches-nothing':
       return weighUnmatchedSelector(scope, fault)

@@ -1,9 +1,11 @@
 /** Reports the routes whose backend Service is absent, lacks the port or is closed to the proxy. */
+
 import { allRoutes, checkBackend, checkRoute } from '#analysis/service/check-routes'
 import { explainFindings } from '#analysis/service/findings'
 import { groupBy } from '#base/group-by'
 import type { Resolution } from '#dependencies/dependency'
 import { resolutionsOf } from '#dependencies/resolve-dependency'
+import { referenceKindNames } from '#manifests/reference-kinds'
 import { keyOf } from '#model/meta'
 import { routingKinds } from '#model/route'
 import { type Fault, faultOf, placeOf } from '../fault'
@@ -20,7 +22,11 @@ export const routeBackendsRule: Rule = {
       fix: 'Allow ingress from the controller’s namespace on the target port of the backend.',
     },
   },
-  kinds: [...routingKinds, 'Gateway'],
+  kinds: [
+    ...routingKinds,
+    'Gateway',
+    ...[...referenceKindNames.values()].filter((name) => /Route|Service\.|Proxy/.test(name)),
+  ],
   spansNamespaces: true,
   *run(scope) {
     const { context } = scope

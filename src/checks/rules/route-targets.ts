@@ -43,11 +43,13 @@ type Code = keyof typeof codes
 
 export const routeTargetsRule = defineRule({
   codes,
-  kinds: ['Gateway'],
+  kinds: ['Gateway', 'Gateway.networking.istio.io', 'DestinationRule.networking.istio.io'],
   run: (scope) =>
     [...allRoutes(scope.context.cluster).values()].flatMap((route) => [
-      // In a cluster, the status of the route reports whether a Gateway accepts it.
-      ...(route.meta.uid === undefined ? (route.parents ?? []) : []).flatMap((one) => checkParent(scope, route, one)),
+      // In a cluster, the status of a Gateway API route reports whether a Gateway accepts it.
+      ...(route.meta.uid === undefined || route.project !== undefined ? (route.parents ?? []) : []).flatMap((one) =>
+        checkParent(scope, route, one),
+      ),
       ...route.backends.flatMap((backend) => checkSubset(scope, route, backend)),
     ]),
 })

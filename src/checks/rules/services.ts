@@ -1,4 +1,5 @@
 /** Reports what `explain` finds for each Service, with the proof that the rest of the input gives it. */
+
 import { driftFindings } from '#analysis/drift/findings'
 import { selectedPods } from '#analysis/service/cluster-index'
 import { explainFindings } from '#analysis/service/findings'
@@ -11,13 +12,14 @@ import { diagnoseService } from '#diagnosis/service/explain'
 import { dnsFindings } from '#dns/findings'
 import type { Cluster } from '#model/cluster'
 import { isFromManifest } from '#model/pod'
-import type { Service } from '#model/service'
+import type { Service, ServicePort } from '#model/service'
 import { trafficPolicyGapKind } from '#model/traffic-policy/pod-attachment'
 import { traceFindings } from '#netfilter/trace/findings'
 import { endpointSliceFindings } from '#services/endpointslices/findings'
 import { servicePlanFindings } from '#services/plan/findings'
 import { type Fault, faultOf } from '../fault'
 import { mayBeInjected } from '../injected-ports'
+import { isFailing, lostBackends, nameClients, usesOf } from '../pod-causes'
 import type { Rule } from '../rule'
 import { allowForAbsentPods, completenessIn, isInScope, type Scope } from '../scope'
 import { weighAbsentService } from '../weigh-reference'
@@ -105,20 +107,30 @@ function weigh(scope: Scope, fault: Fault, { service, hasUnseenClients, isElsewh
     case 'explain.name-without-answer':
     case 'endpointslices.no-pods': {
       if (pods.some(({ isReady }) => isReady) && fault.code !== 'explain.no-endpoints') return fault
+      const uses = usesOf(context, meta)
       const isUsed = service.type !== 'ClusterIP' || resolutionsTo(context, meta).length > 0
       const own: Fault = {
         ...fault,
         cause: noBackends,
         ...(!isUsed && pods.length === 0 && { impact: 'nothing-known' }),
+        affects: nameClients(uses),
+        // A program often exits or stays unready while a server that it needs is down.
+        explains: uses.flatMap(({ dependency: { client } }) =>
+          client.kind === 'workload' && isFailing(client.workload) ? lostBackends(cluster, client.workload) : [],
+        ),
       }
       return pods.length > 0 ? own : allowForAbsentPods(scope, own, () => noPodsProof(cluster, service))
     }
-    case 'explain.target-port-in-no-pod': {
-      const port = service.ports.find((_port, index) => fault.path === `spec.ports[${index}].targetPort`)
-      return mayBeInjected(cluster, pods, port?.targetPort) ? note : fault
-    }
+    case 'explain.target-port-in-no-pod':
+      return mayBeInjected(cluster, pods, portOf(service, fault)?.targetPort)
+        ? note
+        : { ...fault, affects: nameClients(usesOf(context, meta, portOf(service, fault)?.port)) }
     case 'explain.target-port-undeclared':
-      return { ...fault, proof: targetPortProof(scope, service, fault.path) }
+      return {
+        ...fault,
+        proof: targetPortProof(scope, service, fault.path),
+        affects: nameClients(usesOf(context, meta, portOf(service, fault)?.port)),
+      }
     case 'explain.external-name-unknown': {
       const alias = resolutionsOf(context).find(({ dependency }) => dependency.from === meta)
       if (alias?.name === undefined || alias.outcome.kind !== 'no-service') return fault
@@ -139,6 +151,10 @@ function weigh(scope: Scope, fault: Fault, { service, hasUnseenClients, isElsewh
     default:
       return fault
   }
+}
+
+function portOf({ ports }: Service, { path }: Fault): ServicePort | undefined {
+  return ports.find((_port, index) => path === `spec.ports[${index}].targetPort`)
 }
 
 /** Whether the denied ports serve only metrics, and the scraper is not in the input. */

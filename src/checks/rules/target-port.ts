@@ -8,12 +8,14 @@ import type { ContainerPort } from '#model/pod'
 import { isHeadless, type Service } from '#model/service'
 import type { Proof } from '../fault'
 import type { Scope } from '../scope'
-import { configuredNumbers } from './listen-ports'
+import { configuredNumbers } from '../service-targets'
 
 export function targetPortProof({ context, base }: Scope, service: Service, path: string | undefined): Proof {
   const { cluster } = context
   const port = service.ports.find((_port, index) => path === `spec.ports[${index}].targetPort`)
   if (port === undefined) return 'likely'
+  // The controller of a Gateway opens the ports of its listeners in pods that declare none of them.
+  if (Object.keys(service.selector ?? {}).some((key) => key.endsWith('gateway-name'))) return 'possible'
   const declared = selectedPods(cluster, service).flatMap(({ containers }) => containers.flatMap(({ ports }) => ports))
   const isDeclared = (target: number | string): boolean =>
     declared.some(({ containerPort, name }) => containerPort === target || name === target)

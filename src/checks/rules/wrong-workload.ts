@@ -1,4 +1,4 @@
-/** Finds a Service in manifests whose selector was copied from another Service. It has endpoints, but the wrong ones. */
+/** Finds a Service whose selector was copied from another Service. It has endpoints, but the wrong ones. */
 
 import { servicesByNamespace } from '#analysis/service/cluster-index'
 import { printRef } from '#base/finding'
@@ -29,7 +29,7 @@ function findFaults(cluster: Cluster): readonly Fault<Code>[] {
     selector !== undefined && workload !== undefined && labelsMatchSelector(selector, workload.template.labels)
   return [...cluster.services.values()].flatMap((service) => {
     const { meta } = service
-    const own = meta.uid === undefined ? namesakeOf(service) : undefined
+    const own = namesakeOf(service)
     const neighbors = servicesByNamespace(cluster).get(meta.namespace) ?? []
     if (own === undefined || own.mayBeIdle === true || neighbors.some((one) => reaches(one, own))) return []
     const other = neighbors.find((one) => reaches(service, namesakeOf(one)) && reaches(one, namesakeOf(one)))

@@ -30,6 +30,8 @@ type CheckFlags = ContextFlags &
   CheckRequest & {
     readonly apply?: readonly string[]
     readonly base?: string
+    readonly complete?: boolean
+    readonly partial?: boolean
     readonly charts?: string
     readonly readsNodes?: boolean
     readonly ruleset?: readonly string[]
@@ -50,6 +52,8 @@ export function addCheck(program: Command, { io, end }: CommandContext): void {
       'Compare a node’s iptables-save or nft list ruleset output; may repeat',
       repeatableOption(asText),
     )
+    .addOption(new Option('--complete', 'Treat an object that is not in the input as absent').conflicts('partial'))
+    .option('--partial', 'Allow for objects that are not in the input')
     .option('--cluster-cidr <cidr[,cidr]>', 'Pod CIDR (default: from the kube-proxy configuration)', asCidrs)
     .option(
       '--apply <path>',
@@ -95,7 +99,11 @@ export function addCheck(program: Command, { io, end }: CommandContext): void {
         throw new Failure('usage.bad-argument', '--broker cannot be combined with --base')
       const input = await readCheckInput(io, { ...flags, readsNodes })
       const progress = progressFromOptions({ say: (message) => io.err(`${message}\n`) })
-      const steps = queryCheck(input, { ...flags, inputCodes: Object.keys(sourceFindings) })
+      const steps = queryCheck(input, {
+        ...flags,
+        completeness: flags.complete ? 'complete' : flags.partial ? 'partial' : undefined,
+        inputCodes: Object.keys(sourceFindings),
+      })
       const result = runWithProgress(steps, (message) => progress.report(() => message))
       end(
         printReport(io, { result, status: result.status, findings: [] }, flags.output, () => print(io, result, flags)),

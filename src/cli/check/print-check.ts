@@ -12,6 +12,11 @@ import { type CheckResult, isGap } from '#checks/check-cluster'
 import { headline, type ProblemStyle, problemLines, truncate } from './print-problem'
 
 const verdicts = { ok: ['OK', 'good'], failed: ['FAIL', 'bad'], unknown: ['UNKNOWN', 'unsure'] } as const
+const completenessTexts = {
+  complete: 'Input: complete, so an absent object does not exist.',
+  assumed: 'Input: assumed complete. Add --partial if some objects come from elsewhere.',
+  partial: 'Input: partial, so an absent object may exist. Add --complete if it does not.',
+} as const
 const maxProblems = 20
 /** A change that affects more connections than this is summarized by namespace. */
 const maxConnections = 100
@@ -162,6 +167,7 @@ function remarks(result: CheckResult, isWide = false): readonly string[] {
   const { assumptions, summary, checked, change, units, skippedKinds = [] } = result
   const lines = assumptions.map((text) => `Assumed: ${text}.`)
   if (result.platform !== undefined) lines.unshift(`Platform: ${result.platform}.`)
+  lines.push(completenessTexts[result.completeness])
   lines.push(...(result.notChecked ?? []).map((text) => `Not checked: ${text}.`))
   if (change?.connections.some(({ before, after }) => `${before} ${after}`.includes('partly ')))
     lines.push('"Some pods": the verdict depends on the replica, the IP family, or whether both ends are on one node.')

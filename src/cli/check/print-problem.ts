@@ -4,7 +4,7 @@ import type { ExplainFinding } from '#analysis/service/explanation'
 import type { FindingWithRelated } from '#analysis/service/group-by-cause'
 import { type Finding, printOrigin, printRef } from '#base/finding'
 import { colorize, printLabeledField, type TerminalStyle } from '#base/terminal'
-import { escapeControlCharacters } from '#base/text'
+import { escapeControlCharacters, joinWithLimit } from '#base/text'
 
 export type ProblemStyle = TerminalStyle & { readonly isWide: boolean }
 
@@ -17,7 +17,7 @@ export function printProblems(problems: readonly FindingWithRelated[], style: Pr
 }
 
 export function problemLines(problem: FindingWithRelated, style: ProblemStyle): readonly string[] {
-  const { severity, code, origin, path, evidence, related, hint, command } = problem
+  const { severity, code, origin, path, evidence, related, hint, command, affects = [] } = problem
   const [label, tone] = headings[severity]
   const place = [origin && printOrigin(origin), path, `[${code}]`].filter(Boolean).join(' ')
   // By default, list only the other things that fail, and omit findings that restate the same fault.
@@ -43,6 +43,11 @@ export function problemLines(problem: FindingWithRelated, style: ProblemStyle): 
         3,
         style,
       ),
+    ),
+    ...printLabeledField(
+      style,
+      'Breaks ',
+      affects.length === 0 ? [] : [joinWithLimit(affects, style.isWide ? affects.length : 5)],
     ),
     ...printLabeledField(style, 'Seen   ', truncate(observations, 3, style)),
     ...printLabeledField(style, 'Fix    ', hint === undefined ? [] : [hint]),

@@ -1,8 +1,10 @@
 /** The kinds that each command reads from a live cluster, limited to those that its result depends on. */
 
+import { kindsOfRules } from '#checks/all-rules'
 import { platformKinds } from '#manifests/platform-kinds'
-import { sandboxFailureReason } from '#model/platform-object'
+import { probeFailureReason } from '#model/platform-object'
 import { dnsLocations, platformConfigMaps, policyConfigLocations, proxyConfigLocations } from '#model/platforms'
+import { podConfigMaps } from '#model/pod-settings'
 import { routingKinds } from '#model/route'
 import { unsupportedClusterKinds } from '#sources/cluster/kinds'
 
@@ -82,16 +84,7 @@ const everyNode: KindsToRead = {
 export const commandKinds: Readonly<Record<ClusterCommand, KindsToRead>> = {
   check: {
     needed: policies.needed,
-    helpful: [
-      ...policies.helpful,
-      ...proxySettings,
-      ...pluginSettings,
-      ...platformKinds.keys(),
-      `Event/${sandboxFailureReason}`,
-      ...dnsSettings,
-      ...traffic,
-      ...routingKinds,
-    ],
+    helpful: [...policies.helpful, ...proxySettings, ...pluginSettings, ...dnsSettings, ...kindsOfRules],
   },
   endpoints: { needed: slices, helpful: ['Node'] },
   iptables: nodeRules,
@@ -107,6 +100,8 @@ export const commandKinds: Readonly<Record<ClusterCommand, KindsToRead>> = {
       ...ciliumPolicyKinds,
       ...proxySettings,
       ...loadBalancers,
+      `Event/${probeFailureReason}`,
+      podConfigMaps,
       'ConfigMap/cilium-config',
       ...dnsSettings,
       ...traffic,
@@ -114,7 +109,7 @@ export const commandKinds: Readonly<Record<ClusterCommand, KindsToRead>> = {
       ...routingKinds,
     ],
   },
-  dns: { needed: ['Namespace', ...slices], helpful: ['Node', ...dnsSettings, ...dnsPolicyKinds] },
+  dns: { needed: ['Namespace', ...slices], helpful: ['Node', ...workloads, ...dnsSettings, ...dnsPolicyKinds] },
   'resolv-conf': { needed: ['Service', 'Pod'], helpful: [] },
   'policy eval': policies,
   'policy matrix': { ...policies, helpful: [...policies.helpful, ...routingKinds] },

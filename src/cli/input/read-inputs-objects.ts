@@ -94,6 +94,7 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectSelectio
       kinds: [...needed, ...helpful].filter((kind) => !without.includes(kind)),
       ...(namespace !== undefined && { namespace }),
       ...(targets !== undefined && { fallbackNamespaces: namespacesOf(targets, chosen.namespace) }),
+      configMapNamespaces: targets?.some(Boolean) ? namespacesOf(targets, chosen.namespace) : undefined,
       wantsVersion: helpful.includes('ConfigMap/kube-proxy'),
     },
     { environment: process.env, say, beside: beside.map((path) => objectSourceAt(path, { stdin: io.stdin, say })) },

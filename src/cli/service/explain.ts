@@ -6,6 +6,7 @@ import { destinationsOfService } from '#diagnosis/node/failure-service'
 import type { Cluster } from '#model/cluster'
 import { serviceAddresses } from '#model/service'
 import { explainWithNodes, requestedService } from '#query/node/explain-with-nodes'
+import { withPodCauses } from '#query/service/explain-causes'
 import type { CommandContext, ExitCode } from '../command'
 import { asDomain } from '../dns/pod-dns'
 import { filesByNode } from '../input/files-by-node'
@@ -95,13 +96,14 @@ async function runExplain(io: Io, { name, options, isFamilyGiven }: QueryInput):
       ...(node !== undefined && { nodes: [node] }),
     }
   })
-  const report = explainWithNodes(context, {
+  const explained = explainWithNodes(context, {
     service: name,
     node,
     clusterDomain,
     family: isFamilyGiven ? options.family : undefined,
     conntrack: conntrack === undefined ? undefined : await readInputText(io, conntrackFile(objects.cluster, conntrack)),
   })
+  const report = withPodCauses(context, explained)
   const style = { isWide: output === 'wide', ...terminalStyle(io) }
   const unchecked = [
     ...(context.rules.length === 0 ? ['node rules (--ruleset)'] : []),

@@ -44,7 +44,11 @@ export function readEndpoints(cluster: Cluster, words: PathArguments): PathEndpo
   const { text, port } = splitPort(words.target)
   const source = endOf(cluster, words.source, { words, isTarget: false, notes })
   const home = source.pod?.meta.namespace
-  const target = endOf(cluster, text, { words, isTarget: true, notes, ...(home !== undefined && { home }) })
+  const named = endOf(cluster, text, { words, isTarget: true, notes, ...(home !== undefined && { home }) })
+  // A client outside the cluster has no route to a ClusterIP, so the name of a Service means its load balancer.
+  const isExternal = source.pod === undefined && source.node === undefined && parseIp(text) === undefined
+  const balancers = isExternal ? ipsOf(named.service?.loadBalancerIngress.flatMap(({ ip }) => ip ?? []) ?? []) : []
+  const target = { ...named, ips: [...balancers, ...named.ips] }
   const family = familyBetween(source, target, words)
   const { port: numberOfPort, code } = portOf(target, words, port)
   const question: PathQuery = {

@@ -1,27 +1,34 @@
 /** The name stage: the Service that a host name means, with the client's resolver settings and the cluster's Corefile. */
+
+import { isOneEditApart } from '#base/one-edit-apart'
+import { joinWithLimit } from '#base/text'
 import { type Context, memoizePerContext } from '#context/context'
 import { slicesOf } from '#context/environment/endpoint-slices'
 import { buildDnsServer } from '#dns/build-dns-server'
 import { chooseClusterDomain, defaultClusterDomain } from '#dns/cluster-domain'
 import { queryCluster } from '#dns/cluster-responses'
-import { buildPodResolvConf, type PodDns } from '#dns/resolver/pod-resolv-conf'
+import { buildPodResolvConf, type KubeletDns, type PodDns } from '#dns/resolver/pod-resolv-conf'
 import { emptyResolvConf, printResolvConf } from '#dns/resolver/resolv-conf'
 import { resolveName } from '#dns/resolver/resolve-name'
 import { readResolverSettings } from '#dns/resolver/resolver-settings'
 import type { Cluster } from '#model/cluster'
 import { gapMayHideKinds } from '#model/gap'
 import { keyOf } from '#model/meta'
+import { dnsLocations } from '#model/platforms'
 import type { Dependency, DependencyFault, Progress } from '../dependency'
 import { type PodSet, podSetsOf } from '../pod-sets'
 
-type Named = Pick<Progress, 'name' | 'pod'>
+/** `zone` is the domain that a full name ends in. */
+type Named = Pick<Progress, 'name' | 'pod'> & { readonly zone?: string }
 
 export function resolveTargetName(context: Context, { dependency }: Progress): Progress {
   const { cluster, gaps } = context
-  const { name, pod } = targetOf(context, dependency)
+  const { name, pod, zone } = targetOf(context, dependency)
   if (name === undefined) return { dependency, outcome: { kind: 'external' } }
   const service = cluster.services.get(keyOf(name))
   const progress = { dependency, name, pod, service }
+  const { domain, isKnown } = dnsOf(context)
+  if (isKnown && (zone ?? domain) !== domain) return { ...progress, outcome: { kind: 'wrong-domain', domain } }
   if (service === undefined) {
     const gap = gaps.find((one) => gapMayHideKinds(one, ['Service'], name.namespace))
     return { ...progress, outcome: gap ? { kind: 'unknown', reason: gap.message } : { kind: 'no-service' } }
@@ -36,15 +43,21 @@ export function resolveTargetName(context: Context, { dependency }: Progress): P
 const dnsOf = memoizePerContext((context) => {
   const input = { cluster: context.cluster, slices: slicesOf(context).value, clusterDomain: defaultClusterDomain }
   const server = buildDnsServer(input).value
-  return { server, domain: chooseClusterDomain(undefined, server.clusterZones).value, known: new Map<string, Named>() }
+  const isKnown = dnsLocations.some(({ configMap }) => context.cluster.configMaps.has(configMap))
+  return {
+    server,
+    isKnown,
+    domain: chooseClusterDomain(undefined, server.clusterZones).value,
+    known: new Map<string, Named>(),
+  }
 })
 
 function targetOf(context: Context, { client, from, target }: Dependency): Named {
   if (typeof target !== 'string') return { name: target }
-  const { domain, known } = dnsOf(context)
+  const { known } = dnsOf(context)
   // Search domains do not apply to the target of a CNAME.
-  if (client.kind !== 'workload') return nameInZone(target, domain) ?? {}
-  const dnsConfig = client.workload.pods[0]?.dnsConfig
+  if (client.kind !== 'workload') return fullName(context, target) ?? {}
+  const dnsConfig = client.workload.template.spec.dnsConfig
   const key = `${from.namespace} ${target} ${dnsConfig?.searches}`
   // `resolverFault` reports a pod that does not query cluster DNS. This lookup finds the Service that it means.
   const dns = {
@@ -60,15 +73,19 @@ function targetOf(context: Context, { client, from, target }: Dependency): Named
 
 function lookUp(context: Context, dns: PodDns, host: string): Named {
   const { server, domain } = dnsOf(context)
-  const kubelet = { clusterDns: ['10.96.0.10'], clusterDomain: domain, nodeResolvConf: emptyResolvConf }
-  const settings = readResolverSettings(printResolvConf(buildPodResolvConf(dns, kubelet).value.conf), 'glibc')
+  const settings = readResolverSettings(
+    printResolvConf(buildPodResolvConf(dns, kubeletWith(domain)).value.conf),
+    'glibc',
+  )
   const send = queryCluster(server, { typed: host, client: { namespace: dns.namespace } })
   const { attempts } = resolveName({ name: host, types: ['A'] }, settings, send)
-  const reached = attempts.map(({ name }) => nameInZone(name, domain)).find((one) => exists(context.cluster, one))
+  const reached = attempts
+    .map(({ name }) => parseFullName(name))
+    .find((one) => one?.zone === domain && exists(context.cluster, one))
   if (reached !== undefined) return reached
   // A rewrite rule or a hosts entry of the Corefile answers the name.
   if (attempts.some(({ answers }) => answers.length > 0)) return {}
-  return nameInZone(host, domain) ?? shortName(context.cluster, host, dns.namespace)
+  return fullName(context, host) ?? shortName(context.cluster, host, dns.namespace)
 }
 
 function exists({ services }: Cluster, named: Named | undefined): boolean {
@@ -76,12 +93,21 @@ function exists({ services }: Cluster, named: Named | undefined): boolean {
 }
 
 /** Parses `[POD.]SERVICE.NAMESPACE.svc[.DOMAIN]`. */
-function nameInZone(host: string, domain: string): Named | undefined {
-  const [, pod, name, namespace, zone = domain] =
+function parseFullName(host: string): Named | undefined {
+  const [, pod, name, namespace, zone] =
     /^(?:([^.]+)\.)?([^.]+)\.([^.]+)\.svc(?:\.(.+?))?\.?$/.exec(host.toLowerCase()) ?? []
-  return name === undefined || namespace === undefined || zone !== domain
+  return name === undefined || namespace === undefined
     ? undefined
-    : { name: { namespace, name }, pod }
+    : { name: { namespace, name }, pod, ...(zone && { zone }) }
+}
+
+/** A name in a third domain belongs to another cluster, unless the domain is unknown and the input has the Service. */
+function fullName(context: Context, host: string): Named | undefined {
+  const { domain, isKnown } = dnsOf(context)
+  const named = parseFullName(host)
+  const { zone = domain } = named ?? {}
+  const isOwn = zone === domain || zone === defaultClusterDomain || isOneEditApart(zone, domain)
+  return isOwn || (!isKnown && zone !== 'clusterset.local' && exists(context.cluster, named)) ? named : undefined
 }
 
 /** The Service that a name without `svc` would mean if it existed. A name such as `mirror-1.example` means none. */
@@ -98,14 +124,29 @@ function statefulSetOf(cluster: Cluster, namespace: string, pod: string): PodSet
   return podSetsOf(cluster).get(`StatefulSet ${namespace}/${pod.replace(/-\d+$/, '')}`)
 }
 
-function resolverFault({ client, doubt }: Dependency): DependencyFault | undefined {
-  const [pod] = client.kind === 'workload' && doubt === undefined ? client.workload.pods : []
-  if (pod === undefined || pod.dnsConfig !== undefined) return undefined
-  const { dnsPolicy, hostNetwork } = pod
-  if (dnsPolicy !== 'Default' && !(hostNetwork && dnsPolicy === 'ClusterFirst')) return undefined
+/** A private nameserver in `dnsConfig` can be the cluster's, or forward to it. */
+function resolverFault({ client, doubt, target }: Dependency): DependencyFault | undefined {
+  if (client.kind !== 'workload' || doubt !== undefined || typeof target !== 'string') return undefined
+  const { dnsPolicy, hostNetwork, dnsConfig } = client.workload.template.spec
+  const { nameservers = [] } = dnsConfig ?? {}
+  const { source } = buildPodResolvConf(
+    { namespace: '', dnsPolicy, hostNetwork },
+    kubeletWith(defaultClusterDomain),
+  ).value
+  if (source === 'cluster' || nameservers.some((one) => privateAddress.test(one))) return undefined
+  const setting = dnsPolicy === 'ClusterFirst' ? 'hostNetwork' : `dnsPolicy: ${dnsPolicy}`
+  const resolver = source === 'none' ? joinWithLimit(nameservers) : "the node's resolver"
   return {
     kind: 'no-cluster-dns',
-    setting: dnsPolicy === 'Default' ? 'dnsPolicy: Default' : 'hostNetwork',
+    setting,
+    resolver,
     fix: `set dnsPolicy: ClusterFirst${hostNetwork ? 'WithHostNet' : ''}`,
   }
+}
+
+const privateAddress = /^(?:10|127|172|192\.168|169\.254|100|198\.1[89])\.|^f[cde]|^::1$/
+
+/** Any address will do for the cluster's DNS server, because no query is sent. */
+function kubeletWith(clusterDomain: string): KubeletDns {
+  return { clusterDns: ['10.96.0.10'], clusterDomain, nodeResolvConf: emptyResolvConf }
 }

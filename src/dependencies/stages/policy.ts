@@ -1,7 +1,9 @@
 /** The policy stage: a dependency is denied only if the policy engine denies every port of every backend. */
+
 import { hypotheticalProxy, rulesAllowingPort } from '#analysis/policy/matrix/route-rows'
 import { printRef } from '#base/finding'
 import { parseIp } from '#base/ip'
+import { memoize } from '#base/memoize'
 import { type Context, memoizePerContext } from '#context/context'
 import { evaluateConnection, preparedPoliciesOf } from '#context/policies'
 import { keyOf } from '#model/meta'
@@ -14,6 +16,7 @@ import type { PolicyResult } from '#policy/evaluate/result'
 import { policiesSelecting } from '#policy/evaluate/select-rules'
 import { apiServerSources } from '../api-server-sources'
 import type { Client, Outcome, Progress } from '../dependency'
+import type { PodSet } from '../pod-sets'
 import { wrongNamespaceLabel } from '../wrong-namespace-label'
 
 type Target = { readonly pod: Pod; readonly protocol: Protocol; readonly port: number }
@@ -41,8 +44,8 @@ export function resolvePolicy(context: Context, progress: Progress): Progress {
 function denialOf(context: Context, client: Client, target: Target): Outcome | undefined {
   switch (client.kind) {
     case 'workload': {
-      const [pod] = client.workload.pods
-      if (pod === undefined || pod.hostNetwork || pod === target.pod) return undefined
+      const pod = podOf(client.workload)
+      if (pod.hostNetwork || client.workload.pods.includes(target.pod)) return undefined
       return deniesAll(context, [{ kind: 'pod', pod }], target)
     }
     case 'api-server':
@@ -58,6 +61,18 @@ function denialOf(context: Context, client: Client, target: Target): Outcome | u
   }
 }
 
+/** A CronJob has no pod between its runs. */
+const podOf = memoize(({ pods, meta, template }: PodSet): Pod => {
+  const own = {
+    ...meta,
+    kind: 'Pod',
+    labels: template.labels,
+    ownerReferences: [{ kind: meta.kind, name: meta.name }],
+    assumed: ['*'],
+  }
+  return pods[0] ?? { ...template.spec, meta: own, phase: 'Running', podIPs: [], hostIPs: [], isReady: true }
+})
+
 function deniesAll(context: Context, sources: readonly Endpoint[], { pod, ...at }: Target): Outcome | undefined {
   const { policyIndex } = preparedPoliciesOf(context)
   const target: Endpoint = { kind: 'pod', pod }
@@ -67,7 +82,13 @@ function deniesAll(context: Context, sources: readonly Endpoint[], { pod, ...at 
     const ends = { source: classOf(policyIndex, source, family).id, target: classOf(policyIndex, target, family).id }
     // Decisions are cached by class, so the reasons are computed only for a denial.
     if (decideConnection(policyIndex, { ...ends, ...at }) !== 'denied') return undefined
-    const { answer } = evaluateConnection(context, { source, target, ...at, ...(family && { family }) })
+    const { answer } = evaluateConnection(context, {
+      source,
+      target,
+      ...at,
+      isThroughService: true,
+      ...(family && { family }),
+    })
     if (answer.allowed !== false) return undefined
     first ??= answer
   }

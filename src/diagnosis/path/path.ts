@@ -17,6 +17,7 @@ import { reportUnreachedBackend } from '#kube-proxy/path/unreached-backend'
 import type { IcmpInnerPacket, PacketPath, PathQuery } from '#model/path'
 import { pathJson } from '#netfilter/trace/print/print-path'
 import { pathNotes } from '../platform/path-notes'
+import { dropForStrayPod } from '../platform/stray-pods'
 import { createPathFinder, datapathTable } from './datapaths'
 import { followWithIpvs } from './ipvs-path'
 import type { PathFinder, PathFinderRequest } from './path-finder'
@@ -68,7 +69,7 @@ export function queryPath(given: Context, request: PathRequest): PathReport {
       ...(about !== undefined && { about }),
     }),
   )
-  const traced = followWithIpvs(context, pathFinder, question)
+  const traced = dropForStrayPod(context, followWithIpvs(context, pathFinder, question))
   const { walk, gaps } = applyGapsToPath(context, question, traced)
   const findings = [...pathFinder.findings, ...walk.findings, ...reportUnreachedBackend(walk, backend)]
   return {

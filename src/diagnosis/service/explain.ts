@@ -33,6 +33,7 @@ import { keyOf } from '#model/meta'
 import type { Service } from '#model/service'
 import { isHeadless, serviceAddresses } from '#model/service'
 import { serviceNotes, withPlatformFindings } from '../platform/service-notes'
+import { withPodErrors } from './pod-errors'
 
 export type ExplainRequest = {
   /** A Service by name or by address. A `:PORT` must exist; all ports are checked. */
@@ -108,7 +109,10 @@ export function diagnoseService(
     policy: has('explain.policy-denies-all') ? context.gaps.filter((gap) => gapMayHidePods(gap)) : [],
   }
   const layers = explanation.layers.map((layer) =>
-    withhold(withPlatformFindings(context, service, layer, problemsOnly), layerGaps[layer.layer]),
+    withhold(
+      withPlatformFindings(context, service, withPodErrors(context, service, layer), problemsOnly),
+      layerGaps[layer.layer],
+    ),
   )
   const findings = layers.flatMap((layer) => layer.findings)
   const coverage = coverageOf(

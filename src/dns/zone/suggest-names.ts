@@ -15,6 +15,15 @@ export function suggestNames(resolution: ClusterResolution, cluster: Cluster): N
   if (asks === 'outside' || asks === 'outside-first' || asks === 'nobody') return { hints: [], findings: [] }
   if (outcome === 'not-found' && labels.length === 1)
     return { hints: suggestNamespaces(labels[0] ?? '', resolution, cluster), findings: [] }
+  if (
+    outcome === 'not-found' &&
+    labels.slice(-3).join('.') === 'svc.cluster.local' &&
+    lookup.clusterDomain !== 'cluster.local'
+  )
+    return {
+      hints: [`the cluster domain is ${lookup.clusterDomain}: use ${labels.slice(0, -2).join('.')}`],
+      findings: [],
+    }
   const isOutside =
     outcome === 'forwarded' && found !== undefined && dnsLabelsOf(canonicalName(found)).join('.') === labels.join('.')
   const message = isOutside ? explainMistake(labels, resolution, cluster) : undefined

@@ -1,62 +1,96 @@
 /** Reads the variables, arguments and probes of a pod template. Malformed entries are skipped without a finding. */
 
 import { isRecord } from '#base/json'
+import { addressesIn } from '#model/declared-address'
 import {
-  addressesIn,
-  addressesInText,
   type ConfigMapUse,
-  type DeclaredPort,
   type Listener,
   listenPortIn,
   numbersIn,
+  ownAddressIn,
   type PodSettings,
   type Probe,
   portsIn,
 } from '#model/pod-settings'
+import { reduceSetting } from '#model/reduce-setting'
 import type { RawRecord } from '../text/raw-object'
 
 type Setting = readonly [name: string, value: string]
 
 /** Extracts addresses, ports and ConfigMap references from the containers' variables and arguments. Undefined if there are none. */
 export function parsePodSettings(spec: RawRecord): PodSettings | undefined {
-  const containers = [...recordsIn(spec.containers), ...recordsIn(spec.initContainers)]
-  const variables = containers.flatMap(({ env }) => recordsIn(env))
-  const settings = containers.flatMap(settingsOf)
+  const own = recordsIn(spec.containers).map((container) => ({
+    container,
+    settings: settingsOf(container),
+    isOfInit: false,
+  }))
+  const init = recordsIn(spec.initContainers).map((container) => ({
+    container,
+    settings: settingsOf(container),
+    isOfInit: true,
+  }))
+  const all = [...own, ...init]
+  const variables = all.flatMap(({ container }) => recordsIn(container.env))
+  const settings = all.flatMap((one) => one.settings)
   const result = {
-    addresses: settings.flatMap(([name, value]) =>
-      isScript([name, value]) ? addressesInText(name || 'the command', value) : addressesIn(name, value),
+    addresses: all.flatMap(({ settings, isOfInit }) =>
+      settings
+        .flatMap(([name, value]) => addressesIn(name, value))
+        .map((one) => (isOfInit ? { ...one, isOfInit } : one)),
+    ),
+    aliases: recordsIn(spec.hostAliases).flatMap(({ hostnames }) =>
+      [hostnames].flat().filter((one) => typeof one === 'string'),
     ),
     ports: settings.flatMap(([name, value]) => portsIn(name, value)),
     variables: variables.flatMap(({ name }) => (typeof name === 'string' ? name : [])),
-    loopbackPorts: recordsIn(spec.containers).flatMap(loopbackPortsOf),
-    numbers: [...new Set(settings.flatMap(([, value]) => numbersIn(value)))],
-    listeners: recordsIn(spec.containers).flatMap(listenersOf),
-    probes: containers.flatMap(probesOf),
+    loopbackPorts: own.flatMap((one) => loopbackPortsOf(one.container, one.settings)),
+    numbers: [...new Set(settings.flatMap(([name, value]) => numbersIn(name, value)))],
+    listeners: own.flatMap((one) => listenersOf(one.container, one.settings)),
+    probes: all.flatMap(({ container }) => probesOf(container)),
     configMaps: [
       ...variables.flatMap(({ name, valueFrom }) =>
-        useOf(isRecord(valueFrom) && valueFrom.configMapKeyRef).map((use) => ({ ...use, variable: String(name) })),
+        isRecord(valueFrom)
+          ? usesOf(valueFrom.configMapKeyRef, valueFrom.secretKeyRef, { variable: String(name) })
+          : [],
       ),
-      ...containers.flatMap(({ envFrom }) => recordsIn(envFrom)).flatMap((from) => useOf(from.configMapRef)),
+      ...all
+        .flatMap(({ container }) => recordsIn(container.envFrom))
+        .flatMap(({ configMapRef, secretRef, prefix }) =>
+          usesOf(configMapRef, secretRef, typeof prefix === 'string' ? { prefix } : {}),
+        ),
       ...recordsIn(spec.volumes)
         .flatMap((volume) => [volume, ...recordsIn(isRecord(volume.projected) && volume.projected.sources)])
-        .flatMap(({ configMap }) => useOf(configMap).map((use) => ({ ...use, isMounted: true }))),
+        .flatMap(({ configMap, secret }) => usesOf(configMap, secret, { isMounted: true }))
+        // Every pod mounts the CA certificate of the cluster.
+        .filter(({ name }) => name !== 'kube-root-ca.crt'),
     ],
   }
   return Object.values(result).some((list) => list.length > 0) ? result : undefined
 }
 
-/** The kubelet replaces `$(NAME)` with the value of that variable. */
+/** The variables and arguments of a container with only their hosts and ports, which give the same settings. */
+export function reduceSettings(container: RawRecord): {
+  readonly env: ReadonlyMap<string, string>
+  readonly args: readonly string[]
+} {
+  const reduced = settingsOf(container).flatMap(([name, value]) => {
+    const kept = reduceSetting([name], value)
+    return kept === undefined ? [] : [[name, kept] as const]
+  })
+  const isArgument = ([name]: Setting): boolean => name === '' || name.startsWith('-')
+  return {
+    env: new Map(reduced.filter((one) => !isArgument(one))),
+    args: reduced.filter(isArgument).map(([name, value]) => (name === '' ? value : `${name}=${value}`)),
+  }
+}
+
+/** Of two variables with one name, the later one wins. The kubelet replaces `$(NAME)` with the value of that variable. */
 function settingsOf({ env, command, args }: RawRecord): readonly Setting[] {
-  const variables = variablesIn(recordsIn(env))
-  const values = new Map(variables.filter(([, value]) => value.length < 300))
-  return [...variables, ...flagsIn([command, args].flat())].map(([name, value]) => [
+  const values = new Map(variablesIn(recordsIn(env)))
+  return [...values, ...flagsIn([command, args].flat())].map(([name, value]) => [
     name,
     value.replaceAll(/\$\((\w+)\)/g, (whole, variable: string) => values.get(variable) ?? whole),
   ])
-}
-
-function isScript([name, value]: Setting): boolean {
-  return name === '' || /\s/.test(value)
 }
 
 function portsOf({ ports }: RawRecord): readonly (number | string)[] {
@@ -69,27 +103,57 @@ function isPort(value: unknown): value is number | string {
 
 function probesOf(container: RawRecord): readonly Probe[] {
   return (['readinessProbe', 'startupProbe', 'livenessProbe'] as const).flatMap((field) =>
-    recordsIn([container[field]])
-      .flatMap(({ httpGet, tcpSocket, grpc }) => recordsIn([httpGet, tcpSocket, grpc]))
-      .flatMap(({ port }) =>
-        isPort(port) ? { container: String(container.name), field, port, declared: portsOf(container) } : [],
-      ),
+    recordsIn([container[field]]).flatMap(({ httpGet, tcpSocket, grpc }): readonly Probe[] => {
+      const [{ port, host, scheme } = {}] = recordsIn([httpGet, tcpSocket, grpc])
+      const protocol = httpGet ? (scheme === 'HTTPS' ? 'HTTPS' : 'HTTP') : grpc ? 'gRPC' : 'TCP'
+      const isOnLoopback = isLoopback(String(host))
+      return isPort(port)
+        ? [{ container: String(container.name), field, port, declared: portsOf(container), protocol, isOnLoopback }]
+        : []
+    }),
   )
 }
 
-function loopbackPortsOf(container: RawRecord): readonly DeclaredPort[] {
-  const settings = settingsOf(container)
+function isLoopback(host: string): boolean {
+  return ['127.0.0.1', 'localhost', '[::1]', '::1'].includes(host)
+}
+
+const bindSetting = /^-*(?:bind|listen)(?:[-_.]?(?:addr(?:ess)?|host|ip))?$/i
+/** A client can have such a setting too, so it counts only beside a port that the container declares. */
+const hostSetting = /^-*(?:(?:server|http|app)[-_.])?(?:host|address)$/i
+
+function loopbackPortsOf(container: RawRecord, settings: readonly Setting[]): PodSettings['loopbackPorts'] {
   return settings.flatMap(([setting, value]) => {
-    const port = Number(/^(?:\w+:\/\/)?(?:127\.0\.0\.1|localhost):(\d+)$/.exec(value)?.[1])
-    if (!/listen|bind/i.test(setting) || !portsOf(container).includes(port)) return []
+    const own = ownAddressIn(value)
+    if (own === undefined || !isLoopback(own.host)) return []
+    const declared = portsOf(container).filter((port) => typeof port === 'number')
+    const given = settings.flatMap(([name, text]) => (/^\d+$/.test(text) ? (listenPortIn(name, text) ?? []) : []))
+    const probed = probesOf(container).flatMap(({ port, isOnLoopback }) =>
+      isOnLoopback ? numberOf(container, port) : [],
+    )
+    const separate = bindSetting.test(setting)
+      ? ([given, probed, declared.length === 1 ? declared : []].find((ports) => ports.length > 0) ?? [])
+      : given.filter((port) => hostSetting.test(setting) && declared.includes(port))
+    const ports = own.port === undefined ? separate : /listen|bind/i.test(setting) ? [own.port] : []
     // A second setting can open the same port on another address.
-    return settings.filter(([, other]) => other.endsWith(`:${port}`)).length > 1 ? [] : { setting, port }
+    return [...new Set(ports)]
+      .filter(
+        (port) =>
+          !settings.some(
+            ([name, other]) => name !== setting && other.endsWith(`:${port}`) && numbersIn(name, other).includes(port),
+          ),
+      )
+      .map((port) => ({ setting, port, container: String(container.name) }))
   })
 }
 
-function listenersOf(container: RawRecord): readonly Listener[] {
-  const settings = settingsOf(container)
-  const numbers = settings.flatMap(([, value]) => numbersIn(value))
+function numberOf({ ports }: RawRecord, port: number | string): readonly number[] {
+  const number = typeof port === 'number' ? port : recordsIn(ports).find(({ name }) => name === port)?.containerPort
+  return typeof number === 'number' ? [number] : []
+}
+
+function listenersOf(container: RawRecord, settings: readonly Setting[]): readonly Listener[] {
+  const numbers = settings.flatMap(([name, value]) => numbersIn(name, value))
   const declared = portsOf(container).filter((port) => typeof port === 'number')
   const unset = declared.filter((port) => !numbers.includes(port))
   return settings.flatMap(([setting, value]) => {
@@ -108,18 +172,20 @@ function variablesIn(variables: readonly RawRecord[]): readonly Setting[] {
 function flagsIn(words: readonly unknown[]): readonly Setting[] {
   const texts = words.filter((word) => typeof word === 'string')
   return texts.map((word, index) => {
-    const [, name, value] = /^(--?[\w.-]+)=(.*)$/.exec(word) ?? []
+    const [, name, value] = /^(--?[\w.-]+)=(.*)$/s.exec(word) ?? []
     const previous = texts[index - 1] ?? ''
     return name !== undefined && value !== undefined
       ? [name, value]
-      : [/^--?[a-z][\w.-]+$/i.test(previous) ? previous : '', word]
+      : [/^--?[a-z][\w.-]*$/i.test(previous) ? previous : '', word]
   })
 }
 
-function useOf(reference: unknown): readonly ConfigMapUse[] {
-  if (!isRecord(reference) || typeof reference.name !== 'string') return []
-  const { name, key } = reference
-  return [typeof key === 'string' ? { name, key } : { name }]
+function usesOf(configMap: unknown, secret: unknown, how: Partial<ConfigMapUse>): readonly ConfigMapUse[] {
+  const [{ secretName, name = secretName, key, items } = {}] = recordsIn([configMap, secret])
+  if (typeof name !== 'string') return []
+  const use = { name, ...how, ...(!isRecord(configMap) && { isSecret: true }) }
+  const keys = [key, ...recordsIn(items).map((item) => item.key)].filter((one) => typeof one === 'string')
+  return keys.length === 0 ? [use] : keys.map((one) => ({ ...use, key: one }))
 }
 
 function recordsIn(list: unknown): readonly RawRecord[] {

@@ -25,6 +25,7 @@ import {
   textsAt,
 } from './fields'
 import { explainBadPortName, hasForbiddenCharacters } from './names'
+import { statusReasonOf } from './reason'
 import type { Writable } from './writable'
 
 /** The fields shared by pods and pod templates. */
@@ -78,15 +79,17 @@ export function parsePod(root: Fields, meta: Meta): Writable<Pod> {
     isReady: parseReady(status, podIPs.length > 0),
   }
   fillNames(spec, pod)
-  const waitingReason = pod.isReady ? undefined : waitingReasonOf(status)
-  if (waitingReason !== undefined) pod.waitingReason = waitingReason
+  const waiting = pod.isReady ? undefined : waitingStateOf(status)
+  if (waiting !== undefined) pod.waitingReason = String(waiting.reason)
+  if (/ImagePull/.test(pod.waitingReason ?? '') && typeof waiting?.message === 'string')
+    pod.pullError = statusReasonOf({ ...status, values: { message: waiting.message } })
   return pod
 }
 
-function waitingReasonOf({ values }: Fields): string | undefined {
+function waitingStateOf({ values }: Fields): Fields['values'] | undefined {
   for (const container of [values.initContainerStatuses, values.containerStatuses].flat()) {
     const waiting = isRecord(container) && isRecord(container.state) ? container.state.waiting : undefined
-    if (isRecord(waiting) && typeof waiting.reason === 'string') return waiting.reason
+    if (isRecord(waiting) && typeof waiting.reason === 'string') return waiting
   }
   return undefined
 }

@@ -6,7 +6,24 @@ import type { Fields } from './fields'
 export function statusReasonOf(fields: Fields): string {
   const parts = ['reason', 'message', 'note'].map((key) => fields.values[key])
   const text = parts.filter((part) => typeof part === 'string' && part !== '').join(': ')
-  return escapeControlCharacters(text.replaceAll(/\s+/g, ' ').slice(0, 400))
+  return escapeControlCharacters(withoutQueries(text).replaceAll(/\s+/g, ' ').slice(0, 400))
+}
+
+/** The query of a URL in a message can have a token. */
+export function withoutQueries(text: string): string {
+  return text.replaceAll(/(:\/\/[^\s"?]*)\?[^\s"]*/g, '$1')
+}
+
+/** Reduces the message of a failed probe to the address and the network error. A response or a command can print anything. */
+export function reduceProbeMessage(message: string): string {
+  const [, probe = 'The probe failed'] = /^(\w+ probe \w+)/.exec(message) ?? []
+  const [, port] = /(?:\d|\]|localhost):(\d{2,5})\b/.exec(message) ?? []
+  const [error] =
+    /connection refused|connection reset by peer|no route to host|i\/o timeout|context deadline exceeded|server gave HTTP response to HTTPS client|malformed HTTP response|failed with statuscode: \d+|failed to connect service|\bEOF\b/.exec(
+      message,
+    ) ?? []
+  const [, kept = port] = / on port (\d+)/.exec(message) ?? []
+  return `${probe}${error === undefined ? '' : `${kept === undefined ? '' : ` on port ${kept}`}: ${error}`}`
 }
 
 export function printCondition(condition: Fields): string {

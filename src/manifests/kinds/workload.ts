@@ -4,7 +4,7 @@ import { isRecord } from '#base/json'
 import type { Labels, Meta } from '#model/meta'
 import { type LabelSelector, matchesSelector } from '#model/selector'
 import { attachmentAnnotation } from '#model/traffic-policy/pod-attachment'
-import type { WorkloadKind } from '#model/workload'
+import type { Workload as ModelWorkload, WorkloadKind } from '#model/workload'
 import {
   conditionAt,
   type Fields,
@@ -12,6 +12,7 @@ import {
   hasField,
   itemsAt,
   mapAt,
+  mapsAt,
   type NumberBounds,
   nameAt,
   numberAt,
@@ -21,6 +22,8 @@ import {
 import { selectorAt } from './label-selector'
 import { labelsAt } from './meta'
 import { type PodSpec, parsePodSpec } from './pod'
+import { parsePodSettings } from './pod-settings'
+import { statusReasonOf } from './reason'
 import type { Writable } from './writable'
 
 /** `spec` is the parsed pod spec, and `placement` is the raw one, for scheduling constraints. */
@@ -50,6 +53,8 @@ export type Workload = {
   readonly isScaledToZero: boolean
   /** True for objects from an API server, which always adds a status. */
   readonly hasStatus: boolean
+  /** The fields that the model takes over unchanged. */
+  readonly facts: Pick<ModelWorkload, 'settings' | 'lacksPods' | 'creationError'>
 }
 
 /** There is no upper bound here, because an excessive replica count is reported when placeholder pods are created. */
@@ -71,6 +76,7 @@ export function parseWorkload(root: Fields, meta: Meta, kind: WorkloadKind): Wor
     isIndexed: nameAt(jobSpec, 'completionMode') === 'Indexed',
     isScaledToZero: spec.values.replicas === 0,
     hasStatus: hasField(root, 'status'),
+    facts: factsOf(parts, meta, template),
   }
   const selector = selectorAt(jobSpec, 'selector')
   const readyCount = countReady(status, kind)
@@ -81,6 +87,29 @@ export function parseWorkload(root: Fields, meta: Meta, kind: WorkloadKind): Wor
   if (hasTemplate(jobSpec)) checkSelector(spec, workload)
   else reportNoTemplate(jobSpec)
   return workload
+}
+
+function factsOf(
+  { spec, status }: Reported,
+  { kind, ownerReferences }: Meta,
+  { placement }: PodTemplate,
+): Workload['facts'] {
+  const isOwned = ownerReferences.some((owner) => owner.kind === 'Deployment' || owner.kind === 'CronJob')
+  const settings = isOwned ? undefined : parsePodSettings(placement.values)
+  const failure = mapsAt(status, 'conditions').find(
+    ({ values }) => values.type === 'ReplicaFailure' && values.status === 'True',
+  )
+  const { replicas = 0, desiredNumberScheduled, currentNumberScheduled, active, succeeded, failed } = status.values
+  const lacksPods =
+    kind === 'Job'
+      ? hasField(status, 'startTime') && (active ?? succeeded ?? failed) === undefined
+      : isSeen(status) &&
+        Number(currentNumberScheduled ?? replicas) < Number(desiredNumberScheduled ?? spec.values.replicas)
+  return {
+    ...(settings && { settings }),
+    ...(lacksPods && { lacksPods }),
+    ...(failure && { creationError: statusReasonOf(failure) }),
+  }
 }
 
 function hasTemplate(jobSpec: Fields): boolean {

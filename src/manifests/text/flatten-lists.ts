@@ -146,6 +146,8 @@ function gatherItems({ items, name }: Items, place: Place, into: CollectedObject
 }
 
 function reportNoKind(value: RawRecord, place: Place, into: CollectedObjects): void {
+  // A support bundle lists CustomResourceDefinitions without their kind.
+  if (isRecord(value.spec) && 'group' in value.spec && 'names' in value.spec) return
   if ('metadata' in value || 'spec' in value) into.gaps.push(unparsableGap('', place.origin))
   const isHalfObject = 'apiVersion' in value || 'metadata' in value || 'kind' in value
   const message = isHalfObject

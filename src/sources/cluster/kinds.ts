@@ -4,8 +4,9 @@ import { unsupportedPolicyKinds } from '#manifests/gaps/foreign-policy'
 import { kindTable } from '#manifests/kind-table'
 import { calicoKinds } from '#manifests/kinds/calico/kinds'
 import { platformKinds } from '#manifests/platform-kinds'
+import { referenceKindNames, referenceKinds } from '#manifests/reference-kinds'
 import { calicoGroups } from '#model/calico'
-import { sandboxFailureReason } from '#model/platform-object'
+import { eventReasons } from '#model/platform-object'
 import { platformConfigMaps } from '#model/platforms'
 import { trafficGroup } from '#model/traffic-policy/traffic-policy'
 
@@ -32,7 +33,7 @@ export type ClusterKind = {
 /** `namespace` is absent when the object can be in any namespace. */
 export type ObjectName = { readonly name: string; readonly namespace?: string }
 
-/** Only these ConfigMaps are read, because others may contain sensitive data. */
+/** Only these ConfigMaps are read whole, because others may contain sensitive data. */
 const configMaps: readonly ObjectName[] = [
   { name: 'kube-proxy', namespace: 'kube-system' },
   { name: 'coredns', namespace: 'kube-system' },
@@ -95,17 +96,28 @@ export const optionalClusterKinds: ReadonlyMap<string, ClusterKind> = new Map([
     },
   ]),
   // Each reason needs its own request, because a field selector has no OR and a large cluster has too many warnings to list.
-  [
-    `Event/${sandboxFailureReason}`,
+  ...eventReasons.map((reason): [string, ClusterKind] => [
+    `Event/${reason}`,
     {
       ...optional,
       kind: 'Event',
       groups: [''],
       resource: 'events',
       isNamespaced: true,
-      fieldSelector: `reason=${sandboxFailureReason}`,
+      fieldSelector: `reason=${reason}`,
     },
-  ],
+  ]),
+  ...[...referenceKindNames].map(([kind, name]): [string, ClusterKind] => [
+    name,
+    {
+      ...optional,
+      kind,
+      groups: referenceKinds.get(kind)?.groups ?? [],
+      resource: resourceOf(kind),
+      isNamespaced: true,
+      hasOwnObjects: true,
+    },
+  ]),
   ...platformConfigMaps
     .filter(({ name }) => !configMaps.some((one) => one.name === name))
     .map((one): [string, ClusterKind] => [

@@ -12,6 +12,7 @@ import type { ParsedText } from '#manifests/parse-text'
 import type { RawObject } from '#manifests/text/raw-object'
 import type { Cluster } from '#model/cluster'
 import type { Gap } from '#model/gap'
+import { podConfigMaps } from '#model/pod-settings'
 import { routingKinds } from '#model/route'
 import { sourceFinding } from '../findings'
 import { heapLimit } from '../heap-limit'
@@ -24,6 +25,7 @@ import { type ClusterKind, kindsNamed, pluralOf, printResource } from './kinds'
 import type { ChosenCluster, EnvironmentVariables } from './kubeconfig'
 import { type ListScope, openPageReader, type PageConsumer } from './list-pages'
 import { openClusterSession } from './login'
+import { readPodConfigMaps } from './read-pod-config-maps'
 import { type ApiClient, ApiRequestError, defaultLimits, openApiClient, type RequestLimits } from './request'
 
 export type LiveClusterResult = {
@@ -39,6 +41,8 @@ export type ClusterSelection = ListScope & {
   readonly kinds: readonly string[]
   /** Namespaces to list one by one if a cluster-wide list is forbidden. */
   readonly fallbackNamespaces?: readonly string[]
+  /** Limits the ConfigMaps that are read because pods use them. */
+  readonly configMapNamespaces?: readonly string[] | undefined
   readonly wantsVersion?: boolean
   /** Receives each object as the API server sent it. */
   readonly each?: (object: RawObject) => void
@@ -109,9 +113,17 @@ async function readKinds(
     readLists(client, wanted, { builder, progress, count }),
   )
   for (const object of files.flatMap(({ value }) => value)) builder.add(object)
+  const used = [...(wanted.kinds.includes(podConfigMaps) ? builder.missingConfigMaps() : [])].filter(
+    ([key]) => wanted.configMapNamespaces?.includes(key.split('/')[0] ?? '') !== false,
+  )
+  const configMapGaps = await readPodConfigMaps(client, new Map(used), (object) => {
+    wanted.each?.(object)
+    builder.add(object)
+  })
   const { value: cluster, findings } = builder.build([
     ...files.flatMap(({ gaps = [] }) => gaps),
     ...unread.map((one) => unreadGap(one.wanted, [])),
+    ...configMapGaps,
     ...partial.map((one) => unreadGap(one.wanted, one.namespaces)),
   ])
   const version = wanted.wantsVersion === true ? await attempt(() => client.get('/version')) : {}

@@ -1,21 +1,25 @@
 /** Reduces the objects that go into an archive to what Portolan reads. The parsers decide, so a new field needs no change here. */
 
 import { isRecord } from '#base/json'
-import { buildCluster } from '#manifests/build-cluster'
+import { buildCluster, createClusterBuilder } from '#manifests/build-cluster'
+import { reduceConfigMap } from '#manifests/kinds/config-map'
+import { reduceProbeMessage, withoutQueries } from '#manifests/kinds/reason'
 import { referenceKinds } from '#manifests/reference-kinds'
 import type { RawObject, RawRecord } from '#manifests/text/raw-object'
-import { sandboxFailureReason } from '#model/platform-object'
+import { creationFailureReason, eventReasons, probeFailureReason } from '#model/platform-object'
 import { clusterKinds, optionalClusterKinds, unsupportedClusterKinds } from '../cluster/kinds'
 import { reduceAnnotations, reduceContainer } from './reduce-free-text'
 import { createReadTracker } from './track-reads'
 
 const readKinds = [clusterKinds, unsupportedClusterKinds, optionalClusterKinds].flatMap((kinds) => [...kinds.values()])
 
-/** Leaves out Secrets, other applications' ConfigMaps and every kind that Portolan does not read. */
+/** Leaves out Secrets, the ConfigMaps that no pod uses, and every kind that Portolan does not read. */
 export function redactObjects(objects: readonly RawObject[]): readonly RawRecord[] {
-  const reduced = objects
-    .filter(isRead)
-    .map((object) => ({ ...object, value: reduceFreeText(object.value, object.kind) as RawRecord }))
+  const read = objects.filter(isRead)
+  const reduced = [...read, ...reducePodConfigMaps(objects, read)].map((object) => ({
+    ...object,
+    value: reduceFreeText(object.value, object.kind) as RawRecord,
+  }))
   const { track, readAll, copyRead } = createReadTracker()
   readAll(buildCluster(reduced.map((object) => ({ ...object, value: track(object.value) }))).value)
   return reduced.map(({ kind, apiVersion, value }) => ({
@@ -25,12 +29,27 @@ export function redactObjects(objects: readonly RawObject[]): readonly RawRecord
   }))
 }
 
+function reducePodConfigMaps(objects: readonly RawObject[], read: readonly RawObject[]): readonly RawObject[] {
+  const builder = createClusterBuilder()
+  for (const object of read) builder.add(object)
+  const used = builder.missingConfigMaps()
+  return objects.flatMap((object) => {
+    const { metadata, data } = object.value
+    const { namespace = 'default', name, uid } = isRecord(metadata) ? metadata : {}
+    const uses = object.kind === 'ConfigMap' ? used.get(`${namespace}/${name}`) : undefined
+    return uses ? { ...object, value: { metadata: { namespace, name, uid }, data: reduceConfigMap(data, uses) } } : []
+  })
+}
+
 function isRead({ kind, value }: RawObject): boolean {
-  // Other Events can quote anything, such as the URL and the output of a probe.
+  // Other Events can quote anything.
   if (kind === 'Event') {
     const subject = value.involvedObject ?? value.regarding
+    if (value.reason === creationFailureReason)
+      return String(value.message ?? value.note).includes('failed calling webhook')
     return (
-      value.reason === sandboxFailureReason || (isRecord(subject) && /^(Service|Ingress)$/.test(String(subject.kind)))
+      eventReasons.includes(String(value.reason)) ||
+      (isRecord(subject) && /^(Service|Ingress)$/.test(String(subject.kind)))
     )
   }
   const name = isRecord(value.metadata) ? value.metadata.name : undefined
@@ -45,7 +64,14 @@ function isRead({ kind, value }: RawObject): boolean {
 /** The parsers take annotations, arguments and variables whole, so tracking their reads would keep all of them. */
 function reduceFreeText(value: unknown, kind: string, key = ''): unknown {
   if (Array.isArray(value)) return value.map((item) => reduceFreeText(item, kind, key))
+  if (typeof value === 'string' && (key === 'message' || key === 'note')) return withoutQueries(value)
   if (!isRecord(value)) return value
+  if (kind === 'Event' && value.reason === probeFailureReason && key === '')
+    return reduceFreeText(
+      { ...value, message: reduceProbeMessage(String(value.message ?? value.note)), note: undefined },
+      kind,
+      'event',
+    )
   if (key === 'annotations') return reduceAnnotations(value, kind)
   const fields = /^(init)?containers$/i.test(key) ? reduceContainer(value) : value
   return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, reduceFreeText(field, kind, name)]))

@@ -6,6 +6,7 @@
 import { parseIp } from '#base/ip'
 import { isRecord } from '#base/json'
 import { parseComponent } from '#manifests/kinds/component'
+import { reduceSettings } from '#manifests/kinds/pod-settings'
 import { tryParseJson } from '#manifests/text/parse-json'
 import type { RawRecord } from '#manifests/text/raw-object'
 import { components, distributions, plugins } from '#model/platforms'
@@ -54,21 +55,27 @@ export function reduceAnnotations(given: RawRecord, kind: string): RawRecord {
   )
 }
 
-/** Variables keep their names. Only network components keep any values and flags. */
+/** Variables keep their names. Values keep their hosts and ports, and those of network components also their settings. */
 export function reduceContainer(container: RawRecord): RawRecord {
   const { env, command, args, ...rest } = container
   const isComponent = parseComponent(container) !== undefined
-  const variables = (Array.isArray(env) ? env : []).filter(isRecord).map(({ name, value }) => {
+  const addresses = reduceSettings(container)
+  const variables = (Array.isArray(env) ? env : []).filter(isRecord).map(({ name, value, valueFrom }) => {
     const isKept = isComponent && typeof value === 'string' && (flags.has(String(name)) || isSwitchOrAddress(value))
-    return isKept ? { name, value } : { name }
+    const kept = isKept ? value : addresses.env.get(String(name))
+    return { name, ...(kept !== undefined && { value: kept }), ...(valueFrom !== undefined && { valueFrom }) }
   })
   const words = isComponent ? [command, args].flat().filter((word) => typeof word === 'string') : []
-  const kept = reduceFlags(words)
+  const own = reduceFlags(words)
+  const kept = [
+    ...own,
+    ...addresses.args.filter((word) => !own.some((one) => one.split('=')[0] === word.split('=')[0])),
+  ]
   return {
     ...rest,
     ...(variables.length > 0 && { env: variables }),
     // Without any argument, the checks would assume that the flags are unknown.
-    ...(words.length > 0 && { args: kept.length > 0 ? kept : ['(removed)'] }),
+    ...(words.length + kept.length > 0 && { args: kept.length > 0 ? kept : ['(removed)'] }),
   }
 }
 

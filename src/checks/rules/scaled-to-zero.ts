@@ -1,0 +1,45 @@
+/** Reports a workload that is scaled to zero while a client needs its Service. */
+import { selectedPods, servicesSelecting } from '#analysis/service/cluster-index'
+import { isScaledToZero, podSetsOf } from '#dependencies/pod-sets'
+import { keyOf } from '#model/meta'
+import { placeOf } from '../fault'
+import { nameClients, usesOf } from '../pod-causes'
+import { defineRule } from '../rule'
+
+export const scaledToZeroRule = defineRule({
+  codes: {
+    'check.scaled-to-zero': {
+      severity: 'error',
+      meaning:
+        'A workload has no replicas, and a route, a webhook or a running workload needs its Service. A note for manifests, where an autoscaler can set the number.',
+      fix: 'Scale the workload up, or remove its clients.',
+    },
+  },
+  kinds: [],
+  *run({ context }) {
+    const { cluster } = context
+    for (const workload of podSetsOf(cluster).values()) {
+      const { meta } = workload
+      if (!isScaledToZero(workload) || meta.kind === 'ReplicaSet') continue
+      for (const service of servicesSelecting(cluster, workload)) {
+        const uses = usesOf(context, service.meta).filter(({ dependency: { client } }) =>
+          client.kind === 'workload'
+            ? client.workload.pods.length > 0
+            : client.kind === 'proxy' || client.kind === 'api-server',
+        )
+        if (uses.length === 0 || selectedPods(cluster, service).some(({ phase }) => phase !== 'Succeeded')) continue
+        // An environment that is switched off keeps its routes.
+        const isNeeded = uses.some(({ dependency: { client } }) => client.kind !== 'proxy')
+        yield {
+          code: 'check.scaled-to-zero',
+          ...placeOf(meta, 'spec.replicas'),
+          message: `it is scaled to zero, so connections to Service ${keyOf(service.meta)} are refused`,
+          proof: meta.uid === undefined ? 'possible' : isNeeded ? 'certain' : 'likely',
+          affects: nameClients(uses),
+          service: service.meta,
+          explains: [{ kind: 'no-backends', service: service.meta }],
+        }
+      }
+    }
+  },
+})

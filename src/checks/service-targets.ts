@@ -1,0 +1,27 @@
+/** The container ports that Services send to, and the ports that a workload's settings mention. */
+import { selectedPods, servicesSelecting } from '#analysis/service/cluster-index'
+import type { PodSet } from '#dependencies/pod-sets'
+import type { Cluster } from '#model/cluster'
+import { resolvePort } from '#model/pod'
+import { numbersIn } from '#model/pod-settings'
+import type { Service } from '#model/service'
+
+/** `number` is the container port that a Service port sends to. */
+export type Target = { readonly service: Service; readonly port: number; readonly number: number | undefined }
+
+export function targetsOf(cluster: Cluster, workload: PodSet): readonly Target[] {
+  return servicesSelecting(cluster, workload).flatMap((service) => {
+    const pod = workload.pods[0] ?? selectedPods(cluster, service)[0]
+    return service.ports.map(({ port, targetPort }) => ({ service, port, number: pod && resolvePort(pod, targetPort) }))
+  })
+}
+
+/** The numbers in the variables, arguments and ConfigMaps of a workload. The program may listen on any of them. */
+export function configuredNumbers({ configMaps, secrets }: Cluster, { meta, settings }: PodSet): readonly number[] {
+  const numbers = (settings?.configMaps ?? []).flatMap(({ name, key, variable, isSecret }) =>
+    Object.entries((isSecret ? secrets : configMaps).get(`${meta.namespace}/${name}`)?.data ?? {}).flatMap(
+      ([own, value]) => ((key ?? own) === own ? [...numbersIn(own, value), ...numbersIn(variable ?? own, value)] : []),
+    ),
+  )
+  return [...(settings?.numbers ?? []), ...numbers]
+}

@@ -1,0 +1,22 @@
+/** Adds what the kubelet reports about unready pods to the findings of their Service: failed probes and image pulls. */
+import { selectedPods } from '#analysis/service/cluster-index'
+import type { Layer } from '#analysis/service/explanation'
+import type { Context } from '#context/context'
+import { latestEvent } from '#context/platform/events'
+import { probeFailureReason } from '#model/platform-object'
+import type { Service } from '#model/service'
+
+export function withPodErrors({ cluster }: Context, service: Service, layer: Layer): Layer {
+  const isUnready = ({ code }: Layer['findings'][number]): boolean =>
+    code === 'explain.no-endpoints' || code === 'explain.pod-not-ready'
+  if (!layer.findings.some(isUnready)) return layer
+  const errors = selectedPods(cluster, service).flatMap(({ meta, isReady, pullError }) => {
+    const event = isReady ? undefined : latestEvent(cluster, meta, probeFailureReason)
+    return pullError ?? (event === undefined ? [] : `Event ${event.text}`)
+  })
+  const added = [...new Set(errors)].slice(0, 2)
+  return {
+    ...layer,
+    findings: layer.findings.map((one) => (isUnready(one) ? { ...one, evidence: [...added, ...one.evidence] } : one)),
+  }
+}
