@@ -40,6 +40,11 @@ export const TopRecord = Type.Object({
   since: Type.String({ description: 'The start of the range, rounded down to a bucket' }),
   until: Type.String({ description: 'The end of the range, rounded up to a bucket' }),
   newestFlow: nullableText('Null if no flow is recorded'),
+  upgradedAt: Type.Optional(
+    Type.String({
+      description: 'Set if the range has flows from before an upgrade. Flows up to this time are not counted',
+    }),
+  ),
   failing: Type.Object({ ...ranked(Failing), current: Type.Integer() }),
   new: Type.Object(ranked(Connection)),
   gone: Type.Object(ranked(Connection)),

@@ -278,5 +278,9 @@ describeBroker({ settings: { flowRetentionDays: 3650 } }, (broker) => {
     ]) {
       expect(metrics).toContain(name)
     }
+    const storage = [...metrics.matchAll(/^portolan_broker_storage_(\w+) [1-9]/gm)].map(([, name]) => name)
+    const ofVolume = broker().store.engine === 'embedded' ? ['volume_bytes', 'free_bytes', 'days_left'] : []
+    expect(storage).toEqual(['size_bytes', ...ofVolume])
+    expect(metrics.match(/^portolan_broker_storage_/gm)).toHaveLength(storage.length)
   })
 })

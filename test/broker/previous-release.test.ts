@@ -83,6 +83,18 @@ test('a backup of 0.1.0 restores all its data into the embedded database', async
   await expectSameData(await open({ data }))
 })
 
+test('top says that it lacks the flows from before the upgrade, but only for a range that has some', async () => {
+  const data = newDirectory()
+  await runWords(['restore', recorded('portolan.backup'), '--data', data])
+  const { url } = await open({ data })
+  const top = (day: string) =>
+    runWords(['top', '--broker', url, `--since=${day}T00:00:00Z`, `--until=${day}T05:00:00Z`])
+  const { code, out } = await top('2026-12-26')
+  expect(code).toBe(3)
+  expect(out.replaceAll(/\s+/g, ' ')).toMatch(/^UNKNOWN top has data only from the upgrade on .* portolan flows/)
+  expect((await top('2026-12-24')).out).toContain('No flows were recorded in this range')
+})
+
 describePostgres('release 0.1.0 on PostgreSQL', () => {
   test('a 0.1.0 database opens with all its data, and accepts the reports of a 0.1.0 agent', async () => {
     const broker = await openDump()

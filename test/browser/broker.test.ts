@@ -142,6 +142,12 @@ test('an invalid filter and missing cluster objects are explained', async () => 
   await textOf(page.getByRole('main')).toContain('--watch-cluster')
 })
 
+test('the Health view shows the size of the database, the free space and the days left', async () => {
+  const { page } = await signIn('/')
+  await link(page, 'Health').click()
+  await textOf(page.getByRole('main')).toMatch(/Storage.*MB used, .*B free, .* left at the current traffic/s)
+})
+
 test('pages have a strict Content-Security-Policy, and a missing asset is a 404', async () => {
   const policy = (await broker.get('/flows')).headers.get('content-security-policy')
   expect(policy).toContain("default-src 'none'")

@@ -1,7 +1,9 @@
 /** Decides whether one node forwards a packet, from its links, routes, neighbors and sysctls. */
+
 import { type Ip, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { addressBitsOf, containsIp, parsePrefixOrIp } from '#base/prefix'
+import { shellCommand } from '#base/shell-command'
 import type { HostLink, HostNetwork, HostRoute } from '#host-network/host-network'
 import {
   isBlockingRoute,
@@ -136,7 +138,7 @@ function linkDown(node: string, link: HostLink, role: string): NodeFault {
     code: 'node.link-down',
     message: `link ${link.name}, ${role}, ${link.isUp ? 'has no carrier' : 'is down'}`,
     hint: 'find out what took the link down; the network plugin recreates a pod’s link when the pod is replaced',
-    ...(!link.isUp && { command: `ip link set ${link.name} up` }),
+    ...(!link.isUp && { command: shellCommand`ip link set ${link.name} up` }),
   }
 }
 
@@ -192,7 +194,7 @@ function reversePathFault(place: Place, link: HostLink): NodeFault | undefined {
       from === undefined
         ? 'use loose filtering, and correct the file in /etc/sysctl.d that makes it strict'
         : 'make the routes of both nodes symmetric, or use loose filtering',
-    command: `sysctl -w ${printSysctl(`net/ipv4/conf/${link.name}/rp_filter`)}=2`,
+    command: shellCommand`sysctl -w ${printSysctl(`net/ipv4/conf/${link.name}/rp_filter`)}=2`,
   }
 }
 

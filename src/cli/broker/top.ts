@@ -94,7 +94,7 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
     failing.current > 0
       ? `FAIL   ${pluralize(failing.current, 'connection is', 'connections are')} failing ${when}`
       : largest.total === 0
-        ? 'UNKNOWN  No flows were recorded in this range'
+        ? `UNKNOWN  ${top.upgradedAt === undefined ? 'No flows were recorded in this range' : 'top has data only from the upgrade on'}`
         : `${statusOf(top) === 0 ? 'OK    ' : 'UNKNOWN '} No failures ${when} among ${pluralize(largest.total, 'recorded connection')}`
   const causes = (only ?? 'failing') === 'failing' ? failing.items : []
   const head = [

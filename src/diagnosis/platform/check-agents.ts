@@ -5,6 +5,7 @@ import { selectedPods } from '#analysis/service/cluster-index'
 import type { ExplainFinding } from '#analysis/service/explanation'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, pluralize } from '#base/text'
 import { agentsOf, canRunDaemonSets, ciliumSettings, flagValueOf, realNodesOf } from '#context/platform/agents'
 import { lacksKubeProxy } from '#context/platform/built-in-proxy'
@@ -65,7 +66,7 @@ function downAgents(cluster: Cluster, { title, agents, effect }: Role): readonly
     evidence: [...eventEvidence(cluster, first.meta), ...down.map(([, [pod]]) => stateOf(pod))],
     hint: 'read the log and the events of the pod',
     ...(effect === podNetwork && { causeId: unreadyPluginCause }),
-    command: `kubectl -n ${first.meta.namespace} logs ${first.meta.name} --all-containers`,
+    command: shellCommand`kubectl -n ${first.meta.namespace} logs ${first.meta.name} --all-containers`,
   })
   if (!needsApiAddress(cluster, agents)) return [{ nodes, finding }]
   const cause = 'no kube-proxy runs, and the agent has no KUBERNETES_SERVICE_HOST, so it cannot reach the API server'
@@ -96,7 +97,7 @@ export function crashingDnsFindings(cluster: Cluster): readonly ExplainFinding[]
       message: `cluster DNS crashes in ${pluralize(pods.length, 'pod')}`,
       evidence: pods.map(stateOf),
       hint: 'read the log. CoreDNS exits on a Corefile error, or if the resolv.conf of the node makes it forward to itself',
-      command: `kubectl -n ${meta.namespace} logs ${meta.name} --previous`,
+      command: shellCommand`kubectl -n ${meta.namespace} logs ${meta.name} --previous`,
     }),
   ]
 }
@@ -168,7 +169,7 @@ function nodeConditions(cluster: Cluster): readonly NodeProblem[] {
       hint: lacksPlugin
         ? 'install a network plugin, or find out why its pod does not run on the node'
         : 'check the kubelet and the network plugin on the node',
-      command: `kubectl describe node ${meta.name}`,
+      command: shellCommand`kubectl describe node ${meta.name}`,
     })
     const affectsAll = lacksPlugin && nodes.length === cluster.nodes.size
     return { nodes, finding: affectsAll ? { ...finding, severity: 'error' } : finding }

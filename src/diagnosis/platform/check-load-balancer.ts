@@ -6,6 +6,7 @@ import { printRef } from '#base/finding'
 import { compareIp, type Ip, parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { containsIp, parsePrefix } from '#base/prefix'
+import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { agentsOf, ciliumSettings, flagValueOf, isOlderThan, realNodesOf } from '#context/platform/agents'
 import { platformOf } from '#context/platform/detect-platform'
@@ -224,7 +225,7 @@ function pending(cluster: Cluster, service: Service): ExplainFinding {
     evidence: [...taken, ...events],
     hint:
       taken.length === 0 ? hint : 'use another port, or remove its holder (for the bundled Traefik: --disable=traefik)',
-    command: `kubectl -n ${meta.namespace} describe service ${meta.name}`,
+    command: shellCommand`kubectl -n ${meta.namespace} describe service ${meta.name}`,
   })
 }
 

@@ -29,6 +29,8 @@ export type Activity = {
   /** The times of the oldest and the newest recorded flow, regardless of the filter. */
   readonly recordedSince: Instant | undefined
   readonly newest: Instant | undefined
+  /** Set if the range has flows from before an upgrade, which the series lack: the time of the last of them. */
+  readonly upgradedAt?: Instant | undefined
   /** The time up to which flows are assumed to be recorded. Defaults to `newest`. */
   readonly asOf?: Instant
   /** The health at the end of the range. */
@@ -59,6 +61,7 @@ export type TopResult = {
   readonly since: string
   readonly until: string
   readonly newestFlow: string | null
+  readonly upgradedAt?: string
   readonly failing: Ranked<Failing> & { readonly current: number }
   readonly new: Ranked<Connection>
   readonly gone: Ranked<Connection>
@@ -80,7 +83,7 @@ export function queryTop(
   activity: Activity,
   { by, limit }: TopRequest,
 ): TopResult {
-  const { since, until, recordedSince = until, newest } = activity
+  const { since, until, recordedSince = until, newest, upgradedAt } = activity
   // Silence after the newest flow means that data is missing, not that traffic has stopped.
   const end = Math.min(until, activity.asOf ?? newest ?? since)
   const series = correlateFailures(activity.series, directory, { now: end, dependencies: activity.dependencies ?? [] })
@@ -105,6 +108,7 @@ export function queryTop(
     since: printInstant(since),
     until: printInstant(until),
     newestFlow: newest === undefined ? null : printInstant(newest),
+    ...(upgradedAt !== undefined && { upgradedAt: printInstant(upgradedAt) }),
     failing: {
       total: failures.length,
       current: failures.filter(({ isCurrent }) => isCurrent).length,
@@ -120,12 +124,20 @@ export function queryTop(
     ),
     largest: rank(active, bySize),
     notes:
-      isCompared || newest === undefined
-        ? []
-        : [
-            `Recording began at ${printInstant(recordedSince).slice(0, 16).replace('T', ' ')} UTC, so new and stopped connections are based on less than a full previous period.`,
-          ],
+      upgradedAt !== undefined
+        ? [
+            `Flows up to ${printMinute(upgradedAt)} were stored before the upgrade from 0.1.0 and are not counted here. List them with portolan flows or in the Flows view.`,
+          ]
+        : isCompared || newest === undefined
+          ? []
+          : [
+              `Recording began at ${printMinute(recordedSince)}, so new and stopped connections are based on less than a full previous period.`,
+            ],
   }
+}
+
+function printMinute(time: Instant): string {
+  return `${printInstant(time).slice(0, 16).replace('T', ' ')} UTC`
 }
 
 /** Recomputes the oldest and newest flow time from the filtered traffic, for a caller that may not see other namespaces. */

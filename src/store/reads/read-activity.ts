@@ -81,12 +81,14 @@ export async function readActivity(session: Session, filter: TrafficFilter, now:
   const range = alignRange(filter, now)
   const length = range.until - range.since
   const previous = { since: alignDown(range.since - length, now), until: range.since }
-  const [series, recordedSince, newest] = await Promise.all([
+  const [series, recordedSince, newest, upgradedAt] = await Promise.all([
     readSeries(session, filter, range, previous),
     readRecordedSince(session),
     readNewestFlowTime(session),
+    readUpgradeTime(session, range),
   ])
-  return { ...range, series, recordedSince, newest, bucketMicros: usesHours(range) ? hourMicros : shortBucketMicros }
+  const bucketMicros = usesHours(range) ? hourMicros : shortBucketMicros
+  return { ...range, series, recordedSince, newest, upgradedAt, bucketMicros }
 }
 
 /** Reads exact counts from the activity tables. Undefined if those tables cannot answer for this filter or time range. */
@@ -141,6 +143,19 @@ async function readRecordedSince(session: Session): Promise<Instant | undefined>
       where minutes = 60 and start = (select min(start) from traffic_buckets where minutes = 60) having count(*) > 0`,
   })
   return rows[0]?.time ?? undefined
+}
+
+/** When the activity tables start, if the range has flows from before. */
+async function readUpgradeTime(session: Session, { since, until }: Range): Promise<Instant | undefined> {
+  const on = new SqlConditions()
+  const from = on.instant(since)
+  const { rows } = await session.query<{ since: Instant }>({
+    text: `select a.since from activity_start a where a.since > ${from} and exists (
+      select from edges where day >= (${from} at time zone 'UTC')::date and last_seen >= ${from}
+        and first_seen < least(a.since, ${on.instant(until)}))`,
+    values: on.values,
+  })
+  return rows[0]?.since
 }
 
 /** Whether the activity tables cover the filter and its time range. Flows from before those tables existed are only in `edges`. */
