@@ -46,6 +46,7 @@ export function addressesIn(setting: string, value: string): readonly DeclaredAd
 }
 
 function parseWhole(setting: string, value: string): readonly HostPort[] | undefined {
+  if (!/[:=]|\.svc/.test(value) && !hostSetting.test(setting)) return /\s/.test(value) ? undefined : []
   const keywords = parseKeywords(value)
   if (keywords !== undefined) return keywords
   // Credentials end at the last @ of a URL or a data source name, and can contain any character.

@@ -11,7 +11,7 @@ import { buildPodResolvConf, type KubeletDns, type PodDns } from '#dns/resolver/
 import { emptyResolvConf, printResolvConf } from '#dns/resolver/resolv-conf'
 import { resolveName } from '#dns/resolver/resolve-name'
 import { readResolverSettings } from '#dns/resolver/resolver-settings'
-import type { Cluster } from '#model/cluster'
+import { type Cluster, emptyCluster } from '#model/cluster'
 import { gapMayHideKinds } from '#model/gap'
 import { keyOf } from '#model/meta'
 import { dnsLocations } from '#model/platforms'
@@ -40,17 +40,22 @@ export function resolveTargetName(context: Context, { dependency }: Progress): P
   return service.type === 'ExternalName' ? { ...progress, outcome: { kind: 'external' } } : progress
 }
 
-const dnsOf = memoizePerContext((context) => {
-  const input = { cluster: context.cluster, slices: slicesOf(context).value, clusterDomain: defaultClusterDomain }
-  const server = buildDnsServer(input).value
-  const isKnown = dnsLocations.some(({ configMap }) => context.cluster.configMaps.has(configMap))
-  return {
-    server,
-    isKnown,
-    domain: chooseClusterDomain(undefined, server.clusterZones).value,
-    known: new Map<string, Named>(),
+const dnsOf = memoizePerContext(({ cluster }) => {
+  const input = {
+    cluster: { ...emptyCluster, configMaps: cluster.configMaps },
+    slices: [],
+    clusterDomain: defaultClusterDomain,
   }
+  const domain = chooseClusterDomain(undefined, buildDnsServer(input).value.clusterZones).value
+  const isKnown = dnsLocations.some(({ configMap }) => cluster.configMaps.has(configMap))
+  return { domain, isKnown, known: new Map<string, Named>() }
 })
+
+const serverOf = memoizePerContext(
+  (context) =>
+    buildDnsServer({ cluster: context.cluster, slices: slicesOf(context).value, clusterDomain: defaultClusterDomain })
+      .value,
+)
 
 function targetOf(context: Context, { client, from, target }: Dependency): Named {
   if (typeof target !== 'string') return { name: target }
@@ -58,6 +63,11 @@ function targetOf(context: Context, { client, from, target }: Dependency): Named
   // Search domains do not apply to the target of a CNAME.
   if (client.kind !== 'workload') return fullName(context, target) ?? {}
   const dnsConfig = client.workload.template.spec.dnsConfig
+  // Most names are a Service of the pod's namespace or a full name, and need no search.
+  const direct = target.includes('.')
+    ? fullName(context, target)
+    : { name: { namespace: from.namespace, name: target } }
+  if (direct !== undefined && exists(context.cluster, direct)) return direct
   const key = `${from.namespace} ${target} ${dnsConfig?.searches}`
   // `resolverFault` reports a pod that does not query cluster DNS. This lookup finds the Service that it means.
   const dns = {
@@ -72,12 +82,12 @@ function targetOf(context: Context, { client, from, target }: Dependency): Named
 }
 
 function lookUp(context: Context, dns: PodDns, host: string): Named {
-  const { server, domain } = dnsOf(context)
+  const { domain } = dnsOf(context)
   const settings = readResolverSettings(
     printResolvConf(buildPodResolvConf(dns, kubeletWith(domain)).value.conf),
     'glibc',
   )
-  const send = queryCluster(server, { typed: host, client: { namespace: dns.namespace } })
+  const send = queryCluster(serverOf(context), { typed: host, client: { namespace: dns.namespace } })
   const { attempts } = resolveName({ name: host, types: ['A'] }, settings, send)
   const reached = attempts
     .map(({ name }) => parseFullName(name))

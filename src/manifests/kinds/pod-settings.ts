@@ -153,6 +153,7 @@ function numberOf({ ports }: RawRecord, port: number | string): readonly number[
 }
 
 function listenersOf(container: RawRecord, settings: readonly Setting[]): readonly Listener[] {
+  if (settings.every(([name, value]) => listenPortIn(name, value) === undefined)) return []
   const numbers = settings.flatMap(([name, value]) => numbersIn(name, value))
   const declared = portsOf(container).filter((port) => typeof port === 'number')
   const unset = declared.filter((port) => !numbers.includes(port))
