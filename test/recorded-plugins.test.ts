@@ -142,6 +142,51 @@ test.each(['calico-vxlan-healthy', 'calico-nftables-healthy', 'k3s-healthy'])(
   },
 )
 
+test('check tests a declared dependency on a port that no pod or policy names', async () => {
+  const declare = (items: readonly Item[]): readonly Item[] => {
+    const container = { name: 'app', image: 'app', env: [{ name: 'DB_URL', value: 'http://metrics.shop:9187' }] }
+    const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'web', uid: 'web', controller: true }
+    const template = { metadata: { labels: { app: 'web' } }, spec: { containers: [container] } }
+    const metadata = { namespace: 'shop', uid: 'added' }
+    return [
+      ...items.map((item) =>
+        item.kind === 'Pod' && 'name' in item.metadata && item.metadata.name === 'web'
+          ? {
+              ...item,
+              metadata: { ...item.metadata, ownerReferences: [owner] },
+              spec: { nodeName: 'a', ...template.spec },
+            }
+          : item,
+      ),
+      {
+        ...owner,
+        metadata: { ...metadata, name: 'web', uid: 'web' },
+        spec: { selector: { matchLabels: { app: 'web' } }, template },
+      },
+      {
+        apiVersion: 'v1',
+        kind: 'Service',
+        metadata: { ...metadata, name: 'metrics' },
+        spec: { clusterIP: 'None', selector: { app: 'db' }, ports: [{ port: 9187 }] },
+      },
+    ]
+  }
+  const results = []
+  for (const archive of [unpack('calico-vxlan-healthy'), unpack('calico-vxlan-healthy', declare)]) {
+    // A rule that is left over from a deleted policy.
+    const file = join(archive, 'nodes/c/iptables-nft.txt')
+    const stale = '-A cali-tw-cali2d7243dcff6 -p tcp -m tcp --dport 9187 -j DROP'
+    writeFileSync(file, readFileSync(file, 'utf8').replace(/^-A cali-tw-cali2d7243dcff6 /m, `${stale}\n$&`))
+    results.push(/pod shop\/web to pod shop\/db \S+9187.*policy-out-of-sync/.test((await run(archive, 'check')).text))
+  }
+  expect(results).toEqual([false, true])
+})
+
+test('explain leaves out an agent’s fault that does not concern the Service', async () => {
+  expect(await run('calico-stale-ipset', 'explain shop/api')).toMatchObject({ code: 1 })
+  expect((await run('calico-policy-not-programmed', 'explain shop/api')).text).not.toContain('policy-out-of-sync')
+})
+
 test.each([
   ['is only proposed', {}],
   ['is newer than the state of the nodes', { uid: 'added', creationTimestamp: '2027-01-01T00:00:00Z' }],
@@ -179,6 +224,49 @@ test.each(['k3s-healthy', 'calico-vxlan-healthy'])(
       expect(await run(objects, `${command} shop/web node/a:9100`)).toMatchObject({ code: 1 })
   },
 )
+
+describe.each([
+  ['the range of the nodes', '192.168.77.0/24', true],
+  ['the range of the pods', '10.244.0.0/16', false],
+])('on Canal, a policy that allows only %s', (_, cidr, isBlocked) => {
+  const withClient = (...added: readonly Item[]): string =>
+    objectsOf('canal-node-source', (items) => [
+      ...JSON.parse(JSON.stringify(items).replace('"cidr":"192.168.77.0/24"', `"cidr":"${cidr}"`)),
+      ...added,
+    ])
+
+  test(`${isBlocked ? 'blocks' : 'admits'} the API server’s call to a webhook`, async () => {
+    const rules = [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }]
+    const objects = withClient({
+      apiVersion: 'admissionregistration.k8s.io/v1',
+      kind: 'ValidatingWebhookConfiguration',
+      metadata: { name: 'check', uid: 'added' },
+      webhooks: [
+        { name: 'check.example', rules, clientConfig: { service: { namespace: 'shop', name: 'api', port: 80 } } },
+      ],
+    })
+    expect((await run(objects, 'check')).text.includes('platform.api-backend-unreachable')).toBe(isBlocked)
+  })
+
+  test(`${isBlocked ? 'blocks' : 'admits'} a host-network ingress controller on another node`, async () => {
+    const objects = withClient(
+      {
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name: 'ingress-nginx-controller', namespace: 'ops', uid: 'added' },
+        spec: { nodeName: 'a', hostNetwork: true, containers: [{ name: 'controller', image: 'nginx' }] },
+        status: { phase: 'Running', podIP: '192.168.77.11', conditions: [{ type: 'Ready', status: 'True' }] },
+      },
+      {
+        apiVersion: 'networking.k8s.io/v1',
+        kind: 'Ingress',
+        metadata: { name: 'api', namespace: 'shop' },
+        spec: { defaultBackend: { service: { name: 'api', port: { number: 80 } } } },
+      },
+    )
+    expect(/Ingress shop\/api.*api-from-nodes/.test((await run(objects, 'check')).text)).toBe(isBlocked)
+  })
+})
 
 test('a NodePort connection that a node forwards through the tunnel has the tunnel’s address', async () => {
   const { text } = await run('flannel-vxlan-healthy', 'path 203.0.113.10 192.168.77.11:30080 --reply')

@@ -4,19 +4,24 @@ import { ipFromBigint, ipToBigint, parseIp } from '#base/ip'
 import { parsePrefix } from '#base/prefix'
 import { memoizePerContext } from '#context/context'
 import { realNodesOf } from '#context/platform/agents'
+import { platformOf } from '#context/platform/detect-platform'
 import { preparedPoliciesOf } from '#context/policies'
 import { nodeIps } from '#model/node'
 import { endpointOfIp } from '#policy/evaluate/classify'
 import type { Endpoint } from '#policy/evaluate/endpoint'
 
-/** A call can come from the API server's address, from its node's tunnel address, or through a Konnectivity agent. */
+/**
+ * A call comes from the API server's node or address, or through a Konnectivity agent. If the plugin does not publish its
+ * tunnel addresses, the first two addresses of the node's pod CIDR are possible too.
+ */
 export const apiServerSources = memoizePerContext((context): readonly Endpoint[] => {
   const { cluster } = context
   const service = cluster.services.get('default/kubernetes')
   const addresses = (service ? inputSlicesOfService(cluster, service) : []).flatMap(({ endpoints }) =>
     endpoints.flatMap((endpoint) => endpoint.addresses),
   )
-  const tunnels = realNodesOf(cluster)
+  const isPublished = platformOf(cluster).plugins[0]?.tunnelSource !== undefined
+  const tunnels = (isPublished ? [] : realNodesOf(cluster))
     .filter((node) => nodeIps(node).some((ip) => addresses.includes(ip)))
     .flatMap(({ podCIDRs }) => podCIDRs.flatMap((cidr) => parsePrefix(cidr)?.prefix.ip ?? []))
     .flatMap((ip) => [ip, ipFromBigint(ip.family, ipToBigint(ip) + 1n)])

@@ -161,7 +161,7 @@ function forwardingFault({ host, node, destination }: Place, link: HostLink): No
     code: 'node.forwarding-off',
     message: `IP forwarding is off (${name} = 0), so the node drops pod traffic`,
     hint: 'turn forwarding on, and correct the file in /etc/sysctl.d that turns it off',
-    command: `sysctl -w ${name}=1`,
+    command: shellCommand`sysctl -w ${name}=1`,
   }
 }
 

@@ -5,12 +5,14 @@ import { printRef } from '#base/finding'
 import { parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { type Context, memoizePerContext } from '#context/context'
+import { platformOf } from '#context/platform/detect-platform'
 import { evaluateConnection, preparedPoliciesOf } from '#context/policies'
 import { keyOf } from '#model/meta'
 import { type Pod, resolvePort } from '#model/pod'
 import { isHeadless, type Protocol } from '#model/service'
 import { decideConnection } from '#policy/evaluate/decide-connection'
 import type { Endpoint } from '#policy/evaluate/endpoint'
+import { isOnHost } from '#policy/evaluate/endpoint-facts'
 import { classOf } from '#policy/evaluate/prepare-policies'
 import type { PolicyResult } from '#policy/evaluate/result'
 import { policiesSelecting } from '#policy/evaluate/select-rules'
@@ -45,7 +47,8 @@ function denialOf(context: Context, client: Client, target: Target): Outcome | u
   switch (client.kind) {
     case 'workload': {
       const pod = podOf(client.workload)
-      if (pod.hostNetwork || client.workload.pods.includes(target.pod)) return undefined
+      if (client.workload.pods.includes(target.pod)) return undefined
+      if (pod.hostNetwork) return deniesHosts(context, client.workload.pods, target)
       return deniesAll(context, [{ kind: 'pod', pod }], target)
     }
     case 'api-server':
@@ -81,7 +84,8 @@ function deniesAll(context: Context, sources: readonly Endpoint[], { pod, ...at 
     const family = source.kind === 'address' ? parseIp(pod.podIPs[0] ?? '')?.family : undefined
     const ends = { source: classOf(policyIndex, source, family).id, target: classOf(policyIndex, target, family).id }
     // Decisions are cached by class, so the reasons are computed only for a denial.
-    if (decideConnection(policyIndex, { ...ends, ...at }) !== 'denied') return undefined
+    // A node's class does not show from which of its addresses it sends.
+    if (!isOnHost(source) && decideConnection(policyIndex, { ...ends, ...at }) !== 'denied') return undefined
     const { answer } = evaluateConnection(context, {
       source,
       target,
@@ -99,6 +103,21 @@ function deniesAll(context: Context, sources: readonly Endpoint[], { pod, ...at 
   return { kind: 'denied', direction, policy, reason: (because.at(-1) ?? because[0]).sentence, fix: changes[0] }
 }
 
+/** The address of a host-network pod is known only once it runs on a real node. */
+function deniesHosts(context: Context, pods: readonly Pod[], target: Target): Outcome | undefined {
+  if (pods.length === 0 || pods.some(({ meta, nodeName }) => meta.uid === undefined || nodeName === undefined))
+    return undefined
+  // Policies never block the target's own node, so the pods of the other nodes decide.
+  const remote = pods.filter(({ nodeName }) => nodeName !== target.pod.nodeName).slice(0, maxHostSources)
+  return deniesAll(
+    context,
+    remote.map((pod): Endpoint => ({ kind: 'pod', pod })),
+    target,
+  )
+}
+
+const maxHostSources = 10
+
 const proxyPods = memoizePerContext(({ cluster }) =>
   [...cluster.pods.values()].filter(({ meta }) => /ingress|gateway|traefik|envoy|contour|haproxy|kong/.test(meta.name)),
 )
@@ -108,6 +127,11 @@ function proxyDenial(context: Context, target: Target): Outcome | undefined {
   const { cluster } = context
   const { policyIndex } = preparedPoliciesOf(context)
   const { pod, ...at } = target
+  const proxies = proxyPods(context).filter(({ isReady }) => isReady)
+  // Other plugins, such as Cilium, run host-network proxies whose connections have another source.
+  const usesNodeAddress = platformOf(cluster).plugins[0]?.tunnelSource !== undefined
+  if (usesNodeAddress && proxies.length > 0 && proxies.every(({ hostNetwork }) => hostNetwork))
+    return deniesHosts(context, proxies, target)
   const subject = classOf(policyIndex, { kind: 'pod', pod })
   const policy = policiesSelecting(policyIndex, 'ingress', subject).policies.find(({ isolates }) => isolates)
   const mayAllowOthers = rulesAllowingPort(policyIndex, pod, at).some(({ policy: { source }, rule }) => {

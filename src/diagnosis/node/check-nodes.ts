@@ -51,7 +51,8 @@ export function* checkNodes(
   const served = servedPorts(context, services)
   const nodesByProxyRules = { with: [] as string[], without: [] as string[] }
   const egress: NodeEgress[] = []
-  const comparePolicies = policyRuleChecker(context)
+  const isWhole = services.length === context.cluster.services.size
+  const comparePolicies = policyRuleChecker(context, ({ target }) => isWhole || served.has(target.podIPs[0] ?? ''))
   for (const [index, [node, read]] of [...snapshots].entries()) {
     yield `checking node ${index + 1} of ${snapshots.size}`
     findings.push(...hostFindings(context, node))
@@ -65,12 +66,11 @@ export function* checkNodes(
       continue
     }
     findings.push(...firewallFindings(context, dump, served), ...comparePolicies(node, original))
-    egress.push(checkEgress(context, dump))
+    if (isWhole) egress.push(checkEgress(context, dump))
     nodesByProxyRules[hasProxyRules(texts) ? 'with' : 'without'].push(node)
     if (!usesProxy || !hasProxyRules(texts)) continue
     onRules?.(node, dump)
-    const stale =
-      services.length === context.cluster.services.size ? deletedServices({ ...context, rules: [dump] }) : []
+    const stale = isWhole ? deletedServices({ ...context, rules: [dump] }) : []
     findings.push(
       ...checkBridgeNetfilter(network, node),
       ...compareServices({ node, texts, dump }),

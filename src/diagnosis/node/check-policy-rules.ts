@@ -8,7 +8,13 @@ import { traceThroughNode } from '#kube-proxy/path/cross-node'
 import { createPathContext, type PathContext } from '#kube-proxy/path/path-context'
 import { applyPolicy, egressCheck, explainPolicyDrop, ingressCheck } from '#kube-proxy/path/policy-drift'
 import { nodeIps } from '#model/node'
-import { addressesOfConnection, chooseProbes, decideDirection, type PodConnection } from './choose-probes'
+import {
+  addressesOfConnection,
+  chooseProbes,
+  decideDirection,
+  declaredConnections,
+  type PodConnection,
+} from './choose-probes'
 import { hasLivePolicies, policyAgentView } from './explain-drift'
 import { nodeStateOf } from './node-state'
 import { type RuleText, tryParseRules, withRoutes } from './snapshot-rules'
@@ -19,10 +25,10 @@ const minProbesPerNode = 12
 /** An agent that is behind gives the same cause for every further connection. */
 const maxFindingsPerNode = 5
 
-/** `declared` connections are all tested, before the chosen ones. */
+/** Tests every declared dependency, and then some chosen connections. `isWanted` limits both to a part of the cluster. */
 export function policyRuleChecker(
   context: Context,
-  declared: () => readonly PodConnection[] = () => [],
+  isWanted: (connection: PodConnection) => boolean,
 ): (node: string, texts: readonly RuleText[]) => readonly NodeFinding[] {
   const found = new Map<string, NodeFinding>()
   const policyAgent = policyAgentView(context, (finding) =>
@@ -42,7 +48,7 @@ export function policyRuleChecker(
     policyAgent,
   })
   const limit = Math.max(minProbesPerNode, Math.floor(maxProbes / Math.max(1, completeAt.size)))
-  const wanted = declared()
+  const wanted = declaredConnections(context).filter(isWanted)
   return (node, texts) => {
     const own = completeAt.has(node) ? agentRules(context, texts) : []
     const dump = own.length === 0 ? undefined : tryParseRules(node, own)
@@ -60,6 +66,7 @@ export function policyRuleChecker(
     found.clear()
     for (const connections of [local, chooseProbes(context, node)]) {
       for (const connection of connections) {
+        if (!isWanted(connection)) continue
         if (count++ >= limit || found.size >= maxFindingsPerNode) break
         probe(onNode, connection)
       }

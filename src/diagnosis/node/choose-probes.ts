@@ -4,7 +4,8 @@ import { type Ip, parseIp } from '#base/ip'
 import { compareText } from '#base/text'
 import { type Context, memoizePerContext } from '#context/context'
 import { preparedPoliciesOf } from '#context/policies'
-import type { Pod } from '#model/pod'
+import { resolutionsOf } from '#dependencies/resolve-dependency'
+import { type Pod, resolvePort } from '#model/pod'
 import { decisionAt } from '#policy/evaluate/port-segments'
 import { portTableOf } from '#policy/evaluate/port-table'
 import { classOf } from '#policy/evaluate/prepare-policies'
@@ -36,6 +37,34 @@ const podsByAge = memoizePerContext((context) => {
     byNamespace: groupBy(all, ({ meta }) => meta.namespace),
   }
 })
+
+const maxPodsPerEnd = 4
+
+/** The connections of the dependencies that workloads declare, between the newest running pods of both ends. */
+export function declaredConnections(context: Context): readonly PodConnection[] {
+  const ranks = new Map(podsByAge(context).all.map((pod, rank) => [pod, rank]))
+  const newest = (pods: readonly Pod[]): readonly Pod[] =>
+    pods
+      .filter((pod) => ranks.has(pod))
+      .sort((a, b) => (ranks.get(a) ?? 0) - (ranks.get(b) ?? 0))
+      .slice(0, maxPodsPerEnd)
+  const connections = resolutionsOf(context).flatMap(({ dependency: { client }, backends = [], ports = [] }) => {
+    const [sources, targets] = [client.kind === 'workload' ? newest(client.workload.pods) : [], newest(backends)]
+    if (sources.length === 0 || targets.length === 0) return []
+    // Each pod takes part once, because its own node's rules and its own set entries are under test.
+    return Array.from({ length: Math.max(sources.length, targets.length) }, (_, index) => {
+      const [source, target] = [sources[index % sources.length], targets[index % targets.length]]
+      if (source === undefined || target === undefined || source === target) return []
+      return ports.flatMap(({ protocol, targetPort }): readonly PodConnection[] => {
+        const port = resolvePort(target, targetPort)
+        return port === undefined ? [] : [{ source, target, protocol, port }]
+      })
+    }).flat()
+  })
+  const keyOf = (one: PodConnection): string =>
+    `${ranks.get(one.source)} ${ranks.get(one.target)} ${one.port}/${one.protocol}`
+  return [...new Map(connections.map((one) => [keyOf(one), one])).values()]
+}
 
 /** For each pod of the node and each direction: connections that its policies allow, and one that they deny. */
 export function* chooseProbes(context: Context, node: string): Generator<PodConnection> {
