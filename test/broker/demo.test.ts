@@ -64,8 +64,8 @@ test('demo --once prints the text tour and the sample flows, and exits', async (
   expect(recycled).toMatch(/shop\/db-backup-\d+-\w+/)
 
   const policy = stopOf(out, 'Which policy does the database need?')
-  expect(policy).toContain('# unattributed peer 10.244.2.31 at 2026-10-06T09:14:02')
-  expect(policy).toContain('cidr: 10.244.2.31/32')
+  expect(policy).toContain('its policy has no rule for 10.244.2.31')
+  expect(policy).not.toContain('cidr: 10.244.2.31/32')
   expect(policy).toMatch(/# host-network peer monitoring\/node-probe/)
   expect(policy).toContain('cidr: 198.51.100.20/32')
   expect(policy).toContain('app: db-backup')

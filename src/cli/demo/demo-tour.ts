@@ -78,7 +78,7 @@ Each flow keeps the pod that owned the IP at the time.`,
   {
     title: 'Which policy does the database need?',
     description: `The generated policy allows the recorded traffic, and selects workloads by labels that survive a rollout.
-Host-network pods and unattributed IPs become ipBlock rules with a comment.`,
+Host-network pods become ipBlock rules with a comment. An IP that a denied pod now has gets no rule.`,
     command: 'generate networkpolicy shop/db --broker URL',
     showsNotes: true,
     marks: /^ *#|cidr: 10\.244\./,
