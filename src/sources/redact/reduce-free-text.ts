@@ -29,6 +29,7 @@ const annotations = new Set([
   'k8s.v1.cni.cncf.io/networks',
   'kube-vip.io/vipHost',
   'kubernetes.io/ingress.class',
+  'v1.multus-cni.io/default-network',
 ])
 const annotationFamilies =
   /^(portolan\.dev\/|service\.cilium\.io\/|service\.kubernetes\.io\/topology-|service\.beta\.kubernetes\.io\/.*(probe.(request-path|protocol|port)|no_probe))/
