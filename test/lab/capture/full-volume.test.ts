@@ -1,5 +1,5 @@
 /** The embedded database on a small volume that fills up. */
-import { execFileSync, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,6 +8,7 @@ import { openDirectory } from '#store/engines/open-directory'
 import type { EdgeRecord } from '#wire/edge-record'
 import { startClockedBroker } from '../../broker/clocked-broker'
 import { dayMs } from '../../broker/mid-cluster'
+import { mustRun } from '../../kernel/run-command'
 import { runWords } from '../../run-words'
 import { describeLab } from '../describe-lab'
 import { startLab } from '../lab'
@@ -16,9 +17,9 @@ import { patiently, startRecorder } from './recorder'
 
 function mountVolume(megabytes: number) {
   const root = mkdtempSync(join(tmpdir(), 'portolan-volume-'))
-  execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${megabytes}m`, 'portolan', root])
+  mustRun(['mount', '-t', 'tmpfs', '-o', `size=${megabytes}m`, 'portolan', root])
   onTestFinished(() => {
-    execFileSync('umount', ['--lazy', root])
+    mustRun(['umount', '--lazy', root])
     rmSync(root, { recursive: true })
   })
   const filler = join(root, 'filler')
