@@ -20,6 +20,7 @@ import { createDnsCounter } from './packets/dns-counter'
 import { type DenialSource, openPacketSource } from './packets/packet-source'
 import { createPodTable } from './pods/pod-table'
 import { type ReportedNode, readNode, withGatewayAddresses } from './pods/read-node'
+import { createSocketReader } from './pods/socket-reader'
 import { mayShapeTraffic, watchPods } from './pods/watch-pods'
 
 export type CaptureOptions = {
@@ -65,6 +66,7 @@ export function startCapture(options: CaptureOptions): RunningCapture {
   const startedAt = clock.now()
   const stream = randomUUID()
   const dns = createDnsCounter()
+  const sockets = createSocketReader(options.native)
   const { post, log, collect: collectState } = options
   const answerer =
     collectState &&
@@ -74,7 +76,14 @@ export function startCapture(options: CaptureOptions): RunningCapture {
       log,
       async collect(request) {
         const snapshot = await collectState(request)
-        return { ...snapshot, parts: { ...snapshot.parts, dns: JSON.stringify(dns.recent(clock.now())) } }
+        const parts = { ...snapshot.parts, dns: JSON.stringify(dns.recent(clock.now())) }
+        try {
+          const listeners = JSON.stringify(await sockets.listeners(request.addresses ?? []))
+          return { ...snapshot, parts: { ...parts, listeners } }
+        } catch (error) {
+          if (!(error instanceof Failure)) throw error
+          return { ...snapshot, parts, errors: { ...snapshot.errors, listeners: error.message.split('\n')[0] ?? '' } }
+        }
       },
     })
   const sender = startReportSender({ node, stream, post, spool, clock, health, state, take: answerer?.take })
@@ -116,6 +125,7 @@ export function startCapture(options: CaptureOptions): RunningCapture {
       mayShapeTraffic: () => mayShapeTraffic(informer),
       denials: enforcement,
       dns,
+      sockets,
     })
   }
 
@@ -193,6 +203,7 @@ export function startCapture(options: CaptureOptions): RunningCapture {
       await answerer?.stop()
       await sender.stop()
       source?.close()
+      sockets.close()
     },
   }
 }

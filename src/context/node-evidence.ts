@@ -16,6 +16,8 @@ export type NodeEvidence = {
     | undefined
   /** The connections that succeeded in the last minute. */
   readonly successes?: readonly ObservedFlow[]
+  /** The nodes whose agent is older, reads Hubble or misses replies, so that its flows have no signals. */
+  readonly handshakeOnly?: readonly string[]
   /** Absent if flows were not read. */
   readonly failures?: readonly RecordedFailure[] | undefined
 }

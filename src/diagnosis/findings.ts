@@ -14,6 +14,17 @@ export const diagnosisFindings = {
       'Connections work, but one backend is much slower than the others or gets nearly all traffic, or at least 2% of the segments are retransmitted. Packet loss is an error.',
     fix: 'Check the named pod, or the network between the named nodes.',
   },
+  'flow.handshakes-only': {
+    severity: 'info',
+    meaning:
+      'Some flows come from an older agent, from Hubble, or from a node whose network plugin bypasses the capture hook. They show only whether connections open.',
+    fix: 'Upgrade older agents. With Hubble or such a plugin, use the metrics of the applications for the rest.',
+  },
+  'flow.not-listening': {
+    severity: 'warning',
+    meaning: 'A ready endpoint has listening sockets, but none that accepts connections on the target port.',
+    fix: 'Correct the targetPort, or the address and port that the program listens on.',
+  },
   'flow.rollout': {
     severity: 'warning',
     meaning: 'Connections to a Service failed only at pods that were starting or terminating.',

@@ -61,7 +61,7 @@ export function assessHealth({ failures, opened, endsBySilence }: Observations, 
   if (lastFailure === undefined)
     return { state: 'healthy', attempts: countOf(opened), failed: 0, failures: {}, since: now, lastFailure: 0 }
   const pause = Math.max(minPauseMicros, pauseIntervals * recentInterval(newestFirst))
-  const run = latestRun(newestFirst, Math.max(3 * minPauseMicros, 2 * pause))
+  const run = latestRun(newestFirst, 1.5 * pause)
   const since = run.reduce((time, { first }) => Math.min(time, first), lastFailure)
   const failed = countOf(run)
   const unopened = run.filter(({ kind }) => isHandshakeFailure(kind))

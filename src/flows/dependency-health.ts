@@ -74,11 +74,12 @@ export type Measure = {
 const maxBackends = 20
 const longStallMicros = 10 * microsPerSecond
 
-/** Returns undefined for a healthy dependency. */
-export function assessDependency(flows: DependencyFlows, now: Instant): AssessedDependency | undefined {
+/** Returns undefined for a healthy dependency. `isGone` means that the pod which recorded the failures was deleted. */
+export function assessDependency(flows: DependencyFlows, now: Instant, isGone = false): AssessedDependency | undefined {
   const assess = (measure: Measure): Health => {
     const failures = measure.histories.flatMap(measure.failures)
     const endsBySilence =
+      isGone ||
       flows.own[0].flow.outcome?.kind === 'rejected' ||
       failures.every(({ kind }) => ['unresolved', 'stalled', 'slow', 'lossy'].includes(kind))
     return assessHealth({ failures, opened: measure.histories.flatMap(measure.opened), endsBySilence }, now)
@@ -115,7 +116,10 @@ function failureMeasure({ own, atServers }: DependencyFlows): Measure {
     return failed >= minRepeats && failed >= attempts * (isPublic ? 0.5 : 0.01) ? kind : []
   })
   // The client's timeouts are the same connections as the server's stalls.
-  const counted = stalled.size > 0 && kinds.includes('stalled') ? kinds.filter((kind) => kind !== 'timeout') : kinds
+  const counted =
+    stalled.size > 0 && kinds.includes('stalled')
+      ? kinds.filter((kind) => kind !== 'timeout' && kind !== 'closed')
+      : kinds
   return {
     histories,
     failures: (history) => all(history).filter(({ kind }) => counted.includes(kind)),

@@ -97,11 +97,14 @@ function serverRecords(
   const called = new Set(calls.map(({ flow }) => serverEndpointOf(flow)))
   const refused = calls.find(({ flow }) => flow.detail?.failure === 'refused' && serverAddressOf(flow) === undefined)
   const { namespace, name, labels: selector } = refused?.flow.peer ?? {}
-  // If the client also fails at another port of the Service, a refusal can belong to either port.
-  const isCertain = !allRefused.some(({ flow }) => flow.peer?.name === name && flow.peerPort !== refused?.flow.peerPort)
+  const targetPorts = new Set(calls.flatMap(({ flow }) => flow.detail?.backend?.port ?? []))
+  // Without a success that shows the target port, a refusal can belong to any failing port of the Service.
+  const hasOtherPort = allRefused.some(
+    ({ flow }) => flow.peer?.name === name && flow.peerPort !== refused?.flow.peerPort,
+  )
   const direct = new Set(allRefused.map(({ flow }) => serverEndpointOf(flow)))
   const isRefusingBackend = (flow: StoredFlow): boolean =>
-    isCertain &&
+    (!hasOtherPort || targetPorts.has(flow.ownPort ?? 0)) &&
     flow.detail?.failure === 'refused' &&
     flow.pod.namespace === namespace &&
     Object.keys(selector ?? {}).length > 0 &&

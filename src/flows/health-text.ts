@@ -1,7 +1,9 @@
 /** The health of a dependency in words, for every command and view. */
-import { joinWithLimit } from '#base/text'
+import { joinWithLimit, pluralize } from '#base/text'
 import type { FailureKind } from './assess-health'
 import type { DependencyHealth } from './dependency-health'
+import { failuresOfSignals } from './flow-history'
+import type { FlowSignals } from './flow-signals'
 
 const verbs: Readonly<Record<FailureKind, string>> = {
   denied: 'denied',
@@ -39,6 +41,34 @@ function printOutlier({ outlier, backends, kind, failed }: DependencyHealth): st
   const noun = outlier.kind === 'node' ? 'node' : isPod ? 'pod' : 'server'
   const preposition = outlier.kind !== 'backend' ? 'from' : kind === 'refused' || kind === 'closed' ? 'by' : 'at'
   return `, ${extent} ${preposition} ${noun}${names.length > 1 ? 's' : ''} ${joinWithLimit(names, 3)}`
+}
+
+/** Says what the flows of older agents, of Hubble and of plugins that bypass the capture hook cannot show. */
+export function handshakeOnlyNote(nodes: readonly string[], namesNodes = true): readonly string[] {
+  if (nodes.length === 0) return []
+  const where = `${pluralize(nodes.length, 'node')}${namesNodes ? ` (${joinWithLimit(nodes, 3)})` : ''}`
+  return [`only handshakes are recorded on ${where}, so resets, timeouts, stalls and packet loss there are not seen`]
+}
+
+/** The mean times of a flow, and its signals that are worth a look. */
+export function printSignals(signals: FlowSignals): readonly string[] {
+  const {
+    handshakes,
+    handshakeMicros = 0,
+    responses,
+    responseMicros = 0,
+    retransmits,
+    segments = 0,
+    serverResets,
+  } = signals
+  return [
+    handshakes ? `handshake ${printMicros(handshakeMicros / handshakes)}` : '',
+    responses ? `first response ${printMicros(responseMicros / responses)}` : '',
+    retransmits ? `${retransmits} of ${segments} ${verbs.lossy}` : '',
+    ...failuresOfSignals(signals).map(([kind, count]) => `${count} ${verbs[kind]}`),
+    serverResets ? `${serverResets} reset by the server` : '',
+    signals.clientResets ? `${signals.clientResets} reset by the client` : '',
+  ].filter(Boolean)
 }
 
 export function printMicros(micros: number): string {

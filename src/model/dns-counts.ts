@@ -6,6 +6,9 @@ export const latencyBoundsMs = [1, 5, 25, 100, 250, 1000] as const
 /** The code of a query that got no response. */
 export const timeoutResponseCode = 'TIMEOUT'
 
+/** The codes that show a failure of the server. */
+export const serverFailureCodes: readonly string[] = ['SERVFAIL', 'REFUSED', timeoutResponseCode]
+
 export type DnsCounts = {
   /** The number of responses for each response code, such as `NXDOMAIN`. */
   readonly codes: Record<string, number>
@@ -21,7 +24,7 @@ export type WorkloadDns = DnsCounts & {
 }
 
 /** `address` is the server after DNAT. */
-export type ServerDns = DnsCounts & { readonly address: string }
+export type ServerDns = DnsCounts & { readonly address: string; secondsSinceFailure?: number }
 
 export type DnsReport = {
   readonly seconds: number
@@ -56,8 +59,10 @@ export function mergeDnsReports(reports: readonly DnsReport[]): Omit<DnsReport, 
       workloads.set(key, total)
     }
     for (const one of report.servers) {
-      const total = servers.get(one.address) ?? { address: one.address, ...emptyDnsCounts() }
+      const total: ServerDns = servers.get(one.address) ?? { address: one.address, ...emptyDnsCounts() }
       addDnsCounts(total, one)
+      if (Number.isFinite(one.secondsSinceFailure))
+        total.secondsSinceFailure = Math.min(...[total, one].flatMap(({ secondsSinceFailure: age }) => age ?? []))
       servers.set(one.address, total)
     }
   }

@@ -15,7 +15,7 @@ export type NodeSnapshot = {
 
 /** A request selects what to read. It cannot name a program, an argument or a path. */
 export type SnapshotRequest = {
-  /** Also list the conntrack entries whose original destination is one of these IPs. */
+  /** Also list the conntrack entries whose original destination is one of these IPs, and the listeners of the pods among them. */
   readonly addresses?: readonly string[]
   /** Also dump Cilium's pinned maps. */
   readonly maps?: boolean
@@ -44,6 +44,7 @@ export type SnapshotPartName =
   | 'conntrack-stats'
   | 'conntrack'
   | 'dns'
+  | 'listeners'
   | 'maps'
 
 /** The name of each dumped BPF map starts with this. */

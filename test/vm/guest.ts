@@ -9,6 +9,8 @@ import { createCaptureHealth } from '#capture/capture-health'
 import { createFlowBatch } from '#capture/flow-source'
 import { openPacketSource } from '#capture/packets/packet-source'
 import { createPodTable } from '#capture/pods/pod-table'
+import { createSocketReader } from '#capture/pods/socket-reader'
+import { addSignals, type FlowSignals } from '#flows/flow-signals'
 import { openBpf } from '#kernel/bpf/bpf-sys'
 
 const sh = (script: string): string => execSync(`set -e; ${script}`, { encoding: 'utf8', stdio: 'pipe' })
@@ -22,7 +24,9 @@ let isShaped = false
 sh(
   'ip link set lo up; echo 1 >/proc/sys/net/ipv4/ip_forward; ip link add vips type dummy; ip addr add 10.96.0.20/32 dev vips',
 )
+const sockets = createSocketReader(() => openBpf().native)
 const source = openPacketSource({
+  sockets,
   native: openBpf().native,
   mapEntries: 1024,
   pods,
@@ -96,6 +100,39 @@ await test('IPVS flows record their backend, and a request from the node has the
   assert.deepEqual(await flowsOf('', '10.96.0.20/80'), ['web INGRESS 192.168.88.2 10.244.0.3 ALLOW'])
 })
 
+await test('the listeners of a pod are read from outside its network namespace', async () => {
+  sh('ip -n web link set lo up')
+  const hidden = spawn('ip', ['netns', 'exec', 'web', 'busybox', 'httpd', '-f', '-p', '127.0.0.1:5432', '-h', '/run'])
+  while (!sh('ip netns exec web ss -ltn').includes(':5432')) await sleep(100)
+  const found = await sockets.listeners(['10.244.0.3']).finally(() => hidden.kill())
+  assert.deepEqual(found, [{ address: '10.244.0.3', ports: [8080], others: ['127.0.0.1:5432'] }])
+})
+
+await test('a request has a handshake time and a response time, and one without an acknowledgment stalls', async () => {
+  const clientSignals = async (): Promise<FlowSignals> => {
+    await source.collect(batch, false)
+    return batch.take().reduce((total, one) => addSignals(total, one.direction === 'EGRESS' ? one.signals : {}), {})
+  }
+  sh(`${inClient} bash -c 'exec 3<>/dev/tcp/10.244.0.3/8080; printf "GET / HTTP/1.0\\r\\n\\r\\n" >&3; cat <&3'`)
+  const { handshakes, responses } = await clientSignals()
+  assert.deepEqual([handshakes, responses], [1, 1])
+  sh(
+    `nft 'add table ip loss; add chain ip loss f { type filter hook forward priority 0; }; add rule ip loss f tcp flags psh drop'`,
+  )
+  const script = 'exec 3<>/dev/tcp/10.244.0.3/8080; printf GET >&3; exec sleep 100'
+  const client = spawn('ip', ['netns', 'exec', 'client', 'bash', '-c', script])
+  let stalledMicros = 0
+  for (let round = 0; round < 120 && stalledMicros < 10e6; round++) {
+    await sleep(500)
+    stalledMicros = (await clientSignals()).stalledMicros ?? 0
+  }
+  sh('nft delete table ip loss')
+  client.kill()
+  await sleep(1000)
+  await clientSignals()
+  assert.ok(stalledMicros >= 10e6)
+})
+
 await test('a flow in a conntrack zone records its backend, even if another tc filter accepts the packet first', async () => {
   sh(`nft 'add rule ip t c ct zone set 7; add chain ip t o { type filter hook output priority raw; }; add rule ip t o ct zone set 7'
     tc filter add dev client ingress prio 1 handle 1 bpf da bytecode '1,6 0 0 0'`)
@@ -121,3 +158,4 @@ await test('the TrafficPolicy programs load next to the capture programs, and de
 
 server.kill()
 source.close()
+sockets.close()

@@ -6,7 +6,7 @@ import {
   type DnsReport,
   latencyBoundsMs,
   type ServerDns,
-  timeoutResponseCode,
+  serverFailureCodes,
   type WorkloadDns,
 } from '#model/dns-counts'
 import { type NodeCode, type NodeFinding, nodeFindings } from './findings'
@@ -73,11 +73,13 @@ function serverHealth({ podsByIp }: PodNetwork, server: ServerDns): readonly Nod
     ],
   }
   const total = queriesOf(server)
-  const failed = sum(['SERVFAIL', 'REFUSED', timeoutResponseCode].map((code) => codes[code] ?? 0))
+  const failed = sum(serverFailureCodes.map((code) => codes[code] ?? 0))
   if (total < minQueries) return []
   if (failed >= Math.max(5, total * 0.05)) {
     const message = `DNS server ${address} failed or ignored ${failed} of ${total} recent queries (${percent(failed, total)})`
     const finding = dnsFinding('node.dns-backend-failing', { ...about, message })
+    if ((server.secondsSinceFailure ?? 0) > 60)
+      return [{ ...finding, severity: 'info', message: `${message}, but none in the last minute` }]
     return [failed * 2 < total ? { ...finding, severity: 'warning' } : finding]
   }
   const slow = sum(latency.slice(latencyBoundsMs.indexOf(slowMs) + 1))

@@ -63,6 +63,8 @@ export const helperNumbers = {
   tail_call: 12,
   skb_load_bytes: 26,
   skb_change_tail: 38,
+  sk_lookup_tcp: 84,
+  sk_release: 86,
   jiffies64: 118,
   ringbuf_reserve: 131,
   ringbuf_submit: 132,

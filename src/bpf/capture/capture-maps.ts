@@ -23,7 +23,21 @@ export const connectionActivityLayout = {
   firstSequence: 28,
   lastSequence: 32,
   isFirstFromPod: 36,
-  size: 40,
+  /** The first SYN-ACK, and the first data and FIN or RST in each direction: microseconds after `nanoseconds`, plus one. */
+  acceptedAfter: 40,
+  sentDataAfter: 44,
+  receivedDataAfter: 48,
+  sentEndAfter: 52,
+  receivedEndAfter: 56,
+  /** The pod's TCP data: where it starts and ends, its segments, and the payload size of the last one. */
+  dataSequence: 60,
+  nextSequence: 64,
+  segments: 68,
+  retransmits: 72,
+  segmentBytes: 76,
+  /** The last acknowledgment number that the pod received. */
+  acknowledged: 80,
+  size: 88,
 } as const
 
 /** Flag bits for the kinds of packet seen. The low byte of `flags` is for packets from the pod, and the next byte for packets to it. */

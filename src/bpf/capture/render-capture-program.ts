@@ -13,6 +13,7 @@ import {
   sampleCapacities,
   toPodBitShift,
 } from './capture-maps'
+import { trackSegment } from './track-segment'
 
 /** Registers that survive helper calls. */
 const skb = 6
@@ -20,7 +21,7 @@ const offset = 7
 const kinds = 8
 const scratch = 9
 
-const stack = { key: -48, activity: -88, header: -128, transport: -144 } as const
+const stack = { key: -48, header: -88, transport: -104, payloadBytes: -112, activity: -112 - activity.size } as const
 /** Fields of `struct __sk_buff`. */
 const skbFields = { length: 0, protocol: 16, interfaceIndex: 40, segments: 164 } as const
 const ethernetHeaderBytes = 14
@@ -35,7 +36,7 @@ export function renderCaptureProgram(side: 'from-pod' | 'to-pod'): BpfProgram {
   const context = { a, isFromPod: side === 'from-pod', done: a.newLabel('done') }
   const [ipv6, transport, sample] = [a.newLabel('ipv6'), a.newLabel('transport'), a.newLabel('sample')]
   a.mov(skb, reg(1))
-  for (let at: number = stack.transport; at < 0; at += 8) a.store('u64', frame, at, 0)
+  for (let at: number = stack.payloadBytes; at < 0; at += 8) a.store('u64', frame, at, 0)
   a.load('u32', 1, skb, skbFields.interfaceIndex)
   a.store('u32', frame, stack.key + captureKeyLayout.interfaceIndex, reg(1))
   a.mov(offset, ethernetHeaderBytes)
@@ -50,6 +51,7 @@ export function renderCaptureProgram(side: 'from-pod' | 'to-pod'): BpfProgram {
   a.place(transport)
   parseTransport(context, sample)
   countPacket(context)
+  trackTcp(context)
   skipUnlessDnsResponse(context)
   a.place(sample)
   copySample(context)
@@ -173,6 +175,7 @@ function classifySegment(context: Context, next: Label): void {
   const { a } = context
   const [fin, syn, rst, psh, ack] = [1, 2, 4, 8, 16]
   loadBytes(context, stack.transport, 16)
+  measurePayload(context)
   a.load('u8', 1, frame, stack.transport + 13)
   const mark = (flags: number, kind: number, isFinal: boolean): void => {
     const other = a.newLabel('other')
@@ -189,6 +192,33 @@ function classifySegment(context: Context, next: Label): void {
   a.alu('or', kinds, packetKindBits.established)
   mark(psh, packetKindBits.push, false)
   mark(fin, packetKindBits.finish, false)
+}
+
+/** A short IPv4 packet can carry Ethernet padding, so its own length applies. A very large one has a length of zero. */
+function measurePayload({ a }: Context): void {
+  const measured = a.newLabel('measured')
+  a.load('u32', 2, skb, skbFields.length)
+  a.load('u8', 1, frame, stack.key + captureKeyLayout.family)
+  a.jumpIf('ne', 1, 4, measured)
+  loadBigEndian16(a, stack.header + 2)
+  a.jumpIf('eq', 1, 0, measured)
+  a.mov(2, reg(1))
+  a.alu('add', 2, ethernetHeaderBytes)
+  a.place(measured)
+  a.alu('sub', 2, reg(offset))
+  a.load('u8', 1, frame, stack.transport + 12)
+  a.alu('rsh', 1, 4)
+  a.alu('lsh', 1, 2)
+  a.alu('sub', 2, reg(1))
+  a.store('u64', frame, stack.payloadBytes, reg(2))
+}
+
+function trackTcp({ a, isFromPod }: Context): void {
+  const other = a.newLabel('other')
+  a.jumpIf('ne', scratch, ipProtocols.tcp, other)
+  a.mov(scratch, reg(0))
+  trackSegment(a, isFromPod, { skb, kinds, entry: scratch, header: stack.transport, payloadBytes: stack.payloadBytes })
+  a.place(other)
 }
 
 function countPacket(context: Context): void {
@@ -258,6 +288,7 @@ function findEntryIn(context: Context, map: CaptureMapName, found: Label): void 
     a.jumpIf('ne', 0, 0, found)
   }
   lookUp()
+  for (let at = 8; at < activity.size; at += 8) a.store('u64', frame, stack.activity + at, 0)
   a.call('ktime_get_ns')
   a.store('u64', frame, stack.activity + activity.nanoseconds, reg(0))
   a.store('u32', frame, stack.activity + activity.isFirstFromPod, Number(isFromPod))

@@ -22,10 +22,20 @@ export async function readDependencies(
   const end = Math.min(until ?? clock.now(), clock.now())
   // A shorter range must not change the state, which depends on the intervals between earlier failures.
   const range = { since: Math.min(since ?? end, end - recentFailureMicros), until: until ?? end + recentFailureMicros }
-  return groupDependencies(await store.traffic.histories(range)).flatMap((flows) => {
-    const isWanted = flows.own.some(({ flow }) => matchesFlow({ terms }, flow))
-    return (isWanted && assessDependency(flows, end)) || []
-  })
+  const assessed: AssessedDependency[] = []
+  let lookups = 0
+  for (const flows of groupDependencies(await store.traffic.histories(range))) {
+    const one = flows.own.some(({ flow }) => matchesFlow({ terms }, flow)) ? assessDependency(flows, end) : undefined
+    if (one === undefined) continue
+    const { uid, workload } = one.flow.pod
+    const isSilent = isCurrent(one.health.state) && end - lastFailureOf(one) > deletionDelayMicros
+    // The next pod of a Job will fail in the same way.
+    const mayBeGone =
+      isSilent && uid !== null && workload?.kind.endsWith('Job') !== true && lookups++ < 5 * maxPodLookups
+    const diedAt = mayBeGone ? (await store.podByUid(uid))?.diedAt : undefined
+    assessed.push(((diedAt ?? end) < end && assessDependency(flows, end, true)) || one)
+  }
+  return assessed
 }
 
 /** For a view of any range: the dependencies whose last failure is both recent and within the range. */

@@ -15,6 +15,8 @@ const maxFailures = 50
 const maxRows = 5000
 /** Both agents wait 5 s for a reply before they report a failure. */
 const reportDelayMicros = 8 * microsPerSecond
+/** Agents update an open connection every 10 s. */
+const pinnedMicros = 30 * microsPerSecond
 /** The two ends record slightly different times for one connection. */
 const toleranceMicros = microsPerSecond / 2
 
@@ -48,6 +50,9 @@ export async function readFailures(broker: Broker, { since, until, to }: Range):
   for (const flow of newest.values())
     failures.push(await describeHandshake(broker, flow, dependencies.get(groupKeyOf(flow)), until))
   for (const { key } of later) failures.push(describeSignals(dependencies.get(key)))
+  if (until === undefined)
+    for (const flow of await broker.store.traffic.pinned({ terms, since: broker.clock.now() - pinnedMicros }))
+      failures.push(describePinned(flow))
   // Probes fail until a pod has started, so those that have ended are not worth a note.
   const known = failures.flatMap((one) => (one === undefined || (one.isFromOwnNode && one.isRecovered) ? [] : one))
   return known.filter((one) => !one.isRecovered || !known.some((other) => supersedes(other, one)))
@@ -57,7 +62,7 @@ export async function readFailures(broker: Broker, { since, until, to }: Range):
 function supersedes(current: RecordedFailure, ended: RecordedFailure): boolean {
   const keyOf = ({ source, destination, port, protocol, failure, name }: RecordedFailure): string =>
     [source, destination, port, protocol, failure === 'unresolved' && name].join()
-  return !current.isRecovered && keyOf(current) === keyOf(ended)
+  return !current.isRecovered && current.failure !== 'pinned' && keyOf(current) === keyOf(ended)
 }
 
 /** Describes the failure of a flow or of its dependency. Returns undefined if neither has one. */
@@ -104,6 +109,12 @@ function describeSignals(dependency: AssessedDependency | undefined): RecordedFa
   const { kind: failure, failed: count, lastFailure: lastSeen, state } = dependency.health
   const { health } = dependency
   return { ...ends, failure, count, lastSeen, arrival: 'unknown', isRecovered: !isCurrent(state), health }
+}
+
+function describePinned(flow: StoredFlow): RecordedFailure | undefined {
+  const ends = endsOf(flow)
+  const [count, lastSeen] = [flow.signals?.segments ?? 0, printInstant(flow.lastSeen)]
+  return ends && { ...ends, failure: 'pinned', count, lastSeen, arrival: 'unknown', isRecovered: false }
 }
 
 async function describeHandshake(

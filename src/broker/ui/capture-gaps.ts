@@ -11,6 +11,7 @@ type AgentCondition = {
   readonly isSilent: boolean
   readonly isDegraded: boolean
   readonly lost: number
+  readonly hasSignals: boolean
 }
 
 export async function readAgentConditions(broker: Broker): Promise<readonly AgentCondition[]> {
@@ -19,6 +20,7 @@ export async function readAgentConditions(broker: Broker): Promise<readonly Agen
     node: agent.node,
     isSilent: secondsSinceReport(agent, now) > silentAfterSeconds,
     isDegraded: agent.state.problems.length > 0 || agent.state.source === 'none',
+    hasSignals: agent.state.signals === true,
     lost: Object.entries(agent.state.lost).reduce(
       (sum, [reason, count]) => (lossReasonsWithoutLostFlows.includes(reason) ? sum : sum + count),
       0,

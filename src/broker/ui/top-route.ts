@@ -2,6 +2,7 @@
 import Type from 'typebox'
 import { Failure } from '#base/failure'
 import { createContext } from '#context/context'
+import { handshakeOnlyNote } from '#flows/health-text'
 import { clampTimesToRange, queryTop } from '#query/map/top-connections'
 import type { QueryParameters } from '#wire/flow-query'
 import { enumSchema } from '#wire/schema-parts'
@@ -10,7 +11,7 @@ import type { App } from '../app'
 import type { Broker } from '../broker'
 import { readDependenciesOfRange } from '../nodes/read-dependencies'
 import { flowParameters, readAccessConfig, strictQuerySchema } from '../routes/v1-parameters'
-import { readCaptureGaps } from './capture-gaps'
+import { readAgentConditions, readCaptureGaps } from './capture-gaps'
 import { directoryFor } from './map-route'
 import { readTrafficFilter } from './traffic-filter'
 import type { UiBackend } from './ui-backend'
@@ -38,18 +39,26 @@ export function addTopRoute(app: App, backend: UiBackend, broker: Broker): void 
     const filter = readTrafficFilter(others, broker, reply)
     if (filter === undefined) return reply
     const visible = caller?.namespaces
-    const [activity, dependencies, captureGaps] = await Promise.all([
+    const [activity, dependencies, agents, captureGaps] = await Promise.all([
       broker.store.traffic.activity(filter, broker.clock.now()),
       readDependenciesOfRange(broker, filter),
+      readAgentConditions(broker),
       readCaptureGaps(broker, visible === undefined),
     ])
     // A namespaced caller gets no cluster objects, because causes would reveal the policies of other namespaces.
     const context = visible === undefined ? backend.current().context : createContext({})
     const directory = await directoryFor(backend, activity.series, visible)
     const known = visible === undefined ? activity : clampTimesToRange(activity, broker.clock.now())
-    return {
-      ...queryTop(context, directory, { ...known, dependencies }, { by: by === 'connections' ? by : 'bytes', limit }),
-      captureGaps,
-    }
+    const top = queryTop(
+      context,
+      directory,
+      { ...known, dependencies },
+      { by: by === 'connections' ? by : 'bytes', limit },
+    )
+    const partial = agents.flatMap(({ node, hasSignals }) => (hasSignals ? [] : node))
+    const notes = handshakeOnlyNote(partial, visible === undefined).map(
+      (text) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`,
+    )
+    return { ...top, notes: [...top.notes, ...notes], captureGaps }
   })
 }

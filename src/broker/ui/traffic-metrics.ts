@@ -1,6 +1,9 @@
 /** Prometheus series by workload pair. They name workloads, so they have their own endpoint, which needs a read token. */
 import { Counter, Gauge, Registry } from 'prom-client'
 import Type from 'typebox'
+import type { FailureKind } from '#flows/assess-health'
+import { failuresOfSignals } from '#flows/flow-history'
+import { type SignalName, signalTable } from '#flows/flow-signals'
 import { explainFailure } from '#query/map/connection-policies'
 import type { MapNode } from '#query/map/network-map'
 import { type ActivitySeries, mapNodesOfTotal } from '#query/map/top-connections'
@@ -17,6 +20,21 @@ const maxFailingPairs = 2000
 const idleMicros = 6 * 3_600_000_000
 const pairLabels = ['source_namespace', 'source', 'destination_namespace', 'destination', 'reporter']
 const overflow = { source_namespace: '', source: '(other)', destination_namespace: '', destination: '(other)' }
+
+const signalMetrics: Readonly<Record<string, { readonly signal: SignalName; readonly scale: number }>> = {
+  handshakes: { signal: 'handshakes', scale: 1 },
+  handshake_seconds: { signal: 'handshakeMicros', scale: 1e-6 },
+  first_responses: { signal: 'responses', scale: 1 },
+  first_response_seconds: { signal: 'responseMicros', scale: 1e-6 },
+  slow_responses: { signal: 'slowResponses', scale: 1 },
+  segments: { signal: 'segments', scale: 1 },
+  retransmits: { signal: 'retransmits', scale: 1 },
+  unresolved_lookups: { signal: 'unresolved', scale: 1 },
+}
+
+/** A DNS server has not failed when a name does not exist, nor has a server when an external client goes away. */
+const isFailureOfPair = (cause: FailureKind, { isIngress, peer }: ActivitySeries): boolean =>
+  cause !== 'unresolved' && (!isIngress || peer.kind === 'pod' || cause === 'timeout')
 
 export function addTrafficMetrics(app: App, backend: UiBackend, broker: Broker): void {
   let registry: Registry | undefined
@@ -48,7 +66,17 @@ function startCounting(backend: UiBackend, broker: Broker): Registry {
     )
   const connections = counter('connections', 'Connection attempts, including failed ones.', maxPairs)
   const bytes = counter('bytes', 'IP bytes in both directions.', maxPairs)
-  const failures = counter('failures', 'Failed connection attempts, by cause.', maxFailingPairs, ['cause'])
+  const failures = counter(
+    'failures',
+    'Connections that did not open or failed afterwards, by cause.',
+    maxFailingPairs,
+    ['cause'],
+  )
+  const measures = Object.entries(signalMetrics).map(([name, { signal, scale }]) => ({
+    signal,
+    scale,
+    counter: counter(name, `${signalTable[signal].meaning}.`, maxPairs),
+  }))
   new Gauge({
     name: 'portolan_traffic_node_observed',
     help: '1 if the agent of the node reports and its capture is complete.',
@@ -63,7 +91,8 @@ function startCounting(backend: UiBackend, broker: Broker): Registry {
   const count = async (added: readonly ActivitySeries[]): Promise<void> => {
     const directory = await directoryFor(backend, added, undefined)
     const now = broker.clock.now()
-    for (const one of [connections, bytes, failures]) one.expire(now - idleMicros)
+    for (const one of [connections, bytes, failures, ...measures.map((measure) => measure.counter)])
+      one.expire(now - idleMicros)
     for (const series of added) {
       const ends = mapNodesOfTotal(series, directory)
       const labels = {
@@ -73,6 +102,11 @@ function startCounting(backend: UiBackend, broker: Broker): Registry {
       }
       connections.add(labels, series.connections, now)
       if (series.bytes !== null) bytes.add(labels, series.bytes, now)
+      const { signals } = series
+      for (const { signal, scale, counter } of measures)
+        if (signals?.[signal] !== undefined) counter.add(labels, signals[signal] * scale, now)
+      for (const [cause, count] of failuresOfSignals(signals ?? {}))
+        if (count > 0 && isFailureOfPair(cause, series)) failures.add({ ...labels, cause }, count, now)
       if (!series.isDropped) continue
       const { cause } = explainFailure(backend.current().context, {
         ...ends,

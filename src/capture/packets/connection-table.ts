@@ -15,6 +15,7 @@ import {
   isEcho,
   newConnection,
 } from './connection'
+import { addProgress } from './tcp-progress'
 
 export type ConnectionTable = {
   /** Connections with something to report. The reporter removes them. */
@@ -89,6 +90,10 @@ export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable 
       }
       // Traffic in both directions after a denial means that the policy changed.
       if ((flags & bothWays) === bothWays && connection.reported?.failure === 'denied') connection.denial = undefined
+      if (opens > 1 || (opens > 0 && isReused && activity.isFirstFromPod !== known.isFirstFromPod))
+        connection.tcp = undefined
+      if (connection.tcp !== undefined) addProgress(connection.tcp, activity, Math.round(time - connection.startedAt))
+      connection.interfaceIndex = activity.interfaceIndex
       connection.flags |= flags
       connection.packets += activity.packets
       connection.bytes += activity.bytes

@@ -6,6 +6,7 @@ import type { FlowFailure } from '#flows/flow-detail'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { ConntrackResult } from '#kernel/capture/conntrack'
 import type { PodInterface, PodIpClaim } from '../pods/pod-table'
+import { newTcpProgress, type TcpProgress } from './tcp-progress'
 
 export type ConnectionOutcome = {
   readonly decision: 'ALLOW' | 'DROP' | 'AUDIT'
@@ -21,6 +22,7 @@ export type Connection = {
   readonly isFirstFromPod: boolean
   /** The pod's interface. Undefined if only the enforcement programs saw the connection. */
   link: PodInterface | undefined
+  interfaceIndex: number
   lastAt: Instant
   flags: number
   lastSequence: number | undefined
@@ -28,6 +30,10 @@ export type Connection = {
   opens: number
   packets: number
   bytes: number
+  /** Undefined for other protocols, and if the ports were reused too fast to tell the connections apart. */
+  tcp: TcpProgress | undefined
+  /** The connection got no reply, and the node's conntrack never confirmed it. */
+  isDroppedOnNode: boolean
   conntrack: ConntrackResult | undefined
   icmpError: ConnectionOutcome | undefined
   denial: ConnectionOutcome | undefined
@@ -65,12 +71,15 @@ export function newConnection(tuple: PackedTuple, startedAt: Instant, isFirstFro
     startedAt,
     isFirstFromPod,
     link: undefined,
+    interfaceIndex: 0,
     lastAt: startedAt,
     flags: 0,
     lastSequence: undefined,
     opens: 1,
     packets: 0,
     bytes: 0,
+    tcp: tupleProtocol(tuple) === ipProtocols.tcp ? newTcpProgress() : undefined,
+    isDroppedOnNode: false,
     conntrack: undefined,
     icmpError: undefined,
     denial: undefined,

@@ -12,31 +12,29 @@ import {
   latencyBoundsMs,
   mergeDnsReports,
   type ServerDns,
+  serverFailureCodes,
   timeoutResponseCode,
   type WorkloadDns,
 } from '#model/dns-counts'
+import type { FlowBatch } from '../flow-source'
 import type { PodIpClaim } from '../pods/pod-table'
 import type { Connection } from './connection'
+import { createUnresolvedNames, type DnsResult } from './unresolved-names'
 
 export type DnsCounter = {
   /** `segment` starts at the UDP or TCP header. */
   readonly addResponse: (connection: Connection, segment: Buffer, time: Instant) => void
   /** Counts a reported connection if it is a query that got no response. */
   readonly addReported: (connection: Connection) => void
-  /** Counts the responses whose pod is known by now. */
-  readonly flush: (now: Instant) => void
+  /** Counts the responses whose pod is known by now, and reports the names that do not resolve. */
+  readonly flush: (now: Instant, batch: FlowBatch) => void
   /** The DNS response counts of the last five minutes. */
   readonly recent: (now: Instant) => DnsReport
   /** The DNS response counts since the agent started. */
   readonly totals: () => readonly WorkloadDns[]
 }
 
-type Response = {
-  readonly connection: Connection
-  readonly code: string
-  readonly name: string
-  readonly latencyMs: number | undefined
-}
+type Response = DnsResult & { readonly latencyMs: number | undefined }
 type Minute = { readonly workloads: Map<string, WorkloadDns>; readonly servers: Map<string, ServerDns> }
 
 const codeNames = ['NOERROR', 'FORMERR', 'SERVFAIL', 'NXDOMAIN', 'NOTIMP', 'REFUSED']
@@ -50,9 +48,19 @@ export function createDnsCounter(): DnsCounter {
   const totals = new LRUCache<string, WorkloadDns>({ max: limits.keys })
   /** The names for which each pod recently got NXDOMAIN. */
   const missed = new WeakMap<PodIpClaim, string[]>()
+  const unresolved = createUnresolvedNames()
+  /** The pods that serve DNS. They forward the failed lookups of their clients. */
+  const forwarders = new WeakSet<PodIpClaim>()
+  /** When each server last failed. */
+  const lastFailures = new LRUCache<string, Instant>({ max: limits.keys })
   let pending: Response[] = []
 
-  function count({ connection, code, name, latencyMs }: Response, owner: PodIpClaim, minute: Minute): void {
+  function count(
+    { connection, code, name, latencyMs }: Response,
+    owner: PodIpClaim,
+    minute: Minute,
+    now: Instant,
+  ): void {
     const { namespace } = owner.pod
     const workload = owner.pod.workload() ?? { kind: 'Pod', name: owner.pod.name }
     const key = `${namespace}/${workload.kind}/${workload.name}`
@@ -67,11 +75,12 @@ export function createDnsCounter(): DnsCounter {
     const address = (typeof conntrack === 'object' && conntrack.dnat?.backend.address) || tupleAddress(tuple, 'remote')
     const recent = entryOf(minute.workloads, key, create)
     if (!totals.has(key)) totals.set(key, create())
-    for (const counts of [
-      recent,
-      totals.get(key),
-      entryOf(minute.servers, address, () => ({ address, ...emptyDnsCounts() })),
-    ])
+    // A query that the client's node dropped says nothing about the server.
+    const server = connection.isDroppedOnNode
+      ? undefined
+      : entryOf(minute.servers, address, () => ({ address, ...emptyDnsCounts() }))
+    if (server !== undefined && serverFailureCodes.includes(code)) lastFailures.set(address, now)
+    for (const counts of [recent, totals.get(key), server])
       if (counts !== undefined) addResponse(counts, code, latencyMs)
     const names = missed.get(owner) ?? []
     if (code === 'NXDOMAIN') {
@@ -103,23 +112,30 @@ export function createDnsCounter(): DnsCounter {
       const latencyMs = connection.hasDnsResult ? undefined : Math.max(0, time - connection.startedAt) / 1000
       connection.hasDnsResult = true
       const code = codeNames[(segment[start + 3] ?? 0) & 0xf] ?? 'OTHER'
-      add({ connection, code, name: questionName(segment, start + headerBytes), latencyMs })
+      const name = questionName(segment, start + headerBytes)
+      const typeAt = start + headerBytes + name.length + 2
+      add({ connection, code, name, type: ((segment[typeAt] ?? 0) << 8) | (segment[typeAt + 1] ?? 0), latencyMs })
     },
     addReported(connection) {
-      const { reported, tuple, isFirstFromPod, hasDnsResult } = connection
+      const { reported, tuple, isFirstFromPod, hasDnsResult, owner } = connection
+      if (owner !== undefined && !isFirstFromPod && tuplePort(tuple, 'local') === 53) forwarders.add(owner)
       if (reported?.failure === undefined || reported.failure === 'denied' || hasDnsResult) return
       if (!isFirstFromPod || tuplePort(tuple, 'remote') !== 53) return
       connection.hasDnsResult = true
-      add({ connection, code: timeoutResponseCode, name: '', latencyMs: undefined })
+      add({ connection, code: timeoutResponseCode, name: '', type: 0, latencyMs: undefined })
     },
-    flush(now) {
+    flush(now, batch) {
+      unresolved.report(batch, now)
       if (pending.length === 0) return
       const minute = minutes.get(minuteOf(now)) ?? { workloads: new Map(), servers: new Map() }
       minutes.set(minuteOf(now), minute)
       for (const old of minutes.keys()) if (old <= minuteOf(now) - keptMinutes) minutes.delete(old)
       pending = pending.filter((response) => {
         const { owner, reported, startedAt } = response.connection
-        if (owner !== undefined) count(response, owner, minute)
+        if (owner !== undefined) {
+          count(response, owner, minute, now)
+          if (!forwarders.has(owner)) unresolved.add(response, owner, now)
+        }
         return owner === undefined && reported === undefined && now - startedAt < minuteMicros
       })
     },
@@ -130,7 +146,14 @@ export function createDnsCounter(): DnsCounter {
         workloads: [...workloads.values()],
         servers: [...servers.values()],
       }))
-      return { seconds: keptMinutes * 60, ...mergeDnsReports(reports) }
+      const { workloads, servers } = mergeDnsReports(reports)
+      const withAge = (server: ServerDns): ServerDns => {
+        const last = lastFailures.get(server.address)
+        return last === undefined
+          ? server
+          : { ...server, secondsSinceFailure: Math.round((now - last) / microsPerSecond) }
+      }
+      return { seconds: keptMinutes * 60, workloads, servers: servers.map(withAge) }
     },
     totals: () => [...totals.values()],
   }

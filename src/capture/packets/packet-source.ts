@@ -12,6 +12,7 @@ import type { CaptureClock } from '../capture-clock'
 import type { CaptureHealth } from '../capture-health'
 import type { FlowSource } from '../flow-source'
 import type { PodTable } from '../pods/pod-table'
+import type { SocketReader } from '../pods/socket-reader'
 import { type Connection, connectionOutcomes, directionOf, isEcho } from './connection'
 import { createConnectionTable } from './connection-table'
 import type { DnsCounter } from './dns-counter'
@@ -34,6 +35,7 @@ export type PacketSourceOptions = {
   readonly mayShapeTraffic: () => boolean
   readonly denials: DenialSource | undefined
   readonly dns?: DnsCounter
+  readonly sockets: SocketReader
 }
 
 const expiryIntervalMicros = 2 * microsPerSecond
@@ -47,6 +49,7 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
   const report = createConnectionReporter(options.pods, names, health, {
     isBypassed: interfaces.isBypassed,
     addresses: options.nodeAddresses,
+    sockets: options.sockets,
   })
   const earlierLostDenials = denials?.lostDenials() ?? 0
   let conntrack: Conntrack | undefined
@@ -123,7 +126,7 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
         if (report(connection, pass)) dns?.addReported(connection)
         else table.active.add(connection)
       }
-      dns?.flush(now)
+      dns?.flush(now, batch)
       if (now - expiredAt > expiryIntervalMicros) {
         table.expire(now)
         expiredAt = now
@@ -135,6 +138,7 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
       hook: tap.attachment,
       uncaptured: interfaces.uncaptured(),
       repliesBypassHook: interfaces.isBypassed(),
+      signals: !interfaces.isBypassed(),
     }),
     interfaceCount: interfaces.count,
     close() {

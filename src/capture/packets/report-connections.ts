@@ -3,10 +3,12 @@ import { LRUCache } from 'lru-cache'
 import { ipProtocols, packetKindBits } from '#bpf/capture/capture-maps'
 import { tupleAddress, tupleProtocol } from '#bpf/capture/tuple'
 import type { Direction } from '#flows/flow'
+import type { FlowSignals } from '#flows/flow-signals'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { CaptureHealth } from '../capture-health'
 import type { FlowBatch, FlowObservation } from '../flow-source'
 import type { PodIpClaim, PodTable } from '../pods/pod-table'
+import type { SocketReader } from '../pods/socket-reader'
 import {
   type Connection,
   type ConnectionOutcome,
@@ -19,12 +21,17 @@ import {
   isLatePacket,
   serverPort,
 } from './connection'
+import { createSignalCounter } from './count-signals'
 import type { DnsNames } from './dns-names'
 
 export type ReportCycle = { readonly batch: FlowBatch; readonly now: Instant; readonly isFinal: boolean }
 
 /** `isBypassed`: the network plugin can deliver replies without passing the capture hook. */
-type ReportingNode = { readonly isBypassed: () => boolean; readonly addresses: () => readonly string[] }
+type ReportingNode = {
+  readonly isBypassed: () => boolean
+  readonly addresses: () => readonly string[]
+  readonly sockets?: Pick<SocketReader, 'isOpen' | 'noteRefusal'>
+}
 
 const ownerTimeoutMicros = 120 * microsPerSecond
 const updateIntervalMicros = 10 * microsPerSecond
@@ -45,6 +52,7 @@ export function createConnectionReporter(
   const failures = new LRUCache<string, FailureEvidence & { readonly outcome: ConnectionOutcome }>({ max: 4096 })
   /** Counts the answered connections with and without a conntrack entry. */
   const answered = { tracked: 0, untracked: 0 }
+  const counter = createSignalCounter(({ interfaceIndex, tuple }) => node.sockets?.isOpen(interfaceIndex, tuple))
 
   function decide(connection: Connection, direction: Direction, now: Instant): ConnectionOutcome | 'waiting' {
     const { tuple, conntrack, reported, startedAt, failure } = connection
@@ -71,16 +79,35 @@ export function createConnectionReporter(
     }
     // A TCP client's ACK proves that the server answered, even if the reply was not captured. UDP has no such evidence.
     const mayBeAnswered = node.isBypassed() && direction === 'EGRESS' && tupleProtocol(tuple) !== ipProtocols.tcp
+    // conntrack confirms an entry only for a packet that passed the node's firewall.
+    connection.isDroppedOnNode =
+      !mayBeAnswered && direction === 'EGRESS' && conntrack === 'absent' && answered.tracked > 20 * answered.untracked
     if (outcome === 'silent' && !mayBeAnswered) return connectionOutcomes.unanswered
     // ICMP errors and denial events are rate limited, so most datagrams to a closed port get neither.
     if (recent !== undefined && startedAt - recent.at < failureRetentionMicros) {
       connection.failure = recent
       return recent.outcome
     }
-    // conntrack confirms an entry only for a packet that passed the node's firewall.
-    const isDropped =
-      !mayBeAnswered && direction === 'EGRESS' && conntrack === 'absent' && answered.tracked > 20 * answered.untracked
-    return isDropped ? connectionOutcomes.unanswered : (connection.denial ?? connectionOutcomes.allowed)
+    return connection.isDroppedOnNode
+      ? connectionOutcomes.unanswered
+      : (connection.denial ?? connectionOutcomes.allowed)
+  }
+
+  function signalsOf(
+    connection: Connection,
+    direction: Direction,
+    outcome: ConnectionOutcome,
+    now: Instant,
+  ): FlowSignals | undefined {
+    if (outcome.decision === 'DROP')
+      return connection.isDroppedOnNode && outcome.failure === 'unanswered' && connection.opens > 0
+        ? { droppedOnNode: connection.opens }
+        : undefined
+    // Without the packets of both directions, every connection would seem to get no response.
+    if (connection.tcp === undefined || node.isBypassed()) return undefined
+    const signals: FlowSignals = {}
+    counter.count(connection, direction, now, signals)
+    return signals
   }
 
   function abandon(connection: Connection, reason: 'unknown_pod' | 'unknown_direction'): true {
@@ -105,14 +132,19 @@ export function createConnectionReporter(
     const outcome = decide(connection, direction, now)
     if (outcome === 'waiting') return false
     const isSame = reported?.decision === outcome.decision && reported.failure === outcome.failure
-    if (isSame && !isFinal && !isClosed(connection) && now - connection.reportedAt < updateIntervalMicros) return false
+    const isDue = !isSame || isFinal || isClosed(connection) || now - connection.reportedAt >= updateIntervalMicros
+    if (!isDue && !counter.isUrgent(connection)) return false
+    const signals = signalsOf(connection, direction, outcome, now)
     if (reported === undefined && direction === 'EGRESS') connection.dnsName = names.nameOf(connection)
-    const time = reported === undefined ? startedAt : connection.lastAt
+    // A stall or an overdue response goes on without packets.
+    const isOngoing = signals?.stalledMicros !== undefined || connection.packets === 0
+    const time = reported === undefined ? startedAt : isOngoing && connection.tcp ? now : connection.lastAt
+    if (direction === 'INGRESS' && outcome.failure === 'refused' && connection.tcp) node.sockets?.noteRefusal(address)
     // The map is built from hourly counts, so a long connection counts once in each hour with traffic.
     const isNewHour = Math.floor(time / hourMicros) !== Math.floor(connection.reportedAt / hourMicros)
     if (!isSame || isNewHour) connection.opens = Math.max(1, connection.opens)
     const podAddress = owner.pod.addresses.includes(address) ? address : (owner.pod.addresses[0] ?? address)
-    const flow = observe(connection, { owner, address: podAddress, direction, outcome, time })
+    const flow = observe(connection, { owner, address: podAddress, direction, outcome, time, signals })
     // IPVS makes each ClusterIP a local address, so the node's own requests to a Service come from that address.
     const isFromNode = direction === 'INGRESS' && flow.peer === flow.service?.address
     const nodeAddress = isFromNode
@@ -122,7 +154,7 @@ export function createConnectionReporter(
     connection.reported = outcome
     connection.reportedAt = time
     connection.opens = connection.packets = connection.bytes = 0
-    return true
+    return isFinal || outcome.decision === 'DROP' || !counter.isWaiting(connection, direction)
   }
 }
 
@@ -132,11 +164,12 @@ type Facts = {
   readonly direction: Direction
   readonly outcome: ConnectionOutcome
   readonly time: Instant
+  readonly signals: FlowSignals | undefined
 }
 
 function observe(
   connection: Connection,
-  { owner: { pod }, address, direction, outcome, time }: Facts,
+  { owner: { pod }, address, direction, outcome, time, signals }: Facts,
 ): FlowObservation {
   const { tuple, conntrack } = connection
   const entry =
@@ -158,5 +191,6 @@ function observe(
     openedAt: connection.reported === undefined ? undefined : connection.startedAt,
     packets: connection.packets,
     bytes: connection.bytes,
+    signals,
   }
 }

@@ -1,12 +1,13 @@
 /** Reports faults in node state, and recorded failures. A recorded failure joins the finding that causes it. */
 import { nodeFindings } from '#analysis/node/findings'
 import type { ExplainFinding } from '#analysis/service/explanation'
-import { diagnosisFindings } from '#diagnosis/findings'
+import { diagnosisFinding, diagnosisFindings } from '#diagnosis/findings'
 import { checkNodes, dnsFindings } from '#diagnosis/node/check-nodes'
 import { type CausedFinding, failureFinding } from '#diagnosis/node/failure-finding'
-import { ipOfEndpoint } from '#diagnosis/node/failure-service'
+import { ipOfEndpoint, recordedFailuresOf } from '#diagnosis/node/failure-service'
 import { nodeStateOf } from '#diagnosis/node/node-state'
 import { unenforcedDenials } from '#diagnosis/node/unenforced-denials'
+import { handshakeOnlyNote } from '#flows/health-text'
 import { type Fault, faultOf } from '../fault'
 import type { Rule } from '../rule'
 import { isInScope } from '../scope'
@@ -23,7 +24,7 @@ export const nodesRule: Rule = {
     const ofNodes = yield* checkNodes(context, services)
     yield* ofNodes.map(faultOf)
     const causes = [...ofNodes, ...earlier]
-    const failures = context.nodes?.failures?.filter(({ pod }) => isInScope(scope, pod?.split('/')[0])) ?? []
+    const failures = recordedFailuresOf(context)?.filter(({ pod }) => isInScope(scope, pod?.split('/')[0])) ?? []
     /** By the name of a DNS pod: the cause of a failed connection to it. */
     const failedLookups = new Map<string | undefined, ExplainFinding>()
     for (const [index, failure] of failures.entries()) {
@@ -33,8 +34,11 @@ export const nodesRule: Rule = {
       const server = nodeStateOf(context).network.podsByIp.get(
         ipOfEndpoint(failure.backend ?? '') ?? failure.destination,
       )
-      if (failure.port === 53 && finding.severity === 'error') failedLookups.set(server?.name, cause ?? finding)
+      if (failure.port === 53 && failure.failure !== 'unresolved' && finding.severity === 'error')
+        failedLookups.set(server?.name, cause ?? finding)
     }
+    for (const message of context.nodes?.failures ? handshakeOnlyNote(context.nodes.handshakeOnly ?? []) : [])
+      yield faultOf(diagnosisFinding('flow.handshakes-only', { message }))
     for (const finding of dnsFindings(context)) {
       const { code, object } = finding
       const explainedBy = failedLookups.get(`${object?.namespace}/${object?.name}`)

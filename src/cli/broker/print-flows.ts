@@ -1,6 +1,7 @@
 /** Prints flows as a table of source, destination, port and verdict. */
 import { printEndpoint } from '#base/ip'
 import { type TableLayout, type TerminalStyle, tableLayout } from '#base/terminal'
+import { printSignals } from '#flows/health-text'
 import type { FlowRecord } from '#wire/flow-record'
 import { ownerName, rejectionReasonTexts } from '#wire/owner-record'
 
@@ -109,6 +110,8 @@ function notesOf(flow: FlowRecord): string {
     rule,
     service?.name && peer.kind !== 'service' && `via Service ${service.namespace}/${service.name}`,
     direction === 'EGRESS' && backend && `backend ${printEndpoint(backend.name ?? backend.address, backend.port)}`,
+    flow.lookup && `cannot resolve ${flow.lookup}`,
+    ...printSignals(flow.signals ?? {}),
     !peer.dnsName && whyUnnamed(flow),
   ]
   return notes.filter(Boolean).join('; ')

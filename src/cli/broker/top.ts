@@ -109,7 +109,7 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
     ...[...top.captureGaps, ...top.notes].map((note) => `Note   ${note}`),
   ]
   return [
-    wrapProse(io, head.map((line) => `${escapeControlCharacters(line)}\n`).join('')),
+    wrapProse(io, [...new Set(head)].map((line) => `${escapeControlCharacters(line)}\n`).join('')),
     ...section(
       'failing',
       'Failed connections',

@@ -1,5 +1,6 @@
 /** Reads node state and recorded failures from a broker. */
 import { Failure } from '#base/failure'
+import { canonicalIp } from '#base/ip'
 import { joinWithLimit } from '#base/text'
 import type { NodeEvidence, NodeGap } from '#context/node-evidence'
 import type { RecordedFailure } from '#flows/recorded-failure'
@@ -29,9 +30,11 @@ const concurrency = 32
 export async function readBrokerNodes(
   io: Io,
   flags: BrokerFlags,
-  { nodes: selected, failures: range, nodesOfFailures, addresses = [], maps }: NodeSelection,
+  { nodes: selected, failures: range, nodesOfFailures, addresses: given = [], maps }: NodeSelection,
 ): Promise<NodeEvidence> {
   const client = openBrokerClient(flags)
+  // The address of a headless Service is `None`.
+  const addresses = given.flatMap((address) => canonicalIp(address) ?? [])
   const agents = new Map((await client.getJson('/api/v1/agents', AgentList)).items.map((agent) => [agent.node, agent]))
   const failures = range && (await readFailures(client, range))
   const nodes = [...new Set([...selected, ...(nodesOfFailures?.(failures ?? []) ?? [])])]
@@ -75,7 +78,8 @@ export async function readBrokerNodes(
     if (typeof result === 'string') gaps.push({ node, reason: result })
     else snapshots.set(node, result)
   }
-  return { snapshots, gaps, failures }
+  const handshakeOnly = [...agents.values()].flatMap(({ node, signals }) => (signals === true ? [] : node))
+  return { snapshots, gaps, failures, handshakeOnly }
 }
 
 async function readFailures(

@@ -2,7 +2,7 @@
 
 import { type Command, Option } from 'commander'
 import { withNamespacePrefix } from '#context/targets/service-name'
-import { destinationsOfService } from '#diagnosis/node/failure-service'
+import { destinationsOfService, readyAddresses } from '#diagnosis/node/failure-service'
 import type { Cluster } from '#model/cluster'
 import { serviceAddresses } from '#model/service'
 import { explainWithNodes, requestedService } from '#query/node/explain-with-nodes'
@@ -91,7 +91,8 @@ async function runExplain(io: Io, { name, options, isFamilyGiven }: QueryInput):
   const context = await addNodeState(io, options, given, () => {
     const service = requestedService(given, name)
     return {
-      addresses: serviceAddresses(service),
+      // The agents also read the listeners of the pods among these addresses.
+      addresses: [...serviceAddresses(service), ...readyAddresses(given, service).slice(0, 3)],
       failures: { to: destinationsOfService(given, service) },
       ...(node !== undefined && { nodes: [node] }),
     }

@@ -14,7 +14,7 @@ import type { Reason, VerdictKind } from '#model/trace'
 import { type PathReport, type PathRequest, queryPath } from '../path/path'
 import type { Cause } from './failure-cause'
 import { addressedService, endpointAddresses, ipOfEndpoint, readyAddresses } from './failure-service'
-import { deletedPodCause, droppedOnNodeCause, endedCause, rolloutCause, signalCause } from './health-cause'
+import { deletedPodCause, droppedOnNodeCause, endedCause, pinnedCause, rolloutCause, signalCause } from './health-cause'
 import { nodeStateOf } from './node-state'
 import { refusalCause } from './refusal-cause'
 import { findUnmodeledFault } from './unmodeled-fault'
@@ -82,6 +82,7 @@ function causeWithoutPath(context: Context, failure: RecordedFailure): Cause | u
   const server = isFromOwnNode ? nodeStateOf(context).network.podsByIp.get(destination) : undefined
   if (isFromOwnNode && context.cluster.pods.get(server?.name ?? '')?.isReady !== true)
     return { cause: 'past', message: 'these are the probes of a pod that is not ready', hint: 'check the pod’s events' }
+  if (failure.failure === 'pinned') return pinnedCause(context, failure)
   const rollout = rolloutCause(context, failure)
   if (rollout !== undefined || isHandshakeFailure(failure.failure)) return rollout ?? deletedPodCause(context, failure)
   return health && signalCause(context, failure, health)
@@ -97,6 +98,7 @@ function observationOf({ failure, arrival, count, lastSeen, isRecovered, backend
   }
   const atServer =
     arrival === 'unknown' ? '' : `; the destination${backend === undefined ? '' : ` ${backend}`} ${arrivals[arrival]}`
+  if (failure === 'pinned') return `the client sent ${count} segments to ${backend} today`
   const counts = health === undefined ? `${failure} ${pluralize(count, 'time')}` : printShare(health)
   return `${counts}, last at ${lastSeen.replace(/\.\d+/, '')}${atServer}${isRecovered ? '; it has ended' : ''}`
 }
@@ -145,7 +147,7 @@ function predictedCause(context: Context, failure: RecordedFailure, { verdict, s
     return { cause: 'policy', message: reason.sentence, evidence, hint: policyHint, policy: reason.object }
   if (service === undefined && reason.code === 'path.no-holder')
     return {
-      cause: failure.health === undefined || failure.isRecovered ? 'past' : 'deleted-pod',
+      cause: failure.health && failure.pod && !failure.isRecovered ? 'deleted-pod' : 'past',
       message: `no pod has ${failure.destination} any more`,
       hint: 'make the client resolve the name again',
     }

@@ -9,6 +9,7 @@ import { minRepeats } from '#flows/assess-health'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import { idOfCause } from '#model/cause'
 import { keyOf, refOf } from '#model/meta'
+import { nodeIps } from '#model/node'
 import { diagnosisFinding } from '../findings'
 import { type Diagnosis, explainFailure, notPredicted } from './explain-failure'
 import { addressedService, ipOfEndpoint, servicesOfFailure } from './failure-service'
@@ -26,7 +27,8 @@ export function failureFinding<Cause extends Candidate>(
 ): CausedFinding<Cause> {
   const diagnosis = explainFailure(context, failure)
   const { cause, message, predicted, observed, disagrees, evidence, hint } = diagnosis
-  const [namespace = '', name = ''] = failure.pod?.split('/') ?? []
+  const server = nodeStateOf(context).network.podsByIp.get(failure.destination)
+  const [namespace, name = ''] = (failure.pod ?? server?.name)?.split('/') ?? []
   const service = addressedService(context, failure)
   const address = printEndpoint(failure.destination, failure.port)
   const named = failure.name === undefined ? address : `${failure.name} (${failure.destination}) port ${failure.port}`
@@ -35,13 +37,13 @@ export function failureFinding<Cause extends Candidate>(
     ? `${failure.name}`
     : `${service === undefined ? named : `Service ${keyOf(service.meta)} port ${failure.port}`}/${failure.protocol}`
   const services = servicesOfFailure(context, failure).map(({ meta }) => refOf(meta))
-  const subject = `connections${failure.pod === undefined ? ` from ${failure.source}` : ''} to ${target}`
+  const subject = `connections${failure.pod === undefined ? ` from ${clientName(context, failure)}` : ''} to ${target}`
   const symptom = isLookup
     ? `${cause === 'past' ? 'could not' : 'cannot'} resolve ${target}`
     : `${subject} ${verbOf(failure, cause)}`
   const finding: ExplainFinding = {
     ...diagnosisFinding(disagrees ? 'flow.prediction-differs' : (codes[cause] ?? 'flow.failing'), {
-      ...(failure.pod !== undefined && { object: { kind: 'Pod', namespace, name } }),
+      ...(namespace !== undefined && { object: { kind: 'Pod', namespace, name } }),
       message: `${symptom}: ${message}`,
       hint,
     }),
@@ -69,6 +71,11 @@ const codes: Partial<Record<Diagnosis['cause'], Parameters<typeof diagnosisFindi
   rollout: 'flow.rollout',
   unresolved: 'flow.name-unresolved',
   'unknown-name': 'flow.name-unresolved',
+}
+
+function clientName({ cluster }: Context, { source }: RecordedFailure): string {
+  const node = [...cluster.nodes.values()].find((one) => nodeIps(one).includes(source))
+  return node === undefined ? source : `node ${node.meta.name} or clients behind it`
 }
 
 function verbOf({ health, isRecovered }: RecordedFailure, cause: Diagnosis['cause']): string {
@@ -116,7 +123,7 @@ function causeIdOf(context: Context, { failure, diagnosis, services: [service] }
   if (fault !== undefined) return causeOnNode(fault.node, fault.code ?? 'Service rules')
   if (cause === 'no-endpoints' && service !== undefined) return noEndpointsCause(service)
   if (cause === 'policy') return `flow policy ${policy === undefined ? message : printRef(policy)}`
-  if (failure.failure === 'unresolved') return `flow name ${failure.name}`
+  if (failure.failure === 'unresolved') return `flow name ${failure.name} in ${failure.pod?.split('/')[0]}`
   const server = failure.backend ?? printEndpoint(failure.destination, failure.port)
   if (['lost-between-nodes', 'reply-lost', 'packet-loss', 'mtu'].includes(cause)) {
     const { podsByIp } = nodeStateOf(context).network

@@ -67,13 +67,31 @@ export function readyAddresses(context: Context, service: Service): readonly str
   )
 }
 
+/** A dual-stack pod is in the slices of both families, and counts once. */
+export function readyPodCount(context: Context, service: Service): number {
+  const families = groupBy(readyAddresses(context, service), (address) => address.includes(':'))
+  return Math.max(0, ...[...families.values()].map((addresses) => new Set(addresses).size))
+}
+
+/** The recorded failures, without uneven load on a Service that has one ready endpoint or is meant to prefer one. */
+export function recordedFailuresOf(context: Context): readonly RecordedFailure[] | undefined {
+  return context.nodes?.failures?.filter((failure) => {
+    const service = failure.failure === 'pinned' ? addressedService(context, failure) : undefined
+    if (service === undefined) return failure.failure !== 'pinned'
+    const { affinitySeconds, internalTrafficPolicy, trafficDistribution } = service
+    const isMeant =
+      affinitySeconds !== undefined || internalTrafficPolicy === 'Local' || trafficDistribution !== undefined
+    return !isMeant && readyPodCount(context, service) > 1
+  })
+}
+
 /** The IP address of `IP:PORT`. */
 export function ipOfEndpoint(endpoint: string): string | undefined {
   const ip = parseEndpoint(endpoint)?.ip
   return ip && printIp(ip)
 }
 
-function slicesOfService(context: Context, { meta }: Service): readonly EndpointSlice[] {
+export function slicesOfService(context: Context, { meta }: Service): readonly EndpointSlice[] {
   return slicesByService(context).get(keyOf(meta)) ?? []
 }
 

@@ -1,5 +1,6 @@
 /** The causes that follow from a dependency's health and signals, without a path. */
 import { printEndpoint } from '#base/ip'
+import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#context/context'
 import { isCurrent, minRepeats } from '#flows/assess-health'
@@ -8,7 +9,7 @@ import { mayBeMtuStall } from '#flows/find-degradation'
 import { printMicros } from '#flows/health-text'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import type { Cause } from './failure-cause'
-import { addressedService } from './failure-service'
+import { addressedService, ipOfEndpoint, readyPodCount } from './failure-service'
 import { nodeStateOf } from './node-state'
 import { unresolvedNameCause } from './unresolved-name'
 
@@ -60,19 +61,22 @@ export function rolloutCause(context: Context, failure: RecordedFailure): Cause 
 
 /** Explains a failure after the handshake, or before any connection. */
 export function signalCause(context: Context, failure: RecordedFailure, health: DependencyHealth): Cause {
-  if (!isCurrent(health.state) && failure.failure !== 'pinned') return endedCause(failure)
+  if (!isCurrent(health.state)) return endedCause(failure)
   const backends = failingBackends(health)
   const server = backends.length > 0 ? printBackends(backends) : printEndpoint(failure.destination, failure.port)
   const [first] = backends
   const [namespace, name] = first?.pod?.split('/') ?? []
-  const log = name === undefined ? 'read the server’s log' : `read the log with kubectl -n ${namespace} logs ${name}`
+  const log =
+    name === undefined
+      ? 'read the server’s log'
+      : `read the log with ${shellCommand`kubectl -n ${namespace ?? ''} logs ${name}`}`
   const s = backends.length > 1 ? '' : 's'
   switch (failure.failure) {
     case 'closed':
       return {
         cause: 'no-response',
         message: `${server} accept${s} the request and close${s} the connection without a response`,
-        hint: `${log}; the handler may crash, or the server may expect another protocol, such as TLS`,
+        hint: `${log}; the handler may crash, or the server may expect another protocol, such as TLS${name === undefined ? '. A firewall that filters by host name also does this' : ''}`,
       }
     case 'timeout':
       return {
@@ -95,12 +99,6 @@ export function signalCause(context: Context, failure: RecordedFailure, health: 
         cause: 'packet-loss',
         message: `packets are lost ${printSpan(context, failure, backends)}`,
         hint: `check the links, the drop counters (ip -s link) and any bandwidth limit on the way${health.serverSignals?.retransmits || first?.pod === undefined ? '' : ', and whether the server’s accept queue is full'}`,
-      }
-    case 'pinned':
-      return {
-        cause: 'pinned-load',
-        message: `long-lived connections carry nearly all traffic to ${printBackends(health.backends.slice(0, 1))}, and the other ready endpoints are idle`,
-        hint: 'a Service balances connections, not requests; limit the age of connections, or balance in the client or a proxy',
       }
     default:
       return unresolvedNameCause(context, failure)
@@ -132,7 +130,7 @@ function stallCause(context: Context, failure: RecordedFailure, health: Dependen
   const gone = backends.filter(({ pod, phase }) => phase !== 'starting' && pod && !context.cluster.pods.has(pod))
   const time = printMicros(health.signals?.stalledMicros ?? 0)
   const large = [health.serverSignals, health.signals].find(mayBeMtuStall)
-  if (large !== undefined && gone.length === 0)
+  if (large !== undefined && (large === health.serverSignals || gone.length === 0))
     return {
       cause: 'mtu',
       message: `small packets pass, and segments of ${large.stalledBytes} bytes are never acknowledged: the MTU ${printSpan(context, failure, backends)} is too small`,
@@ -163,6 +161,17 @@ function printSpan(context: Context, failure: RecordedFailure, backends: readonl
   if (nodes.length > 0 && others.length === 0) return `on ${source}`
   const target = others.length > 0 ? `node ${joinWithLimit(others, 3)}` : (failure.name ?? failure.destination)
   return `between ${source} and ${target}`
+}
+
+export function pinnedCause(context: Context, failure: RecordedFailure): Cause {
+  const pod = nodeStateOf(context).network.podsByIp.get(ipOfEndpoint(failure.backend ?? '') ?? '')
+  const service = addressedService(context, failure)
+  const ready = service === undefined ? 0 : readyPodCount(context, service)
+  return {
+    cause: 'pinned-load',
+    message: `long-lived connections carry over 90% of the traffic to ${pod ? `pod ${pod.name}` : failure.backend}, one of ${ready} ready endpoints`,
+    hint: 'a Service balances connections, not requests; limit the age of connections, or balance in the client or a proxy',
+  }
 }
 
 /** Explains a client that keeps connecting to the address of a deleted pod. */

@@ -24,7 +24,7 @@ export type NodeState = {
 }
 
 /** No check depends on these parts, so an error in reading them is not a gap. */
-const optionalParts = ['counters', 'conntrack-stats']
+const optionalParts = ['counters', 'conntrack-stats', 'listeners']
 
 export const nodeStateOf = memoizePerContext(({ cluster, nodes, rules }): NodeState => {
   const hosts = new Map<string, HostNetwork>()

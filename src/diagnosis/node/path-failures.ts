@@ -2,13 +2,14 @@
 import { type FindingWithRelated, groupByCause } from '#analysis/service/group-by-cause'
 import { printEndpoint, printIp } from '#base/ip'
 import type { Context } from '#context/context'
+import { isHandshakeFailure } from '#flows/assess-health'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import { keyOf } from '#model/meta'
 import { nodeIps } from '#model/node'
 import type { Pod } from '#model/pod'
 import { type PathReport, type PathRequest, queryPath } from '../path/path'
 import { failureFinding, raiseUnexplained } from './failure-finding'
-import { ipOfEndpoint } from './failure-service'
+import { ipOfEndpoint, recordedFailuresOf } from './failure-service'
 import { nodeStateOf } from './node-state'
 import { nodesOfPath } from './path-with-nodes'
 
@@ -46,7 +47,7 @@ export function withRecordedFailures(
   report: PathReport,
   { hasJustConnected, ...connection }: Connection & { readonly hasJustConnected: boolean },
 ): ObservedPath {
-  const failures = context.nodes?.failures?.filter(matcherOf(context, report, connection))
+  const failures = recordedFailuresOf(context)?.filter(matcherOf(context, report, connection))
   if (failures === undefined || report.question.protocol.startsWith('ICMP')) return report
   // One successful connection says nothing about the other backends.
   const recoveredIp = hasJustConnected && report.walk.request.targets.length < 2 && printIp(report.question.source.ip)
@@ -54,7 +55,12 @@ export function withRecordedFailures(
     failures
       .map(
         (one) =>
-          failureFinding(context, { ...one, isRecovered: one.isRecovered || one.source === recoveredIp }).finding,
+          failureFinding(context, {
+            ...one,
+            isRecovered:
+              one.isRecovered ||
+              (one.source === recoveredIp && one.health?.state !== 'intermittent' && isHandshakeFailure(one.failure)),
+          }).finding,
       )
       .map(raiseUnexplained),
   )

@@ -1,5 +1,6 @@
 /** Explains a name that never resolves, with the Service that the client most likely means. */
 import { didYouMean } from '#base/closest-name'
+import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#context/context'
 import type { RecordedFailure } from '#flows/recorded-failure'
@@ -16,9 +17,11 @@ export function unresolvedNameCause({ cluster }: Context, { name = '', pod = '' 
     return {
       cause: 'unresolved',
       message: `Service ${namespace}/${service} exists, but DNS has no such record`,
-      hint: `run portolan explain ${namespace}/${service}; a headless Service has records only for ready pods. Also check the cluster domain and the client’s dnsPolicy`,
+      hint: `run ${shellCommand`portolan explain ${`${namespace}/${service}`}`}; a headless Service has records only for ready pods. Also check the cluster domain and the client’s dnsPolicy`,
     }
   const namesakes = labels.length <= 2 ? services.filter((one) => one.name === service) : []
+  const isRelated = (other: string): boolean => other.startsWith(own) || own.startsWith(other)
+  namesakes.sort((a, b) => Number(isRelated(b.namespace)) - Number(isRelated(a.namespace)))
   const [namesake] = namesakes
   const isNearNamespace = didYouMean(namespace, new Set(namesakes.map((one) => one.namespace))) !== undefined
   if (namesake !== undefined && (isClusterName || isNearNamespace))

@@ -13,7 +13,7 @@ import { renderCaptureProgram } from '#bpf/capture/render-capture-program'
 import { type PackedTuple, tupleKeyOffset } from '#bpf/capture/tuple'
 import { openBpf } from '../bpf/bpf-sys'
 import { createLink, type Hook, hasTcx } from '../bpf/links'
-import { type MapEntryBatch, readBatches } from '../bpf/map-batch'
+import { readBatches } from '../bpf/map-batch'
 import { type BpfMap, closeMap, createMap, encodeU32Key, lookUpMapEntry, updateMapEntry } from '../bpf/maps'
 import { closeProgram, type LoadedProgram, loadProgram } from '../bpf/programs'
 import { openRing } from '../bpf/ring-buffer'
@@ -33,6 +33,18 @@ export type ConnectionActivity = {
   readonly opens: number
   readonly firstSequence: number
   readonly lastSequence: number
+  /** These describe TCP segments, as in `connectionActivityLayout`. */
+  readonly acceptedAfter: number
+  readonly sentDataAfter: number
+  readonly receivedDataAfter: number
+  readonly sentEndAfter: number
+  readonly receivedEndAfter: number
+  readonly dataSequence: number
+  readonly nextSequence: number
+  readonly segments: number
+  readonly retransmits: number
+  readonly segmentBytes: number
+  readonly acknowledged: number
 }
 
 /** A DNS response or an ICMP error, from its transport header on. */
@@ -96,7 +108,8 @@ export function openPacketTap(native: Native, maxEntries: number): PacketTap {
         updateMapEntry(bpf, maps.activeMap, encodeU32Key(0), encodeU32Key(active))
         await sleep(switchGraceMs)
         readBatches(bpf, filled, { count: 512, isTaken: true }, (rows) => {
-          for (let row = 0; row < rows.count; row++) take(parseActivity(rows, row))
+          const values = new DataView(rows.values.buffer, rows.values.byteOffset, rows.values.length)
+          for (let row = 0; row < rows.count; row++) take(parseActivity(rows.keys, values, row))
         })
       },
       readSamples() {
@@ -129,20 +142,33 @@ function withCleanup<Result>(open: (defer: (step: () => void) => void, close: ()
   }
 }
 
-function parseActivity({ keys, values }: MapEntryBatch, row: number): ConnectionActivity {
+function parseActivity(keys: Buffer, values: DataView, row: number): ConnectionActivity {
+  const layout = connectionActivityLayout
   const key = row * captureKeyLayout.size
-  const at = row * connectionActivityLayout.size
+  const at = row * layout.size
+  const nanoseconds = values.getUint32(at, true) + values.getUint32(at + 4, true) * 2 ** 32
   return {
     tuple: keys.toString('latin1', key + tupleKeyOffset, key + captureKeyLayout.size),
     interfaceIndex: keys.readUInt32LE(key + captureKeyLayout.interfaceIndex),
-    micros: Math.round(read64(values, at + connectionActivityLayout.nanoseconds) / 1000),
-    isFirstFromPod: values[at + connectionActivityLayout.isFirstFromPod] === 1,
-    packets: values.readUInt32LE(at + connectionActivityLayout.packets),
-    bytes: read64(values, at + connectionActivityLayout.bytes),
-    flags: values.readUInt32LE(at + connectionActivityLayout.flags),
-    opens: values.readUInt32LE(at + connectionActivityLayout.opens),
-    firstSequence: values.readInt32LE(at + connectionActivityLayout.firstSequence),
-    lastSequence: values.readInt32LE(at + connectionActivityLayout.lastSequence),
+    micros: Math.round(nanoseconds / 1000),
+    isFirstFromPod: values.getUint8(at + layout.isFirstFromPod) === 1,
+    bytes: values.getUint32(at + layout.bytes, true) + values.getUint32(at + layout.bytes + 4, true) * 2 ** 32,
+    packets: values.getInt32(at + layout.packets, true),
+    flags: values.getInt32(at + layout.flags, true),
+    opens: values.getInt32(at + layout.opens, true),
+    firstSequence: values.getInt32(at + layout.firstSequence, true),
+    lastSequence: values.getInt32(at + layout.lastSequence, true),
+    acceptedAfter: values.getInt32(at + layout.acceptedAfter, true),
+    sentDataAfter: values.getInt32(at + layout.sentDataAfter, true),
+    receivedDataAfter: values.getInt32(at + layout.receivedDataAfter, true),
+    sentEndAfter: values.getInt32(at + layout.sentEndAfter, true),
+    receivedEndAfter: values.getInt32(at + layout.receivedEndAfter, true),
+    dataSequence: values.getInt32(at + layout.dataSequence, true),
+    nextSequence: values.getInt32(at + layout.nextSequence, true),
+    segments: values.getInt32(at + layout.segments, true),
+    retransmits: values.getInt32(at + layout.retransmits, true),
+    segmentBytes: values.getInt32(at + layout.segmentBytes, true),
+    acknowledged: values.getInt32(at + layout.acknowledged, true),
   }
 }
 

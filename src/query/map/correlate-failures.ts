@@ -38,12 +38,19 @@ export function correlateFailures<Total extends TrafficTotal>(
   const shown = new Set<AssessedDependency | undefined>()
   const assessed = sums.map((sum) => {
     if (!sum.isDropped) return sum
-    const known = withRefusingBackend(sum, failedByClient.get(clientOf(sum)) ?? [], directory)
     const dependency = byCall.get(callOf(sum))
+    const known = withRefusingBackend(
+      withRecordedBackend(sum, dependency),
+      failedByClient.get(clientOf(sum)) ?? [],
+      directory,
+    )
     if (dependency === undefined)
       return { ...known, state: stateOfTotals(known, succeeded.get(callOf(sum)) ?? [], now) }
     const { health } = dependency
-    const isInRun = (sum.lastSeen ?? 0) >= (parseInstant(health.since) ?? 0)
+    // A connection that was refused earlier and is unanswered now has two totals, and only one is current.
+    const isMainKind = (sum.detail?.failure ?? 'dropped') === health.kind
+    const start = isMainKind ? parseInstant(health.since) : (parseInstant(health.lastFailure) ?? 0) - reportSkewMicros
+    const isInRun = (sum.lastSeen ?? 0) >= (start ?? 0)
     if (!isHandshakeFailure(health.kind) || !isInRun) return { ...known, state: 'recovered' as const }
     shown.add(dependency)
     return { ...known, state: health.state, health }
@@ -51,7 +58,7 @@ export function correlateFailures<Total extends TrafficTotal>(
   // The totals lag behind the time slots by some seconds.
   const isMissing = ({ health, flow }: AssessedDependency): boolean =>
     !isHandshakeFailure(health.kind) || (isCurrent(health.state) && !shown.has(byCall.get(dependencyKeyOf(flow))))
-  return [...assessed, ...dependencies.filter(isMissing).map(totalOfDependency)]
+  return [...assessed, ...dependencies.filter(isMissing).map((one) => withRecordedBackend(totalOfDependency(one), one))]
 }
 
 /** The total that best describes the failures of one connection: a current one, with its health, and the newest. */
@@ -125,6 +132,24 @@ function callOf({ own, peer, isIngress, protocol, port, detail }: TrafficTotal):
   const isKnown = ['pod', 'service', 'node'].includes(peer.kind)
   const name = isKnown ? undefined : detail?.dnsName
   return dependencyKey({ own, peer: isKnown ? peer : undefined, isIngress, protocol, port, name })
+}
+
+/** Takes the backend of a refused call to a Service from the servers' records, if those of one workload and port show it. */
+function withRecordedBackend<Total extends TrafficTotal>(
+  sum: Total,
+  dependency: AssessedDependency | undefined,
+): Total {
+  const { isIngress, peer, detail } = sum
+  if (isIngress || peer.kind !== 'service' || detail?.failure !== 'refused' || detail.backend) return sum
+  const refusals = (dependency?.atServers ?? []).flatMap(({ flow }) => (flow.detail?.failure === 'refused' ? flow : []))
+  const [first] = refusals
+  if (first === undefined || new Set(refusals.map(({ pod, ownPort }) => `${keyOf(pod)} ${ownPort}`)).size > 1)
+    return sum
+  const { namespace, name, workload, address } = first.pod
+  return {
+    ...sum,
+    detail: { ...detail, backend: { namespace, name, workload, address: address ?? '', port: first.ownPort ?? 0 } },
+  }
 }
 
 /** A reset removes the conntrack entry, so the client often records only the Service. The backend records the refusal too. */

@@ -13,8 +13,9 @@ import type { NodeDump } from '#context/node-dump'
 import type { Report } from '#context/report'
 import { checkNodes } from '#diagnosis/node/check-nodes'
 import { failureFinding, raiseUnexplained } from '#diagnosis/node/failure-finding'
-import { servicesOfFailure } from '#diagnosis/node/failure-service'
+import { recordedFailuresOf, servicesOfFailure } from '#diagnosis/node/failure-service'
 import { coverageGapOf, nodeStateOf, parseRulesOfNode } from '#diagnosis/node/node-state'
+import { serviceListeners } from '#diagnosis/node/pod-listeners'
 import { hasProxyRules, ruleTexts, withoutPolicyDenials } from '#diagnosis/node/snapshot-rules'
 import {
   diagnoseService,
@@ -23,6 +24,7 @@ import {
   findService,
   queryExplain,
 } from '#diagnosis/service/explain'
+import { handshakeOnlyNote } from '#flows/health-text'
 import { keyOf } from '#model/meta'
 import type { Service } from '#model/service'
 import { parseConntrackLines } from '#netfilter/trace/hooks/conntrack-entry'
@@ -105,7 +107,7 @@ function withRecordedFailures(
   layers: readonly Layer[],
   { service, node }: { readonly service: Service; readonly node: string | undefined },
 ): readonly Layer[] {
-  const failures = context.nodes?.failures?.filter(
+  const failures = recordedFailuresOf(context)?.filter(
     (failure) =>
       servicesOfFailure(context, failure).includes(service) &&
       (node === undefined || (context.cluster.pods.get(failure.pod ?? '')?.nodeName ?? node) === node),
@@ -136,13 +138,18 @@ function withRecordedFailures(
   const count = failed === 0 ? 'no failed connection' : pluralize(failed, 'failed connection')
   const isMinor = findings.length > 0 && findings.every(({ severity }) => severity === 'info')
   const fact = `the agents recorded ${count} to this Service${isMinor ? ', isolated or in the past' : ''}`
+  const listeners = serviceListeners(context, service)
+  const partial = handshakeOnlyNote(context.nodes?.handshakeOnly ?? [])
   return [
     ...layers.map((layer) =>
       layer.findings.length === 0
         ? layer
         : buildExplainLayer(layer.layer, { ...layer, findings: layer.findings.map(linked) }),
     ),
-    buildExplainLayer('recorded-failures', { facts: [fact], findings }),
+    buildExplainLayer('recorded-failures', {
+      facts: [fact, ...partial, ...listeners.facts],
+      findings: [...findings, ...listeners.findings],
+    }),
   ]
 }
 

@@ -14,6 +14,7 @@ import {
   unattributedEndpoint,
 } from './read-activity'
 import { readHistories } from './read-histories'
+import { readPinnedFlows } from './read-pinned-flows'
 import { trafficSource } from './traffic-rollup'
 import type { ActivityListener, TrafficFilter, TrafficHour, TrafficReads, TrafficSums } from './traffic-store'
 
@@ -26,6 +27,7 @@ export function createTrafficReads(session: Session, listeners: ActivityListener
       return counts === undefined ? read : { ...read, sums: withExactCounts(read.sums, counts) }
     },
     histories: (range) => readHistories(session, range),
+    pinned: (filter) => readPinnedFlows(session, filter),
     hours: (filter) => readHours(session, filter),
     activity: (filter, now) => readActivity(session, filter, now),
     minutes: (filter, now) => readShortBuckets(session, filter, now),

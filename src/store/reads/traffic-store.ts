@@ -1,5 +1,6 @@
 /** The part of the store that the map and the timeline read. */
 import type { FlowFilter } from '#flows/filter'
+import type { StoredFlow } from '#flows/flow'
 import type { FlowHistory } from '#flows/flow-history'
 import type { Instant } from '#flows/instant'
 import type { Activity, ActivitySeries } from '#query/map/top-connections'
@@ -29,5 +30,7 @@ export type TrafficReads = {
   readonly sums: (filter: TrafficFilter, limit: number, now?: Instant) => Promise<TrafficSums>
   /** The recent time slots of the flows whose dependency had a failure, a slow response or packet loss in the range. */
   readonly histories: (range: Pick<TrafficFilter, 'since' | 'until'>) => Promise<readonly FlowHistory[]>
+  /** The busiest flow of each Service whose long-lived connections nearly all go to one of several pods. */
+  readonly pinned: (filter: FlowFilter) => Promise<readonly StoredFlow[]>
   readonly hours: (filter: TrafficFilter) => Promise<readonly TrafficHour[]>
 }

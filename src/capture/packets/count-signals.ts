@@ -1,0 +1,190 @@
+/** Turns the progress of a TCP connection into signals. It leaves out what healthy programs also do. */
+import { packetKindBits, toPodBitShift } from '#bpf/capture/capture-maps'
+import { tupleAddress, tuplePort } from '#bpf/capture/tuple'
+import type { Direction } from '#flows/flow'
+import { type FlowSignals, slowResponseMicros } from '#flows/flow-signals'
+import { type Instant, microsPerSecond } from '#flows/instant'
+import { type Connection, isClosed } from './connection'
+import { isStalled, type TcpProgress } from './tcp-progress'
+
+export type SignalCounter = {
+  /** Adds the signals that are new since the last call. */
+  readonly count: (connection: Connection, direction: Direction, now: Instant, signals: FlowSignals) => void
+  /** Whether a new signal can come without a packet: the connection is stalled, or a response is overdue. */
+  readonly isWaiting: (connection: Connection, direction: Direction) => boolean
+  /** Whether the connection has a failure to report, which should not wait for the next update. */
+  readonly isUrgent: (connection: Connection) => boolean
+}
+
+/** How the earlier connections to one server address and port went. */
+type ServerHabit = { fast: number; slow: number; greetings: number }
+
+const bits = { handshake: 1, response: 2, slow: 4, end: 8, reset: 16, stall: 32, abandoned: 64 } as const
+/** A client that closes sooner did not wait for a response. */
+const minWaitMicros = 0.45 * microsPerSecond
+/** A close or a reset within this time is the reply to the data before it. */
+const replyMicros = 2 * microsPerSecond
+/** Linux retransmits at least every two minutes. */
+const maxRetransmitGapMicros = 130 * microsPerSecond
+const maxServers = 8192
+
+export function createSignalCounter(isOpen: (connection: Connection) => boolean | undefined): SignalCounter {
+  const habits = new Map<string, Map<number, ServerHabit>>()
+  let servers = 0
+
+  function habitOf({ tuple }: Connection, direction: Direction): ServerHabit {
+    const side = direction === 'EGRESS' ? 'remote' : 'local'
+    const [address, port] = [tupleAddress(tuple, side), tuplePort(tuple, side)]
+    const known = habits.get(address)?.get(port)
+    if (known !== undefined) return known
+    if (++servers > maxServers) {
+      habits.clear()
+      servers = 1
+    }
+    const habit = { fast: 0, slow: 0, greetings: 0 }
+    habits.set(address, (habits.get(address) ?? new Map()).set(port, habit))
+    return habit
+  }
+
+  /** A log stream gets no response and a long poll a late one, so silence is a failure only if the server is usually fast. */
+  const isResponsive = ({ fast, slow }: ServerHabit): boolean => fast >= 2 && fast > slow
+
+  function countFirstResponse(
+    connection: Connection,
+    tcp: TcpProgress,
+    direction: Direction,
+    age: number,
+    signals: FlowSignals,
+  ): void {
+    const isClient = direction === 'EGRESS'
+    const request = isClient ? tcp.firstSentAt : tcp.firstReceivedAt
+    const response = isClient ? tcp.firstReceivedAt : tcp.firstSentAt
+    const clientEnd = isClient ? tcp.sentEndAt : tcp.receivedEndAt
+    const serverEnd = isClient ? tcp.receivedEndAt : tcp.sentEndAt
+    const habit = habitOf(connection, direction)
+    // Some servers speak first, so their client waits from the handshake on.
+    const isGreeting = response > 0 && (request === 0 || response < request)
+    const asked = isGreeting || (request === 0 && habit.greetings * 2 > habit.fast) ? tcp.acceptedAt : request
+    const hasGivenUp = clientEnd > 0 && (response === 0 || response > clientEnd)
+    const isServerFirst = serverEnd > 0 && (clientEnd === 0 || serverEnd < clientEnd)
+    // A FIN can overtake a lost response. It ended the request only if the client then closes at once.
+    const hasServerClosed =
+      isServerFirst &&
+      (!isClient ||
+        (connection.flags >> toPodBitShift) & packetKindBits.reset ||
+        (clientEnd > 0 && clientEnd - serverEnd < minWaitMicros))
+    const hasTimedOut =
+      asked > 0 && hasGivenUp && !hasServerClosed && clientEnd - asked >= minWaitMicros && isResponsive(habit)
+    if (response > 0 && !hasTimedOut) {
+      const micros = Math.max(0, response - asked)
+      signals.responses = 1
+      signals.responseMicros = micros
+      if (micros >= slowResponseMicros && isNew(tcp, bits.slow)) signals.slowResponses = 1
+      habit[micros >= replyMicros ? 'slow' : 'fast'] += 1
+      if (isGreeting) habit.greetings += 1
+    } else if (hasTimedOut) signals.timeouts = 1
+    else if (hasServerClosed) {
+      const lastRequest = isClient ? tcp.lastSentAt : tcp.lastReceivedAt
+      if (request > 0 && request < serverEnd && (serverEnd - lastRequest < replyMicros || isResponsive(habit)))
+        signals.closedWithoutResponse = 1
+    } else {
+      const isOverdue = asked > 0 && clientEnd === 0 && age - asked >= slowResponseMicros && isResponsive(habit)
+      if (isOverdue && isNew(tcp, bits.slow)) signals.slowResponses = 1
+      return
+    }
+    tcp.counted |= bits.response
+  }
+
+  function countStall(
+    connection: Connection,
+    tcp: TcpProgress,
+    direction: Direction,
+    age: number,
+    signals: FlowSignals,
+  ): void {
+    const isClient = direction === 'EGRESS'
+    // The kernel goes on retransmitting after the client has closed its socket, but no request waits any more.
+    const isOver =
+      age - tcp.lastSentAt > maxRetransmitGapMicros ||
+      connection.link?.removedAt !== undefined ||
+      isClosed(connection) ||
+      (isClient && (tcp.sentEndAt > 0 || isOpen(connection) === false))
+    const hasClosedFirst = isClient && tcp.sentEndAt > 0 && tcp.sentEndAt - tcp.waitingSince < minWaitMicros
+    const isFirst = !hasClosedFirst && isNew(tcp, bits.stall)
+    if (isFirst) {
+      signals.stalls = 1
+      signals.stalledBytes = tcp.segmentBytes
+    }
+    if (isFirst || (isClient && !isOver)) signals.stalledMicros = (isOver ? tcp.lastSentAt : age) - tcp.waitingSince
+    if (isOver || !isClient) tcp.counted |= bits.abandoned
+  }
+
+  return {
+    count(connection, direction, now, signals) {
+      const { tcp, flags, startedAt } = connection
+      if (tcp === undefined) return
+      const age = Math.max(tcp.lastEventAt, Math.round(now - startedAt))
+      if (tcp.segments > 0) signals.segments = tcp.segments
+      if (tcp.retransmits > 0) signals.retransmits = tcp.retransmits
+      tcp.segments = tcp.retransmits = 0
+      if (hasWholeHandshake(connection, tcp)) {
+        if (direction === 'EGRESS' && isNew(tcp, bits.handshake)) {
+          signals.handshakes = 1
+          signals.handshakeMicros = tcp.acceptedAt - 1
+        }
+        if (!(tcp.counted & bits.response)) countFirstResponse(connection, tcp, direction, age, signals)
+      }
+      if ((flags | (flags >> toPodBitShift)) & packetKindBits.reset && isNew(tcp, bits.reset))
+        countReset(tcp, flags, direction, signals)
+      if (!isStalled(tcp)) tcp.counted &= ~(bits.stall | bits.abandoned)
+      else if (!(tcp.counted & bits.abandoned)) countStall(connection, tcp, direction, age, signals)
+    },
+    isWaiting(connection, direction) {
+      const { tcp } = connection
+      if (tcp === undefined) return false
+      if (isStalled(tcp) && !(tcp.counted & bits.abandoned)) return true
+      if (tcp.counted & (bits.response | bits.slow) || tcp.sentEndAt > 0 || tcp.receivedEndAt > 0) return false
+      const hasAsked = direction === 'EGRESS' && tcp.firstSentAt > 0 && hasWholeHandshake(connection, tcp)
+      return hasAsked && isResponsive(habitOf(connection, direction))
+    },
+    isUrgent(connection) {
+      const { tcp } = connection
+      if (tcp === undefined) return false
+      if (isStalled(tcp) && !(tcp.counted & (bits.stall | bits.abandoned))) return true
+      const hasEnd = tcp.sentEndAt > 0 || tcp.receivedEndAt > 0
+      return hasEnd && !(tcp.counted & bits.response) && isNew(tcp, bits.end)
+    },
+  }
+}
+
+function isNew(tcp: TcpProgress, bit: number): boolean {
+  const known = tcp.counted & bit
+  tcp.counted |= bit
+  return known === 0
+}
+
+function hasWholeHandshake({ flags }: Connection, { acceptedAt }: TcpProgress): boolean {
+  return acceptedAt > 0 && ((flags | (flags >> toPodBitShift)) & packetKindBits.open) !== 0
+}
+
+function countReset(tcp: TcpProgress, flags: number, direction: Direction, signals: FlowSignals): void {
+  const isClient = direction === 'EGRESS'
+  const [client, server] = isClient ? [flags, flags >> toPodBitShift] : [flags >> toPodBitShift, flags]
+  const [clientEnd, serverEnd] = isClient ? [tcp.sentEndAt, tcp.receivedEndAt] : [tcp.receivedEndAt, tcp.sentEndAt]
+  const [request, response] = isClient ? [tcp.lastSentAt, tcp.lastReceivedAt] : [tcp.lastReceivedAt, tcp.lastSentAt]
+  const isServerFirst = clientEnd === 0 || (serverEnd > 0 && serverEnd < clientEnd)
+  if (client & packetKindBits.reset && !(server & packetKindBits.reset && isServerFirst)) {
+    signals.clientResets = 1
+    return
+  }
+  signals.serverResets = 1
+  const isReplyToResumption =
+    tcp.resumedAt > response &&
+    request >= tcp.resumedAt &&
+    serverEnd >= tcp.resumedAt &&
+    serverEnd - tcp.resumedAt < replyMicros
+  // After a FIN from either end, a reset only completes the close.
+  if (!isReplyToResumption || !isServerFirst || server & packetKindBits.finish || signals.closedWithoutResponse) return
+  signals.idleResets = 1
+  signals.idleMicros = tcp.idleMicros
+}

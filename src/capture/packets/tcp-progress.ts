@@ -1,0 +1,108 @@
+/** When each end of a TCP connection sent data or closed, and whether the pod's data is acknowledged. */
+import { packetKindBits, toPodBitShift } from '#bpf/capture/capture-maps'
+import { microsPerSecond } from '#flows/instant'
+import type { ConnectionActivity } from '#kernel/capture/packet-tap'
+
+/** Times are microseconds since the connection's first packet, plus one. Zero means that the event has not happened. */
+export type TcpProgress = {
+  acceptedAt: number
+  firstSentAt: number
+  firstReceivedAt: number
+  lastSentAt: number
+  lastReceivedAt: number
+  sentEndAt: number
+  receivedEndAt: number
+  lastEventAt: number
+  /** The last data that followed a pause, and the length of that pause. */
+  resumedAt: number
+  idleMicros: number
+  nextSequence: number
+  acknowledged: number
+  /** Since when sent data has been waiting for an acknowledgment. */
+  waitingSince: number
+  /** The map reads that showed a retransmission since then, and their segments. */
+  resends: number
+  resentSegments: number
+  segmentBytes: number
+  /** Counters since the last report. */
+  segments: number
+  retransmits: number
+  /** The signals that were counted, one bit each. */
+  counted: number
+}
+
+const minIdleMicros = 2 * microsPerSecond
+const stallMicros = microsPerSecond
+
+export function newTcpProgress(): TcpProgress {
+  return {
+    acceptedAt: 0,
+    firstSentAt: 0,
+    firstReceivedAt: 0,
+    lastSentAt: 0,
+    lastReceivedAt: 0,
+    sentEndAt: 0,
+    receivedEndAt: 0,
+    lastEventAt: 0,
+    resumedAt: 0,
+    idleMicros: 0,
+    nextSequence: 0,
+    acknowledged: 0,
+    waitingSince: 0,
+    resends: 0,
+    resentSegments: 0,
+    segmentBytes: 0,
+    segments: 0,
+    retransmits: 0,
+    counted: 0,
+  }
+}
+
+/** `offset` is the time from the connection's first packet to the first packet of this map read. */
+export function addProgress(progress: TcpProgress, activity: ConnectionActivity, offset: number): void {
+  const { acceptedAfter, sentDataAfter, receivedDataAfter, sentEndAfter, receivedEndAfter } = activity
+  const firstData = activity.isFirstFromPod ? sentDataAfter : receivedDataAfter
+  if (firstData > 0 && progress.lastEventAt > 0 && offset - progress.lastEventAt >= minIdleMicros) {
+    progress.resumedAt = offset + firstData
+    progress.idleMicros = offset - progress.lastEventAt
+  }
+  addSequences(progress, activity, offset)
+  if (acceptedAfter > 0) progress.acceptedAt ||= offset + acceptedAfter
+  if (sentEndAfter > 0) progress.sentEndAt ||= offset + sentEndAfter
+  if (receivedEndAfter > 0) progress.receivedEndAt ||= offset + receivedEndAfter
+  if (sentDataAfter > 0) progress.lastSentAt = offset + sentDataAfter
+  if (receivedDataAfter > 0) progress.lastReceivedAt = offset + receivedDataAfter
+  progress.firstSentAt ||= progress.lastSentAt
+  progress.firstReceivedAt ||= progress.lastReceivedAt
+  progress.lastEventAt = Math.max(offset + 1, progress.lastSentAt, progress.lastReceivedAt)
+}
+
+/** Sequence numbers wrap around, so they are compared by the sign of their 32-bit difference. */
+function addSequences(progress: TcpProgress, activity: ConnectionActivity, offset: number): void {
+  const { segments, flags } = activity
+  const hasSent = progress.firstSentAt > 0
+  // The kernel sees only the retransmissions within one map read.
+  const repeatsEarlier = segments > 0 && hasSent && ((activity.dataSequence - progress.nextSequence) | 0) < 0
+  const resent = activity.retransmits + Number(repeatsEarlier)
+  if (segments > 0 && (!hasSent || ((activity.nextSequence - progress.nextSequence) | 0) > 0))
+    progress.nextSequence = activity.nextSequence
+  progress.segments += segments
+  progress.resentSegments += resent
+  const hasAck = ((flags >> toPodBitShift) & packetKindBits.established) !== 0
+  if (hasAck && activity.acknowledged !== progress.acknowledged) {
+    progress.acknowledged = activity.acknowledged
+    // Retransmissions count as loss only once they succeed. Those of a stall say nothing about the loss rate.
+    if (!isStalled(progress)) progress.retransmits += progress.resentSegments
+    progress.resentSegments = progress.resends = 0
+    progress.waitingSince = ((progress.acknowledged - progress.nextSequence) | 0) < 0 ? offset + 1 : 0
+  } else if (resent > 0) {
+    progress.resends += 1
+    progress.segmentBytes = activity.segmentBytes
+  }
+  const isWaiting = ((progress.acknowledged - progress.nextSequence) | 0) < 0 || progress.acknowledged === 0
+  if (segments > 0 && isWaiting) progress.waitingSince ||= offset + activity.sentDataAfter
+}
+
+export function isStalled({ resends, waitingSince, lastSentAt }: TcpProgress): boolean {
+  return resends >= 2 && waitingSince > 0 && lastSentAt - waitingSince >= stallMicros
+}
