@@ -11,7 +11,7 @@ export const diagnosisFindings = {
   'flow.degraded': {
     severity: 'warning',
     meaning:
-      'Connections work, but one backend is much slower than the others or gets nearly all traffic, or at least 2% of the segments are retransmitted. Packet loss is an error.',
+      'Connections work, but one backend is much slower than the others or gets nearly all traffic, or at least 2% of the segments are retransmitted. Packet loss is an error from 5%.',
     fix: 'Check the named pod, or the network between the named nodes.',
   },
   'flow.handshakes-only': {

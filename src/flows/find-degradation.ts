@@ -16,6 +16,7 @@ export type Degradation = {
 const windowMicros = 45 * microsPerSecond
 /** TCP finds the available bandwidth by losing some segments, and bulk transfers stay below this share. */
 const minLossShare = 0.02
+export const severeLossShare = 0.05
 const minRetransmits = 10
 const minResponses = 5
 /** Every path carries smaller segments: IPv6 requires an MTU of 1280, and tunnels take less than 250 bytes. */
@@ -60,7 +61,11 @@ export function findDegradation({ own, atServers }: DependencyFlows, now: Instan
 }
 
 function isLossy({ retransmits = 0, segments = 0 }: FlowSignals): boolean {
-  return retransmits >= minRetransmits && retransmits >= segments * minLossShare
+  const share = retransmits / Math.max(1, segments)
+  return (
+    (retransmits >= minRetransmits && share >= minLossShare) ||
+    (retransmits >= minRetransmits / 2 && share >= severeLossShare)
+  )
 }
 
 /** Whether several connections stalled, and only on large segments. */

@@ -112,6 +112,28 @@ describeLab('the traffic alerts', () => {
     )
   })
 
+  test('PortolanDependencySlow fires for a pair that became slow, but not for a long poll that always was', () => {
+    evaluate(
+      [
+        ...['web', 'poller'].map((source) => counter('first_responses', '0+100x130', { source })),
+        counter('first_response_seconds', '0+2x99 300+100x30'),
+        counter('first_response_seconds', '0+3000x130', { source: 'poller' }),
+      ],
+      [firing('PortolanDependencySlow', '99m'), firing('PortolanDependencySlow', '125m', pair)],
+    )
+  })
+
+  test('PortolanPacketLoss fires for a lasting share of retransmissions, but not for those of a bulk transfer', () => {
+    evaluate(
+      [
+        counter('segments', '0+1000x40'),
+        counter('segments', '0+100000x40', { source: 'backup' }),
+        ...['web', 'backup'].map((source) => counter('retransmits', '0+50x40', { source })),
+      ],
+      [firing('PortolanPacketLoss', '10m'), firing('PortolanPacketLoss', '30m', pair)],
+    )
+  })
+
   test('the recording rules sum several brokers, and count a connection once although both ends report it', () => {
     evaluate(
       ['source', 'destination'].flatMap((reporter) =>
@@ -141,7 +163,9 @@ describeLab('the traffic alerts', () => {
     const { panels } = JSON.parse(readFileSync('dashboards/traffic.json', 'utf8'))
     evaluate(
       [
-        ...['connections', 'bytes'].map((name) => counter(name, '0+9x20')),
+        ...'connections bytes segments retransmits handshakes handshake_seconds first_responses first_response_seconds'
+          .split(' ')
+          .map((name) => counter(name, '0+9x20')),
         counter('failures', '0+1x20', { cause: 'refused' }),
         { series: 'portolan_traffic_node_observed{node="a"}', values: '0+0x20' },
       ],

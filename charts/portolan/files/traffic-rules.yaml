@@ -19,6 +19,14 @@ groups:
               (portolan_traffic_connections_total unless portolan_traffic_connections_total offset 10m
                 unless portolan_traffic_connections_total >= last_over_time(portolan_traffic_connections_total[1d] offset 10m))
                 or increase(portolan_traffic_connections_total[10m])))
+      - record: pair:portolan_traffic_failures:ratio10m
+        expr: |
+          sum without (cause) (pair:portolan_traffic_failures:increase10m{cause!="denied"})
+            / pair:portolan_traffic_connections:increase10m
+      - record: pair:portolan_traffic_first_response_seconds:mean10m
+        expr: |
+          sum by (source_namespace, source, destination_namespace, destination) (rate(portolan_traffic_first_response_seconds_total{reporter="source"}[10m]))
+            / (sum by (source_namespace, source, destination_namespace, destination) (rate(portolan_traffic_first_responses_total{reporter="source"}[10m])) > 0.05)
       - alert: PortolanNewDenials
         expr: |
           pair:portolan_traffic_failures:increase10m{cause="denied"} > 0
@@ -27,13 +35,28 @@ groups:
         annotations:
           summary: "A policy started to deny {{ $labels.source_namespace }}/{{ $labels.source }} to {{ $labels.destination_namespace }}/{{ $labels.destination }}"
       - alert: PortolanDependencyFailing
-        expr: |
-          sum without (cause) (pair:portolan_traffic_failures:increase10m{cause!="denied"})
-            / pair:portolan_traffic_connections:increase10m > 0.1
+        expr: pair:portolan_traffic_failures:ratio10m > 0.1
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "Over 10% of connections from {{ $labels.source_namespace }}/{{ $labels.source }} to {{ $labels.destination_namespace }}/{{ $labels.destination }} fail"
+      # Long polls are always slow, so a pair is compared with its own past.
+      - alert: PortolanDependencySlow
+        expr: |
+          pair:portolan_traffic_first_response_seconds:mean10m > 0.25
+            > 5 * quantile_over_time(0.5, pair:portolan_traffic_first_response_seconds:mean10m[1d])
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.destination_namespace }}/{{ $labels.destination }} responds to {{ $labels.source_namespace }}/{{ $labels.source }} five times slower than usual"
+      - alert: PortolanPacketLoss
+        expr: |
+          (sum by (source_namespace, source, destination_namespace, destination) (increase(portolan_traffic_retransmits_total{source_namespace!=""}[10m])) > 100)
+            / sum by (source_namespace, source, destination_namespace, destination) (increase(portolan_traffic_segments_total[10m])) > 0.02
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Over 2% of the segments between {{ $labels.source_namespace }}/{{ $labels.source }} and {{ $labels.destination_namespace }}/{{ $labels.destination }} are retransmitted"
       - alert: PortolanNodeNotObserved
         expr: max by (node) (portolan_traffic_node_observed) == 0
         for: 10m

@@ -228,6 +228,12 @@ function observedCause(context: Context, failure: RecordedFailure, { walk }: Pat
     }
   const dropped = from === undefined ? undefined : droppedOnNodeCause(context, failure, from)
   if (dropped !== undefined) return dropped
+  if (failure.health?.state === 'intermittent' && failure.failure === 'unanswered' && server && from !== server.node)
+    return {
+      cause: 'packet-loss',
+      message: `some packets or their replies are lost between node ${from} and ${name} on node ${server.node}`,
+      hint: 'check the links and the drop counters (ip -s link) of both nodes, and whether the pod is overloaded',
+    }
   if (walk.request.verdict.because[0].code === 'path.left-cluster')
     return {
       cause: 'outside',

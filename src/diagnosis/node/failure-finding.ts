@@ -5,7 +5,8 @@ import type { ExplainFinding } from '#analysis/service/explanation'
 import { type ObjectRef, printRef } from '#base/finding'
 import { printEndpoint } from '#base/ip'
 import type { Context } from '#context/context'
-import { minRepeats } from '#flows/assess-health'
+import { isHandshakeFailure, minRepeats } from '#flows/assess-health'
+import { severeLossShare } from '#flows/find-degradation'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import { idOfCause } from '#model/cause'
 import { keyOf, refOf } from '#model/meta'
@@ -78,9 +79,10 @@ function clientName({ cluster }: Context, { source }: RecordedFailure): string {
   return node === undefined ? source : `node ${node.meta.name} or clients behind it`
 }
 
-function verbOf({ health, isRecovered }: RecordedFailure, cause: Diagnosis['cause']): string {
+function verbOf({ health, isRecovered, failure }: RecordedFailure, cause: Diagnosis['cause']): string {
   if (cause === 'past' || (cause === 'rollout' && isRecovered)) return 'failed'
-  if (codes[cause] === 'flow.degraded') return cause === 'pinned-load' ? 'are unbalanced' : 'are degraded'
+  if (codes[cause] === 'flow.degraded' && !isHandshakeFailure(failure))
+    return cause === 'pinned-load' ? 'are unbalanced' : 'are degraded'
   return health?.state === 'intermittent' && health.failed > 0 ? 'sometimes fail' : 'fail'
 }
 
@@ -95,6 +97,7 @@ function severityOf(
   // A denial can be intended, and programs look up optional names.
   if (cause === 'policy' || cause === 'unknown-name' || cause === 'slow-backend') return 'warning'
   if (health === undefined) return cause === 'outside' || cause === 'unknown' ? 'warning' : 'error'
+  if (failure === 'lossy') return health.failed >= Math.max(10, health.attempts * severeLossShare) ? 'error' : 'warning'
   // A client that polls and then cancels also gets no response, at every backend alike.
   if (failure === 'timeout' && health.outlier === undefined && health.failed * 2 < health.attempts) return 'warning'
   return health.failed * 100 < health.attempts && failure !== 'stalled' ? 'warning' : 'error'
