@@ -9,6 +9,7 @@ import { echoService, type Recorder, startRecorder } from '../../test/lab/captur
 import { eventually } from '../../test/lab/eventually'
 import { checkout, type Lab, startLab } from '../../test/lab/lab'
 import type { LabPod } from '../../test/lab/pods'
+import { cpuMicros } from '../bench-baseline'
 import { median } from '../bench-store'
 import { type Row, skippedRow } from '../print-rows'
 
@@ -42,7 +43,7 @@ export async function benchCapture(isQuick: boolean, say: (message: string) => v
     const delay = await measureDelay(setup, client)
     await agent.stop()
     say('capture: 1,000 connections per second with 110 pods …')
-    return [loss, await measureCost(setup), throughput, delay]
+    return [loss, ...(await measureCost(setup)), throughput, delay]
   } finally {
     await lab.stop()
   }
@@ -88,14 +89,14 @@ async function measureLoss({ recorder, load, clusterIp, seconds }: Setup, client
   return [title, String(recorded), String(2 * opened), (recorded / (2 * opened)).toFixed(6), '1', '']
 }
 
-async function measureCost({ lab, recorder, load, clusterIp, seconds }: Setup): Promise<Row> {
+/** The baseline's agent runs on the same node at the same time, so both capture the same packets under the same load. */
+async function measureCost({ lab, recorder, load, clusterIp, seconds }: Setup): Promise<readonly Row[]> {
   const pods: LabPod[] = []
   for (let index = 0; index < 108; index++) pods.push(await lab.addPod({ name: `pod-${index}` }))
-  const { child } = await recorder.startAgent('a')
-  const cpuSeconds = (): number => {
-    const fields = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(' ')
-    return (Number(fields[13]) + Number(fields[14])) / 100
-  }
+  const baseline = process.env.PORTOLAN_BENCH_BASELINE
+  const own = await recorder.startAgent('a')
+  const agents = [own, ...(baseline ? [await recorder.startAgent('a', [], {}, baseline)] : [])]
+  const cpuSeconds = (): readonly number[] => agents.map(({ child }) => cpuMicros(child.pid) / 1e6)
   const warmUpSeconds = 10
   const clients = pods
     .slice(0, 100)
@@ -103,16 +104,15 @@ async function measureCost({ lab, recorder, load, clusterIp, seconds }: Setup): 
   await sleep(warmUpSeconds * 1000)
   const before = cpuSeconds()
   await sleep(seconds * 1000)
-  const cores = (cpuSeconds() - before) / seconds
+  const [cores = 0, other] = cpuSeconds().map((total, index) => (total - (before[index] ?? 0)) / seconds)
   await Promise.all(clients)
-  const peakKibibytes = Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1])
+  const peakKibibytes = Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${own.child.pid}/status`, 'utf8'))?.[1])
+  const [title, cost] = ['agent at 1,000 new connections/s, 110 pods', `${cores.toFixed(3)} core`]
   return [
-    'agent at 1,000 new connections/s, 110 pods',
-    `${cores.toFixed(3)} core`,
-    '',
-    '',
-    '≤ 0.05 core, ≤ 150 MB',
-    `${Math.round(peakKibibytes * 1.024e-3)} MB`,
+    [title, cost, '', '', '≤ 0.05 core, ≤ 150 MB', `${Math.round(peakKibibytes * 1.024e-3)} MB`],
+    other === undefined
+      ? skippedRow('capture', 'set PORTOLAN_BENCH_BASELINE to compare the agent with a built checkout')
+      : [`${title}, against the baseline`, cost, `${other.toFixed(3)} core`, (cores / other).toFixed(2), '≤ 1', ''],
   ]
 }
 

@@ -41,7 +41,7 @@ async function addBucket(engine: Engine, startMs: number, flows: number): Promis
         4 + case when is_ingress then server else client end as pod_end, 4 + case when is_ingress then client else server end as peer_end,
         case when is_ingress then 'INGRESS' else 'EGRESS' end as direction, 'TCP' as protocol, 8080 as own_port, 8080 as peer_port,
         case when client % 250 = 0 then 'DROP' else 'ALLOW' end as decision, jsonb_build_object('node', 'worker-pool-a-' || i % 300) as detail,
-        null::text as pod_namespace, null::text as pod_name, '10.244.0.7' as peer_ip
+        null::text as pod_namespace, null::text as pod_name, '10.244.0.7' as peer_ip, null::int8[] as signals
       from generate_series(0, $2::int - 1) i,
         lateral (select i % 1000 as client, (i + 25 * (1 + i / 1000 % 5)) % 1000 as server, i / 5000 % 2 = 1 as is_ingress) ends
     ) flows`),

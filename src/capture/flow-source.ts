@@ -117,10 +117,13 @@ function newFlow(one: FlowObservation): ReportedFlow {
 
 /** The flows with the same pod, remote address and port. */
 function similarFlows(index: FlowIndex, { pod, direction, peer, backend, port }: FlowObservation): ReportedFlow[] {
-  const byAddress = getOrAdd(index, pod.uid ?? `${pod.namespace}/${pod.name}`, () => new Map())
-  const byPort = getOrAdd(byAddress, direction === 'EGRESS' ? (backend?.address ?? peer) : peer, () => new Map())
-  return getOrAdd(byPort, port, () => [])
+  const byAddress = getOrAdd(index, pod.uid ?? `${pod.namespace}/${pod.name}`, newMap)
+  const byPort = getOrAdd(byAddress, direction === 'EGRESS' ? (backend?.address ?? peer) : peer, newMap)
+  return getOrAdd(byPort, port, newList)
 }
+
+const newMap = <Key, Value>(): Map<Key, Value> => new Map()
+const newList = (): ReportedFlow[] => []
 
 function getOrAdd<Key, Value>(map: Map<Key, Value>, key: Key, create: () => NoInfer<Value>): Value {
   const known = map.get(key)

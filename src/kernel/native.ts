@@ -24,6 +24,8 @@ export type NetlinkSocket = {
   readonly fd: number
   /** Returns the size of one datagram, 0 if none is pending, or the negative errno. */
   readonly receive: (into: Buffer) => number
+  /** Returns a function that fills the buffers with one datagram each in one system call. Its result is as for `receive`, but counts datagrams. */
+  readonly batchReceiver: (buffers: readonly Buffer[]) => () => number
   readonly send: (bytes: Buffer) => number
   /** Makes the kernel apply the filters of a dump request (NETLINK_GET_STRICT_CHK). */
   readonly checkStrictly: () => number
@@ -92,6 +94,7 @@ function bindNetlink(koffi: typeof Koffi, libc: Koffi.LibraryHandle): Native['ne
   const socket = libc.func('int socket(int domain, int kind, int protocol)')
   const bind = libc.func('int bind(int fd, void *address, uint32_t length)')
   const receive = libc.func('long recv(int fd, void *into, size_t length, int flags)')
+  const receiveMany = libc.func('int recvmmsg(int fd, void *headers, uint32_t count, int flags, void *timeout)')
   const send = libc.func('long send(int fd, void *bytes, size_t length, int flags)')
   const setOption = libc.func('int setsockopt(int fd, int level, int name, void *value, uint32_t length)')
   return (groups, protocol = 0) => {
@@ -108,6 +111,22 @@ function bindNetlink(koffi: typeof Koffi, libc: Koffi.LibraryHandle): Native['ne
         const length = Number(receive(fd, into, into.length, 0))
         const errno = length < 0 ? koffi.errno() : 0
         return errno === eagain ? 0 : errno > 0 ? -errno : length
+      },
+      batchReceiver(buffers) {
+        // An array of struct mmsghdr, 64 bytes each, followed by one struct iovec for each.
+        const headers = Buffer.alloc(buffers.length * 80)
+        for (const [index, buffer] of buffers.entries()) {
+          const vector = buffers.length * 64 + index * 16
+          headers.writeBigUInt64LE(koffi.address(headers) + BigInt(vector), index * 64 + 16)
+          headers.writeBigUInt64LE(1n, index * 64 + 24)
+          headers.writeBigUInt64LE(koffi.address(buffer), vector)
+          headers.writeBigUInt64LE(BigInt(buffer.length), vector + 8)
+        }
+        return () => {
+          const count = Number(receiveMany(fd, headers, buffers.length, 0, null))
+          const errno = count < 0 ? koffi.errno() : 0
+          return errno === eagain ? 0 : errno > 0 ? -errno : count
+        }
       },
       send(bytes) {
         const length = Number(send(fd, bytes, bytes.length, 0))

@@ -37,10 +37,14 @@ export function tuplePort(tuple: PackedTuple, side: Side): number {
 }
 
 export function tupleAddress(tuple: PackedTuple, side: Side): string {
-  const word = (at: number): number =>
-    read16(tuple, captureKeyLayout[side] + at) * 0x10000 + read16(tuple, captureKeyLayout[side] + at + 2)
-  if (tupleByte(tuple, captureKeyLayout.family) === 4) return printCachedIpv4(word(0))
-  return printIp({ family: 'ipv6', words: [0, 4, 8, 12].map(word) })
+  const start = side === 'local' ? captureKeyLayout.local : captureKeyLayout.remote
+  if (tupleByte(tuple, captureKeyLayout.family) === 4) return printCachedIpv4(read32(tuple, start))
+  return printIp({ family: 'ipv6', words: [0, 4, 8, 12].map((at) => read32(tuple, start + at) >>> 0) })
+}
+
+/** The result is signed, so that V8 need not allocate it. */
+function read32(tuple: PackedTuple, keyOffset: number): number {
+  return (read16(tuple, keyOffset) << 16) | read16(tuple, keyOffset + 2)
 }
 
 /** False for multicast, broadcast, unspecified and IPv6 link-local addresses, which are never a pod's IP. */
@@ -56,18 +60,18 @@ export function readIp(view: DataView, at: number, size: number): Ip {
 }
 
 export function readIpText(view: DataView, at: number, size: number): string {
-  return size === 4 ? printCachedIpv4(view.getUint32(at)) : printIp(readIp(view, at, size))
+  return size === 4 ? printCachedIpv4(view.getInt32(at)) : printIp(readIp(view, at, size))
 }
 
 const printedIpv4 = new Map<number, string>()
 
 /** Most connections repeat a few addresses. A cached string also keeps its hash, which speeds up lookups by address. */
 function printCachedIpv4(word: number): string {
-  let text = printedIpv4.get(word | 0)
+  let text = printedIpv4.get(word)
   if (text === undefined) {
     if (printedIpv4.size >= 4096) printedIpv4.clear()
-    text = printIp({ family: 'ipv4', words: [word] })
-    printedIpv4.set(word | 0, text)
+    text = printIp({ family: 'ipv4', words: [word >>> 0] })
+    printedIpv4.set(word, text)
   }
   return text
 }

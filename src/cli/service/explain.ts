@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander'
 import { withNamespacePrefix } from '#context/targets/service-name'
 import { destinationsOfService, readyAddresses } from '#diagnosis/node/failure-service'
 import type { Cluster } from '#model/cluster'
-import { serviceAddresses } from '#model/service'
+import { isHeadless, serviceAddresses } from '#model/service'
 import { explainWithNodes, requestedService } from '#query/node/explain-with-nodes'
 import { withPodCauses } from '#query/service/explain-causes'
 import type { CommandContext, ExitCode } from '../command'
@@ -93,7 +93,8 @@ async function runExplain(io: Io, { name, options, isFamilyGiven }: QueryInput):
     return {
       // The agents also read the listeners of the pods among these addresses.
       addresses: [...serviceAddresses(service), ...readyAddresses(given, service).slice(0, 3)],
-      failures: { to: destinationsOfService(given, service) },
+      // The clients of a headless Service can call addresses that it no longer has.
+      failures: isHeadless(service) ? {} : { to: destinationsOfService(given, service) },
       ...(node !== undefined && { nodes: [node] }),
     }
   })

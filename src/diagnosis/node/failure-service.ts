@@ -13,7 +13,7 @@ import { keyOf } from '#model/meta'
 import { nodeIps } from '#model/node'
 import { type Service, serviceAddresses } from '#model/service'
 
-type Connection = Pick<RecordedFailure, 'destination' | 'port' | 'protocol'> & { readonly failure?: string }
+type Connection = Pick<RecordedFailure, 'destination' | 'port' | 'protocol'> & { readonly failure?: string; readonly name?: string }
 
 /** The Service whose address or node port the client connected to. */
 export function addressedService({ cluster }: Context, connection: Connection): Service | undefined {
@@ -34,6 +34,10 @@ export function servicesOfFailure(context: Context, connection: Connection): rea
   if (connection.failure === 'unresolved') return []
   const addressed = addressedService(context, connection)
   if (addressed !== undefined) return [addressed]
+  // A client can keep an address that it once resolved for a headless Service.
+  const [, name, namespace] = /([^.]+)\.([^.]+)\.svc\./.exec(connection.name ?? '') ?? []
+  const named = context.cluster.services.get(`${namespace}/${name}`)
+  if (named !== undefined) return [named]
   const { destination, port, protocol } = connection
   return [...context.cluster.services.values()].filter((service) =>
     slicesOfService(context, service).some(

@@ -43,6 +43,7 @@ const attributesStart = netlinkHeaderBytes + 4
 const enoent = 2
 /** The responses to one batch must fit the socket's default receive buffer. */
 const batchSize = 32
+const responseBytes = 4096
 
 const ipv4 = describeFamily({ family: 2, size: 4, source: 1, destination: 2 })
 const ipv6 = describeFamily({ family: 10, size: 16, source: 3, destination: 4 })
@@ -58,40 +59,28 @@ export function openConntrack(native: Native): Conntrack {
   const socket = native.netlinkSocket(0, netlinkNetfilter)
   if (typeof socket === 'number') throw kernelFailure(-socket, 'opening a conntrack netlink socket')
   const requests = Buffer.alloc(batchSize * (ipv6.template.length + zoneBytes))
-  const response = Buffer.alloc(8192)
-  const view = new DataView(response.buffer, response.byteOffset)
+  const slots = Array.from({ length: batchSize }, () => {
+    const response = Buffer.alloc(responseBytes)
+    return { response, view: new DataView(response.buffer, response.byteOffset) }
+  })
+  const receiveBatch = socket.batchReceiver(slots.map(({ response }) => response))
 
-  const receive = ({ tuples, results, byPorts }: Lookups): void => {
+  const receive = (lookups: Lookups, expected: number): void => {
     // The kernel has answered by the time that send returns. ENOBUFS is reported once, before the responses that fit the
     // buffer.
-    for (let count = 0; count <= batchSize + 1; count++) {
-      const length = socket.receive(response)
-      if (length === 0) return
-      const index = response.readUInt32LE(8)
-      const tuple = tuples[index]
-      if (length < 0 || tuple === undefined) continue
-      const entry = parseResponse(response, view, familyOf(tuple))
-      if (typeof entry === 'string') {
-        results[index] = entry
-        continue
-      }
-      const isOpenedByPod = matches(response, entry.original, tuple)
-      results[index] = seenFromPod(entry, isOpenedByPod)
-      // If both pods are on this node, the same conntrack entry also serves the other pod's lookup.
-      const opposite = isOpenedByPod ? entry.reply : entry.original
-      const otherIndex = byPorts.get(portPair(opposite.sourcePort, opposite.destinationPort)) ?? index
-      const other = tuples[otherIndex] ?? tuple
-      const isSameKind = tupleProtocol(other) === tupleProtocol(tuple) && familyOf(other) === familyOf(tuple)
-      if (otherIndex !== index && isSameKind && matches(response, opposite, other))
-        results[otherIndex] = seenFromPod(entry, !isOpenedByPod)
+    for (let [received, tries] = [0, 0]; received < expected && tries < 3; tries++) {
+      const count = receiveBatch()
+      if (count === 0) return
+      for (let at = 0; at < count; at++) takeResponse(lookups, slots[at] as ResponseSlot)
+      received += Math.max(0, count)
     }
   }
 
   const send = (lookups: Lookups, wanted: ConntrackResult, zone: number): void => {
     const { tuples, results } = lookups
     for (let next = 0; next < tuples.length; ) {
-      let end = 0
-      for (let count = 0; count < batchSize && next < tuples.length; next++) {
+      let [end, count] = [0, 0]
+      for (; count < batchSize && next < tuples.length; next++) {
         if (results[next] !== wanted) continue
         const start = end
         end = writeRequest(requests, end, tuples[next] as PackedTuple, next)
@@ -103,7 +92,7 @@ export function openConntrack(native: Native): Conntrack {
       }
       if (end === 0) break
       socket.send(requests.subarray(0, end))
-      receive(lookups)
+      receive(lookups, count)
     }
   }
   let zones: readonly number[] = []
@@ -112,9 +101,10 @@ export function openConntrack(native: Native): Conntrack {
   return {
     lookUp(tuples) {
       const results = tuples.map((): ConntrackResult => 'failed')
-      const byPorts = new Map(
-        tuples.map((tuple, index) => [portPair(tuplePort(tuple, 'local'), tuplePort(tuple, 'remote')), index]),
-      )
+      const byPorts = new Map<number, number>()
+      tuples.forEach((tuple, index) => {
+        byPorts.set(portPair(tuplePort(tuple, 'local'), tuplePort(tuple, 'remote')), index)
+      })
       const lookups = { tuples, results, byPorts }
       send(lookups, 'failed', 0)
       if (!results.includes('absent')) return results
@@ -127,6 +117,28 @@ export function openConntrack(native: Native): Conntrack {
     },
     close: () => closeSync(socket.fd),
   }
+}
+
+type ResponseSlot = { readonly response: Buffer; readonly view: DataView }
+
+function takeResponse({ tuples, results, byPorts }: Lookups, { response, view }: ResponseSlot): void {
+  const index = view.getUint32(8, true)
+  const tuple = tuples[index]
+  if (tuple === undefined) return
+  const entry = parseResponse(response, view, familyOf(tuple))
+  if (typeof entry === 'string') {
+    results[index] = entry
+    return
+  }
+  const isOpenedByPod = matches(response, entry.original, tuple)
+  results[index] = seenFromPod(entry, isOpenedByPod)
+  // If both pods are on this node, the same conntrack entry also serves the other pod's lookup.
+  const opposite = isOpenedByPod ? entry.reply : entry.original
+  const otherIndex = byPorts.get(portPair(opposite.sourcePort, opposite.destinationPort)) ?? index
+  const other = tuples[otherIndex] ?? tuple
+  const isSameKind = tupleProtocol(other) === tupleProtocol(tuple) && familyOf(other) === familyOf(tuple)
+  if (otherIndex !== index && isSameKind && matches(response, opposite, other))
+    results[otherIndex] = seenFromPod(entry, !isOpenedByPod)
 }
 
 /** Returns up to 16 conntrack zones other than 0, from a sample of the table. A full dump would stall the agent on a busy node. */
@@ -207,39 +219,41 @@ type ParsedEntry = {
 }
 
 function parseResponse(bytes: Buffer, view: DataView, family: Family): ParsedEntry | 'absent' | 'failed' {
-  if (bytes.readUInt16LE(4) === netlinkErrorType) return bytes.readInt32LE(16) === -enoent ? 'absent' : 'failed'
-  const attribute = (type: number): number => findAttribute(bytes, attributesStart, bytes.readUInt32LE(0), type)
-  const original = parseDirection(bytes, attribute(entryAttributes.original), family)
-  const reply = parseDirection(bytes, attribute(entryAttributes.reply), family)
+  if (view.getUint16(4, true) === netlinkErrorType) return view.getInt32(16, true) === -enoent ? 'absent' : 'failed'
+  const end = Math.min(view.getUint32(0, true), bytes.length)
+  const original = parseDirection(bytes, findAttribute(bytes, attributesStart, end, entryAttributes.original), family)
+  const reply = parseDirection(bytes, findAttribute(bytes, attributesStart, end, entryAttributes.reply), family)
   if (original.source < 0 || reply.source < 0) return 'failed'
-  const address = (at: number): string => readIpText(view, at, family.size)
+  const { size } = family
   // Detect NAT by comparing the two tuples, because IPVS does not set conntrack's NAT status bits.
-  const differs = (one: number, other: number): boolean => {
-    for (let at = 0; at < family.size; at += 4) if (view.getInt32(one + at) !== view.getInt32(other + at)) return true
-    return false
-  }
-  const client = differs(original.source, reply.destination) ? address(original.source) : undefined
-  const isDnat = differs(original.destination, reply.source) || original.destinationPort !== reply.sourcePort
-  if (!isDnat) return { original, reply, client, dnat: undefined }
-  const service = { address: address(original.destination), port: original.destinationPort }
-  const backend = { address: address(reply.source), port: reply.sourcePort }
+  const isSnat = differs(view, original.source, reply.destination, size)
+  const client = isSnat ? readIpText(view, original.source, size) : undefined
+  if (!differs(view, original.destination, reply.source, size) && original.destinationPort === reply.sourcePort)
+    return { original, reply, client, dnat: undefined }
+  const service = { address: readIpText(view, original.destination, size), port: original.destinationPort }
+  const backend = { address: readIpText(view, reply.source, size), port: reply.sourcePort }
   return { original, reply, client, dnat: { service, backend } }
+}
+
+function differs(view: DataView, one: number, other: number, size: number): boolean {
+  for (let at = 0; at < size; at += 4) if (view.getInt32(one + at) !== view.getInt32(other + at)) return true
+  return false
 }
 
 function parseDirection(bytes: Buffer, parent: number, family: Family): Direction {
   const addresses = findNestedAttribute(bytes, parent, tupleAttributes.addresses)
   const transport = findNestedAttribute(bytes, parent, tupleAttributes.transport)
-  const port = (type: number): number => {
-    const at = findNestedAttribute(bytes, transport, type)
-    // Conntrack has no ports for a protocol that it does not know.
-    return at < 0 ? 0 : bytes.readUInt16BE(at)
-  }
   return {
     source: findNestedAttribute(bytes, addresses, family.source),
     destination: findNestedAttribute(bytes, addresses, family.destination),
-    sourcePort: port(transportAttributes.sourcePort),
-    destinationPort: port(transportAttributes.destinationPort),
+    sourcePort: portAt(bytes, findNestedAttribute(bytes, transport, transportAttributes.sourcePort)),
+    destinationPort: portAt(bytes, findNestedAttribute(bytes, transport, transportAttributes.destinationPort)),
   }
+}
+
+/** Conntrack has no ports for a protocol that it does not know. */
+function portAt(bytes: Buffer, at: number): number {
+  return at < 0 ? 0 : ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0)
 }
 
 /** Whether this direction of a conntrack entry has the same addresses and ports as the pod's packets. */

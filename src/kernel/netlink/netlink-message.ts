@@ -26,9 +26,9 @@ export function netlinkAttribute(type: number, value: Buffer | readonly Buffer[]
 /** The offset of the value of an attribute between `start` and `end`, or -1. */
 export function findAttribute(bytes: Buffer, start: number, end: number, type: number): number {
   for (let at = start; at + 4 <= end; ) {
-    const length = bytes.readUInt16LE(at)
+    const length = read16(bytes, at)
     if (length < 4) break
-    if ((bytes.readUInt16LE(at + 2) & 0x3fff) === type) return at + 4
+    if ((read16(bytes, at + 2) & 0x3fff) === type) return at + 4
     at += (length + 3) & ~3
   }
   return -1
@@ -36,5 +36,10 @@ export function findAttribute(bytes: Buffer, start: number, end: number, type: n
 
 /** Like `findAttribute`, but searches inside the nested attribute whose value starts at `parent`. */
 export function findNestedAttribute(bytes: Buffer, parent: number, type: number): number {
-  return parent < 0 ? -1 : findAttribute(bytes, parent, parent - 4 + bytes.readUInt16LE(parent - 4), type)
+  return parent < 0 ? -1 : findAttribute(bytes, parent, parent - 4 + read16(bytes, parent - 4), type)
+}
+
+/** Skips the argument checks of `readUInt16LE`, which cost more than the search itself. */
+function read16(bytes: Buffer, at: number): number {
+  return (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8)
 }

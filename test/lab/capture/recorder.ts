@@ -31,8 +31,10 @@ export async function startRecorder(lab: Lab, data = join(lab.directory, 'flows'
     url,
     broker,
     startBroker,
-    /** Resolves when the agent has listed its pods. */
-    async startAgent(node: string, flags: readonly string[] = [], env: Env = {}) {
+    /** Resolves when the agent has listed its pods. The agent of an `other` checkout can run next to this one's. */
+    async startAgent(node: string, flags: readonly string[] = [], env: Env = {}, other?: string) {
+      const command = other === undefined ? portolan : [process.execPath, join(other, 'bin/portolan.js')]
+      const metricsPort = other === undefined ? 9179 : 9180
       const common = [
         '--node',
         node,
@@ -40,10 +42,11 @@ export async function startRecorder(lab: Lab, data = join(lab.directory, 'flows'
         brokerUrl,
         '--traffic-policy=false',
         '--spool',
-        join(lab.directory, node),
+        join(lab.directory, other === undefined ? node : `${node}-other`),
+        ...(other === undefined ? [] : [`--metrics-listen=127.0.0.1:${metricsPort}`]),
       ]
-      const agent = lab.node(node).spawn([...portolan, 'agent', ...common, ...flags], { env })
-      const port = await lab.node(node).forward(9179)
+      const agent = lab.node(node).spawn([...command, 'agent', ...common, ...flags], { env })
+      const port = await lab.node(node).forward(metricsPort)
       async function metric(series: string) {
         const text = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
         return Number(
