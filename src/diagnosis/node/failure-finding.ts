@@ -32,12 +32,14 @@ export function failureFinding<Cause extends Candidate>(
   const [namespace, name = ''] = (failure.pod ?? server?.name)?.split('/') ?? []
   const service = addressedService(context, failure)
   const address = printEndpoint(failure.destination, failure.port)
-  const named = failure.name === undefined ? address : `${failure.name} (${failure.destination}) port ${failure.port}`
+  const services = servicesOfFailure(context, failure).map(({ meta }) => refOf(meta))
+  const [only] = services.length === 1 ? services : []
+  const endpoint = only === undefined ? address : `Service ${only.namespace}/${only.name} at ${address}`
+  const named = failure.name === undefined ? endpoint : `${failure.name} (${failure.destination}) port ${failure.port}`
   const isLookup = failure.failure === 'unresolved'
   const target = isLookup
     ? `${failure.name}`
     : `${service === undefined ? named : `Service ${keyOf(service.meta)} port ${failure.port}`}/${failure.protocol}`
-  const services = servicesOfFailure(context, failure).map(({ meta }) => refOf(meta))
   const subject = `connections${failure.pod === undefined ? ` from ${clientName(context, failure)}` : ''} to ${target}`
   const symptom = isLookup
     ? `${cause === 'past' ? 'could not' : 'cannot'} resolve ${target}`
@@ -131,7 +133,7 @@ function causeIdOf(context: Context, { failure, diagnosis, services: [service] }
   if (['lost-between-nodes', 'reply-lost', 'packet-loss', 'mtu'].includes(cause)) {
     const { podsByIp } = nodeStateOf(context).network
     const nodes = [failure.source, ipOfEndpoint(server) ?? ''].map((ip) => podsByIp.get(ip)?.node ?? ip)
-    return `flow between ${nodes.sort().join(' and ')}`
+    return `flow ${cause === 'mtu' ? 'MTU ' : ''}between ${nodes.sort().join(' and ')}`
   }
   return `flow ${cause} ${cause === 'node' ? message : service === undefined ? server : printRef(service)}`
 }
