@@ -50,7 +50,7 @@ const items = [
     kind: 'Node',
     metadata: { name: `n${index}` },
     spec: { podCIDR: `10.244.${index}.0/24` },
-    status: { addresses: [{ type: 'InternalIP', address }] },
+    status: { addresses: [{ type: 'InternalIP', address }], conditions: [{ type: 'Ready', status: 'True' }] },
   })),
   ...[web, otherWeb, ...servers.slice(0, 3)].map((pod) => ({
     apiVersion: 'v1',

@@ -26,6 +26,7 @@ const minWaitMicros = 0.45 * microsPerSecond
 const replyMicros = 2 * microsPerSecond
 /** Linux retransmits at least every two minutes. */
 const maxRetransmitGapMicros = 130 * microsPerSecond
+const maxRequestBytes = 65_536
 const maxServers = 8192
 
 export function createSignalCounter(isOpen: (connection: Connection) => boolean | undefined): SignalCounter {
@@ -62,6 +63,12 @@ export function createSignalCounter(isOpen: (connection: Connection) => boolean 
     const clientEnd = isClient ? tcp.sentEndAt : tcp.receivedEndAt
     const serverEnd = isClient ? tcp.receivedEndAt : tcp.sentEndAt
     const habit = habitOf(connection, direction)
+    const lastRequest = isClient ? tcp.lastSentAt : tcp.lastReceivedAt
+    // A client that sends much, or for long, is streaming. The same port can also serve requests.
+    if (response === 0 && (tcp.bytes > maxRequestBytes || lastRequest - request > replyMicros)) {
+      tcp.counted |= bits.response
+      return
+    }
     // Some servers speak first, so their client waits from the handshake on.
     const isGreeting = response > 0 && (request === 0 || response < request)
     const asked = isGreeting || (request === 0 && habit.greetings * 2 > habit.fast) ? tcp.acceptedAt : request
@@ -74,7 +81,11 @@ export function createSignalCounter(isOpen: (connection: Connection) => boolean 
         (connection.flags >> toPodBitShift) & packetKindBits.reset ||
         (clientEnd > 0 && clientEnd - serverEnd < minWaitMicros))
     const hasTimedOut =
-      asked > 0 && hasGivenUp && !hasServerClosed && clientEnd - asked >= minWaitMicros && isResponsive(habit)
+      asked > 0 &&
+      hasGivenUp &&
+      !hasServerClosed &&
+      clientEnd - Math.max(asked, lastRequest) >= minWaitMicros &&
+      isResponsive(habit)
     if (response > 0 && !hasTimedOut) {
       const micros = Math.max(0, response - asked)
       signals.responses = 1
@@ -84,7 +95,6 @@ export function createSignalCounter(isOpen: (connection: Connection) => boolean 
       if (isGreeting) habit.greetings += 1
     } else if (hasTimedOut) signals.timeouts = 1
     else if (hasServerClosed) {
-      const lastRequest = isClient ? tcp.lastSentAt : tcp.lastReceivedAt
       if (request > 0 && request < serverEnd && (serverEnd - lastRequest < replyMicros || isResponsive(habit)))
         signals.closedWithoutResponse = 1
     } else {

@@ -24,6 +24,8 @@ export type TcpProgress = {
   resends: number
   resentSegments: number
   segmentBytes: number
+  /** The bytes in both directions, counted up to a megabyte. */
+  bytes: number
   /** Counters since the last report. */
   segments: number
   retransmits: number
@@ -52,6 +54,7 @@ export function newTcpProgress(): TcpProgress {
     resends: 0,
     resentSegments: 0,
     segmentBytes: 0,
+    bytes: 0,
     segments: 0,
     retransmits: 0,
     counted: 0,
@@ -67,6 +70,7 @@ export function addProgress(progress: TcpProgress, activity: ConnectionActivity,
     progress.idleMicros = offset - progress.lastEventAt
   }
   addSequences(progress, activity, offset)
+  progress.bytes = Math.min(1e6, progress.bytes + activity.bytes)
   if (acceptedAfter > 0) progress.acceptedAt ||= offset + acceptedAfter
   if (sentEndAfter > 0) progress.sentEndAt ||= offset + sentEndAfter
   if (receivedEndAfter > 0) progress.receivedEndAt ||= offset + receivedEndAfter

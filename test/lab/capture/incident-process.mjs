@@ -21,6 +21,8 @@ const responders = {
   large: (socket) => socket.write(Buffer.alloc(20_000)),
   forgets: (socket) => (socket.bytesRead > 1 ? socket.resetAndDestroy() : socket.write('ok')),
   sink: ignore,
+  /** Like iperf3: it responds on a control connection, and closes an upload without a response. */
+  uploads: (socket) => (socket.bytesRead === 1 ? socket.write('ok') : socket.bytesRead > 200_000 && socket.destroy()),
   poll: (socket) => setTimeout(() => socket.write('ok'), 3000),
 }
 
@@ -52,6 +54,10 @@ const callers = {
   request,
   resets: (call) => request(call, (socket) => socket.resetAndDestroy()),
   pauses: (call) => request(call, (socket) => setTimeout(() => socket.write('?'), 3000), 8000),
+  uploads(call) {
+    request(call)
+    open(call).resume().write(Buffer.alloc(300_000))
+  },
   probes: (call) => {
     const socket = open(call).on('connect', () => closeAfter(socket, Math.random() < 0.5 ? 0 : 1000))
   },

@@ -64,6 +64,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
   resets: { servers: ['good', 'good'], call: { behavior: 'resets' } },
   probes: { servers: ['good', 'good'], call: { behavior: 'probes' } },
   logs: { servers: ['sink', 'sink'], call: { timeout: 1500 } },
+  uploads: { servers: ['uploads', 'uploads'], call: { behavior: 'uploads', every: 1000 } },
   polls: { servers: ['poll', 'poll'], call: { timeout: 20_000 } },
   cancels: { servers: ['poll', 'poll'], call: { timeout: 1000 } },
 }
