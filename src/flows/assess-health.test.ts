@@ -67,6 +67,12 @@ test.each<[string, string, number, Observations]>([
     90,
     { failures: failed('unresolved', 0, 60), opened: [], endsBySilence: true },
   ],
+  [
+    'recovered',
+    'rare failures are followed by far more successes than usual',
+    440,
+    { failures: failed('refused', 0, 500, 100), opened: [...events(1, 400, 50), ...events(401, 440)] },
+  ],
   ['recovered', 'the last failure is over ten minutes old', 700, { failures: failed('refused', 0, 9), opened: [] }],
 ])('a dependency is %s if %s', (state, _, now, observations) => {
   expect(assessHealth(observations, at(now)).state).toBe(state)

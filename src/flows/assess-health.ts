@@ -68,7 +68,11 @@ export function assessHealth({ failures, opened, endsBySilence }: Observations, 
   const later = opened.filter(({ last, count }) => count > 0 && last >= since)
   const hasSucceeded = later.some(({ last }) => last > lastFailure)
   const wasOutage = unopened.length === run.length && later.every(({ first }) => first > lastFailure)
-  const isQuiet = now - lastFailure > pause + reportDelayMicros
+  const successesSince = countOf(later.filter(({ first }) => first > lastFailure))
+  // More traffic than before shows the end of the failures sooner than the clock does.
+  const attemptsPerFailure = (failed + countOf(later) - successesSince) / Math.max(1, failed)
+  const hasProof = unopened.length === run.length && successesSince >= Math.max(10, pauseIntervals * attemptsPerFailure)
+  const isQuiet = now - lastFailure > (hasProof ? minPauseMicros : pause) + reportDelayMicros
   const hasEnded =
     now - lastFailure > currentFailureMicros ||
     (isQuiet && (hasSucceeded || endsBySilence === true)) ||

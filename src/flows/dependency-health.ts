@@ -60,6 +60,8 @@ export type AssessedDependency = DependencyFlows & {
   readonly health: DependencyHealth
   /** The flow with the newest failure of the main kind. */
   readonly flow: StoredFlow
+  /** The failures are those of probes while a pod starts or stops, so views leave them out. */
+  readonly isProbe?: boolean
   /** For each backend address, its failures in the latest run. */
   readonly failuresByBackend: ReadonlyMap<string, readonly FailureTally[]>
 }

@@ -46,11 +46,17 @@ export function dependencyKeyOf(flow: StoredFlow): string {
   })
 }
 
-/** Two external servers without a name are different dependencies. External clients are one. */
+/** Whether the client is the node of the server pod, which sends its probes. */
+export function isFromOwnNode({ direction, peer, detail }: StoredFlow): boolean {
+  return direction === 'INGRESS' && peer?.kind === 'node' && peer.name === detail?.node
+}
+
+/** Two external servers without a name are different dependencies, and so are the probes of two pods. External clients are one. */
 export function groupKeyOf(flow: StoredFlow): string {
-  const isUnnamed = flow.direction === 'EGRESS' && flow.peer?.kind !== 'pod' && flow.detail?.dnsName === undefined
-  const isOwn = flow.peer?.kind === 'node' && flow.direction === 'INGRESS' && flow.peer.name === flow.detail?.node
-  return `${dependencyKeyOf(flow)} ${isUnnamed && flow.peer?.kind !== 'service' ? flow.peerAddress : isOwn}`
+  const { direction, pod, peer, peerAddress, detail } = flow
+  const isUnnamed =
+    direction === 'EGRESS' && peer?.kind !== 'pod' && peer?.kind !== 'service' && detail?.dnsName === undefined
+  return `${dependencyKeyOf(flow)} ${isUnnamed ? peerAddress : isFromOwnNode(flow) ? pod.name : ''}`
 }
 
 /** The address of the pod or server that got the connection, if the flow shows it. */

@@ -260,6 +260,7 @@ describeBroker({ objects: feed, now: '2026-09-10T12:00:00Z' }, (broker) => {
 
   test('probes that failed while a pod was starting are not listed', async () => {
     expect(await failuresOn(ports.probes)).toEqual([])
+    expect((await broker().read<TopRecord>(`/api/v1/top?port=${ports.probes}`)).failing.items).toEqual([])
   })
 
   test('a flow merges each signal by its own rule, and has no signals if its agent sent none', async () => {

@@ -110,7 +110,12 @@ describeLab(`node state through the broker (seed ${seed})`, () => {
       expect.soft(found, name).toEqual(expected.map((pattern) => expect.stringMatching(pattern)))
       await eventually(`traffic after repairing ${name}`, works)
     }
-    await expect.poll(async () => lines(await check()), { timeout: 90_000, interval: 2000 }).toEqual([])
+    // The faults made these connections intermittent, and only further successes show that this has ended.
+    const afterTraffic = async () => {
+      for (const { works } of faults) await works()
+      return lines(await check())
+    }
+    await expect.poll(afterTraffic, { timeout: 150_000, interval: 500 }).toEqual([])
   }, 400_000)
 
   test('path, explain, trace and a collected archive all reflect a node’s live state', async () => {
@@ -193,7 +198,7 @@ describeLab(`node state through the broker (seed ${seed})`, () => {
       const { code, out } = await live(...words)
       expect([code, out.replace(/\s+/g, ' ')]).toEqual([
         1,
-        expect.stringMatching(/nothing listens .* Predicted: allowed.* Observed: refused/),
+        expect.stringMatching(/nothing listens .* Predicted: allowed.* Observed: \d+ of \d+ refused/),
       ])
     }
     const token = await release.token('read')
@@ -212,12 +217,14 @@ describeLab(`node state through the broker (seed ${seed})`, () => {
         spec,
       },
     ])
-    expect(await connects(scene.pods.client, scene.services.local, 80)).toBe(true)
     // The finding joins the one that says that the policy denies every client of the Service.
-    const all = async () =>
-      problemsOf(await check()).flatMap((one) =>
+    const all = async () => {
+      // A success from before the plugin could apply the policy does not count.
+      expect(await connects(scene.pods.client, scene.services.local, 80)).toBe(true)
+      return problemsOf(await check()).flatMap((one) =>
         one.related.map((other) => `${one.code} ${other.code}: ${headline(other)}`),
       )
+    }
     await expect
       .poll(all, { timeout: 30_000, interval: 2000 })
       .toContainEqual(

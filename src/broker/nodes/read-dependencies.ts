@@ -1,8 +1,9 @@
 /** Reads the health of the dependencies that had trouble, and relates their failures to the lifetimes of the pods. */
+import type { Context } from '#context/context'
 import { isCurrent } from '#flows/assess-health'
 import { type AssessedDependency, assessDependency, type BackendHealth } from '#flows/dependency-health'
 import type { FlowFilter } from '#flows/filter'
-import { groupDependencies, serverAddressOf } from '#flows/group-dependencies'
+import { groupDependencies, isFromOwnNode, serverAddressOf } from '#flows/group-dependencies'
 import { type Instant, microsPerSecond, parseInstant } from '#flows/instant'
 import { matchesFlow } from '#flows/matches-flow'
 import type { Broker } from '../broker'
@@ -42,8 +43,14 @@ export async function readDependencies(
 export async function readDependenciesOfRange(
   broker: Broker,
   { since, ...filter }: Required<FlowFilter>,
+  { cluster, hasObjects }: Context,
 ): Promise<readonly AssessedDependency[]> {
-  return (await readDependencies(broker, filter)).filter((one) => lastFailureOf(one) >= since)
+  const isProbe = ({ flow, health }: AssessedDependency): boolean =>
+    isFromOwnNode(flow) &&
+    (!isCurrent(health.state) || (hasObjects && !cluster.pods.get(`${flow.pod.namespace}/${flow.pod.name}`)?.isReady))
+  return (await readDependencies(broker, filter))
+    .filter((one) => lastFailureOf(one) >= since)
+    .map((one) => ({ ...one, isProbe: isProbe(one) }))
 }
 
 export const lastFailureOf = ({ health }: AssessedDependency): Instant => parseInstant(health.lastFailure) ?? 0

@@ -5,7 +5,7 @@ import type { AssessedDependency } from '#flows/dependency-health'
 import type { FlowCondition } from '#flows/filter'
 import type { StoredFlow } from '#flows/flow'
 import { type FlowHistory, failuresOf, openedOf, wholeDayHistory } from '#flows/flow-history'
-import { groupKeyOf } from '#flows/group-dependencies'
+import { groupKeyOf, isFromOwnNode } from '#flows/group-dependencies'
 import { type Instant, microsPerSecond, parseInstant, printInstant } from '#flows/instant'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import type { Broker } from '../broker'
@@ -95,7 +95,7 @@ function endsOf(flow: StoredFlow): Ends | undefined {
     ...(backend && { backend: printEndpoint(backend.address, backend.port) }),
     ...(name !== undefined && { name }),
     ...(former?.kind === 'pod' && { formerPod: `${former.namespace}/${former.name}` }),
-    ...(!isEgress && peer?.kind === 'node' && peer.name === detail?.node && { isFromOwnNode: true }),
+    ...(isFromOwnNode(flow) && { isFromOwnNode: true }),
     source,
     destination,
     port,

@@ -73,7 +73,7 @@ export async function readObservedMap(
     store.traffic.sums(filter, maxSums, clock.now()),
     // A namespaced caller gets the current time, because the newest flow may belong to a namespace that it cannot read.
     visible === undefined ? store.traffic.newest() : clock.now(),
-    readDependenciesOfRange(broker, filter),
+    readDependenciesOfRange(broker, filter, backend.current().context),
   ])
   const recorded = observedMap(
     sums,

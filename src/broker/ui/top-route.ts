@@ -41,7 +41,7 @@ export function addTopRoute(app: App, backend: UiBackend, broker: Broker): void 
     const visible = caller?.namespaces
     const [activity, dependencies, agents, captureGaps] = await Promise.all([
       broker.store.traffic.activity(filter, broker.clock.now()),
-      readDependenciesOfRange(broker, filter),
+      readDependenciesOfRange(broker, filter, backend.current().context),
       readAgentConditions(broker),
       readCaptureGaps(broker, visible === undefined),
     ])

@@ -17,7 +17,7 @@ import { servicesOfFailure } from './failure-service'
 
 const maxFindings = 20
 
-/** A network plugin needs this long to apply a new policy. */
+/** A creation time has whole seconds, and a network plugin needs a moment to apply a new policy. */
 const programmingMicros = 2_000_000
 
 /** Whether the success is older than a policy of either end, or than a later failure of the same call. */

@@ -30,13 +30,15 @@ export function correlateFailures<Total extends TrafficTotal>(
     callOf,
   )
   // Unnamed servers outside the cluster share one total, which takes the state of the worst.
+  const rankOf = ({ isProbe, health }: AssessedDependency): number => (isProbe ? 0 : isCurrent(health.state) ? 2 : 1)
   const byCall = new Map(
     dependencies
-      .toSorted((a, b) => Number(isCurrent(a.health.state)) - Number(isCurrent(b.health.state)))
+      .toSorted((a, b) => rankOf(a) - rankOf(b))
       .flatMap((one) => [...one.own, ...one.atServers].map(({ flow }) => [dependencyKeyOf(flow), one] as const)),
   )
   const shown = new Set<AssessedDependency | undefined>()
-  const assessed = sums.map((sum) => {
+  const wanted = sums.filter((sum) => !sum.isDropped || byCall.get(callOf(sum))?.isProbe !== true)
+  const assessed = wanted.map((sum) => {
     if (!sum.isDropped) return sum
     const dependency = byCall.get(callOf(sum))
     const known = withRefusingBackend(
@@ -58,7 +60,12 @@ export function correlateFailures<Total extends TrafficTotal>(
   // The totals lag behind the time slots by some seconds.
   const isMissing = ({ health, flow }: AssessedDependency): boolean =>
     !isHandshakeFailure(health.kind) || (isCurrent(health.state) && !shown.has(byCall.get(dependencyKeyOf(flow))))
-  return [...assessed, ...dependencies.filter(isMissing).map((one) => withRecordedBackend(totalOfDependency(one), one))]
+  return [
+    ...assessed,
+    ...dependencies
+      .filter((one) => !one.isProbe && isMissing(one))
+      .map((one) => withRecordedBackend(totalOfDependency(one), one)),
+  ]
 }
 
 /** The total that best describes the failures of one connection: a current one, with its health, and the newest. */
